@@ -22,18 +22,17 @@ use tokio::time::Instant;
 
 use crate::api::ApiUpdate;
 use crate::encryption::SealingKey;
-use crate::execute::ActionError;
+use crate::execute::error::ActionError;
 use crate::execute::group::{GroupRun, JobEvent};
-use crate::execute::local::EncryptedSecrets;
 pub use crate::execute::relayed_outcome::LET_GO;
 use crate::execute::select::{Choice, select};
+use crate::execute::task::EncryptedSecrets;
 use crate::ledger_file::LedgerFile;
 use crate::monitor::drift::DriftDebouncer;
 use crate::monitor::exit_reason::ExitReasonWatch;
 use crate::monitor::link_quality::LinkWork;
 use crate::monitor::path_probe::MeasureWork;
-use crate::observe::{Conditions, Identity};
-use crate::observe::{fingerprint, observe};
+use crate::observe::{Conditions, Identity, fingerprint, observe};
 use crate::ports::{CorosyncEvent, DiskFile, Host, Unit};
 use crate::qnetd::WitnessWork;
 use crate::rearm_ha::GRACE;
@@ -458,9 +457,11 @@ impl Agent {
         }
         match select(&self.name, host, &self.changes, self.ledger_file.ledger()) {
             Choice::Nothing => self.refusal = None,
-            Choice::Refuse(why) => self.refusal = Some(why),
+            Choice::Refuse(why) => self.refusal = Some(why.to_string()),
             Choice::Work(released) => {
-                self.refusal = released.missed_join(&self.name, self.host.clock.time());
+                self.refusal = released
+                    .missed_join(&self.name, self.host.clock.time())
+                    .map(|why| why.to_string());
                 if self.refusal.is_none() {
                     self.begin(*released)?;
                 }

@@ -16,16 +16,59 @@ use x509_cert::request::CertReq;
 /// `commonName`.
 const COMMON_NAME: ObjectIdentifier = ObjectIdentifier::new_unwrap("2.5.4.3");
 
-/// The error for a certificate that QNetd would reject.
-const FOREIGN: &str = "the certificate is not signed by the configured witness";
+/// Why a certificate or a certificate request is not accepted.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+pub enum CertificateError {
+    /// It cannot be parsed.
+    #[error("invalid {}: {error}", label.to_lowercase())]
+    Invalid {
+        /// Its PEM label.
+        label: &'static str,
+        /// The cause.
+        error: x509_cert::der::Error,
+    },
+    /// The request is for a name other than the cluster's.
+    #[error("the request is for `{subject}`, but only `CN={cluster}` is allowed")]
+    RequestForOtherName {
+        /// The requested name.
+        subject: Name,
+        /// The cluster.
+        cluster: ClusterName,
+    },
+    /// The request has extensions, which the signing tool would copy.
+    #[error("the request for CN={0} asks for more than that name")]
+    RequestAsksForMore(ClusterName),
+    /// The certificate is for a name other than the cluster's.
+    #[error("the certificate is for `{subject}`, and the cluster is `{cluster}`")]
+    OtherCluster {
+        /// Its name.
+        subject: Name,
+        /// The cluster.
+        cluster: ClusterName,
+    },
+    /// The certificate does not belong to the requested key.
+    #[error("the certificate is for another key than the request")]
+    OtherKey,
+    /// The certificate does not have the requested name.
+    #[error("the certificate is for `{subject}`, but the request is for `{requested}`")]
+    OtherSubject {
+        /// Its name.
+        subject: Name,
+        /// The requested name.
+        requested: Name,
+    },
+    /// QNetd would reject the certificate.
+    #[error("the certificate is not signed by the configured witness")]
+    OtherAuthority,
+}
 
 /// Returns the SHA-256 digest of a PEM certificate's DER encoding.
-pub fn fingerprint(certificate: &str) -> Result<Digest, String> {
+pub fn fingerprint(certificate: &str) -> Result<Digest, CertificateError> {
     to_der::<Certificate>(certificate).map(|bytes| Digest::of(&bytes))
 }
 
 /// Converts PEM to DER, which the QNetd tools read.
-pub fn to_der<T>(pem: &str) -> Result<Vec<u8>, String>
+pub fn to_der<T>(pem: &str) -> Result<Vec<u8>, CertificateError>
 where
     T: DecodePem + Encode + PemLabel,
 {
@@ -33,7 +76,7 @@ where
 }
 
 /// Converts the DER output of the QNetd tools to PEM.
-pub fn to_pem<T>(bytes: &[u8]) -> Result<String, String>
+pub fn to_pem<T>(bytes: &[u8]) -> Result<String, CertificateError>
 where
     T: for<'a> Decode<'a> + EncodePem + PemLabel,
 {
@@ -41,19 +84,19 @@ where
     parsed.map_err(not_understood::<T>)
 }
 
-fn not_understood<T: PemLabel>(error: x509_cert::der::Error) -> String {
-    format!("invalid {}: {error}", T::PEM_LABEL.to_lowercase())
+fn not_understood<T: PemLabel>(error: x509_cert::der::Error) -> CertificateError {
+    CertificateError::Invalid { label: T::PEM_LABEL, error }
 }
 
 /// Whether a request asks for this cluster's name and nothing else.
-pub fn asks_for(request: &str, cluster: &ClusterName) -> Result<(), String> {
+pub fn asks_for(request: &str, cluster: &ClusterName) -> Result<(), CertificateError> {
     let request = CertReq::from_pem(request).map_err(not_understood::<CertReq>)?;
     if !is_named(&request.info.subject, cluster) {
-        let asked = &request.info.subject;
-        return Err(format!("the request is for `{asked}`, but only `CN={cluster}` is allowed"));
+        let (subject, cluster) = (request.info.subject, cluster.clone());
+        return Err(CertificateError::RequestForOtherName { subject, cluster });
     }
     if !request.info.attributes.is_empty() {
-        return Err(format!("the request for CN={cluster} asks for more than that name"));
+        return Err(CertificateError::RequestAsksForMore(cluster.clone()));
     }
     Ok(())
 }
@@ -69,44 +112,55 @@ fn is_named(subject: &Name, cluster: &ClusterName) -> bool {
 
 /// Checks that an imported certificate is for this cluster and is signed by this witness (QNetd
 /// host).
-pub fn is_for(certificate: &str, cluster: &ClusterName, authority: &str) -> Result<(), String> {
+pub fn is_for(
+    certificate: &str,
+    cluster: &ClusterName,
+    authority: &str,
+) -> Result<(), CertificateError> {
     let parse = |pem| Certificate::from_pem(pem).map_err(not_understood::<Certificate>);
     let (issued, authority) = (parse(certificate)?, parse(authority)?);
     let named = &issued.tbs_certificate.subject;
     if !is_named(named, cluster) {
-        return Err(format!("the certificate is for `{named}`, and the cluster is `{cluster}`"));
+        return Err(CertificateError::OtherCluster {
+            subject: named.clone(),
+            cluster: cluster.clone(),
+        });
     }
     if !is_signed(&issued, &authority) {
-        return Err(FOREIGN.to_owned());
+        return Err(CertificateError::OtherAuthority);
     }
     Ok(())
 }
 
 /// Whether the witness would accept the certificate. One that was signed by an earlier CA is not
 /// accepted.
-pub fn opens(certificate: &str, cluster: &ClusterName, authority: &str) -> Result<bool, String> {
+pub fn opens(
+    certificate: &str,
+    cluster: &ClusterName,
+    authority: &str,
+) -> Result<bool, CertificateError> {
     match is_for(certificate, cluster, authority) {
         Ok(()) => Ok(true),
-        Err(why) if why == FOREIGN => Ok(false),
+        Err(CertificateError::OtherAuthority) => Ok(false),
         Err(why) => Err(why),
     }
 }
 
 /// Checks that a certificate matches the request and is signed by this witness.
-pub fn answers(certificate: &str, request: &str, authority: &str) -> Result<(), String> {
+pub fn answers(certificate: &str, request: &str, authority: &str) -> Result<(), CertificateError> {
     let parse = |pem| Certificate::from_pem(pem).map_err(not_understood::<Certificate>);
     let (issued, authority) = (parse(certificate)?, parse(authority)?);
     let request = CertReq::from_pem(request).map_err(not_understood::<CertReq>)?;
     let of = &issued.tbs_certificate;
     if of.subject_public_key_info != request.info.public_key {
-        return Err("the certificate is for another key than the request".to_owned());
+        return Err(CertificateError::OtherKey);
     }
     if of.subject != request.info.subject {
-        let (named, asked) = (&of.subject, &request.info.subject);
-        return Err(format!("the certificate is for `{named}`, but the request is for `{asked}`"));
+        let (subject, requested) = (of.subject.clone(), request.info.subject);
+        return Err(CertificateError::OtherSubject { subject, requested });
     }
     if !is_signed(&issued, &authority) {
-        return Err(FOREIGN.to_owned());
+        return Err(CertificateError::OtherAuthority);
     }
     Ok(())
 }
@@ -142,7 +196,7 @@ mod tests {
     #[test]
     fn a_request_is_for_the_name_of_its_own_cluster_alone() {
         assert_eq!(asks_for(REQUEST, &lab()), Ok(()));
-        let why = asks_for(REQUEST, &"prod".parse().unwrap()).unwrap_err();
+        let why = asks_for(REQUEST, &"prod".parse().unwrap()).unwrap_err().to_string();
         assert!(why.contains("`CN=lab`") && why.contains("CN=prod"), "{why}");
         assert!(asks_for(CERTIFICATE, &lab()).is_err());
     }
@@ -150,7 +204,7 @@ mod tests {
     /// The signing tool would accept this request for a CA certificate with a second name.
     #[test]
     fn a_request_that_asks_for_more_than_a_name_is_refused() {
-        let why = asks_for(EXTENDED, &lab()).unwrap_err();
+        let why = asks_for(EXTENDED, &lab()).unwrap_err().to_string();
         assert!(why.contains("asks for more"), "{why}");
     }
 
@@ -158,18 +212,18 @@ mod tests {
     #[test]
     fn a_certificate_must_match_the_request_and_the_witness() {
         assert_eq!(answers(CERTIFICATE, REQUEST, AUTHORITY), Ok(()));
-        let why = answers(OF_N2, REQUEST, AUTHORITY).unwrap_err();
+        let why = answers(OF_N2, REQUEST, AUTHORITY).unwrap_err().to_string();
         assert!(why.contains("another key"), "{why}");
-        let why = answers(BY_ANOTHER, REQUEST, AUTHORITY).unwrap_err();
+        let why = answers(BY_ANOTHER, REQUEST, AUTHORITY).unwrap_err().to_string();
         assert!(why.contains("not signed by"), "{why}");
     }
 
     #[test]
     fn an_imported_certificate_must_match_the_cluster_and_the_witness() {
         assert_eq!(is_for(CERTIFICATE, &lab(), AUTHORITY), Ok(()));
-        let why = is_for(CERTIFICATE, &"prod".parse().unwrap(), AUTHORITY).unwrap_err();
+        let why = is_for(CERTIFICATE, &"prod".parse().unwrap(), AUTHORITY).unwrap_err().to_string();
         assert_eq!(why, "the certificate is for `CN=lab`, and the cluster is `prod`");
-        let why = is_for(BY_ANOTHER, &lab(), AUTHORITY).unwrap_err();
+        let why = is_for(BY_ANOTHER, &lab(), AUTHORITY).unwrap_err().to_string();
         assert!(why.contains("not signed by"), "{why}");
     }
 

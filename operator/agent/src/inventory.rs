@@ -9,7 +9,7 @@ use std::io;
 use pvecm_core::node::inventory::Inventory;
 use pvecm_core::node_settings::{NodeSetting, SettingKind, settings_of};
 use pvecm_core::references::{Reference, ReferenceKind, references};
-use pvecm_core::separation::{goes_along, ha_resources, shared_storages, storage_servers};
+use pvecm_core::separation::{ha_resources, shared_storages, storage_servers};
 
 use crate::ports::Host;
 
@@ -50,31 +50,6 @@ fn with_guests(host: &Host, node: &str, guests: BTreeSet<u32>) -> Inventory {
     let settings = SettingKind::ALL.iter().flat_map(|kind| settings_of_kind(host, node, *kind));
     let node_settings = settings.collect();
     Inventory { guests, references, node_settings, shared_storages, storage_servers }
-}
-
-/// Checks that nothing prevents the node's removal. A node that becomes standalone
-/// (`separates`) keeps its guests and its own storages.
-pub fn allows_removal(inventory: &Inventory, node: &str, separates: bool) -> Result<(), String> {
-    if let Some(guest) = inventory.guests.first().filter(|_| !separates) {
-        return Err(format!("guest {guest} is configured on {node}; migrate or remove it"));
-    }
-    match inventory.references.iter().find(|one| !(separates && goes_along(one))) {
-        Some(Reference { kind, name, names_others: _ }) => Err(format!(
-            "{} name {node}, among them {name}; remove {node} from them",
-            kind.plural()
-        )),
-        None => Ok(()),
-    }
-}
-
-/// Checks that no setting prevents the node's removal. Only the leaving node checks this,
-/// before it stops corosync. The remaining members do not: if that node's agent is too old to
-/// check, it has already stopped corosync by then.
-pub fn check_settings(inventory: &Inventory, node: &str, separates: bool) -> Result<(), String> {
-    match inventory.node_settings.iter().find(|setting| setting.blocks_removal(separates)) {
-        Some(setting) => Err(format!("{node} is still named in {setting}; remove it there")),
-        None => Ok(()),
-    }
 }
 
 /// A standalone host owns every guest in its database, also those in the directory of an earlier

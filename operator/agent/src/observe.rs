@@ -5,12 +5,12 @@ use std::net::IpAddr;
 use std::time::SystemTime;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
-use pvecm_core::boot_check::Idle;
 use pvecm_core::datacenter::DatacenterView;
 use pvecm_core::drift::HostDrift;
 use pvecm_core::ha::{Ha, knows_disarm};
 use pvecm_core::ids::Fingerprint;
 use pvecm_core::join_requirements::{StrayName, stray_names};
+use pvecm_core::node::boot_check::Idle;
 use pvecm_core::node::conf_file::ConfFile;
 use pvecm_core::node::inventory::Inventory;
 use pvecm_core::node::state::HostState;

@@ -8,7 +8,7 @@ use pvecm_core::conf::{Config, Node};
 use pvecm_core::ids::{LinkNumber, NodeId};
 use pvecm_core::link_quality::{Measured, Passage};
 
-use crate::ports::{Host, InterfaceAddress, NetworkPath};
+use crate::ports::{Host, HostError, InterfaceAddress, NetworkPath};
 
 /// A peer's address on a link, and the local address that it is reached from.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -25,17 +25,48 @@ pub struct PathRequest {
     pub address: String,
 }
 
+/// Why a network path could not be measured.
+#[derive(Debug, thiserror::Error)]
+pub enum PathError {
+    /// This host lacks its own address.
+    #[error("{own}, the address of this host on link {link}, is not on any network interface")]
+    NoInterface {
+        /// The link.
+        link: LinkNumber,
+        /// The address.
+        own: String,
+    },
+    /// The peer's address is a name that does not resolve.
+    #[error("cannot resolve {address}, the address of {name} on link {link}")]
+    Unresolved {
+        /// The link.
+        link: LinkNumber,
+        /// The peer.
+        name: String,
+        /// Its address.
+        address: String,
+    },
+    /// Nothing could be sent.
+    #[error(transparent)]
+    Survey(#[from] HostError),
+    /// The survey has no result for the path.
+    #[error("the path was not measured")]
+    NotMeasured,
+}
+
 impl PathRequest {
     /// Resolves the addresses and finds the local interface.
-    pub fn way<'a>(&self, nics: &'a [InterfaceAddress]) -> Result<NetworkPath<'a>, String> {
+    pub fn way<'a>(&self, nics: &'a [InterfaceAddress]) -> Result<NetworkPath<'a>, PathError> {
         let Self { link, own, name, address, .. } = self;
         let Some((from, nic)) = resolved(own).zip(self.nic(nics)) else {
-            return Err(format!(
-                "{own}, the address of this host on link {link}, is not on any network interface"
-            ));
+            return Err(PathError::NoInterface { link: *link, own: own.clone() });
         };
         let Some(peer) = resolved(address) else {
-            return Err(format!("cannot resolve {address}, the address of {name} on link {link}"));
+            return Err(PathError::Unresolved {
+                link: *link,
+                name: name.clone(),
+                address: address.clone(),
+            });
         };
         Ok(NetworkPath { nic: &nic.interface, from, address: peer })
     }
@@ -109,11 +140,11 @@ pub fn measured(
     host: &Host,
     asks: &[PathRequest],
     nics: &[InterfaceAddress],
-) -> Vec<Result<Measured, String>> {
+) -> Vec<Result<Measured, PathError>> {
     let ways: Vec<_> = asks.iter().map(|ask| ask.way(nics)).collect();
     let known: Vec<NetworkPath<'_>> = ways.iter().flatten().copied().collect();
-    let mut found = host.network.survey(&known, &[]).ways.into_iter();
-    let unmeasured = || Err("the path was not measured".to_owned());
+    let mut found = host.network.survey(&known, &[]).ways.into_iter().map(|way| Ok(way?));
+    let unmeasured = || Err(PathError::NotMeasured);
     ways.into_iter().map(|way| way.and_then(|_| found.next().unwrap_or_else(unmeasured))).collect()
 }
 

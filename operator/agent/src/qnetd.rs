@@ -104,7 +104,7 @@ impl Agent {
 
     fn sign(&mut self, cluster: ClusterName, digest: Digest, request: &str) -> anyhow::Result<()> {
         let signed = self.host.issuer.sign(&cluster, request);
-        tracing::info!(%cluster, refused = signed.as_ref().err(), "handled a certificate request");
+        tracing::info!(%cluster, refused = signed.as_ref().err().map(ToString::to_string), "handled a certificate request");
         match signed {
             Ok(certificate) => {
                 self.witness.failures.remove(&(cluster, digest));
@@ -127,7 +127,7 @@ impl Agent {
         certificate: &str,
     ) -> anyhow::Result<()> {
         let refused = self.host.issuer.refuse(&cluster, certificate);
-        tracing::info!(%cluster, failed = refused.as_ref().err(), "revoking a certificate");
+        tracing::info!(%cluster, failed = refused.as_ref().err().map(ToString::to_string), "revoking a certificate");
         match refused {
             Ok(()) => {
                 self.witness.failures.remove(&(cluster, digest));
@@ -196,14 +196,14 @@ fn connected((cluster, from): (&String, &BTreeSet<IpAddr>)) -> ConnectedNodes {
     ConnectedNodes { cluster_name: cluster.clone(), addresses }
 }
 
-async fn serve(host: Host) -> Result<(), String> {
+async fn serve(host: Host) -> anyhow::Result<()> {
     if host.issuer.authority().is_none() {
         host.issuer.initialise().await?;
     }
     if !host.services.is_enabled(Unit::Qnetd) {
         host.services.enable(Unit::Qnetd).await?;
     }
-    host.services.start(Unit::Qnetd).await
+    Ok(host.services.start(Unit::Qnetd).await?)
 }
 
 #[cfg(test)]

@@ -27,10 +27,10 @@ pub mod fitness {
     pub use crate::link_quality::*;
 }
 
-/// The former name of [`crate::boot_check`].
+/// The former name of [`crate::node::boot_check`].
 #[deprecated(note = "renamed to `boot_check`")]
 pub mod gate {
-    pub use crate::boot_check::*;
+    pub use crate::node::boot_check::*;
 }
 
 /// The former name of [`crate::removed_nodes`].

@@ -13,13 +13,13 @@
 //!   [`protocol`];
 //! - members that join and leave: [`join_requirements`], [`link_quality`], [`inventory`],
 //!   [`removed_nodes`], [`references`], [`node_settings`], [`root_keys`], [`guest_access`],
-//!   [`separation`], [`boot_check`](mod@boot_check) (a host that was powered off);
+//!   [`separation`];
+//! - the decisions of one host, before, during and between stages: [`node`];
 //! - reports for administrators: [`adopt`](mod@adopt), [`drift`], [`whatif`], [`reason`].
 
 mod absence;
 pub mod adopt;
 pub mod approval;
-pub mod boot_check;
 pub mod change;
 mod compat;
 pub mod conf;
@@ -49,7 +49,6 @@ pub mod references;
 pub mod removed_nodes;
 pub mod root_keys;
 pub mod separation;
-pub mod stage_check;
 mod text;
 mod watchdog;
 pub mod whatif;

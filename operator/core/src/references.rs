@@ -113,18 +113,37 @@ pub fn references(kind: ReferenceKind, text: &str, node: &str) -> BTreeSet<Refer
     found.into_iter().map(reference).collect()
 }
 
-/// Removes a node from the lists of the named sections, and keeps every other byte. Fails if a list
-/// would become empty, because an empty list means all nodes.
+/// A section that names only the node that is to be removed from it.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{section} in {} names only {node}", kind.file())]
+pub struct OnlyNode {
+    kind: ReferenceKind,
+    section: String,
+    node: String,
+}
+
+/// [`remove_node`], with the error as a message.
 pub fn without(
     kind: ReferenceKind,
     text: &str,
     (node, names): (&str, &BTreeSet<&str>),
 ) -> Result<String, String> {
+    remove_node(kind, text, node, names).map_err(|error| error.to_string())
+}
+
+/// Removes a node from the lists of the named sections, and keeps every other byte. Fails if a list
+/// would become empty, because an empty list means all nodes.
+pub fn remove_node(
+    kind: ReferenceKind,
+    text: &str,
+    node: &str,
+    names: &BTreeSet<&str>,
+) -> Result<String, OnlyNode> {
     let (mut edited, mut rest) = (String::with_capacity(text.len()), 0);
     let found = values(kind, text);
     for (section, line) in found.filter(|(name, line)| names.contains(name) && line.names(node)) {
         if !kind.is_list() || line.tokens().all(|token| name_of(token) == node) {
-            return Err(format!("{section} in {} names only {node}", kind.file()));
+            return Err(OnlyNode { kind, section: section.to_owned(), node: node.to_owned() });
         }
         edited.push_str(&text[rest..line.at]);
         edited.push_str(&line.without(node));

@@ -15,14 +15,15 @@ use pvecm_core::protocol::Attempt;
 use x509_cert::Certificate;
 use x509_cert::request::CertReq;
 
-use super::disk::{
-    UNFINISHED, make_backups, prefix, read_optional, remove_unfinished, replace_file,
-    set_files_aside,
-};
+use super::atomic_file::{UNFINISHED, read_optional, remove_unfinished, replace_file};
+use super::command::run;
+use super::disk::{make_backups, prefix, set_files_aside};
 use super::nss::{AUTHORITY, Folders, NODE, PASSWORD, certutil, pk12util};
-use super::services::run;
 use crate::certificate::{answers, asks_for, fingerprint, is_for, to_der, to_pem};
-use crate::ports::{Certificates, InstalledCertificates, RequestFor, StoredCertificate};
+use crate::ports::HostError::CertificateStore;
+use crate::ports::{
+    Certificates, FileOperation, HostError, InstalledCertificates, RequestFor, StoredCertificate,
+};
 
 const HOME: &str = "/etc/corosync/qdevice/net";
 /// The active, the staged and the previous database.
@@ -77,13 +78,13 @@ impl NodeCertificates {
             && laid.generation == spec.generation
     }
 
-    fn stage_request(&self, spec: &RequestFor<'_>, attempt: Attempt) -> Result<(), String> {
+    fn stage_request(&self, spec: &RequestFor<'_>, attempt: Attempt) -> Result<(), HostError> {
         if self.is_staged(spec) {
             return Ok(());
         }
         self.make(spec, attempt, |directory| {
-            fs::write(directory.join("noise.txt"), noise().map_err(error_message)?)
-                .map_err(error_message)?;
+            fs::write(directory.join("noise.txt"), noise().map_err(CertificateStore)?)
+                .map_err(CertificateStore)?;
             let subject = format!("CN={}", spec.cluster);
             let (request, noise) = (path(directory, REQUEST_FILE), path(directory, "noise.txt"));
             nss(directory, &["-R", "-s", &subject, "-o", &request, "-z", &noise])
@@ -95,22 +96,17 @@ impl NodeCertificates {
         spec: &RequestFor<'_>,
         bundle: &[u8],
         attempt: Attempt,
-    ) -> Result<(), String> {
+    ) -> Result<(), HostError> {
         self.make(spec, attempt, |directory| {
             let file = directory.join(BUNDLE_FILE);
-            replace_file(&file, bundle, 0o600).map_err(error_message)?;
+            replace_file(&file, bundle, 0o600).map_err(CertificateStore)?;
             let mut command = pk12util(directory);
             command.args(["-W", "", "-i"]).arg(&file);
-            run(command).map_err(|why| format!("pk12util -i: {why}"))?;
-            fs::remove_file(file).map_err(error_message)?;
+            run(command).map_err(|error| error.of("pk12util -i"))?;
+            fs::remove_file(file).map_err(CertificateStore)?;
             let node = Folders::default().look(directory).and_then(|found| found.node);
-            let node = node.ok_or_else(|| {
-                format!(
-                    "the PKCS#12 file has no certificate with the nickname `{NODE}`, which \
-                     corosync-qdevice requires"
-                )
-            })?;
-            is_for(&node, spec.cluster, spec.authority)
+            let node = node.ok_or(HostError::BundleLacksCertificate(NODE))?;
+            Ok(is_for(&node, spec.cluster, spec.authority)?)
         })
     }
 
@@ -120,87 +116,87 @@ impl NodeCertificates {
         &self,
         spec: &RequestFor<'_>,
         attempt: Attempt,
-        fill: impl FnOnce(&Path) -> Result<(), String>,
-    ) -> Result<(), String> {
+        fill: impl FnOnce(&Path) -> Result<(), HostError>,
+    ) -> Result<(), HostError> {
         let authority = to_der::<Certificate>(spec.authority)?;
         // Remove what a killed agent left behind. None of those keys was ever used.
-        remove_unfinished(&self.home).map_err(error_message)?;
-        fs::create_dir_all(&self.home).map_err(error_message)?;
+        remove_unfinished(&self.home).map_err(CertificateStore)?;
+        fs::create_dir_all(&self.home).map_err(CertificateStore)?;
         let mut making = tempfile::Builder::new();
-        let making = making.prefix(UNFINISHED).tempdir_in(&self.home).map_err(error_message)?;
+        let making = making.prefix(UNFINISHED).tempdir_in(&self.home).map_err(CertificateStore)?;
         let directory = making.path();
-        fs::write(directory.join(PASSWORD), "").map_err(error_message)?;
-        fs::write(directory.join(AUTHORITY_FILE), authority).map_err(error_message)?;
+        fs::write(directory.join(PASSWORD), "").map_err(CertificateStore)?;
+        fs::write(directory.join(AUTHORITY_FILE), authority).map_err(CertificateStore)?;
         fs::write(directory.join(GENERATION_FILE), spec.generation.to_string())
-            .map_err(error_message)?;
+            .map_err(CertificateStore)?;
         nss(directory, &["-N"])?;
-        import(directory, (AUTHORITY, "CT,c,c"), AUTHORITY_FILE)?;
+        import(directory, AUTHORITY, "CT,c,c", AUTHORITY_FILE)?;
         fill(directory)?;
-        finish(directory).map_err(error_message)?;
+        finish(directory).map_err(CertificateStore)?;
         self.set_aside(STAGED, attempt)?;
         fs::rename(making.keep(), self.directory(STAGED))
             .and_then(|()| self.sync())
-            .map_err(error_message)
+            .map_err(CertificateStore)
     }
 
-    fn put(&self, certificate: &str) -> Result<(), String> {
+    fn put(&self, certificate: &str) -> Result<(), HostError> {
         let directory = self.directory(STAGED);
         let laid = self.stored(STAGED).and_then(|stored| {
             let is_issued = stored.is_issued();
             Some((stored.request?, is_issued))
         });
-        let (request, is_issued) = laid.ok_or("this host has no pending certificate request")?;
-        let authority = read_optional(&directory.join(AUTHORITY_FILE)).map_err(error_message)?;
+        let (request, is_issued) = laid.ok_or(HostError::NoCertificateRequest)?;
+        let authority = read_optional(&directory.join(AUTHORITY_FILE)).map_err(CertificateStore)?;
         let authority = to_pem::<Certificate>(&authority.unwrap_or_default())?;
         answers(certificate, &request, &authority)?;
         if is_issued {
             return Ok(());
         }
         let bytes = to_der::<Certificate>(certificate)?;
-        replace_file(&directory.join(NODE_FILE), &bytes, 0o660).map_err(error_message)?;
-        import(&directory, (NODE, "u,u,u"), NODE_FILE)
+        replace_file(&directory.join(NODE_FILE), &bytes, 0o660).map_err(CertificateStore)?;
+        import(&directory, NODE, "u,u,u", NODE_FILE)
     }
 
-    fn swap(&self, attempt: Attempt) -> Result<(), String> {
+    fn swap(&self, attempt: Attempt) -> Result<(), HostError> {
         if !self.stored(STAGED).is_some_and(|laid| laid.is_issued()) {
             return Ok(());
         }
         let (in_use, laid) = (self.directory(IN_USE), self.directory(STAGED));
         let mark = laid.join(EXCHANGED_FILE);
-        replace_file(&mark, attempt_id(attempt).as_bytes(), 0o660).map_err(error_message)?;
+        replace_file(&mark, attempt_id(attempt).as_bytes(), 0o660).map_err(CertificateStore)?;
         if in_use.exists() {
             self.set_aside(PREVIOUS, attempt)?;
-            fs::rename(&in_use, self.directory(PREVIOUS)).map_err(error_message)?;
+            fs::rename(&in_use, self.directory(PREVIOUS)).map_err(CertificateStore)?;
         }
-        fs::rename(laid, in_use).and_then(|()| self.sync()).map_err(error_message)
+        fs::rename(laid, in_use).and_then(|()| self.sync()).map_err(CertificateStore)
     }
 
-    fn swap_back(&self, attempt: Attempt) -> Result<(), String> {
+    fn swap_back(&self, attempt: Attempt) -> Result<(), HostError> {
         let (in_use, before) = (self.directory(IN_USE), self.directory(PREVIOUS));
-        let mark = read_optional(&in_use.join(EXCHANGED_FILE)).map_err(error_message)?;
+        let mark = read_optional(&in_use.join(EXCHANGED_FILE)).map_err(CertificateStore)?;
         if mark.is_some_and(|mark| mark == attempt_id(attempt).as_bytes()) {
             self.set_aside(STAGED, attempt)?;
-            fs::rename(&in_use, self.directory(STAGED)).map_err(error_message)?;
+            fs::rename(&in_use, self.directory(STAGED)).map_err(CertificateStore)?;
         }
         // This also covers a crash between the two renames of `swap`.
         if !in_use.exists() && before.exists() {
-            fs::rename(before, in_use).map_err(error_message)?;
+            fs::rename(before, in_use).map_err(CertificateStore)?;
         }
-        self.sync().map_err(error_message)
+        self.sync().map_err(CertificateStore)
     }
 
-    fn set_aside(&self, name: &str, attempt: Attempt) -> Result<(), String> {
+    fn set_aside(&self, name: &str, attempt: Attempt) -> Result<(), HostError> {
         let directory = self.directory(name);
         if !directory.exists() {
             return Ok(());
         }
-        make_backups().map_err(error_message)?;
+        make_backups().map_err(CertificateStore)?;
         // The timestamp keeps this from overwriting an earlier backup from the same attempt at the
         // stage, which has a different key.
         let now = jiff::Timestamp::now().as_millisecond();
         let to = format!("{}.{now}.{name}", prefix(attempt));
         let moved = set_files_aside(&directory, &to).and_then(|()| fs::remove_dir(&directory));
-        moved.map_err(|error| format!("cannot archive {}: {error}", directory.display()))
+        moved.map_err(FileOperation::Archive.of(directory.display()))
     }
 
     fn sync(&self) -> io::Result<()> {
@@ -220,7 +216,7 @@ impl Certificates for NodeCertificates {
         &'a self,
         spec: RequestFor<'a>,
         attempt: Attempt,
-    ) -> BoxFuture<'a, Result<(), String>> {
+    ) -> BoxFuture<'a, Result<(), HostError>> {
         async move { self.stage_request(&spec, attempt) }.boxed()
     }
 
@@ -229,23 +225,23 @@ impl Certificates for NodeCertificates {
         spec: RequestFor<'a>,
         bundle: &'a [u8],
         attempt: Attempt,
-    ) -> BoxFuture<'a, Result<(), String>> {
+    ) -> BoxFuture<'a, Result<(), HostError>> {
         async move { self.stage_bundle(&spec, bundle, attempt) }.boxed()
     }
 
-    fn take<'a>(&'a self, certificate: &'a str) -> BoxFuture<'a, Result<(), String>> {
+    fn take<'a>(&'a self, certificate: &'a str) -> BoxFuture<'a, Result<(), HostError>> {
         async move { self.put(certificate) }.boxed()
     }
 
-    fn exchange(&self, attempt: Attempt) -> Result<(), String> {
+    fn exchange(&self, attempt: Attempt) -> Result<(), HostError> {
         self.swap(attempt)
     }
 
-    fn exchange_back(&self, attempt: Attempt) -> Result<(), String> {
+    fn exchange_back(&self, attempt: Attempt) -> Result<(), HostError> {
         self.swap_back(attempt)
     }
 
-    fn archive(&self, attempt: Attempt) -> Result<(), String> {
+    fn archive(&self, attempt: Attempt) -> Result<(), HostError> {
         [STAGED, PREVIOUS, IN_USE].into_iter().try_for_each(|name| self.set_aside(name, attempt))
     }
 }
@@ -253,11 +249,6 @@ impl Certificates for NodeCertificates {
 fn attempt_id(attempt: Attempt) -> String {
     let Attempt { change, stage, attempt } = attempt;
     format!("{change}-{stage}-{attempt}")
-}
-
-#[expect(clippy::needless_pass_by_value, reason = "passed to map_err")]
-fn error_message(error: io::Error) -> String {
-    format!("cannot update the certificates of corosync-qdevice: {error}")
 }
 
 fn path(directory: &Path, name: &str) -> String {
@@ -271,13 +262,13 @@ fn noise() -> io::Result<[u8; 40]> {
     Ok(bytes)
 }
 
-fn nss(directory: &Path, arguments: &[&str]) -> Result<(), String> {
+fn nss(directory: &Path, arguments: &[&str]) -> Result<(), HostError> {
     let mut command = certutil(directory);
     command.args(arguments);
-    run(command).map_err(|why| format!("certutil {}: {why}", arguments.first().unwrap_or(&"")))
+    run(command).map_err(|error| error.of(format!("certutil {}", arguments.first().unwrap_or(&""))))
 }
 
-fn import(directory: &Path, (name, trust): (&str, &str), file: &str) -> Result<(), String> {
+fn import(directory: &Path, name: &str, trust: &str, file: &str) -> Result<(), HostError> {
     nss(directory, &["-A", "-t", trust, "-n", name, "-i", &path(directory, file)])
 }
 

@@ -4,8 +4,8 @@
 use std::path::Path;
 use std::process::Command;
 
-use super::services::{in_own_unit, run};
-use crate::ports::LogEntry;
+use super::command::{in_own_unit, run};
+use crate::ports::{HostError, LogEntry};
 
 const MODULES: &str = "/usr/share/perl5";
 /// Contains no `$`, which systemd would expand. The message is an argument and never part of the
@@ -13,18 +13,18 @@ const MODULES: &str = "/usr/share/perl5";
 const SCRIPT: &str = "PVE::SafeSyslog::initlog(shift); PVE::Cluster::log_msg(@ARGV)";
 
 /// Writes one entry. A host without the module has no cluster log.
-pub(super) fn write(entry: &LogEntry) -> Result<(), String> {
+pub(super) fn write(entry: &LogEntry) -> Result<(), HostError> {
     if !Path::new(MODULES).join("PVE/Cluster.pm").exists() {
         return Ok(());
     }
     write_with(in_own_unit(Path::new("/usr/bin/perl")), entry)
 }
 
-fn write_with(mut perl: Command, entry: &LogEntry) -> Result<(), String> {
+fn write_with(mut perl: Command, entry: &LogEntry) -> Result<(), HostError> {
     let priority = if entry.is_warning { "warning" } else { "notice" };
     let message = entry.message.replace(char::is_control, " ");
     perl.args(["-MPVE::Cluster", "-e", SCRIPT, "pvecm-agent", priority, "root@pam", &message]);
-    run(perl).map_err(|why| format!("PVE::Cluster::log_msg: {why}"))
+    run(perl).map_err(|error| error.of("PVE::Cluster::log_msg"))
 }
 
 #[cfg(test)]

@@ -20,9 +20,11 @@ use pvecm_core::node::state::{QDEVICE_MODEL, runs_on};
 use rust_corosync::{self as cs, DispatchFlags, TrackFlags, cfg, cmap, cpg, quorum, votequorum};
 use tokio::sync::mpsc::UnboundedSender;
 
+use super::command::run;
 use super::recycled_connection::RecycledConnection;
-use super::services::run;
-use crate::ports::{Corosync, CorosyncError, CorosyncEvent, CorosyncView, DeviceState, Votes};
+use crate::ports::{
+    Corosync, CorosyncError, CorosyncEvent, CorosyncView, DeviceState, HostError, Votes,
+};
 
 /// knet's counters by node and link.
 type Counted = BTreeMap<(NodeId, LinkNumber), Pings>;
@@ -250,14 +252,12 @@ fn on_nodelist(
     notify_loop(CorosyncEvent::Changed);
 }
 
-#[expect(clippy::too_many_arguments, reason = "the library's signature")]
 fn on_message(_: &cpg::Handle, _: String, from: cs::NodeId, _: u32, bytes: &[u8], _: usize) {
     if let Ok(from) = NodeId::try_from(u32::from(from)) {
         notify_loop(CorosyncEvent::Message { from, bytes: bytes.to_vec() });
     }
 }
 
-#[expect(clippy::too_many_arguments, reason = "the library's signature")]
 fn on_group(
     _: &cpg::Handle,
     _: &str,
@@ -495,27 +495,27 @@ impl Corosync for RealCorosync {
     fn send(&self, bytes: &[u8]) -> Result<(), CorosyncError> {
         let group = lock(&GROUP_HANDLE).clone().ok_or(CorosyncError::NotRunning)?;
         cpg::mcast_joined(&group, cpg::Guarantee::TypeAgreed, bytes)
-            .map_err(|error| CorosyncError::Refused(error.to_string()))
+            .map_err(|error| CorosyncError::Refused(error.into()))
     }
 
     fn reload(&self) -> Result<(), CorosyncError> {
         let handle = cfg::initialize(&NO_CALLBACKS).map_err(|_| CorosyncError::NotRunning)?;
-        cfg::reload_cnfig(&handle).map_err(|error| CorosyncError::Refused(error.to_string()))
+        cfg::reload_cnfig(&handle).map_err(|error| CorosyncError::Refused(error.into()))
     }
 
     fn set_expected_votes(&self, votes: u32) -> Result<(), CorosyncError> {
-        clear_qdevice_votes().map_err(|error| CorosyncError::Refused(error.to_string()))?;
+        clear_qdevice_votes().map_err(|error| CorosyncError::Refused(error.into()))?;
         let handle = votequorum::initialize(&NO_VOTE_CALLBACKS);
         let handle = handle.map_err(|_| CorosyncError::NotRunning)?;
         votequorum::set_expected(&handle, votes)
-            .map_err(|error| CorosyncError::Refused(error.to_string()))
+            .map_err(|error| CorosyncError::Refused(error.into()))
     }
 
-    fn check(&self, text: &str) -> Result<(), String> {
-        let mut file = tempfile::NamedTempFile::new().map_err(|error| error.to_string())?;
-        file.write_all(text.as_bytes()).map_err(|error| error.to_string())?;
+    fn check(&self, text: &str) -> Result<(), HostError> {
+        let mut file = tempfile::NamedTempFile::new()?;
+        file.write_all(text.as_bytes())?;
         let mut command = Command::new("corosync");
         command.arg("-c").arg(file.path()).arg("-t");
-        run(command).map_err(|why| format!("corosync rejects the new configuration: {why}"))
+        run(command).map_err(HostError::ConfigRejected)
     }
 }

@@ -3,14 +3,14 @@
 //! and a new guest must not inherit any of this.
 
 use std::collections::BTreeSet;
-use std::fs;
-use std::io;
 use std::path::Path;
+use std::{fs, io};
 
 use pvecm_core::guest_access::without_guests;
 
-use super::disk::read_optional;
-use super::node_references::{append, entries, free_name, take};
+use super::archive::{append, entries, free_name};
+use super::atomic_file::read_optional;
+use super::lock_directory::take;
 use super::pmxcfs::RealPmxcfs;
 use super::vmlist::guest_id;
 

@@ -1,19 +1,19 @@
 //! Reads Proxmox VE's HA status files in /etc/pve, and controls HA through `ha-manager`
 //! (facts/pve.md 7).
 
-use std::fs;
-use std::io;
 use std::path::{Path, PathBuf};
 use std::time::UNIX_EPOCH;
+use std::{fs, io};
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use pvecm_core::ha::HaFiles;
 use pvecm_core::ids::NodeName;
 
-use super::disk::read_optional;
-use super::services::{in_own_unit, is_enabled, run, systemctl_on};
-use crate::ports::HighAvailability;
+use super::atomic_file::read_optional;
+use super::command::{in_own_unit, run};
+use super::services::{is_enabled, systemctl_on};
+use crate::ports::{HighAvailability, HostError};
 
 const TOOL: &str = "/usr/sbin/ha-manager";
 /// A placeholder for a file that exists but cannot be read. It is not valid JSON, so it never
@@ -67,16 +67,16 @@ impl HighAvailability for HaManager {
         }
     }
 
-    fn disarm(&self) -> BoxFuture<'_, Result<(), String>> {
+    fn disarm(&self) -> BoxFuture<'_, Result<(), HostError>> {
         // `freeze` keeps every guest as it is. `ignore` would let administrators move guests.
         async { crm_command(&["disarm-ha", "freeze"]) }.boxed()
     }
 
-    fn arm(&self) -> BoxFuture<'_, Result<(), String>> {
+    fn arm(&self) -> BoxFuture<'_, Result<(), HostError>> {
         async { crm_command(&["arm-ha"]) }.boxed()
     }
 
-    fn stop_daemons(&self) -> BoxFuture<'_, Result<(), String>> {
+    fn stop_daemons(&self) -> BoxFuture<'_, Result<(), HostError>> {
         async {
             for (unit, program) in DAEMONS {
                 if Path::new(program).exists() {
@@ -88,7 +88,7 @@ impl HighAvailability for HaManager {
         .boxed()
     }
 
-    fn start_daemons(&self) -> BoxFuture<'_, Result<(), String>> {
+    fn start_daemons(&self) -> BoxFuture<'_, Result<(), HostError>> {
         async {
             for (unit, _) in DAEMONS.into_iter().rev() {
                 if is_enabled(unit) {
@@ -128,19 +128,21 @@ impl HighAvailability for HaManager {
 }
 
 /// Queues a command for the CRM.
-fn crm_command(arguments: &[&str]) -> Result<(), String> {
+fn crm_command(arguments: &[&str]) -> Result<(), HostError> {
     if !Path::new(TOOL).exists() {
-        return Err("ha-manager is not installed on this host".to_owned());
+        return Err(HostError::HaManagerMissing);
     }
     let mut command = in_own_unit(Path::new(TOOL));
     command.arg("crm-command").args(arguments);
-    run(command).map_err(|why| format!("ha-manager crm-command {}: {why}", arguments.join(" ")))
+    run(command)
+        .map_err(|error| error.of(format!("ha-manager crm-command {}", arguments.join(" "))))
 }
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use pvecm_core::ha::{Ha, HaState};
+
+    use super::*;
 
     #[test]
     fn reads_only_this_hosts_status_files() {

@@ -1,8 +1,13 @@
-//! The directory in /etc/pve that holds Proxmox VE's cluster-wide locks.
+//! Proxmox VE's cluster-wide locks, which are directories in /etc/pve.
 
-use std::fs;
-use std::io;
 use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::{fs, io};
+
+use nix::sys::stat::{UtimensatFlags, utimensat};
+use nix::sys::time::TimeSpec;
+
+use crate::ports::ConfLock;
 
 /// Returns `priv/lock`, and creates it if necessary.
 ///
@@ -32,9 +37,64 @@ pub(super) fn with_path(path: &Path, error: &io::Error) -> io::Error {
     io::Error::new(error.kind(), format!("{}: {error}", path.display()))
 }
 
+/// Takes the lock with this name. If the agent is killed, pmxcfs releases it after two minutes.
+pub(super) fn take(root: &Path, name: &str, timeout_ms: u64) -> io::Result<Box<dyn ConfLock>> {
+    let end = Instant::now() + Duration::from_millis(timeout_ms);
+    let path = lock_directory(root)?.join(name);
+    loop {
+        match fs::create_dir(&path) {
+            Ok(()) => return Ok(Box::new(DirectoryLock(path))),
+            Err(error) if error.kind() == io::ErrorKind::AlreadyExists => ask_for(&path),
+            Err(error) => return Err(with_path(&path, &error)),
+        }
+        if Instant::now() >= end {
+            let held = format!("another program holds Proxmox VE's lock {}", path.display());
+            return Err(io::Error::new(io::ErrorKind::TimedOut, held));
+        }
+        std::thread::sleep(Duration::from_millis(200));
+    }
+}
+
+struct DirectoryLock(PathBuf);
+
+impl ConfLock for DirectoryLock {
+    fn is_own(&self) -> bool {
+        unix_time().is_some_and(|now| keep(&self.0, now))
+    }
+}
+
+impl Drop for DirectoryLock {
+    fn drop(&mut self) {
+        if self.is_own() {
+            let _ = fs::remove_dir(&self.0);
+        }
+    }
+}
+
+const NO_FLAGS: UtimensatFlags = UtimensatFlags::FollowSymlink;
+
+/// Asks pmxcfs to release the lock if it has expired, by `utime(0, 0)`. The call always returns an
+/// error.
+pub(super) fn ask_for(lock: &Path) {
+    let zero = TimeSpec::new(0, 0);
+    let _ = utimensat(nix::fcntl::AT_FDCWD, lock, &zero, &zero, NO_FLAGS);
+}
+
+/// Renews a lock by setting its mtime. pmxcfs refuses if the lock is gone or belongs to another
+/// host.
+pub(super) fn keep(lock: &Path, now: i64) -> bool {
+    let time = TimeSpec::new(now, 0);
+    utimensat(nix::fcntl::AT_FDCWD, lock, &time, &time, NO_FLAGS).is_ok()
+}
+
+/// Seconds since 1970.
+pub(super) fn unix_time() -> Option<i64> {
+    let now = SystemTime::now().duration_since(UNIX_EPOCH).ok()?;
+    i64::try_from(now.as_secs()).ok()
+}
+
 #[cfg(test)]
 mod tests {
-    use super::super::node_references::take;
     use super::super::pmxcfs::RealPmxcfs;
     use super::*;
 

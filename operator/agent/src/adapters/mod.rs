@@ -1,8 +1,12 @@
 //! Implements the host access traits ([`crate::ports`]) for a real host. The implementations do I/O
 //! and make no decisions.
 
+mod archive;
+mod atomic_file;
+mod boot_query;
 mod certificates;
 mod cluster_log;
+mod command;
 mod corosync;
 mod disk;
 mod guest_cleanup;
@@ -28,15 +32,18 @@ mod vmlist;
 use std::sync::Arc;
 
 use crate::ports::Host;
+pub use atomic_file::{FileStore, PublicFile, remove_unfinished, replace_file};
+pub use boot_query::QUESTION;
 pub use certificates::NodeCertificates;
+pub use command::run_within;
 pub use corosync::{RealCorosync, watch};
-pub use disk::{FileStore, PublicFile, RealDisk, remove_unfinished, replace_file};
+pub use disk::RealDisk;
 pub use ha::HaManager;
 pub use network::Interfaces;
 pub use pmxcfs::RealPmxcfs;
 pub use qnetd::Qnetd;
 pub use resolver::resolve;
-pub use services::{Systemd, run_within};
+pub use services::Systemd;
 pub use ssh_keys::NodeTrust;
 pub use start_block::StartBlock;
 pub use system_info::{RealClock, RealSystemInfo, Threads, hostname};

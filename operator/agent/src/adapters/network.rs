@@ -10,7 +10,7 @@ use futures::FutureExt;
 use futures::future::BoxFuture;
 use pvecm_core::link_quality::{Large, Measured};
 
-use crate::ports::{Network, NetworkPath, PathSurvey};
+use crate::ports::{HostError, Network, NetworkPath, PathSurvey};
 
 /// The number of pings per path. With 200, a loss of 5% passes a limit of 1% in only one case out
 /// of 400. Several `ping` processes share them to finish within a second, because one process uses
@@ -43,10 +43,10 @@ impl Network for Interfaces {
         })
     }
 
-    fn answers(&self, at: SocketAddr) -> BoxFuture<'_, Result<(), String>> {
+    fn answers(&self, at: SocketAddr) -> BoxFuture<'_, Result<(), HostError>> {
         async move {
             let connected = TcpStream::connect_timeout(&at, CONNECT_TIMEOUT);
-            connected.map(drop).map_err(|error| error.to_string())
+            connected.map(drop).map_err(HostError::Io)
         }
         .boxed()
     }
@@ -64,7 +64,7 @@ fn joined<T>(thread: ScopedJoinHandle<'_, T>) -> T {
     thread.join().unwrap_or_else(|panic| resume_unwind(panic))
 }
 
-fn measure(path: &NetworkPath<'_>) -> Result<Measured, String> {
+fn measure(path: &NetworkPath<'_>) -> Result<Measured, HostError> {
     let each = (REQUESTS / PINGS).to_string();
     let small = in_parallel(&[path; PINGS as usize], |path| {
         ping(path, &["-i", INTERVAL_SECS, "-c", &each])
@@ -78,9 +78,9 @@ fn measure(path: &NetworkPath<'_>) -> Result<Measured, String> {
     Ok(Measured { sent: REQUESTS, round_trips_us: small, large: Some(large(path)?) })
 }
 
-fn large(path: &NetworkPath<'_>) -> Result<Large, String> {
+fn large(path: &NetworkPath<'_>) -> Result<Large, HostError> {
     let interface = interfaces()?.into_iter().find(|interface| interface.name == path.nic);
-    let interface = interface.ok_or_else(|| format!("the MTU of {} is unknown", path.nic))?;
+    let interface = interface.ok_or_else(|| HostError::UnknownMtu(path.nic.to_owned()))?;
     // The loopback MTU exceeds the maximum size of an IP packet.
     let mtu = interface.mtu.min(u32::from(u16::MAX));
     let passes = |bytes: u32| {
@@ -99,7 +99,7 @@ fn large(path: &NetworkPath<'_>) -> Result<Large, String> {
 }
 
 /// Returns the round-trip times of the replies in microseconds.
-fn ping(path: &NetworkPath<'_>, how: &[&str]) -> Result<Vec<u32>, String> {
+fn ping(path: &NetworkPath<'_>, how: &[&str]) -> Result<Vec<u32>, HostError> {
     // Bind to the address and not to the interface, as corosync does. In a routed mesh, the kernel
     // picks a different interface for each peer.
     let mut ping = Command::new("ping");
@@ -109,7 +109,7 @@ fn ping(path: &NetworkPath<'_>, how: &[&str]) -> Result<Vec<u32>, String> {
     match output.status.code() {
         // Status 1 means that replies are missing.
         Some(0 | 1) => Ok(round_trips(&String::from_utf8_lossy(&output.stdout))),
-        _ => Err(format!("ping from {} failed: {}", path.from, first_error_line(&output))),
+        _ => Err(HostError::Ping { from: path.from, stderr: first_error_line(&output) }),
     }
 }
 
@@ -127,7 +127,7 @@ fn round_trips(printed: &str) -> Vec<u32> {
 /// Probes for a duplicate address (RFC 5227) and returns the MAC address of the other machine.
 /// Replies from this host's other interfaces are ignored. On an interface without ARP, such as a
 /// tunnel, `arping` succeeds without probing.
-fn claimed_by_another(own: &NetworkPath<'_>) -> Result<Option<String>, String> {
+fn claimed_by_another(own: &NetworkPath<'_>) -> Result<Option<String>, HostError> {
     // For IPv6, the kernel runs duplicate address detection itself.
     if own.address.is_ipv6() {
         return Ok(None);
@@ -137,7 +137,10 @@ fn claimed_by_another(own: &NetworkPath<'_>) -> Result<Option<String>, String> {
     let output = run(arping)?;
     // Status 1 means that there was a reply.
     if !matches!(output.status.code(), Some(0 | 1)) {
-        return Err(format!("arping on {} failed: {}", own.nic, first_error_line(&output)));
+        return Err(HostError::Arping {
+            interface: own.nic.to_owned(),
+            stderr: first_error_line(&output),
+        });
     }
     let interfaces = interfaces()?;
     let printed = String::from_utf8_lossy(&output.stdout);
@@ -163,7 +166,7 @@ struct Interface {
     hardware: String,
 }
 
-fn interfaces() -> Result<Vec<Interface>, String> {
+fn interfaces() -> Result<Vec<Interface>, HostError> {
     let mut ip = Command::new("ip");
     ip.args(["-o", "link", "show"]);
     let output = run(ip)?;
@@ -185,11 +188,11 @@ fn parse_interface(line: &str) -> Option<Interface> {
     })
 }
 
-fn run(mut tool: Command) -> Result<Output, String> {
-    let name = tool.get_program().to_string_lossy().into_owned();
+fn run(mut tool: Command) -> Result<Output, HostError> {
+    let program = tool.get_program().to_string_lossy().into_owned();
     // The tools' wording and decimal separator depend on the locale.
     tool.env("LC_ALL", "C").stdin(Stdio::null());
-    tool.output().map_err(|error| format!("cannot run {name}: {error}"))
+    tool.output().map_err(|source| HostError::Spawn { program, source })
 }
 
 fn first_error_line(output: &Output) -> String {
@@ -246,12 +249,13 @@ mod tests {
         let whole = measured.large.unwrap();
         assert_eq!(whole.passes, Some(whole.mtu));
         let elsewhere = "192.0.2.1".parse().unwrap();
-        let nowhere = measure(&NetworkPath { from: elsewhere, ..path }).unwrap_err();
+        let nowhere = measure(&NetworkPath { from: elsewhere, ..path }).unwrap_err().to_string();
         assert!(nowhere.starts_with("ping from 192.0.2.1 failed: "), "{nowhere}");
-        assert_eq!(claimed_by_another(&path), Ok(None), "it has no ARP");
-        let failed = claimed_by_another(&NetworkPath { nic: "missing0", ..path }).unwrap_err();
+        assert_eq!(claimed_by_another(&path).unwrap(), None, "it has no ARP");
+        let failed =
+            claimed_by_another(&NetworkPath { nic: "missing0", ..path }).unwrap_err().to_string();
         assert!(failed.starts_with("arping on missing0 failed: "), "{failed}");
-        let unknown = large(&NetworkPath { nic: "missing0", ..path }).unwrap_err();
+        let unknown = large(&NetworkPath { nic: "missing0", ..path }).unwrap_err().to_string();
         assert_eq!(unknown, "the MTU of missing0 is unknown");
         // In a routed mesh, the peer may be behind another interface with the same address.
         assert!(!ping(&NetworkPath { nic: "missing0", ..path }, &["-c", "1"]).unwrap().is_empty());

@@ -1,27 +1,75 @@
-//! Locks the files in /etc/pve that refer to nodes, and archives the files of removed nodes.
+//! Reads and edits the files in /etc/pve that refer to nodes, and archives the files of removed
+//! nodes.
 
-use std::collections::BTreeSet;
-use std::fs::{self, DirEntry, OpenOptions};
-use std::io::{self, Write};
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant};
+use std::{fs, io};
 
+use futures::FutureExt;
+use futures::future::BoxFuture;
 use pvecm_core::change::Tombstone;
 use pvecm_core::ids::NodeName;
+use pvecm_core::node_settings::SettingKind;
 use pvecm_core::references::ReferenceKind;
 use pvecm_core::root_keys::{Revocation, RootKey, key_digest};
+use serde_json::Value;
 
-use super::disk::read_optional;
+use super::archive::{append, entries, free_name};
+use super::atomic_file::read_optional;
+use super::boot_query::asks_only;
 use super::guest_cleanup::archive_guest_settings;
-use super::lock_directory::{lock_directory, with_path};
-use super::pmxcfs::{RealPmxcfs, ask_for, keep, unix_time};
-use super::vmlist::guest_id;
-use crate::boot_check::QUESTION;
-use crate::ports::ConfLock;
+use super::lock_directory::take;
+use super::pmxcfs::RealPmxcfs;
+use super::vmlist::{self, guest_id};
+use crate::ports::{ConfLock, NodeFiles};
 
 /// The archive for the files of removed nodes. It contains keys, so it is below `priv`, which only
 /// root can read. Proxmox VE ignores unknown names there.
 const ARCHIVE: &str = "priv/pvecm-removed";
+
+impl NodeFiles for RealPmxcfs {
+    fn guests(&self) -> io::Result<BTreeMap<u32, String>> {
+        vmlist::read(self.root())
+    }
+
+    fn node_addresses(&self) -> BTreeMap<String, IpAddr> {
+        let list = self.generated(".members");
+        let nodes = list.as_ref().and_then(|list| list["nodelist"].as_object());
+        let address = |(name, node): (&String, &Value)| {
+            Some((name.clone(), node["ip"].as_str()?.parse::<IpAddr>().ok()?))
+        };
+        nodes.into_iter().flatten().filter_map(address).collect()
+    }
+
+    fn read_references(&self, kind: ReferenceKind) -> io::Result<Option<Vec<u8>>> {
+        read_optional(&self.root().join(kind.file()))
+    }
+
+    fn replace_references(&self, kind: ReferenceKind, bytes: &[u8]) -> io::Result<()> {
+        self.put(&self.root().join(kind.file()), bytes)
+    }
+
+    fn lock_references(
+        &self,
+        kind: ReferenceKind,
+        timeout_ms: u64,
+    ) -> BoxFuture<'_, io::Result<Box<dyn ConfLock>>> {
+        async move { lock(self.root(), kind, timeout_ms) }.boxed()
+    }
+
+    fn read_settings(&self, kind: SettingKind) -> io::Result<Vec<u8>> {
+        Ok(read_optional(&self.root().join(kind.file()))?.unwrap_or_default())
+    }
+
+    fn sweep(&self, gone: &Tombstone, keys: &[RootKey]) -> io::Result<()> {
+        sweep(self, gone, keys)
+    }
+
+    fn archive_other_nodes(&self, peers: &BTreeSet<NodeName>, keys: &[RootKey]) -> io::Result<()> {
+        archive_other_nodes(self, peers, keys)
+    }
+}
 
 /// The name of Proxmox VE's lock on the file with such references. All HA files share one lock.
 const fn lock_name(kind: ReferenceKind) -> &'static str {
@@ -35,46 +83,8 @@ const fn lock_name(kind: ReferenceKind) -> &'static str {
 }
 
 /// Takes Proxmox VE's lock on the file with such references, such as storage.cfg.
-pub(super) fn lock(
-    root: &Path,
-    kind: ReferenceKind,
-    timeout_ms: u64,
-) -> io::Result<Box<dyn ConfLock>> {
+fn lock(root: &Path, kind: ReferenceKind, timeout_ms: u64) -> io::Result<Box<dyn ConfLock>> {
     take(root, lock_name(kind), timeout_ms)
-}
-
-/// Takes the lock with this name. If the agent is killed, pmxcfs releases it after two minutes.
-pub(super) fn take(root: &Path, name: &str, timeout_ms: u64) -> io::Result<Box<dyn ConfLock>> {
-    let end = Instant::now() + Duration::from_millis(timeout_ms);
-    let path = lock_directory(root)?.join(name);
-    loop {
-        match fs::create_dir(&path) {
-            Ok(()) => return Ok(Box::new(DirectoryLock(path))),
-            Err(error) if error.kind() == io::ErrorKind::AlreadyExists => ask_for(&path),
-            Err(error) => return Err(with_path(&path, &error)),
-        }
-        if Instant::now() >= end {
-            let held = format!("another program holds Proxmox VE's lock {}", path.display());
-            return Err(io::Error::new(io::ErrorKind::TimedOut, held));
-        }
-        std::thread::sleep(Duration::from_millis(200));
-    }
-}
-
-struct DirectoryLock(PathBuf);
-
-impl ConfLock for DirectoryLock {
-    fn is_own(&self) -> bool {
-        unix_time().is_some_and(|now| keep(&self.0, now))
-    }
-}
-
-impl Drop for DirectoryLock {
-    fn drop(&mut self) {
-        if self.is_own() {
-            let _ = fs::remove_dir(&self.0);
-        }
-    }
 }
 
 fn node_directory(root: &Path, node: &NodeName) -> PathBuf {
@@ -83,13 +93,13 @@ fn node_directory(root: &Path, node: &NodeName) -> PathBuf {
 
 /// Archives a removed node's SSH keys and directory. The directory goes last, so that its presence
 /// shows that the work is unfinished.
-pub(super) fn sweep(files: &RealPmxcfs, removed: &Tombstone, keys: &[RootKey]) -> io::Result<()> {
-    let Tombstone { name, node_id, keeps_key, lives_alone, .. } = removed;
+fn sweep(files: &RealPmxcfs, removed: &Tombstone, keys: &[RootKey]) -> io::Result<()> {
+    let Tombstone { name, node_id, lives_alone, .. } = removed;
     let archive = files.root().join(ARCHIVE).join(format!("{name}-{node_id}"));
     let guests = if *lives_alone { Guests::Archive } else { Guests::Stay };
     // A node that was removed as dead still has its cluster files. If it boots, it needs its SSH
     // key to ask the members and learn that it was removed.
-    let key = if keeps_key.is_some() { KeyAction::Restrict } else { KeyAction::Remove };
+    let key = if removed.departure().is_dead() { KeyAction::Restrict } else { KeyAction::Remove };
     let revocation = Revocation::of_removed(removed, keys);
     if revocation.is_key_shared() {
         tracing::warn!(
@@ -98,7 +108,7 @@ pub(super) fn sweep(files: &RealPmxcfs, removed: &Tombstone, keys: &[RootKey]) -
              replace that key"
         );
     }
-    archive_node(files, &archive, &Departure { name, guests, key, revocation })
+    archive_node(files, &archive, &ArchivedNode { name, guests, key, revocation })
 }
 
 /// What to do with guest configurations in a directory that is archived.
@@ -121,20 +131,15 @@ enum KeyAction {
 }
 
 /// A node whose files are archived.
-struct Departure<'a> {
+struct ArchivedNode<'a> {
     name: &'a NodeName,
     guests: Guests,
     key: KeyAction,
     revocation: Revocation,
 }
 
-/// The `authorized_keys` options that restrict a key to the boot check's command.
-pub(super) fn asks_only() -> String {
-    format!("restrict,command=\"{QUESTION}\"")
-}
-
-fn archive_node(files: &RealPmxcfs, archive: &Path, node: &Departure<'_>) -> io::Result<()> {
-    let Departure { name, guests, key, .. } = *node;
+fn archive_node(files: &RealPmxcfs, archive: &Path, node: &ArchivedNode<'_>) -> io::Result<()> {
+    let ArchivedNode { name, guests, key, .. } = *node;
     let options = asks_only();
     // Once a new host has taken a dead node's name, only the archived `authorized_keys` shows which
     // restricted key was the dead node's.
@@ -176,7 +181,7 @@ const HA: [&str; 6] =
 
 /// Archives the HA files and all other nodes' files on a host that becomes standalone. Its own
 /// directory is not touched.
-pub(super) fn archive_other_nodes(
+fn archive_other_nodes(
     files: &RealPmxcfs,
     peers: &BTreeSet<NodeName>,
     keys: &[RootKey],
@@ -195,7 +200,8 @@ pub(super) fn archive_other_nodes(
     all.extend(peers.iter().cloned());
     for name in all.iter().filter(|name| name.as_str() != files.hostname()) {
         let revocation = Revocation::of_peer(name.as_str(), files.hostname(), keys);
-        let node = Departure { name, guests: Guests::Archive, key: KeyAction::Remove, revocation };
+        let node =
+            ArchivedNode { name, guests: Guests::Archive, key: KeyAction::Remove, revocation };
         archive_node(files, &archive.join(name.as_str()), &node)?;
     }
     Ok(())
@@ -236,14 +242,6 @@ fn archive_lines(
     files.put(&path, &kept)
 }
 
-/// Appends to a file in the archive and syncs it.
-pub(super) fn append(archive: &Path, name: &str, bytes: &[u8]) -> io::Result<()> {
-    fs::create_dir_all(archive)?;
-    let mut file = OpenOptions::new().create(true).append(true).open(archive.join(name))?;
-    file.write_all(bytes)?;
-    file.sync_all()
-}
-
 /// Moves a directory file by file, because pmxcfs cannot rename a non-empty directory
 /// (facts/pmxcfs.md 3). Fails on a guest configuration that has to stay.
 fn move_directory(from: &Path, to: &Path, guests: Guests) -> io::Result<()> {
@@ -264,27 +262,11 @@ fn move_directory(from: &Path, to: &Path, guests: Guests) -> io::Result<()> {
     fs::remove_dir(from)
 }
 
-/// Returns the path, with a number appended if needed, so that no archived file is overwritten.
-pub(super) fn free_name(path: &Path) -> PathBuf {
-    let numbered = |number: u32| path.with_added_extension(number.to_string());
-    let names = std::iter::once(path.to_owned()).chain((1..).map(numbered));
-    names.into_iter().find(|name| !name.exists()).unwrap_or_else(|| path.to_owned())
-}
-
-/// Lists a directory. A missing one counts as empty.
-pub(super) fn entries(directory: &Path) -> io::Result<Vec<DirEntry>> {
-    match fs::read_dir(directory) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Vec::new()),
-        entries => entries?.collect(),
-    }
-}
-
 #[cfg(test)]
 pub(super) mod tests {
     use tempfile::TempDir;
 
     use super::*;
-    use crate::ports::NodeFiles;
 
     /// Creates these files in a temporary directory that stands in for n1's /etc/pve.
     pub(in crate::adapters) fn files(texts: &[(&str, &str)]) -> (TempDir, RealPmxcfs) {
@@ -320,6 +302,20 @@ pub(super) mod tests {
         let node_id = 4.try_into().unwrap();
         let (name, machine_id, keeps_key) = ("n4".parse().unwrap(), None, None);
         Tombstone { name, node_id, machine_id, keeps_key, lives_alone: false }
+    }
+
+    #[test]
+    fn node_without_an_address_is_omitted() {
+        let directory = tempfile::tempdir().unwrap();
+        let real = RealPmxcfs::new(directory.path(), "n1".to_owned());
+        assert_eq!(real.node_addresses(), BTreeMap::new());
+        let generated = r#"{"nodename": "n1", "version": 5, "nodelist": {
+            "n1": {"id": 1, "online": 1, "ip": "10.0.0.1"}, "n2": {"id": 2, "online": 0},
+            "n3": {"id": 3, "online": 1, "ip": "fd00::3"}}}"#;
+        fs::write(directory.path().join(".members"), generated).unwrap();
+        let nodes = [("n1", "10.0.0.1"), ("n3", "fd00::3")];
+        let nodes = nodes.map(|(name, address)| (name.to_owned(), address.parse().unwrap()));
+        assert_eq!(real.node_addresses(), nodes.into());
     }
 
     #[test]

@@ -1,31 +1,23 @@
 //! Accesses /etc/pve through the file system, following pmxcfs's rules for writes and locks
 //! (facts/pmxcfs.md).
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
 use std::io::{self, Write};
-use std::net::IpAddr;
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, Instant};
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use nix::fcntl::{Flock, FlockArg};
-use nix::sys::stat::{UtimensatFlags, utimensat};
-use nix::sys::time::TimeSpec;
-use pvecm_core::change::Tombstone;
-use pvecm_core::ids::NodeName;
 use pvecm_core::node_settings::SettingKind;
 use pvecm_core::references::ReferenceKind;
-use pvecm_core::root_keys::RootKey;
 use serde_json::Value;
 
-use super::disk::read_optional;
-use super::lock_directory::{lock_directory, with_path};
-use super::node_references;
+use super::atomic_file::read_optional;
+use super::lock_directory::{ask_for, keep, lock_directory, take, unix_time, with_path};
 use crate::STATE_FOLDER;
-use crate::ports::{ConfLock, DatacenterFile, LogEntry, NodeFiles, Pmxcfs};
+use crate::ports::{ConfLock, DatacenterFile, HostError, LogEntry, Pmxcfs};
 
 const DATACENTER: &str = "datacenter.cfg";
 /// The lock under which Proxmox VE writes datacenter.cfg (facts/pve.md 6.1).
@@ -55,7 +47,7 @@ impl RealPmxcfs {
     }
 
     /// Reads one of the JSON files that pmxcfs generates.
-    fn generated(&self, name: &str) -> Option<Value> {
+    pub(super) fn generated(&self, name: &str) -> Option<Value> {
         serde_json::from_str(&fs::read_to_string(self.root.join(name)).ok()?).ok()
     }
 
@@ -156,7 +148,7 @@ impl Pmxcfs for RealPmxcfs {
         self.note.exists()
     }
 
-    fn log(&self, entry: &LogEntry) -> Result<(), String> {
+    fn log(&self, entry: &LogEntry) -> Result<(), HostError> {
         super::cluster_log::write(entry)
     }
 }
@@ -171,73 +163,8 @@ impl DatacenterFile for RealPmxcfs {
     }
 
     fn lock_datacenter(&self, timeout_ms: u64) -> BoxFuture<'_, io::Result<Box<dyn ConfLock>>> {
-        async move { node_references::take(&self.root, DATACENTER_LOCK, timeout_ms) }.boxed()
+        async move { take(&self.root, DATACENTER_LOCK, timeout_ms) }.boxed()
     }
-}
-
-impl NodeFiles for RealPmxcfs {
-    fn guests(&self) -> io::Result<BTreeMap<u32, String>> {
-        super::vmlist::read(&self.root)
-    }
-
-    fn node_addresses(&self) -> BTreeMap<String, IpAddr> {
-        let list = self.generated(".members");
-        let nodes = list.as_ref().and_then(|list| list["nodelist"].as_object());
-        let address = |(name, node): (&String, &Value)| {
-            Some((name.clone(), node["ip"].as_str()?.parse::<IpAddr>().ok()?))
-        };
-        nodes.into_iter().flatten().filter_map(address).collect()
-    }
-
-    fn read_references(&self, kind: ReferenceKind) -> io::Result<Option<Vec<u8>>> {
-        read_optional(&self.root.join(kind.file()))
-    }
-
-    fn replace_references(&self, kind: ReferenceKind, bytes: &[u8]) -> io::Result<()> {
-        self.put(&self.root.join(kind.file()), bytes)
-    }
-
-    fn lock_references(
-        &self,
-        kind: ReferenceKind,
-        timeout_ms: u64,
-    ) -> BoxFuture<'_, io::Result<Box<dyn ConfLock>>> {
-        async move { node_references::lock(&self.root, kind, timeout_ms) }.boxed()
-    }
-
-    fn read_settings(&self, kind: SettingKind) -> io::Result<Vec<u8>> {
-        Ok(read_optional(&self.root.join(kind.file()))?.unwrap_or_default())
-    }
-
-    fn sweep(&self, gone: &Tombstone, keys: &[RootKey]) -> io::Result<()> {
-        node_references::sweep(self, gone, keys)
-    }
-
-    fn archive_other_nodes(&self, peers: &BTreeSet<NodeName>, keys: &[RootKey]) -> io::Result<()> {
-        node_references::archive_other_nodes(self, peers, keys)
-    }
-}
-
-const NO_FLAGS: UtimensatFlags = UtimensatFlags::FollowSymlink;
-
-/// Asks pmxcfs to release the lock if it has expired, by `utime(0, 0)`. The call always returns an
-/// error.
-pub(super) fn ask_for(lock: &Path) {
-    let zero = TimeSpec::new(0, 0);
-    let _ = utimensat(nix::fcntl::AT_FDCWD, lock, &zero, &zero, NO_FLAGS);
-}
-
-/// Renews a lock by setting its mtime. pmxcfs refuses if the lock is gone or belongs to another
-/// host.
-pub(super) fn keep(lock: &Path, now: i64) -> bool {
-    let time = TimeSpec::new(now, 0);
-    utimensat(nix::fcntl::AT_FDCWD, lock, &time, &time, NO_FLAGS).is_ok()
-}
-
-/// Seconds since 1970.
-pub(super) fn unix_time() -> Option<i64> {
-    let now = SystemTime::now().duration_since(UNIX_EPOCH).ok()?;
-    i64::try_from(now.as_secs()).ok()
 }
 
 /// Takes the host-local lock that `pvecm` also uses.
@@ -339,20 +266,6 @@ impl Drop for HeldLock {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn node_without_an_address_is_omitted() {
-        let directory = tempfile::tempdir().unwrap();
-        let real = RealPmxcfs::new(directory.path(), "n1".to_owned());
-        assert_eq!(real.node_addresses(), BTreeMap::new());
-        let generated = r#"{"nodename": "n1", "version": 5, "nodelist": {
-            "n1": {"id": 1, "online": 1, "ip": "10.0.0.1"}, "n2": {"id": 2, "online": 0},
-            "n3": {"id": 3, "online": 1, "ip": "fd00::3"}}}"#;
-        fs::write(directory.path().join(".members"), generated).unwrap();
-        let nodes = [("n1", "10.0.0.1"), ("n3", "fd00::3")];
-        let nodes = nodes.map(|(name, address)| (name.to_owned(), address.parse().unwrap()));
-        assert_eq!(real.node_addresses(), nodes.into());
-    }
 
     #[test]
     fn recognises_only_its_own_lock_after_a_crash() {

@@ -16,10 +16,10 @@ use pvecm_core::ids::ClusterName;
 use x509_cert::Certificate;
 use x509_cert::request::CertReq;
 
+use super::command::{run, run_within};
 use super::nss::{Folders, certutil};
-use super::services::{run, run_within};
 use crate::certificate::{answers, asks_for, opens, to_der, to_pem};
-use crate::ports::{QnetdClients, QnetdServer};
+use crate::ports::{FileOperation, HostError, QnetdClients, QnetdServer};
 
 const DATABASE: &str = "/etc/corosync/qnetd/nssdb";
 /// The daemon's PID file.
@@ -58,13 +58,13 @@ impl QnetdServer for Qnetd {
         Some(listed(response.strip_prefix("OK\n")?))
     }
 
-    fn initialise(&self) -> BoxFuture<'_, Result<(), String>> {
+    fn initialise(&self) -> BoxFuture<'_, Result<(), HostError>> {
         async { initialise() }.boxed()
     }
 
-    fn sign(&self, cluster: &ClusterName, request: &str) -> Result<String, String> {
+    fn sign(&self, cluster: &ClusterName, request: &str) -> Result<String, HostError> {
         asks_for(request, cluster)?;
-        let authority = self.authority().ok_or("QNetd has no CA certificate yet")?;
+        let authority = self.authority().ok_or(HostError::NoAuthority)?;
         let certificate = sign(cluster, request)?;
         // The tool uses one output file per cluster, and an administrator may sign at the same
         // time.
@@ -72,37 +72,35 @@ impl QnetdServer for Qnetd {
         Ok(certificate)
     }
 
-    fn refuse(&self, cluster: &ClusterName, certificate: &str) -> Result<(), String> {
-        let authority = self.authority().ok_or("QNetd has no CA certificate yet")?;
+    fn refuse(&self, cluster: &ClusterName, certificate: &str) -> Result<(), HostError> {
+        let authority = self.authority().ok_or(HostError::NoAuthority)?;
         if opens(certificate, cluster, &authority)? { refuse(cluster, certificate) } else { Ok(()) }
     }
 }
 
 /// Marks a certificate as distrusted. No restart is needed, because the daemon reads its database
 /// for each connection.
-fn refuse(cluster: &ClusterName, certificate: &str) -> Result<(), String> {
-    let describe = |error: io::Error| {
-        format!("cannot write a temporary certificate file for certutil: {error}")
-    };
-    let file = tempfile::NamedTempFile::new().map_err(describe)?;
+fn refuse(cluster: &ClusterName, certificate: &str) -> Result<(), HostError> {
+    let describe = FileOperation::Write.of("a temporary certificate file for certutil");
+    let file = tempfile::NamedTempFile::new().map_err(&describe)?;
     fs::write(file.path(), to_der::<Certificate>(certificate)?).map_err(describe)?;
     let mut command = certutil(Path::new(DATABASE));
     // `p` means prohibited, for every usage. A cluster's certificates share a subject, and so a
     // nickname.
     command.args(["-A", "-t", "p,p,p", "-n", &format!("gone from {cluster}"), "-i"]);
     command.arg(file.path());
-    run(command).map_err(|why| format!("certutil -A: {why}"))
+    run(command).map_err(|error| error.of("certutil -A"))
 }
 
-fn sign(cluster: &ClusterName, request: &str) -> Result<String, String> {
-    let describe = |error: io::Error| format!("cannot exchange files with {TOOL}: {error}");
+fn sign(cluster: &ClusterName, request: &str) -> Result<String, HostError> {
+    let describe = HostError::SigningFiles;
     let file = tempfile::NamedTempFile::new().map_err(describe)?;
     fs::write(file.path(), to_der::<CertReq>(request)?).map_err(describe)?;
     let mut command = Command::new(TOOL);
     command.arg("-s").arg("-c").arg(file.path()).args(["-n", cluster.as_str()]);
-    run_within(command, SIGN_TIMEOUT).map_err(|why| format!("{TOOL} -s: {why}"))?;
+    run_within(command, SIGN_TIMEOUT).map_err(|error| error.of(format!("{TOOL} -s")))?;
     let signed = fs::read(format!("{DATABASE}/cluster-{cluster}.crt")).map_err(describe)?;
-    to_pem::<Certificate>(&signed)
+    Ok(to_pem::<Certificate>(&signed)?)
 }
 
 /// Queries the control socket like `corosync-qnetd-tool`. This runs every few seconds, so it avoids
@@ -138,15 +136,16 @@ fn listed(response: &str) -> QnetdClients {
 
 /// Creates the CA. The tool makes root the owner, so the daemon's group is then given access, as
 /// Debian's package does.
-fn initialise() -> Result<(), String> {
+fn initialise() -> Result<(), HostError> {
     let mut command = Command::new(TOOL);
     command.args(["-i", "-G"]);
-    run(command).map_err(|why| format!("{TOOL} -i: {why}"))?;
-    let group = Group::from_name(GROUP).map_err(|error| error.to_string())?;
-    let group = group.ok_or_else(|| format!("the group {GROUP} does not exist"))?;
+    run(command).map_err(|error| error.of(format!("{TOOL} -i")))?;
+    let group = Group::from_name(GROUP)?;
+    let group = group.ok_or(HostError::MissingGroup(GROUP))?;
     for name in ["", "/cert9.db", "/key4.db"] {
         let path = format!("{DATABASE}{name}");
-        chown(&path, None, Some(group.gid.as_raw())).map_err(|error| format!("{path}: {error}"))?;
+        chown(&path, None, Some(group.gid.as_raw()))
+            .map_err(|source| HostError::Chown { path: path.into(), source })?;
     }
     Ok(())
 }

@@ -1,19 +1,18 @@
 //! Controls systemd through `systemctl`. An idle agent starts no process.
 
 use std::path::Path;
-use std::process::{Command, Stdio};
+use std::process::Command;
 use std::time::{Duration, Instant};
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
-use pvecm_core::boot_check::{Idle, outrun};
 use pvecm_core::conf::Document;
+use pvecm_core::node::boot_check::{Idle, outrun};
 
+use super::command::{TIMEOUT, run};
 use super::disk::RealDisk;
 use super::start_block::StartBlock;
-use crate::ports::{BlockRecord as _, Disk as _, DiskFile, Services, Unit};
-
-const TIMEOUT: Duration = Duration::from_secs(45);
+use crate::ports::{BlockRecord as _, Disk as _, DiskFile, HostError, Services, Unit};
 
 /// The PID file of pmxcfs.
 const PID_FILE: &str = "/run/pve-cluster.pid";
@@ -26,7 +25,7 @@ const WANTS_DIRECTORY: &str = "/etc/systemd/system/multi-user.target.wants";
 pub struct Systemd;
 
 impl Services for Systemd {
-    fn start(&self, unit: Unit) -> BoxFuture<'_, Result<(), String>> {
+    fn start(&self, unit: Unit) -> BoxFuture<'_, Result<(), HostError>> {
         async move {
             // systemd refuses to start a unit that has hit its start limit.
             let _ = systemctl("reset-failed", unit);
@@ -35,15 +34,15 @@ impl Services for Systemd {
         .boxed()
     }
 
-    fn stop(&self, unit: Unit) -> BoxFuture<'_, Result<(), String>> {
+    fn stop(&self, unit: Unit) -> BoxFuture<'_, Result<(), HostError>> {
         async move { systemctl("stop", unit) }.boxed()
     }
 
-    fn enable(&self, unit: Unit) -> BoxFuture<'_, Result<(), String>> {
+    fn enable(&self, unit: Unit) -> BoxFuture<'_, Result<(), HostError>> {
         async move { systemctl("enable", unit) }.boxed()
     }
 
-    fn disable(&self, unit: Unit) -> BoxFuture<'_, Result<(), String>> {
+    fn disable(&self, unit: Unit) -> BoxFuture<'_, Result<(), HostError>> {
         async move { systemctl("disable", unit) }.boxed()
     }
 
@@ -51,16 +50,16 @@ impl Services for Systemd {
         is_enabled(name(unit))
     }
 
-    fn start_local_pmxcfs(&self) -> BoxFuture<'_, Result<(), String>> {
+    fn start_local_pmxcfs(&self) -> BoxFuture<'_, Result<(), HostError>> {
         // Use a separate unit. The agent's sandbox forbids mounts, and would hide them from the
         // host.
         let mut command = Command::new("systemd-run");
         command.args(["--quiet", "--collect", "--service-type=forking"]);
         command.arg(format!("--property=PIDFile={PID_FILE}")).args(["pmxcfs", "-l"]);
-        async move { run(command) }.boxed()
+        async move { Ok(run(command)?) }.boxed()
     }
 
-    fn stop_local_pmxcfs(&self) -> BoxFuture<'_, Result<(), String>> {
+    fn stop_local_pmxcfs(&self) -> BoxFuture<'_, Result<(), HostError>> {
         async move { stop_pmxcfs() }.boxed()
     }
 
@@ -93,15 +92,15 @@ fn journalctl(arguments: &[&str]) -> Option<String> {
     String::from_utf8(output.stdout).ok()
 }
 
-fn stop_pmxcfs() -> Result<(), String> {
-    let text = std::fs::read_to_string(PID_FILE).map_err(|error| error.to_string())?;
-    let pid: i32 = text.trim().parse().map_err(|_| format!("{PID_FILE} does not contain a PID"))?;
+fn stop_pmxcfs() -> Result<(), HostError> {
+    let text = std::fs::read_to_string(PID_FILE)?;
+    let pid: i32 = text.trim().parse().map_err(|_| HostError::InvalidPidFile(PID_FILE))?;
     let pid = nix::unistd::Pid::from_raw(pid);
-    nix::sys::signal::kill(pid, nix::sys::signal::SIGTERM).map_err(|e| e.to_string())?;
+    nix::sys::signal::kill(pid, nix::sys::signal::SIGTERM)?;
     let end = Instant::now() + TIMEOUT;
     while nix::sys::signal::kill(pid, None).is_ok() {
         if Instant::now() >= end {
-            return Err("timed out waiting for pmxcfs to exit".to_owned());
+            return Err(HostError::PmxcfsStillRuns);
         }
         std::thread::sleep(Duration::from_millis(20));
     }
@@ -118,7 +117,7 @@ const fn name(unit: Unit) -> &'static str {
     }
 }
 
-fn systemctl(verb: &str, unit: Unit) -> Result<(), String> {
+fn systemctl(verb: &str, unit: Unit) -> Result<(), HostError> {
     systemctl_on(verb, name(unit))
 }
 
@@ -128,84 +127,8 @@ pub(super) fn is_enabled(name: &str) -> bool {
 }
 
 /// Runs `systemctl` on the unit of this name.
-pub(super) fn systemctl_on(verb: &str, name: &str) -> Result<(), String> {
+pub(super) fn systemctl_on(verb: &str, name: &str) -> Result<(), HostError> {
     let mut command = Command::new("systemctl");
     command.args(["--quiet", "--no-ask-password", verb, name]);
-    run(command).map_err(|why| format!("systemctl {verb} {name}: {why}"))
-}
-
-/// Builds a command that runs a Proxmox VE tool in a transient unit. These tools exceed the memory
-/// limit of the agent's unit.
-pub(super) fn in_own_unit(program: &Path) -> Command {
-    let mut command = Command::new("systemd-run");
-    command.args(["--quiet", "--collect", "--wait", "--pipe"]).arg(program);
-    command
-}
-
-/// Runs a short command to completion. The error contains the cause from its stderr.
-pub(super) fn run(command: Command) -> Result<(), String> {
-    run_within(command, TIMEOUT)
-}
-
-/// Runs a command to completion with this timeout. The error contains the cause from its stderr.
-pub fn run_within(mut command: Command, timeout: Duration) -> Result<(), String> {
-    let spawned = command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::piped()).spawn();
-    let mut child = spawned.map_err(|error| error.to_string())?;
-    let end = Instant::now() + timeout;
-    loop {
-        match child.try_wait().map_err(|error| error.to_string())? {
-            Some(status) if status.success() => return Ok(()),
-            Some(status) => return Err(format!("{status}{}", stderr_cause(&mut child))),
-            None if Instant::now() >= end => {
-                // This kills only the client. A job that it queued in systemd continues.
-                let _ = child.kill();
-                let _ = child.wait();
-                return Err(format!("timed out after {} s", timeout.as_secs()));
-            }
-            None => std::thread::sleep(Duration::from_millis(10)),
-        }
-    }
-}
-
-fn stderr_cause(child: &mut std::process::Child) -> String {
-    let text = child.stderr.take().and_then(|pipe| std::io::read_to_string(pipe).ok());
-    let text = text.unwrap_or_default();
-    cause(&text).map(|line| format!(": {line}")).unwrap_or_default()
-}
-
-/// The line of a program's error output that names the cause. Most programs print it last. corosync
-/// prints it as its first error, and ends with a line that only gives its exit status.
-fn cause(output: &str) -> Option<&str> {
-    let mut lines = output.lines().map(str::trim).filter(|line| !line.is_empty());
-    let mut errors = lines.clone().filter_map(|line| line.split_once(" error   ["));
-    let logged = errors.find_map(|(_time, rest)| Some(rest.split_once("] ")?.1));
-    logged.or_else(|| lines.next_back())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn failure(stderr: &str) -> String {
-        let mut command = Command::new("sh");
-        command.args(["-c", r#"printf %s "$0" >&2; exit 8"#, stderr]);
-        run(command).unwrap_err()
-    }
-
-    #[test]
-    fn a_failure_of_corosync_is_reported_with_its_first_error() {
-        let stderr = "\
-Dec 26 01:07:21.945 notice  [MAIN  ] Corosync Cluster Engine starting up
-Dec 26 01:07:21.946 error   [MAIN  ] failed to parse bindnet address '2001:db8::2'
-Dec 26 01:07:21.958 error   [MAIN  ] Corosync Cluster Engine exiting with status 8 at main.c:1417.
-";
-        let cause = "failed to parse bindnet address '2001:db8::2'";
-        assert_eq!(failure(stderr), format!("exit status: 8: {cause}"));
-    }
-
-    #[test]
-    fn a_failure_of_another_program_is_reported_with_its_last_line() {
-        assert_eq!(failure("working\nno such unit\n\n"), "exit status: 8: no such unit");
-        assert_eq!(failure(""), "exit status: 8");
-    }
+    run(command).map_err(|error| error.of(format!("systemctl {verb} {name}")))
 }

@@ -9,17 +9,16 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
-use anyhow::{Context, Result, ensure};
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use pvecm_core::ids::Digest;
 use pvecm_core::root_keys::{Revocation, RootKey, key_data, key_digest};
 
-use super::disk::read_optional;
-use super::node_references::asks_only;
+use super::atomic_file::read_optional;
+use super::boot_query::asks_only;
+use super::command::{in_own_unit, run, run_within};
 use super::pmxcfs::RealPmxcfs;
-use super::services::{in_own_unit, run, run_within};
-use crate::ports::{Arrival, SshTrust};
+use crate::ports::{Arrival, FileOperation, HostError, SshTrust};
 
 /// The timeout for `pvecm updatecerts`, which gives up by itself after 80 s (facts/pve.md 1.10).
 const UPDATE_TIMEOUT: Duration = Duration::from_secs(90);
@@ -61,15 +60,14 @@ impl NodeTrust {
     }
 
     /// This host's line for `ssh_known_hosts`. `pvecm` writes it without a newline.
-    fn known_hosts_line(&self) -> Result<String> {
+    fn known_hosts_line(&self) -> Result<String, HostError> {
         let key = read(&self.machine_key)?;
         let mut words = key.split_whitespace();
-        let (kind, body) =
-            words.next().zip(words.next()).context("cannot parse the SSH host key")?;
+        let (kind, body) = words.next().zip(words.next()).ok_or(HostError::InvalidHostKey)?;
         Ok(format!("{} {kind} {body}\n", self.cluster.hostname()))
     }
 
-    fn check(&self) -> Result<bool> {
+    fn check(&self) -> Result<bool, HostError> {
         let root = read(&self.ssh.join("id_rsa.pub"))?;
         let authorized = text(read_optional(&self.authorized())?)?;
         let known = text(read_optional(&self.known())?)?;
@@ -81,7 +79,7 @@ impl NodeTrust {
 
     /// Removes this host's `authorized_keys` entry with a forced command, left from when the host
     /// was removed as dead. `pvecm` compares only the key data and would keep the restriction.
-    fn lift_restriction(&self) -> Result<()> {
+    fn lift_restriction(&self) -> Result<(), HostError> {
         let authorized = text(read_optional(&self.authorized())?)?;
         let root = text(read_optional(&self.ssh.join("id_rsa.pub"))?)?;
         write_if_changed(
@@ -93,7 +91,7 @@ impl NodeTrust {
 
     /// Sets up the keys on a host without `pvecm`. Certificates are skipped, because the daemons
     /// that need them are missing too.
-    fn without_pvecm(&self) -> Result<()> {
+    fn without_pvecm(&self) -> Result<(), HostError> {
         let key = self.ssh.join("id_rsa");
         let public = self.ssh.join("id_rsa.pub");
         fs::create_dir_all(&self.ssh)?;
@@ -102,7 +100,7 @@ impl NodeTrust {
             let comment = format!("root@{}", self.cluster.hostname());
             keygen.args(["-q", "-t", "rsa", "-b", "4096", "-N", "", "-C", &comment, "-f"]);
             keygen.arg(key);
-            run(keygen).map_err(|why| anyhow::anyhow!("ssh-keygen: {why}"))?;
+            run(keygen).map_err(|error| error.of("ssh-keygen"))?;
         }
         let mut keys = text(read_optional(&self.authorized())?)?;
         let linked = fs::read_link(self.own()).is_ok_and(|target| target == self.authorized());
@@ -133,24 +131,20 @@ impl NodeTrust {
 
     /// Runs `pvecm updatecerts`. After a join, `--force` replaces the host's old certificates with
     /// ones from the cluster's CA.
-    fn with_pvecm(&self, arrival: Arrival) -> Result<()> {
+    fn with_pvecm(&self, arrival: Arrival) -> Result<(), HostError> {
         let mut update = (self.begin)(&self.tool);
         update.arg("updatecerts");
         if arrival == Arrival::Joined {
             update.arg("--force");
         }
-        run_within(update, UPDATE_TIMEOUT)
-            .map_err(|why| anyhow::anyhow!("pvecm updatecerts: {why}"))?;
+        run_within(update, UPDATE_TIMEOUT).map_err(|error| error.of("pvecm updatecerts"))?;
         // Before pve-cluster 8.0.6, the tool writes the host key only to priv/known_hosts.
         if read_optional(&self.known())?.is_none() {
             write_if_changed(&self.cluster, &self.known(), &self.known_hosts_line()?)?;
         }
-        let certificate = self.certificate();
-        ensure!(
-            self.has_certificate(),
-            "pvecm updatecerts did not create {}",
-            certificate.display()
-        );
+        if !self.has_certificate() {
+            return Err(HostError::NodeCertificateMissing(self.certificate()));
+        }
         Ok(())
     }
 
@@ -170,23 +164,22 @@ impl SshTrust for NodeTrust {
         self.check().unwrap_or(false) && (!self.tool.exists() || self.has_certificate())
     }
 
-    fn share(&self, arrival: Arrival) -> BoxFuture<'_, Result<(), String>> {
-        let done = move || {
+    fn share(&self, arrival: Arrival) -> BoxFuture<'_, Result<(), HostError>> {
+        async move {
             self.lift_restriction()?;
             if self.tool.exists() { self.with_pvecm(arrival) } else { self.without_pvecm() }?;
-            ensure!(self.check()?, "this host's SSH keys are still missing from /etc/pve");
-            Ok(())
-        };
-        async move { done().map_err(|error: anyhow::Error| format!("{error:#}")) }.boxed()
+            if self.check()? { Ok(()) } else { Err(HostError::KeysStillMissing) }
+        }
+        .boxed()
     }
 
-    fn reload_daemons(&self) -> Result<(), String> {
+    fn reload_daemons(&self) -> Result<(), HostError> {
         if !self.tool.exists() {
             return Ok(());
         }
         let mut daemons = Command::new("systemctl");
         daemons.args(["--no-block", "reload-or-restart", "pvedaemon", "pveproxy"]);
-        run(daemons).map_err(|why| format!("systemctl reload-or-restart pvedaemon pveproxy: {why}"))
+        run(daemons).map_err(|error| error.of("systemctl reload-or-restart pvedaemon pveproxy"))
     }
 
     fn root_key(&self) -> Option<Digest> {
@@ -253,22 +246,20 @@ fn merged(keys: &str, more: &str) -> String {
 }
 
 /// Writes a file only if it differs, because each write is replicated to every node.
-fn write_if_changed(cluster: &RealPmxcfs, path: &Path, contents: &str) -> Result<()> {
+fn write_if_changed(cluster: &RealPmxcfs, path: &Path, contents: &str) -> Result<(), HostError> {
     if text(read_optional(path)?)? == contents {
         return Ok(());
     }
     fs::create_dir_all(path.parent().unwrap_or(path))?;
-    cluster
-        .put(path, contents.as_bytes())
-        .with_context(|| format!("cannot write {}", path.display()))
+    cluster.put(path, contents.as_bytes()).map_err(FileOperation::Write.of(path.display()))
 }
 
-fn read(path: &Path) -> Result<String> {
-    fs::read_to_string(path).with_context(|| format!("cannot read {}", path.display()))
+fn read(path: &Path) -> Result<String, HostError> {
+    fs::read_to_string(path).map_err(FileOperation::Read.of(path.display()))
 }
 
-fn text(bytes: Option<Vec<u8>>) -> Result<String> {
-    String::from_utf8(bytes.unwrap_or_default()).context("an SSH key file is not valid UTF-8")
+fn text(bytes: Option<Vec<u8>>) -> Result<String, HostError> {
+    String::from_utf8(bytes.unwrap_or_default()).map_err(HostError::KeyFileNotUtf8)
 }
 
 #[cfg(test)]
@@ -291,7 +282,7 @@ mod tests {
         trust
     }
 
-    fn share(trust: &NodeTrust, arrival: Arrival) -> Result<(), String> {
+    fn share(trust: &NodeTrust, arrival: Arrival) -> Result<(), HostError> {
         futures::executor::block_on(trust.share(arrival))
     }
 
@@ -422,7 +413,7 @@ mod tests {
         share(&machine(root.path()), Arrival::Joined).unwrap();
         let trust = with_tool(root.path(), "true");
         assert!(!trust.is_shared());
-        let error = share(&trust, Arrival::Joined).unwrap_err();
+        let error = share(&trust, Arrival::Joined).unwrap_err().to_string();
         assert!(error.ends_with("nodes/n2/pve-ssl.pem"), "{error}");
         write_certificate(root.path(), "");
         assert!(!trust.is_shared());
@@ -436,7 +427,7 @@ mod tests {
         let arguments = root.path().join("said");
         let trust =
             with_tool(root.path(), &format!("echo \"$@\" >>{}\nexit 3", arguments.display()));
-        let refused = share(&trust, Arrival::Joined).unwrap_err();
+        let refused = share(&trust, Arrival::Joined).unwrap_err().to_string();
         assert!(refused.starts_with("pvecm updatecerts: exit status: 3"), "{refused}");
         share(&trust, Arrival::Formed).unwrap_err();
         assert_eq!(fs::read_to_string(arguments).unwrap(), "updatecerts --force\nupdatecerts\n");

@@ -5,10 +5,10 @@
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use pvecm_core::boot_check::Held;
 use pvecm_core::conf::Document;
+use pvecm_core::node::boot_check::Held;
 
-use super::disk::replace_file;
+use super::atomic_file::replace_file;
 use crate::STATE_FOLDER;
 use crate::ports::BlockRecord;
 

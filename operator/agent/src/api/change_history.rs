@@ -5,7 +5,7 @@ use std::path::Path;
 
 use kube::Api;
 use kube::api::ListParams;
-use pvecm_core::boot_check::{Said, Weight};
+use pvecm_core::node::boot_check::{Said, Weight};
 use pvecm_crds::convert::was_in_force;
 use pvecm_crds::decode::{self, Decoded};
 use pvecm_crds::{PveChange, PveHost};

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
-use pvecm_core::boot_check::Weight;
+use pvecm_core::node::boot_check::Weight;
 use tokio::time::{Instant, sleep};
 
 use super::*;

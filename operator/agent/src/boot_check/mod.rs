@@ -18,9 +18,8 @@ use std::time::Duration;
 
 use anyhow::Context;
 use futures::{Stream, StreamExt};
-use pvecm_core::boot_check::{Own, Peer, Said, Verdict, Weight};
+use pvecm_core::node::boot_check::{Own, Peer, Said, Verdict, Weight};
 
-pub use peers::QUESTION;
 pub use retry::{NoAnswer, Sources, answers};
 
 use crate::adapters::{FileStore, StartBlock};
@@ -28,8 +27,6 @@ use crate::ledger_file::LedgerFile;
 use crate::ports::{BlockRecord, DiskFile, Host};
 use crate::{STATE_FOLDER, api};
 
-/// How long the others are asked once a ring interface has carrier.
-const ASK: Duration = Duration::from_millis(9_500);
 /// The longest wait for carrier. A bond with slow LACP needs up to 30 s.
 const CARRIER: Duration = Duration::from_secs(30);
 const CARRIER_POLL: Duration = Duration::from_millis(100);
@@ -161,7 +158,7 @@ async fn deadline(host: &Host, own: &Own) {
         }
     };
     let has_carrier = tokio::time::timeout(CARRIER, carrier).await.is_ok();
-    tokio::time::sleep(ASK).await;
+    tokio::time::sleep(retry::ASK).await;
     tracing::info!(has_carrier, "stopped waiting for answers");
 }
 
@@ -199,8 +196,8 @@ fn act(
 
 #[cfg(test)]
 mod tests {
-    use pvecm_core::boot_check::Held;
     use pvecm_core::ids::ConfigVersion;
+    use pvecm_core::node::boot_check::Held;
 
     use super::*;
     use crate::ports::Votes;

@@ -6,17 +6,13 @@ use std::io;
 use std::path::Path;
 use std::process::{Output, Stdio};
 
-use pvecm_core::boot_check::{Said, Weight};
+use pvecm_core::node::boot_check::{Said, Weight};
 use tokio::io::{AsyncRead, AsyncReadExt as _};
 use tokio::process::Command;
 
-use super::NoAnswer;
+use super::retry::NoAnswer;
+use crate::adapters::QUESTION;
 
-/// The remote command. It prints the mode of /etc/pve/local, which shows quorum (facts/pve.md 3.4),
-/// and both copies of corosync.conf under their names. A host whose corosync is blocked or has
-/// never started may have only the first.
-pub const QUESTION: &str = "stat --format=%f /etc/pve/local && tail --verbose --lines=+1 \
-                            /etc/pve/corosync.conf /etc/corosync/corosync.conf; true";
 /// What `tail` puts above the first file, and between the two.
 const FIRST: &str = "==> /etc/pve/corosync.conf <==\n";
 const SECOND: &str = "\n==> /etc/corosync/corosync.conf <==\n";
@@ -36,13 +32,11 @@ pub async fn ask(name: &str, address: &str) -> Result<Said, NoAnswer> {
         ssh.args(["-o", "GlobalKnownHostsFile=none"]);
     }
     ssh.arg(format!("root@{address}")).arg(QUESTION);
-    let output = limited_output(ssh).await;
-    let output = output.map_err(|error| NoAnswer::Refused(format!("cannot run ssh: {error}")))?;
+    let output = limited_output(ssh).await.map_err(NoAnswer::Ssh)?;
     if !output.status.success() {
         return Err(failure(&String::from_utf8_lossy(&output.stderr)));
     }
-    let said = answer(name, &output.stdout);
-    said.ok_or_else(|| NoAnswer::Refused("cannot parse the answer".to_owned()))
+    answer(name, &output.stdout).ok_or(NoAnswer::InvalidAnswer)
 }
 
 /// Like `Command::output`, but kills a command that prints too much. A peer's shell can print

@@ -8,12 +8,12 @@ use std::time::Duration;
 use futures::future::ready;
 use futures::stream::FuturesUnordered;
 use futures::{Stream, StreamExt, stream};
-use pvecm_core::boot_check::{Peer, Said};
+use pvecm_core::node::boot_check::{Peer, Said};
 use tokio::sync::Semaphore;
 use tokio::time::{sleep, timeout};
 
-use super::ASK;
-
+/// How long the others are asked once a ring interface has carrier.
+pub(super) const ASK: Duration = Duration::from_millis(9_500);
 /// A cluster has up to 64 nodes. This bounds the number of ssh processes.
 const AT_ONCE: usize = 16;
 /// The shortest timeout of one attempt.
@@ -23,15 +23,43 @@ const PER_ADDRESS: Duration = Duration::from_secs(3);
 const PAUSE: Duration = Duration::from_millis(500);
 
 /// Why an attempt brought no answer.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[derive(Debug, thiserror::Error)]
 pub enum NoAnswer {
-    /// The network may not be ready yet, so the attempt is repeated.
+    /// ssh could not connect, and printed this.
     #[error("unreachable: {0}")]
     Unreachable(String),
-    /// The address was reached. The attempt is not repeated, because sshd and fail2ban block a
-    /// source of failed logins.
+    /// The attempt did not end in time.
+    #[error("unreachable: timeout")]
+    TimedOut,
+    /// The login failed, and ssh printed this.
     #[error("refused: {0}")]
     Refused(String),
+    /// ssh could not be started, or printed too much.
+    #[error("refused: cannot run ssh: {0}")]
+    Ssh(#[source] std::io::Error),
+    /// The node printed something other than its files.
+    #[error("refused: cannot parse the answer")]
+    InvalidAnswer,
+}
+
+impl NoAnswer {
+    /// Whether the attempt is repeated, because the network may not be ready yet. A login is never
+    /// repeated, because sshd and fail2ban block a source of failed logins.
+    const fn is_temporary(&self) -> bool {
+        match self {
+            Self::Unreachable(_) | Self::TimedOut => true,
+            Self::Refused(_) | Self::Ssh(_) | Self::InvalidAnswer => false,
+        }
+    }
+
+    /// Whether this is the same temporary failure as `last`.
+    fn repeats(&self, last: Option<&Self>) -> bool {
+        match (self, last) {
+            (Self::Unreachable(stderr), Some(Self::Unreachable(before))) => stderr == before,
+            (Self::TimedOut, Some(Self::TimedOut)) => true,
+            (_, _) => false,
+        }
+    }
 }
 
 /// Where the boot check gets its answers: the real network, or a simulated one.
@@ -112,12 +140,12 @@ async fn ask_address(
         let error = match answer {
             Ok(Ok(said)) => return Some(said),
             Ok(Err(error)) => error,
-            Err(_) => NoAnswer::Unreachable("timeout".to_owned()),
+            Err(_) => NoAnswer::TimedOut,
         };
-        if last.as_ref() != Some(&error) {
+        if !error.repeats(last.as_ref()) {
             log_failure(peer, address, &error);
         }
-        if matches!(error, NoAnswer::Refused(_)) {
+        if !error.is_temporary() {
             return None;
         }
         last = Some(error);

@@ -9,8 +9,8 @@ use pvecm_core::node::conf_file::ConfFile;
 use pvecm_crds::bootstrap::BOOTSTRAP_PATH;
 use pvecm_crds::host::Role;
 
-use super::facts::PROGRAMS;
-use super::{BootstrapFile, Facts, Line};
+use super::facts::{BootstrapFile, Facts, PROGRAMS, Units};
+use super::line::Line;
 use crate::STATE_FOLDER;
 use crate::agent::sharing_failure;
 use crate::ports::InterfaceAddress;
@@ -58,7 +58,7 @@ fn bootstrap(facts: &Facts) -> Line {
                 facts.seen.hostname.to_lowercase()
             ),
         ),
-        BootstrapFile::Bad(why) => Line::wrong(what, format!("{why}; enrol this host again")),
+        BootstrapFile::Bad(why) => Line::wrong(what, format!("{why:#}; enrol this host again")),
         BootstrapFile::Read { mode, .. } if mode & 0o077 != 0 => Line::wrong(
             what,
             format!(
@@ -331,10 +331,10 @@ fn programs(facts: &Facts) -> Vec<Line> {
 }
 
 fn units(facts: &Facts) -> Vec<Line> {
-    let Some((agent, gate)) = facts.units else {
+    let Some(Units { agent_runs, boot_check_enabled }) = facts.units else {
         return vec![Line::note("units", "systemd is not running")];
     };
-    let agent = if agent {
+    let agent = if agent_runs {
         Line::fine("agent", "pvecm-agent.service is running")
     } else {
         Line::wrong(
@@ -342,7 +342,7 @@ fn units(facts: &Facts) -> Vec<Line> {
             "pvecm-agent.service is not running; check `systemctl status pvecm-agent`",
         )
     };
-    let gate = if gate {
+    let gate = if boot_check_enabled {
         Line::fine("boot check", "enabled, runs before corosync starts")
     } else {
         Line::wrong(
@@ -371,7 +371,7 @@ fn state(facts: &Facts) -> Vec<Line> {
             lines.push(Line::wrong(
                 "ledger",
                 format!(
-                    "{why}; restore {STATE_FOLDER}/ledger.json from a backup of this host, \
+                    "{why:#}; restore {STATE_FOLDER}/ledger.json from a backup of this host, \
                      because it prevents old changes from running again"
                 ),
             ));

@@ -9,8 +9,8 @@ use std::process::Command;
 use std::time::Duration;
 
 use jiff::Timestamp;
-use pvecm_core::boot_check::Idle;
 use pvecm_core::ids::Fingerprint;
+use pvecm_core::node::boot_check::Idle;
 use pvecm_core::node::ledger::Ledger;
 use pvecm_core::node::state::HostState;
 use pvecm_crds::bootstrap::Bootstrap;
@@ -45,7 +45,7 @@ pub enum BootstrapFile {
     /// The file does not exist.
     Missing,
     /// The file is unreadable or invalid.
-    Bad(String),
+    Bad(anyhow::Error),
     /// The file is valid.
     Read {
         /// Its content.
@@ -59,9 +59,18 @@ pub enum BootstrapFile {
 #[derive(Debug)]
 pub struct StoredState {
     /// The agent's state file (ledger), or why it is unreadable.
-    pub ledger: Result<Ledger, String>,
+    pub ledger: anyhow::Result<Ledger>,
     /// Whether the state directory is writable.
-    pub writable: Result<(), String>,
+    pub writable: std::io::Result<()>,
+}
+
+/// The state of the agent's systemd units.
+#[derive(Debug, Clone, Copy)]
+pub struct Units {
+    /// The agent's unit is active.
+    pub agent_runs: bool,
+    /// The boot check's unit is enabled.
+    pub boot_check_enabled: bool,
 }
 
 /// The input of all checks.
@@ -85,9 +94,8 @@ pub struct Facts {
     pub missing: BTreeSet<&'static str>,
     /// corosync, its files and /etc/pve.
     pub seen: HostState,
-    /// Whether the agent's unit is active and the boot check's unit is enabled; `None` without
-    /// systemd.
-    pub units: Option<(bool, bool)>,
+    /// The agent's units; `None` without systemd.
+    pub units: Option<Units>,
     /// corosync-qnetd runs.
     pub serves: bool,
     /// The agent's persistent state.
@@ -150,11 +158,11 @@ fn read_bootstrap_file(path: &Path) -> BootstrapFile {
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => {
             return BootstrapFile::Missing;
         }
-        Err(error) => return BootstrapFile::Bad(error.to_string()),
+        Err(error) => return BootstrapFile::Bad(error.into()),
     };
     match api::read_bootstrap(path) {
         Ok(bootstrap) => BootstrapFile::Read { bootstrap: Box::new(bootstrap), mode },
-        Err(error) => BootstrapFile::Bad(format!("{error:#}")),
+        Err(error) => BootstrapFile::Bad(error),
     }
 }
 
@@ -190,7 +198,7 @@ fn missing() -> BTreeSet<&'static str> {
     programs.filter(|program| !is_there(program)).collect()
 }
 
-fn units() -> Option<(bool, bool)> {
+fn units() -> Option<Units> {
     if !Path::new("/run/systemd/system").is_dir() {
         return None;
     }
@@ -199,10 +207,10 @@ fn units() -> Option<(bool, bool)> {
         command.args(["--quiet", verb, unit]);
         run_within(command, SOON).is_ok()
     };
-    Some((
-        succeeds("is-active", "pvecm-agent.service"),
-        succeeds("is-enabled", "pvecm-agent-gate.service"),
-    ))
+    Some(Units {
+        agent_runs: succeeds("is-active", "pvecm-agent.service"),
+        boot_check_enabled: succeeds("is-enabled", "pvecm-agent-gate.service"),
+    })
 }
 
 fn sealing_key(state: &Path) -> Option<Fingerprint> {
@@ -219,10 +227,7 @@ fn held(state: &Path) -> StoredState {
     // systemd creates the directory when the agent first starts, which is after the enrolment.
     let existing = state.ancestors().find(|directory| directory.exists()).unwrap_or(state);
     let probe = tempfile::Builder::new().prefix(".doctor-").tempfile_in(existing);
-    StoredState {
-        ledger: ledger.map_err(|error| format!("{:#}", anyhow::Error::from(error))),
-        writable: probe.map(drop).map_err(|error| error.to_string()),
-    }
+    StoredState { ledger: ledger.map_err(anyhow::Error::from), writable: probe.map(drop) }
 }
 
 #[cfg(test)]
@@ -233,7 +238,7 @@ mod tests {
     fn a_state_directory_that_does_not_exist_yet_is_not_a_full_disk() {
         let parent = tempfile::tempdir().unwrap();
         let state = parent.path().join("pvecm-agent");
-        assert_eq!(held(&state).writable, Ok(()));
+        held(&state).writable.unwrap();
         assert!(!state.exists(), "doctor changes nothing");
 
         fs::write(&state, "not a directory").unwrap();

@@ -5,60 +5,17 @@
 
 mod checks;
 mod facts;
+mod line;
 #[cfg(test)]
 mod tests;
 
-use std::fmt;
 use std::path::Path;
 use std::process::ExitCode;
 
 use anyhow::ensure;
 
-pub use facts::{BootstrapFile, Facts, StoredState};
-
-/// How a check ended.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Grade {
-    /// The check passed.
-    Fine,
-    /// Worth knowing, but no immediate action is needed.
-    Note,
-    /// The administrator must act.
-    Wrong,
-}
-
-/// The result of one check.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Line {
-    grade: Grade,
-    what: &'static str,
-    sentence: String,
-}
-
-impl Line {
-    fn fine(what: &'static str, sentence: impl Into<String>) -> Self {
-        Self { grade: Grade::Fine, what, sentence: sentence.into() }
-    }
-
-    fn note(what: &'static str, sentence: impl Into<String>) -> Self {
-        Self { grade: Grade::Note, what, sentence: sentence.into() }
-    }
-
-    fn wrong(what: &'static str, sentence: impl Into<String>) -> Self {
-        Self { grade: Grade::Wrong, what, sentence: sentence.into() }
-    }
-}
-
-impl fmt::Display for Line {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let grade = match self.grade {
-            Grade::Fine => "ok",
-            Grade::Note => "note",
-            Grade::Wrong => "WRONG",
-        };
-        write!(f, "{grade:<5} {:<10} {}", self.what, self.sentence)
-    }
-}
+pub use facts::{BootstrapFile, Facts, StoredState, Units};
+pub use line::{Grade, Line};
 
 /// Checks this host and prints the results. Exits with 0 if all is well, 1 if a check failed, and 2
 /// if the checks could not run.

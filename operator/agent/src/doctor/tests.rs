@@ -2,16 +2,16 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use jiff::Timestamp;
-use pvecm_core::boot_check::{Held as HeldFile, Idle};
 use pvecm_core::change::{StageResult, Tombstone};
 use pvecm_core::ids::{ChangeNumber, ConfigVersion, Digest};
+use pvecm_core::node::boot_check::{Held as HeldFile, Idle};
 use pvecm_core::node::conf_file::ConfFile;
 use pvecm_core::node::ledger::{Last, Ledger};
 use pvecm_core::node::state::HostState;
 use pvecm_crds::PveHost;
 use serde_json::json;
 
-use super::facts::{BootstrapFile, StoredState};
+use super::facts::{BootstrapFile, StoredState, Units};
 use super::{Facts, Grade, Line, checks};
 use crate::api::{ConnectivityError, ConnectivityInfo};
 use crate::ports::{Arrival, CorosyncView, InterfaceAddress};
@@ -67,7 +67,7 @@ fn healthy() -> Facts {
             }],
             ..HostState::default()
         },
-        units: Some((true, true)),
+        units: Some(Units { agent_runs: true, boot_check_enabled: true }),
         serves: false,
         held: StoredState { ledger: Ok(Ledger::default()), writable: Ok(()) },
         machine_id: Some("m-1".to_owned()),
@@ -112,7 +112,7 @@ fn reports_a_missing_invalid_or_exposed_bootstrap_file() {
     let typed = findings(|facts| facts.bootstrap = BootstrapFile::Missing);
     assert!(typed[0].1.contains("`kubectl pvecm host enrol --one-line n1`"), "{typed:?}");
     one(Wrong, "bootstrap: it is not understood; enrol this host again", |facts| {
-        facts.bootstrap = BootstrapFile::Bad("it is not understood".to_owned());
+        facts.bootstrap = BootstrapFile::Bad(anyhow::anyhow!("it is not understood"));
     });
     one(
         Wrong,
@@ -188,7 +188,7 @@ fn a_foreign_name_address_a_refused_root_login_and_missing_keys_are_reported() {
         facts.seen.root_login_refusal =
             pvecm_core::join_requirements::root_login_refusal("permitrootlogin no");
     });
-    let joined = |error: Option<&str>| -> Result<Ledger, String> {
+    let joined = |error: Option<&str>| -> anyhow::Result<Ledger> {
         let (unshared, sharing_error) = (Some(Arrival::Joined), error.map(str::to_owned));
         Ok(Ledger { unshared, sharing_error, ..Ledger::default() })
     };
@@ -287,19 +287,21 @@ fn a_witness_needs_qnetd_and_no_cluster_of_its_own() {
 #[test]
 fn reports_stopped_or_disabled_units() {
     one(Wrong, "agent: pvecm-agent.service is not running", |facts| {
-        facts.units = Some((false, true));
+        facts.units = Some(Units { agent_runs: false, boot_check_enabled: true });
     });
-    one(Wrong, "boot check: not enabled", |facts| facts.units = Some((true, false)));
+    one(Wrong, "boot check: not enabled", |facts| {
+        facts.units = Some(Units { agent_runs: true, boot_check_enabled: false })
+    });
     one(Note, "units: systemd is not running", |facts| facts.units = None);
 }
 
 #[test]
 fn reports_the_state_of_the_ledger() {
     one(Wrong, "state: /var/lib/pvecm-agent is not writable (full)", |facts| {
-        facts.held.writable = Err("full".to_owned());
+        facts.held.writable = Err(std::io::Error::other("full"));
     });
     one(Wrong, "ledger: it is damaged; ", |facts| {
-        facts.held.ledger = Err("it is damaged".to_owned());
+        facts.held.ledger = Err(anyhow::anyhow!("it is damaged"));
     });
     one(Wrong, "ledger: stage 2 of change 7 failed: edited manually", |facts| {
         let last = Last {

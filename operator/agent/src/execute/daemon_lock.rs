@@ -66,7 +66,7 @@ impl DaemonTicket {
 /// Stops corosync and only logs a failure, because the next step has to run in any case.
 pub(crate) async fn stop_corosync(host: &Host) {
     if let Err(error) = host.services.stop(Unit::Corosync).await {
-        tracing::warn!(error, "corosync did not stop in time");
+        tracing::warn!(%error, "corosync did not stop in time");
     }
 }
 

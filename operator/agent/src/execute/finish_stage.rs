@@ -2,12 +2,12 @@
 
 use pvecm_core::change::StageResult;
 use pvecm_core::node::ledger::{Last, StageEnd};
+use pvecm_core::node::verify::which;
 use pvecm_core::protocol::{Attempt, WhichConfig};
 
 use crate::agent::Agent;
-use crate::execute::ActionError;
-use crate::execute::local::EncryptedSecrets;
-use crate::execute::probe::which;
+use crate::execute::error::ActionError;
+use crate::execute::task::EncryptedSecrets;
 
 impl Agent {
     pub(crate) fn local_done(
@@ -20,12 +20,14 @@ impl Agent {
         let (result, message, sealed) = match result {
             Ok(sealed) => (StageResult::Confirmed, String::new(), sealed),
             Err(ActionError::NotStarted(why)) => {
-                (StageResult::Refused, why, EncryptedSecrets::new())
+                (StageResult::Refused, why.to_string(), EncryptedSecrets::new())
             }
             Err(ActionError::RolledBack(why)) => {
-                (StageResult::RolledBack, why, EncryptedSecrets::new())
+                (StageResult::RolledBack, why.to_string(), EncryptedSecrets::new())
             }
-            Err(ActionError::Failed(why)) => (StageResult::Failed, why, EncryptedSecrets::new()),
+            Err(ActionError::Failed(why)) => {
+                (StageResult::Failed, why.to_string(), EncryptedSecrets::new())
+            }
         };
         self.trace(attempt, (result, &message), &steps);
         self.end(attempt, (result, message), sealed)

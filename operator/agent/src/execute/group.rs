@@ -4,43 +4,32 @@
 //! Slow work (checks, writes under a lock, starting services) runs in separate jobs that report
 //! back with an event, so the agent can keep exchanging votes with the others in the meantime.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use futures::FutureExt;
-use pvecm_core::change::{Course, Stage, StageResult};
-use pvecm_core::ids::{Digest, HostName, NodeId};
+use pvecm_core::change::{StageKind, StageResult};
+use pvecm_core::ids::{HostName, NodeId};
 use pvecm_core::node::ledger::Pending;
+use pvecm_core::node::precheck::check_still_prepared;
 use pvecm_core::node::state::HostState;
+use pvecm_core::node::verify::{AuthkeyProof, current_file, has_taken_effect, running_config};
 use pvecm_core::protocol::{
     Attempt, Effect, Event, Key, Machine, Message, Outcome, Phase, Record, Setup, View, WhichConfig,
 };
 use tokio::sync::mpsc::UnboundedSender;
 use tracing::{Instrument as _, Span};
 
+use super::actions::authkey;
+use super::actions::authkey::Exchange;
+use super::daemon_lock::DaemonLock;
+use super::job::Job;
+use super::path_check::with_firewall_hint;
 use crate::encryption::SealingKey;
-use crate::execute::actions::authkey::{self, Exchange};
-use crate::execute::actions::config::{
-    must_stay, restore_own_disk, take_cluster_file, write, write_back,
-};
-use crate::execute::actions::datacenter;
-use crate::execute::actions::ha::check_watchdog;
-use crate::execute::actions::leave::{check_removed_nodes_not_needed, check_removed_nodes_stopped};
-use crate::execute::daemon_lock::{DaemonLock, DaemonTicket};
-use crate::execute::excluded_nodes::check_excluded_nodes_offline;
-use crate::execute::local::{
-    Task, has_restarted, join, may_join, restart, roll_back_join, start_with,
-};
-use crate::execute::path_check::check_new_paths;
-use crate::execute::probe::{holds, links_are_connected, parent_is_active, running_config, which};
-use crate::execute::verify::verify;
 use crate::ledger_file::{LedgerError, LedgerFile};
 use crate::observe::observe;
-use crate::ports::{DiskFile, Host};
+use crate::ports::Host;
 use crate::telemetry::spans::{Step, step};
-
-/// The lock timeout before an authkey rotation. It is short because the other hosts wait too.
-const LOCK_TIMEOUT_MS: u64 = 5_000;
 
 /// A job's result, with the attempt that it belongs to.
 pub type JobEvent = (Attempt, Event);
@@ -60,7 +49,7 @@ pub struct GroupRun {
     jobs: Jobs,
     exchange: Exchange,
     daemon_lock: DaemonLock,
-    proof: authkey::Proof,
+    proof: AuthkeyProof,
     /// The span that all log lines of this attempt belong to.
     log: Span,
     steps: Vec<Step>,
@@ -95,7 +84,7 @@ impl GroupRun {
         let Some(setup) = setup(&pending, name, &jobs.host) else { return Ok(None) };
         let me = setup.me;
         let (machine, effects) = Machine::new(setup, jobs.host.clock.now().millis);
-        let mut run = Self::with(pending, (me, machine), jobs);
+        let mut run = Self::with(pending, me, machine, jobs);
         run.execute(effects, ledger_file)?;
         Ok(Some(run))
     }
@@ -107,10 +96,10 @@ impl GroupRun {
         let me = setup.me;
         let machine = Machine::over(setup, jobs.host.clock.now().millis);
         let outcome = Some(progress(ended.record.as_ref()));
-        Some(Self { outcome, ..Self::with(ended, (me, machine), jobs) })
+        Some(Self { outcome, ..Self::with(ended, me, machine, jobs) })
     }
 
-    fn with(pending: Pending, (me, machine): (NodeId, Machine), jobs: Jobs) -> Self {
+    fn with(pending: Pending, me: NodeId, machine: Machine, jobs: Jobs) -> Self {
         let done = pending.record.as_ref().and_then(|record| step(&record.phase));
         Self {
             steps: vec![(done.unwrap_or("prepare"), jobs.host.clock.time())],
@@ -125,7 +114,7 @@ impl GroupRun {
             jobs,
             exchange: Exchange::default(),
             daemon_lock: DaemonLock::default(),
-            proof: authkey::Proof::default(),
+            proof: AuthkeyProof::default(),
             log: Span::current(),
         }
     }
@@ -176,7 +165,7 @@ impl GroupRun {
             self.last_view = Some(view.clone());
             self.on(Event::View(view), ledger_file)?;
         }
-        let in_force = in_force(&self.pending, observed);
+        let in_force = current_file(&self.pending, observed);
         if self.last_active != Some(in_force) {
             self.last_active = Some(in_force);
             self.on(Event::InForce(in_force), ledger_file)?;
@@ -186,42 +175,17 @@ impl GroupRun {
             self.last_runs = Some(runs);
             self.on(Event::Runs(runs), ledger_file)?;
         }
-        if let Some(why) = self.edited(observed).or_else(|| self.returned(observed)) {
-            self.on(Event::Checks(Err(why)), ledger_file)?;
+        if let Err(failure) = check_still_prepared(&self.pending, observed) {
+            self.on(Event::Checks(Err(failure.to_string())), ledger_file)?;
         }
         if self.probing && self.outcome.is_none() {
-            let result = holds(&self.pending.stage, Some(self.me), observed);
-            let result = result.and_then(|()| datacenter::holds(&self.pending, observed));
-            let result = result.and_then(|()| has_restarted(&self.pending, self.me, observed));
+            let result = has_taken_effect(&self.pending, self.me, observed);
             let now_ms = self.jobs.host.clock.now().millis;
-            let result = self.proof.judge(&self.pending, observed, (result, now_ms));
+            let result = self.proof.judge(&self.pending, observed, result, now_ms);
+            let result = result.map_err(|failure| with_firewall_hint(&failure, self.me, observed));
             self.on(Event::Probes(result), ledger_file)?;
         }
         Ok(())
-    }
-
-    /// Returns an error message if a file was edited after this host passed its checks for the
-    /// stage. The stage's write to /etc/pve would overwrite that edit.
-    fn edited(&self, observed: &HostState) -> Option<String> {
-        let Pending { stage, parent, record, .. } = &self.pending;
-        let prepared = matches!(record.as_ref()?.phase, Phase::Prepared { .. });
-        let on_disk = which(stage, parent.as_deref(), observed.disk_conf.as_deref());
-        let edited = stage.course != Course::Start && on_disk == WhichConfig::Other;
-        let another = datacenter::which(&self.pending, observed.datacenter.as_deref());
-        let file = match (edited, another) {
-            (true, _) => "/etc/corosync/corosync.conf",
-            (false, Some(WhichConfig::Other)) => "/etc/pve/datacenter.cfg",
-            (false, _) => return None,
-        };
-        prepared.then(|| format!("{file} was changed after the checks"))
-    }
-
-    /// Returns an error message if a node that is being removed came online after this host passed
-    /// its checks for the stage.
-    fn returned(&self, observed: &HostState) -> Option<String> {
-        let Pending { stage, record, .. } = &self.pending;
-        let prepared = matches!(record.as_ref()?.phase, Phase::Prepared { .. });
-        check_removed_nodes_stopped(stage, observed.corosync.as_ref()).err().filter(|_| prepared)
     }
 
     fn execute(
@@ -271,9 +235,9 @@ impl GroupRun {
     fn keep_key(&self, key: Key) {
         let kept = self.exchange.keep(&self.jobs.host, self.pending.keys.as_ref(), key);
         if let Err(error) = &kept {
-            tracing::warn!(error, "failed to finish the authkey rotation");
+            tracing::warn!(%error, "failed to finish the authkey rotation");
         }
-        let laid = Event::Laid(kept);
+        let laid = Event::Laid(kept.map_err(|error| error.to_string()));
         let _ = self.jobs.answers.send((self.pending.attempt, laid));
     }
 
@@ -292,33 +256,21 @@ impl GroupRun {
     }
 
     fn spawn(&self, effect: Effect) {
-        let (jobs, pending) = (self.jobs.clone(), self.pending.clone());
-        let (me, exchange) = (self.me, self.exchange.clone());
+        let Jobs { host, key, answers } = self.jobs.clone();
         let daemons = matches!(effect, Effect::Act | Effect::Undo | Effect::StartWith(_));
-        let turn = daemons.then(|| self.daemon_lock.next());
-        let work = async move {
-            tracing::info!(?effect, "executing an effect");
-            let turn = turn.as_ref();
-            let _guard = match turn {
-                Some(turn) => Some(turn.take(&jobs.host).await),
-                None => None,
-            };
-            if turn.is_some_and(DaemonTicket::is_over) {
-                return;
-            }
-            if let Some(event) = job(&jobs, &pending, (effect, me), (&exchange, turn)).await {
-                let _ = jobs.answers.send((pending.attempt, event));
-            }
+        let job = Job {
+            host,
+            key,
+            pending: self.pending.clone(),
+            me: self.me,
+            exchange: self.exchange.clone(),
+            turn: daemons.then(|| self.daemon_lock.next()),
         };
+        let attempt = self.pending.attempt;
+        // The receiver is gone only during shutdown.
+        let work = async move { job.run(effect, |event| _ = answers.send((attempt, event))).await };
         self.jobs.host.workers.spawn(work.in_current_span().boxed());
     }
-}
-
-/// Identifies the current contents of the file that the stage writes.
-fn in_force(pending: &Pending, observed: &HostState) -> WhichConfig {
-    let Pending { stage, parent, .. } = pending;
-    let on_disk = || which(stage, parent.as_deref(), observed.pmxcfs_conf.as_deref());
-    datacenter::which(pending, observed.datacenter.as_deref()).unwrap_or_else(on_disk)
 }
 
 /// Sends a message to the agents of the other members.
@@ -343,151 +295,13 @@ fn setup(pending: &Pending, name: &HostName, host: &Host) -> Option<Setup> {
         group: stage.group.keys().copied().collect(),
         joining: stage.joining.keys().copied().collect(),
         names: nodes().map(|(id, name)| (*id, name.clone())).collect(),
-        has_back: stage.back.is_some() || stage.course == Course::Datacenter,
+        has_back: stage.back.is_some() || stage.kind() == StageKind::Datacenter,
         confirm_timeout_ms: u64::from(stage.confirm_timeout_secs) * 1000,
-        in_force: in_force(pending, &observed),
+        in_force: current_file(pending, &observed),
         keys: authkey::installed(host, pending.keys.as_ref()),
         runs: running_config(stage, parent, &observed),
         recovered: pending.record_at(&host.clock.now()),
     })
-}
-
-/// Executes one slow request (effect) of the state machine. Returns `None` if only a later
-/// observation shows the result.
-async fn job(
-    jobs: &Jobs,
-    pending: &Pending,
-    (effect, me): (Effect, NodeId),
-    (exchange, turn): (&Exchange, Option<&DaemonTicket>),
-) -> Option<Event> {
-    let (host, stage, parent) = (&jobs.host, &pending.stage, pending.parent.as_deref());
-    let log_failure = |done: Result<(), String>| {
-        if let Err(error) = done {
-            tracing::warn!(error, "an action of the stage failed");
-        }
-        None
-    };
-    match effect {
-        Effect::RunChecks => Some(Event::Checks(check_watchdog(host, stage).and_then(|()| {
-            let joins = stage.course == Course::Start && stage.joining.contains_key(&me);
-            if joins { may_join(host, stage) } else { checks(host, pending, me) }
-        }))),
-        Effect::Write => Some(Event::Written(written(host, pending, exchange).await)),
-        Effect::WriteBack { over_parent } => {
-            Some(written_back(host, pending, (over_parent, exchange)).await)
-        }
-        Effect::Lock => Some(Event::Locked(exchange.lock(host, LOCK_TIMEOUT_MS).await)),
-        Effect::Lay(key) => Some(Event::Laid(exchange.lay(host, pending.keys.as_ref(), key))),
-        Effect::TryKey(key) => {
-            Some(Event::Laid(exchange.try_key(host, pending.keys.as_ref(), key)))
-        }
-        Effect::Undo if stage.course == Course::Restart => {
-            Some(Event::Undone(start_with(host, stage, parent, WhichConfig::Back).await))
-        }
-        Effect::Undo => Some(Event::Undone(roll_back_join(host, pending.attempt).await)),
-        Effect::Act => Some(Event::Acted(act(jobs, pending, turn).await)),
-        Effect::StartWith(text) => {
-            Some(Event::Started(start_with(host, stage, parent, text).await))
-        }
-        // A reload would make the other members read a different key.
-        Effect::RestoreOwnDisk if stage.exchanges_authkey() && authkey::has_quorum(host) => None,
-        Effect::RestoreOwnDisk => log_failure(restore_own_disk(host, stage, parent).await),
-        Effect::TakeClusterFile => log_failure(take_cluster_file(host, stage)),
-        Effect::Persist(_)
-        | Effect::Send(_)
-        | Effect::StartProbing
-        | Effect::Unlock
-        | Effect::KeepKey(_)
-        | Effect::Done(_) => None,
-    }
-}
-
-async fn written(host: &Host, pending: &Pending, exchange: &Exchange) -> Result<(), String> {
-    let (stage, parent) = (&pending.stage, pending.parent.as_deref());
-    if stage.course == Course::Datacenter {
-        return datacenter::write(host, pending).await;
-    }
-    write(host, stage, parent, exchange.take_lock()).await
-}
-
-async fn written_back(
-    host: &Host,
-    pending: &Pending,
-    (over_parent, exchange): (bool, &Exchange),
-) -> Event {
-    let (stage, parent) = (&pending.stage, pending.parent.as_deref());
-    if stage.course == Course::Datacenter {
-        return Event::WrittenBack(datacenter::write_back(host, pending).await);
-    }
-    match write_back(host, stage, parent, (over_parent, exchange.take_lock())).await {
-        Ok(WhichConfig::New) if must_stay(host, stage) => Event::MustStay,
-        written => Event::WrittenBack(written),
-    }
-}
-
-/// Restarts or joins on a host that the stage lists in `joining`.
-async fn act(
-    Jobs { host, key, .. }: &Jobs,
-    pending: &Pending,
-    turn: Option<&DaemonTicket>,
-) -> Result<(), String> {
-    let stage = &pending.stage;
-    let timeout_ms = u64::from(stage.confirm_timeout_secs) * 1000;
-    let deadline_ms = host.clock.now().millis + timeout_ms;
-    let pinned = BTreeMap::new();
-    let task =
-        Task { pending, key, sealed: None, certificate: None, pinned: &pinned, deadline_ms, turn };
-    if stage.course == Course::Restart {
-        restart(host, &task).await
-    } else {
-        join(host, &task).await
-    }
-}
-
-/// Runs a member's checks before a stage. The active configuration must be the one that the plan
-/// starts from. A manual edit requires a new plan, even if all hosts agree on it.
-fn checks(host: &Host, pending: &Pending, me: NodeId) -> Result<(), String> {
-    let stage = &pending.stage;
-    let expects = pending.expects.as_ref();
-    let observed = observe(host);
-    parent_is_active(expects, &observed)?;
-    links_are_connected(stage, observed.corosync.as_ref())?;
-    check_excluded_nodes_offline(stage, pending.parent.as_deref(), observed.corosync.as_ref())?;
-    let found = pending.parent.as_ref().map(|text| Digest::of(text.as_bytes()));
-    if found != expects.map(|parent| parent.digest) {
-        return Err("/etc/pve/corosync.conf was changed just before the stage".to_owned());
-    }
-    let name = stage.group.get(&me).or_else(|| stage.joining.get(&me));
-    verify(stage, name.ok_or("the stage does not include this host")?, &observed)?;
-    match stage.course {
-        Course::Write => {
-            host.corosync.check(&stage.config.text)?;
-            check_removed_nodes_stopped(stage, observed.corosync.as_ref())?;
-            check_removed_nodes_not_needed(host, stage)?;
-            if stage.exchanges_authkey() {
-                authkey::set_aside(host, pending.keys.as_ref())?;
-            }
-            check_new_paths(host, stage, pending.parent.as_deref(), me)
-        }
-        // This host will restart with the new configuration.
-        Course::Restart if stage.joining.contains_key(&me) => {
-            host.corosync.check(&stage.config.text)
-        }
-        Course::Datacenter => datacenter::checks(pending, &observed),
-        Course::Outage => starts_with_both(host, stage),
-        Course::Start | Course::Restart | Course::Local => Ok(()),
-    }
-}
-
-/// Checks that corosync accepts the new and the rollback configuration, and that the disk is
-/// writable. While corosync restarts on all nodes at once, a host cannot get a working file from
-/// the others.
-fn starts_with_both(host: &Host, stage: &Stage) -> Result<(), String> {
-    let configs = [Some(&stage.config), stage.back.as_ref()];
-    configs.into_iter().flatten().try_for_each(|text| host.corosync.check(&text.text))?;
-    let tried = host.disk.replace(DiskFile::TrialConf, stage.config.text.as_bytes());
-    let tried = tried.and_then(|()| host.disk.remove(DiskFile::TrialConf));
-    tried.map_err(|error| format!("cannot write corosync.conf to the local disk: {error}"))
 }
 
 fn result(outcome: Outcome) -> (StageResult, String) {

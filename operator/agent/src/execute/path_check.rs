@@ -5,14 +5,89 @@
 //! (facts/corosync.md 5.2, 9.1). A lossy or slow path connects, but stalls the cluster under load.
 //! Measuring the paths before the write takes one second.
 
+use std::fmt;
+
 use pvecm_core::change::Stage;
 use pvecm_core::conf::{Config, Document};
-use pvecm_core::ids::NodeId;
+use pvecm_core::ids::{LinkNumber, NodeId};
 use pvecm_core::link_quality::{Limits, Measured};
+use pvecm_core::node::excluded_nodes;
+use pvecm_core::node::failure::CheckFailure;
+use pvecm_core::node::state::HostState;
 
-use crate::execute::excluded_nodes;
-use crate::paths::{PathRequest, asks, own_new};
-use crate::ports::{Host, NetworkPath, PathSurvey};
+use crate::paths::{PathError, PathRequest, asks, own_new};
+use crate::ports::{Host, HostError, NetworkPath, PathSurvey};
+
+/// Why a new network path is unusable.
+#[derive(Debug, thiserror::Error)]
+pub enum PathFault {
+    /// It cannot be measured.
+    #[error(transparent)]
+    Unmeasurable(#[from] PathError),
+    /// Traffic to this host's new address would reach either machine at random.
+    #[error("link {link}: this host's address {own} is also used by another machine (MAC {mac})")]
+    Duplicate {
+        /// The link.
+        link: LinkNumber,
+        /// The address.
+        own: String,
+        /// The other machine's MAC address.
+        mac: String,
+    },
+    /// The check for a duplicate address failed.
+    #[error("link {link}: this host's address {own} cannot be checked for duplicates: {source}")]
+    DuplicateUnknown {
+        /// The link.
+        link: LinkNumber,
+        /// The address.
+        own: String,
+        /// The cause.
+        source: Box<HostError>,
+    },
+    /// Nothing could be sent.
+    #[error("link {}: cannot ping {peer}: {source}", peer.link)]
+    Ping {
+        /// The other end.
+        peer: Box<Peer>,
+        /// The cause.
+        source: HostError,
+    },
+    /// The peer does not reply.
+    #[error(
+        "link {}: {peer} is unreachable, none of {sent} pings was answered; if the Proxmox VE \
+         firewall is on there, add the rule `IN Ping(ACCEPT)`",
+        peer.link
+    )]
+    Silent {
+        /// The other end.
+        peer: Box<Peer>,
+        /// The number of pings.
+        sent: u32,
+    },
+    /// The path is too lossy or too slow, or drops large packets.
+    #[error("link {}: the path to {peer} exceeds the limits: {excess}", peer.link)]
+    ExceedsLimits {
+        /// The other end.
+        peer: Box<Peer>,
+        /// The result of [`Measured::unfit`].
+        excess: String,
+    },
+}
+
+/// The other end of a network path.
+#[derive(Debug)]
+pub struct Peer {
+    link: LinkNumber,
+    name: String,
+    address: String,
+    interface: String,
+}
+
+impl fmt::Display for Peer {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} ({} via {})", self.name, self.address, self.interface)
+    }
+}
 
 /// Measures every network path, on any link, that is in the stage's configuration but not in the
 /// previous one.
@@ -24,7 +99,7 @@ pub fn check_new_paths(
     stage: &Stage,
     parent: Option<&str>,
     me: NodeId,
-) -> Result<(), String> {
+) -> Result<(), PathFault> {
     // Other checks reject a configuration that cannot be parsed.
     let read = |text: &str| Config::read(&Document::parse(text.as_bytes())).ok();
     let Some(new) = read(&stage.config.text) else { return Ok(()) };
@@ -37,7 +112,7 @@ pub fn check_new_paths(
         return Ok(());
     }
     let interfaces = host.machine.addresses();
-    let paths: Result<Vec<_>, String> =
+    let paths: Result<Vec<_>, PathError> =
         asks.iter().map(|request| request.way(&interfaces)).collect();
     let paths = paths?;
     let had = old.as_ref().and_then(|old| old.node(me));
@@ -45,15 +120,14 @@ pub fn check_new_paths(
     let PathSurvey { ways: measured, claimed } =
         host.network.survey(&paths, &own.iter().map(|(_, path)| *path).collect::<Vec<_>>());
     for ((PathRequest { link, own, .. }, _), other) in own.iter().zip(claimed) {
-        let address = format!("link {link}: this host's address {own}");
-        // Traffic to a duplicate address reaches either machine at random.
+        let (link, own) = (*link, own.clone());
         match other {
             Ok(None) => {}
             Ok(Some(mac)) => {
-                return Err(format!("{address} is also used by another machine (MAC {mac})"));
+                return Err(PathFault::Duplicate { link, own, mac });
             }
             Err(why) => {
-                return Err(format!("{address} cannot be checked for duplicates: {why}"));
+                return Err(PathFault::DuplicateUnknown { link, own, source: Box::new(why) });
             }
         }
     }
@@ -67,23 +141,36 @@ pub fn check_new_paths(
 fn check_path(
     request: &PathRequest,
     path: &NetworkPath<'_>,
-    measured: Result<Measured, String>,
+    measured: Result<Measured, HostError>,
     limits: Limits,
-) -> Result<(), String> {
-    let PathRequest { link, name, address, .. } = request;
-    let peer = format!("{name} ({address} via {})", path.nic);
-    let measured = measured.map_err(|why| format!("link {link}: cannot ping {peer}: {why}"))?;
-    if measured.is_silent() {
-        return Err(format!(
-            "link {link}: {peer} is unreachable, none of {} pings was answered; if the Proxmox VE \
-             firewall is on there, add the rule `IN Ping(ACCEPT)`",
-            measured.sent
-        ));
+) -> Result<(), PathFault> {
+    let PathRequest { link, name, address, .. } = request.clone();
+    let peer = Box::new(Peer { link, name, address, interface: path.nic.to_owned() });
+    match measured {
+        Err(source) => Err(PathFault::Ping { peer, source }),
+        Ok(measured) if measured.is_silent() => {
+            Err(PathFault::Silent { peer, sent: measured.sent })
+        }
+        Ok(measured) => match measured.unfit(limits) {
+            Some(excess) => Err(PathFault::ExceedsLimits { peer, excess }),
+            None => Ok(()),
+        },
     }
-    match measured.unfit(limits) {
-        Some(why) => Err(format!("link {link}: the path to {peer} exceeds the limits: {why}")),
-        None => Ok(()),
-    }
+}
+
+/// Formats a failed check after a stage. For a disconnected link it adds the rule that a firewall
+/// needs. A firewall is the likely cause, because ping worked before the stage began.
+#[must_use]
+pub fn with_firewall_hint(failure: &CheckFailure, me: NodeId, observed: &HostState) -> String {
+    let hint = || {
+        let CheckFailure::LinkDown { link, node } = *failure else { return None };
+        let config = observed.disk_conf.as_ref()?.config()?;
+        let mut requests = asks(config, None, me).into_iter();
+        let request = requests.find(|request| request.link == link && request.node == node)?;
+        let passage = request.passage(config, &observed.addresses);
+        Some(format!("; if {} answers ping at {}, {passage}", request.name, request.address))
+    };
+    format!("{failure}{}", hint().unwrap_or_default())
 }
 
 #[cfg(test)]
@@ -92,7 +179,7 @@ mod tests {
     use std::net::IpAddr;
 
     use pvecm_core::change::{ConfText, Course, Risk};
-    use pvecm_core::ids::{ConfigVersion, LinkNumber};
+    use pvecm_core::ids::ConfigVersion;
 
     use super::*;
     use crate::ports::InterfaceAddress;
@@ -151,14 +238,30 @@ mod tests {
         let fake = n1();
         let old = text(1, &[(0, "10.0.0")]);
         let stage = stage(&[(0, "10.0.0"), (1, "10.1.0")]);
-        assert_eq!(check_new_paths(&fake.host(), &stage, Some(&old), me()), Ok(()));
+        check_new_paths(&fake.host(), &stage, Some(&old), me()).unwrap();
         fake.world().silent.insert("10.1.0.3".parse().unwrap());
-        let refused = check_new_paths(&fake.host(), &stage, Some(&old), me()).unwrap_err();
+        let refused =
+            check_new_paths(&fake.host(), &stage, Some(&old), me()).unwrap_err().to_string();
         let expected = "link 1: n3 (10.1.0.3 via net1) is unreachable";
         assert!(
             refused.starts_with(expected) && refused.contains("`IN Ping(ACCEPT)`"),
             "{refused}"
         );
+    }
+
+    /// The administrator sees this message when the stage is rolled back.
+    #[test]
+    fn disconnected_link_error_includes_a_firewall_hint() {
+        let disk_conf = Some(text(5, &[(1, "10.1.0")]).into_bytes().into());
+        let observed = HostState { disk_conf, ..HostState::default() };
+        let message = |link: u32| {
+            let (link, node) = (link.try_into().unwrap(), NodeId::try_from(2).unwrap());
+            with_firewall_hint(&CheckFailure::LinkDown { link, node }, me(), &observed)
+        };
+        let expected = "link 1 to node 2 is not connected; if n2 answers ping at 10.1.0.2, UDP \
+                        port 5406 is blocked between 10.1.0.1 and 10.1.0.2;";
+        assert!(message(1).starts_with(expected), "{}", message(1));
+        assert_eq!(message(0), "link 0 to node 2 is not connected", "link 0 is not in the file");
     }
 
     #[test]
@@ -181,7 +284,8 @@ mod tests {
         let two = &two[..two.find("  node {\n    name: n3").unwrap()];
         let two = format!("{two}}}\n");
         let stage = stage(&[(0, "10.0.0")]);
-        let refused = check_new_paths(&fake.host(), &stage, Some(&two), me()).unwrap_err();
+        let refused =
+            check_new_paths(&fake.host(), &stage, Some(&two), me()).unwrap_err().to_string();
         assert!(refused.starts_with("link 0: n3 (10.0.0.3 via net0) is unreachable"), "{refused}");
     }
 
@@ -189,7 +293,8 @@ mod tests {
     fn refuses_an_own_address_that_no_interface_has() {
         let old = text(1, &[(0, "10.0.0")]);
         let stage = stage(&[(0, "10.0.0"), (2, "10.2.0")]);
-        let refused = check_new_paths(&n1().host(), &stage, Some(&old), me()).unwrap_err();
+        let refused =
+            check_new_paths(&n1().host(), &stage, Some(&old), me()).unwrap_err().to_string();
         assert!(refused.starts_with("10.2.0.1, the address of this host on link 2"), "{refused}");
     }
 
@@ -201,7 +306,7 @@ mod tests {
         let old = text(1, &[(0, "10.0.0")]);
         let mut stage = stage(&[(0, "10.0.0"), (1, "10.1.0")]);
         stage.group.remove(&NodeId::try_from(3).unwrap());
-        assert_eq!(check_new_paths(&fake.host(), &stage, Some(&old), me()), Ok(()));
+        check_new_paths(&fake.host(), &stage, Some(&old), me()).unwrap();
     }
 
     #[test]
@@ -209,10 +314,7 @@ mod tests {
         let fake = n1();
         fake.world().silent.insert("10.0.0.2".parse().unwrap());
         let old = text(1, &[(0, "10.0.0")]);
-        assert_eq!(
-            check_new_paths(&fake.host(), &stage(&[(0, "10.0.0")]), Some(&old), me()),
-            Ok(())
-        );
+        check_new_paths(&fake.host(), &stage(&[(0, "10.0.0")]), Some(&old), me()).unwrap();
     }
 
     #[test]
@@ -222,7 +324,8 @@ mod tests {
         fake.world().measured.insert("10.1.0.3".parse().unwrap(), lossy);
         let old = text(1, &[(0, "10.0.0")]);
         let mut stage = stage(&[(0, "10.0.0"), (1, "10.1.0")]);
-        let refused = check_new_paths(&fake.host(), &stage, Some(&old), me()).unwrap_err();
+        let refused =
+            check_new_paths(&fake.host(), &stage, Some(&old), me()).unwrap_err().to_string();
         assert_eq!(
             refused,
             "link 1: the path to n3 (10.1.0.3 via net1) exceeds the limits: packet loss is 5% \
@@ -230,7 +333,7 @@ mod tests {
         );
         let limits = Limits { loss_percent: 5, ..Limits::default() };
         stage.limits.insert(LinkNumber::try_from(1).unwrap(), limits);
-        assert_eq!(check_new_paths(&fake.host(), &stage, Some(&old), me()), Ok(()));
+        check_new_paths(&fake.host(), &stage, Some(&old), me()).unwrap();
     }
 
     #[test]
@@ -240,17 +343,19 @@ mod tests {
         found(Ok(Some("02:00:00:00:00:07".to_owned())));
         let old = text(1, &[(0, "10.0.0")]);
         let stage = stage(&[(0, "10.0.0"), (1, "10.1.0")]);
-        let refused = check_new_paths(&fake.host(), &stage, Some(&old), me()).unwrap_err();
+        let refused =
+            check_new_paths(&fake.host(), &stage, Some(&old), me()).unwrap_err().to_string();
         let expected = "link 1: this host's address 10.1.0.1 is also used by another machine (MAC \
                         02:00:00:00:00:07)";
         assert_eq!(refused, expected);
         found(Err("cannot run arping".to_owned()));
-        let refused = check_new_paths(&fake.host(), &stage, Some(&old), me()).unwrap_err();
+        let refused =
+            check_new_paths(&fake.host(), &stage, Some(&old), me()).unwrap_err().to_string();
         let expected = "link 1: this host's address 10.1.0.1 cannot be checked for duplicates: \
                         cannot run arping";
         assert_eq!(refused, expected, "a failed check must not count as a pass");
         found(Ok(None));
-        assert_eq!(check_new_paths(&fake.host(), &stage, Some(&old), me()), Ok(()));
+        check_new_paths(&fake.host(), &stage, Some(&old), me()).unwrap();
     }
 
     /// Link 0 moves to the network of link 1, as in the last stage of a link migration.
@@ -259,6 +364,6 @@ mod tests {
         let fake = n1();
         fake.world().silent.insert("10.1.0.3".parse().unwrap());
         let (old, stage) = (text(1, &[(1, "10.1.0")]), stage(&[(0, "10.1.0"), (1, "10.1.0")]));
-        assert_eq!(check_new_paths(&fake.host(), &stage, Some(&old), me()), Ok(()));
+        check_new_paths(&fake.host(), &stage, Some(&old), me()).unwrap();
     }
 }

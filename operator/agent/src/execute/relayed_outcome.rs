@@ -84,7 +84,8 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::agent::{ApiUpdate, tests};
+    use crate::agent::tests;
+    use crate::api::ApiUpdate;
     use crate::encryption::SealingKey;
     use crate::ledger_file::LedgerFile;
     use crate::observe::Identity;

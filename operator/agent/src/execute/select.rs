@@ -1,14 +1,16 @@
-//! Chooses the stage that this host works on. A pure function of the API objects and the agent's
-//! state file (ledger).
+//! Reads the released stage from the API objects. [`pvecm_core::node::select`] decides whether this
+//! host runs it.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use jiff::Timestamp;
-use pvecm_core::change::{Parent, Stage, StageResult};
+use pvecm_core::change::{Parent, Stage};
 use pvecm_core::ids::{ChangeNumber, Digest, HostName};
-use pvecm_core::node::ledger::{Admission, AskedBy, Ledger};
-use pvecm_crds::convert::plan_stages;
+use pvecm_core::node::ledger::{AskedBy, Ledger};
+use pvecm_core::node::select::{NotAdmitted, Release, Selected};
+use pvecm_crds::convert::{ConvertError, plan_stages};
+use pvecm_crds::decode::Unreadable;
 use pvecm_crds::{PveChange, PveHost};
 
 /// A stage that the operator has released to the hosts, and that this host has to work on.
@@ -42,24 +44,59 @@ impl Released {
     /// whether the stage still runs. Its own state file does not help either if it was disconnected
     /// while they rolled the stage back, and the API server has been restored from a backup since.
     #[must_use]
-    pub fn missed_join(&self, me: &HostName, now: Timestamp) -> Option<String> {
+    pub fn missed_join(&self, me: &HostName, now: Timestamp) -> Option<ChangeRefusal> {
         let joins = self.stage.joining.values().any(|host| host == me);
         let deadline = self.join_deadline.filter(|deadline| joins && now > *deadline)?;
-        Some(format!(
-            "{me} does not begin stage {} of change {}: the deadline for its join was {deadline}; \
-             the operator plans the join again when this change has ended",
-            self.number, self.change
-        ))
+        Some(ChangeRefusal::MissedJoin {
+            host: me.clone(),
+            change: self.change,
+            stage: self.number,
+            deadline,
+        })
     }
 }
 
+/// Why this host does not work on a change.
+#[derive(Debug, thiserror::Error)]
+pub enum ChangeRefusal {
+    /// The PveChange has fields that this agent cannot decode.
+    #[error(transparent)]
+    Unreadable(#[from] Unreadable),
+    /// The ledger does not admit the change.
+    #[error(transparent)]
+    NotAdmitted(#[from] NotAdmitted),
+    /// The plan has invalid values.
+    #[error("cannot parse change {change}: {source}")]
+    InvalidPlan {
+        /// The change.
+        change: ChangeNumber,
+        /// The cause.
+        source: Box<ConvertError>,
+    },
+    /// The members no longer wait for this host to join.
+    #[error(
+        "{host} does not begin stage {stage} of change {change}: the deadline for its join was \
+         {deadline}; the operator plans the join again when this change has ended"
+    )]
+    MissedJoin {
+        /// This host.
+        host: HostName,
+        /// The change.
+        change: ChangeNumber,
+        /// The stage's number.
+        stage: u32,
+        /// When the members stopped waiting.
+        deadline: Timestamp,
+    },
+}
+
 /// The result of [`select`].
-#[derive(Debug, Clone)]
+#[derive(Debug)]
 pub enum Choice {
     /// There is nothing to do.
     Nothing,
     /// This host refuses the change for this reason.
-    Refuse(String),
+    Refuse(ChangeRefusal),
     /// This host has to run this stage.
     Work(Box<Released>),
 }
@@ -73,47 +110,52 @@ pub fn select(
     ledger: &Ledger,
 ) -> Choice {
     let Some(change) = newest(host, changes) else { return Choice::Nothing };
-    let status = change.status.clone().unwrap_or_default();
-    let released = u32::try_from(status.released_stage).unwrap_or(0);
-    if released == 0 || status.outcome.is_some() {
-        return Choice::Nothing;
+    match released_stage(me, &change, ledger) {
+        Ok(Some(released)) => Choice::Work(Box::new(released)),
+        Ok(None) => Choice::Nothing,
+        Err(refusal) => Choice::Refuse(refusal),
     }
-    if let Err(error) = pvecm_crds::decode::check(&*change) {
-        return Choice::Refuse(error.to_string());
+}
+
+fn released_stage(
+    me: &HostName,
+    object: &PveChange,
+    ledger: &Ledger,
+) -> Result<Option<Released>, ChangeRefusal> {
+    let (spec, status) = (&object.spec, object.status.clone().unwrap_or_default());
+    let number = u32::try_from(status.released_stage).unwrap_or(0);
+    if number == 0 || status.outcome.is_some() {
+        return Ok(None);
     }
-    let number = ChangeNumber(u64::try_from(change.spec.number).unwrap_or(0));
-    let digest = change.spec.plan.digest();
-    match ledger.admit(number, digest) {
-        Admission::New | Admission::Known => {}
-        Admission::Older => {
-            let highest = ledger.highest;
-            return Choice::Refuse(format!(
-                "change {number} is older than change {highest}, which this host has already \
-                 accepted"
-            ));
-        }
-        Admission::Rewritten => {
-            return Choice::Refuse(format!("change {number} was rewritten after it was accepted"));
-        }
+    pvecm_crds::decode::check(object)?;
+    let change = ChangeNumber(u64::try_from(spec.number).unwrap_or(0));
+    let release = Release { change, digest: spec.plan.digest(), stage: number };
+    if !release.is_unfinished(ledger)? {
+        return Ok(None);
     }
-    let last = ledger.last.as_ref().filter(|last| last.change == number);
-    if last.is_some_and(|last| last.stage >= released) {
-        return Choice::Nothing;
-    }
-    let (parent, stages) = match plan_stages(&change.spec.plan) {
-        Ok(parsed) => parsed,
-        Err(error) => return Choice::Refuse(format!("cannot parse change {number}: {error}")),
+    let (parent, stages) = plan_stages(&spec.plan)
+        .map_err(|error| ChangeRefusal::InvalidPlan { change, source: Box::new(error) })?;
+    let Some(Selected { stage, parent, disarmed }) = release.select(me, parent, &stages, ledger)
+    else {
+        return Ok(None);
     };
-    let sealed = status.sealed.into_iter().find(|s| s.host == me.as_str()).map(|s| s.data);
-    let certificate = status.certificates.into_iter().find(|c| c.host == me.as_str());
-    let certificate = certificate.map(|c| c.certificate);
-    let join_deadline = status.join_deadline.map(|time| time.0);
-    let cluster_uid = change.spec.cluster_ref.uid.clone();
-    let asked_by = AskedBy { cluster_uid, generation: change.spec.plan.generation };
-    let plan = (number, digest, parent, asked_by);
-    pick(me, plan, (released, &stages), ledger).map_or(Choice::Nothing, |work| {
-        Choice::Work(Box::new(Released { sealed, certificate, join_deadline, ..work }))
-    })
+    let sealed = status.sealed.into_iter().find(|secret| secret.host == me.as_str());
+    let certificate = status.certificates.into_iter().find(|issued| issued.host == me.as_str());
+    Ok(Some(Released {
+        change,
+        digest: release.digest,
+        asked_by: AskedBy {
+            cluster_uid: spec.cluster_ref.uid.clone(),
+            generation: spec.plan.generation,
+        },
+        number,
+        stage,
+        parent,
+        disarmed,
+        sealed: sealed.map(|secret| secret.data),
+        certificate: certificate.map(|issued| issued.certificate),
+        join_deadline: status.join_deadline.map(|time| time.0),
+    }))
 }
 
 /// Returns the newest change of the cluster that manages this host.
@@ -128,48 +170,4 @@ pub fn newest(
         of.name == cluster.name && of.uid == cluster.uid
     });
     ours.max_by_key(|change| change.spec.number).cloned()
-}
-
-type PlanHead = (ChangeNumber, Digest, Option<Parent>, AskedBy);
-
-/// Returns the stage that the operator has released, if it involves this host and this host's
-/// previous stage succeeded.
-fn pick(me: &HostName, plan: PlanHead, at: (u32, &[Stage]), ledger: &Ledger) -> Option<Released> {
-    let (change, digest, parent, asked_by) = plan;
-    let (number, stages) = at;
-    let index = usize::try_from(number).ok()?.checked_sub(1)?;
-    let stage = stages.get(index)?;
-    if !stage.concerns(me) {
-        return None;
-    }
-    let last = ledger.last.as_ref().filter(|last| last.change == change);
-    let before = stages[..index].iter().rposition(|earlier| earlier.concerns(me));
-    let follows = match (before, last) {
-        (None, None) => true,
-        (Some(before), Some(last)) => {
-            usize::try_from(last.stage).ok() == Some(before + 1)
-                && last.result == StageResult::Confirmed
-        }
-        // A host that missed an earlier stage sits out the rest of the change. It takes part again
-        // in the next one.
-        (Some(_), None) | (None, Some(_)) => false,
-    };
-    let as_parent =
-        |stage: &Stage| Parent { version: stage.config.version, digest: stage.config.digest };
-    let parent = index.checked_sub(1).map(|before| as_parent(&stages[before])).or(parent);
-    let disarmed = Stage::disarmed_by(&stages[..=index]);
-    let stage = stage.clone();
-    let (sealed, certificate) = (None, None);
-    follows.then_some(Released {
-        change,
-        digest,
-        asked_by,
-        number,
-        stage,
-        parent,
-        disarmed,
-        sealed,
-        certificate,
-        join_deadline: None,
-    })
 }

@@ -5,17 +5,18 @@ use futures::FutureExt;
 use pvecm_core::change::{Course, Stage};
 use pvecm_core::ids::HostName;
 use pvecm_core::node::ledger::{Pending, StageStart};
+use pvecm_core::node::precheck::verify_stage;
 use pvecm_core::protocol::Attempt;
 use tracing::Instrument as _;
 
 use crate::agent::Agent;
 use crate::api::claim::facts_of;
-use crate::execute::ActionError;
 use crate::execute::actions::authkey;
+use crate::execute::error::ActionError;
 use crate::execute::group::{GroupRun, Jobs};
-use crate::execute::local::{Task, run as run_actions};
+use crate::execute::local::run as run_actions;
 use crate::execute::select::Released;
-use crate::execute::verify::verify;
+use crate::execute::task::Task;
 
 impl Agent {
     /// Resumes the stage that was in progress when the agent or the machine stopped.
@@ -108,7 +109,7 @@ impl Agent {
         let (host, key, answers) = (self.host.clone(), self.key.clone(), self.locals.clone());
         let pinned = self.ledger_file.ledger().pinned.clone();
         let actions = pending.stage.actions.get(&self.name).cloned().unwrap_or_default();
-        let verified = verify(&pending.stage, &self.name, &self.observed);
+        let verified = verify_stage(&pending.stage, &self.name, &self.observed);
         let carried_out = async move {
             let timeout_ms = u64::from(pending.stage.confirm_timeout_secs) * 1000;
             // The timeout counts from the first attempt. A crash does not extend it, and a reboot
@@ -126,7 +127,7 @@ impl Agent {
             };
             let result = match verified {
                 Ok(()) => run_actions(&host, &task, &actions).await,
-                Err(reason) => Err(ActionError::NotStarted(reason)),
+                Err(reason) => Err(ActionError::NotStarted(reason.into())),
             };
             let _ = answers.send((pending.attempt, result));
         };

@@ -5,21 +5,24 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures::executor::block_on;
-use pvecm_core::boot_check::Idle;
 use pvecm_core::change::{Action, ConfText, Course, Parent, Risk, Stage, StageResult, Tombstone};
 use pvecm_core::ids::{ChangeNumber, ConfigVersion, NodeId};
+use pvecm_core::node::boot_check::Idle;
+use pvecm_core::node::failure::CheckFailure;
 use pvecm_core::node::ledger::{ClaimFacts, Pending};
+use pvecm_core::node::verify::has_restarted;
 use pvecm_core::protocol::{Attempt, Event, Message, Phase, WhichConfig};
 use tokio::sync::mpsc::{self, UnboundedReceiver};
 
-use super::ActionError;
 use super::actions::authkey;
 use super::actions::config::restore_own_disk;
+use super::actions::join::{join, may_join, roll_back_join};
+use super::actions::restart::{restart, start_with};
 use super::daemon_lock::DaemonLock;
+use super::error::{ActionError, StageError};
 use super::group::{GroupRun, JobEvent, Jobs};
-use super::local::{
-    Task, has_restarted, join, may_join, restart, roll_back_join, run as run_actions, start_with,
-};
+use super::local::run as run_actions;
+use super::task::Task;
 use crate::encryption::{SealingKey, seal};
 use crate::ledger_file::LedgerFile;
 use crate::observe::observe;
@@ -112,11 +115,11 @@ fn form_from(fake: &FakeHost, expects: Option<Parent>) -> Result<(), ActionError
 #[test]
 fn creating_a_cluster_is_idempotent() {
     let fake = FakeHost::fresh();
-    assert_eq!(form(&fake), Ok(()));
+    form(&fake).unwrap();
     let key = fake.world().disk[&DiskFile::Authkey].clone();
     assert_eq!(key.len(), 256);
     assert_eq!(fake.world().pmxcfs_conf.as_deref(), Some(text(2).as_bytes()));
-    assert_eq!(form(&fake), Ok(()));
+    form(&fake).unwrap();
     assert_eq!(fake.world().disk[&DiskFile::Authkey], key);
 }
 
@@ -150,7 +153,7 @@ fn keeps_a_cluster_that_is_created_manually_at_the_same_time() {
 fn restarts_pmxcfs_after_a_crash_during_cluster_creation() {
     let fake = FakeHost::fresh();
     fake.world().pmxcfs_runs = false;
-    assert_eq!(form(&fake), Ok(()));
+    form(&fake).unwrap();
     let fake = FakeHost::fresh();
     (fake.world().pmxcfs_runs, fake.world().local_runs) = (false, true);
     fake.world().corosync_starts = false;
@@ -166,6 +169,7 @@ fn refuses_to_create_a_cluster_while_the_watchdog_runs() {
     let fake = FakeHost::fresh();
     fake.world().ha.lrm_status = Some("{\"state\": \"active\", \"mode\": \"active\"}".to_owned());
     let Err(ActionError::NotStarted(why)) = form(&fake) else { panic!("the cluster was created") };
+    let why = why.to_string();
     assert!(why.contains("watchdog"), "{why}");
 }
 
@@ -365,9 +369,9 @@ fn on_disk(fake: &FakeHost) -> String {
 #[test]
 fn refresh_restores_the_local_file_without_a_reload() {
     let fake = drifted(&text(900), &text(2));
-    assert_eq!(repair(&fake, Action::RefreshStaleConfig {}), Ok(()));
+    repair(&fake, Action::RefreshStaleConfig {}).unwrap();
     assert_eq!(on_disk(&fake), text(2));
-    assert_eq!(repair(&fake, Action::RefreshStaleConfig {}), Ok(()));
+    repair(&fake, Action::RefreshStaleConfig {}).unwrap();
     let world = fake.world();
     assert_eq!((world.running.as_ref(), world.reloads), (Some(&text(2)), 0));
 }
@@ -390,10 +394,10 @@ fn reloads_only_a_daemon_that_has_drifted() {
     let edited = text(2).replace("version: 2\n}", "version: 2\n  token: 9000\n}");
     for running in [text(900), edited] {
         let fake = drifted(&text(2), &running);
-        assert_eq!(repair(&fake, Action::Reload {}), Ok(()));
+        repair(&fake, Action::Reload {}).unwrap();
         assert_eq!(fake.world().running, Some(text(2)));
         let reloads = fake.world().reloads;
-        assert_eq!(repair(&fake, Action::Reload {}), Ok(()));
+        repair(&fake, Action::Reload {}).unwrap();
         assert_eq!(fake.world().reloads, reloads);
     }
 }
@@ -410,10 +414,8 @@ fn ignored_reload_is_reported_with_the_differing_key() {
     let fake = drifted(&text(2), &text(1));
     fake.world().refuses_reload = true;
     let ended = repair(&fake, Action::Reload {});
-    assert!(
-        matches!(&ended, Err(ActionError::RolledBack(why)) if why.contains("config_version")),
-        "{ended:?}"
-    );
+    let Err(ActionError::RolledBack(why)) = &ended else { panic!("{ended:?}") };
+    assert!(why.to_string().contains("config_version"), "{why}");
 }
 
 /// A stage that restarts with the active configuration and has a different one for the rollback.
@@ -444,7 +446,7 @@ fn restart_is_verified_only_by_a_new_daemon() {
     let held = || has_restarted(&pending, me, &observe(&fake.host()));
     assert!(held().is_err());
     with_task(&fake, &pending, |task| block_on(restart(&fake.host(), task)).unwrap());
-    assert_eq!(held(), Ok(()));
+    held().unwrap();
 }
 
 #[test]
@@ -454,13 +456,13 @@ fn restart_fails_when_corosync_exits() {
     fake.world().corosync_ends = true;
     with_task(&fake, &pending, |task| {
         assert_eq!(
-            block_on(restart(&fake.host(), task)).unwrap_err(),
+            block_on(restart(&fake.host(), task)).unwrap_err().to_string(),
             "corosync exited after it was started"
         );
     });
 }
 
-async fn roll_back(fake: &FakeHost, pending: &Pending) -> Result<(), String> {
+async fn roll_back(fake: &FakeHost, pending: &Pending) -> Result<(), StageError> {
     start_with(&fake.host(), &pending.stage, pending.parent.as_deref(), WhichConfig::Back).await
 }
 

@@ -41,7 +41,7 @@ impl Agent {
         let files = self.host.pmxcfs.clone();
         let write = async move {
             if let Err(error) = files.log(&entry) {
-                tracing::warn!(error, "failed to write to the cluster log");
+                tracing::warn!(%error, "failed to write to the cluster log");
             }
         };
         self.host.workers.spawn(write.boxed());

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use pvecm_core::boot_check::Idle;
 use pvecm_core::change::Course;
+use pvecm_core::node::boot_check::Idle;
 use pvecm_core::node::state::HostState;
 use tokio::time::Instant;
 

@@ -104,13 +104,17 @@ impl Task {
         }
     }
 
-    fn report(&self, ask: &PathRequest, found: Result<Measured, String>) -> MeasuredWay {
+    fn report(
+        &self,
+        ask: &PathRequest,
+        found: Result<Measured, crate::paths::PathError>,
+    ) -> MeasuredWay {
         let limits = self.limits.get(&ask.link).copied().unwrap_or_default();
         let (link, node_id) = (i32::from(ask.link.get()), i64::from(ask.node.get()));
         let at = MeasuredWay { link, node_id, ..MeasuredWay::default() };
         let measured = match found {
             Ok(measured) => measured,
-            Err(why) => return MeasuredWay { message: Some(limited(&why)), ..at },
+            Err(why) => return MeasuredWay { message: Some(limited(&why.to_string())), ..at },
         };
         let blocked = self.blocked(ask, &measured);
         let class = if blocked.is_some() { LinkClass::Broken } else { measured.class(limits) };

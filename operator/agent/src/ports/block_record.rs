@@ -2,7 +2,7 @@
 
 use std::io;
 
-use pvecm_core::boot_check::Held;
+use pvecm_core::node::boot_check::Held;
 
 /// The persistent state of the boot check.
 pub trait BlockRecord: Send + Sync {

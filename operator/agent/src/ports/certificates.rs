@@ -5,6 +5,8 @@ use pvecm_core::ids::ClusterName;
 use pvecm_core::node::state::InstalledCertificates;
 use pvecm_core::protocol::Attempt;
 
+use super::error::HostError;
+
 /// The parameters of a certificate request.
 #[derive(Debug, Clone, Copy)]
 pub struct RequestFor<'a> {
@@ -26,7 +28,7 @@ pub trait Certificates: Send + Sync {
         &'a self,
         wanted: RequestFor<'a>,
         attempt: Attempt,
-    ) -> BoxFuture<'a, Result<(), String>>;
+    ) -> BoxFuture<'a, Result<(), HostError>>;
     /// Stages an externally created key and certificate (PKCS#12), if they are for this cluster and
     /// from this witness.
     fn import<'a>(
@@ -34,15 +36,15 @@ pub trait Certificates: Send + Sync {
         wanted: RequestFor<'a>,
         bundle: &'a [u8],
         attempt: Attempt,
-    ) -> BoxFuture<'a, Result<(), String>>;
+    ) -> BoxFuture<'a, Result<(), HostError>>;
     /// Adds the certificate (PEM) to the staged key, if it matches that key and is from the
     /// requested witness.
-    fn take<'a>(&'a self, certificate: &'a str) -> BoxFuture<'a, Result<(), String>>;
+    fn take<'a>(&'a self, certificate: &'a str) -> BoxFuture<'a, Result<(), HostError>>;
     /// Activates the staged certificate and keeps the previous one. The daemon must be stopped.
-    fn exchange(&self, attempt: Attempt) -> Result<(), String>;
+    fn exchange(&self, attempt: Attempt) -> Result<(), HostError>;
     /// Reactivates the previous certificate, if this attempt replaced it. The daemon must be
     /// stopped.
-    fn exchange_back(&self, attempt: Attempt) -> Result<(), String>;
+    fn exchange_back(&self, attempt: Attempt) -> Result<(), HostError>;
     /// Moves all keys and certificates to the backup directory. The daemon must be stopped.
-    fn archive(&self, attempt: Attempt) -> Result<(), String>;
+    fn archive(&self, attempt: Attempt) -> Result<(), HostError>;
 }

@@ -1,20 +1,23 @@
 //! The running corosync.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::error::Error;
 
 use pvecm_core::ids::{LinkNumber, NodeId};
 use pvecm_core::link_quality::Pings;
 use pvecm_core::node::state::{CorosyncView, DeviceState};
 
+use super::error::HostError;
+
 /// Why a request to corosync failed.
-#[derive(Debug, Clone, thiserror::Error)]
+#[derive(Debug, thiserror::Error)]
 pub enum CorosyncError {
     /// It does not run, or its connection broke.
     #[error("corosync does not run")]
     NotRunning,
     /// It answered with an error of its own.
     #[error("corosync refused: {0}")]
-    Refused(String),
+    Refused(#[source] Box<dyn Error + Send + Sync>),
 }
 
 /// An event from corosync. All events arrive in one order.
@@ -53,5 +56,5 @@ pub trait Corosync: Send + Sync {
     /// reload or until a node joins that expects more.
     fn set_expected_votes(&self, votes: u32) -> Result<(), CorosyncError>;
     /// Validates a configuration with this host's corosync.
-    fn check(&self, text: &str) -> Result<(), String>;
+    fn check(&self, text: &str) -> Result<(), HostError>;
 }

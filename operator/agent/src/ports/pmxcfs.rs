@@ -4,6 +4,8 @@ use std::io;
 
 use futures::future::BoxFuture;
 
+use super::error::HostError;
+
 /// pmxcfs and /etc/pve/corosync.conf.
 pub trait Pmxcfs: Send + Sync {
     /// Whether pmxcfs is mounted there.
@@ -24,7 +26,7 @@ pub trait Pmxcfs: Send + Sync {
     /// reuses them.
     fn owes_lock(&self) -> bool;
     /// Writes to the cluster log. It takes up to a second, so it runs in a job.
-    fn log(&self, entry: &LogEntry) -> Result<(), String>;
+    fn log(&self, entry: &LogEntry) -> Result<(), HostError>;
 }
 
 /// An entry of Proxmox VE's cluster log.

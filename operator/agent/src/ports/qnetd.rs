@@ -6,6 +6,8 @@ use std::net::IpAddr;
 use futures::future::BoxFuture;
 use pvecm_core::ids::ClusterName;
 
+use super::error::HostError;
+
 /// The addresses of the nodes that are connected to a QNetd, by cluster name.
 pub type QnetdClients = BTreeMap<String, BTreeSet<IpAddr>>;
 
@@ -19,10 +21,10 @@ pub trait QnetdServer: Send + Sync {
     /// Returns the connected nodes; `None` if QNetd does not answer. No process is started.
     fn voters(&self) -> Option<QnetdClients>;
     /// Creates the CA if there is none.
-    fn initialise(&self) -> BoxFuture<'_, Result<(), String>>;
+    fn initialise(&self) -> BoxFuture<'_, Result<(), HostError>>;
     /// Signs a request (PEM) of this cluster that asks for its name alone. It takes some hundredths
     /// of a second.
-    fn sign(&self, cluster: &ClusterName, request: &str) -> Result<String, String>;
+    fn sign(&self, cluster: &ClusterName, request: &str) -> Result<String, HostError>;
     /// Revokes this cluster's certificate (PEM). Existing connections stay open.
-    fn refuse(&self, cluster: &ClusterName, certificate: &str) -> Result<(), String>;
+    fn refuse(&self, cluster: &ClusterName, certificate: &str) -> Result<(), HostError>;
 }

@@ -1,7 +1,9 @@
 //! systemd.
 
 use futures::future::BoxFuture;
-use pvecm_core::boot_check::Idle;
+use pvecm_core::node::boot_check::Idle;
+
+use super::error::HostError;
 
 /// A systemd unit that the agent may touch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -21,20 +23,20 @@ pub enum Unit {
 /// The service manager. Each call waits for its result.
 pub trait Services: Send + Sync {
     /// Starts a unit; fine when it runs.
-    fn start(&self, unit: Unit) -> BoxFuture<'_, Result<(), String>>;
+    fn start(&self, unit: Unit) -> BoxFuture<'_, Result<(), HostError>>;
     /// Stops a unit; fine when it does not run.
-    fn stop(&self, unit: Unit) -> BoxFuture<'_, Result<(), String>>;
+    fn stop(&self, unit: Unit) -> BoxFuture<'_, Result<(), HostError>>;
     /// Enables a unit at boot.
-    fn enable(&self, unit: Unit) -> BoxFuture<'_, Result<(), String>>;
+    fn enable(&self, unit: Unit) -> BoxFuture<'_, Result<(), HostError>>;
     /// Disables a unit at boot.
-    fn disable(&self, unit: Unit) -> BoxFuture<'_, Result<(), String>>;
+    fn disable(&self, unit: Unit) -> BoxFuture<'_, Result<(), HostError>>;
     /// Whether a unit is enabled. No process is started.
     fn is_enabled(&self, unit: Unit) -> bool;
     /// Runs pmxcfs outside of any cluster until [`Services::stop_local_pmxcfs`], which is the only
     /// way to take corosync.conf out of its database. The unit must be stopped.
-    fn start_local_pmxcfs(&self) -> BoxFuture<'_, Result<(), String>>;
+    fn start_local_pmxcfs(&self) -> BoxFuture<'_, Result<(), HostError>>;
     /// Stops the pmxcfs that [`Services::start_local_pmxcfs`] started.
-    fn stop_local_pmxcfs(&self) -> BoxFuture<'_, Result<(), String>>;
+    fn stop_local_pmxcfs(&self) -> BoxFuture<'_, Result<(), HostError>>;
     /// Returns why corosync is not running although it has a configuration, if that is known.
     fn exit_reason(&self) -> Option<Idle>;
 }

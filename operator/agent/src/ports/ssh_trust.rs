@@ -7,15 +7,17 @@ use pvecm_core::ids::Digest;
 use pvecm_core::node::ledger::Arrival;
 use pvecm_core::root_keys::RootKey;
 
+use super::error::HostError;
+
 /// The trust between root on the nodes of a cluster, and the certificates that go with it.
 pub trait SshTrust: Send + Sync {
     /// Whether /etc/pve has this node's keys and certificate, and root here accepts the cluster's
     /// keys.
     fn is_shared(&self) -> bool;
     /// Shares the keys and sets up the certificate. May take a minute.
-    fn share(&self, arrival: Arrival) -> BoxFuture<'_, Result<(), String>>;
+    fn share(&self, arrival: Arrival) -> BoxFuture<'_, Result<(), HostError>>;
     /// Makes pvedaemon and pveproxy read the node's certificate again.
-    fn reload_daemons(&self) -> Result<(), String>;
+    fn reload_daemons(&self) -> Result<(), HostError>;
     /// The digest of root's public key, if there is one.
     fn root_key(&self) -> Option<Digest>;
     /// Saves the administrators' authorized keys before the cluster's files, which contain them,

@@ -20,7 +20,7 @@ impl Agent {
         }
         match authkey::forget(&self.host) {
             Ok(()) => self.ledger_file.change(|ledger| ledger.laid = None)?,
-            Err(error) => tracing::warn!(error, "cannot remove an unused authkey"),
+            Err(error) => tracing::warn!(%error, "cannot remove an unused authkey"),
         }
         Ok(())
     }
@@ -57,7 +57,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::agent::ApiUpdate;
+    use crate::api::ApiUpdate;
     use crate::encryption::SealingKey;
     use crate::ledger_file::LedgerFile;
     use crate::observe::Identity;

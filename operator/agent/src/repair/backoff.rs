@@ -48,7 +48,7 @@ impl RetryBackoff {
         &mut self,
         host: &Host,
         what: &'static str,
-        job: impl FnOnce(Host) -> BoxFuture<'static, Result<(), String>>,
+        job: impl FnOnce(Host) -> BoxFuture<'static, anyhow::Result<()>>,
     ) {
         if self.is_running.load(Ordering::Acquire) || !self.is_due() {
             return;

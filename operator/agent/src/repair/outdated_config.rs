@@ -2,7 +2,7 @@
 //! happens when a host boots during a change and the boot check runs a moment too early (ADR 0009).
 
 use futures::FutureExt;
-use pvecm_core::boot_check::Idle;
+use pvecm_core::node::boot_check::Idle;
 
 use crate::agent::{Agent, Work};
 use crate::ports::{DiskFile, Host, Unit};
@@ -29,22 +29,22 @@ impl Agent {
 
 /// Starts corosync only with a new file. With the old one it would exit again and disturb the
 /// membership.
-async fn follow(host: &Host) -> Result<(), String> {
+async fn follow(host: &Host) -> anyhow::Result<()> {
     let conf = || host.disk.read(DiskFile::Conf).ok().flatten();
     let before = conf();
     let asked = run_boot_check(host).await;
     // Use a fetched corosync.conf even if the boot check then timed out.
     if conf() == before {
         asked?;
-        return Err("the boot check found no newer corosync.conf for this host".to_owned());
+        anyhow::bail!("the boot check found no newer corosync.conf for this host");
     }
-    host.services.start(Unit::Corosync).await
+    Ok(host.services.start(Unit::Corosync).await?)
 }
 
 /// Runs the boot check again. Its unit stays active after the boot, so it has to be stopped first.
-pub(crate) async fn run_boot_check(host: &Host) -> Result<(), String> {
+pub(crate) async fn run_boot_check(host: &Host) -> anyhow::Result<()> {
     host.services.stop(Unit::Gate).await?;
-    host.services.start(Unit::Gate).await
+    Ok(host.services.start(Unit::Gate).await?)
 }
 
 #[cfg(test)]

@@ -53,8 +53,8 @@ mod tests {
     use std::collections::BTreeMap;
     use std::sync::Arc;
 
-    use pvecm_core::boot_check::Idle;
     use pvecm_core::ids::ChangeNumber;
+    use pvecm_core::node::boot_check::Idle;
     use pvecm_core::node::ledger::AskedBy;
     use pvecm_crds::{PveHost, PveHostSpec};
     use serde_json::json;

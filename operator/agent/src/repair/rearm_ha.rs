@@ -87,7 +87,7 @@ impl Agent {
         let asking = async move {
             match host.ha.arm().await {
                 Ok(()) => tracing::info!("re-armed HA after a change"),
-                Err(error) => tracing::warn!(error, "cannot re-arm HA"),
+                Err(error) => tracing::warn!(%error, "cannot re-arm HA"),
             }
         };
         workers.spawn(asking.boxed());

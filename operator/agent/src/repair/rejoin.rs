@@ -9,9 +9,9 @@
 use std::time::Duration;
 
 use futures::FutureExt;
-use pvecm_core::boot_check::Said;
 use pvecm_core::change::Course;
 use pvecm_core::ids::ConfigVersion;
+use pvecm_core::node::boot_check::Said;
 use pvecm_core::node::ledger::Pending;
 use pvecm_core::node::state::HostState;
 use tokio::time::Instant;
@@ -86,7 +86,7 @@ async fn rejoin(
     host: &Host,
     stage_version: Option<ConfigVersion>,
     applied: &[Said],
-) -> Result<(), String> {
+) -> anyhow::Result<()> {
     let before = host.disk.read(DiskFile::Conf).ok().flatten();
     let checked = run_boot_check(host).await;
     let seen = observe(host);
@@ -97,11 +97,11 @@ async fn rejoin(
     });
     let Some(text) = text.filter(|_| lacks_quorum(&seen)) else {
         checked?;
-        return Err("corosync was not restarted: the boot check found no newer file".to_owned());
+        anyhow::bail!("corosync was not restarted: the boot check found no newer file");
     };
     host.corosync.check(text)?;
     stop_corosync(host).await;
-    host.services.start(Unit::Corosync).await
+    Ok(host.services.start(Unit::Corosync).await?)
 }
 
 #[cfg(test)]

@@ -101,10 +101,10 @@ impl Agent {
 }
 
 /// Stops the daemon first, because starting a hung unit does nothing.
-async fn restart(host: Host) -> Result<(), String> {
+async fn restart(host: Host) -> anyhow::Result<()> {
     let stopped = host.services.stop(Unit::Qdevice).await;
     let started = host.services.start(Unit::Qdevice).await;
-    stopped.and(started)
+    Ok(stopped.and(started)?)
 }
 
 #[cfg(test)]

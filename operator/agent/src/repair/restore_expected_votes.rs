@@ -55,7 +55,7 @@ impl Agent {
             self.replace_refused_file();
         }
         if self.observed.corosync.as_ref().is_some_and(CorosyncView::has_two_node) {
-            let count = |host: Host| async move { expect_nodelist_votes(&host).await }.boxed();
+            let count = |host: Host| async move { Ok(expect_nodelist_votes(&host).await?) }.boxed();
             return self.recount.again(&self.host, "corosync", count);
         }
         let asked = self.host.corosync.reload();

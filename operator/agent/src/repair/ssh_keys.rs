@@ -116,8 +116,8 @@ pub(crate) fn sharing_failure(error: &str) -> String {
 
 async fn share(trust: &dyn SshTrust, arrival: Option<Arrival>) -> Result<(), String> {
     if let Some(arrival) = arrival {
-        trust.share(arrival).await.inspect_err(|error| {
-            tracing::warn!(error, "cannot share this node's SSH keys with the cluster");
+        trust.share(arrival).await.map_err(|error| error.to_string()).inspect_err(|error| {
+            tracing::warn!(%error, "cannot share this node's SSH keys with the cluster");
         })?;
     }
     reload_daemons(trust);
@@ -127,7 +127,7 @@ async fn share(trust: &dyn SshTrust, arrival: Option<Arrival>) -> Result<(), Str
 /// systemctl does not wait for the reload. It fails if a unit is masked or missing, which no retry
 /// would change.
 fn reload_daemons(trust: &dyn SshTrust) {
-    let reload_error = trust.reload_daemons().err();
+    let reload_error = trust.reload_daemons().err().map(|error| error.to_string());
     tracing::info!(reload_error, "shared this node's SSH keys with the cluster");
 }
 

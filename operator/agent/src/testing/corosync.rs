@@ -6,8 +6,8 @@ use pvecm_core::conf::{Document, flat};
 use pvecm_core::ids::{LinkNumber, NodeId};
 use pvecm_core::link_quality::Pings;
 
-use super::{FakeHost, World};
-use crate::ports::{Corosync, CorosyncError, CorosyncView, DeviceState, DiskFile};
+use super::{FakeHost, World, failure};
+use crate::ports::{Corosync, CorosyncError, CorosyncView, DeviceState, DiskFile, HostError};
 
 impl World {
     pub(super) fn is_quorate(&self) -> bool {
@@ -99,14 +99,14 @@ impl Corosync for FakeHost {
     fn set_expected_votes(&self, votes: u32) -> Result<(), CorosyncError> {
         let mut world = self.world();
         if world.votes.is_none_or(|now| votes < now.total) {
-            return Err(CorosyncError::Refused("CsErrInvalidParam".to_owned()));
+            return Err(CorosyncError::Refused("CsErrInvalidParam".into()));
         }
         // Without votes, corosync-qdevice would exit and restart in a loop.
         assert!(!world.device.runs, "corosync-qdevice runs");
         world.expect(votes);
         Ok(())
     }
-    fn check(&self, _: &str) -> Result<(), String> {
-        if self.world().refuses_conf { Err("corosync says no".to_owned()) } else { Ok(()) }
+    fn check(&self, _: &str) -> Result<(), HostError> {
+        if self.world().refuses_conf { Err(failure("corosync says no")) } else { Ok(()) }
     }
 }

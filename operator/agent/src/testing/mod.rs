@@ -13,19 +13,20 @@ use std::time::{Duration, Instant, SystemTime};
 
 use futures::FutureExt;
 use futures::future::{BoxFuture, ready};
-use pvecm_core::boot_check::Idle;
 use pvecm_core::change::Tombstone;
 use pvecm_core::ha::HaFiles;
 use pvecm_core::ids::{Digest, LinkNumber, NodeId, NodeName};
 use pvecm_core::link_quality::{Measured, Pings};
+use pvecm_core::node::boot_check::Idle;
 use pvecm_core::node_settings::SettingKind;
 use pvecm_core::protocol::Attempt;
 use pvecm_core::references::ReferenceKind;
 use pvecm_core::root_keys::RootKey;
 
 use crate::ports::{
-    Arrival, BootTime, Clock, Disk, DiskFile, Host, InterfaceAddress, LedgerStore, LogEntry,
-    Network, NetworkPath, PathSurvey, Services, SshTrust, SystemInfo, Unit, Votes, Workers,
+    Arrival, BootTime, Clock, Disk, DiskFile, Host, HostError, InterfaceAddress, LedgerStore,
+    LogEntry, Network, NetworkPath, PathSurvey, Services, SshTrust, SystemInfo, Unit, Votes,
+    Workers,
 };
 
 pub use qdevice::{Device, certificate};
@@ -42,6 +43,11 @@ impl LedgerStore for MemoryStore {
         *self.0.lock().unwrap() = Some(bytes.to_vec());
         Ok(())
     }
+}
+
+/// An error with this message.
+fn failure(message: &str) -> HostError {
+    io::Error::other(message).into()
 }
 
 /// The state of the host.
@@ -274,7 +280,7 @@ impl Disk for FakeHost {
 }
 
 impl Services for FakeHost {
-    fn start(&self, unit: Unit) -> BoxFuture<'_, Result<(), String>> {
+    fn start(&self, unit: Unit) -> BoxFuture<'_, Result<(), HostError>> {
         let mut world = self.world();
         let disk = world.disk.get(&DiskFile::Conf).cloned();
         match unit {
@@ -283,7 +289,7 @@ impl Services for FakeHost {
                     || world.starts_not_with.as_ref().map(String::as_bytes) == disk.as_deref()
                         && disk.is_some() =>
             {
-                return ready(Err("corosync: failed".to_owned())).boxed();
+                return ready(Err(failure("corosync: failed"))).boxed();
             }
             Unit::Corosync => {
                 if !world.corosync_runs {
@@ -294,7 +300,7 @@ impl Services for FakeHost {
                 world.running = disk.and_then(|bytes| String::from_utf8(bytes).ok());
             }
             Unit::PveCluster if world.local_runs => {
-                return ready(Err("another pmxcfs has the database".to_owned())).boxed();
+                return ready(Err(failure("another pmxcfs has the database"))).boxed();
             }
             Unit::PveCluster => {
                 world.pmxcfs_runs = true;
@@ -312,16 +318,16 @@ impl Services for FakeHost {
                     world.disk.insert(DiskFile::Conf, text);
                 }
                 if world.gate_is_late {
-                    return ready(Err("the gate took too long".to_owned())).boxed();
+                    return ready(Err(failure("the gate took too long"))).boxed();
                 }
             }
         }
         ready(Ok(())).boxed()
     }
-    fn stop(&self, unit: Unit) -> BoxFuture<'_, Result<(), String>> {
+    fn stop(&self, unit: Unit) -> BoxFuture<'_, Result<(), HostError>> {
         match unit {
             Unit::Corosync if self.world().corosync_hangs => {
-                return ready(Err("corosync does not end".to_owned())).boxed();
+                return ready(Err(failure("corosync does not end"))).boxed();
             }
             Unit::Corosync => {
                 let mut world = self.world();
@@ -334,26 +340,26 @@ impl Services for FakeHost {
         }
         ready(Ok(())).boxed()
     }
-    fn enable(&self, unit: Unit) -> BoxFuture<'_, Result<(), String>> {
+    fn enable(&self, unit: Unit) -> BoxFuture<'_, Result<(), HostError>> {
         self.world().device.enabled.insert(unit);
         ready(Ok(())).boxed()
     }
-    fn disable(&self, unit: Unit) -> BoxFuture<'_, Result<(), String>> {
+    fn disable(&self, unit: Unit) -> BoxFuture<'_, Result<(), HostError>> {
         self.world().device.enabled.remove(&unit);
         ready(Ok(())).boxed()
     }
     fn is_enabled(&self, unit: Unit) -> bool {
         self.world().device.enabled.contains(&unit)
     }
-    fn start_local_pmxcfs(&self) -> BoxFuture<'_, Result<(), String>> {
+    fn start_local_pmxcfs(&self) -> BoxFuture<'_, Result<(), HostError>> {
         let mut world = self.world();
         if world.local_fails || world.local_runs {
-            return ready(Err("pmxcfs: failed".to_owned())).boxed();
+            return ready(Err(failure("pmxcfs: failed"))).boxed();
         }
         world.local_runs = true;
         ready(Ok(())).boxed()
     }
-    fn stop_local_pmxcfs(&self) -> BoxFuture<'_, Result<(), String>> {
+    fn stop_local_pmxcfs(&self) -> BoxFuture<'_, Result<(), HostError>> {
         self.world().local_runs = false;
         ready(Ok(())).boxed()
     }
@@ -416,12 +422,13 @@ impl Network for FakeHost {
             claimed: own
                 .iter()
                 .map(|own| world.claimed.get(&own.address).cloned().unwrap_or(Ok(None)))
+                .map(|claimed| claimed.map_err(|message| failure(&message)))
                 .collect(),
         }
     }
-    fn answers(&self, at: SocketAddr) -> BoxFuture<'_, Result<(), String>> {
+    fn answers(&self, at: SocketAddr) -> BoxFuture<'_, Result<(), HostError>> {
         let is_silent = self.world().device.refuses == Some(at.ip());
-        let refused = Err("connection refused".to_owned());
+        let refused = Err(failure("connection refused"));
         ready(if is_silent { refused } else { Ok(()) }).boxed()
     }
 }
@@ -445,12 +452,12 @@ impl SshTrust for FakeHost {
         let world = self.world();
         !world.shared.is_empty() && !world.keeps_keys_back
     }
-    fn share(&self, arrival: Arrival) -> BoxFuture<'_, Result<(), String>> {
+    fn share(&self, arrival: Arrival) -> BoxFuture<'_, Result<(), HostError>> {
         self.world().shared.push(arrival);
         let error = "pvecm updatecerts: exit status: 255: CA expires in less than 2 weeks";
-        ready(if self.world().keeps_keys_back { Err(error.to_owned()) } else { Ok(()) }).boxed()
+        ready(if self.world().keeps_keys_back { Err(failure(error)) } else { Ok(()) }).boxed()
     }
-    fn reload_daemons(&self) -> Result<(), String> {
+    fn reload_daemons(&self) -> Result<(), HostError> {
         self.world().daemon_reloads += 1;
         Ok(())
     }

@@ -13,10 +13,10 @@ use pvecm_core::node_settings::SettingKind;
 use pvecm_core::references::ReferenceKind;
 use pvecm_core::root_keys::RootKey;
 
-use super::FakeHost;
+use super::{FakeHost, failure};
 use crate::ports::{
-    ConfLock, Corosync as _, DatacenterFile, DiskFile, HighAvailability, LogEntry, NodeFiles,
-    Pmxcfs,
+    ConfLock, Corosync as _, DatacenterFile, DiskFile, HighAvailability, HostError, LogEntry,
+    NodeFiles, Pmxcfs,
 };
 
 struct FakeLock;
@@ -69,7 +69,7 @@ impl Pmxcfs for FakeHost {
         let lock: Box<dyn ConfLock> = Box::new(FakeLock);
         ready(Ok(lock)).boxed()
     }
-    fn log(&self, entry: &LogEntry) -> Result<(), String> {
+    fn log(&self, entry: &LogEntry) -> Result<(), HostError> {
         self.world().cluster_log.push(entry.clone());
         Ok(())
     }
@@ -168,25 +168,25 @@ impl HighAvailability for FakeHost {
     fn files(&self) -> HaFiles {
         self.world().ha.clone()
     }
-    fn disarm(&self) -> BoxFuture<'_, Result<(), String>> {
+    fn disarm(&self) -> BoxFuture<'_, Result<(), HostError>> {
         self.ask_crm("disarm-ha freeze", r#""disarm":{"mode":"freeze","state":"disarmed"}"#);
         ready(Ok(())).boxed()
     }
-    fn arm(&self) -> BoxFuture<'_, Result<(), String>> {
+    fn arm(&self) -> BoxFuture<'_, Result<(), HostError>> {
         self.ask_crm("arm-ha", "");
         ready(Ok(())).boxed()
     }
-    fn stop_daemons(&self) -> BoxFuture<'_, Result<(), String>> {
+    fn stop_daemons(&self) -> BoxFuture<'_, Result<(), HostError>> {
         let mut world = self.world();
         if world.ha_daemons_hang {
-            return ready(Err("pve-ha-crm does not stop".to_owned())).boxed();
+            return ready(Err(failure("pve-ha-crm does not stop"))).boxed();
         }
         // Without quorum the CRM cannot release its lock.
         world.ha.manager_lock &= !(world.corosync_runs && world.pmxcfs_runs);
         world.set_lrm_mode("restart");
         ready(Ok(())).boxed()
     }
-    fn start_daemons(&self) -> BoxFuture<'_, Result<(), String>> {
+    fn start_daemons(&self) -> BoxFuture<'_, Result<(), HostError>> {
         self.world().set_lrm_mode("active");
         ready(Ok(())).boxed()
     }

@@ -8,10 +8,10 @@ use futures::future::{BoxFuture, ready};
 use pvecm_core::ids::{ClusterName, Digest};
 use pvecm_core::protocol::Attempt;
 
-use super::FakeHost;
+use super::{FakeHost, failure};
 use crate::ports::{
-    Certificates, DeviceState, InstalledCertificates, QnetdClients, QnetdServer, RequestFor,
-    StoredCertificate, Unit,
+    Certificates, DeviceState, HostError, InstalledCertificates, QnetdClients, QnetdServer,
+    RequestFor, StoredCertificate, Unit,
 };
 
 /// The state of the QDevice.
@@ -60,7 +60,7 @@ impl Device {
         DeviceState { registered: self.registered, alive: self.runs, casts, votes }
     }
 
-    pub fn start(&mut self, unit: Unit) -> Result<(), String> {
+    pub fn start(&mut self, unit: Unit) -> Result<(), HostError> {
         self.starts += 1;
         if unit == Unit::Qnetd {
             self.serves = true;
@@ -70,7 +70,7 @@ impl Device {
             self.installed.in_use.as_ref().is_some_and(StoredCertificate::is_issued);
         self.registered = true;
         self.runs = !self.ends && has_certificate;
-        if self.runs { Ok(()) } else { Err("corosync-qdevice: failed".to_owned()) }
+        if self.runs { Ok(()) } else { Err(failure("corosync-qdevice: failed")) }
     }
 
     pub fn stop(&mut self, unit: Unit) {
@@ -100,7 +100,7 @@ impl Certificates for FakeHost {
         &'a self,
         wanted: RequestFor<'a>,
         _: Attempt,
-    ) -> BoxFuture<'a, Result<(), String>> {
+    ) -> BoxFuture<'a, Result<(), HostError>> {
         let kept = StoredCertificate {
             authority: Digest::of(wanted.authority.as_bytes()),
             generation: wanted.generation,
@@ -115,7 +115,7 @@ impl Certificates for FakeHost {
         wanted: RequestFor<'a>,
         bundle: &'a [u8],
         _: Attempt,
-    ) -> BoxFuture<'a, Result<(), String>> {
+    ) -> BoxFuture<'a, Result<(), HostError>> {
         let kept = StoredCertificate {
             authority: Digest::of(wanted.authority.as_bytes()),
             generation: wanted.generation,
@@ -126,17 +126,17 @@ impl Certificates for FakeHost {
             self.world().device.installed.laid = Some(kept);
             Ok(())
         } else {
-            Err("the key is none".to_owned())
+            Err(failure("the key is none"))
         };
         ready(imported).boxed()
     }
-    fn take<'a>(&'a self, certificate: &'a str) -> BoxFuture<'a, Result<(), String>> {
+    fn take<'a>(&'a self, certificate: &'a str) -> BoxFuture<'a, Result<(), HostError>> {
         let mut world = self.world();
         let laid = world.device.installed.laid.as_mut().filter(|_| certificate == "certificate");
         let taken = laid.map(|laid| laid.issued = Some(certificate.to_owned()));
-        ready(taken.ok_or_else(|| "the certificate is for another key".to_owned())).boxed()
+        ready(taken.ok_or_else(|| failure("the certificate is for another key"))).boxed()
     }
-    fn exchange(&self, attempt: Attempt) -> Result<(), String> {
+    fn exchange(&self, attempt: Attempt) -> Result<(), HostError> {
         let device = &mut self.world().device;
         assert!(!device.runs, "corosync-qdevice is still running");
         if let Some(laid) = device.installed.laid.take_if(|laid| laid.is_issued()) {
@@ -145,7 +145,7 @@ impl Certificates for FakeHost {
         }
         Ok(())
     }
-    fn exchange_back(&self, attempt: Attempt) -> Result<(), String> {
+    fn exchange_back(&self, attempt: Attempt) -> Result<(), HostError> {
         let device = &mut self.world().device;
         assert!(!device.runs, "corosync-qdevice is still running");
         if device.exchanged == Some(attempt) {
@@ -155,7 +155,7 @@ impl Certificates for FakeHost {
         }
         Ok(())
     }
-    fn archive(&self, _: Attempt) -> Result<(), String> {
+    fn archive(&self, _: Attempt) -> Result<(), HostError> {
         let device = &mut self.world().device;
         assert!(!device.runs, "corosync-qdevice is still running");
         device.installed = InstalledCertificates::default();
@@ -174,24 +174,24 @@ impl QnetdServer for FakeHost {
     fn voters(&self) -> Option<QnetdClients> {
         self.world().device.voters.clone()
     }
-    fn initialise(&self) -> BoxFuture<'_, Result<(), String>> {
+    fn initialise(&self) -> BoxFuture<'_, Result<(), HostError>> {
         self.world().device.authority = Some("authority".to_owned());
         ready(Ok(())).boxed()
     }
-    fn sign(&self, cluster: &ClusterName, request: &str) -> Result<String, String> {
+    fn sign(&self, cluster: &ClusterName, request: &str) -> Result<String, HostError> {
         let device = &mut self.world().device;
         device.signed += 1;
         let refuses = |only: &String| only != cluster.as_str();
         if device.signs_only_for.as_ref().is_some_and(refuses) {
-            return Err("the request asks for more".to_owned());
+            return Err(failure("the request asks for more"));
         }
         Ok(format!("{request} signed for {cluster}"))
     }
-    fn refuse(&self, cluster: &ClusterName, certificate: &str) -> Result<(), String> {
+    fn refuse(&self, cluster: &ClusterName, certificate: &str) -> Result<(), HostError> {
         let device = &mut self.world().device;
         let refuses = |only: &String| only != cluster.as_str();
         if device.signs_only_for.as_ref().is_some_and(refuses) {
-            return Err("the certificate is for another cluster".to_owned());
+            return Err(failure("the certificate is for another cluster"));
         }
         device.refused.push(certificate.to_owned());
         Ok(())

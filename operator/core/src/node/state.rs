@@ -6,11 +6,11 @@ use std::sync::Arc;
 
 use super::conf_file::ConfFile;
 use super::inventory::Inventory;
-use crate::boot_check::Idle;
 use crate::conf::{TRANSPORT, Transport, values_at_start};
 use crate::drift::{HostDrift, Places, of_host};
 use crate::ha::Ha;
 use crate::ids::{ConfigVersion, Digest, Fingerprint, LinkNumber, NodeId};
+use crate::node::boot_check::Idle;
 
 /// The cmap key that corosync-qdevice needs in order to start.
 pub const QDEVICE_MODEL: &str = "quorum.device.model";

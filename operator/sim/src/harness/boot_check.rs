@@ -8,8 +8,8 @@ use futures::Stream;
 use pvecm_agent::api::left_for;
 use pvecm_agent::boot_check::{self, NoAnswer, Sources};
 use pvecm_agent::ports::DiskFile;
-use pvecm_core::boot_check::{Peer, Said, Weight};
 use pvecm_core::conf::Node;
+use pvecm_core::node::boot_check::{Peer, Said, Weight};
 
 use crate::harness::agent::draw_request;
 use crate::harness::ports::Port;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use pvecm_agent::ports::DiskFile;
-use pvecm_core::boot_check::{Held, Idle, Said};
+use pvecm_core::node::boot_check::{Held, Idle, Said};
 use pvecm_core::protocol::Attempt;
 
 use super::agents::AgentProcess;

@@ -3,9 +3,9 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use pvecm_core::boot_check::Idle;
 use pvecm_core::conf::{Config, Node};
 use pvecm_core::ids::NodeId;
+use pvecm_core::node::boot_check::Idle;
 
 use super::{World, device_votes};
 

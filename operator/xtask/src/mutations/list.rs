@@ -21,10 +21,11 @@ const LINKS: &str = "operator/core/src/plan/links/add_remove.rs";
 const GUARD: &str = "operator/core/src/guard/votes.rs";
 const LEDGER: &str = "operator/core/src/node/ledger/mod.rs";
 const WRITE: &str = "operator/agent/src/execute/actions/config.rs";
-const PROBE: &str = "operator/agent/src/execute/probe.rs";
+const PROBE: &str = "operator/core/src/node/verify.rs";
+const PRECHECK: &str = "operator/core/src/node/precheck.rs";
 const RUN: &str = "operator/agent/src/execute/group.rs";
-const SELECT: &str = "operator/agent/src/execute/select.rs";
-const ACTION: &str = "operator/agent/src/execute/local.rs";
+const SELECT: &str = "operator/core/src/node/select.rs";
+const ACTION: &str = "operator/agent/src/execute/actions/join.rs";
 const AGENT: &str = "operator/agent/src/agent.rs";
 const BEGUN: &str = "operator/agent/src/execute/start_stage.rs";
 const LATE: &str = "operator/agent/src/execute/late_peers.rs";
@@ -38,14 +39,15 @@ const HOSTS: &str = "operator/controller/src/host_controller.rs";
 const STORES: &str = "operator/controller/src/cache/store.rs";
 const LEADER: &str = "operator/controller/src/leader.rs";
 
-const GATE: &str = "operator/core/src/boot_check/mod.rs";
+const GATE: &str = "operator/core/src/node/boot_check/mod.rs";
 const KEYS: &str = "operator/core/src/plan/settings/authkey.rs";
 const AWAY: &str = "operator/core/src/plan/baseline/away_nodes.rs";
 const APPROVAL: &str = "operator/core/src/approval.rs";
 const GUARD_INPUT: &str = "operator/core/src/guard/input.rs";
 const GUARD_HOSTS: &str = "operator/core/src/guard/hosts.rs";
 const GUARD_REMOVAL: &str = "operator/core/src/guard/removal.rs";
-const STAGE_AWAY: &str = "operator/agent/src/execute/excluded_nodes.rs";
+const STAGE_AWAY: &str = "operator/core/src/node/excluded_nodes.rs";
+const NODE_REMOVAL: &str = "operator/core/src/node/removal.rs";
 const STAGE_LEAVE: &str = "operator/agent/src/execute/actions/leave.rs";
 const GUARD_SEPARATION: &str = "operator/core/src/guard/separation.rs";
 const REMOVE: &str = "operator/core/src/plan/members/remove.rs";
@@ -157,7 +159,7 @@ pub const BUGS: &[Bug] = &[
     Bug {
         name: "a finished stage starts again",
         edits: &[
-            (SELECT, "last.is_some_and(|last| last.stage >= released)", "false"),
+            (SELECT, "last.stage < released", "{ let _ = (last, released); true }"),
             (SELECT, "(Some(_), None) | (None, Some(_)) => «false»", "true"),
         ],
     },
@@ -167,7 +169,7 @@ pub const BUGS: &[Bug] = &[
     },
     Bug {
         name: "the writer does not check the parent configuration",
-        edits: &[(RUN, "parent_is_active(expects, &observed)?", "()")],
+        edits: &[(PRECHECK, "parent_is_active(expects, observed)?", "()")],
     },
     Bug {
         name: "the probes ignore the running configuration",
@@ -202,17 +204,13 @@ pub const BUGS: &[Bug] = &[
     },
     Bug {
         name: "a joiner keeps its own database",
-        edits: &[(
-            ACTION,
-            "host.disk.set_database_aside(task.pending.attempt).map_err(error_message)?",
-            "()",
-        )],
+        edits: &[(ACTION, "host.disk.set_database_aside(task.pending.attempt)?", "()")],
     },
     Bug {
         name: "the joiner's corosync.conf remains after a rollback",
         edits: &[(
             ACTION,
-            "stop(Unit::Corosync).await?;\n    «host.disk.remove(DiskFile::Conf).map_err(error_message)?»;\n    host.disk",
+            "stop(Unit::Corosync).await?;\n    «host.disk.remove(DiskFile::Conf)?»;\n    host.disk",
             "()",
         )],
     },
@@ -313,7 +311,7 @@ pub const BUGS: &[Bug] = &[
                 "dead.connected || votes || authkey::members(case).into_values().any(sees)",
                 "{ let _ = sees; false }",
             ),
-            (STAGE_LEAVE, "is_seen(corosync, removed.node_id)", "false"),
+            (NODE_REMOVAL, "corosync.sees(removed.node_id)", "false"),
             (
                 DRIVE,
                 "rest.find_map(|stage| removes_live_node(stage, hosts))",
@@ -382,7 +380,7 @@ pub const BUGS: &[Bug] = &[
             ),
             (GUARD_SEPARATION, "unsaid.next()", "{ let _ = &mut unsaid; None::<&String> }"),
             (
-                SEPARATE,
+                NODE_REMOVAL,
                 "inventory.shared_storages.difference(accepted).next()",
                 "{ let _ = (inventory, accepted); None::<&String> }",
             ),

@@ -8,15 +8,13 @@ use std::fs::File;
 use std::io::Read;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use pvecm_core::change::Probe;
 use pvecm_core::ids::Fingerprint;
-use pvecm_core::node::ledger::Pending;
-use pvecm_core::node::state::HostState;
 use pvecm_core::protocol::{Key, Keys};
 use zeroize::Zeroizing;
 
+use crate::execute::error::StageError;
 use crate::observe::fingerprint;
-use crate::ports::{ConfLock, DiskFile, Host};
+use crate::ports::{ConfLock, DiskFile, FileOperation, Host};
 
 /// Key bytes that are zeroed on drop.
 type Secret = Zeroizing<Vec<u8>>;
@@ -32,8 +30,8 @@ pub fn random_authkey() -> std::io::Result<Secret> {
 }
 
 /// Reads a key from the disk.
-pub fn read(host: &Host, file: DiskFile) -> Result<Option<Secret>, String> {
-    let key = host.disk.read(file).map_err(|error| format!("cannot read the authkey: {error}"))?;
+pub fn read(host: &Host, file: DiskFile) -> Result<Option<Secret>, StageError> {
+    let key = host.disk.read(file).map_err(FileOperation::Read.of("the authkey"))?;
     Ok(key.map(Zeroizing::new))
 }
 
@@ -55,58 +53,6 @@ pub fn installed(host: &Host, keys: Option<&Keys>) -> Option<Keys> {
     let lies = [(keys.new, Key::New), (keys.old, Key::Old)];
     let lies = lies.into_iter().find(|(key, _)| found == Some(*key)).map(|(_, key)| key);
     Some(Keys { lies, ..keys })
-}
-
-/// Infers that every corosync uses the new key, which corosync does not report. Each daemon reads
-/// the key when it reloads, and one with a different key drops out of the ring within seconds.
-#[derive(Debug, Default)]
-pub struct Proof {
-    since_ms: Option<u64>,
-}
-
-impl Proof {
-    /// Adds the check that the new authkey is in use to the result of the stage's other success
-    /// checks (probes), if the stage has that check.
-    pub fn judge(
-        &mut self,
-        pending: &Pending,
-        observed: &HostState,
-        (probes, now_ms): (Result<(), String>, u64),
-    ) -> Result<(), String> {
-        if !pending.stage.probes.contains(&Probe::AuthkeyTaken {}) {
-            return probes;
-        }
-        let result = probes.and_then(|()| {
-            let lies =
-                observed.authkey.is_some() && observed.authkey == pending.keys.map(|keys| keys.new);
-            if lies {
-                Ok(())
-            } else {
-                Err("this host does not have the new authkey installed".to_owned())
-            }
-        });
-        if result.is_err() {
-            self.since_ms = None;
-            return result;
-        }
-        let since_ms = *self.since_ms.get_or_insert(now_ms);
-        if now_ms < since_ms + lifetime_ms(observed) {
-            return Err(
-                "waiting to confirm that the links stay connected with the new authkey".to_owned()
-            );
-        }
-        Ok(())
-    }
-}
-
-/// The longest time for which a dead link can still count as connected.
-fn lifetime_ms(observed: &HostState) -> u64 {
-    let values = observed.corosync.iter().flat_map(|corosync| &*corosync.values);
-    let is_time = |key: &str| {
-        key.starts_with("runtime.config.totem.interface.") && key.ends_with(".knet_ping_timeout")
-    };
-    let times = values.filter(|(key, _)| is_time(key)).filter_map(|(_, value)| value.parse().ok());
-    times.max().unwrap_or(0)
 }
 
 /// The state that the jobs of one rotation share: a mutex for the key files, and Proxmox VE's lock.
@@ -143,8 +89,8 @@ impl Exchange {
     }
 
     /// Takes Proxmox VE's lock and keeps it, unless it is no longer needed.
-    pub async fn lock(&self, host: &Host, at_most_ms: u64) -> Result<(), String> {
-        let lock = host.pmxcfs.lock(at_most_ms).await.map_err(|error| error.to_string())?;
+    pub async fn lock(&self, host: &Host, at_most_ms: u64) -> Result<(), StageError> {
+        let lock = host.pmxcfs.lock(at_most_ms).await?;
         let mut state = guard(&self.0.lock);
         // Release an unneeded lock only after the mutex, because releasing it may block.
         let surplus = if state.wanted { state.lock.replace(lock) } else { Some(lock) };
@@ -162,9 +108,9 @@ impl Exchange {
     }
 
     /// Installs a key for corosync's next start or reload. The copies of both keys are kept.
-    pub fn lay(&self, host: &Host, keys: Option<&Keys>, key: Key) -> Result<Key, String> {
+    pub fn lay(&self, host: &Host, keys: Option<&Keys>, key: Key) -> Result<Key, StageError> {
         let _files = guard(&self.0.files);
-        let keys = keys.ok_or("the stage has no record of the old and the new authkey")?;
+        let keys = keys.ok_or(StageError::NoKeyRecord)?;
         let (wanted, file) = match key {
             Key::Old => (keys.old, DiskFile::OldAuthkey),
             Key::New => (keys.new, DiskFile::NewAuthkey),
@@ -174,24 +120,21 @@ impl Exchange {
             return Ok(key);
         }
         if key == Key::New && lies != Some(keys.old) {
-            return Err("this host's authkey was replaced outside the operator".to_owned());
+            return Err(StageError::AuthkeyReplacedOutside);
         }
         let bytes = read(host, file)?.filter(|bytes| Fingerprint::of(bytes) == wanted);
-        let bytes = bytes.ok_or("the saved copy of the authkey is missing or was changed")?;
-        host.disk.replace(DiskFile::Authkey, &bytes).map_err(|error| error.to_string())?;
+        let bytes = bytes.ok_or(StageError::AuthkeyCopyChanged)?;
+        host.disk.replace(DiskFile::Authkey, &bytes)?;
         Ok(key)
     }
 
     /// Installs a key on a host without quorum and reloads corosync. Returns the key that is
     /// installed.
-    pub fn try_key(&self, host: &Host, keys: Option<&Keys>, key: Key) -> Result<Key, String> {
+    pub fn try_key(&self, host: &Host, keys: Option<&Keys>, key: Key) -> Result<Key, StageError> {
         // With quorum there are other members, and a reload would make them read their keys too.
         if has_quorum(host) {
-            let keys = installed(host, keys)
-                .ok_or("the stage has no record of the old and the new authkey")?;
-            return keys
-                .lies
-                .ok_or_else(|| "this host's authkey was replaced outside the operator".to_owned());
+            let keys = installed(host, keys).ok_or(StageError::NoKeyRecord)?;
+            return keys.lies.ok_or(StageError::AuthkeyReplacedOutside);
         }
         let laid = self.lay(host, keys, key)?;
         if let Err(error) = host.corosync.reload() {
@@ -203,7 +146,7 @@ impl Exchange {
 
     /// Ends the rotation: installs this key and deletes the copies. If a copy cannot be deleted,
     /// the agent retries later.
-    pub fn keep(&self, host: &Host, keys: Option<&Keys>, key: Key) -> Result<Key, String> {
+    pub fn keep(&self, host: &Host, keys: Option<&Keys>, key: Key) -> Result<Key, StageError> {
         let laid = if keys.is_some() { self.lay(host, keys, key) } else { Ok(key) };
         let _files = guard(&self.0.files);
         laid.and_then(|key| forget(host).map(|()| key))
@@ -217,19 +160,17 @@ pub fn has_quorum(host: &Host) -> bool {
 }
 
 /// Saves a copy of the active key, so that installing the new one needs only a rename.
-pub fn set_aside(host: &Host, keys: Option<&Keys>) -> Result<(), String> {
-    let keys = keys.ok_or("no new authkey is staged on this host")?;
+pub fn set_aside(host: &Host, keys: Option<&Keys>) -> Result<(), StageError> {
+    let keys = keys.ok_or(StageError::NoStagedAuthkey)?;
     let active = read(host, DiskFile::Authkey)?.filter(|key| Fingerprint::of(key) == keys.old);
-    let active = active.ok_or("the authkey was replaced just before the stage")?;
-    host.disk.replace(DiskFile::OldAuthkey, &active).map_err(|error| error.to_string())
+    let active = active.ok_or(StageError::AuthkeyReplacedBefore)?;
+    Ok(host.disk.replace(DiskFile::OldAuthkey, &active)?)
 }
 
 /// Deletes the staged key and the copy of the old key.
-pub fn forget(host: &Host) -> Result<(), String> {
+pub fn forget(host: &Host) -> Result<(), StageError> {
     for file in [DiskFile::NewAuthkey, DiskFile::OldAuthkey] {
-        host.disk
-            .remove(file)
-            .map_err(|error| format!("cannot delete a copy of the authkey: {error}"))?;
+        host.disk.remove(file).map_err(FileOperation::Delete.of("a copy of the authkey"))?;
     }
     Ok(())
 }

@@ -6,14 +6,15 @@ use std::collections::BTreeSet;
 use pvecm_core::change::Tombstone;
 use pvecm_core::conf::{Config, Document};
 use pvecm_core::ids::NodeName;
-use pvecm_core::references::{Reference, ReferenceKind, without};
+use pvecm_core::node::failure::CheckFailure;
+use pvecm_core::node::removal::check_no_guests_left;
+use pvecm_core::references::{Reference, ReferenceKind, remove_node};
 
-use crate::execute::ActionError;
-use crate::execute::local::{Task, not_started};
-use crate::execute::probe::parent_is_active;
+use crate::execute::error::{ActionError, StageError, not_started};
+use crate::execute::task::Task;
 use crate::inventory::read_inventory;
 use crate::observe::observe;
-use crate::ports::Host;
+use crate::ports::{FileOperation, Host};
 
 /// Removes a node from the node lists that also contain other nodes. Each file is edited under its
 /// Proxmox VE lock and checked again, because it may have changed since planning. No list is ever
@@ -21,10 +22,10 @@ use crate::ports::Host;
 pub async fn clean(
     host: &Host,
     task: &Task<'_>,
-    (node, references): (&NodeName, &BTreeSet<Reference>),
+    node: &NodeName,
+    references: &BTreeSet<Reference>,
 ) -> Result<(), ActionError> {
-    parent_is_active(task.pending.expects.as_ref(), &observe(host))
-        .map_err(ActionError::NotStarted)?;
+    task.check_parent(&observe(host))?;
     let mut begun = false;
     for kind in ReferenceKind::ALL {
         let of_kind = references.iter().filter(|reference| reference.kind == kind);
@@ -32,7 +33,7 @@ pub async fn clean(
         if names.is_empty() {
             continue;
         }
-        let cleaned = clean_file(host, task, (kind, node, &names)).await;
+        let cleaned = clean_file(host, task, kind, node, &names).await;
         cleaned.map_err(|why| {
             if begun { ActionError::Failed(why) } else { ActionError::NotStarted(why) }
         })?;
@@ -44,57 +45,50 @@ pub async fn clean(
 async fn clean_file(
     host: &Host,
     task: &Task<'_>,
-    (kind, node, names): (ReferenceKind, &NodeName, &BTreeSet<&str>),
-) -> Result<(), String> {
+    kind: ReferenceKind,
+    node: &NodeName,
+    names: &BTreeSet<&str>,
+) -> Result<(), StageError> {
     let (files, file) = (&host.node_files, kind.file());
-    let lock = files.lock_references(kind, left_ms(host, task)).await;
-    let lock = lock.map_err(|error| format!("cannot lock {file}: {error}"))?;
-    let read =
-        files.read_references(kind).map_err(|error| format!("cannot read {file}: {error}"))?;
+    let lock = files.lock_references(kind, task.left_ms(host)).await;
+    let lock = lock.map_err(FileOperation::Lock.of(file))?;
+    let read = files.read_references(kind).map_err(FileOperation::Read.of(file))?;
     let Some(bytes) = read else { return Ok(()) };
-    let text = std::str::from_utf8(&bytes).map_err(|error| format!("{file}: {error}"))?;
-    let cleaned = without(kind, text, (node.as_str(), names))?;
+    let text =
+        std::str::from_utf8(&bytes).map_err(|source| StageError::NotUtf8 { file, source })?;
+    let cleaned = remove_node(kind, text, node.as_str(), names)?;
     if cleaned == text {
         return Ok(());
     }
     if !lock.is_own() {
-        return Err(format!("lost the lock on {file}"));
+        return Err(StageError::LostLock(file));
     }
     let replaced = files.replace_references(kind, cleaned.as_bytes());
-    replaced.map_err(|error| format!("cannot write {file}: {error}"))
+    Ok(replaced.map_err(FileOperation::Write.of(file))?)
 }
 
 /// Archives the directory and SSH keys of a removed node. Takes the lock on corosync.conf, so that
 /// no node with the same name can join in the meantime.
 pub async fn sweep(host: &Host, task: &Task<'_>, removed: &Tombstone) -> Result<(), ActionError> {
     let (files, name) = (&host.pmxcfs, removed.name.as_str());
-    parent_is_active(task.pending.expects.as_ref(), &observe(host))
-        .map_err(ActionError::NotStarted)?;
-    let lock = files.lock(left_ms(host, task)).await;
-    let lock = lock.map_err(|error| not_started(format!("cannot lock corosync.conf: {error}")))?;
+    task.check_parent(&observe(host))?;
+    let lock = files.lock(task.left_ms(host)).await;
+    let lock = lock.map_err(FileOperation::Lock.of("corosync.conf")).map_err(not_started)?;
     let text = files.read_conf().map_err(not_started)?.unwrap_or_default();
     let config = Config::read(&Document::parse(&text)).map_err(not_started)?;
     let is_listed = config.nodes.iter().any(|node| node.name == removed.name);
     if is_listed || name == host.machine.hostname() {
-        return Err(not_started(format!("{name} is a member of the cluster")));
+        return Err(not_started(CheckFailure::IsMember(removed.name.clone())));
     }
-    let left = read_inventory(host, name).map_err(not_started)?.guests;
-    if let Some(guest) = left.first().filter(|_| !removed.lives_alone) {
-        return Err(not_started(format!(
-            "guest {guest} is still configured on the removed node {name}"
-        )));
-    }
+    let left = read_inventory(host, name).map_err(not_started)?;
+    check_no_guests_left(removed, &left).map_err(not_started)?;
     if !lock.is_own() {
-        return Err(not_started("lost the lock on corosync.conf"));
+        return Err(not_started(StageError::LostLock("corosync.conf")));
     }
     // A partial cleanup needs no rollback and can be repeated, so an error counts as `NotStarted`.
     let archived = host.node_files.sweep(removed, &task.pending.claim.root_keys);
     let archived = archived.inspect(|()| super::ha::keep_lrm_status(host, &removed.name));
-    archived.map_err(|error| {
-        not_started(format!("cannot archive the files of {name} in /etc/pve: {error}"))
-    })
-}
-
-fn left_ms(host: &Host, task: &Task<'_>) -> u64 {
-    task.deadline_ms.saturating_sub(host.clock.now().millis)
+    archived
+        .map_err(FileOperation::Archive.of(format!("the files of {name} in /etc/pve")))
+        .map_err(not_started)
 }

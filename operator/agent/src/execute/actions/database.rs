@@ -6,6 +6,7 @@
 
 use std::collections::BTreeSet;
 
+use crate::execute::error::StageError;
 use crate::inventory::read_inventory;
 use crate::ports::{Host, Unit};
 
@@ -18,53 +19,43 @@ struct Contents {
 }
 
 /// Checks the database of a host that has left the cluster.
-pub(crate) async fn check_before_leaving(host: &Host) -> Result<(), String> {
+pub(super) async fn check_before_leaving(host: &Host) -> Result<(), StageError> {
     refuse_guests(host, &contents(host).await?.guests).await
 }
 
 /// Checks the database of a host that joins. After an interrupted join it may already be a copy of
 /// the cluster's, whose guests are safe on the other members.
-pub(crate) async fn check_before_joining(host: &Host) -> Result<(), String> {
+pub(super) async fn check_before_joining(host: &Host) -> Result<(), StageError> {
     let Contents { guests, is_clustered } = contents(host).await?;
     if is_clustered { Ok(()) } else { refuse_guests(host, &guests).await }
 }
 
-async fn refuse_guests(host: &Host, guests: &BTreeSet<u32>) -> Result<(), String> {
+async fn refuse_guests(host: &Host, guests: &BTreeSet<u32>) -> Result<(), StageError> {
     let Some(guest) = guests.first() else { return Ok(()) };
     // The guests need /etc/pve. Reading the database may also have made a concurrent start of
     // pmxcfs fail.
     if !host.pmxcfs.mounted()
         && let Err(error) = host.services.start(Unit::PveCluster).await
     {
-        tracing::warn!(error, "failed to start pve-cluster after checking its database");
+        tracing::warn!(%error, "failed to start pve-cluster after checking its database");
     }
-    Err(format!(
-        "the configuration database was not replaced because it contains guest {guest}; back up \
-         and remove the guests of this host first"
-    ))
+    Err(StageError::DatabaseHasGuest(*guest))
 }
 
 /// If pmxcfs is down, it is started in local mode for the read. In that mode it does not contact
 /// corosync.
-async fn contents(host: &Host) -> Result<Contents, String> {
+async fn contents(host: &Host) -> Result<Contents, StageError> {
     if host.pmxcfs.mounted() {
         return read(host);
     }
-    host.services.start_local_pmxcfs().await.map_err(|error| {
-        format!(
-            "failed to start `pmxcfs -l` to check the configuration database for guests \
-             ({error}); check `journalctl -t pmxcfs`"
-        )
-    })?;
+    host.services.start_local_pmxcfs().await.map_err(StageError::LocalPmxcfs)?;
     let contents = read(host);
     host.services.stop_local_pmxcfs().await?;
     contents
 }
 
-fn read(host: &Host) -> Result<Contents, String> {
-    let conf = host.pmxcfs.read_conf();
-    let conf = conf.map_err(|error| format!("failed to read /etc/pve/corosync.conf: {error}"))?;
-    let inventory = read_inventory(host, &host.machine.hostname());
-    let guests = inventory.map_err(|error| error.to_string())?.guests;
+fn read(host: &Host) -> Result<Contents, StageError> {
+    let conf = host.pmxcfs.read_conf().map_err(StageError::DatabaseUnreadable)?;
+    let guests = read_inventory(host, &host.machine.hostname())?.guests;
     Ok(Contents { guests, is_clustered: conf.is_some() })
 }

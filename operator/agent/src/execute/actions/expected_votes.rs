@@ -14,95 +14,45 @@
 use std::collections::BTreeSet;
 
 use pvecm_core::ids::NodeId;
-use pvecm_core::node::state::HostState;
+use pvecm_core::node::precheck::parent_is_on_disk;
+use pvecm_core::node::recovery::Recovery;
 
-use crate::execute::ActionError;
-use crate::execute::actions::leave::{is_seen, nodes};
-use crate::execute::local::{Task, wait};
-use crate::execute::probe::{parent_is_active, parent_is_on_disk};
+use crate::execute::error::{ActionError, StageError, not_started};
+use crate::execute::task::{Task, wait};
 use crate::observe::observe;
-use crate::ports::{CorosyncView, Host, Unit};
+use crate::ports::{Host, Unit};
 
 /// Lowers the expected votes to those of the survivors. Waits until this host is quorate and
 /// /etc/pve is writable, so that the shorter nodelist can be written.
 pub async fn lower(
     host: &Host,
     task: &Task<'_>,
-    (votes, dead): (u32, &BTreeSet<NodeId>),
+    votes: u32,
+    dead: &BTreeSet<NodeId>,
 ) -> Result<(), ActionError> {
-    let survivors = nodes(&task.pending.stage.config.text).map_err(ActionError::NotStarted)?;
-    let survivors = survivors.difference(dead).copied().collect();
-    let sets = (&survivors, dead);
-    let observed = observe(host);
-    parent_is_on_disk(task.pending.expects.as_ref(), &observed).map_err(ActionError::NotStarted)?;
-    may_lower(&observed, votes, sets).map_err(ActionError::NotStarted)?;
+    let recovery = Recovery::new(&task.pending.stage, dead).map_err(not_started)?;
+    let (parent, observed) = (task.pending.expects.as_ref(), observe(host));
+    parent_is_on_disk(parent, &observed).map_err(not_started)?;
+    recovery.may_lower(votes, &observed).map_err(not_started)?;
     if observed.device_enabled {
-        host.services.stop(Unit::Qdevice).await.map_err(ActionError::NotStarted)?;
+        host.services.stop(Unit::Qdevice).await.map_err(not_started)?;
     }
-    let lowered = host.corosync.set_expected_votes(votes).map_err(|error| error.to_string());
-    let lowered = match lowered {
-        Ok(()) => wait(host, task, |observed| has_quorum(task, observed, sets)).await,
-        Err(why) => Err(format!("cannot lower the expected votes: {why}")),
+    let lowered = match host.corosync.set_expected_votes(votes) {
+        Ok(()) => wait(host, task, |observed| recovery.has_quorum(parent, observed)).await,
+        Err(error) => Err(StageError::VotesNotLowered(error)),
     };
     let Err(why) = lowered else { return Ok(()) };
-    Err(match expect_nodelist_votes(host).await {
-        Ok(()) => ActionError::RolledBack(why),
-        Err(also) => {
-            ActionError::Failed(format!("{why}; restoring the expected votes failed too: {also}"))
-        }
-    })
+    Err(ActionError::after(why, "restoring the expected votes", expect_nodelist_votes(host).await))
 }
 
 /// Resets the expected votes to the configured value. With `two_node` this needs a restart, because
 /// corosync keeps quorum once it has had it. After the restart it waits for the other node.
-pub async fn expect_nodelist_votes(host: &Host) -> Result<(), String> {
+pub async fn expect_nodelist_votes(host: &Host) -> Result<(), StageError> {
     if host.corosync.view().is_some_and(|corosync| corosync.has_two_node()) {
         host.services.stop(Unit::Corosync).await?;
-        return host.services.start(Unit::Corosync).await;
+        return Ok(host.services.start(Unit::Corosync).await?);
     }
-    host.corosync.reload().map_err(|error| error.to_string())
-}
-
-type NodeSets<'a> = (&'a BTreeSet<NodeId>, &'a BTreeSet<NodeId>);
-
-/// Checks that this host may lower the expected votes. A quorate partition needs no recovery,
-/// unless the votes were already lowered by a faster survivor or by this agent before a crash.
-fn may_lower(observed: &HostState, votes: u32, sets: NodeSets<'_>) -> Result<(), String> {
-    let corosync = observed.corosync.as_ref().ok_or("corosync is not running")?;
-    only_survivors_are_here(corosync, sets)?;
-    let counted = corosync.votes.ok_or("corosync reports no votes")?;
-    if counted.total != votes {
-        return Err(format!(
-            "corosync counts {} votes in this partition, not {votes}",
-            counted.total
-        ));
-    }
-    if corosync.quorate && counted.expected != votes {
-        return Err("this host is in the quorate partition, so no recovery is needed".to_owned());
-    }
-    Ok(())
-}
-
-/// Checks that the membership is exactly the survivors. An administrator can be wrong about a dead
-/// node. If the survivors are split, each partition could become quorate.
-fn only_survivors_are_here(
-    corosync: &CorosyncView,
-    (survivors, dead): NodeSets<'_>,
-) -> Result<(), String> {
-    if let Some(node) = dead.iter().find(|node| is_seen(corosync, **node)) {
-        return Err(format!("node {node} is declared dead but is reachable from this host"));
-    }
-    match survivors.symmetric_difference(&corosync.members).next() {
-        Some(node) => Err(format!("the membership differs from the survivors; check node {node}")),
-        None => Ok(()),
-    }
-}
-
-fn has_quorum(task: &Task<'_>, observed: &HostState, sets: NodeSets<'_>) -> Result<(), String> {
-    let corosync = observed.corosync.as_ref().ok_or("corosync is not running")?;
-    only_survivors_are_here(corosync, sets)?;
-    parent_is_active(task.pending.expects.as_ref(), observed)?;
-    if observed.writable { Ok(()) } else { Err("/etc/pve is read-only".to_owned()) }
+    Ok(host.corosync.reload()?)
 }
 
 #[cfg(test)]
@@ -195,14 +145,14 @@ mod tests {
         task: &Task<'_>,
         dead: &BTreeSet<NodeId>,
     ) -> Result<(), ActionError> {
-        lower(&fake.host(), task, (1, dead)).await
+        lower(&fake.host(), task, 1, dead).await
     }
 
     #[tokio::test]
     async fn survivor_regains_quorum_and_a_retry_succeeds() {
         let fake = survivor();
         for _ in 0..2 {
-            assert_eq!(lowered(&fake).await, Ok(()));
+            lowered(&fake).await.unwrap();
             assert_eq!(fake.world().votes.unwrap().expected, 1);
         }
         assert_eq!(fake.world().reloads, 0);
@@ -223,6 +173,7 @@ mod tests {
             fault(&fake);
             let refused = lowered(&fake).await;
             let Err(ActionError::NotStarted(why)) = &refused else { panic!("{refused:?}") };
+            let why = why.to_string();
             assert!(why.contains("declared dead"), "{why}");
             assert_eq!(fake.world().votes.unwrap().expected, 3);
         }
@@ -234,9 +185,8 @@ mod tests {
         let fake = survivor();
         fake.world().others.extend([node(4)]);
         let refused = lowered(&fake).await;
-        assert!(
-            matches!(&refused, Err(ActionError::NotStarted(why)) if why.contains("check node 4"))
-        );
+        let Err(ActionError::NotStarted(why)) = &refused else { panic!("{refused:?}") };
+        assert!(why.to_string().contains("check node 4"), "{why}");
     }
 
     #[tokio::test]
@@ -248,10 +198,8 @@ mod tests {
             let fake = survivor();
             fake.world().votes = Some(votes);
             let refused = lowered(&fake).await;
-            assert!(
-                matches!(&refused, Err(ActionError::NotStarted(why)) if why.contains(expected)),
-                "{refused:?}"
-            );
+            let Err(ActionError::NotStarted(why)) = &refused else { panic!("{refused:?}") };
+            assert!(why.to_string().contains(expected), "{why}");
             assert_eq!(fake.world().votes, Some(votes));
         }
     }
@@ -262,7 +210,7 @@ mod tests {
     async fn stops_the_qdevice_daemon_but_keeps_it_enabled() {
         let fake = survivor();
         fake.world().device = Device::voting();
-        assert_eq!(lowered(&fake).await, Ok(()));
+        lowered(&fake).await.unwrap();
         let world = fake.world();
         assert!(!world.device.runs && world.device.enabled.contains(&Unit::Qdevice));
     }

@@ -3,12 +3,14 @@
 //!
 //! A duplicate command is harmless, because the CRM ignores it (facts/pve.md 7).
 
-use pvecm_core::change::{Risk, Stage};
-use pvecm_core::ha::{Arming, Asked, DisarmObstacle, Ha};
+use pvecm_core::change::Stage;
+use pvecm_core::ha::{Arming, Asked, Ha};
 use pvecm_core::ids::NodeName;
+use pvecm_core::node::failure::CheckFailure;
+use pvecm_core::node::precheck;
 
-use crate::execute::ActionError;
-use crate::ports::Host;
+use crate::execute::error::{ActionError, StageError};
+use crate::ports::{Host, HostError};
 
 /// The CRM polls every 10 s. It clears the command queue shortly before it publishes the result.
 const RESEND_INTERVAL_MS: u64 = 20_000;
@@ -16,36 +18,15 @@ const POLL_INTERVAL_MS: u64 = 500;
 
 /// Disarms HA in the cluster and waits until that has taken effect.
 pub async fn disarm(host: &Host, deadline_ms: u64) -> Result<(), ActionError> {
-    wait(host, deadline_ms, Asked::Disarm).await.map_err(|tool_error| {
-        let cause = why_not_disarmed(Ha::read(&host.ha.files()));
-        ActionError::RolledBack(format!(
-            "high availability was not disarmed in time{tool_error}; {cause}"
-        ))
+    wait(host, deadline_ms, Asked::Disarm).await.map_err(|source| {
+        ActionError::RolledBack(StageError::NotDisarmed { ha: Ha::read(&host.ha.files()), source })
     })
-}
-
-const fn why_not_disarmed(ha: Ha) -> &'static str {
-    match (ha.obstacle, ha.arming) {
-        (Some(DisarmObstacle::LrmStopped), _) => "pve-ha-lrm is not running on this host",
-        (Some(DisarmObstacle::ResourcesBusy), _) => {
-            "an HA resource is migrating or waits for recovery, see `ha-manager status`"
-        }
-        (Some(DisarmObstacle::CrmStopped), _) | (None, Arming::Armed) => {
-            "no CRM master has processed the command, see `ha-manager status`"
-        }
-        (None, Arming::Disarming) => {
-            "the LRM of a node has not entered disarm mode, see `ha-manager status`"
-        }
-        (None, Arming::Disarmed) => "the LRM of this host has not closed its watchdog",
-    }
 }
 
 /// Arms HA in the cluster and waits until that has taken effect.
 pub async fn arm(host: &Host, deadline_ms: u64) -> Result<(), ActionError> {
-    wait(host, deadline_ms, Asked::Arm).await.map_err(|why| {
-        let why = format!("high availability is still disarmed{why}; this host keeps retrying");
-        ActionError::Failed(why)
-    })
+    let armed = wait(host, deadline_ms, Asked::Arm).await;
+    armed.map_err(|last_error| ActionError::Failed(StageError::NotArmed(last_error)))
 }
 
 fn is_done(ha: Ha, command: Asked) -> bool {
@@ -66,8 +47,8 @@ fn needs_command(ha: Ha, command: Asked) -> bool {
 
 /// Polls until the command has taken effect, and resends it periodically. On a timeout, returns the
 /// last error of `ha-manager`, if any.
-async fn wait(host: &Host, deadline_ms: u64, command: Asked) -> Result<(), String> {
-    let mut last_error = String::new();
+async fn wait(host: &Host, deadline_ms: u64, command: Asked) -> Result<(), Option<HostError>> {
+    let mut last_error = None;
     let mut next_send_ms = 0;
     loop {
         let ha = Ha::read(&host.ha.files());
@@ -83,33 +64,23 @@ async fn wait(host: &Host, deadline_ms: u64, command: Asked) -> Result<(), Strin
                 Asked::Disarm => host.ha.disarm().await,
                 Asked::Arm => host.ha.arm().await,
             };
-            last_error = answer.err().map(|why| format!(": {why}")).unwrap_or_default();
+            last_error = answer.err();
             next_send_ms = now_ms + RESEND_INTERVAL_MS;
         }
         host.clock.sleep_ms(POLL_INTERVAL_MS).await;
     }
 }
 
-/// Checks that the HA watchdog cannot reset this host during the stage. HA may have been re-armed
-/// since it was disarmed, by an administrator or by the agents after a long operator outage.
-///
-/// A recovery from lost quorum may always run. Without quorum HA cannot be disarmed and its files
-/// are outdated, and a refusal would take away the quorum that an LRM needs to update its watchdog.
-pub fn check_watchdog(host: &Host, stage: &Stage) -> Result<(), String> {
-    let may_stall = stage.risk > Risk::Live && stage.risk != Risk::Recovery;
-    if may_stall && Ha::read(&host.ha.files()).state.may_reset() {
-        return Err(
-            "high availability is active on this host, and its watchdog could reset it".to_owned()
-        );
-    }
-    Ok(())
+/// Checks that the HA watchdog cannot reset this host during the stage.
+pub fn check_watchdog(host: &Host, stage: &Stage) -> Result<(), CheckFailure> {
+    precheck::check_watchdog(stage, || Ha::read(&host.ha.files()))
 }
 
 /// Starts the HA daemons on a host that has left its cluster. A failure does not fail the stage,
 /// because the next boot starts them too.
 pub async fn start_after_leaving(host: &Host) {
     if let Err(error) = host.ha.start_daemons().await {
-        tracing::warn!(error, "cannot start the HA daemons after leaving the cluster");
+        tracing::warn!(%error, "cannot start the HA daemons after leaving the cluster");
     }
 }
 
@@ -125,9 +96,10 @@ pub fn keep_lrm_status(host: &Host, node: &NodeName) {
 
 #[cfg(test)]
 mod tests {
+    use futures::FutureExt;
+
     use super::*;
     use crate::testing::FakeHost;
-    use futures::FutureExt;
 
     /// Runs a future on the fake host, which never blocks.
     fn now<T>(job: impl Future<Output = T>) -> T {
@@ -145,11 +117,11 @@ mod tests {
     #[test]
     fn disarm_sends_one_command_and_waits_for_the_status() {
         let fake = active();
-        assert_eq!(now(disarm(&fake.host(), 60_000)), Ok(()));
-        assert_eq!(now(disarm(&fake.host(), 60_000)), Ok(()));
+        now(disarm(&fake.host(), 60_000)).unwrap();
+        now(disarm(&fake.host(), 60_000)).unwrap();
         assert_eq!(fake.world().ha_commands, ["disarm-ha freeze"]);
-        assert_eq!(now(arm(&fake.host(), 60_000)), Ok(()));
-        assert_eq!(now(arm(&fake.host(), 60_000)), Ok(()));
+        now(arm(&fake.host(), 60_000)).unwrap();
+        now(arm(&fake.host(), 60_000)).unwrap();
         assert_eq!(fake.world().ha_commands, ["disarm-ha freeze", "arm-ha"]);
     }
 
@@ -187,10 +159,8 @@ mod tests {
             let lrm = format!(r#"{{"state":"wait_for_agent_lock","mode":"{mode}"}}"#);
             fake.world().ha.lrm_status = Some(lrm);
             let ended = now(disarm(&fake.host(), 60_000));
-            assert!(
-                matches!(&ended, Err(ActionError::RolledBack(why)) if why.contains(cause)),
-                "{ended:?}"
-            );
+            let Err(ActionError::RolledBack(why)) = &ended else { panic!("{ended:?}") };
+            assert!(why.to_string().contains(cause), "{why}");
         }
     }
 
@@ -205,10 +175,10 @@ mod tests {
             }))
             .unwrap()
         };
-        assert_eq!(check_watchdog(&fake.host(), &stage("Live")), Ok(()));
+        check_watchdog(&fake.host(), &stage("Live")).unwrap();
         assert!(check_watchdog(&fake.host(), &stage("NodeRestart")).is_err());
-        assert_eq!(check_watchdog(&fake.host(), &stage("Recovery")), Ok(()), "it restores quorum");
+        check_watchdog(&fake.host(), &stage("Recovery")).expect("it restores quorum");
         now(disarm(&fake.host(), 60_000)).unwrap();
-        assert_eq!(check_watchdog(&fake.host(), &stage("NodeRestart")), Ok(()));
+        check_watchdog(&fake.host(), &stage("NodeRestart")).unwrap();
     }
 }

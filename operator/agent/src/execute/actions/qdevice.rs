@@ -1,25 +1,24 @@
 //! Manages this host's QDevice certificates and its corosync-qdevice daemon.
 //!
 //! The unit's "enabled" state records whether the daemon should run, and only these actions change
-//! it. Success is judged by the votes that corosync counts. Neither an exit status nor the
-//! QDevice's registration proves it, because a daemon that exits at once has registered too.
+//! it.
 
 use std::net::{IpAddr, SocketAddr};
 
 use pvecm_core::ids::ClusterName;
-use pvecm_core::node::state::{HostState, QDEVICE_MODEL};
+use pvecm_core::node::qdevice::{check_no_votes, check_not_configured, check_votes, needs_start};
 use pvecm_core::protocol::Attempt;
 
-use crate::execute::ActionError;
-use crate::execute::local::{Task, not_started, open_sealed, wait};
-use crate::execute::probe::parent_is_active;
+use crate::execute::error::{ActionError, StageError, not_started};
+use crate::execute::task::{Task, wait};
 use crate::observe::observe;
-use crate::ports::{DeviceState, Host, RequestFor, Unit};
+use crate::ports::{Host, RequestFor, Unit};
 
 /// The TCP port of QNetd.
 const PORT: u16 = 5403;
 /// The package with the daemon and its certificate tools.
 const PACKAGE: &str = "corosync-qdevice";
+
 /// The certificate that a host needs, and the witness (QNetd host) that it is for.
 #[derive(Debug, Clone, Copy)]
 pub struct CertificateSubject<'a> {
@@ -35,7 +34,8 @@ impl<'a> CertificateSubject<'a> {
     pub const fn new(
         cluster: &'a ClusterName,
         authority: &'a str,
-        (witness, generation): (IpAddr, u32),
+        witness: IpAddr,
+        generation: u32,
     ) -> Self {
         Self { certificate: RequestFor { cluster, authority, generation }, witness }
     }
@@ -47,10 +47,10 @@ pub async fn request(
     task: &Task<'_>,
     subject: CertificateSubject<'_>,
 ) -> Result<(), ActionError> {
-    check_parent(task, &observe(host))?;
+    task.check_parent(&observe(host))?;
     check_witness(host, subject.witness).await?;
     let attempt = task.pending.attempt;
-    host.certificates.request(subject.certificate, attempt).await.map_err(ActionError::NotStarted)
+    host.certificates.request(subject.certificate, attempt).await.map_err(not_started)
 }
 
 /// Decrypts the key and certificate that were sent to this host, and stages them next to the ones
@@ -60,157 +60,104 @@ pub async fn import(
     task: &Task<'_>,
     subject: CertificateSubject<'_>,
 ) -> Result<(), ActionError> {
-    check_parent(task, &observe(host))?;
+    task.check_parent(&observe(host))?;
     check_witness(host, subject.witness).await?;
-    let (bundle, attempt) = (open_sealed(task)?, task.pending.attempt);
+    let (bundle, attempt) = (task.secret()?, task.pending.attempt);
     let imported = host.certificates.import(subject.certificate, &bundle, attempt).await;
-    imported.map_err(ActionError::NotStarted)
+    imported.map_err(not_started)
 }
 
 /// Checks the package and the connection to the witness before anything is created. An unreachable
 /// witness would cost the cluster a vote.
 async fn check_witness(host: &Host, witness: IpAddr) -> Result<(), ActionError> {
     if host.machine.package_version(PACKAGE).is_none() {
-        let message = format!("the package {PACKAGE} is not installed on this host");
-        return Err(ActionError::NotStarted(message));
+        return Err(not_started(StageError::PackageMissing(PACKAGE)));
     }
     let at = SocketAddr::new(witness, PORT);
-    host.network.answers(at).await.map_err(|why| {
-        not_started(format!(
-            "cannot reach the witness at {at}/tcp ({why}); check that corosync-qnetd runs there; \
-             if the Proxmox VE firewall is on, add the rule `OUT ACCEPT -dest {witness} -p tcp \
-             -dport {PORT}` on the nodes and `IN ACCEPT -p tcp -dport {PORT}` on the witness"
-        ))
-    })
+    host.network
+        .answers(at)
+        .await
+        .map_err(|source| not_started(StageError::WitnessUnreachable { at, source }))
 }
 
 /// Adds the issued certificate to the staged key.
 pub async fn take(host: &Host, task: &Task<'_>) -> Result<(), ActionError> {
     let observed = observe(host);
-    check_parent(task, &observed)?;
+    task.check_parent(&observed)?;
     match task.certificate {
-        Some(certificate) => {
-            host.certificates.take(certificate).await.map_err(ActionError::NotStarted)
-        }
+        Some(certificate) => host.certificates.take(certificate).await.map_err(not_started),
         None if observed.certificates.is_taken() => Ok(()),
-        None => Err(not_started("no certificate was issued for this host")),
+        None => Err(not_started(StageError::CertificateNotIssued)),
     }
 }
 
 /// Starts the daemon with the newest certificate and waits until corosync counts its votes.
 pub async fn start(host: &Host, task: &Task<'_>) -> Result<(), ActionError> {
     let observed = observe(host);
-    check_parent(task, &observed)?;
-    if !has_qdevice_section(&observed) {
-        return Err(not_started(
-            "cannot start corosync-qdevice because corosync runs without a QDevice",
-        ));
-    }
-    if !observed.certificates.has_one() {
-        return Err(not_started("this host has no certificate from a witness"));
-    }
-    if !observed.certificates.is_taken() && observed.device_enabled && device(&observed).casts {
+    task.check_parent(&observed)?;
+    if !needs_start(&observed).map_err(not_started)? {
         return Ok(());
     }
     let Err(why) = begin(host, task).await else { return Ok(()) };
-    Err(match roll_back(host, task, observed.device_enabled).await {
-        Ok(()) => ActionError::RolledBack(why),
-        Err(also) => ActionError::Failed(format!("{why}; the rollback failed too: {also}")),
-    })
+    let rolled_back = roll_back(host, task, observed.device_enabled).await;
+    Err(ActionError::after(why, "the rollback", rolled_back))
 }
 
-async fn begin(host: &Host, task: &Task<'_>) -> Result<(), String> {
+async fn begin(host: &Host, task: &Task<'_>) -> Result<(), StageError> {
     host.services.stop(Unit::Qdevice).await?;
     host.certificates.exchange(task.pending.attempt)?;
     enable_and_start(host).await?;
-    wait(host, task, votes).await
+    wait(host, task, check_votes).await
 }
 
 /// Restores the old certificate. Restarts a daemon that ran before, because the cluster still
 /// relies on its vote.
-async fn roll_back(host: &Host, task: &Task<'_>, was_enabled: bool) -> Result<(), String> {
+async fn roll_back(host: &Host, task: &Task<'_>, was_enabled: bool) -> Result<(), StageError> {
     disable_and_stop(host).await?;
     host.certificates.exchange_back(task.pending.attempt)?;
     if was_enabled { enable_and_start(host).await } else { Ok(()) }
 }
 
-async fn enable_and_start(host: &Host) -> Result<(), String> {
+async fn enable_and_start(host: &Host) -> Result<(), StageError> {
     host.services.enable(Unit::Qdevice).await?;
-    host.services.start(Unit::Qdevice).await
-}
-
-fn votes(observed: &HostState) -> Result<(), String> {
-    match device(observed) {
-        DeviceState { alive: true, casts: true, .. } => Ok(()),
-        DeviceState { alive: true, .. } => {
-            let message = "corosync-qdevice is running but gets no vote; the witness is \
-                           unreachable or rejects this host";
-            Err(message.to_owned())
-        }
-        DeviceState { .. } => Err("corosync gets no heartbeat from corosync-qdevice".to_owned()),
-    }
+    Ok(host.services.start(Unit::Qdevice).await?)
 }
 
 /// Stops the daemon and waits until corosync no longer counts its votes. On a timeout, restores the
 /// previous state.
 pub async fn stop(host: &Host, task: &Task<'_>) -> Result<(), ActionError> {
     let observed = observe(host);
-    check_parent(task, &observed)?;
+    task.check_parent(&observed)?;
     let Err(why) = end(host, task).await else { return Ok(()) };
     if !observed.device_enabled {
         return Err(ActionError::Failed(why));
     }
-    Err(match enable_and_start(host).await {
-        Ok(()) => ActionError::RolledBack(why),
-        Err(also) => {
-            ActionError::Failed(format!("{why}; restarting corosync-qdevice failed too: {also}"))
-        }
-    })
+    Err(ActionError::after(why, "restarting corosync-qdevice", enable_and_start(host).await))
 }
 
-async fn end(host: &Host, task: &Task<'_>) -> Result<(), String> {
+async fn end(host: &Host, task: &Task<'_>) -> Result<(), StageError> {
     disable_and_stop(host).await?;
-    wait(host, task, |observed| {
-        if device(observed).casts {
-            return Err("corosync still counts the QDevice's votes".to_owned());
-        }
-        Ok(())
-    })
-    .await
+    wait(host, task, check_no_votes).await
 }
 
 /// Disables the unit first, so that nothing restarts it.
-async fn disable_and_stop(host: &Host) -> Result<(), String> {
+async fn disable_and_stop(host: &Host) -> Result<(), StageError> {
     host.services.disable(Unit::Qdevice).await?;
-    host.services.stop(Unit::Qdevice).await
+    Ok(host.services.stop(Unit::Qdevice).await?)
 }
 
 /// Archives all certificates. The QDevice must already be gone from the running configuration.
 pub async fn archive(host: &Host, task: &Task<'_>) -> Result<(), ActionError> {
     let observed = observe(host);
-    check_parent(task, &observed)?;
-    if has_qdevice_section(&observed) {
-        return Err(not_started("corosync on this host still runs with the QDevice"));
-    }
+    task.check_parent(&observed)?;
+    check_not_configured(&observed).map_err(not_started)?;
     decommission(host, task.pending.attempt).await.map_err(ActionError::Failed)
 }
 
 /// Stops the daemon and archives the certificates of a host that leaves. Most hosts have neither.
-pub(crate) async fn decommission(host: &Host, attempt: Attempt) -> Result<(), String> {
+pub(super) async fn decommission(host: &Host, attempt: Attempt) -> Result<(), StageError> {
     if host.services.is_enabled(Unit::Qdevice) {
         disable_and_stop(host).await?;
     }
-    host.certificates.archive(attempt)
-}
-
-fn check_parent(task: &Task<'_>, observed: &HostState) -> Result<(), ActionError> {
-    parent_is_active(task.pending.expects.as_ref(), observed).map_err(ActionError::NotStarted)
-}
-
-fn has_qdevice_section(observed: &HostState) -> bool {
-    observed.corosync.as_ref().is_some_and(|corosync| corosync.values.contains_key(QDEVICE_MODEL))
-}
-
-fn device(observed: &HostState) -> DeviceState {
-    observed.corosync.as_ref().map(|corosync| corosync.device).unwrap_or_default()
+    Ok(host.certificates.archive(attempt)?)
 }

@@ -1,5 +1,7 @@
 //! Authkey rotation on a single host, whose corosync reads the key at every reload.
 
+use pvecm_core::node::verify::AuthkeyProof;
+
 use super::*;
 use crate::ports::Corosync;
 
@@ -165,17 +167,14 @@ fn new_key_is_verified_only_after_the_ping_timeout() {
     let timeout = ("runtime.config.totem.interface.0.knet_ping_timeout", "1500");
     let values = Arc::make_mut(&mut observed.corosync.as_mut().unwrap().values);
     values.insert(timeout.0.to_owned(), timeout.1.to_owned());
-    let mut proof = authkey::Proof::default();
-    assert!(
-        proof.judge(&pending, &observed, (Ok(()), 0)).is_err(),
-        "the old key is still installed"
-    );
+    let mut proof = AuthkeyProof::default();
+    assert!(proof.judge(&pending, &observed, Ok(()), 0).is_err(), "the old key is still installed");
     observed.authkey = Some(pvecm_core::ids::Fingerprint::of(&new));
-    assert!(proof.judge(&pending, &observed, (Ok(()), 1_000)).is_err());
-    assert!(proof.judge(&pending, &observed, (Ok(()), 2_499)).is_err());
-    assert!(proof.judge(&pending, &observed, (Err("a link is down".to_owned()), 2_450)).is_err());
-    assert!(proof.judge(&pending, &observed, (Ok(()), 2_500)).is_err(), "the wait starts again");
-    assert_eq!(proof.judge(&pending, &observed, (Ok(()), 4_000)), Ok(()));
+    assert!(proof.judge(&pending, &observed, Ok(()), 1_000).is_err());
+    assert!(proof.judge(&pending, &observed, Ok(()), 2_499).is_err());
+    assert!(proof.judge(&pending, &observed, Err(CheckFailure::NotQuorate), 2_450).is_err());
+    assert!(proof.judge(&pending, &observed, Ok(()), 2_500).is_err(), "the wait starts again");
+    proof.judge(&pending, &observed, Ok(()), 4_000).unwrap();
 }
 
 #[test]

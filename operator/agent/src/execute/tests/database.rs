@@ -14,7 +14,7 @@ fn joiner() -> FakeHost {
     fake
 }
 
-fn run_join(fake: &FakeHost) -> Result<(), String> {
+fn run_join(fake: &FakeHost) -> Result<(), StageError> {
     let pending = pending(fake, stage(Course::Start), None);
     with_task(fake, &pending, |task| block_on(join(&fake.host(), task)))
 }
@@ -32,6 +32,7 @@ fn a_removed_node_keeps_a_database_with_guests_whether_or_not_pmxcfs_runs() {
         fake.world().guests.insert(100);
         fake.world().pmxcfs_runs = runs;
         let Err(ActionError::NotStarted(why)) = archive(&fake) else { panic!("it was replaced") };
+        let why = why.to_string();
         assert!(why.contains("guest 100"), "{why}");
         assert_database_kept(&fake);
         assert!(fake.world().pmxcfs_runs, "the guest needs /etc/pve");
@@ -60,7 +61,7 @@ fn a_database_that_cannot_be_checked_is_kept() {
 fn the_guests_of_other_members_do_not_keep_a_node_from_leaving() {
     let fake = member();
     fake.world().other_guests.insert(200, "n2".to_owned());
-    assert_eq!(archive(&fake), Ok(()));
+    archive(&fake).unwrap();
 }
 
 #[test]
@@ -68,7 +69,7 @@ fn leaving_resumes_after_the_agent_was_killed_during_the_check() {
     let fake = member();
     fake.world().pmxcfs_runs = false;
     fake.world().local_runs = true;
-    assert_eq!(archive(&fake), Ok(()));
+    archive(&fake).unwrap();
     assert!(fake.world().pmxcfs_runs && !fake.world().local_runs);
 }
 
@@ -102,7 +103,7 @@ fn guests_under_an_earlier_host_name_are_reported_and_prevent_a_join() {
     fake.world().other_guests.insert(300, "oldname".to_owned());
     let reported = status(&observe(&fake.host()), &Identity::default(), None);
     assert_eq!(reported.guests, [300]);
-    let why = may_join(&fake.host(), &stage(Course::Start)).unwrap_err();
+    let why = may_join(&fake.host(), &stage(Course::Start)).unwrap_err().to_string();
     assert!(why.contains("guest 300"), "{why}");
 }
 
@@ -113,7 +114,7 @@ fn a_guest_created_after_the_first_check_prevents_the_join() {
         may_join(&fake.host(), &stage(Course::Start)).unwrap();
         fake.world().guests.insert(100);
         fake.world().pmxcfs_runs = runs;
-        assert!(run_join(&fake).unwrap_err().contains("guest 100"));
+        assert!(run_join(&fake).unwrap_err().to_string().contains("guest 100"));
         assert_database_kept(&fake);
     }
 }
@@ -124,7 +125,7 @@ fn an_interrupted_join_resumes_with_a_copy_of_the_clusters_guests() {
     fake.world().pmxcfs_runs = false;
     fake.world().pmxcfs_conf = Some(text(2).into());
     fake.world().guests.insert(100);
-    assert_eq!(run_join(&fake), Ok(()));
+    run_join(&fake).unwrap();
 }
 
 #[test]
@@ -147,5 +148,6 @@ fn an_exit_node_is_reported_and_does_not_stop() {
     let reported = status(&observe(&fake.host()), &Identity::default(), None);
     assert_eq!(json!(reported.node_settings), json!([{"kind": "SdnExitNode", "name": "wan"}]));
     let Err(ActionError::NotStarted(why)) = leaving::stop(&fake) else { panic!("it stopped") };
+    let why = why.to_string();
     assert!(why.contains("SDN zone wan") && fake.world().corosync_runs, "{why}");
 }

@@ -2,9 +2,10 @@
 
 use pvecm_core::datacenter::{DatacenterWrite, Traffic, Transfer, TransferType};
 use pvecm_core::ids::Digest;
+use pvecm_core::node::datacenter::{checks, which};
 
 use super::*;
-use crate::execute::actions::datacenter::{checks, which, write, write_back};
+use crate::execute::actions::datacenter::{write, write_back};
 use crate::ports::InterfaceAddress;
 
 const OLD: &str = "# ours\r\nkeyboard: de\r\nodd line\nmigration: insecure\r\n";
@@ -41,7 +42,7 @@ fn ready(fake: &FakeHost) -> Pending {
     pending(fake, changing(OLD), Some(parent()))
 }
 
-fn checked(fake: &FakeHost, pending: &Pending) -> Result<(), String> {
+fn checked(fake: &FakeHost, pending: &Pending) -> Result<(), CheckFailure> {
     checks(pending, &observe(&fake.host()))
 }
 
@@ -82,11 +83,14 @@ fn keeps_a_manual_edit_made_while_waiting_for_the_lock() {
     let pending = ready(&fake);
     fake.world().datacenter_meanwhile = Some(BY_HAND.into());
     let failed = block_on(write(&fake.host(), &pending));
-    assert_eq!(failed.unwrap_err(), "/etc/pve/datacenter.cfg was changed outside the operator");
+    assert_eq!(
+        failed.unwrap_err().to_string(),
+        "/etc/pve/datacenter.cfg was changed outside the operator"
+    );
     assert_eq!(file(&fake), BY_HAND);
     fake.world().datacenter = NEW.into();
     fake.world().datacenter_meanwhile = Some(BY_HAND.into());
-    assert_eq!(block_on(write_back(&fake.host(), &pending)), Ok(WhichConfig::Other));
+    assert_eq!(block_on(write_back(&fake.host(), &pending)).unwrap(), WhichConfig::Other);
     assert_eq!(file(&fake), BY_HAND);
 }
 
@@ -95,11 +99,11 @@ fn write_and_rollback_are_idempotent() {
     let fake = member();
     let pending = ready(&fake);
     for _ in 0..2 {
-        assert_eq!(block_on(write(&fake.host(), &pending)), Ok(()));
+        block_on(write(&fake.host(), &pending)).unwrap();
         assert_eq!(file(&fake), NEW);
     }
     for _ in 0..2 {
-        assert_eq!(block_on(write_back(&fake.host(), &pending)), Ok(WhichConfig::Back));
+        assert_eq!(block_on(write_back(&fake.host(), &pending)).unwrap(), WhichConfig::Back);
         assert_eq!(file(&fake), OLD);
     }
 }
@@ -111,7 +115,7 @@ fn reports_a_held_lock_and_a_failed_write() {
     refused.world().refuses_datacenter = true;
     for (fake, expected) in [(held, "cannot lock datacenter.cfg"), (refused, "no quorum")] {
         let pending = ready(&fake);
-        let why = block_on(write(&fake.host(), &pending)).unwrap_err();
+        let why = block_on(write(&fake.host(), &pending)).unwrap_err().to_string();
         assert!(why.contains(expected), "{why}");
         assert_eq!(file(&fake), OLD);
     }
@@ -122,12 +126,12 @@ fn reports_a_held_lock_and_a_failed_write() {
 fn requires_exactly_one_address_in_the_network() {
     let fake = member();
     let pending = ready(&fake);
-    assert_eq!(checked(&fake, &pending), Ok(()));
+    checked(&fake, &pending).unwrap();
     fake.world().nics.push(interface_address("10.2.0.9/24"));
-    let two = checked(&fake, &pending).unwrap_err();
+    let two = checked(&fake, &pending).unwrap_err().to_string();
     assert!(two.contains("10.2.0.1 and 10.2.0.9"), "{two}");
     fake.world().nics.clear();
-    assert!(checked(&fake, &pending).unwrap_err().ends_with("but has none"));
+    assert!(checked(&fake, &pending).unwrap_err().to_string().ends_with("but has none"));
 }
 
 #[test]
@@ -135,12 +139,14 @@ fn refuses_a_file_that_changed_after_planning() {
     let fake = member();
     let before = ready(&fake);
     fake.world().datacenter = BY_HAND.into();
-    assert!(checked(&fake, &before).unwrap_err().contains("changed just before the stage"));
+    assert!(
+        checked(&fake, &before).unwrap_err().to_string().contains("changed just before the stage")
+    );
     let after = ready(&fake);
-    assert!(checked(&fake, &after).unwrap_err().contains("has changed since the plan"));
+    assert!(checked(&fake, &after).unwrap_err().to_string().contains("has changed since the plan"));
     assert_eq!(which(&after, Some(BY_HAND.as_bytes())), Some(WhichConfig::Other));
     let unread = Pending { datacenter: None, ..ready(&fake) };
-    assert!(checked(&fake, &unread).unwrap_err().contains("cannot be read"));
+    assert!(checked(&fake, &unread).unwrap_err().to_string().contains("cannot be read"));
     let mut single = SingleMemberGroup::begin(fake, Arc::default(), changing(OLD));
     assert_eq!(single.result(), StageResult::Refused);
     assert_eq!(file(&single.fake), BY_HAND);

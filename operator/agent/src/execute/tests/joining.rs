@@ -29,7 +29,7 @@ fn a_host_that_has_guests_does_not_join() {
     fake.world().disk.insert(DiskFile::Authkey, b"secret".to_vec());
     may_join(&fake.host(), &stage(Course::Start)).unwrap();
     fake.world().guests = [100].into();
-    let why = may_join(&fake.host(), &stage(Course::Start)).unwrap_err();
+    let why = may_join(&fake.host(), &stage(Course::Start)).unwrap_err().to_string();
     assert!(why.contains("guest 100 is configured on this host"), "{why}");
 }
 
@@ -41,7 +41,7 @@ fn join_rollback_is_retried_when_a_daemon_hangs() {
     fake.world().corosync_hangs = true;
     let begun = fake.now().millis;
     assert_eq!(
-        block_on(roll_back_join(&fake.host(), attempt)).unwrap_err(),
+        block_on(roll_back_join(&fake.host(), attempt)).unwrap_err().to_string(),
         "corosync does not end"
     );
     assert_eq!(fake.now().millis - begun, 4_000, "two retries, each after a pause");
@@ -54,7 +54,8 @@ fn join_fails_early_when_corosync_exits() {
     let pending = pending(&fake, stage(Course::Start), None);
     with_task(&fake, &pending, |task| {
         let deadline_ms = task.deadline_ms + 60_000;
-        let why = block_on(join(&fake.host(), &Task { deadline_ms, ..*task })).unwrap_err();
+        let why =
+            block_on(join(&fake.host(), &Task { deadline_ms, ..*task })).unwrap_err().to_string();
         assert_eq!(why, "corosync exited after it was started");
     });
     assert!(fake.now().millis < 10_000);
@@ -69,7 +70,10 @@ fn join_stops_waiting_for_quorum_when_the_rollback_begins() {
     let _rollback = lock.next();
     with_task(&fake, &pending, |task| {
         let task = Task { turn: Some(&turn), ..*task };
-        assert_eq!(block_on(join(&fake.host(), &task)).unwrap_err(), "this host has no quorum");
+        assert_eq!(
+            block_on(join(&fake.host(), &task)).unwrap_err().to_string(),
+            "this host has no quorum"
+        );
         assert!(fake.now().millis < task.deadline_ms);
     });
     assert!(!fake.world().pmxcfs_runs, "pmxcfs would sync the cluster's database");

@@ -2,12 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use pvecm_core::ids::HostName;
+use pvecm_core::node::removal::check_removed_nodes_stopped;
 use pvecm_core::references::ReferenceKind;
 
 use super::*;
 use crate::execute::actions::config::{write, write_back};
-use crate::execute::actions::leave::{check_removed_nodes_not_needed, check_removed_nodes_stopped};
+use crate::execute::actions::leave::check_removed_nodes_not_needed;
+use crate::ports::Arrival;
 
 pub(super) fn listing(version: u64, nodes: &[u32]) -> ConfText {
     let node = |id: &u32| {
@@ -53,21 +54,22 @@ pub(super) fn archive(fake: &FakeHost) -> Result<(), ActionError> {
 #[test]
 fn leaving_host_keeps_roots_keys_and_creates_certificates() {
     let fake = member();
-    assert_eq!((stop(&fake), archive(&fake)), (Ok(()), Ok(())));
+    stop(&fake).unwrap();
+    archive(&fake).unwrap();
     assert_eq!(fake.world().root_keys, ["kept", "taken"]);
     assert!(fake.comes(|world| world.shared == [Arrival::Formed]));
     let fake = member();
     let alone = Action::StopToSeparate { shared_storages: BTreeSet::new() };
-    assert_eq!(act(&fake, listing(1, &[1, 2]), alone), Ok(()));
+    act(&fake, listing(1, &[1, 2]), alone).unwrap();
     assert!(fake.world().root_keys.is_empty(), "a separating host keeps its database");
 }
 
 #[test]
 fn stop_is_idempotent() {
     let fake = member();
-    assert_eq!(stop(&fake), Ok(()));
+    stop(&fake).unwrap();
     assert!(!fake.world().corosync_runs && !fake.world().pmxcfs_runs);
-    assert_eq!(stop(&fake), Ok(()));
+    stop(&fake).unwrap();
 }
 
 #[test]
@@ -75,6 +77,7 @@ fn refuses_to_stop_when_a_member_is_missing_or_the_file_changed() {
     let fake = member();
     fake.world().others.clear();
     let Err(ActionError::NotStarted(why)) = stop(&fake) else { panic!("it stopped") };
+    let why = why.to_string();
     assert!(why.starts_with("node 2 is not in the membership"), "{why}");
     assert!(fake.world().corosync_runs && fake.world().pmxcfs_runs);
     let fake = member();
@@ -98,13 +101,14 @@ fn refuses_to_stop_while_a_job_refers_to_the_host() {
         let fake = member();
         fake.world().naming.insert(ReferenceKind::ReplicationJob, text);
         let Err(ActionError::NotStarted(why)) = stop(&fake) else { panic!("it stopped") };
+        let why = why.to_string();
         assert!(why.contains("replication jobs") && why.contains(expected), "{why}");
         assert!(fake.world().corosync_runs && fake.world().pmxcfs_runs);
     }
     let fake = member();
     let other = "local: 100-0\n\ttarget n2\n".to_owned();
     fake.world().naming.insert(ReferenceKind::ReplicationJob, Some(other));
-    assert_eq!(stop(&fake), Ok(()));
+    stop(&fake).unwrap();
 }
 
 #[test]
@@ -113,16 +117,18 @@ fn refuses_to_stop_with_ceph_data() {
     fake.world().ceph_services.insert("osd.3".to_owned());
     fake.world().naming.insert(ReferenceKind::CephService, Some("[global]\n".to_owned()));
     let Err(ActionError::NotStarted(why)) = stop(&fake) else { panic!("it stopped") };
+    let why = why.to_string();
     assert!(why.contains("Ceph services") && why.contains("osd.3"), "{why}");
     fake.world().naming.clear();
-    assert_eq!(stop(&fake), Ok(()), "leftovers of a removed Ceph cluster do not count");
+    stop(&fake).expect("leftovers of a removed Ceph cluster do not count");
 }
 
 #[test]
 fn host_that_cannot_stop_stays_a_member() {
     let fake = member();
     fake.world().corosync_hangs = true;
-    assert_eq!(stop(&fake), Err(ActionError::RolledBack("corosync does not end".to_owned())));
+    let Err(ActionError::RolledBack(why)) = stop(&fake) else { panic!("it was not rolled back") };
+    assert_eq!(why.to_string(), "corosync does not end");
     assert!(fake.world().corosync_runs && fake.world().pmxcfs_runs);
 }
 
@@ -130,7 +136,7 @@ fn host_that_cannot_stop_stays_a_member() {
 fn leaving_archives_the_cluster_files_and_starts_standalone() {
     let fake = member();
     stop(&fake).unwrap();
-    assert_eq!(archive(&fake), Ok(()));
+    archive(&fake).unwrap();
     let world = fake.world();
     assert!(world.disk.is_empty(), "corosync's files must be gone");
     assert_eq!(world.set_aside[&DiskFile::Authkey], b"key");
@@ -141,7 +147,7 @@ fn leaving_archives_the_cluster_files_and_starts_standalone() {
 #[test]
 fn restarted_host_is_stopped_before_its_files_are_archived() {
     let fake = member();
-    assert_eq!(archive(&fake), Ok(()));
+    archive(&fake).unwrap();
     assert!(!fake.world().corosync_runs && fake.world().disk.is_empty());
 }
 
@@ -171,11 +177,11 @@ fn running_node_is_not_removed() {
     let fake = member();
     let refused = check_removed_nodes_stopped(&bury(), fake.host().corosync.view().as_ref());
     assert_eq!(
-        refused,
-        Err("cannot remove n2 from the nodelist because it is still running".to_owned())
+        refused.unwrap_err().to_string(),
+        "cannot remove n2 from the nodelist because it is still running"
     );
     fake.world().others.clear();
-    assert_eq!(check_removed_nodes_stopped(&bury(), fake.host().corosync.view().as_ref()), Ok(()));
+    check_removed_nodes_stopped(&bury(), fake.host().corosync.view().as_ref()).unwrap();
 }
 
 /// The node was powered on after the agents agreed to remove it, while the writing agent waited for
@@ -185,12 +191,12 @@ fn writer_checks_again_that_the_node_has_stopped() {
     let (fake, parent) = (member(), listing(1, &[1, 2]).text);
     let written = || block_on(write(&fake.host(), &bury(), Some(&parent), None));
     assert_eq!(
-        written(),
-        Err("cannot remove n2 from the nodelist because it is still running".to_owned())
+        written().unwrap_err().to_string(),
+        "cannot remove n2 from the nodelist because it is still running"
     );
     assert_eq!(fake.world().pmxcfs_conf, Some(parent.clone().into()));
     fake.world().others.clear();
-    assert_eq!(written(), Ok(()));
+    written().unwrap();
 }
 
 /// A connected link is the first sign of a booting host. It is harmless for a node that left in an
@@ -200,7 +206,7 @@ fn dead_node_with_a_connected_link_is_not_removed() {
     let fake = member();
     fake.world().others.clear();
     fake.world().links = [((node(2), 0.try_into().unwrap()), true)].into();
-    assert_eq!(check_removed_nodes_stopped(&bury(), fake.host().corosync.view().as_ref()), Ok(()));
+    check_removed_nodes_stopped(&bury(), fake.host().corosync.view().as_ref()).unwrap();
     let mut dead = bury();
     for action in dead.actions.values_mut().flatten() {
         if let Action::Bury(gone) = action {
@@ -209,8 +215,8 @@ fn dead_node_with_a_connected_link_is_not_removed() {
     }
     let refused = check_removed_nodes_stopped(&dead, fake.host().corosync.view().as_ref());
     assert_eq!(
-        refused,
-        Err("cannot remove n2 from the nodelist because it is still running".to_owned())
+        refused.unwrap_err().to_string(),
+        "cannot remove n2 from the nodelist because it is still running"
     );
 }
 
@@ -220,7 +226,7 @@ fn only_a_recovery_removes_referenced_nodes() {
     let fake = member();
     fake.world().other_guests.insert(100, "n2".to_owned());
     let needed = |risk| check_removed_nodes_not_needed(&fake.host(), &Stage { risk, ..bury() });
-    assert_eq!(needed(Risk::Recovery), Ok(()));
+    needed(Risk::Recovery).unwrap();
     assert!(needed(Risk::NodeRestart).is_err());
 }
 
@@ -229,19 +235,19 @@ fn only_a_recovery_removes_referenced_nodes() {
 fn members_refuse_to_remove_a_referenced_node() {
     let fake = member();
     let needed = || check_removed_nodes_not_needed(&fake.host(), &bury());
-    assert_eq!(needed(), Ok(()));
+    needed().unwrap();
     fake.world().other_guests.insert(100, "n2".to_owned());
-    let refused = needed().unwrap_err();
+    let refused = needed().unwrap_err().to_string();
     assert!(refused.contains("guest 100 is configured on n2"), "{refused}");
     fake.world().other_guests.clear();
     let storages = "dir: local\n\tpath /a\n\nnfs: shared\n\tnodes n1,n2\n";
     fake.world().naming.insert(ReferenceKind::Storage, Some(storages.to_owned()));
-    let refused = needed().unwrap_err();
+    let refused = needed().unwrap_err().to_string();
     assert_eq!(refused, "storages name n2, among them shared; remove n2 from them");
     fake.world().naming.insert(ReferenceKind::Storage, Some(storages.replace(",n2", "")));
-    assert_eq!(needed(), Ok(()));
+    needed().unwrap();
     fake.world().naming.insert(ReferenceKind::BackupJob, None);
-    assert!(needed().unwrap_err().contains("jobs.cfg is not readable"));
+    assert!(needed().unwrap_err().to_string().contains("jobs.cfg is not readable"));
 }
 
 /// n4 has stopped in order to leave, and then n3 fails. Two of three votes are quorate, but after a
@@ -253,11 +259,11 @@ fn removal_is_not_rolled_back_at_the_cost_of_quorum() {
         let fake = FakeHost::member(&config.text);
         fake.world().others = others.iter().copied().map(node).collect();
         let stage = Stage { config, back, risk, ..stage(Course::Write) };
-        block_on(write_back(&fake.host(), &stage, None, (true, None)))
+        block_on(write_back(&fake.host(), &stage, None, true, None))
     };
-    assert_eq!(roll_back(&[2], Risk::Live), Ok(WhichConfig::New));
-    assert_eq!(roll_back(&[2, 3], Risk::Live), Ok(WhichConfig::Back));
-    assert_eq!(roll_back(&[2], Risk::Recovery), Ok(WhichConfig::Back));
+    assert_eq!(roll_back(&[2], Risk::Live).unwrap(), WhichConfig::New);
+    assert_eq!(roll_back(&[2, 3], Risk::Live).unwrap(), WhichConfig::Back);
+    assert_eq!(roll_back(&[2], Risk::Recovery).unwrap(), WhichConfig::Back);
 }
 
 /// The old network fails while a link is added. A rollback would remove the only working link.
@@ -271,7 +277,7 @@ fn new_link_is_kept_when_it_is_the_last_one_to_a_member() {
         fake.world().links =
             links.map(|(link, up)| ((node(2), link.try_into().unwrap()), up)).into();
         let stage = Stage { config, back, ..stage(Course::Write) };
-        assert_eq!(block_on(write_back(&fake.host(), &stage, None, (true, None))), Ok(left));
+        assert_eq!(block_on(write_back(&fake.host(), &stage, None, true, None)).unwrap(), left);
     }
 }
 
@@ -285,7 +291,7 @@ fn qdevice_votes_count_in_the_rollback_decision() {
         fake.world().others.clear();
         (fake.world().device.registered, fake.world().device.runs) = (true, casts);
         let stage = Stage { config, back, ..stage(Course::Write) };
-        assert_eq!(block_on(write_back(&fake.host(), &stage, None, (true, None))), Ok(left));
+        assert_eq!(block_on(write_back(&fake.host(), &stage, None, true, None)).unwrap(), left);
     }
 }
 
@@ -305,10 +311,10 @@ fn disarmed_master(lrm_mode: &str) -> FakeHost {
 #[test]
 fn a_leaving_crm_master_releases_its_lock_before_corosync_stops() {
     let fake = disarmed_master("disarm");
-    assert_eq!(stop(&fake), Ok(()));
+    stop(&fake).unwrap();
     assert!(!fake.world().ha.manager_lock, "the other nodes have to wait for the lock to expire");
     assert!(!fake.world().ha.lrm_runs());
-    assert_eq!(archive(&fake), Ok(()));
+    archive(&fake).unwrap();
     assert!(
         fake.world().ha.lrm_runs(),
         "the host could not take part in disarming after a new join"

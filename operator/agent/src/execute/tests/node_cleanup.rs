@@ -48,12 +48,12 @@ fn text(fake: &FakeHost, kind: ReferenceKind) -> String {
 fn removes_the_node_from_the_given_lists_under_each_files_lock() {
     let fake = with_files();
     let both = [(ReferenceKind::Storage, "fast"), (ReferenceKind::HaRule, "near")];
-    assert_eq!(clean(&fake, &both), Ok(()));
+    clean(&fake, &both).unwrap();
     let storages = STORAGES.replace("nodes n1,n2", "nodes n1");
     assert_eq!(text(&fake, ReferenceKind::Storage), storages);
     assert_eq!(text(&fake, ReferenceKind::HaRule), RULES.replace("n2:1,", ""));
     assert_eq!(fake.world().locked, [ReferenceKind::HaRule, ReferenceKind::Storage]);
-    assert_eq!(clean(&fake, &both), Ok(()), "a second run must succeed");
+    clean(&fake, &both).expect("a second run must succeed");
     assert_eq!(text(&fake, ReferenceKind::Storage), storages);
 }
 
@@ -63,6 +63,7 @@ fn refuses_to_empty_a_list_or_to_write_without_the_lock() {
     let Err(ActionError::NotStarted(why)) = clean(&fake, &[(ReferenceKind::Storage, "own")]) else {
         panic!("it was cleaned")
     };
+    let why = why.to_string();
     assert_eq!(why, "own in storage.cfg names only n2");
     fake.world().foreign_lock = true;
     let held = clean(&fake, &[(ReferenceKind::Storage, "fast")]);
@@ -80,6 +81,7 @@ fn io_errors_report_whether_anything_was_changed() {
     let fake = with_files();
     fake.world().refuses_naming = Some(ReferenceKind::Storage);
     let Err(ActionError::Failed(why)) = clean(&fake, &both) else { panic!("it was cleaned") };
+    let why = why.to_string();
     assert_eq!(why, "cannot write storage.cfg: no quorum");
 }
 
@@ -107,7 +109,7 @@ fn tombstone(name: &str) -> Tombstone {
 #[test]
 fn archives_the_files_of_a_removed_node() {
     let fake = FakeHost::member(&listing(2, &[1]).text);
-    assert_eq!(act(&fake, listing(2, &[1]), Action::Sweep(tombstone("n2"))), Ok(()));
+    act(&fake, listing(2, &[1]), Action::Sweep(tombstone("n2"))).unwrap();
     assert_eq!(fake.world().swept, [tombstone("n2")]);
 }
 
@@ -118,6 +120,7 @@ fn refuses_to_archive_a_member_or_a_node_with_guests() {
         else {
             panic!("the files were archived")
         };
+        let why = why.to_string();
         assert_eq!(fake.world().swept, []);
         why
     };

@@ -1,7 +1,7 @@
 //! A host that was powered off and boots with an outdated, unfinished stage in the agent's state
 //! file (ledger).
 
-use pvecm_core::boot_check::Held;
+use pvecm_core::node::boot_check::Held;
 use pvecm_core::protocol::WhichConfig;
 
 use super::*;
@@ -17,14 +17,12 @@ fn blocked_host_keeps_its_local_file() {
     (fake.world().corosync_runs, fake.world().idle) = (false, Some(Idle::Held(held)));
     fake.world().pmxcfs_conf = Some(text(1).into());
     let refused = block_on(restore_own_disk(&fake.host(), &stage(Course::Write), None));
-    assert_eq!(
-        refused,
-        Err("the boot check blocks corosync: version 9 does not list n1".to_owned())
-    );
+    let refused = refused.unwrap_err().to_string();
+    assert_eq!(refused, "the boot check blocks corosync: version 9 does not list n1");
     assert!(take_cluster_file(&fake.host(), &stage(Course::Write)).is_err());
     let started =
         block_on(start_with(&fake.host(), &stage(Course::Outage), None, WhichConfig::Back));
-    assert_eq!(started, refused);
+    assert_eq!(started.unwrap_err().to_string(), refused);
     assert!(!fake.world().corosync_runs);
     assert_eq!(on_disk(&fake), text(2));
 }
@@ -37,11 +35,11 @@ fn newer_local_file_cancels_the_rollback_of_an_older_stage() {
         fake.world().disk.insert(DiskFile::Conf, text(on_disk).into());
         let stage = stage(Course::Write);
         let parent = text(1);
-        let done = block_on(write_back(&fake.host(), &stage, Some(&parent), (false, None)));
-        (done, fake.world().pmxcfs_conf.clone())
+        let done = block_on(write_back(&fake.host(), &stage, Some(&parent), false, None));
+        (done.unwrap(), fake.world().pmxcfs_conf.clone())
     };
-    assert_eq!(written(9), (Ok(WhichConfig::Other), Some(text(2).into())));
-    assert_eq!(written(2), (Ok(WhichConfig::Back), Some(text(3).into())));
+    assert_eq!(written(9), (WhichConfig::Other, Some(text(2).into())));
+    assert_eq!(written(2), (WhichConfig::Back, Some(text(3).into())));
 }
 
 /// If the others have moved a link, the host would run isolated and never learn that it is
@@ -62,7 +60,7 @@ fn fetched_file_is_not_replaced_by_an_older_one() {
     let left = |(in_pmxcfs, before): (u64, u64)| {
         let fake = FakeHost::member(&text(in_pmxcfs));
         fake.world().disk.insert(DiskFile::Conf, text(before).into());
-        assert_eq!(take_cluster_file(&fake.host(), &stage(Course::Write)), Ok(()));
+        take_cluster_file(&fake.host(), &stage(Course::Write)).unwrap();
         assert_eq!(fake.world().reloads, 1, "the daemon may have another authkey than the disk");
         on_disk(&fake)
     };
@@ -79,6 +77,6 @@ fn a_rollback_configuration_that_is_on_the_disk_already_is_reloaded_and_not_writ
     fake.world().disk.insert(DiskFile::Conf, text(3).into());
     // Any write fails.
     fake.world().disk_is_full = true;
-    assert_eq!(block_on(restore_own_disk(&fake.host(), &stage(Course::Write), None)), Ok(()));
+    block_on(restore_own_disk(&fake.host(), &stage(Course::Write), None)).unwrap();
     assert_eq!(fake.world().running, Some(text(3)));
 }

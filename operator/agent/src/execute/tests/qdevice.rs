@@ -42,13 +42,13 @@ fn stop(fake: &FakeHost) -> Result<(), ActionError> {
 
 fn refusal(done: Result<(), ActionError>) -> String {
     let Err(ActionError::NotStarted(why)) = done else { panic!("not refused: {done:?}") };
-    why
+    why.to_string()
 }
 
 #[test]
 fn requests_a_certificate_and_starts_with_it() {
     let fake = member();
-    assert_eq!(request(&fake), Ok(()));
+    request(&fake).unwrap();
     let requested = StoredCertificate {
         authority: Digest::of(b"authority"),
         generation: 2,
@@ -57,9 +57,9 @@ fn requests_a_certificate_and_starts_with_it() {
     };
     assert_eq!(fake.installed().laid, Some(requested));
     assert!(!fake.installed().has_one());
-    assert_eq!(act(&fake, Action::TakeCertificate {}), Ok(()));
+    act(&fake, Action::TakeCertificate {}).unwrap();
     assert!(fake.installed().in_use.is_none(), "the certificate must only be staged");
-    assert_eq!(start(&fake), Ok(()));
+    start(&fake).unwrap();
     let world = fake.world();
     assert_eq!(world.device.installed.in_use.as_ref().map(|kept| kept.generation), Some(2));
     assert!(world.device.runs && world.device.enabled.contains(&Unit::Qdevice));
@@ -115,10 +115,10 @@ fn import(task: &Task<'_>, fake: &FakeHost) -> Result<(), ActionError> {
 fn imports_the_clusters_key_and_starts_with_it() {
     let fake = member();
     let pending = pending(&fake, stage(Course::Local), Some(parent()));
-    assert_eq!(with_task(&fake, &pending, |task| import(task, &fake)), Ok(()));
+    with_task(&fake, &pending, |task| import(task, &fake)).unwrap();
     let taken = StoredCertificate { authority: Digest::of(b"authority"), ..certificate(2) };
     assert_eq!(fake.installed().laid, Some(taken.clone()));
-    assert_eq!(start(&fake), Ok(()));
+    start(&fake).unwrap();
     assert_eq!(fake.installed().in_use, Some(taken));
 }
 
@@ -158,7 +158,7 @@ fn missing_certificate_is_accepted_only_if_one_is_staged() {
     };
     assert!(refusal(take()).contains("no certificate was issued"));
     fake.world().device.installed.laid = Some(certificate(2));
-    assert_eq!(take(), Ok(()));
+    take().unwrap();
 }
 
 /// Without the `quorum.device` section or a certificate, the daemon exits at startup, but corosync
@@ -178,10 +178,10 @@ fn start_requires_the_qdevice_section_and_a_certificate() {
 fn voting_daemon_is_restarted_only_for_a_new_certificate() {
     let fake = member();
     fake.world().device = Device::voting();
-    assert_eq!(start(&fake), Ok(()));
+    start(&fake).unwrap();
     assert_eq!(fake.world().device.starts, 0);
     fake.world().device.installed.laid = Some(certificate(2));
-    assert_eq!(start(&fake), Ok(()));
+    start(&fake).unwrap();
     assert_eq!(fake.world().device.starts, 1, "a new certificate is staged");
     assert_eq!(fake.installed().in_use, Some(certificate(2)));
 }
@@ -224,16 +224,14 @@ fn rollback_restarts_the_daemon_with_its_old_certificate() {
 fn stop_waits_until_the_votes_are_no_longer_counted() {
     let fake = member();
     fake.world().device = Device::voting();
-    assert_eq!(stop(&fake), Ok(()));
+    stop(&fake).unwrap();
     assert!(!fake.world().device.runs && fake.world().device.enabled.is_empty());
-    assert_eq!(stop(&fake), Ok(()));
+    stop(&fake).unwrap();
 
     fake.world().device = Device { lingers: true, ..Device::voting() };
     let ended = stop(&fake);
-    assert!(
-        matches!(&ended, Err(ActionError::RolledBack(why)) if why.contains("still counts")),
-        "{ended:?}"
-    );
+    let Err(ActionError::RolledBack(why)) = &ended else { panic!("{ended:?}") };
+    assert!(why.to_string().contains("still counts"), "{why}");
     assert!(fake.world().device.runs && fake.world().device.enabled.contains(&Unit::Qdevice));
 }
 
@@ -243,7 +241,7 @@ fn certificates_are_archived_only_after_the_qdevice_is_removed() {
     fake.world().device = Device::voting();
     assert!(refusal(act(&fake, Action::PutDeviceAway {})).contains("still runs with the QDevice"));
     fake.world().cmap.clear();
-    assert_eq!(act(&fake, Action::PutDeviceAway {}), Ok(()));
+    act(&fake, Action::PutDeviceAway {}).unwrap();
     assert!(fake.installed().in_use.is_none() && fake.world().device.enabled.is_empty());
 }
 

@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 
 use pvecm_core::change::Tombstone;
-use pvecm_core::ids::HostName;
 use pvecm_core::references::ReferenceKind;
 
 use super::leaving::{listing, member, node};
@@ -44,9 +43,9 @@ pub(super) fn with_guest() -> FakeHost {
 #[test]
 fn host_with_guests_becomes_standalone_with_its_database() {
     let fake = with_guest();
-    assert_eq!(stop(&fake, &["san"]), Ok(()));
+    stop(&fake, &["san"]).unwrap();
     assert!(!fake.world().corosync_runs && !fake.world().pmxcfs_runs);
-    assert_eq!(separate(&fake), Ok(()));
+    separate(&fake).unwrap();
     let observed = observe(&fake.host());
     assert!(observed.writable && observed.pmxcfs_conf.is_none() && observed.corosync.is_none());
     assert_eq!(observed.inventory.unwrap().guests, [100].into());
@@ -65,7 +64,7 @@ fn second_run_keeps_the_first_backup() {
     let fake = with_guest();
     stop(&fake, &["san"]).unwrap();
     separate(&fake).unwrap();
-    assert_eq!(separate(&fake), Ok(()));
+    separate(&fake).unwrap();
     let world = fake.world();
     assert_eq!(world.database_copy.clone().unwrap().1, Some(listing(1, &[1, 2]).text.into_bytes()));
     assert!(world.pmxcfs_runs && world.pmxcfs_conf.is_none());
@@ -77,7 +76,7 @@ fn leftover_local_pmxcfs_is_stopped_first() {
     let fake = with_guest();
     stop(&fake, &["san"]).unwrap();
     block_on(fake.host().services.start_local_pmxcfs()).unwrap();
-    assert_eq!(separate(&fake), Ok(()));
+    separate(&fake).unwrap();
     assert!(observe(&fake.host()).writable);
 }
 
@@ -85,10 +84,12 @@ fn leftover_local_pmxcfs_is_stopped_first() {
 fn refuses_to_stop_with_an_unaccepted_shared_storage() {
     let fake = with_guest();
     let Err(ActionError::NotStarted(why)) = stop(&fake, &[]) else { panic!("it stopped") };
+    let why = why.to_string();
     assert!(why.contains("storage san is shared"), "{why}");
     assert!(fake.world().corosync_runs && fake.world().pmxcfs_runs);
     fake.world().naming.insert(ReferenceKind::Storage, None);
     let Err(ActionError::NotStarted(why)) = stop(&fake, &["san"]) else { panic!("it stopped") };
+    let why = why.to_string();
     assert!(why.contains("storage.cfg is not readable"), "{why}");
 }
 
@@ -98,10 +99,11 @@ fn refuses_to_stop_while_a_guest_is_an_ha_resource() {
     let resources = "vm: 100\n\tstate started\n".to_owned();
     fake.world().naming.insert(ReferenceKind::HaResource, Some(resources));
     let Err(ActionError::NotStarted(why)) = stop(&fake, &["san"]) else { panic!("it stopped") };
+    let why = why.to_string();
     assert!(why.contains("HA resources") && why.contains("vm:100"), "{why}");
     let other = "vm: 200\n\tstate started\n".to_owned();
     fake.world().naming.insert(ReferenceKind::HaResource, Some(other));
-    assert_eq!(stop(&fake, &["san"]), Ok(()));
+    stop(&fake, &["san"]).unwrap();
 }
 
 /// The guests need their configurations, so the database is restored even though it is read-only.
@@ -124,6 +126,7 @@ fn restores_the_database_when_standalone_pmxcfs_fails() {
         let Err(ActionError::RolledBack(why)) = separate(&fake) else {
             panic!("the host separated")
         };
+        let why = why.to_string();
         assert!(why.contains(expected), "{why}");
         let world = fake.world();
         assert_eq!(world.pmxcfs_conf, Some(listing(1, &[1, 2]).text.into_bytes()));
@@ -144,7 +147,7 @@ fn listed_host_separates_only_if_it_is_the_last_node() {
     };
     assert!(matches!(separate(&[1, 2]), Err(ActionError::NotStarted(_))));
     assert!(fake.world().corosync_runs && !fake.world().disk.is_empty());
-    assert_eq!(separate(&[1]), Ok(()));
+    separate(&[1]).unwrap();
     assert!(!fake.world().corosync_runs);
 }
 
@@ -167,16 +170,16 @@ fn references_block_a_separation_but_guests_do_not() {
     let fake = member();
     fake.world().other_guests.insert(100, "n2".to_owned());
     let needed = || check_removed_nodes_not_needed(&fake.host(), &bury());
-    assert_eq!(needed(), Ok(()));
+    needed().unwrap();
     let resources = "vm: 100\n\tstate started\n".to_owned();
     fake.world().naming.insert(ReferenceKind::HaResource, Some(resources));
-    assert!(needed().unwrap_err().contains("HA resources name n2"));
+    assert!(needed().unwrap_err().to_string().contains("HA resources name n2"));
     fake.world().naming.remove(&ReferenceKind::HaResource);
     let own = "dir: own\n\tpath /a\n\tnodes n2\n".to_owned();
     fake.world().naming.insert(ReferenceKind::Storage, Some(own.clone()));
-    assert_eq!(needed(), Ok(()));
+    needed().unwrap();
     fake.world().naming.insert(ReferenceKind::Storage, Some(own.replace("n2", "n1,n2")));
-    assert!(needed().unwrap_err().contains("storages name n2"));
+    assert!(needed().unwrap_err().to_string().contains("storages name n2"));
 }
 
 #[test]
@@ -192,6 +195,6 @@ fn guests_of_a_separated_node_are_archived_with_its_files() {
     };
     let stayed = sweep(Tombstone { lives_alone: false, ..gone() });
     assert!(matches!(stayed, Err(ActionError::NotStarted(_))), "{stayed:?}");
-    assert_eq!(sweep(gone()), Ok(()));
+    sweep(gone()).unwrap();
     assert_eq!(fake.world().swept, [gone()]);
 }

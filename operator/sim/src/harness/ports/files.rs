@@ -6,7 +6,7 @@ use std::net::IpAddr;
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
-use pvecm_agent::ports::{ConfLock, DatacenterFile, LogEntry, NodeFiles, Pmxcfs};
+use pvecm_agent::ports::{ConfLock, DatacenterFile, HostError, LogEntry, NodeFiles, Pmxcfs};
 use pvecm_core::change::Tombstone;
 use pvecm_core::ids::NodeName;
 use pvecm_core::node_settings::SettingKind;
@@ -54,7 +54,7 @@ impl Pmxcfs for Port {
     fn owes_lock(&self) -> bool {
         self.inspect(|world| world.owes_lock(self.at))
     }
-    fn log(&self, entry: &LogEntry) -> Result<(), String> {
+    fn log(&self, entry: &LogEntry) -> Result<(), HostError> {
         self.shared.with(|world| world.note("cluster log", self.at, || entry.message.clone()));
         Ok(())
     }

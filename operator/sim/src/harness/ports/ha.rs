@@ -4,10 +4,11 @@ use std::io;
 
 use futures::FutureExt;
 use futures::future::{BoxFuture, ready};
-use pvecm_agent::ports::HighAvailability;
+use pvecm_agent::ports::{HighAvailability, HostError};
 use pvecm_core::ha::HaFiles;
 use pvecm_core::ids::NodeName;
 
+use super::failure::failure;
 use super::{Port, wait_ms};
 use crate::model::{HaCommand, Shared};
 use crate::workload::features::Feature;
@@ -17,7 +18,7 @@ const STOP_TIMEOUT_MS: u64 = 45_000;
 const POLL_MS: u64 = 500;
 
 /// Stops the LRM, which first needs the CRM to freeze its services, and then the CRM.
-async fn stop_daemons(shared: Shared, at: usize) -> Result<(), String> {
+async fn stop_daemons(shared: Shared, at: usize) -> Result<(), HostError> {
     let boot = shared.with(|world| {
         world.stop_lrm(at, false);
         world.hosts[at].boot
@@ -36,16 +37,16 @@ async fn stop_daemons(shared: Shared, at: usize) -> Result<(), String> {
             return Ok(());
         }
     }
-    Err("systemctl stop pve-ha-lrm timed out".to_owned())
+    Err(failure("systemctl stop pve-ha-lrm timed out"))
 }
 
 impl Port {
-    fn crm_command(&self, command: HaCommand) -> BoxFuture<'_, Result<(), String>> {
+    fn crm_command(&self, command: HaCommand) -> BoxFuture<'_, Result<(), HostError>> {
         let (shared, at) = (self.shared.clone(), self.at);
         self.detached(async move {
             wait_ms(shared.with(|world| world.feature_rng.between(300, 1_500))).await;
             let queued = shared.with(|world| world.queue_ha_command(at, command));
-            queued.map_err(|error| format!("ha-manager crm-command failed: {error}"))
+            queued.map_err(|error| failure(format!("ha-manager crm-command failed: {error}")))
         })
     }
 }
@@ -54,19 +55,19 @@ impl HighAvailability for Port {
     fn files(&self) -> HaFiles {
         self.inspect(|world| world.ha_files(self.at))
     }
-    fn disarm(&self) -> BoxFuture<'_, Result<(), String>> {
+    fn disarm(&self) -> BoxFuture<'_, Result<(), HostError>> {
         self.crm_command(HaCommand::Disarm)
     }
-    fn arm(&self) -> BoxFuture<'_, Result<(), String>> {
+    fn arm(&self) -> BoxFuture<'_, Result<(), HostError>> {
         self.crm_command(HaCommand::Arm)
     }
-    fn stop_daemons(&self) -> BoxFuture<'_, Result<(), String>> {
+    fn stop_daemons(&self) -> BoxFuture<'_, Result<(), HostError>> {
         if !self.inspect(|world| world.features.has(Feature::Ha)) {
             return ready(Ok(())).boxed();
         }
         self.detached(stop_daemons(self.shared.clone(), self.at))
     }
-    fn start_daemons(&self) -> BoxFuture<'_, Result<(), String>> {
+    fn start_daemons(&self) -> BoxFuture<'_, Result<(), HostError>> {
         self.shared.with(|world| world.start_ha_daemons(self.at));
         ready(Ok(())).boxed()
     }

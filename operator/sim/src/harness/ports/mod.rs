@@ -3,6 +3,7 @@
 //! The simulation may kill the process before and after each side effect. Its code then unwinds,
 //! but work that it handed to the kernel or to systemd continues.
 
+mod failure;
 mod files;
 mod ha;
 mod qdevice;
@@ -19,16 +20,18 @@ use futures::FutureExt;
 use futures::future::BoxFuture;
 use pvecm_agent::ports::{
     Arrival, BlockRecord, BootTime, Clock, Corosync, CorosyncError, CorosyncView, DeviceState,
-    Disk, DiskFile, Host, InterfaceAddress, LedgerStore, Network, NetworkPath, PathSurvey,
-    SshTrust, SystemInfo, Workers,
+    Disk, DiskFile, Host, HostError, InterfaceAddress, LedgerStore, Network, NetworkPath,
+    PathSurvey, SshTrust, SystemInfo, Workers,
 };
-use pvecm_core::boot_check::Held;
 use pvecm_core::ids::{Digest, LinkNumber, NodeId};
 use pvecm_core::link_quality::{Measured, Pings};
+use pvecm_core::node::boot_check::Held;
 use pvecm_core::node::ledger::Ledger;
 use pvecm_core::protocol::Attempt;
 use pvecm_core::root_keys::RootKey;
 use tokio::sync::oneshot;
+
+use self::failure::failure;
 
 pub use files::rename;
 
@@ -147,14 +150,15 @@ impl Corosync for Port {
         })
     }
     fn reload(&self) -> Result<(), CorosyncError> {
-        self.effect(|world| world.reload(self.at)).map_err(CorosyncError::Refused)
+        self.effect(|world| world.reload(self.at)).map_err(|why| CorosyncError::Refused(why.into()))
     }
     fn set_expected_votes(&self, votes: u32) -> Result<(), CorosyncError> {
-        self.effect(|world| world.expect(self.at, votes)).map_err(CorosyncError::Refused)
+        self.effect(|world| world.expect(self.at, votes))
+            .map_err(|why| CorosyncError::Refused(why.into()))
     }
-    fn check(&self, text: &str) -> Result<(), String> {
+    fn check(&self, text: &str) -> Result<(), HostError> {
         let parsed = self.shared.with(|world| world.parse(text.as_bytes()));
-        parsed.config.as_ref().map(|_| ()).map_err(Clone::clone)
+        parsed.config.as_ref().map(|_| ()).map_err(failure)
     }
 }
 
@@ -224,18 +228,18 @@ impl SshTrust for Port {
             !host.db.removed_nodes.contains_key(&host.name)
         })
     }
-    fn share(&self, _: Arrival) -> BoxFuture<'_, Result<(), String>> {
+    fn share(&self, _: Arrival) -> BoxFuture<'_, Result<(), HostError>> {
         let (shared, at) = (self.shared.clone(), self.at);
         self.detached(async move {
             wait_ms(1_500).await;
             shared.with(|world| {
                 let name = world.hosts[at].name.clone();
                 let shared = world.edit_db(at, |db| _ = db.removed_nodes.remove(&name));
-                shared.map_err(|error| error.to_string())
+                shared.map_err(HostError::Io)
             })
         })
     }
-    fn reload_daemons(&self) -> Result<(), String> {
+    fn reload_daemons(&self) -> Result<(), HostError> {
         Ok(())
     }
     fn root_key(&self) -> Option<Digest> {
@@ -317,13 +321,13 @@ impl Network for Port {
             };
             PathSurvey {
                 ways: ways.iter().map(measure).collect(),
-                claimed: vec![Ok(None); own.len()],
+                claimed: own.iter().map(|_| Ok(None)).collect(),
             }
         })
     }
-    fn answers(&self, _: SocketAddr) -> BoxFuture<'_, Result<(), String>> {
+    fn answers(&self, _: SocketAddr) -> BoxFuture<'_, Result<(), HostError>> {
         let answer = self.inspect(|world| world.qnetd_from(self.at).map(|_| ()));
-        async move { answer.ok_or_else(|| "no answer from QNetd".to_owned()) }.boxed()
+        async move { answer.ok_or_else(|| failure("no answer from QNetd")) }.boxed()
     }
 }
 

@@ -6,12 +6,14 @@
 use futures::FutureExt;
 use futures::future::{BoxFuture, ready};
 use pvecm_agent::ports::{
-    Certificates, InstalledCertificates, QnetdClients, QnetdServer, RequestFor, StoredCertificate,
+    Certificates, HostError, InstalledCertificates, QnetdClients, QnetdServer, RequestFor,
+    StoredCertificate,
 };
 use pvecm_core::ids::{ClusterName, Digest};
 use pvecm_core::protocol::Attempt;
 
 use super::Port;
+use super::failure::failure;
 use crate::model::{Host, QdeviceFiles, Qnetd, qnetd_network_address};
 use crate::setup::CLUSTER;
 
@@ -32,13 +34,14 @@ impl Port {
         self.inspect(|world| world.hosts[self.at].qnetd.as_ref().and_then(read))
     }
 
-    fn edit_qnetd(&self, edit: impl FnOnce(&mut Qnetd)) -> Result<(), String> {
+    fn edit_qnetd(&self, edit: impl FnOnce(&mut Qnetd)) -> Result<(), HostError> {
         let edited = self.effect(|world| world.hosts[self.at].qnetd.as_mut().map(edit));
-        edited.ok_or_else(|| "corosync-qnetd is not installed".to_owned())
+        edited.ok_or_else(|| failure("corosync-qnetd is not installed"))
     }
 
-    fn stage_request(&self, wanted: RequestFor<'_>) -> Result<(), String> {
-        let authority = FINGERPRINT.parse::<Digest>().map_err(|error| error.to_string())?;
+    fn stage_request(&self, wanted: RequestFor<'_>) -> Result<(), HostError> {
+        let authority =
+            FINGERPRINT.parse::<Digest>().map_err(|error| failure(error.to_string()))?;
         let generation = wanted.generation;
         let key = self.shared.with(crate::model::World::next_number);
         self.edit_certificates(|files| {
@@ -60,7 +63,7 @@ impl Certificates for Port {
         &'a self,
         wanted: RequestFor<'a>,
         _: Attempt,
-    ) -> BoxFuture<'a, Result<(), String>> {
+    ) -> BoxFuture<'a, Result<(), HostError>> {
         ready(self.stage_request(wanted)).boxed()
     }
     fn import<'a>(
@@ -68,18 +71,18 @@ impl Certificates for Port {
         _: RequestFor<'a>,
         _: &'a [u8],
         _: Attempt,
-    ) -> BoxFuture<'a, Result<(), String>> {
-        ready(Err("the simulation has no external QNetd".to_owned())).boxed()
+    ) -> BoxFuture<'a, Result<(), HostError>> {
+        ready(Err(failure("the simulation has no external QNetd"))).boxed()
     }
-    fn take<'a>(&'a self, certificate: &'a str) -> BoxFuture<'a, Result<(), String>> {
+    fn take<'a>(&'a self, certificate: &'a str) -> BoxFuture<'a, Result<(), HostError>> {
         let taken = self.edit_certificates(|files| {
             let staged = files.certificates.laid.as_mut()?;
             let matches = signed(staged.request.as_ref()?) == certificate;
             matches.then(|| staged.issued = Some(certificate.to_owned()))
         });
-        ready(taken.ok_or_else(|| "the certificate is for another key".to_owned())).boxed()
+        ready(taken.ok_or_else(|| failure("the certificate is for another key"))).boxed()
     }
-    fn exchange(&self, attempt: Attempt) -> Result<(), String> {
+    fn exchange(&self, attempt: Attempt) -> Result<(), HostError> {
         self.edit_certificates(|files| {
             if let Some(staged) = files.certificates.laid.take_if(|staged| staged.is_issued()) {
                 files.replaced = Some((attempt, files.certificates.in_use.replace(staged)));
@@ -87,7 +90,7 @@ impl Certificates for Port {
         });
         Ok(())
     }
-    fn exchange_back(&self, attempt: Attempt) -> Result<(), String> {
+    fn exchange_back(&self, attempt: Attempt) -> Result<(), HostError> {
         self.edit_certificates(|files| {
             if let Some((_, old)) = files.replaced.take_if(|(known, _)| *known == attempt) {
                 files.certificates.laid = std::mem::replace(&mut files.certificates.in_use, old);
@@ -95,7 +98,7 @@ impl Certificates for Port {
         });
         Ok(())
     }
-    fn archive(&self, _: Attempt) -> Result<(), String> {
+    fn archive(&self, _: Attempt) -> Result<(), HostError> {
         if self.installed() != InstalledCertificates::default() {
             self.edit_certificates(|files| files.certificates = InstalledCertificates::default());
         }
@@ -124,13 +127,13 @@ impl QnetdServer for Port {
             })
         })
     }
-    fn initialise(&self) -> BoxFuture<'_, Result<(), String>> {
+    fn initialise(&self) -> BoxFuture<'_, Result<(), HostError>> {
         ready(self.edit_qnetd(|qnetd| qnetd.initialised = true)).boxed()
     }
-    fn sign(&self, _: &ClusterName, request: &str) -> Result<String, String> {
+    fn sign(&self, _: &ClusterName, request: &str) -> Result<String, HostError> {
         Ok(signed(request))
     }
-    fn refuse(&self, _: &ClusterName, certificate: &str) -> Result<(), String> {
+    fn refuse(&self, _: &ClusterName, certificate: &str) -> Result<(), HostError> {
         self.shared.with(|world| world.record("QDevice certificate revoked", self.at));
         self.edit_qnetd(|qnetd| _ = qnetd.revoked.insert(certificate.to_owned()))
     }

@@ -1,30 +1,32 @@
 //! systemd as the agent sees it.
 
-use futures::FutureExt;
 use futures::future::{BoxFuture, ready};
-use pvecm_agent::ports::{Services, Unit};
-use pvecm_core::boot_check::Idle;
+use futures::{FutureExt, TryFutureExt};
+use pvecm_agent::ports::{HostError, Services, Unit};
+use pvecm_core::node::boot_check::Idle;
 
+use super::failure::failure;
 use super::{Port, wait_ms};
 use crate::harness::boot_check;
 use crate::model::{Mode, World};
 
 impl Services for Port {
-    fn start(&self, unit: Unit) -> BoxFuture<'_, Result<(), String>> {
+    fn start(&self, unit: Unit) -> BoxFuture<'_, Result<(), HostError>> {
         let (shared, at) = (self.shared.clone(), self.at);
         if unit == Unit::Gate {
-            return self.detached(boot_check::ask_again(shared, (self.clone(), at)));
+            return self
+                .detached(boot_check::ask_again(shared, (self.clone(), at)).map_err(failure));
         }
         self.detached(async move {
             let pause = shared.with(|world| world.rng.between(300, 900));
             wait_ms(pause).await;
             shared.with(|world| match unit {
-                Unit::Corosync => world.start_corosync(at),
+                Unit::Corosync => world.start_corosync(at).map_err(failure),
                 Unit::PveCluster => {
                     world.start_pmxcfs(at);
                     Ok(())
                 }
-                Unit::Qdevice => world.start_qdevice(at),
+                Unit::Qdevice => world.start_qdevice(at).map_err(failure),
                 Unit::Qnetd => {
                     world.set_qnetd(at, true);
                     Ok(())
@@ -33,7 +35,7 @@ impl Services for Port {
             })
         })
     }
-    fn stop(&self, unit: Unit) -> BoxFuture<'_, Result<(), String>> {
+    fn stop(&self, unit: Unit) -> BoxFuture<'_, Result<(), HostError>> {
         let (shared, at) = (self.shared.clone(), self.at);
         self.detached(async move {
             let pause = shared.with(|world| world.rng.between(300, 1_100));
@@ -42,10 +44,10 @@ impl Services for Port {
             Ok(())
         })
     }
-    fn enable(&self, unit: Unit) -> BoxFuture<'_, Result<(), String>> {
+    fn enable(&self, unit: Unit) -> BoxFuture<'_, Result<(), HostError>> {
         self.set_enabled(unit, true)
     }
-    fn disable(&self, unit: Unit) -> BoxFuture<'_, Result<(), String>> {
+    fn disable(&self, unit: Unit) -> BoxFuture<'_, Result<(), HostError>> {
         self.set_enabled(unit, false)
     }
     fn is_enabled(&self, unit: Unit) -> bool {
@@ -55,14 +57,14 @@ impl Services for Port {
             Unit::Corosync | Unit::PveCluster | Unit::Gate => false,
         })
     }
-    fn start_local_pmxcfs(&self) -> BoxFuture<'_, Result<(), String>> {
+    fn start_local_pmxcfs(&self) -> BoxFuture<'_, Result<(), HostError>> {
         self.effect(|world| {
             let host = &mut world.hosts[self.at];
             (host.mode, host.runs_local_pmxcfs) = (Mode::Local, true);
         });
         async { Ok(()) }.boxed()
     }
-    fn stop_local_pmxcfs(&self) -> BoxFuture<'_, Result<(), String>> {
+    fn stop_local_pmxcfs(&self) -> BoxFuture<'_, Result<(), HostError>> {
         self.effect(|world| world.end_pmxcfs(self.at));
         async { Ok(()) }.boxed()
     }
@@ -76,13 +78,17 @@ impl Services for Port {
 }
 
 impl Port {
-    fn set_enabled(&self, unit: Unit, enabled: bool) -> BoxFuture<'_, Result<(), String>> {
+    fn set_enabled(&self, unit: Unit, enabled: bool) -> BoxFuture<'_, Result<(), HostError>> {
         let done = self.effect(|world| {
             let host = &mut world.hosts[self.at];
             match (unit, &mut host.qnetd) {
                 (Unit::Qdevice, _) => host.qdevice_files.enabled = enabled,
                 (Unit::Qnetd, Some(qnetd)) => qnetd.enabled = enabled,
-                _ => return Err(format!("{unit:?} cannot be enabled or disabled on this host")),
+                _ => {
+                    return Err(failure(format!(
+                        "{unit:?} cannot be enabled or disabled on this host"
+                    )));
+                }
             }
             Ok(())
         });

@@ -8,11 +8,11 @@
 use std::cell::LazyCell;
 use std::collections::BTreeSet;
 
-use pvecm_core::change::Stage;
-use pvecm_core::conf::{Config, Document};
-use pvecm_core::ids::NodeId;
-
-use crate::ports::CorosyncView;
+use super::failure::CheckFailure;
+use super::state::CorosyncView;
+use crate::change::Stage;
+use crate::conf::{Config, Document};
+use crate::ids::NodeId;
 
 /// The nodes that are listed both before and after a stage but do not take part in it.
 #[must_use]
@@ -34,17 +34,15 @@ pub fn check_excluded_nodes_offline(
     stage: &Stage,
     parent: Option<&str>,
     corosync: Option<&CorosyncView>,
-) -> Result<(), String> {
-    let Some(corosync) = corosync else { return Err("corosync is not running".to_owned()) };
+) -> Result<(), CheckFailure> {
+    let Some(corosync) = corosync else { return Err(CheckFailure::CorosyncNotRunning) };
     for id in left_out(stage, parent) {
         if corosync.members.contains(&id) {
-            return Err(format!("node {id} is excluded from the stage but is in the membership"));
+            return Err(CheckFailure::ExcludedNodeIsMember(id));
         }
         let mut links = corosync.links.iter().filter(|((node, _), _)| *node == id);
         if let Some(((_, link), _)) = links.find(|(_, connected)| **connected) {
-            return Err(format!(
-                "node {id} is excluded from the stage but link {link} to it is connected"
-            ));
+            return Err(CheckFailure::ExcludedNodeIsConnected { node: id, link: *link });
         }
     }
     Ok(())
@@ -54,10 +52,9 @@ pub fn check_excluded_nodes_offline(
 mod tests {
     use std::collections::BTreeMap;
 
-    use pvecm_core::change::{ConfText, Course, Risk};
-    use pvecm_core::ids::{ConfigVersion, LinkNumber};
-
     use super::*;
+    use crate::change::{ConfText, Course, Risk};
+    use crate::ids::{ConfigVersion, LinkNumber};
 
     fn node(id: u32) -> NodeId {
         NodeId::try_from(id).unwrap()
@@ -126,9 +123,9 @@ mod tests {
         assert!(check(None).is_err());
         let mut online = view();
         online.members.insert(node(3));
-        assert!(check(Some(&online)).unwrap_err().contains("in the membership"));
+        assert!(check(Some(&online)).unwrap_err().to_string().contains("in the membership"));
         let mut starting = view();
         starting.links.insert((node(3), LinkNumber::ZERO), true);
-        assert!(check(Some(&starting)).unwrap_err().contains("link 0"));
+        assert!(check(Some(&starting)).unwrap_err().to_string().contains("link 0"));
     }
 }

@@ -1,0 +1,87 @@
+//! Runs programs with a timeout.
+
+use std::path::Path;
+use std::process::{Child, Command, Stdio};
+use std::time::{Duration, Instant};
+
+use crate::ports::CommandError;
+
+/// The timeout of a short command.
+pub(super) const TIMEOUT: Duration = Duration::from_secs(45);
+
+/// Builds a command that runs a Proxmox VE tool in a transient unit. These tools exceed the memory
+/// limit of the agent's unit.
+pub(super) fn in_own_unit(program: &Path) -> Command {
+    let mut command = Command::new("systemd-run");
+    command.args(["--quiet", "--collect", "--wait", "--pipe"]).arg(program);
+    command
+}
+
+/// Runs a short command to completion. The error contains the cause from its stderr.
+pub(super) fn run(command: Command) -> Result<(), CommandError> {
+    run_within(command, TIMEOUT)
+}
+
+/// Runs a command to completion with this timeout. The error contains the cause from its stderr.
+pub fn run_within(mut command: Command, timeout: Duration) -> Result<(), CommandError> {
+    let spawned = command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::piped()).spawn();
+    let mut child = spawned?;
+    let end = Instant::now() + timeout;
+    loop {
+        match child.try_wait()? {
+            Some(status) if status.success() => return Ok(()),
+            Some(status) => {
+                return Err(CommandError::Failed { status, stderr: stderr_cause(&mut child) });
+            }
+            None if Instant::now() >= end => {
+                // This kills only the client. A job that it queued in systemd continues.
+                let _ = child.kill();
+                let _ = child.wait();
+                return Err(CommandError::TimedOut(timeout));
+            }
+            None => std::thread::sleep(Duration::from_millis(10)),
+        }
+    }
+}
+
+fn stderr_cause(child: &mut Child) -> Option<String> {
+    let text = child.stderr.take().and_then(|pipe| std::io::read_to_string(pipe).ok())?;
+    cause(&text).map(str::to_owned)
+}
+
+/// The line of a program's error output that names the cause. Most programs print it last. corosync
+/// prints it as its first error, and ends with a line that only gives its exit status.
+fn cause(output: &str) -> Option<&str> {
+    let mut lines = output.lines().map(str::trim).filter(|line| !line.is_empty());
+    let mut errors = lines.clone().filter_map(|line| line.split_once(" error   ["));
+    let logged = errors.find_map(|(_time, rest)| Some(rest.split_once("] ")?.1));
+    logged.or_else(|| lines.next_back())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn failure(stderr: &str) -> String {
+        let mut command = Command::new("sh");
+        command.args(["-c", r#"printf %s "$0" >&2; exit 8"#, stderr]);
+        run(command).unwrap_err().to_string()
+    }
+
+    #[test]
+    fn a_failure_of_corosync_is_reported_with_its_first_error() {
+        let stderr = "\
+Dec 26 01:07:21.945 notice  [MAIN  ] Corosync Cluster Engine starting up
+Dec 26 01:07:21.946 error   [MAIN  ] failed to parse bindnet address '2001:db8::2'
+Dec 26 01:07:21.958 error   [MAIN  ] Corosync Cluster Engine exiting with status 8 at main.c:1417.
+";
+        let cause = "failed to parse bindnet address '2001:db8::2'";
+        assert_eq!(failure(stderr), format!("exit status: 8: {cause}"));
+    }
+
+    #[test]
+    fn a_failure_of_another_program_is_reported_with_its_last_line() {
+        assert_eq!(failure("working\nno such unit\n\n"), "exit status: 8: no such unit");
+        assert_eq!(failure(""), "exit status: 8");
+    }
+}

@@ -1,0 +1,82 @@
+//! Joins a cluster, and rolls a join back.
+
+use pvecm_core::change::Stage;
+use pvecm_core::node::failure::CheckFailure;
+use pvecm_core::node::precheck::may_form;
+use pvecm_core::node::verify::check_applied;
+use pvecm_core::protocol::Attempt;
+
+use super::daemons::end_local_pmxcfs;
+use super::{authkey, database, qdevice};
+use crate::execute::error::StageError;
+use crate::execute::task::{Task, wait, wait_for_quorum};
+use crate::inventory::read_inventory;
+use crate::observe::observe;
+use crate::ports::{DiskFile, Host, Unit};
+
+/// The number of attempts to roll back a join, and the pause between them.
+const ROLLBACK_ATTEMPTS: usize = 3;
+const ROLLBACK_PAUSE_MS: u64 = 2_000;
+
+/// Checks that this host can join, while it can still refuse the stage.
+pub fn may_join(host: &Host, stage: &Stage) -> Result<(), StageError> {
+    let observed = observe(host);
+    if check_applied(&stage.config, &observed).is_ok() {
+        return Ok(());
+    }
+    may_form(&observed, stage.config.text.as_bytes())?;
+    // The operator may have seen no guests only because pmxcfs was down.
+    let inventory = read_inventory(host, &observed.hostname)?;
+    if let Some(guest) = inventory.guests.first() {
+        return Err(CheckFailure::GuestWouldBeLost(*guest).into());
+    }
+    authkey::read(host, DiskFile::Authkey)?.ok_or(StageError::AuthkeyNotReceived)?;
+    Ok(host.corosync.check(&stage.config.text)?)
+}
+
+/// Joins the cluster. Writes the files, waits until corosync is quorate, and only then starts
+/// pmxcfs with an empty database. In this order /etc/pve is writable after 2.4 s (facts/pmxcfs.md
+/// 1).
+pub async fn join(host: &Host, task: &Task<'_>) -> Result<(), StageError> {
+    let config = &task.pending.stage.config;
+    let observed = observe(host);
+    if check_applied(config, &observed).is_ok() {
+        return Ok(());
+    }
+    database::check_before_joining(host).await?;
+    host.disk.replace(DiskFile::Conf, config.text.as_bytes())?;
+    // A database that contains corosync.conf was synced from the cluster before a crash.
+    if observed.pmxcfs_conf.is_none() {
+        host.services.stop(Unit::PveCluster).await?;
+        end_local_pmxcfs(host).await?;
+        host.disk.set_database_aside(task.pending.attempt)?;
+    }
+    host.services.start(Unit::Corosync).await?;
+    wait_for_quorum(host, task).await?;
+    host.services.start(Unit::PveCluster).await?;
+    wait(host, task, |observed| check_applied(config, observed)).await
+}
+
+/// Rolls back a complete or partial join and restores the host's own database. Retries if a daemon
+/// does not stop in time, because a half-joined host could never join again.
+pub async fn roll_back_join(host: &Host, attempt: Attempt) -> Result<(), StageError> {
+    for _ in 1..ROLLBACK_ATTEMPTS {
+        match restore_standalone(host, attempt).await {
+            Ok(()) => return Ok(()),
+            Err(error) => tracing::warn!(%error, "failed to roll back the join; retrying"),
+        }
+        host.clock.sleep_ms(ROLLBACK_PAUSE_MS).await;
+    }
+    restore_standalone(host, attempt).await
+}
+
+async fn restore_standalone(host: &Host, attempt: Attempt) -> Result<(), StageError> {
+    host.services.stop(Unit::PveCluster).await?;
+    end_local_pmxcfs(host).await?;
+    host.services.stop(Unit::Corosync).await?;
+    host.disk.remove(DiskFile::Conf)?;
+    host.disk.remove(DiskFile::Authkey)?;
+    host.disk.bring_database_back(attempt)?;
+    host.services.start(Unit::PveCluster).await?;
+    qdevice::decommission(host, attempt).await
+}

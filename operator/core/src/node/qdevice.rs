@@ -1,0 +1,46 @@
+//! The checks around starting and stopping corosync-qdevice.
+//!
+//! Success is judged by the votes that corosync counts. Neither an exit status nor the QDevice's
+//! registration proves it, because a daemon that exits at once has registered too.
+
+use super::failure::CheckFailure;
+use super::state::{DeviceState, HostState, QDEVICE_MODEL};
+
+/// Checks that the daemon can start. Returns `false` if it already votes with the newest
+/// certificate.
+pub fn needs_start(observed: &HostState) -> Result<bool, CheckFailure> {
+    if !is_configured(observed) {
+        return Err(CheckFailure::QdeviceNotConfigured);
+    }
+    if !observed.certificates.has_one() {
+        return Err(CheckFailure::NoQdeviceCertificate);
+    }
+    Ok(observed.certificates.is_taken() || !observed.device_enabled || !device(observed).casts)
+}
+
+/// Checks that corosync counts the daemon's votes.
+pub fn check_votes(observed: &HostState) -> Result<(), CheckFailure> {
+    match device(observed) {
+        DeviceState { alive: true, casts: true, .. } => Ok(()),
+        DeviceState { alive: true, .. } => Err(CheckFailure::NoQdeviceVote),
+        DeviceState { .. } => Err(CheckFailure::NoQdeviceHeartbeat),
+    }
+}
+
+/// Checks that corosync no longer counts the daemon's votes.
+pub fn check_no_votes(observed: &HostState) -> Result<(), CheckFailure> {
+    if device(observed).casts { Err(CheckFailure::QdeviceStillVotes) } else { Ok(()) }
+}
+
+/// Checks that the QDevice is gone from the running configuration.
+pub fn check_not_configured(observed: &HostState) -> Result<(), CheckFailure> {
+    if is_configured(observed) { Err(CheckFailure::QdeviceStillConfigured) } else { Ok(()) }
+}
+
+fn is_configured(observed: &HostState) -> bool {
+    observed.corosync.as_ref().is_some_and(|corosync| corosync.values.contains_key(QDEVICE_MODEL))
+}
+
+fn device(observed: &HostState) -> DeviceState {
+    observed.corosync.as_ref().map(|corosync| corosync.device).unwrap_or_default()
+}
