@@ -7,7 +7,7 @@ use std::{env, iter};
 use anyhow::{Context, Result, ensure};
 
 /// This machine's architecture, as Debian and images name it.
-const ARCHITECTURE: &str = if cfg!(target_arch = "aarch64") { "arm64" } else { "amd64" };
+pub(crate) const ARCHITECTURE: &str = if cfg!(target_arch = "aarch64") { "arm64" } else { "amd64" };
 
 /// Returns the path of `pvecm-lab`.
 pub fn own() -> Result<PathBuf> {

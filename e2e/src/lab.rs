@@ -121,7 +121,9 @@ impl Lab {
             pvecm_lab_tools::prepare()?;
         }
         let disk = Disk { base: debian::root()?, programs, overlay };
-        let supervisor = start_supervisor(&state, &options)?;
+        let bound = options.lifetime == Lifetime::Bound;
+        let way_out = options.external_kubeconfig().is_some();
+        let supervisor = start_supervisor(&state, Life { bound, way_out })?;
         let machines = machines(options.hosts, options.witnesses);
         let lab = Self { options, state, supervisor, machines };
         match lab.bring_up(&disk, progress) {
@@ -331,13 +333,12 @@ impl Drop for Lab {
 
 /// Removes the leftovers of stopped labs, creates the state directory and starts the supervisor.
 /// The machine-wide lock stops a concurrent `up` from deleting the incomplete lab as a leftover.
-fn start_supervisor(state: &StateDir, options: &Options) -> Result<Supervisor> {
+pub(crate) fn start_supervisor(state: &StateDir, life: Life) -> Result<Supervisor> {
     let _lock = state::lock_machine()?;
     ensure!(!state.is_alive(), "lab `{}` is already up (cargo xtask lab down)", state.name());
     let _not_kept = fs::remove_file(state.join("kept"));
     state::sweep()?;
     fs::create_dir_all(state.join("logs"))
         .with_context(|| format!("could not create {}", state.path().display()))?;
-    let bound = options.lifetime == Lifetime::Bound;
-    Supervisor::spawn(state, Life { bound, way_out: options.external_kubeconfig().is_some() })
+    Supervisor::spawn(state, life)
 }

@@ -17,6 +17,7 @@ pub mod etcd;
 pub mod ha;
 pub mod hosts;
 pub mod image;
+pub mod kubernetes_node;
 pub mod lab;
 pub mod network;
 pub mod operator;

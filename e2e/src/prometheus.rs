@@ -3,13 +3,12 @@
 
 use std::fs;
 use std::path::PathBuf;
-use std::process::Command;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
+use pvecm_lab_tools::debian;
 use serde_json::{Value, json};
 
-use crate::cache::Cache;
 use crate::hosts::Host;
 use crate::lab::Lab;
 use crate::network::Network;
@@ -42,17 +41,7 @@ impl Program {
             Self::Promtool => ("prometheus", "promtool"),
             Self::NodeExporter => ("prometheus-node-exporter", "prometheus-node-exporter"),
         };
-        let cached = Cache::open()?.once(&format!("{package}-bookworm"), |making| {
-            fs::create_dir(making)?;
-            command::run(Command::new("apt-get").args(["update", "-qq"]))?;
-            let mut apt = Command::new("apt-get");
-            command::run(apt.args(["download", "-qq", package]).current_dir(making))?;
-            let mut unpack = Command::new("sh");
-            unpack.args(["-c", "dpkg-deb --extract ./*.deb . && rm ./*.deb"]).current_dir(making);
-            let unpacked = command::run(&mut unpack).map(|_| ());
-            unpacked.with_context(|| format!("could not unpack Debian's {package}"))
-        })?;
-        Ok(cached.join("usr/bin").join(name))
+        Ok(debian::unpacked(&[package])?.join("usr/bin").join(name))
     }
 }
 

@@ -16,6 +16,10 @@ use crate::wait::wait_until;
 pub const STATE_ROOT: &str = "/var/lib/pvecm-lab";
 
 const CGROUP_PARENT: &str = "pvecm-lab";
+const CGROUP_ROOT: &str = "/sys/fs/cgroup";
+
+/// The file in a state directory that lists the cgroups below its creator's.
+const RESERVED_CGROUPS: &str = "cgroups";
 
 /// The directory of one lab.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -85,6 +89,26 @@ impl StateDir {
         self.cgroups().into_iter().map(|dir| dir.join(host)).collect()
     }
 
+    /// Names a cgroup for every resource controller, as a kubelet needs. The caller creates them,
+    /// and [`Self::remove`] deletes them. With cgroup v1 they are children of this process's
+    /// cgroups, whose limits therefore still apply.
+    pub fn reserve_resource_cgroups(&self) -> Result<Vec<PathBuf>> {
+        if Path::new(CGROUP_ROOT).join("cgroup.controllers").exists() {
+            return Ok(self.host_cgroups("node"));
+        }
+        let own = fs::read_to_string("/proc/self/cgroup").context("cannot list the cgroups")?;
+        let child = |line: &str| {
+            let (controllers, path) = line.split_once(':')?.1.split_once(':')?;
+            let hierarchy = controllers.trim_start_matches("name=");
+            let parent = format!("{CGROUP_ROOT}/{hierarchy}{}", path.trim_end_matches('/'));
+            (!hierarchy.is_empty() && Path::new(&parent).is_dir())
+                .then(|| format!("{parent}/{CGROUP_PARENT}-{}", self.name))
+        };
+        let cgroups: Vec<String> = own.lines().filter_map(child).collect();
+        fs::write(self.join(RESERVED_CGROUPS), cgroups.join("\n"))?;
+        Ok(cgroups.into_iter().map(PathBuf::from).collect())
+    }
+
     fn cgroups(&self) -> Vec<PathBuf> {
         hierarchies().into_iter().map(|dir| dir.join(CGROUP_PARENT).join(&self.name)).collect()
     }
@@ -104,11 +128,10 @@ impl StateDir {
     }
 
     fn remove_cgroups(&self) -> Result<()> {
+        let reserved = fs::read_to_string(self.join(RESERVED_CGROUPS)).unwrap_or_default();
+        reserved.lines().map(Path::new).try_for_each(remove_cgroup)?;
         for dir in self.cgroups() {
-            // A cgroup becomes empty shortly after its last process has exited.
-            wait_until(Duration::from_secs(10), "the lab's cgroups to become empty", || {
-                remove_tree_of_directories(&dir).map_err(|e| e.to_string())
-            })?;
+            remove_cgroup(&dir)?;
             if let Some(parent) = dir.parent() {
                 let _not_empty = fs::remove_dir(parent);
             }
@@ -157,10 +180,17 @@ pub fn all() -> Result<Vec<StateDir>> {
 /// Returns the cgroup hierarchies that systemd uses: `name=systemd` and `unified` on a hybrid
 /// machine, or the single one with cgroup v2.
 fn hierarchies() -> Vec<PathBuf> {
-    let root = Path::new("/sys/fs/cgroup");
+    let root = Path::new(CGROUP_ROOT);
     let hybrid: Vec<PathBuf> =
         ["systemd", "unified"].iter().map(|h| root.join(h)).filter(|h| h.is_dir()).collect();
     if hybrid.is_empty() { vec![root.to_owned()] } else { hybrid }
+}
+
+fn remove_cgroup(dir: &Path) -> Result<()> {
+    // A cgroup becomes empty shortly after its last process has exited.
+    wait_until(Duration::from_secs(10), "the lab's cgroups to become empty", || {
+        remove_tree_of_directories(dir).map_err(|e| e.to_string())
+    })
 }
 
 fn remove_tree_of_directories(dir: &Path) -> std::io::Result<()> {

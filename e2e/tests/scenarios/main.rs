@@ -31,6 +31,7 @@ mod install;
 mod interruptions;
 mod isolation;
 mod join_requirements;
+mod kubelet;
 mod lab;
 mod link_migration;
 mod link_quality;

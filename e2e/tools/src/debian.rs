@@ -1,4 +1,5 @@
-//! The Debian root that all hosts share read-only. It is built once per package list.
+//! Files from Debian: the root that all hosts share read-only, and unpacked packages. Each is built
+//! once per package list.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -34,6 +35,23 @@ pub fn root() -> Result<PathBuf> {
             .env("PATH", command::PATH);
         command::run(&mut mmdebstrap).context("could not build the hosts' Debian root")?;
         as_after_installation(directory)
+    })
+}
+
+/// Returns a directory with the files of these packages, from the machine's own Debian release.
+/// Their dependencies are not included.
+pub fn unpacked(packages: &[&str]) -> Result<PathBuf> {
+    Cache::open()?.once(&format!("debian-{}", tag(&packages.join(" "))), |directory| {
+        fs::create_dir(directory)?;
+        command::run(Command::new("apt-get").args(["update", "-qq"]))?;
+        let mut download = Command::new("apt-get");
+        command::run(download.args(["download", "-qq"]).args(packages).current_dir(directory))?;
+        for archive in fs::read_dir(directory)?.collect::<Result<Vec<_>, _>>()? {
+            let mut extract = Command::new("dpkg-deb");
+            command::run(extract.arg("--extract").arg(archive.path()).arg(directory))?;
+            fs::remove_file(archive.path())?;
+        }
+        Ok(())
     })
 }
 
