@@ -1,4 +1,4 @@
-# Runs scenarios on a kind cluster instead of the lab's control plane.
+# Runs scenarios on a kind cluster instead of the lab's control plane, and then the operator's image.
 name: kind
 on:
   schedule:
@@ -23,6 +23,8 @@ jobs:
     defaults:
       run: {shell: bash}
     steps:
+    # Without git the checkout has no history, and the image needs it to record its commit.
+    - run: apt-get update && apt-get install --yes --no-install-recommends ca-certificates git
     - uses: actions/checkout@v4
     - uses: ./.github/actions/setup
     - name: Install kind
@@ -30,15 +32,20 @@ jobs:
         apt-get install -qq --yes --no-install-recommends docker.io
         go install sigs.k8s.io/kind@v0.30.0
         go env GOPATH | sed 's|$|/bin|' >> "$GITHUB_PATH"
-    - name: Run the scenarios
+    - name: Create the cluster
       env:
-        SCENARIOS: ${{ inputs.scenarios }}
         CONTAINER: ${{ job.container.id }}
       # The job has its own network, so it has to join the cluster's network.
       run: |
         kind create cluster --config e2e/kind/kind.yaml --wait 120s
         docker network connect kind "$CONTAINER"
-        export KUBECONFIG=$RUNNER_TEMP/kubeconfig
-        kind get kubeconfig --name pvecm --internal > "$KUBECONFIG"
+        kind get kubeconfig --name pvecm --internal > "$RUNNER_TEMP/kubeconfig"
+        echo "KUBECONFIG=$RUNNER_TEMP/kubeconfig" >> "$GITHUB_ENV"
+    - name: Run the scenarios
+      env:
+        SCENARIOS: ${{ inputs.scenarios }}
+      run: |
         read -ra scenarios <<< "$SCENARIOS"
         e2e/kind/run --here "${scenarios[@]}"
+    - name: Load and run the image
+      run: e2e/kind/image
