@@ -16,9 +16,20 @@ use crate::support::{CLUSTER, changes};
 
 /// Other tests run the lines that contain these strings. `tour` and `install` run the lab's
 /// commands, and the plugin's tests run the offline ones. `manual_removal` runs the scripts with
-/// `pmxcfs -l`, and xtask runs `cargo test`.
-const ELSEWHERE: [&str; 6] =
-    ["cargo xtask ", "cargo test ", "pvecm conf ", " --conf ", " --reason ", "pmxcfs -l"];
+/// `pmxcfs -l`, and xtask runs `cargo test`. The standalone server and the commands that use SSH
+/// have scenarios of their own.
+const ELSEWHERE: [&str; 10] = [
+    "cargo xtask ",
+    "cargo test ",
+    "pvecm conf ",
+    " --conf ",
+    " --reason ",
+    "pmxcfs -l",
+    "pvecm-server",
+    "pvecm adopt ",
+    "--ssh ",
+    "pvecm host upgrade",
+];
 
 /// The database of the pmxcfs stand-in is not in the format of the real one, so a script with this
 /// command cannot run.
