@@ -31,6 +31,8 @@ pub const GROUP: &str = "pvecm.io";
 pub const CLUSTER_LABEL: &str = "pvecm.io/cluster";
 /// The name of the Lease that the leading operator renews, in the operator's own namespace.
 pub const LEADER_LEASE: &str = "pvecm-operator";
+/// The annotation of that Lease with the version of the operator that holds it.
+pub const VERSION_ANNOTATION: &str = "pvecm.io/version";
 /// The largest counter that the schemas accept. Schemas store their bounds as JSON numbers, which
 /// are exact up to this value.
 pub const LARGEST: i64 = (1 << 53) - 1;

@@ -10,7 +10,7 @@ use std::io;
 use std::iter::once;
 use std::time::Duration;
 
-use clap::CommandFactory as _;
+use clap::Command;
 use clap_complete::engine::{ArgValueCandidates, CompletionCandidate, complete};
 use kube::api::ListParams;
 use kube::core::NamespaceResourceScope;
@@ -18,7 +18,6 @@ use kube::{Api, Client, Resource, ResourceExt};
 use pvecm_crds::{PveChange, PveCluster, PveHost};
 use serde::de::DeserializeOwned;
 
-use crate::cli::Args;
 use crate::connection::{Connection, online};
 
 /// The first argument of a completion request.
@@ -38,14 +37,13 @@ pub fn request() -> Option<Vec<OsString>> {
 }
 
 /// The candidates, in the format that kubectl reads.
-pub fn candidates(words: Vec<OsString>) -> io::Result<String> {
+pub fn candidates(mut command: Command, words: Vec<OsString>) -> io::Result<String> {
     const NO_FILES: u32 = 4;
     const NO_SPACE: u32 = 2;
     let last = words.len().max(1);
     let line = once(OsString::from("kubectl-pvecm")).chain(words).chain(once(OsString::new()));
     let here = std::env::current_dir().ok();
-    let found =
-        complete(&mut Args::command(), line.take(last + 1).collect(), last, here.as_deref())?;
+    let found = complete(&mut command, line.take(last + 1).collect(), last, here.as_deref())?;
     let mut out = String::new();
     let mut is_partial = false;
     for candidate in found.iter().filter(|candidate| !candidate.is_hide_set()) {
@@ -129,10 +127,13 @@ fn assigned<'a>(word: &'a OsStr, names: &[&str]) -> Option<&'a OsStr> {
 
 #[cfg(test)]
 mod tests {
+    use clap::CommandFactory as _;
+
     use super::*;
+    use crate::cli::Args;
 
     fn offered(line: &str) -> String {
-        candidates(line.split(' ').map(OsString::from).collect()).unwrap()
+        candidates(Args::command(), line.split(' ').map(OsString::from).collect()).unwrap()
     }
 
     #[test]

@@ -3,7 +3,8 @@
 use kube::Resource;
 use serde_json::Value;
 
-use crate::commands::host::enrol::FIELD_MANAGER;
+/// Flux strips fields whose manager begins with `kubectl`, so the plugin writes under its own name.
+pub const FIELD_MANAGER: &str = "pvecm";
 
 /// The annotation in which `kubectl apply` stores the applied file.
 const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";

@@ -16,6 +16,10 @@ Exit codes:
 /// Each example's purpose and its arguments to `kubectl pvecm`. It appears in the `--help` of the
 /// command that the arguments start with.
 const EXAMPLES: &[(&str, &str)] = &[
+    ("Adopt the cluster of the node pve1", "adopt root@pve1"),
+    ("The same with the Helm chart", "adopt root@pve1 -n pve --package pvecm-agent.deb"),
+    ("Check the installation", "check"),
+    ("The same for a program", "check -o json"),
     ("Show a cluster", "status prod"),
     ("List the clusters of all namespaces", "status -A"),
     ("Check a cluster from cron, Checkmk or Zabbix", "status prod --check"),
@@ -49,6 +53,10 @@ const EXAMPLES: &[(&str, &str)] = &[
     ("Create an archive for a bug report", "report prod -o report.tar.gz"),
     ("List the hosts of a namespace", "hosts -n pve"),
     ("List the hosts of a cluster, with versions and token expiry", "hosts prod -o wide"),
+    ("Install and enrol the agent on two new hosts", "host enrol --ssh pve4 root@192.0.2.5"),
+    ("Make this machine a witness", "host enrol --witness --ssh localhost"),
+    ("Upgrade all agents of the namespace", "host upgrade"),
+    ("Try a new package on one host", "host upgrade pve3 --package pvecm-agent.deb"),
     ("Write the file for `pvecm-agent enrol` on the host", "host enrol n1 -n pve -o n1.yaml"),
     ("Print a command to paste on a witness", "host enrol w1 --witness --one-line"),
     ("Replace an expired or leaked token", "host enrol n1 --renew"),
@@ -83,7 +91,8 @@ fn below(parents: &str, command: Command) -> Command {
     }
     let header = command.get_styles().get_header();
     let mut text = StyledStr::from(format!("{header}Examples:{header:#}"));
-    for (why, words) in EXAMPLES.iter().filter(|(_, words)| words.starts_with(&path)) {
+    for (why, words) in EXAMPLES.iter().filter(|(_, words)| format!("{words} ").starts_with(&path))
+    {
         let _ = write!(text, "\n  # {why}\n  kubectl pvecm {words}\n");
     }
     command.after_help(text)

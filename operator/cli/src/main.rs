@@ -10,6 +10,7 @@ mod connection;
 #[cfg(test)]
 mod docs_test;
 mod duration;
+mod enrolment;
 mod exit;
 mod failure;
 #[cfg(test)]
@@ -20,12 +21,14 @@ mod input;
 mod object_name;
 mod output;
 mod prompt;
+mod provision;
 mod render;
 mod source;
+mod ssh;
 
 use std::process::ExitCode;
 
-use clap::Parser as _;
+use clap::{CommandFactory as _, Parser as _};
 
 use crate::exit::Verdict;
 
@@ -35,7 +38,7 @@ fn main() -> ExitCode {
 
 fn run() -> anyhow::Result<Verdict> {
     if let Some(words) = completion::request() {
-        output::print_bytes(completion::candidates(words)?.as_bytes())?;
+        output::print_bytes(completion::candidates(cli::Args::command(), words)?.as_bytes())?;
         return Ok(Verdict::Fine);
     }
     match cli::Args::try_parse() {

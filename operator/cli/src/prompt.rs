@@ -4,6 +4,7 @@ use std::io::{IsTerminal as _, stdin};
 
 use anyhow::Context as _;
 
+use crate::exit::Verdict;
 use crate::output;
 
 /// Asks a question and returns the reply; `None` if there is no terminal.
@@ -18,4 +19,19 @@ pub fn ask(question: &str) -> anyhow::Result<Option<String>> {
     let mut line = String::new();
     stdin().read_line(&mut line).context("cannot read the reply")?;
     Ok(Some(line.trim().to_owned()))
+}
+
+/// Asks a question whose default is no. `None` means that there is no terminal.
+pub fn confirm(ask: Ask<'_>, question: &str) -> anyhow::Result<Option<bool>> {
+    let reply = ask(&format!("{question} [y/N]"))?;
+    Ok(reply.map(|reply| matches!(reply.to_lowercase().as_str(), "y" | "yes")))
+}
+
+/// Asks whether to start. Unless the user agrees, returns the command's verdict.
+pub fn require_consent(question: &str) -> anyhow::Result<Option<Verdict>> {
+    Ok(match confirm(&mut ask, question)? {
+        Some(true) => None,
+        Some(false) => Some(Verdict::refused("nothing was changed")),
+        None => Some(Verdict::refused("nothing was changed: no terminal to ask on; pass --yes")),
+    })
 }

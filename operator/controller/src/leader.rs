@@ -261,8 +261,10 @@ impl Claim {
     async fn write(&mut self, step: Move) -> Result<(), kube::Error> {
         let seen = self.seen.as_ref();
         let old = seen.map(|seen| &seen.spec);
+        let version = (pvecm_crds::VERSION_ANNOTATION.into(), env!("CARGO_PKG_VERSION").into());
         let metadata = ObjectMeta {
             name: Some(LEASE.to_owned()),
+            annotations: Some([version].into()),
             resource_version: seen.and_then(|seen| seen.version.clone()),
             ..ObjectMeta::default()
         };

@@ -8,9 +8,9 @@ use pvecm_crds::decode::Decoded;
 use pvecm_crds::{PveChange, PveCluster};
 use serde_json::{Value, json};
 
-use crate::commands::host::enrol::FIELD_MANAGER;
 use crate::connection::Connection;
 use crate::exit::Verdict;
+use crate::field_owner::FIELD_MANAGER;
 use crate::output::say;
 use crate::source::live;
 use crate::{completion, object_name};

@@ -6,7 +6,7 @@ use pvecm_crds::PveCluster;
 use pvecm_crds::condition::{kind, reason};
 use serde::Serialize;
 
-use super::ClusterArg;
+use super::cluster_arg::ClusterArg;
 use crate::connection::{Connection, online};
 use crate::exit::Verdict;
 use crate::output::{Format, Text, Tone, print};

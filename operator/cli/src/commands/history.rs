@@ -8,7 +8,7 @@ use kube::{Api, ResourceExt as _};
 use pvecm_crds::PveChange;
 use pvecm_crds::change::Outcome;
 
-use super::ClusterArg;
+use super::cluster_arg::ClusterArg;
 use crate::connection::Connection;
 use crate::exit::Verdict;
 use crate::output::{Listing, Text, Tone, age, print_listing, select_columns};

@@ -12,12 +12,12 @@ use pvecm_core::ids::HostName;
 use pvecm_core::observed::HostView;
 use pvecm_crds::decode::Decoded;
 use pvecm_crds::{PveChange, PveCluster, PveHost, convert, yaml};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::connection::{Connection, online};
 use crate::exit::Verdict;
 use crate::input::{Input, Validator};
-use crate::output::{self, Format, escape};
+use crate::output::{self, Format, Text, escape};
 use crate::source::{files, live};
 
 /// The arguments of `import`.
@@ -51,7 +51,7 @@ pub enum Form {
 }
 
 /// The result of an import.
-struct Import {
+pub struct Import {
     /// The lines that describe the hosts and the findings.
     report: Vec<String>,
     /// `None` if the cluster cannot be adopted.
@@ -64,54 +64,22 @@ pub fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
         Some(conf) => of_file(&args.name, conf, args.known.as_ref())?,
         None => online(async {
             let (client, namespace) = connection.connect().await?;
-            of_cluster(&client, &namespace, args).await
+            Import::live(&client, &namespace, &args.name, &args.hosts).await
         })?,
     };
     import.print(args.output)?;
     Ok(Verdict::when(import.object.is_some()))
 }
 
-async fn of_cluster(client: &Client, namespace: &str, args: &Args) -> anyhow::Result<Import> {
-    let clusters: Api<Decoded<PveCluster>> = Api::namespaced(client.clone(), namespace);
-    let existing = live::get(&clusters, &args.name).await?;
-    let api: Api<Decoded<PveHost>> = Api::namespaced(client.clone(), namespace);
-    let found = live::list(&api, &ListParams::default()).await?;
-    // An agent omits corosync.conf from its status if a `PveChange` contains it. That change may
-    // belong to another cluster, so read all of them.
-    let api: Api<Decoded<PveChange>> = Api::namespaced(client.clone(), namespace);
-    let changes = live::list(&api, &ListParams::default()).await?;
-    let changes: Vec<_> = changes.iter().collect();
-    let uid = existing.as_ref().and_then(PveCluster::uid).unwrap_or_default();
-    let mut all = BTreeMap::new();
-    for host in &found {
-        match host.name_any().parse::<HostName>() {
-            // Convert one host at a time, because the change numbers and `config_version`s of
-            // different clusters must not be compared.
-            Ok(name) => {
-                let one = [(&name, host, live::is_connected(host))];
-                let now = Timestamp::now();
-                all.extend(convert::observed_with_unreadable(one, &changes, (&uid, now)).hosts);
-            }
-            Err(error) => output::note(format!("warning: a PveHost is skipped: {error}")),
-        }
-    }
-    let hosts = chosen(all, args)?;
-    let mut import = Import::of(&args.name, Some(namespace), (&hosts, adopt(&hosts)))?;
-    if existing.is_some() {
-        let note = "a PveCluster with this name exists already; applying this replaces its spec";
-        import.report.push(note.to_owned());
-    }
-    Ok(import)
-}
-
 fn chosen(
     mut all: BTreeMap<HostName, HostView>,
-    args: &Args,
+    cluster: &str,
+    members: &[HostName],
 ) -> anyhow::Result<BTreeMap<HostName, HostView>> {
-    if args.hosts.is_empty() {
-        return Ok(choose(all, &args.name));
+    if members.is_empty() {
+        return Ok(choose(all, cluster));
     }
-    let named = args.hosts.iter().map(|name| {
+    let named = members.iter().map(|name| {
         let view = all.remove(name).with_context(|| format!("there is no PveHost {name}"))?;
         Ok((name.clone(), view))
     });
@@ -123,9 +91,9 @@ fn of_file(name: &str, conf: &Input, known: Option<&Input>) -> anyhow::Result<Im
     let known = known.map(files::known).transpose()?.unwrap_or_default();
     let Some(hosts) = files::members(&text, &known) else {
         let adoption = Adoption { desired: None, findings: read_alone(&text) };
-        return Import::of(name, None, (&BTreeMap::new(), adoption));
+        return Import::of(name, None, &BTreeMap::new(), adoption);
     };
-    let mut import = Import::of(name, None, (&hosts, adopt(&hosts)))?;
+    let mut import = Import::of(name, None, &hosts, adopt(&hosts))?;
     import.report.push(
         "assumed: every member runs this corosync.conf, is quorate and has all links connected"
             .to_owned(),
@@ -134,10 +102,72 @@ fn of_file(name: &str, conf: &Input, known: Option<&Input>) -> anyhow::Result<Im
 }
 
 impl Import {
+    /// Imports from the enrolled hosts. Without `members`, it chooses them by the cluster name.
+    pub async fn live(
+        client: &Client,
+        namespace: &str,
+        name: &str,
+        members: &[HostName],
+    ) -> anyhow::Result<Self> {
+        let clusters: Api<Decoded<PveCluster>> = Api::namespaced(client.clone(), namespace);
+        let existing = live::get(&clusters, name).await?;
+        let api: Api<Decoded<PveHost>> = Api::namespaced(client.clone(), namespace);
+        let found = live::list(&api, &ListParams::default()).await?;
+        // An agent omits corosync.conf from its status if a `PveChange` contains it. That change may
+        // belong to another cluster, so read all of them.
+        let api: Api<Decoded<PveChange>> = Api::namespaced(client.clone(), namespace);
+        let changes = live::list(&api, &ListParams::default()).await?;
+        let changes: Vec<_> = changes.iter().collect();
+        let uid = existing.as_ref().and_then(PveCluster::uid).unwrap_or_default();
+        let mut all = BTreeMap::new();
+        for host in &found {
+            match host.name_any().parse::<HostName>() {
+                // Convert one host at a time, because the change numbers and `config_version`s of
+                // different clusters must not be compared.
+                Ok(name) => {
+                    let one = [(&name, host, live::is_connected(host))];
+                    let now = Timestamp::now();
+                    all.extend(convert::observed_with_unreadable(one, &changes, (&uid, now)).hosts);
+                }
+                Err(error) => output::note(format!("warning: a PveHost is skipped: {error}")),
+            }
+        }
+        let hosts = chosen(all, name, members)?;
+        let mut import = Self::of(name, Some(namespace), &hosts, adopt(&hosts))?;
+        if existing.is_some() {
+            let note =
+                "a PveCluster with this name exists already; applying this replaces its spec";
+            import.report.push(note.to_owned());
+        }
+        Ok(import)
+    }
+
+    /// The `PveCluster`; `None` if the cluster cannot be adopted.
+    pub const fn object(&self) -> Option<&Value> {
+        self.object.as_ref()
+    }
+
+    /// Makes every change of the cluster wait for approval.
+    pub fn require_approval(&mut self) {
+        if let Some(object) = &mut self.object {
+            object["spec"]["rollout"] = json!({"approval": "Manual"});
+        }
+    }
+
+    /// The findings, for a terminal.
+    pub fn findings(&self) -> Text {
+        let mut text = Text::default();
+        for line in &self.report {
+            text.line(line);
+        }
+        text
+    }
+
     fn of(
         name: &str,
         namespace: Option<&str>,
-        (hosts, adoption): (&BTreeMap<HostName, HostView>, Adoption),
+        hosts: &BTreeMap<HostName, HostView>,
+        adoption: Adoption,
     ) -> anyhow::Result<Self> {
         // Kubernetes names are lower case. If corosync's name differs, it goes into
         // `spec.clusterName`.
@@ -191,7 +221,8 @@ impl Import {
         }
     }
 
-    fn as_yaml(&self) -> anyhow::Result<String> {
+    /// The object, with the findings as comments above it.
+    pub fn as_yaml(&self) -> anyhow::Result<String> {
         let lines = self.report.iter().map(|line| format!("# {}\n", escape::line(line)));
         let mut text = lines.collect::<Vec<_>>().concat();
         if let Some(object) = &self.object {
@@ -222,7 +253,6 @@ fn bare(cluster: &PveCluster) -> anyhow::Result<Value> {
 mod tests {
     use pvecm_core::datacenter::DatacenterView;
     use pvecm_core::plan::{State, plan};
-    use serde_json::json;
 
     use super::*;
     use crate::fake;
@@ -273,7 +303,7 @@ mod tests {
         let mut all = String::new();
         for (name, text) in ALL {
             let hosts = views(text, if text.contains("n3") { 1..=3 } else { 1..=2 });
-            let import = Import::of(name, Some("pve"), (&hosts, adopt(&hosts))).unwrap();
+            let import = Import::of(name, Some("pve"), &hosts, adopt(&hosts)).unwrap();
             all.push_str(&format!("{}\n", import.as_yaml().unwrap()));
         }
         insta::assert_snapshot!(all);
@@ -284,7 +314,7 @@ mod tests {
         for (name, text) in ALL.into_iter().filter(|(name, _)| *name != "old") {
             let hosts = views(text, if text.contains("n3") { 1..=3 } else { 1..=2 });
             // Use another object name, so that `clusterName` must be set.
-            let import = Import::of("other", None, (&hosts, adopt(&hosts))).unwrap();
+            let import = Import::of("other", None, &hosts, adopt(&hosts)).unwrap();
             let written: PveCluster = yaml::read(&import.as_yaml().unwrap()).unwrap();
             assert_eq!(written.spec.cluster_name.as_deref(), Some(name));
             let desired = convert::desired(&written).unwrap();
@@ -301,7 +331,7 @@ mod tests {
             for view in hosts.values_mut() {
                 view.datacenter = Some(DatacenterView::of(text.as_bytes()));
             }
-            let import = Import::of("grown", None, (&hosts, adopt(&hosts))).unwrap();
+            let import = Import::of("grown", None, &hosts, adopt(&hosts)).unwrap();
             let yaml = import.as_yaml().unwrap();
             let written: PveCluster = yaml::read(&yaml).unwrap();
             let desired = convert::desired(&written).unwrap();
@@ -326,7 +356,7 @@ mod tests {
     fn omits_and_reports_a_value_outside_the_range_of_the_spec() {
         let text = GROWN.replace("token: 4000", "token: 700000");
         let hosts = views(&text, 1..=3);
-        let import = Import::of("grown", None, (&hosts, adopt(&hosts))).unwrap();
+        let import = Import::of("grown", None, &hosts, adopt(&hosts)).unwrap();
         let yaml = import.as_yaml().unwrap();
         assert!(yaml.contains("- `spec.totem.tokenMillis` does not accept 700000"), "{yaml}");
         assert!(!yaml.contains("tokenMillis:"), "{yaml}");
@@ -336,7 +366,7 @@ mod tests {
     fn an_invalid_spec_is_reported_and_not_printed() {
         let text = GROWN.replace("10.0.1.", "ring1-n").replace("ring1-n2", "ring1-n1");
         let hosts = views(&text, 1..=3);
-        let import = Import::of("grown", None, (&hosts, adopt(&hosts))).unwrap();
+        let import = Import::of("grown", None, &hosts, adopt(&hosts)).unwrap();
         assert_eq!(import.object, None);
         let yaml = import.as_yaml().unwrap();
         assert!(yaml.contains("`ring1-n1` is already assigned to node n1"), "{yaml}");
@@ -348,7 +378,7 @@ mod tests {
         let mut hosts = views(GROWN, 1..=3);
         let view = hosts.remove(&"n2".parse().unwrap()).unwrap();
         hosts.insert("rack4-n2".parse().unwrap(), view);
-        let import = Import::of("grown", None, (&hosts, adopt(&hosts))).unwrap();
+        let import = Import::of("grown", None, &hosts, adopt(&hosts)).unwrap();
         let written = import.object.unwrap();
         assert_eq!(written["spec"]["nodes"][1]["hostRef"], json!({"name": "rack4-n2"}));
         assert_eq!(written["spec"]["nodes"][0]["hostRef"], Value::Null);
@@ -373,7 +403,7 @@ mod tests {
 
     async fn online(objects: &[Value], args: &Args) -> anyhow::Result<Import> {
         let server = fake::server(objects);
-        let import = of_cluster(&fake::client(&server), "pve", args).await;
+        let import = Import::live(&fake::client(&server), "pve", &args.name, &args.hosts).await;
         assert_eq!(server.lock().unwrap().writes, [], "an import writes nothing");
         import
     }

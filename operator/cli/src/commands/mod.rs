@@ -3,8 +3,11 @@
 //! They read from the API server and format the result. Decisions about a cluster come from
 //! `pvecm-core`, as they do in the operator.
 
+pub mod adopt;
 mod apply;
 pub mod approve;
+pub mod check;
+mod cluster_arg;
 pub mod conf;
 pub mod explain;
 mod history;
@@ -19,11 +22,10 @@ pub mod version;
 pub mod whatif;
 
 use clap::Subcommand;
-use pvecm_crds::PveCluster;
 
+use self::cluster_arg::ClusterArg;
 use crate::connection::{Connection, online};
 use crate::exit::Verdict;
-use crate::{completion, object_name};
 
 /// The commands for a cluster.
 #[derive(Debug, Subcommand)]
@@ -71,20 +73,6 @@ pub enum ClusterCommand {
     ///
     /// Secrets are left out, even in encrypted form. Nothing is sent anywhere.
     Report(report::Args),
-}
-
-/// The optional argument that names a cluster.
-#[derive(Debug, clap::Args)]
-pub struct ClusterArg {
-    /// The PveCluster [default: the only one in the namespace].
-    #[arg(add = completion::clusters(), value_parser = object_name::parse::<PveCluster>)]
-    cluster: Option<String>,
-}
-
-impl ClusterArg {
-    fn name(&self) -> Option<&str> {
-        self.cluster.as_deref()
-    }
 }
 
 impl ClusterCommand {

@@ -6,10 +6,9 @@ use kube::{Api, Client, Resource as _, ResourceExt as _};
 use pvecm_crds::PveCluster;
 use serde_json::{Value, json};
 
-use crate::commands::host::enrol::FIELD_MANAGER;
 use crate::connection::Connection;
 use crate::exit::Verdict;
-use crate::field_owner::owner;
+use crate::field_owner::{FIELD_MANAGER, owner};
 use crate::output::say;
 use crate::source::live;
 
@@ -24,13 +23,14 @@ pub async fn run(
 ) -> anyhow::Result<Verdict> {
     let (client, namespace) = connection.connect().await?;
     let name = live::cluster_name(&client, &namespace, name).await?;
-    set(&client, &namespace, (&name, paused)).await
+    set(&client, &namespace, &name, paused).await
 }
 
 async fn set(
     client: &Client,
     namespace: &str,
-    (name, paused): (&str, bool),
+    name: &str,
+    paused: bool,
 ) -> anyhow::Result<Verdict> {
     let cluster = live::cluster(client, namespace, name).await?;
     if let Some(owner) = owner(&cluster, &PAUSED) {
@@ -75,7 +75,7 @@ mod tests {
     /// The command's result, and the values that were written to `spec.rollout`.
     async fn rollouts(object: Value, paused: bool) -> (Verdict, Vec<Value>) {
         let server = server(&[object]);
-        let code = set(&client(&server), "pve", ("prod", paused)).await.unwrap();
+        let code = set(&client(&server), "pve", "prod", paused).await.unwrap();
         let writes = server.lock().unwrap().writes.clone();
         for (query, body) in &writes {
             assert!(query.contains("fieldManager=pvecm") && body["metadata"]["uid"] == "u-1");

@@ -56,6 +56,42 @@ pub struct Args {
     timeout: SignedDuration,
 }
 
+/// Why the plugin does not start a recovery.
+#[derive(Debug, thiserror::Error)]
+enum Refusal {
+    #[error(
+        "{cluster} has quorum, so there is nothing to recover. To remove a dead node, run `kubectl \
+         pvecm host dead {node} --because ...`. If it has quorum only because of `pvecm \
+         expected`, first run `corosync-cfgtool -R` on a survivor while high availability is idle"
+    )]
+    Quorate { cluster: String, node: String },
+    #[error("{0} is not dead: its agent is connected; {POWER_OFF}")]
+    NotDead(String),
+    #[error(
+        "the witness {witness} is disconnected and may vote for {dead}; reconnect it, or add it to \
+         `--dead` if it is powered off"
+    )]
+    WitnessDisconnected { witness: String, dead: String },
+    #[error("{}", live::unknown_nodelist(.0))]
+    UnknownNodelist(String),
+    #[error("{0} is in both `--survivors` and `--dead`")]
+    NamedTwice(String),
+    #[error("node {node} of {cluster} must be in `--survivors` or `--dead`")]
+    NotNamed { node: String, cluster: String },
+    #[error("{node} is not a node of {cluster}")]
+    NotListed { node: String, cluster: String },
+    #[error("{0} is not in `spec.nodes`, or has no PveHost")]
+    NoHost(String),
+    #[error("{0} cannot be a survivor: its agent is disconnected")]
+    SurvivorDisconnected(String),
+    #[error("`--yes-they-are-off` must name the same nodes as `--dead`")]
+    OtherNodesConfirmed,
+    #[error("not confirmed; nothing was changed")]
+    NotConfirmed,
+    #[error("cannot ask for confirmation here; pass `--yes-they-are-off {0}`")]
+    NoTerminal(String),
+}
+
 /// Recovers quorum.
 pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
     let (client, namespace) = connection.connect().await?;
@@ -71,11 +107,11 @@ async fn recover(
     let snapshot = live::snapshot(client, namespace, &args.cluster).await?;
     let desired = convert::desired(&snapshot.cluster)?;
     if let Err(why) = refuse(args, &snapshot, &desired) {
-        return Ok(Verdict::refused(&why));
+        return Ok(Verdict::refused(&why.to_string()));
     }
     output::say(split_brain_risk(args, &snapshot, &quorum(&snapshot)))?;
     if let Err(why) = confirm_powered_off(args, ask)? {
-        return Ok(Verdict::refused(&why));
+        return Ok(Verdict::refused(&why.to_string()));
     }
     for name in &args.dead {
         let because = args.because.clone();
@@ -84,8 +120,10 @@ async fn recover(
             Some(host) => (host, AbsenceKind::Dead),
             None => (name.clone(), AbsenceKind::Away),
         };
-        let stated = (host.as_str(), Some(Statement { kind, because, holds: Some(args.holds) }));
-        if absence::set(client, namespace, stated, Timestamp::now()).await? != Verdict::Fine {
+        let statement = Some(Statement { kind, because, holds: Some(args.holds) });
+        if absence::set(client, namespace, &host, statement, Timestamp::now()).await?
+            != Verdict::Fine
+        {
             return Ok(Verdict::Findings);
         }
     }
@@ -109,43 +147,39 @@ async fn recover(
 }
 
 /// Runs the checks that the plugin can make itself. The operator makes the rest.
-fn refuse(args: &Args, snapshot: &ClusterSnapshot, desired: &DesiredCluster) -> Result<(), String> {
+fn refuse(
+    args: &Args,
+    snapshot: &ClusterSnapshot,
+    desired: &DesiredCluster,
+) -> Result<(), Refusal> {
     let device = quorum(snapshot).device;
     let witness = snapshot.witness.as_ref().filter(|_| device.is_some()).map(|(host, _)| host);
-    refuse_nodes(args, snapshot, (desired, witness))
+    refuse_nodes(args, snapshot, desired, witness)
         .and_then(|()| refuse_if_quorate(args, snapshot))
         .and_then(|()| refuse_witness(args, witness))
 }
 
 /// Refuses if the survivors still have quorum, for example through a QDevice or `two_node`.
-fn refuse_if_quorate(args: &Args, snapshot: &ClusterSnapshot) -> Result<(), String> {
+fn refuse_if_quorate(args: &Args, snapshot: &ClusterSnapshot) -> Result<(), Refusal> {
     let status = snapshot.cluster.status.as_ref();
     let mut conditions = status.into_iter().flat_map(|status| &status.conditions);
     if conditions.any(|condition| condition.type_ == kind::QUORATE && condition.status == "True") {
-        return Err(format!(
-            "{} has quorum, so there is nothing to recover. To remove a dead node, run `kubectl \
-             pvecm host dead {} --because ...`. If it has quorum only because of `pvecm \
-             expected`, first run `corosync-cfgtool -R` on a survivor while high availability is \
-             idle",
-            args.cluster,
-            args.dead.first().map_or("NODE", String::as_str)
-        ));
+        let node = args.dead.first().map_or("NODE", String::as_str).to_owned();
+        return Err(Refusal::Quorate { cluster: args.cluster.clone(), node });
     }
     Ok(())
 }
 
 /// A disconnected witness (QNetd host) may vote for the other partition, so the administrator must
 /// confirm that it is off.
-fn refuse_witness(args: &Args, witness: Option<&PveHost>) -> Result<(), String> {
+fn refuse_witness(args: &Args, witness: Option<&PveHost>) -> Result<(), Refusal> {
     let Some(host) = witness else { return Ok(()) };
     let name = host.name_any();
     match (args.dead.contains(&name), live::is_connected(host)) {
-        (true, true) => Err(format!("{name} is not dead: its agent is connected; {POWER_OFF}")),
-        (false, false) => Err(format!(
-            "the witness {name} is disconnected and may vote for {}; reconnect it, or add it to \
-             `--dead` if it is powered off",
-            args.dead.join(", ")
-        )),
+        (true, true) => Err(Refusal::NotDead(name)),
+        (false, false) => {
+            Err(Refusal::WitnessDisconnected { witness: name, dead: args.dead.join(", ") })
+        }
         (true, false) | (false, true) => Ok(()),
     }
 }
@@ -153,8 +187,9 @@ fn refuse_witness(args: &Args, witness: Option<&PveHost>) -> Result<(), String> 
 fn refuse_nodes(
     args: &Args,
     snapshot: &ClusterSnapshot,
-    (desired, witness): (&DesiredCluster, Option<&PveHost>),
-) -> Result<(), String> {
+    desired: &DesiredCluster,
+    witness: Option<&PveHost>,
+) -> Result<(), Refusal> {
     let witness = witness.map(PveHost::name_any);
     let [survivors, dead] = [&args.survivors, &args.dead].map(|names| {
         names.iter().filter(|name| Some(*name) != witness.as_ref()).collect::<BTreeSet<_>>()
@@ -164,32 +199,28 @@ fn refuse_nodes(
     let listed: BTreeSet<_> =
         nodes.filter(|node| node.node_id.is_some()).map(|node| &node.name).collect();
     if listed.is_empty() {
-        return Err(live::unknown_nodelist(&args.cluster));
+        return Err(Refusal::UnknownNodelist(args.cluster.clone()));
     }
     if let Some(name) = survivors.intersection(&dead).next() {
-        return Err(format!("{name} is in both `--survivors` and `--dead`"));
+        return Err(Refusal::NamedTwice((*name).clone()));
     }
     let named: BTreeSet<_> = survivors.union(&dead).copied().collect();
     if let Some(name) = named.symmetric_difference(&listed).next() {
-        let is_forgotten = listed.contains(name);
-        return Err(if is_forgotten {
-            format!("node {name} of {} must be in `--survivors` or `--dead`", args.cluster)
+        let (node, cluster) = ((*name).clone(), args.cluster.clone());
+        return Err(if listed.contains(name) {
+            Refusal::NotNamed { node, cluster }
         } else {
-            format!("{name} is not a node of {}", args.cluster)
+            Refusal::NotListed { node, cluster }
         });
     }
     for name in &named {
         let host = host_of(desired, name).and_then(|host| snapshot.hosts.get(&host.parse().ok()?));
         let Some(host) = host else {
-            return Err(format!("{name} is not in `spec.nodes`, or has no PveHost"));
+            return Err(Refusal::NoHost((*name).clone()));
         };
         match (dead.contains(name), live::is_connected(host)) {
-            (true, true) => {
-                return Err(format!("{name} is not dead: its agent is connected; {POWER_OFF}"));
-            }
-            (false, false) => {
-                return Err(format!("{name} cannot be a survivor: its agent is disconnected"));
-            }
+            (true, true) => return Err(Refusal::NotDead((*name).clone())),
+            (false, false) => return Err(Refusal::SurvivorDisconnected((*name).clone())),
             _ => {}
         }
     }
@@ -243,23 +274,17 @@ fn split_brain_risk(args: &Args, snapshot: &ClusterSnapshot, quorum: &Quorum) ->
 }
 
 /// Asks the administrator to confirm for each dead node that it is powered off.
-fn confirm_powered_off(args: &Args, ask: Ask<'_>) -> anyhow::Result<Result<(), String>> {
+fn confirm_powered_off(args: &Args, ask: Ask<'_>) -> anyhow::Result<Result<(), Refusal>> {
     let dead: BTreeSet<_> = args.dead.iter().collect();
     if let Some(off) = &args.yes_they_are_off {
         let fits = off.iter().collect::<BTreeSet<_>>() == dead;
-        let why = "`--yes-they-are-off` must name the same nodes as `--dead`";
-        return Ok(if fits { Ok(()) } else { Err(why.to_owned()) });
+        return Ok(if fits { Ok(()) } else { Err(Refusal::OtherNodesConfirmed) });
     }
     for name in dead {
         match ask(&format!("Is {name} permanently powered off? Type {name}"))? {
             Some(said) if said == *name => {}
-            Some(_) => return Ok(Err("not confirmed; nothing was changed".to_owned())),
-            None => {
-                let dead = args.dead.join(",");
-                return Ok(Err(format!(
-                    "cannot ask for confirmation here; pass `--yes-they-are-off {dead}`"
-                )));
-            }
+            Some(_) => return Ok(Err(Refusal::NotConfirmed)),
+            None => return Ok(Err(Refusal::NoTerminal(args.dead.join(",")))),
         }
     }
     Ok(Ok(()))

@@ -13,7 +13,7 @@ use kube::{Api, Client, ResourceExt as _};
 use pvecm_crds::decode::Decoded;
 
 use self::bundle::{Bundle, Log};
-use super::ClusterArg;
+use super::cluster_arg::ClusterArg;
 use crate::connection::Connection;
 use crate::exit::Verdict;
 use crate::failure::{describe, describe_chain};

@@ -6,14 +6,20 @@ use anyhow::Context as _;
 use k8s_openapi::api::apps::v1::Deployment;
 use kube::api::ListParams;
 use kube::{Api, Client, ResourceExt as _};
-use pvecm_crds::PveHost;
 use pvecm_crds::decode::Decoded;
+use pvecm_crds::{PveHost, VERSION_ANNOTATION};
 use serde::Serialize;
 
 use crate::connection::{Connection, online};
 use crate::exit::Verdict;
 use crate::failure::describe;
 use crate::output::{self, Format, Text};
+use crate::source::{live, liveness};
+
+/// The label selector for the objects of the chart.
+pub const OPERATOR_LABEL: &str = "app.kubernetes.io/name=pvecm-operator";
+/// The version of an object that reports none.
+pub const UNKNOWN: &str = "unknown";
 
 /// The arguments of `version`.
 #[derive(Debug, clap::Args)]
@@ -27,12 +33,12 @@ pub struct Args {
 }
 
 /// The names of objects, grouped by their version.
-type ByVersion = BTreeMap<String, Vec<String>>;
+pub type ByVersion = BTreeMap<String, Vec<String>>;
 
 #[derive(Debug, Default, Serialize)]
 struct Versions {
     plugin: &'static str,
-    /// The namespaces of the operator's Deployments. `None`: they were not read.
+    /// The namespaces of the operators. `None`: they were not read.
     #[serde(skip_serializing_if = "Option::is_none")]
     operators: Option<ByVersion>,
     /// The hosts in the namespace. `None`: they were not read.
@@ -52,11 +58,10 @@ impl Versions {
     async fn read(&mut self, connection: &Connection) -> anyhow::Result<()> {
         let (client, namespace) = connection.connect().await?;
         let hosts = Api::<Decoded<PveHost>>::namespaced(client.clone(), &namespace);
-        let hosts = crate::source::live::list(&hosts, &ListParams::default()).await?;
-        let agent = |host: &PveHost| host.status.as_ref()?.agent_version.clone();
-        self.agents = Some(group(hosts.iter().map(|host| (agent(host), host.name_any()))));
+        let hosts = live::list(&hosts, &ListParams::default()).await?;
+        self.agents = Some(agents(&hosts));
         // Users with access to one namespace cannot see the operator.
-        let operators = operators(client).await;
+        let operators = operators(&client).await;
         self.operators =
             operators.inspect_err(|error| output::note(format!("note: {}", describe(error)))).ok();
         Ok(())
@@ -80,20 +85,35 @@ impl Versions {
     }
 }
 
-async fn operators(client: Client) -> anyhow::Result<ByVersion> {
-    let selector = ListParams::default().labels("app.kubernetes.io/name=pvecm-operator");
-    let found = Api::<Deployment>::all(client).list_metadata(&selector).await;
+/// The hosts by the version of their agent.
+pub fn agents<'a>(hosts: impl IntoIterator<Item = &'a PveHost>) -> ByVersion {
+    let version = |host: &PveHost| host.status.as_ref()?.agent_version.clone();
+    group(hosts.into_iter().map(|host| (version(host), host.name_any())))
+}
+
+/// The operators' namespaces by version. A leader records its version in its Lease. The label of
+/// the Deployment stands in for an operator that is stopped, or too old to do that.
+pub async fn operators(client: &Client) -> anyhow::Result<ByVersion> {
+    let selector = ListParams::default().labels(OPERATOR_LABEL);
+    let found = Api::<Deployment>::all(client.clone()).list_metadata(&selector).await;
     let found = found.context("cannot read the operator's Deployment")?;
-    Ok(group(found.iter().map(|deployment| {
+    let labelled = found.iter().map(|deployment| {
         let version = deployment.labels().get("app.kubernetes.io/version").cloned();
-        (version, deployment.namespace().unwrap_or_default())
-    })))
+        (deployment.namespace().unwrap_or_default(), version)
+    });
+    let mut versions: BTreeMap<_, _> = labelled.collect();
+    for lease in liveness::leaders(client).await?.0 {
+        if let Some(version) = lease.annotations().get(VERSION_ANNOTATION) {
+            versions.insert(lease.namespace().unwrap_or_default(), Some(version.clone()));
+        }
+    }
+    Ok(group(versions.into_iter().map(|(namespace, version)| (version, namespace))))
 }
 
 fn group(objects: impl Iterator<Item = (Option<String>, String)>) -> ByVersion {
     let mut groups = ByVersion::new();
     for (version, name) in objects {
-        groups.entry(version.unwrap_or_else(|| "unknown".to_owned())).or_default().push(name);
+        groups.entry(version.unwrap_or_else(|| UNKNOWN.to_owned())).or_default().push(name);
     }
     groups
 }

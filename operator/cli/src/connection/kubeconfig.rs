@@ -7,7 +7,7 @@ use anyhow::{Context as _, Result, bail, ensure};
 use kube::Config;
 use kube::config::Kubeconfig;
 
-use super::Connection;
+use super::flags::Connection;
 use crate::input::Input;
 
 /// The settings of the selected context.

@@ -17,7 +17,7 @@ use serde_json::{Value, json};
 use tokio::process::Command;
 use tokio::sync::Mutex;
 
-use super::Connection;
+use super::flags::Connection;
 use crate::input::Input;
 
 /// kubectl refreshes an OIDC token this long before it expires.
@@ -141,7 +141,7 @@ async fn run_exec_plugin(exec: &ExecConfig) -> Result<Credentials> {
 
 /// The ID token in the kubeconfig, unless it is missing or has expired.
 fn stored_oidc_token(flags: &Connection) -> Result<Option<Credentials>> {
-    let provider = flags.config()?.auth_info.auth_provider;
+    let provider = super::kubeconfig::select(flags)?.config.auth_info.auth_provider;
     let token = provider.and_then(|mut provider| provider.config.remove("id-token"));
     let expiry = token.as_deref().and_then(jwt_expiry);
     let expiration_timestamp = expiry.and_then(|expiry| expiry.checked_sub(OIDC_MARGIN).ok());

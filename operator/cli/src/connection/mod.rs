@@ -1,6 +1,7 @@
 //! Connects to the API server that kubectl would connect to, with the same credentials.
 
 mod client;
+mod flags;
 mod kubeconfig;
 mod login;
 mod proxy;
@@ -10,39 +11,11 @@ use std::time::Duration;
 use anyhow::Context as _;
 use kube::{Client, Config};
 
+pub use self::flags::Connection;
 use self::login::Login;
-use crate::duration;
-use crate::input::Input;
 
 /// The API server itself ends a request after one minute.
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(70);
-
-/// The flags that select the API server, the namespace and the user.
-#[derive(Debug, Clone, Default, clap::Args)]
-#[command(next_help_heading = "Connection options", next_display_order = 100)]
-pub struct Connection {
-    /// The namespace of the clusters and hosts [default: that of the kubeconfig's context].
-    #[arg(short, long, global = true)]
-    pub namespace: Option<String>,
-    /// The kubeconfig context to use.
-    #[arg(long, global = true)]
-    pub context: Option<String>,
-    /// The kubeconfig to use [default: the files in `KUBECONFIG`, or ~/.kube/config].
-    #[arg(long, global = true, value_name = "FILE")]
-    pub kubeconfig: Option<Input>,
-    /// The user or ServiceAccount to impersonate.
-    #[arg(long = "as", global = true, value_name = "USER")]
-    pub as_user: Option<String>,
-    /// A group to impersonate. Can be repeated.
-    #[arg(long, global = true, value_name = "GROUP")]
-    pub as_group: Vec<String>,
-    /// The UID to impersonate.
-    #[arg(long, global = true, value_name = "UID")]
-    pub as_uid: Option<String>,
-    /// How long to wait for each response, such as 5s or 2m. 0 means no limit [default: 70s].
-    #[arg(long, global = true, value_name = "DURATION", value_parser = duration::parse_timeout)]
-    pub request_timeout: Option<Duration>,
-}
 
 /// Runs a command that uses the API server. Offline commands start neither a runtime nor TLS.
 pub fn online<T>(work: impl Future<Output = anyhow::Result<T>>) -> anyhow::Result<T> {

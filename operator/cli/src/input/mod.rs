@@ -30,6 +30,8 @@ pub use validate::Validator;
 const CONFIG_MIB: usize = 1;
 /// The limit for Kubernetes objects and kubeconfigs. It leaves room for the status of 64 hosts.
 const MANIFEST_MIB: usize = 16;
+/// The limit for the agent's package. It leaves room for a debug build.
+const PACKAGE_MIB: usize = 64;
 /// The `maxItems` of `spec.nodes`.
 const MAX_NODES: usize = 64;
 
@@ -74,6 +76,11 @@ impl Input {
     /// Reads a small file in any encoding.
     pub fn bytes(&self) -> Result<Vec<u8>> {
         self.read_up_to(CONFIG_MIB)
+    }
+
+    /// Reads a Debian package.
+    pub fn package(&self) -> Result<Vec<u8>> {
+        self.read_up_to(PACKAGE_MIB)
     }
 
     /// Reads a corosync.conf or datacenter.cfg.

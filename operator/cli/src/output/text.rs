@@ -84,8 +84,7 @@ impl Text {
     }
 
     /// Adds a line with one highlighted phrase. It is not wrapped, because editors parse it.
-    pub fn diagnostic(&mut self, before: &str, phrase: (Tone, &str), after: &str) {
-        let (tone, phrase) = phrase;
+    pub fn diagnostic(&mut self, before: &str, tone: Tone, phrase: &str, after: &str) {
         let phrase = tone.paint(&escaped(phrase));
         self.0.push_str(&format!("{}{phrase}{}\n", escaped(before), escaped(after)));
     }

@@ -57,6 +57,13 @@ pub async fn checked_snapshot(
     Ok(snapshot)
 }
 
+/// The Leases of the running operators, and the API server's time.
+pub async fn leaders(client: &Client) -> anyhow::Result<(Vec<Lease>, Timestamp)> {
+    let (mut leases, now) = leader_leases(client).await?;
+    leases.retain(|lease| is_held(lease, now));
+    Ok((leases, now))
+}
+
 /// The leader Leases of all namespaces, and the API server's time. The local clock may be wrong.
 async fn leader_leases(client: &Client) -> anyhow::Result<(Vec<Lease>, Timestamp)> {
     let by_name = ListParams::default().fields(&format!("metadata.name={LEADER_LEASE}"));

@@ -7,10 +7,10 @@ use pvecm_crds::PveCluster;
 use serde_json::{Value, json};
 
 use super::live;
-use crate::commands::host::enrol::FIELD_MANAGER;
 use crate::commands::plan;
 use crate::connection::Connection;
 use crate::failure;
+use crate::field_owner::FIELD_MANAGER;
 use crate::input::Object;
 use crate::render::plan_output::PlanOutput;
 

@@ -10,6 +10,7 @@ use crate::server::{Server, failure, one_cluster};
 
 /// The arguments with which each command is run. Any other command is run without arguments.
 const ARGUMENTS: &[(&str, &[&str])] = &[
+    ("adopt", &["n1"]),
     ("apply", &["-f prod.yaml", "-f prod.yaml --yes --timeout 0s"]),
     ("approve", &["prod"]),
     ("conf convert", &["ring-pair.conf --to knet -o json", "trap.conf --to knet"]),
@@ -22,7 +23,7 @@ const ARGUMENTS: &[(&str, &[&str])] = &[
     ("host away", &["n2 --because repair"]),
     ("host back", &["n3"]),
     ("host dead", &["n3 --because fire"]),
-    ("host enrol", &["n4"]),
+    ("host enrol", &["n4", "--ssh n4"]),
     ("host replace", &["n3 --because fire --timeout 0s"]),
     ("hosts", &["", "-o wide", "-o json", "-o yaml"]),
     ("import", &["prod", "prod -o json", "prod --conf corosync.conf"]),
@@ -97,6 +98,11 @@ fn assert_every_command_fails(plugin: &Plugin, expected: &str) {
     for line in command_lines(plugin).iter().filter(|line| !is_offline(line)) {
         let output = plugin.run(line);
         assert_clean(line, &output);
+        // `check` reports the failure as one of its results.
+        if line.starts_with("check") {
+            assert_eq!(output.code, Some(1), "{output:?}");
+            continue;
+        }
         let (code, message) =
             if line.contains("--check") { (3, &output.stdout) } else { (2, &output.stderr) };
         assert_eq!((output.code, message.lines().count()), (Some(code), 1), "`{line}`: {output:?}");

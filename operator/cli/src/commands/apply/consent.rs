@@ -9,7 +9,7 @@ use pvecm_core::ids::ConfigVersion;
 use crate::render::plan_output::{PlanOutput, PlanView};
 
 /// The accepted changes that have not been approved yet.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Consent(Vec<Accepted>);
 
 #[derive(Debug)]

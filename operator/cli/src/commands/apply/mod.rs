@@ -11,12 +11,12 @@ use pvecm_crds::condition::reason;
 use pvecm_crds::{PveCluster, yaml};
 
 use self::consent::Consent;
-use self::progress::Rollout;
+use self::progress::{Options, Rollout};
 use crate::connection::Connection;
 use crate::exit::Verdict;
 use crate::input::{Input, Manifests};
 use crate::output::{self, Text};
-use crate::prompt;
+use crate::prompt::{self, confirm};
 use crate::render::diff::unified;
 use crate::render::plan_text::render;
 use crate::source::liveness;
@@ -45,6 +45,12 @@ pub struct Args {
     #[arg(long, default_value = "15m", value_name = "DURATION")]
     #[arg(value_parser = duration::parse_timeout)]
     timeout: Duration,
+}
+
+impl Args {
+    const fn options(&self) -> Options {
+        Options { timeout: self.timeout, diff: self.diff, may_ask: !self.yes }
+    }
 }
 
 /// Applies a file. The exit code is 0 only if the cluster becomes Ready.
@@ -87,7 +93,33 @@ async fn apply(target: &Target<'_>, args: &Args, ask: prompt::Ask<'_>) -> anyhow
         ));
     };
     output::say(format!("PveCluster {}/{} applied", target.namespace, target.name()))?;
-    Box::pin(Rollout { target, args, applied, consent }.follow(ask)).await
+    Box::pin(Rollout { target, options: args.options(), applied, consent }.follow(ask)).await
+}
+
+/// Creates a `PveCluster` that describes its hosts as they are, and waits until it is Ready.
+pub async fn create_without_changes(
+    target: &Target<'_>,
+    timeout: Duration,
+) -> anyhow::Result<Verdict> {
+    let preview = target.preview().await?;
+    let is_idle = preview.live.is_none() && preview.answer.plan.is_none();
+    let applied = if is_idle { write::apply(target, &preview).await? } else { None };
+    let Some(applied) = applied else {
+        return Ok(Verdict::refused("not applied: the cluster has changed; run the command again"));
+    };
+    output::say(format!("PveCluster {}/{} applied", target.namespace, target.name()))?;
+    watch(target, applied, timeout).await
+}
+
+/// Waits until a stored `PveCluster` is Ready. Approves nothing.
+pub async fn watch(
+    target: &Target<'_>,
+    applied: PveCluster,
+    timeout: Duration,
+) -> anyhow::Result<Verdict> {
+    let options = Options { timeout, diff: false, may_ask: false };
+    let rollout = Rollout { target, options, applied, consent: Consent::default() };
+    Box::pin(rollout.follow(&mut prompt::ask)).await
 }
 
 /// The plan, followed by the edit of the spec. Some edits, such as `maxRisk`, plan no change.
@@ -129,12 +161,6 @@ fn question(preview: &Preview, target: &Target<'_>) -> String {
     } else {
         format!("{object}?")
     }
-}
-
-/// Asks a question whose default is no. `None` means that there is no terminal.
-fn confirm(ask: prompt::Ask<'_>, question: &str) -> anyhow::Result<Option<bool>> {
-    let reply = ask(&format!("{question} [y/N]"))?;
-    Ok(reply.map(|reply| matches!(reply.to_lowercase().as_str(), "y" | "yes")))
 }
 
 #[cfg(test)]

@@ -11,7 +11,7 @@ use kube::{Resource as _, ResourceExt as _};
 use pvecm_crds::PveCluster;
 use serde_json::{Value, json};
 
-use crate::commands::host::enrol::FIELD_MANAGER;
+use crate::field_owner::FIELD_MANAGER;
 
 /// The manager of `kubectl apply --server-side`. For this name the API server also updates the
 /// last-applied annotation, so both forms of `kubectl apply` keep working on the object.

@@ -10,12 +10,11 @@ use pvecm_crds::{PveChange, PveCluster};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::consent::Consent;
-use super::{Args, confirm};
 use crate::commands::{approve, plan};
 use crate::exit::Verdict;
 use crate::failure;
 use crate::output::{self, Text, Tone};
-use crate::prompt::Ask;
+use crate::prompt::{Ask, confirm};
 use crate::render::plan_text::render;
 use crate::source::live::{self, ClusterSnapshot};
 use crate::source::preview::Target;
@@ -27,10 +26,19 @@ const STALL_GRACE: Duration = Duration::from_secs(5);
 /// After the last change, links and the QDevice need some time to connect.
 const HEALTH_GRACE: Duration = Duration::from_secs(30);
 
+/// How to follow a rollout.
+pub(super) struct Options {
+    pub timeout: Duration,
+    /// Show the diffs of a change that was not in the plan.
+    pub diff: bool,
+    /// Offer to approve such a change.
+    pub may_ask: bool,
+}
+
 /// The rollout of one generation of a spec.
 pub(super) struct Rollout<'a> {
     pub target: &'a Target<'a>,
-    pub args: &'a Args,
+    pub options: Options,
     /// The object as it was stored.
     pub applied: PveCluster,
     pub consent: Consent,
@@ -116,7 +124,7 @@ impl Rollout<'_> {
                 }
                 Err(error) => State::Working(format!("retrying: {}", failure::describe(&error))),
             };
-            let is_overdue = started.elapsed() >= self.args.timeout;
+            let is_overdue = started.elapsed() >= self.options.timeout;
             match state {
                 State::Ready => return self.end(Verdict::Fine, "Ready", None),
                 State::Stuck { verdict, cause, grace } => {
@@ -174,8 +182,8 @@ impl Rollout<'_> {
         }
         if !self.consent.take(shown) {
             output::say(format!("{name} was not in the plan, or is a retry. The plan is now:"))?;
-            output::show(&render(&answer, self.args.diff))?;
-            if self.args.yes || confirm(ask, "Approve these changes?")? != Some(true) {
+            output::show(&render(&answer, self.options.diff))?;
+            if !self.options.may_ask || confirm(ask, "Approve these changes?")? != Some(true) {
                 return Ok(unapproved(format!(
                     "{name} is not approved; review it and run `{command}`"
                 )));

@@ -77,7 +77,7 @@ pub(super) fn line(before: &str, file: &Input, finding: &Finding) -> Text {
     let place = line.map_or_else(|| file.to_string(), |line| format!("{file}:{line}"));
     let (before, after) = (format!("{before}{place}: {reader} "), format!(": {message} [{code}]"));
     let mut text = Text::default();
-    text.diagnostic(&before, (tone, &effect.to_string()), &after);
+    text.diagnostic(&before, tone, &effect.to_string(), &after);
     text
 }
 

@@ -9,10 +9,9 @@ use pvecm_crds::decode::{self, Decoded};
 use pvecm_crds::host::{AbsenceKind, Role};
 use serde_json::{Value, json};
 
-use super::enrol::FIELD_MANAGER;
 use crate::connection::Connection;
 use crate::exit::Verdict;
-use crate::field_owner::owner;
+use crate::field_owner::{FIELD_MANAGER, owner};
 use crate::output::{Text, show};
 use crate::source::live::is_connected;
 
@@ -41,19 +40,20 @@ pub async fn run(
     connection: &Connection,
 ) -> anyhow::Result<Verdict> {
     let (client, namespace) = connection.connect().await?;
-    set(&client, &namespace, (name, statement), Timestamp::now()).await
+    set(&client, &namespace, name, statement, Timestamp::now()).await
 }
 
 /// Like [`run`], with an existing client.
 pub async fn set(
     client: &Client,
     namespace: &str,
-    (name, statement): (&str, Option<Statement>),
+    name: &str,
+    statement: Option<Statement>,
     now: Timestamp,
 ) -> anyhow::Result<Verdict> {
     let api: Api<Decoded<PveHost>> = Api::namespaced(client.clone(), namespace);
     for _ in 0..TRIES {
-        if let Some(verdict) = try_once(&api, (name, statement.as_ref()), now).await? {
+        if let Some(verdict) = try_once(&api, name, statement.as_ref(), now).await? {
             return Ok(verdict);
         }
     }
@@ -63,7 +63,8 @@ pub async fn set(
 /// Returns `None` if the object changed between the read and the write.
 async fn try_once(
     api: &Api<Decoded<PveHost>>,
-    (name, statement): (&str, Option<&Statement>),
+    name: &str,
+    statement: Option<&Statement>,
     now: Timestamp,
 ) -> anyhow::Result<Option<Verdict>> {
     let host = api.get(name).await.with_context(|| format!("cannot read PveHost {name}"))?;
@@ -163,8 +164,8 @@ mod tests {
     /// The command's result, and the values that were written to `spec.absence`.
     async fn written(object: Value, statement: Option<Statement>) -> (Verdict, Vec<Value>) {
         let server = server(&[object]);
-        let asked = ("n3", statement);
-        let verdict = set(&client(&server), "pve", asked, Timestamp::UNIX_EPOCH).await.unwrap();
+        let verdict =
+            set(&client(&server), "pve", "n3", statement, Timestamp::UNIX_EPOCH).await.unwrap();
         let writes = server.lock().unwrap().writes.clone();
         for (query, body) in &writes {
             assert!(query.contains("fieldManager=pvecm"), "{query}");
@@ -191,8 +192,8 @@ mod tests {
         for (conflicts, written) in [(TRIES - 1, 1), (TRIES, 0)] {
             let server = server(&[host("False")]);
             server.lock().unwrap().conflicts = conflicts;
-            let asked = ("n3", Some(dead(None)));
-            let set = set(&client(&server), "pve", asked, Timestamp::UNIX_EPOCH).await;
+            let set =
+                set(&client(&server), "pve", "n3", Some(dead(None)), Timestamp::UNIX_EPOCH).await;
             assert_eq!(set.is_ok(), written == 1);
             assert_eq!(server.lock().unwrap().writes.len(), written);
         }

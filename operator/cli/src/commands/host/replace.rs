@@ -25,17 +25,19 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// Takes the next step. `because` is how the administrator knows that the old host is off.
 pub async fn run(
     name: &str,
-    (because, timeout): (Option<String>, Duration),
+    because: Option<String>,
+    timeout: Duration,
     connection: &Connection,
 ) -> anyhow::Result<Verdict> {
     let (client, namespace) = connection.connect().await?;
-    step(&client, &namespace, (name, because), Instant::now() + timeout).await
+    step(&client, &namespace, name, because, Instant::now() + timeout).await
 }
 
 async fn step(
     client: &Client,
     namespace: &str,
-    (name, because): (&str, Option<String>),
+    name: &str,
+    because: Option<String>,
     until: Instant,
 ) -> anyhow::Result<Verdict> {
     let sight = Snapshot::take(client, namespace, name).await?;
@@ -43,7 +45,7 @@ async fn step(
     if !sight.is_dead(now) {
         if is_connected(&sight.host) && sight.was_declared_dead() {
             // The declaration has expired, so the operator already accepts the connected agent.
-            return set(client, namespace, (name, None), now).await;
+            return set(client, namespace, name, None, now).await;
         }
         if is_connected(&sight.host) {
             let why = format!("cannot replace {name}: its agent is connected; {POWER_OFF}");
@@ -55,7 +57,7 @@ async fn step(
             ));
         };
         let dead = Statement { kind: AbsenceKind::Dead, because, holds: None };
-        let stated = set(client, namespace, (name, Some(dead)), now).await?;
+        let stated = set(client, namespace, name, Some(dead), now).await?;
         if stated != Verdict::Fine {
             return Ok(stated);
         }
@@ -74,7 +76,7 @@ async fn step(
             crate::output::say(next(name, namespace))?;
             Ok(Verdict::Fine)
         }
-        ReplaceState::NewIsHere => set(client, namespace, (name, None), Timestamp::now()).await,
+        ReplaceState::NewIsHere => set(client, namespace, name, None, Timestamp::now()).await,
     }
 }
 
@@ -244,8 +246,10 @@ mod tests {
     /// The command's result, and the values that were written to `spec.absence`.
     async fn typed(objects: &[Value], because: Option<&str>) -> (Verdict, Vec<Value>) {
         let server = server(objects);
-        let asked = ("n3", because.map(str::to_owned));
-        let verdict = step(&client(&server), "pve", asked, Instant::now()).await.unwrap();
+        let verdict =
+            step(&client(&server), "pve", "n3", because.map(str::to_owned), Instant::now())
+                .await
+                .unwrap();
         let writes = server.lock().unwrap().writes.clone();
         (verdict, writes.into_iter().map(|(_, body)| body["spec"]["absence"].clone()).collect())
     }
@@ -281,7 +285,7 @@ mod tests {
         let server = server(&[waits, remembering(), dead(host("n3", false, "old"))]);
         let timeout = Instant::now() + Duration::from_secs(600);
         let client = client(&server);
-        let answer = step(&client, "pve", ("n3", None), timeout);
+        let answer = step(&client, "pve", "n3", None, timeout);
         let answer = tokio::time::timeout(Duration::from_secs(60), answer).await;
         assert_eq!(answer.unwrap().unwrap(), Verdict::Findings);
     }

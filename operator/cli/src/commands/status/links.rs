@@ -17,9 +17,8 @@ use serde::Serialize;
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 
-use crate::commands::host::enrol::FIELD_MANAGER;
 use crate::exit::Verdict;
-use crate::field_owner::owner;
+use crate::field_owner::{FIELD_MANAGER, owner};
 use crate::output::{Format, GAP, Text, Tone, WIDTH, print};
 use crate::source::live::{self, ClusterSnapshot};
 use crate::source::liveness;
@@ -69,7 +68,8 @@ struct Measurement {
 
 /// Prints the links. With `measure`, requests measurements and waits that long for them.
 pub async fn run(
-    (client, namespace): (&Client, &str),
+    client: &Client,
+    namespace: &str,
     name: &str,
     measure: Option<Duration>,
     output: Format,
@@ -83,7 +83,7 @@ pub async fn run(
             return Ok(Verdict::refused(&why));
         }
         asked = ask(&api, &snapshot).await?;
-        snapshot = answered((client, namespace), name, &asked, timeout).await?;
+        snapshot = answered(client, namespace, name, &asked, timeout).await?;
         let unanswered = unanswered(&snapshot, &asked);
         if !unanswered.is_empty() {
             let unanswered = unanswered.join(", ");
@@ -134,7 +134,8 @@ async fn ask(
 
 /// Polls until every host has answered or the timeout has passed.
 async fn answered(
-    (client, namespace): (&Client, &str),
+    client: &Client,
+    namespace: &str,
     name: &str,
     asked: &BTreeMap<String, i64>,
     timeout: Duration,
@@ -512,7 +513,7 @@ Details
         let server = fake::server(&measured());
         let client = fake::client(&server);
         let timeout = Some(Duration::ZERO);
-        let verdict = run((&client, "pve"), "prod", timeout, Format::Json).await.unwrap();
+        let verdict = run(&client, "pve", "prod", timeout, Format::Json).await.unwrap();
         assert_eq!(verdict, Verdict::Findings, "n2 and n3 have not measured");
         let writes = server.lock().unwrap().writes.clone();
         assert_eq!(writes.len(), 3);
@@ -532,7 +533,7 @@ Details
         let server = fake::server(&objects);
         let client = fake::client(&server);
         let timeout = Some(Duration::ZERO);
-        let verdict = run((&client, "pve"), "prod", timeout, Format::Json).await.unwrap();
+        let verdict = run(&client, "pve", "prod", timeout, Format::Json).await.unwrap();
         assert_eq!((verdict, server.lock().unwrap().writes.len()), (Verdict::Findings, 0));
     }
 }

@@ -19,7 +19,7 @@ use pvecm_crds::decode::Decoded;
 use tokio::time::timeout;
 
 use self::screen::{overview, screen};
-use super::ClusterArg;
+use super::cluster_arg::ClusterArg;
 use crate::connection::Connection;
 use crate::duration;
 use crate::exit::Verdict;
@@ -73,7 +73,7 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
     let name = live::cluster_name(&client, &namespace, args.cluster.name()).await?;
     if args.links {
         let timeout = args.measure.then(|| args.timeout.unsigned_abs());
-        return links::run((&client, &namespace), &name, timeout, args.output).await;
+        return links::run(&client, &namespace, &name, timeout, args.output).await;
     }
     let cluster = live::cluster(&client, &namespace, &name).await?;
     let outage = liveness::outage_if_known(&client, Some(&cluster)).await;

@@ -4,7 +4,7 @@ use clap::error::ErrorKind;
 use clap::{ArgMatches, Args, Command, Error, FromArgMatches};
 use ipnet::IpNet;
 use pvecm_core::conf::SectionPath;
-use pvecm_core::ids::{LinkNumber, NodeId, NodeName};
+use pvecm_core::ids::{IdError, LinkNumber, NodeId, NodeName};
 
 /// The changes, in order.
 #[derive(Debug)]
@@ -192,23 +192,43 @@ fn misplaced(why: &str) -> Error {
     Error::raw(ErrorKind::ArgumentConflict, why)
 }
 
-fn link(text: &str) -> Result<LinkNumber, String> {
-    let number: u32 =
-        text.parse().map_err(|_| format!("`{text}` is not a link number; use 0 to 7"))?;
-    LinkNumber::try_from(number).map_err(|error| error.to_string())
+/// A flag's value is malformed.
+#[derive(Debug, thiserror::Error)]
+enum InvalidValue {
+    #[error(transparent)]
+    Id(#[from] IdError),
+    #[error("`{0}` is not a link number; use 0 to 7")]
+    Link(String),
+    #[error("`{0}` needs a section and a key, such as `totem.token`")]
+    Key(String),
+    #[error("`[{0}]` is not an index; the first is 0")]
+    Index(String),
+    #[error("`{0}` is not a priority; use 0 to 255 or `default`")]
+    Priority(String),
+    #[error("{key} must be a number, not `{value}`")]
+    Number { key: String, value: String },
+    #[error("a node has name, nodeid, votes and linkN, not `{0}`")]
+    NodeKey(String),
+    #[error("a new node needs `name=...`")]
+    NoName,
+    #[error("`{text}` has no `=`; write it like {example}")]
+    Pair { text: String, example: &'static str },
+}
+
+fn link(text: &str) -> Result<LinkNumber, InvalidValue> {
+    let number: u32 = text.parse().map_err(|_| InvalidValue::Link(text.to_owned()))?;
+    Ok(LinkNumber::try_from(number)?)
 }
 
 /// Parses a path such as `totem.interface[1].mcastport` into indexed sections and a key.
-fn key(text: &str) -> Result<Key, String> {
-    let missing = || format!("`{text}` needs a section and a key, such as `totem.token`");
+fn key(text: &str) -> Result<Key, InvalidValue> {
+    let missing = || InvalidValue::Key(text.to_owned());
     let (sections, name) = text.rsplit_once('.').ok_or_else(missing)?;
     let mut path = SectionPath::root();
     for section in sections.split('.') {
         let (section, nth) = match section.strip_suffix(']').and_then(|it| it.split_once('[')) {
             Some((section, nth)) => {
-                let nth =
-                    nth.parse().map_err(|_| format!("`[{nth}]` is not an index; the first is 0"));
-                (section, nth?)
+                (section, nth.parse().map_err(|_| InvalidValue::Index(nth.to_owned()))?)
             }
             None => (section, 0),
         };
@@ -223,53 +243,48 @@ fn key(text: &str) -> Result<Key, String> {
     Ok(Key { path, name: name.to_owned() })
 }
 
-fn setting(text: &str) -> Result<Setting, String> {
+fn setting(text: &str) -> Result<Setting, InvalidValue> {
     let (name, value) = pair(text, "`totem.token=5000`")?;
     Ok(Setting { key: key(name)?, value: value.to_owned() })
 }
 
-fn address(text: &str) -> Result<Address, String> {
+fn address(text: &str) -> Result<Address, InvalidValue> {
     let (node, address) = pair(text, "`n1=10.0.0.1`")?;
-    let node = node.parse().map_err(|error: pvecm_core::ids::IdError| error.to_string())?;
-    Ok(Address { node, address: address.to_owned() })
+    Ok(Address { node: node.parse()?, address: address.to_owned() })
 }
 
-fn priority(text: &str) -> Result<Priority, String> {
+fn priority(text: &str) -> Result<Priority, InvalidValue> {
     let (number, value) = pair(text, "`1=20`")?;
     let value = match value {
         "default" => None,
-        number => Some(
-            number
-                .parse()
-                .map_err(|_| format!("`{number}` is not a priority; use 0 to 255 or `default`"))?,
-        ),
+        number => Some(number.parse().map_err(|_| InvalidValue::Priority(number.to_owned()))?),
     };
     Ok(Priority { link: link(number)?, value })
 }
 
-fn new_node(text: &str) -> Result<NewNode, String> {
-    let wrong = |error: pvecm_core::ids::IdError| error.to_string();
+fn new_node(text: &str) -> Result<NewNode, InvalidValue> {
     let number = |key: &str, value: &str| {
-        value.parse::<u32>().map_err(|_| format!("{key} must be a number, not `{value}`"))
+        let wrong = || InvalidValue::Number { key: key.to_owned(), value: value.to_owned() };
+        value.parse::<u32>().map_err(|_| wrong())
     };
     let (mut name, mut id, mut votes, mut addresses) = (None, None, 1, Vec::new());
     for part in text.split(',') {
         let (key, value) = pair(part, "`name=n4,nodeid=4,votes=1,link0=10.0.0.4`")?;
         match key {
-            "name" => name = Some(value.parse().map_err(wrong)?),
-            "nodeid" => id = Some(NodeId::try_from(number(key, value)?).map_err(wrong)?),
+            "name" => name = Some(value.parse()?),
+            "nodeid" => id = Some(NodeId::try_from(number(key, value)?)?),
             "votes" => votes = number(key, value)?,
             other => {
-                let unknown = || format!("a node has name, nodeid, votes and linkN, not `{other}`");
+                let unknown = || InvalidValue::NodeKey(other.to_owned());
                 let number = other.strip_prefix("link").ok_or_else(unknown)?;
                 addresses.push((link(number)?, value.to_owned()));
             }
         }
     }
-    let name = name.ok_or("a new node needs `name=...`")?;
+    let name = name.ok_or(InvalidValue::NoName)?;
     Ok(NewNode { name, id, votes, addresses })
 }
 
-fn pair<'a>(text: &'a str, example: &str) -> Result<(&'a str, &'a str), String> {
-    text.split_once('=').ok_or_else(|| format!("`{text}` has no `=`; write it like {example}"))
+fn pair<'a>(text: &'a str, example: &'static str) -> Result<(&'a str, &'a str), InvalidValue> {
+    text.split_once('=').ok_or_else(|| InvalidValue::Pair { text: text.to_owned(), example })
 }

@@ -12,7 +12,7 @@ use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject as _;
 
 /// The source of the CA certificates, each in DER.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub enum Authority {
     /// Only these, from `--certificate-authority`.
     Given(Vec<Vec<u8>>),

@@ -1,0 +1,191 @@
+//! `kubectl pvecm adopt`: enrols all nodes of a running cluster over SSH, then imports and applies
+//! its spec. It changes nothing about corosync, and approves no change.
+
+mod nodes;
+mod spec_file;
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use anyhow::ensure;
+use kube::api::ListParams;
+use kube::{Api, ResourceExt as _};
+use pvecm_core::ids::HostName;
+use pvecm_crds::PveCluster;
+use pvecm_crds::decode::Decoded;
+use tokio::time::{Instant, sleep};
+
+use self::nodes::Cluster;
+use super::apply;
+use super::import::Import;
+use crate::connection::Connection;
+use crate::enrolment::SettingsArgs;
+use crate::exit::Verdict;
+use crate::input::{Input, Manifests, Object};
+use crate::output::{self, Text};
+use crate::prompt;
+use crate::provision::{Checked, Enroller, Failures, Inventory, PackageArg};
+use crate::source::live;
+use crate::source::preview::Target;
+use crate::ssh::Destination;
+
+/// The first status of a new agent may lack facts that it reports moments later.
+const IMPORT_TIMEOUT: Duration = Duration::from_secs(10);
+const READY_TIMEOUT: Duration = Duration::from_secs(120);
+
+/// The arguments of `adopt`.
+#[derive(Debug, clap::Args)]
+pub struct Args {
+    /// A node of the cluster, as `ssh` takes it. Name more nodes if they cannot be reached by their
+    /// host name or their management address.
+    #[arg(required = true, value_name = "HOST")]
+    hosts: Vec<Destination>,
+    #[command(flatten)]
+    package: PackageArg,
+    /// Write the spec to this file [default: CLUSTER.yaml].
+    #[arg(short, long, value_name = "FILE")]
+    output: Option<PathBuf>,
+    /// Do not ask.
+    #[arg(short, long)]
+    yes: bool,
+    #[command(flatten)]
+    settings: SettingsArgs,
+}
+
+/// The step that follows the enrolment.
+enum Spec {
+    /// Import the cluster under this name.
+    New { name: String, file: PathBuf },
+    /// A `PveCluster` already has these hosts. It may have been edited, so it is kept.
+    Existing(Box<PveCluster>),
+}
+
+/// Runs `adopt`. The exit code is 0 only if the cluster becomes Ready.
+pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
+    let package = &args.package.read()?;
+    let settings = &args.settings.resolve(connection)?;
+    let inventory = &Inventory::read(connection).await?;
+    let enroller = Enroller { inventory, settings, package, witness: false, renew: false };
+    enroller.check_settings().await?;
+    let mut failures = Failures::default();
+    let checked = check_nodes(args, &enroller, &mut failures).await;
+    let refusal = failures.verdict("nothing was changed");
+    let (Some((name, hosts)), None) = (checked, refusal) else { return Ok(Verdict::Findings) };
+    let names: Vec<_> = hosts.iter().map(|host| host.name.clone()).collect();
+    let spec = Spec::choose(args, inventory, name, &names).await?;
+    output::show(&describe(&enroller, &hosts, &spec))?;
+    let has_steps = matches!(spec, Spec::New { .. }) || hosts.iter().any(Checked::has_steps);
+    if has_steps
+        && !args.yes
+        && let Some(refusal) = prompt::require_consent("Adopt this cluster?")?
+    {
+        return Ok(refusal);
+    }
+    match enroller.run(hosts).await {
+        Some(failure) => Ok(failure),
+        None => Box::pin(spec.apply(inventory, &names)).await,
+    }
+}
+
+/// Returns the name for the `PveCluster`, and the nodes that pass the checks.
+async fn check_nodes(
+    args: &Args,
+    enroller: &Enroller<'_>,
+    failures: &mut Failures,
+) -> Option<(String, Vec<Checked>)> {
+    let given = failures.log_in(&args.hosts).await;
+    let first = &given.first()?.facts;
+    let cluster = failures.record(&first.hostname, Cluster::of(first))?;
+    let sessions = cluster.log_in(given, failures).await;
+    let name = cluster.config.cluster_name.as_str().to_ascii_lowercase();
+    Some((name, enroller.check(sessions, failures).await))
+}
+
+fn describe(enroller: &Enroller<'_>, hosts: &[Checked], spec: &Spec) -> Text {
+    let row = |host: &Checked| {
+        [host.name.to_string(), host.session.destination.to_string(), host.steps()]
+    };
+    let mut text = Text::default();
+    text.blank();
+    text.table(["NODE", "LOGIN", "ACTION"], &hosts.iter().map(row).collect::<Vec<_>>());
+    text.blank();
+    let namespace = &enroller.inventory.namespace;
+    let spec = match spec {
+        Spec::New { name, file } => format!(
+            "write {}, and create PveCluster {namespace}/{name} with approval: Manual",
+            file.display()
+        ),
+        Spec::Existing(cluster) => {
+            format!("keep the existing PveCluster {namespace}/{}", cluster.name_any())
+        }
+    };
+    text.facts(&[
+        ("API server", enroller.settings.server.clone()),
+        ("Spec", spec),
+        ("corosync", "is not changed or restarted".to_owned()),
+    ]);
+    text.blank();
+    text
+}
+
+impl Spec {
+    async fn choose(
+        args: &Args,
+        inventory: &Inventory,
+        name: String,
+        hosts: &[HostName],
+    ) -> anyhow::Result<Self> {
+        let Inventory { client, namespace, .. } = inventory;
+        let api = Api::<Decoded<PveCluster>>::namespaced(client.clone(), namespace);
+        let clusters = live::list(&api, &ListParams::default()).await?;
+        let has_hosts = |cluster: &&PveCluster| {
+            let nodes = &cluster.spec.nodes;
+            hosts.iter().any(|host| nodes.iter().any(|node| node.host() == host.as_str()))
+        };
+        if let Some(cluster) = clusters.iter().find(has_hosts) {
+            return Ok(Self::Existing(Box::new(cluster.clone())));
+        }
+        ensure!(
+            clusters.iter().all(|cluster| cluster.name_any() != name),
+            "the PveCluster {namespace}/{name} describes other hosts; use another --namespace"
+        );
+        let file = args.output.clone().unwrap_or_else(|| format!("{name}.yaml").into());
+        spec_file::check(&file, &name)?;
+        Ok(Self::New { name, file })
+    }
+
+    async fn apply(self, inventory: &Inventory, hosts: &[HostName]) -> anyhow::Result<Verdict> {
+        let (client, namespace) = (inventory.client.clone(), inventory.namespace.clone());
+        let (name, file) = match self {
+            Self::New { name, file } => (name, file),
+            Self::Existing(cluster) => {
+                let file = &Object { json: serde_json::to_value(&cluster)?, value: *cluster };
+                let target = Target { client, namespace, file };
+                return apply::watch(&target, file.value.clone(), READY_TIMEOUT).await;
+            }
+        };
+        output::note(format!("importing the cluster {name}"));
+        let mut import = import(inventory, &name, hosts).await?;
+        import.require_approval();
+        output::show(&import.findings())?;
+        let Some(object) = import.object() else {
+            return Ok(Verdict::refused("the agents only report; fix this and run adopt again"));
+        };
+        spec_file::write(&file, &import.as_yaml()?, object)?;
+        output::say(format!("wrote {}", file.display()))?;
+        let manifests = Manifests::read(&Input::File(file))?;
+        let target = Target { client, namespace, file: manifests.cluster(None)? };
+        apply::create_without_changes(&target, READY_TIMEOUT).await
+    }
+}
+
+async fn import(inventory: &Inventory, name: &str, hosts: &[HostName]) -> anyhow::Result<Import> {
+    let deadline = Instant::now() + IMPORT_TIMEOUT;
+    loop {
+        let import = Import::live(&inventory.client, &inventory.namespace, name, hosts).await?;
+        if import.object().is_some() || Instant::now() >= deadline {
+            return Ok(import);
+        }
+        sleep(Duration::from_secs(1)).await;
+    }
+}

@@ -1,0 +1,155 @@
+//! `kubectl pvecm check`: checks the installation, and names the fix for each problem.
+
+mod finding;
+mod hosts;
+mod installation;
+
+use anyhow::{Context as _, ensure};
+use jiff::Timestamp;
+use kube::api::ListParams;
+use kube::{Api, Client};
+use pvecm_crds::PveHost;
+use pvecm_crds::decode::Decoded;
+use serde::Serialize;
+
+use self::finding::{Finding, Status};
+use super::version;
+use crate::connection::Connection;
+use crate::exit::Verdict;
+use crate::failure::describe;
+use crate::output::{self, Format, Text, Tone};
+use crate::source::{live, liveness};
+
+/// The arguments of `check`.
+#[derive(Debug, clap::Args)]
+pub struct Args {
+    /// The output format.
+    #[arg(short, long, value_enum, default_value_t)]
+    output: Format,
+}
+
+/// What is checked, in the order of the output.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "camelCase")]
+enum Subject {
+    ApiServer,
+    Crds,
+    Policies,
+    Operator,
+    Versions,
+    Hosts,
+    Tokens,
+}
+
+#[derive(Debug, Serialize)]
+struct Check {
+    name: Subject,
+    #[serde(flatten)]
+    finding: Finding,
+}
+
+#[derive(Debug, Default, Serialize)]
+struct Report {
+    checks: Vec<Check>,
+}
+
+/// Runs the checks. The exit code is 1 if one fails, and otherwise 2 if one could not run.
+pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
+    let mut report = Report::default();
+    let connected = async {
+        let (client, namespace) = connection.connect().await?;
+        anyhow::Ok((client.apiserver_version().await?, client, namespace))
+    };
+    match connected.await {
+        Ok((version, client, namespace)) => {
+            report.add(Subject::ApiServer, Ok(installation::api_server(&version)));
+            report.check_installation(&client, &namespace).await;
+        }
+        Err(error) => report.add_unreachable(&error),
+    }
+    output::print(args.output, &report, || report.text())?;
+    if report.has(Status::Failed) {
+        return Ok(Verdict::Findings);
+    }
+    ensure!(!report.has(Status::Unknown), "some checks could not run");
+    Ok(Verdict::Fine)
+}
+
+impl Report {
+    async fn check_installation(&mut self, client: &Client, namespace: &str) {
+        self.add(Subject::Crds, installation::crds(client).await);
+        self.add(Subject::Policies, installation::policies(client).await);
+        let leaders = liveness::leaders(client).await;
+        let now = leaders.as_ref().map_or_else(|_| Timestamp::now(), |(_, now)| *now);
+        let lacks_operator = leaders.as_ref().is_ok_and(|(leaders, _)| leaders.is_empty());
+        self.add(Subject::Operator, leaders.map(|(leaders, _)| installation::operator(&leaders)));
+        let api = Api::<Decoded<PveHost>>::namespaced(client.clone(), namespace);
+        let all = match live::list(&api, &ListParams::default()).await {
+            Ok(all) => all,
+            Err(error) => {
+                return self.skip(&[Subject::Versions, Subject::Hosts, Subject::Tokens], &error);
+            }
+        };
+        let operators = version::operators(client).await;
+        let versions = |found| hosts::versions(env!("CARGO_PKG_VERSION"), &found, &all);
+        self.add(Subject::Versions, operators.map(versions));
+        let connections = (!lacks_operator).then(|| hosts::connections(&all, namespace));
+        self.add(Subject::Hosts, connections.context("only a running operator can tell"));
+        self.add(Subject::Tokens, Ok(hosts::tokens(&all, now)));
+    }
+
+    fn add_unreachable(&mut self, error: &anyhow::Error) {
+        use Subject::{Crds, Hosts, Operator, Policies, Tokens, Versions};
+        let fix = "on a standalone server, `pvecm-server status` shows what is down";
+        self.add(Subject::ApiServer, Ok(Finding::failed(describe(error), fix)));
+        let reason = anyhow::anyhow!("needs the API server");
+        self.skip(&[Crds, Policies, Operator, Versions, Hosts, Tokens], &reason);
+    }
+
+    fn add(&mut self, name: Subject, result: anyhow::Result<Finding>) {
+        let finding = result.unwrap_or_else(|error| Finding::unknown(&error));
+        self.checks.push(Check { name, finding });
+    }
+
+    fn skip(&mut self, subjects: &[Subject], reason: &anyhow::Error) {
+        for subject in subjects {
+            self.add(*subject, Ok(Finding::unknown(reason)));
+        }
+    }
+
+    fn has(&self, status: Status) -> bool {
+        self.checks.iter().any(|check| check.finding.status == status)
+    }
+
+    fn text(&self) -> Text {
+        let mut text = Text::default();
+        for Check { name, finding } in &self.checks {
+            let (tone, status) = match finding.status {
+                Status::Ok => (Tone::Good, "ok"),
+                Status::Warning => (Tone::Warning, "warning"),
+                Status::Failed => (Tone::Bad, "FAILED"),
+                Status::Unknown => (Tone::Warning, "unknown"),
+            };
+            let (label, status) = (format!("{:12}", name.label()), format!("{status:9}"));
+            text.diagnostic(&label, tone, &status, &finding.message);
+            if let Some(fix) = &finding.fix {
+                text.long_line(format!("{:12}{:9}{fix}", "", "fix:"));
+            }
+        }
+        text
+    }
+}
+
+impl Subject {
+    const fn label(self) -> &'static str {
+        match self {
+            Self::ApiServer => "API server",
+            Self::Crds => "CRDs",
+            Self::Policies => "Policies",
+            Self::Operator => "Operator",
+            Self::Versions => "Versions",
+            Self::Hosts => "Hosts",
+            Self::Tokens => "Tokens",
+        }
+    }
+}

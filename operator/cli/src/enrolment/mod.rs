@@ -1,0 +1,354 @@
+//! Enrolment: creates one `ServiceAccount` per host, with access to that host's objects only.
+//!
+//! The `PveHost` owns all these objects, so deleting it revokes every token. A renewal, or the
+//! replacement of a dead host, recreates the `ServiceAccount` and so revokes all earlier tokens.
+
+mod authority;
+mod settings;
+
+use std::fs::{File, OpenOptions, Permissions};
+use std::io::Write as _;
+use std::os::unix::fs::{OpenOptionsExt as _, PermissionsExt as _};
+use std::path::Path;
+
+use anyhow::{Context as _, bail};
+use base64::Engine as _;
+use base64::prelude::BASE64_STANDARD;
+use jiff::Timestamp;
+use k8s_openapi::api::authentication::v1::{
+    BoundObjectReference, TokenRequest, TokenRequestStatus,
+};
+use k8s_openapi::api::coordination::v1::Lease;
+use k8s_openapi::api::core::v1::{Secret, ServiceAccount};
+use k8s_openapi::api::rbac::v1::{Role, RoleBinding};
+use kube::api::{DeleteParams, Patch, PatchParams, PostParams};
+use kube::{Api, Client, Resource, ResourceExt as _};
+use pvecm_core::ids::HostName;
+use pvecm_crds::bootstrap::{Bootstrap, account_name};
+use pvecm_crds::decode::Decoded;
+use pvecm_crds::host::{AbsenceKind, PveHost, Role as HostRole};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
+
+pub use self::settings::{Settings, SettingsArgs};
+use crate::field_owner::FIELD_MANAGER;
+
+/// The requested token lifetime. The API server may grant less.
+const TOKEN_SECONDS: i64 = 90 * 24 * 3600;
+
+/// The host to enrol, and the settings of its agent.
+#[derive(Debug)]
+pub struct Request {
+    /// The `PveHost`'s name.
+    pub host: HostName,
+    /// The machine only runs QNetd, and never becomes a member.
+    pub witness: bool,
+    /// Recreate the `ServiceAccount` of a host that is already enrolled.
+    pub renew: bool,
+    /// The namespace and the settings of the agent.
+    pub settings: Settings,
+}
+
+/// The result of an enrolment.
+#[derive(Debug)]
+pub struct Enrolment {
+    /// The file for the agent.
+    pub bootstrap: Bootstrap,
+    /// When its token expires. The API server may grant less time than was requested.
+    pub expiry: Timestamp,
+}
+
+/// The output format of the bootstrap file.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Form {
+    /// As the file that the agent reads.
+    File,
+    /// As one line that is pasted on the host.
+    Line,
+}
+
+/// Creates or updates the host's objects, and requests a new token.
+pub async fn enrol(client: &Client, request: &Request) -> anyhow::Result<Enrolment> {
+    let host = ensure_host(client, request).await?;
+    let account = account_name(&request.host);
+    let owner = json!([host.controller_owner_ref(&()).context("the PveHost has no UID")?]);
+    let namespace = &request.settings.namespace;
+    let is_dead = host.spec.absence.as_ref().is_some_and(|said| said.kind == AbsenceKind::Dead);
+    // The disk of a dead host still has a token, which must not work for its replacement.
+    if request.renew || is_dead {
+        // New objects have other UIDs, so the API server rejects all earlier tokens.
+        delete::<ServiceAccount>(client, namespace, &account).await?;
+        delete::<Secret>(client, namespace, &account).await?;
+    }
+    // The agent may not set the owner of its Lease. Without an owner it would outlive the host.
+    let lease = json!({"metadata": {"ownerReferences": owner}});
+    apply::<Lease>(client, namespace, request.host.as_str(), lease).await?;
+    apply::<ServiceAccount>(client, namespace, &account, account_object(&owner)).await?;
+    apply::<Role>(client, namespace, &account, role_object(&owner, request, &account)).await?;
+    apply::<RoleBinding>(client, namespace, &account, binding_object(&owner, request, &account))
+        .await?;
+    // The token is bound to this empty Secret. The agent deletes it when it has its own token.
+    let secret = json!({"metadata": {"ownerReferences": owner}});
+    let secret = apply::<Secret>(client, namespace, &account, secret).await?;
+    let granted = token(client, namespace, &account, &secret).await?;
+    let bootstrap = Bootstrap {
+        server: request.settings.server.clone(),
+        tls_server_name: request.settings.tls_server_name.clone(),
+        certificate_authority: request.settings.authority.bundle(client, namespace).await?,
+        namespace: namespace.clone(),
+        host: request.host.clone(),
+        token: granted.token,
+        heartbeat_seconds: request.settings.heartbeat_secs,
+        expiration_seconds: TOKEN_SECONDS,
+        arm_after_seconds: request.settings.arm_after_secs,
+    };
+    Ok(Enrolment { bootstrap, expiry: granted.expiration_timestamp.0 })
+}
+
+/// Tells the user how long the token lasts, and what a shortened lifetime means.
+pub fn expiry_notes(host: &HostName, expiry: Timestamp, now: Timestamp) -> Vec<String> {
+    let lifetime = format!("The token for {host} expires at {expiry}, or when it is used.");
+    std::iter::once(lifetime).chain(lifetime_warning(host, expiry, now)).collect()
+}
+
+/// The lines of a warning if the API server has shortened the token's lifetime.
+pub fn lifetime_warning(host: &HostName, expiry: Timestamp, now: Timestamp) -> Vec<String> {
+    let hours = (expiry.as_second() - now.as_second() + 1800) / 3600;
+    // The margin allows for a wrong clock on this machine.
+    if hours >= TOKEN_SECONDS / 3600 - 24 {
+        return Vec::new();
+    }
+    vec![
+        format!("The API server limits tokens to about {hours} h instead of 90 days."),
+        format!(
+            "If {host} is offline for that long, run `kubectl pvecm host enrol --renew {host}`."
+        ),
+    ]
+}
+
+/// Prints the file or the line, or writes it so that only its owner can read it.
+pub fn hand_over(bootstrap: &Bootstrap, form: Form, file: Option<&Path>) -> anyhow::Result<()> {
+    let text = pvecm_crds::yaml::write(bootstrap)?;
+    let text = match form {
+        Form::File => text,
+        Form::Line => line(&text),
+    };
+    let Some(path) = file else {
+        return crate::output::print_bytes(text.as_bytes());
+    };
+    write_private(path, &text).with_context(|| format!("cannot write {}", path.display()))
+}
+
+/// Returns a command that passes the file to the agent. The leading space keeps it out of the
+/// history of many shells.
+fn line(text: &str) -> String {
+    format!(" echo {} | base64 -d | pvecm-agent enrol -\n", BASE64_STANDARD.encode(text))
+}
+
+fn write_private(path: &Path, text: &str) -> std::io::Result<()> {
+    let mut file: File =
+        OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(path)?;
+    // `mode` applies only to a new file. An existing one may be readable by others.
+    file.set_permissions(Permissions::from_mode(0o600))?;
+    file.write_all(text.as_bytes())
+}
+
+/// Returns the `PveHost`, creating it if necessary. An existing one is not modified, because it may
+/// be managed in Git.
+async fn ensure_host(client: &Client, request: &Request) -> anyhow::Result<PveHost> {
+    let api: Api<Decoded<PveHost>> = Api::namespaced(client.clone(), &request.settings.namespace);
+    let name = request.host.as_str();
+    if let Some(host) = crate::source::live::get(&api, name).await? {
+        if request.witness && host.spec.role != HostRole::Witness {
+            bail!(
+                "{name} exists already, and its role is Member; to make it a witness, first run \
+                 `kubectl patch pvehost {name} --namespace {} --type merge --patch \
+                 '{{\"spec\":{{\"role\":\"Witness\"}}}}'`",
+                request.settings.namespace
+            );
+        }
+        return Ok(host);
+    }
+    if request.renew {
+        bail!(
+            "there is no PveHost {}/{name} to renew; check `--namespace`, or enrol it without \
+             `--renew`",
+            request.settings.namespace
+        );
+    }
+    let role = if request.witness { "Witness" } else { "Member" };
+    apply(client, &request.settings.namespace, name, json!({"spec": {"role": role}})).await
+}
+
+/// Deletes an object if it exists.
+async fn delete<K>(client: &Client, namespace: &str, name: &str) -> anyhow::Result<()>
+where
+    K: Resource<DynamicType = (), Scope = kube::core::NamespaceResourceScope>,
+    K: Clone + std::fmt::Debug + DeserializeOwned,
+{
+    let api: Api<K> = Api::namespaced(client.clone(), namespace);
+    match api.delete(name, &DeleteParams::default()).await {
+        Err(kube::Error::Api(status)) if status.is_not_found() => Ok(()),
+        deleted => deleted.map(drop).context("cannot revoke the host's tokens"),
+    }
+}
+
+/// Applies an object of this name and kind; `rest` is everything but its type and name.
+async fn apply<K>(
+    client: &Client,
+    namespace: &str,
+    name: &str,
+    mut rest: Value,
+) -> anyhow::Result<K>
+where
+    K: Resource<DynamicType = (), Scope = kube::core::NamespaceResourceScope>,
+    K: Clone + std::fmt::Debug + DeserializeOwned + Serialize,
+{
+    rest["apiVersion"] = json!(K::api_version(&()));
+    rest["kind"] = json!(K::kind(&()));
+    rest["metadata"]["name"] = json!(name);
+    let api: Api<K> = Api::namespaced(client.clone(), namespace);
+    api.patch(name, &PatchParams::apply(FIELD_MANAGER), &Patch::Apply(&rest))
+        .await
+        .with_context(|| format!("cannot apply {} {namespace}/{name}", K::kind(&())))
+}
+
+fn account_object(owner: &Value) -> Value {
+    // The agent gets its token from the bootstrap file. No pod uses this account.
+    json!({"metadata": {"ownerReferences": owner}, "automountServiceAccountToken": false})
+}
+
+/// RBAC rules for exactly the host's own objects, plus reading the `PveChange`s of its namespace.
+fn role_object(owner: &Value, request: &Request, account: &str) -> Value {
+    let own = [request.host.as_str()];
+    json!({
+        "metadata": {"ownerReferences": owner},
+        "rules": [
+            {"apiGroups": ["pvecm.io"], "resources": ["pvehosts"], "resourceNames": own,
+             "verbs": ["get", "list", "watch"]},
+            {"apiGroups": ["pvecm.io"], "resources": ["pvehosts/status"], "resourceNames": own,
+             "verbs": ["get", "patch"]},
+            {"apiGroups": ["pvecm.io"], "resources": ["pvechanges"],
+             "verbs": ["get", "list", "watch"]},
+            {"apiGroups": ["coordination.k8s.io"], "resources": ["leases"], "resourceNames": own,
+             "verbs": ["get", "create", "patch"]},
+            {"apiGroups": [""], "resources": ["serviceaccounts/token"],
+             "resourceNames": [account], "verbs": ["create"]},
+            {"apiGroups": [""], "resources": ["secrets"],
+             "resourceNames": [account], "verbs": ["delete"]},
+            {"apiGroups": [""], "resources": ["configmaps"],
+             "resourceNames": ["kube-root-ca.crt"], "verbs": ["get"]},
+        ],
+    })
+}
+
+fn binding_object(owner: &Value, request: &Request, account: &str) -> Value {
+    let namespace = &request.settings.namespace;
+    json!({
+        "metadata": {"ownerReferences": owner},
+        "roleRef": {"apiGroup": "rbac.authorization.k8s.io", "kind": "Role", "name": account},
+        "subjects": [{"kind": "ServiceAccount", "name": account, "namespace": namespace}],
+    })
+}
+
+async fn token(
+    client: &Client,
+    namespace: &str,
+    account: &str,
+    secret: &Secret,
+) -> anyhow::Result<TokenRequestStatus> {
+    let api: Api<ServiceAccount> = Api::namespaced(client.clone(), namespace);
+    let mut request = TokenRequest::default();
+    request.spec.expiration_seconds = Some(TOKEN_SECONDS);
+    request.spec.bound_object_ref = Some(BoundObjectReference {
+        api_version: Some("v1".to_owned()),
+        kind: Some("Secret".to_owned()),
+        name: Some(secret.name_any()),
+        uid: secret.uid(),
+    });
+    let granted = api
+        .create_token_request(account, &PostParams::default(), &request)
+        .await
+        .context("cannot create a token for the host's ServiceAccount")?;
+    let name = granted.name_any();
+    granted.status.with_context(|| format!("the API server granted no token for {name}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::authority::Authority;
+    use super::*;
+    use crate::fake::{client, server};
+
+    fn request(renew: bool) -> Request {
+        let settings = Settings {
+            namespace: "pve".to_owned(),
+            heartbeat_secs: 30,
+            arm_after_secs: 300,
+            server: "https://192.0.2.1:6443".to_owned(),
+            tls_server_name: None,
+            authority: Authority::Kubeconfig(Vec::new()),
+        };
+        Request { host: "n1".parse().unwrap(), witness: false, renew, settings }
+    }
+
+    #[tokio::test]
+    async fn renewing_an_unknown_host_fails_and_creates_nothing() {
+        let server = server(&[]);
+        let refused = enrol(&client(&server), &request(true)).await.unwrap_err();
+        let said = format!("{refused:#}");
+        assert!(said.starts_with("there is no PveHost pve/n1 to renew"), "{said}");
+        assert!(server.lock().unwrap().writes.is_empty());
+    }
+
+    #[tokio::test]
+    async fn a_member_does_not_become_a_witness_by_being_enrolled_as_one() {
+        let member = json!({
+            "apiVersion": "pvecm.io/v1alpha1", "kind": "PveHost",
+            "metadata": {"name": "n1"}, "spec": {},
+        });
+        let server = server(&[member]);
+        let witness = Request { witness: true, ..request(false) };
+        let refused = enrol(&client(&server), &witness).await.unwrap_err();
+        assert!(format!("{refused:#}").contains("its role is Member"), "{refused:#}");
+        assert!(server.lock().unwrap().writes.is_empty());
+    }
+
+    /// Otherwise the token on the old disk could still act for the replacement.
+    #[tokio::test]
+    async fn replacing_a_dead_host_recreates_the_service_account() {
+        for (kind, deleted) in [("Dead", 2), ("Away", 0)] {
+            let host = json!({
+                "apiVersion": "pvecm.io/v1alpha1", "kind": "PveHost",
+                "metadata": {"name": "n1", "uid": "u"},
+                "spec": {"absence": {"kind": kind, "because": "burnt"}},
+            });
+            let server = server(&[host]);
+            // The fake server cannot apply objects, so enrolment fails after the deletions.
+            enrol(&client(&server), &request(false)).await.unwrap_err();
+            assert_eq!(server.lock().unwrap().deleted.len(), deleted, "{kind}");
+        }
+    }
+
+    #[test]
+    fn the_real_expiry_is_shown_with_a_warning_if_the_server_shortened_it() {
+        let notes = |seconds| {
+            let expiry = Timestamp::from_second(seconds).unwrap();
+            expiry_notes(&"n1".parse().unwrap(), expiry, Timestamp::UNIX_EPOCH)
+        };
+        let full = "The token for n1 expires at 1970-04-01T00:00:00Z, or when it is used.";
+        assert_eq!(notes(TOKEN_SECONDS), [full]);
+        let short = notes(24 * 3600 - 1).join(" ");
+        assert!(short.contains("1970-01-01T23:59:59Z") && short.contains("about 24 h"), "{short}");
+    }
+
+    #[test]
+    fn the_one_line_form_contains_the_file_without_shell_metacharacters() {
+        let line = line("token: a'b\n");
+        let (code, rest) = line.strip_prefix(" echo ").unwrap().split_once(' ').unwrap();
+        assert_eq!(rest, "| base64 -d | pvecm-agent enrol -\n");
+        assert_eq!(BASE64_STANDARD.decode(code).unwrap(), b"token: a'b\n");
+        assert!(code.chars().all(|c| c.is_ascii_alphanumeric() || "+/=".contains(c)));
+    }
+}

@@ -1,0 +1,159 @@
+//! Checks hosts, and then installs and enrols their agents in parallel.
+
+use std::collections::BTreeSet;
+
+use anyhow::Context as _;
+use futures::future::join_all;
+use jiff::Timestamp;
+use pvecm_core::ids::HostName;
+use pvecm_crds::host::Role;
+
+use super::identity::identify;
+use super::{Failures, HostError, Inventory, Package, progress};
+use crate::enrolment::{Enrolment, Request, Settings, enrol, lifetime_warning};
+use crate::exit::Verdict;
+use crate::ssh::{Installed, Session};
+
+/// Enrols machines with the same settings.
+pub struct Enroller<'a> {
+    pub inventory: &'a Inventory,
+    pub settings: &'a Settings,
+    pub package: &'a Package,
+    /// The hosts are witnesses.
+    pub witness: bool,
+    /// Replace the tokens, also those of connected hosts.
+    pub renew: bool,
+}
+
+/// A host that has passed the checks, with the steps that it needs.
+#[derive(Debug)]
+pub struct Checked {
+    pub session: Session,
+    pub name: HostName,
+    needs_qnetd: bool,
+    /// The version to install.
+    needs_agent: Option<String>,
+    needs_enrolment: bool,
+}
+
+impl Checked {
+    /// Whether anything is to be done on the host.
+    pub const fn has_steps(&self) -> bool {
+        self.needs_qnetd || self.needs_enrolment
+    }
+
+    /// The steps, for the user to confirm.
+    pub fn steps(&self) -> String {
+        let qnetd = self.needs_qnetd.then(|| "install corosync-qnetd".to_owned());
+        let agent = self.needs_agent.as_ref().map(|it| format!("install pvecm-agent {it}"));
+        let enrolment = if self.needs_enrolment { "enrol" } else { "already enrolled" };
+        let steps: Vec<_> = qnetd.into_iter().chain(agent).chain([enrolment.to_owned()]).collect();
+        steps.join(", ")
+    }
+}
+
+impl Enroller<'_> {
+    /// Finds a missing namespace or a malformed `--server` before the first login.
+    pub async fn check_settings(&self) -> anyhow::Result<()> {
+        let Inventory { client, namespace, .. } = self.inventory;
+        self.settings.endpoint()?;
+        let bundle = self.settings.authority.bundle(client, namespace).await;
+        bundle.map(drop).with_context(|| format!("cannot enrol in the namespace {namespace}"))
+    }
+
+    /// Checks the hosts without changing them, and leaves out those that fail.
+    pub async fn check(&self, sessions: Vec<Session>, failures: &mut Failures) -> Vec<Checked> {
+        let checks = sessions.into_iter().map(|session| async move {
+            let hostname = session.facts.hostname.clone();
+            progress(&hostname, "checking");
+            (hostname, self.check_one(session).await)
+        });
+        let mut names = BTreeSet::new();
+        let mut unique = |host: Checked| {
+            if names.insert(host.name.clone()) {
+                Ok(host)
+            } else {
+                Err(HostError::Duplicate(host.name))
+            }
+        };
+        let results = join_all(checks).await.into_iter();
+        results.filter_map(|(name, it)| failures.record(name, it.and_then(&mut unique))).collect()
+    }
+
+    /// Carries out the steps. Returns the command's verdict if a host fails.
+    pub async fn run(&self, hosts: Vec<Checked>) -> Option<Verdict> {
+        let runs = hosts.into_iter().map(|mut host| async move {
+            let result = Box::pin(self.run_one(&mut host)).await;
+            (host.name, result)
+        });
+        let mut failures = Failures::default();
+        for (name, result) in join_all(runs).await {
+            failures.record(name, result);
+        }
+        failures.verdict("corosync is untouched; fix the cause and run the command again")
+    }
+
+    async fn check_one(&self, mut session: Session) -> Result<Checked, HostError> {
+        let Inventory { hosts, namespace, .. } = self.inventory;
+        let identity = identify(&session.facts, hosts, &self.settings.server, namespace)?;
+        let role = identity.object.map(|host| host.spec.role);
+        if self.witness && role == Some(Role::Member) {
+            return Err(HostError::NotWitness(identity.name));
+        }
+        if self.renew && identity.object.is_none() {
+            return Err(HostError::NotEnrolled);
+        }
+        let is_witness = self.witness || role == Some(Role::Witness);
+        let needs_qnetd = is_witness && !session.facts.has_qnetd;
+        let needs_enrolment = self.renew || !identity.is_connected;
+        let needs_agent = if needs_enrolment { self.prepare(&mut session).await? } else { None };
+        Ok(Checked { session, name: identity.name, needs_qnetd, needs_agent, needs_enrolment })
+    }
+
+    /// Checks what an enrolment needs. Returns the agent's version if it has to be installed.
+    async fn prepare(&self, session: &mut Session) -> Result<Option<String>, HostError> {
+        let (host, port) = self.settings.endpoint()?;
+        if !session.reaches(&host, port).await? {
+            return Err(HostError::ApiUnreachable(self.settings.server.clone()));
+        }
+        if session.facts.agent_version.is_some() && !self.package.exists() {
+            return Ok(None);
+        }
+        let upload = self.package.upload(session).await?;
+        Ok(match upload.installed {
+            Installed::Missing | Installed::Outdated => Some(upload.version),
+            Installed::Same | Installed::Newer => None,
+        })
+    }
+
+    async fn run_one(&self, host: &mut Checked) -> Result<(), HostError> {
+        let name = &host.name;
+        if host.needs_qnetd {
+            progress(name, "installing corosync-qnetd");
+            host.session.install_qnetd().await?;
+        }
+        if let Some(version) = &host.needs_agent {
+            progress(name, format!("installing pvecm-agent {version}"));
+            host.session.install_agent().await?;
+        }
+        if host.needs_enrolment {
+            self.enrol(name, &mut host.session).await?;
+        }
+        progress(name, "connected");
+        Ok(())
+    }
+
+    async fn enrol(&self, name: &HostName, session: &mut Session) -> Result<(), HostError> {
+        progress(name, "enrolling");
+        let restart = self.inventory.before_restart(name.as_str()).await?;
+        let Self { settings, witness, renew, .. } = *self;
+        let request = Request { host: name.clone(), witness, renew, settings: settings.clone() };
+        let Enrolment { bootstrap, expiry } = enrol(&self.inventory.client, &request).await?;
+        let file = pvecm_crds::yaml::write(&bootstrap).map_err(anyhow::Error::new)?;
+        session.enrol(&file).await?;
+        for warning in lifetime_warning(name, expiry, Timestamp::now()) {
+            progress(name, warning);
+        }
+        self.inventory.wait_for_agent(name.as_str(), restart).await
+    }
+}

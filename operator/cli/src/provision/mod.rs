@@ -1,0 +1,138 @@
+//! Installs and enrols agents over SSH, for `adopt`, `host enrol --ssh` and `host upgrade`.
+//!
+//! Every host is checked before any host is changed. The steps for a host follow from its state,
+//! so a command that failed or was interrupted can simply be run again.
+
+mod enroller;
+mod error;
+pub mod identity;
+mod package;
+
+use std::fmt::Display;
+use std::time::Duration;
+
+use anyhow::{Context as _, bail};
+use jiff::Timestamp;
+use kube::api::ListParams;
+use kube::{Api, Client};
+use pvecm_crds::PveHost;
+use pvecm_crds::decode::Decoded;
+use tokio::time::{Instant, sleep};
+
+pub use self::enroller::{Checked, Enroller};
+pub use self::error::HostError;
+pub use self::package::{Package, PackageArg};
+use crate::connection::Connection;
+use crate::exit::Verdict;
+use crate::output::note;
+use crate::source::{live, liveness};
+use crate::ssh::{Destination, Session};
+
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
+/// Covers the change of leader after a restart of the operator.
+const OPERATOR_TIMEOUT: Duration = Duration::from_secs(20);
+const AGENT_TIMEOUT: Duration = Duration::from_secs(90);
+
+/// A namespace with a running operator, and its hosts when the command started.
+pub struct Inventory {
+    pub client: Client,
+    pub namespace: String,
+    pub hosts: Vec<PveHost>,
+}
+
+/// The token expiry that an agent had reported before it was restarted. An agent renews its token
+/// when it starts, so a new expiry proves that the new process can log in and write its status.
+/// `Connected` alone would stay true for three heartbeats after a failed start.
+#[derive(Debug, Clone, Copy)]
+pub struct Restart(Option<Timestamp>);
+
+impl Inventory {
+    /// Connects. Only the operator reports an agent as connected, so one must be running.
+    pub async fn read(connection: &Connection) -> anyhow::Result<Self> {
+        let (client, namespace) = connection.connect().await?;
+        let api = Api::<Decoded<PveHost>>::namespaced(client.clone(), &namespace);
+        let hosts = live::list(&api, &ListParams::default()).await?;
+        let deadline = Instant::now() + OPERATOR_TIMEOUT;
+        while liveness::outage_if_known(&client, None).await.is_some() {
+            if Instant::now() >= deadline {
+                bail!("no operator is running; `kubectl pvecm check` shows the fix");
+            }
+            sleep(POLL_INTERVAL).await;
+        }
+        Ok(Self { client, namespace, hosts })
+    }
+
+    /// Call this just before a step that restarts the agent.
+    pub async fn before_restart(&self, name: &str) -> Result<Restart, HostError> {
+        let expiry = self.host(name).await?.as_ref().and_then(token_expiry);
+        if expiry.is_some() {
+            // The expiry has a resolution of one second.
+            sleep(Duration::from_secs(1)).await;
+        }
+        Ok(Restart(expiry))
+    }
+
+    /// Waits until the restarted agent has reported and is connected.
+    pub async fn wait_for_agent(&self, name: &str, restart: Restart) -> Result<(), HostError> {
+        progress(name, "waiting for the agent");
+        let deadline = Instant::now() + AGENT_TIMEOUT;
+        let is_back = |host: &PveHost| {
+            live::is_connected(host) && token_expiry(host).is_some_and(|at| Some(at) != restart.0)
+        };
+        loop {
+            match self.host(name).await {
+                Ok(Some(host)) if is_back(&host) => return Ok(()),
+                Ok(_) | Err(_) if Instant::now() < deadline => sleep(POLL_INTERVAL).await,
+                Ok(_) => return Err(HostError::NotConnected(AGENT_TIMEOUT.as_secs())),
+                Err(error) => return Err(error.into()),
+            }
+        }
+    }
+
+    async fn host(&self, name: &str) -> anyhow::Result<Option<PveHost>> {
+        let api = Api::<Decoded<PveHost>>::namespaced(self.client.clone(), &self.namespace);
+        let found = api.get_opt(name).await.context("cannot read the PveHost")?;
+        // A new agent is the usual fix for a status that cannot be decoded.
+        Ok(found.map(Decoded::or_partial))
+    }
+}
+
+fn token_expiry(host: &PveHost) -> Option<Timestamp> {
+    Some(host.status.as_ref()?.token_expiry.as_ref()?.0)
+}
+
+/// Prints a host's next step or its result.
+pub fn progress(host: impl Display, step: impl Display) {
+    note(format!("{host}: {step}"));
+}
+
+/// Counts the hosts that have failed, so that one run shows the problems of all hosts.
+#[derive(Debug, Default)]
+pub struct Failures(usize);
+
+impl Failures {
+    /// Prints and counts a host's error, or passes its result on.
+    pub fn record<T>(&mut self, host: impl Display, result: Result<T, impl Display>) -> Option<T> {
+        let count = |error| {
+            self.0 += 1;
+            progress(host, format!("failed: {error}"));
+        };
+        result.map_err(count).ok()
+    }
+
+    /// Logs in to the hosts, and leaves out those that fail.
+    pub async fn log_in(&mut self, destinations: &[Destination]) -> Vec<Session> {
+        let mut sessions = Vec::new();
+        for destination in destinations {
+            progress(destination, "logging in");
+            sessions.extend(self.record(destination, Session::open(destination).await));
+        }
+        sessions
+    }
+
+    /// If a host has failed, prints `consequence` and returns the command's verdict.
+    pub fn verdict(&self, consequence: &str) -> Option<Verdict> {
+        let hosts = if self.0 == 1 { "host" } else { "hosts" };
+        (self.0 > 0).then(|| Verdict::refused(&format!("{} {hosts} failed; {consequence}", self.0)))
+    }
+}

@@ -1,0 +1,56 @@
+//! The agent's Debian package.
+
+use std::path::Path;
+
+use anyhow::ensure;
+
+use super::HostError;
+use crate::input::Input;
+use crate::ssh::{Session, Upload};
+
+/// Where the standalone server keeps the package.
+const DEFAULT_PATH: &str = "/usr/share/pvecm-server/pvecm-agent.deb";
+
+/// The flag that names the package.
+#[derive(Debug, clap::Args)]
+pub struct PackageArg {
+    /// The agent's Debian package [default: /usr/share/pvecm-server/pvecm-agent.deb].
+    #[arg(long, value_name = "FILE")]
+    package: Option<Input>,
+}
+
+/// The contents of the package. Without one, only hosts that have the agent can be enrolled.
+pub struct Package(Option<Vec<u8>>);
+
+impl PackageArg {
+    /// Reads the package. Only the default one may be missing.
+    pub fn read(&self) -> anyhow::Result<Package> {
+        let default = Path::new(DEFAULT_PATH).exists().then(|| Input::from(DEFAULT_PATH));
+        let Some(file) = self.package.clone().or(default) else { return Ok(Package(None)) };
+        let bytes = file.package()?;
+        ensure!(bytes.starts_with(b"!<arch>\ndebian-binary"), "{file} is not a Debian package");
+        Ok(Package(Some(bytes)))
+    }
+}
+
+impl Package {
+    /// Whether there is a package.
+    pub const fn exists(&self) -> bool {
+        self.0.is_some()
+    }
+
+    /// Copies the package to a host and checks that it fits. The host's dpkg reads it, because
+    /// this machine may have none.
+    pub async fn upload(&self, session: &mut Session) -> Result<Upload, HostError> {
+        let bytes = self.0.as_ref().ok_or(HostError::NoPackage)?;
+        let host = session.facts.architecture.clone().ok_or(HostError::NotDebian)?;
+        let upload = session.upload(bytes).await?;
+        if upload.name != "pvecm-agent" {
+            return Err(HostError::WrongPackage(upload.name));
+        }
+        if upload.architecture != host {
+            return Err(HostError::WrongArchitecture { package: upload.architecture, host });
+        }
+        Ok(upload)
+    }
+}

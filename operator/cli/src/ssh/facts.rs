@@ -1,0 +1,120 @@
+//! The replies of `remote.sh`, parsed.
+
+use std::collections::BTreeMap;
+use std::net::IpAddr;
+
+use base64::Engine as _;
+use base64::prelude::BASE64_STANDARD;
+use pvecm_core::ids::HostName;
+use serde::Deserialize;
+use serde_json::Value;
+
+/// The keys and values of one reply.
+#[derive(Debug, Default)]
+pub(super) struct Reply(pub BTreeMap<String, String>);
+
+impl Reply {
+    /// The script sends an empty value for a fact that does not exist.
+    pub fn get(&self, key: &str) -> Option<String> {
+        self.0.get(key).filter(|value| !value.is_empty()).cloned()
+    }
+
+    fn file(&self, key: &str) -> Option<String> {
+        let bytes = BASE64_STANDARD.decode(self.get(key)?).ok()?;
+        Some(String::from_utf8_lossy(&bytes).into_owned())
+    }
+}
+
+/// The state of a host at login.
+#[derive(Debug, Clone, Default)]
+pub struct Facts {
+    /// The host name up to the first dot.
+    pub hostname: String,
+    /// /etc/machine-id.
+    pub machine_id: Option<String>,
+    /// Debian's name of the architecture; `None` on a host without dpkg.
+    pub architecture: Option<String>,
+    /// The version of the agent's package, if it is completely installed.
+    pub agent_version: Option<String>,
+    /// Whether the agent's unit is active.
+    pub agent_runs: bool,
+    /// Whether corosync-qnetd is installed.
+    pub has_qnetd: bool,
+    /// /etc/pve/corosync.conf.
+    pub conf: Option<String>,
+    /// /etc/pve/.members, which pmxcfs generates.
+    pub members: Value,
+    /// Where the host is enrolled.
+    pub enrolment: Option<Enrolled>,
+}
+
+/// The keys of a bootstrap file that name its `PveHost`.
+#[derive(Debug, Clone, Deserialize)]
+pub struct Enrolled {
+    pub server: String,
+    pub namespace: String,
+    pub host: HostName,
+}
+
+impl Facts {
+    pub(super) fn of(reply: &Reply) -> Self {
+        let hostname = reply.get("hostname").unwrap_or_default();
+        let members = reply.file("members").and_then(|text| serde_json::from_str(&text).ok());
+        Self {
+            hostname: hostname.split('.').next().unwrap_or_default().to_owned(),
+            machine_id: reply.get("machine-id"),
+            architecture: reply.get("architecture"),
+            agent_version: reply.get("agent"),
+            agent_runs: reply.get("agent-state").as_deref() == Some("active"),
+            has_qnetd: reply.get("qnetd").is_some(),
+            conf: reply.file("conf"),
+            members: members.unwrap_or_default(),
+            enrolment: reply.file("enrolment").and_then(|text| pvecm_crds::yaml::read(&text).ok()),
+        }
+    }
+
+    /// Whether pmxcfs reports quorum.
+    pub fn is_quorate(&self) -> bool {
+        self.members["cluster"]["quorate"] == 1
+    }
+
+    /// The address that a node's name resolves to on that node, which is its management address.
+    pub fn address_of(&self, node: &str) -> Option<IpAddr> {
+        self.members["nodelist"][node]["ip"].as_str()?.parse().ok()
+    }
+}
+
+/// An uploaded package, as the host's dpkg reads it.
+#[derive(Debug, Clone)]
+pub struct Upload {
+    pub name: String,
+    pub version: String,
+    pub architecture: String,
+    pub installed: Installed,
+}
+
+/// The installed agent, compared with a package.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Installed {
+    Missing,
+    /// An older version, or another build of the same version.
+    Outdated,
+    Same,
+    Newer,
+}
+
+impl Upload {
+    pub(super) fn of(reply: &Reply) -> Self {
+        Self {
+            name: reply.get("name").unwrap_or_default(),
+            version: reply.get("version").unwrap_or_default(),
+            architecture: reply.get("architecture").unwrap_or_default(),
+            installed: match reply.get("installed").as_deref() {
+                Some("outdated") => Installed::Outdated,
+                Some("same") => Installed::Same,
+                Some("newer") => Installed::Newer,
+                _ => Installed::Missing,
+            },
+        }
+    }
+}

@@ -1,0 +1,104 @@
+//! Works on hosts through the system's `ssh`, with the user's configuration, keys and known hosts.
+//!
+//! A [`Session`] is one login that lasts for the whole command, so `ssh` asks for a password at
+//! most once per host. `remote.sh` is the host's side. The script, the package and the token all
+//! travel on standard input.
+
+mod error;
+mod facts;
+mod session;
+
+use std::fmt;
+use std::str::FromStr;
+
+pub use self::error::SshError;
+pub use self::facts::{Facts, Installed, Upload};
+pub use self::session::Session;
+
+/// A host as `ssh` takes it: `HOST`, `USER@HOST` or an `ssh://` URL. The default user is root.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Destination(String);
+
+/// An argument that `ssh` would not read as a host.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+#[error("expected a host such as pve1, root@192.0.2.1 or ssh://root@pve1:2222")]
+pub struct InvalidDestination;
+
+impl Destination {
+    const LOCAL: &str = "localhost";
+
+    /// This machine, on which the commands run without `ssh`.
+    pub fn local() -> Self {
+        Self(Self::LOCAL.to_owned())
+    }
+
+    /// Root on a host whose name or address was reported by a host, not typed by the user.
+    pub fn root_at(host: &str) -> Result<Self, InvalidDestination> {
+        let is_plain = |c: char| c.is_ascii_alphanumeric() || ".:-".contains(c);
+        if !host.chars().all(is_plain) {
+            return Err(InvalidDestination);
+        }
+        format!("root@{host}").parse()
+    }
+
+    fn is_local(&self) -> bool {
+        self.0 == Self::LOCAL
+    }
+}
+
+impl FromStr for Destination {
+    type Err = InvalidDestination;
+
+    fn from_str(text: &str) -> Result<Self, InvalidDestination> {
+        let host = text.rsplit('@').next().unwrap_or_default();
+        let is_option = text.starts_with('-') || host.starts_with('-');
+        if host.is_empty() || is_option || !text.chars().all(|c| c.is_ascii_graphic()) {
+            return Err(InvalidDestination);
+        }
+        Ok(Self(match text.strip_prefix("ssh://") {
+            _ if text.contains('@') || text == Self::LOCAL => text.to_owned(),
+            Some(rest) => format!("ssh://root@{rest}"),
+            None => format!("root@{text}"),
+        }))
+    }
+}
+
+impl fmt::Display for Destination {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.0)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_default_user_is_root() {
+        for (typed, used) in [
+            ("pve1", "root@pve1"),
+            ("toor@pve1", "toor@pve1"),
+            ("fd00::1", "root@fd00::1"),
+            ("ssh://pve1:2222", "ssh://root@pve1:2222"),
+        ] {
+            assert_eq!(typed.parse::<Destination>().unwrap().to_string(), used);
+        }
+    }
+
+    #[test]
+    fn only_plain_localhost_is_used_without_ssh() {
+        assert!("localhost".parse::<Destination>().unwrap().is_local());
+        assert!(!"root@localhost".parse::<Destination>().unwrap().is_local());
+        assert!(!Destination::root_at("localhost").unwrap().is_local());
+    }
+
+    #[test]
+    fn options_and_shell_syntax_are_not_hosts() {
+        for typed in ["", "root@", "-v", "root@-v", "pve1 true", "pve1\n"] {
+            assert_eq!(typed.parse::<Destination>(), Err(InvalidDestination), "{typed}");
+        }
+        for reported in ["", "-v", "a@b", "$(true)"] {
+            assert_eq!(Destination::root_at(reported), Err(InvalidDestination), "{reported}");
+        }
+    }
+}

@@ -1,0 +1,129 @@
+#!/bin/sh
+# The host's side of a session. The plugin sends this script to `sh` on standard input, and then
+# one request per line. A reply consists of lines `pvecm: KEY VALUE`, and ends with `pvecm: done`.
+# A failure ends the session, with the reason on standard error.
+#
+# The connection may break at any moment. The output of each command is therefore captured, so that
+# no SIGPIPE interrupts it. The shell runs a trap only after the current command has ended.
+set -eu
+export LC_ALL=C PATH=/usr/sbin:/usr/bin:/sbin:/bin DEBIAN_FRONTEND=noninteractive
+# needrestart, if it is installed, could restart corosync after apt has run.
+export NEEDRESTART_SUSPEND=1
+
+directory=''
+trap 'rm -rf "$directory"' EXIT
+trap 'exit 1' HUP INT PIPE TERM
+
+reply() {
+    printf '\npvecm: %s\n' "$*"
+}
+
+fail() {
+    printf '%s\n' "$*" >&2
+    exit 1
+}
+
+# Reading /etc/pve can block while pmxcfs synchronises.
+encoded() {
+    timeout 10 base64 --wrap=0 "$1" 2>/dev/null || true
+}
+
+# Prints the version of a package if it is completely installed.
+installed_version() {
+    dpkg-query --show --showformat="\${db:Status-Status} \${Version}" "$1" 2>/dev/null |
+        sed -n 's/^installed //p'
+}
+
+facts() {
+    reply uid "$(id -u)"
+    reply hostname "$(uname -n)"
+    reply machine-id "$(cat /etc/machine-id 2>/dev/null)"
+    reply architecture "$(dpkg --print-architecture 2>/dev/null)"
+    reply agent "$(installed_version pvecm-agent)"
+    reply agent-state "$(systemctl is-active pvecm-agent 2>/dev/null)"
+    reply qnetd "$(installed_version corosync-qnetd)"
+    reply conf "$(encoded /etc/pve/corosync.conf)"
+    reply members "$(encoded /etc/pve/.members)"
+    # The token stays on the host.
+    reply enrolment "$(grep -sE '^(server|namespace|host):' /etc/pvecm-agent/bootstrap.yaml |
+        base64 --wrap=0)"
+}
+
+# Tests a TCP connection to host $1, port $2.
+reach() {
+    if timeout 5 bash -c "exec 3<>/dev/tcp/\$1/\$2" bash "$1" "$2" 2>/dev/null; then
+        reply reached yes
+    fi
+}
+
+# Stores a package of $1 bytes from standard input, and compares it with the installed agent.
+upload() {
+    directory=$(mktemp -d -t pvecm-package.XXXXXX)
+    package=$directory/pvecm-agent.deb
+    head --bytes="$1" >"$package"
+    [ "$(wc -c <"$package")" -eq "$1" ] || fail 'the package arrived incomplete'
+    name=$(dpkg-deb --field "$package" Package)
+    version=$(dpkg-deb --field "$package" Version)
+    reply name "$name"
+    reply version "$version"
+    reply architecture "$(dpkg-deb --field "$package" Architecture)"
+    installed=$(installed_version pvecm-agent)
+    if [ -z "$installed" ]; then
+        reply installed missing
+    elif dpkg --compare-versions "$installed" gt "$version"; then
+        reply installed newer
+    elif [ "$installed" = "$version" ] && has_same_binary; then
+        reply installed same
+    else
+        reply installed outdated
+    fi
+}
+
+# Two builds can have the same version number.
+has_same_binary() {
+    dpkg-deb --fsys-tarfile "$package" | tar -xO ./usr/bin/pvecm-agent |
+        cmp -s - /usr/bin/pvecm-agent
+}
+
+apt_install() {
+    apt-get install --yes --quiet --reinstall --no-remove -o DPkg::Lock::Timeout=300 \
+        -o Dpkg::Options::=--force-confold "$@" </dev/null 2>&1
+}
+
+install_package() {
+    # The package lists may be missing or old. Without a subscription, the update fails for
+    # Proxmox's enterprise repository, and Debian's is enough.
+    apt_install --download-only "$1" >/dev/null ||
+        apt-get update </dev/null >/dev/null 2>&1 || true
+    output=$(apt_install --simulate "$1") || fail "$output"
+    if printf '%s\n' "$output" | grep -qE '^Inst (corosync|pve-cluster) \['; then
+        fail 'apt would also upgrade corosync or pve-cluster, which restarts it; upgrade the host first'
+    fi
+    output=$(apt_install "$1") || fail "$output"
+}
+
+# Passes a bootstrap file of $1 bytes from standard input to the agent. The plugin has already
+# matched the PveHost to this machine.
+enrol() {
+    output=$(head --bytes="$1" | pvecm-agent enrol --other-name - 2>&1) || fail "$output"
+}
+
+serve() {
+    facts
+    reply 'done'
+    while read -r request first second; do
+        case $request in
+        reach) reach "$first" "$second" ;;
+        upload) upload "$first" ;;
+        install-agent) install_package "$package" ;;
+        install-qnetd) install_package corosync-qnetd ;;
+        enrol) enrol "$first" ;;
+        *) fail 'unknown request' ;;
+        esac
+        reply 'done'
+    done
+    exit 0
+}
+
+# This must be the last line, because the requests follow it on standard input.
+serve

@@ -1,0 +1,173 @@
+//! One login to a host, and the requests that `remote.sh` serves.
+
+use std::io;
+use std::process::Stdio;
+use std::time::Duration;
+
+use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader, Take};
+use tokio::process::{Child, ChildStderr, ChildStdin, ChildStdout, Command};
+use tokio::task::JoinHandle;
+use tokio::time::timeout;
+
+use super::facts::Reply;
+use super::{Destination, Facts, SshError, Upload};
+
+const SCRIPT: &str = include_str!("remote.sh");
+/// The first two bound the wait for a dead host. The others undo settings that are meant for
+/// interactive logins.
+const OPTIONS: [&str; 5] = [
+    "ConnectTimeout=10",
+    "ServerAliveInterval=10",
+    "RequestTTY=no",
+    "RemoteCommand=none",
+    "ClearAllForwardings=yes",
+];
+/// Includes the five minutes for which apt waits for its lock.
+const REQUEST_MINUTES: u64 = 15;
+const EXIT_TIMEOUT: Duration = Duration::from_secs(5);
+/// The limit for each output stream. The largest reply has a corosync.conf of up to 1 MiB.
+const MAX_OUTPUT: u64 = 8 << 20;
+
+/// A root shell on a host. When the session is dropped or the plugin dies, the host finishes the
+/// current request, deletes the uploaded package and logs out.
+#[derive(Debug)]
+pub struct Session {
+    /// The host.
+    pub destination: Destination,
+    /// Its state at login.
+    pub facts: Facts,
+    child: Child,
+    stdin: ChildStdin,
+    stdout: BufReader<Take<ChildStdout>>,
+    stderr: JoinHandle<String>,
+}
+
+impl Session {
+    /// Logs in. `ssh` may ask for a password or about a host key on the terminal, so there is no
+    /// timeout, and callers open one session at a time.
+    pub async fn open(destination: &Destination) -> Result<Self, SshError> {
+        let mut session = Self::spawn(destination).map_err(SshError::Spawn)?;
+        let reply = session.exchange("inspect the host", &[SCRIPT.as_bytes()]).await?;
+        if reply.get("uid").as_deref() != Some("0") {
+            return Err(SshError::NotRoot(destination.clone()));
+        }
+        session.facts = Facts::of(&reply);
+        Ok(session)
+    }
+
+    /// Logs in by name, so that the user's SSH configuration applies. Uses the address if the name
+    /// does not resolve.
+    pub async fn open_named(
+        name: &Destination,
+        address: Option<Destination>,
+    ) -> Result<Self, SshError> {
+        match (Self::open(name).await, address) {
+            (Err(SshError::UnknownName(_)), Some(address)) => Self::open(&address).await,
+            (result, _) => result,
+        }
+    }
+
+    /// Whether the host can open a TCP connection to this address.
+    pub async fn reaches(&mut self, host: &str, port: u16) -> Result<bool, SshError> {
+        let reply = self.request("test the network", &format!("reach {host} {port}"), &[]).await?;
+        Ok(reply.get("reached").is_some())
+    }
+
+    /// Copies a package to a temporary directory.
+    pub async fn upload(&mut self, package: &[u8]) -> Result<Upload, SshError> {
+        let request = format!("upload {}", package.len());
+        Ok(Upload::of(&self.request("read the package", &request, package).await?))
+    }
+
+    /// Installs the uploaded package, which restarts an enrolled agent.
+    pub async fn install_agent(&mut self) -> Result<(), SshError> {
+        self.request("install pvecm-agent", "install-agent", &[]).await.map(drop)
+    }
+
+    /// Installs corosync-qnetd from the host's repositories.
+    pub async fn install_qnetd(&mut self) -> Result<(), SshError> {
+        self.request("install corosync-qnetd", "install-qnetd", &[]).await.map(drop)
+    }
+
+    /// Passes a bootstrap file to `pvecm-agent enrol`, which restarts the agent.
+    pub async fn enrol(&mut self, bootstrap: &str) -> Result<(), SshError> {
+        let request = format!("enrol {}", bootstrap.len());
+        self.request("enrol the agent", &request, bootstrap.as_bytes()).await.map(drop)
+    }
+
+    fn spawn(destination: &Destination) -> io::Result<Self> {
+        let mut command = Command::new(if destination.is_local() { "sh" } else { "ssh" });
+        if destination.is_local() {
+            // Ctrl-C must not interrupt dpkg.
+            command.process_group(0);
+        } else {
+            command.args(OPTIONS.iter().flat_map(|&option| ["-o", option]));
+            command.args(["--", &destination.to_string(), "sh"]);
+        }
+        command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
+        let mut child = command.spawn()?;
+        let (Some(stdin), Some(stdout), Some(stderr)) =
+            (child.stdin.take(), child.stdout.take(), child.stderr.take())
+        else {
+            return Err(io::ErrorKind::BrokenPipe.into());
+        };
+        Ok(Self {
+            destination: destination.clone(),
+            facts: Facts::default(),
+            child,
+            stdin,
+            stdout: BufReader::new(stdout.take(MAX_OUTPUT)),
+            stderr: tokio::spawn(collect(stderr)),
+        })
+    }
+
+    async fn request(
+        &mut self,
+        action: &'static str,
+        line: &str,
+        payload: &[u8],
+    ) -> Result<Reply, SshError> {
+        let parts = [line.as_bytes(), b"\n", payload];
+        let limit = Duration::from_secs(REQUEST_MINUTES * 60);
+        let reply = timeout(limit, self.exchange(action, &parts)).await;
+        reply.unwrap_or(Err(SshError::Timeout { action, minutes: REQUEST_MINUTES }))
+    }
+
+    async fn exchange(&mut self, action: &'static str, parts: &[&[u8]]) -> Result<Reply, SshError> {
+        if let Ok(reply) = self.send_and_receive(parts).await {
+            return Ok(reply);
+        }
+        // A broken pipe only shows that the session has ended. The reason is on standard error.
+        let status = timeout(EXIT_TIMEOUT, self.child.wait()).await.ok().and_then(Result::ok);
+        let stderr = timeout(EXIT_TIMEOUT, &mut self.stderr).await.ok().and_then(Result::ok);
+        let code = status.and_then(|status| status.code());
+        Err(SshError::of_exit(self.destination.clone(), action, code, &stderr.unwrap_or_default()))
+    }
+
+    async fn send_and_receive(&mut self, parts: &[&[u8]]) -> io::Result<Reply> {
+        for part in parts {
+            self.stdin.write_all(part).await?;
+        }
+        let (mut reply, mut line) = (Reply::default(), Vec::new());
+        while self.stdout.read_until(b'\n', &mut line).await? > 0 {
+            // Other lines come from the start-up files of root's shell.
+            match String::from_utf8_lossy(&line).trim_end().strip_prefix("pvecm: ") {
+                Some("done") => return Ok(reply),
+                Some(entry) => {
+                    let (key, value) = entry.split_once(' ').unwrap_or((entry, ""));
+                    reply.0.insert(key.to_owned(), value.to_owned());
+                }
+                None => {}
+            }
+            line.clear();
+        }
+        Err(io::ErrorKind::UnexpectedEof.into())
+    }
+}
+
+async fn collect(stderr: ChildStderr) -> String {
+    let mut bytes = Vec::new();
+    // After a read error, the output so far is still the best explanation.
+    let _ = stderr.take(MAX_OUTPUT).read_to_end(&mut bytes).await;
+    String::from_utf8_lossy(&bytes).into_owned()
+}
