@@ -143,7 +143,7 @@ fn real_and_simulated_reloads_agree() -> Result<()> {
     let mut differences = Vec::new();
     for (number, (name, edits)) in (1..).map(|case| 10 * case).zip(CASES) {
         let (old, new) = (version(BASE, number + 1), version(&edited(edits)?, number + 2));
-        let simulated = reload(&addresses(), (&old, &new));
+        let simulated = reload(&addresses(), &old, &new);
         // Only a second reload of the same file derives the ping times from the current token
         // timeout.
         for text in [version(BASE, number), old.clone(), old] {

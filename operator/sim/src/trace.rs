@@ -18,7 +18,9 @@ impl Trace {
     /// Records a step. Its time, label and host enter the hash, but its details do not.
     pub fn note(
         &mut self,
-        (now, what, at): (u64, &'static str, u64),
+        now: u64,
+        what: &'static str,
+        at: u64,
         details: impl FnOnce() -> String,
     ) {
         self.steps += 1;

@@ -66,13 +66,13 @@ fn start(shared: &Shared, at: usize, key: &[u8]) {
     });
     let port = Port::new(shared.clone(), at, pid);
     let inputs = Inputs::new(events, updates, token_expiry);
-    let work = run(port, (name.clone(), key.to_vec()), inputs, status_in);
+    let work = run(port, name.clone(), key.to_vec(), inputs, status_in);
     let (stored_in, stored) = watch::channel(false);
     let tasks = [
-        tokio::spawn(supervise(shared.clone(), (at, pid), work)),
-        tokio::spawn(publish(shared.clone(), (name.clone(), at), status, stored_in)),
-        tokio::spawn(listen(shared.clone(), name.clone(), (at, updates_in))),
-        tokio::spawn(heartbeat(shared.clone(), (name, at), stored)),
+        tokio::spawn(supervise(shared.clone(), at, pid, work)),
+        tokio::spawn(publish(shared.clone(), name.clone(), at, status, stored_in)),
+        tokio::spawn(listen(shared.clone(), name.clone(), at, updates_in)),
+        tokio::spawn(heartbeat(shared.clone(), name, at, stored)),
     ];
     shared.with(|world| {
         if let Some(agent) = &mut world.hosts[at].agent {
@@ -85,7 +85,8 @@ fn start(shared: &Shared, at: usize, key: &[u8]) {
 
 async fn run(
     port: Port,
-    (name, key): (String, Vec<u8>),
+    name: String,
+    key: Vec<u8>,
     inputs: Inputs,
     status: watch::Sender<Option<PveHostStatus>>,
 ) -> anyhow::Result<()> {
@@ -100,7 +101,8 @@ async fn run(
 /// Runs the agent. Invariant: it exits only when it is killed.
 async fn supervise(
     shared: Shared,
-    (at, pid): (usize, u64),
+    at: usize,
+    pid: u64,
     work: impl Future<Output = anyhow::Result<()>> + Send + 'static,
 ) {
     let ended = tokio::spawn(work);
@@ -136,12 +138,13 @@ pub(crate) fn draw_request(world: &mut World, at: usize) -> (u64, bool) {
 /// Sends the newest status after each update, and signals whether the API server has stored it.
 async fn publish(
     shared: Shared,
-    (name, at): (String, usize),
+    name: String,
+    at: usize,
     mut status: watch::Receiver<Option<PveHostStatus>>,
     stored: watch::Sender<bool>,
 ) {
     while status.changed().await.is_ok() {
-        while !send(&shared, &name, (at, &mut status)).await {
+        while !send(&shared, &name, at, &mut status).await {
             stored.send_replace(false);
         }
         stored.send_replace(true);
@@ -152,7 +155,8 @@ async fn publish(
 async fn send(
     shared: &Shared,
     name: &str,
-    (at, status): (usize, &mut watch::Receiver<Option<PveHostStatus>>),
+    at: usize,
+    status: &mut watch::Receiver<Option<PveHostStatus>>,
 ) -> bool {
     let body = json!({"status": *status.borrow_and_update()});
     let (wait, arrives) = shared.with(|world| draw_request(world, at));
@@ -176,7 +180,8 @@ async fn send(
 async fn listen(
     shared: Shared,
     name: String,
-    (at, updates): (usize, mpsc::UnboundedSender<ApiUpdate>),
+    at: usize,
+    updates: mpsc::UnboundedSender<ApiUpdate>,
 ) {
     let notifier = shared.with(|world| world.api.notifier(Watch::Host(name.clone())));
     let (mut host_known, mut changes_known): (_, Option<Changes>) = (None, None);
@@ -212,7 +217,7 @@ fn are_same(known: &Changes, now: &Changes) -> bool {
 type Changes = BTreeMap<String, Arc<PveChange>>;
 
 /// Renews the host's Lease, but only while the API server has the host's latest status.
-async fn heartbeat(shared: Shared, (name, at): (String, usize), mut stored: watch::Receiver<bool>) {
+async fn heartbeat(shared: Shared, name: String, at: usize, mut stored: watch::Receiver<bool>) {
     while stored.wait_for(|stored| *stored).await.is_ok() {
         let (wait, arrives) = shared.with(|world| draw_request(world, at));
         tokio::time::sleep(Duration::from_millis(wait)).await;

@@ -24,13 +24,13 @@ pub async fn keep_running(shared: Shared) {
     loop {
         booted.notified().await;
         for (at, pid) in shared.with(|world| std::mem::take(&mut world.pending_boot_checks.0)) {
-            tokio::spawn(run(shared.clone(), (at, pid)));
+            tokio::spawn(run(shared.clone(), at, pid));
         }
     }
 }
 
 /// Runs the boot check and then starts corosync, even if the check was killed (ADR 0009).
-async fn run(shared: Shared, (at, pid): (usize, u64)) {
+async fn run(shared: Shared, at: usize, pid: u64) {
     let (boot, own) = shared.with(|world| (world.hosts[at].boot, world.newest_copy(at)));
     let port = Port::new(shared.clone(), at, pid).for_boot_check();
     let world = shared.clone();
@@ -74,7 +74,7 @@ async fn run(shared: Shared, (at, pid): (usize, u64)) {
 }
 
 /// Repeats the boot check on a running host, at the agent's request.
-pub async fn ask_again(shared: Shared, (port, at): (Port, usize)) -> Result<(), String> {
+pub async fn ask_again(shared: Shared, port: Port, at: usize) -> Result<(), String> {
     let (world, port) = (shared.clone(), port.for_boot_check());
     let pass = boot_check::pass(&port.host(), &port, |peers| ask_peers(world, at, peers)).await;
     let outcome = pass.map_err(|error| format!("{error:#}"))?;

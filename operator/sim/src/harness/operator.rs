@@ -6,11 +6,12 @@ use std::fmt::Debug;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::FutureExt as _;
 use k8s_openapi::api::coordination::v1::Lease;
 use kube::Client;
 use kube::runtime::events::Reporter;
 use kube::runtime::watcher::Event;
-use pvecm_operator::cache::{ClusterKey, Intake, Notifiers, intakes};
+use pvecm_operator::cache::{Intake, Notifiers, intakes};
 use pvecm_operator::client::MANAGER;
 use pvecm_operator::context::Context;
 use pvecm_operator::heartbeat::Heartbeats;
@@ -102,20 +103,17 @@ fn start(shared: &Shared, index: usize) {
     let own = (client, leadership.clone());
     let context = Context::new(own, (reporter, time), stores, (beats, clusters));
     let (of_clusters, of_hosts) = (context.clone(), context.clone());
-    let own = || (shared.clone(), index);
-    let reconciles = reconcile_clusters(own(), cluster_queue, of_clusters);
-    let of = |part: &'static str| (shared.clone(), index, part);
+    let reconcile_cluster = move |key| cluster_controller::reconcile(key, of_clusters.clone());
+    let reconcile_host = move |key| host_controller::pass(key, of_hosts.clone());
     let tasks = [
-        spawn(of("lease"), async move { claim.keep(std::future::pending()).await }),
-        spawn(of("watches"), feed(shared.clone(), intakes)),
-        spawn(of("silence"), host_controller::mark_unreachable(notifiers.clone())),
-        spawn(of("start over"), start_over(leadership, notifiers, context)),
-        spawn(of("clusters"), reconciles),
-        spawn(
-            of("hosts"),
-            serve(own(), host_queue, move |key| host_controller::pass(key, of_hosts.clone())),
-        ),
+        ("lease", async move { claim.keep(std::future::pending()).await }.boxed()),
+        ("watches", feed(shared.clone(), intakes).boxed()),
+        ("silence", host_controller::mark_unreachable(notifiers.clone()).boxed()),
+        ("start over", start_over(leadership, notifiers, context).boxed()),
+        ("clusters", serve(shared.clone(), index, cluster_queue, reconcile_cluster).boxed()),
+        ("hosts", serve(shared.clone(), index, host_queue, reconcile_host).boxed()),
     ];
+    let tasks = tasks.map(|(part, work)| spawn(shared.clone(), index, part, work));
     shared.with(|world| {
         if let Some(process) = &mut world.operators[index] {
             process.tasks = tasks.into();
@@ -125,7 +123,9 @@ fn start(shared: &Shared, index: usize) {
 
 /// Spawns one of the operator's tasks. A panic in it fails the run.
 fn spawn(
-    (shared, index, part): (Shared, usize, &'static str),
+    shared: Shared,
+    index: usize,
+    part: &'static str,
     work: impl Future<Output = ()> + Send + 'static,
 ) -> AbortHandle {
     let task = tokio::spawn(work);
@@ -139,12 +139,8 @@ fn spawn(
     handle
 }
 
-async fn reconcile_clusters(of: (Shared, usize), queue: Queue<ClusterKey>, context: Arc<Context>) {
-    serve(of, queue, move |key| cluster_controller::reconcile(key, context.clone())).await;
-}
-
 /// Runs reconciles sequentially. Objects that are due run in the order of their names.
-async fn serve<K, W, F>((shared, index): (Shared, usize), mut queue: Queue<K>, work: W)
+async fn serve<K, W, F>(shared: Shared, index: usize, mut queue: Queue<K>, work: W)
 where
     K: Ord + Clone + Debug + std::hash::Hash + std::fmt::Display + Send + Unpin + 'static,
     W: Fn(K) -> F,
@@ -201,7 +197,7 @@ async fn feed(shared: Shared, mut intakes: Vec<Intake>) {
             list(&shared, intake, changed);
         } else {
             for (kind, name) in changed {
-                pass_on(&shared, intake, (kind, name));
+                pass_on(&shared, intake, kind, name);
             }
         }
         notifier.notified().await;
@@ -234,7 +230,7 @@ fn list(shared: &Shared, intake: &mut Intake, changed: Vec<(Kind, String)>) {
     intake.changes.take(Event::InitDone);
 }
 
-fn pass_on(shared: &Shared, intake: &mut Intake, (kind, name): (Kind, String)) {
+fn pass_on(shared: &Shared, intake: &mut Intake, kind: Kind, name: String) {
     match shared.with(|world| world.api.typed(kind, &name)) {
         Some(Typed::Cluster(cluster)) => intake.clusters.take(Event::Apply((*cluster).clone())),
         Some(Typed::Host(host)) => intake.hosts.take(Event::Apply((*host).clone())),

@@ -82,8 +82,10 @@ impl Checks {
     pub fn written(
         &mut self,
         at: usize,
-        (bytes, parsed): (&[u8], &Parsed),
-        (place, over): (&str, u64),
+        bytes: &[u8],
+        parsed: &Parsed,
+        place: &str,
+        over: u64,
     ) -> Result<(), String> {
         self.host_wrote(at);
         let digest = Digest::of(bytes);
@@ -146,7 +148,7 @@ impl Checks {
 
     /// Invariant: a host never changes its outcome of a stage. If `together` is set, all hosts also
     /// have the same outcome.
-    pub fn outcome(&mut self, at: usize, stage: &StageOf, (confirmed, together): (bool, bool)) {
+    pub fn outcome(&mut self, at: usize, stage: &StageOf, confirmed: bool, together: bool) {
         let outcomes = self.outcomes.entry(stage.clone()).or_default();
         if outcomes.insert(at, confirmed).is_some_and(|before| before != confirmed) {
             return self.fail(format!("n{} changed its outcome of stage {stage:?}", at + 1));

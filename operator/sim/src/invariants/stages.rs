@@ -253,7 +253,7 @@ impl World {
         let stage = (attempt.change.0, attempt.stage);
         let text =
             memmem::find(now, b"\"config\":").and_then(|at| value_after(&now[at..], "\"digest\":"));
-        if let Err(why) = self.check_phase(at, (stage, text), &phase) {
+        if let Err(why) = self.check_phase(at, stage, text, &phase) {
             self.broken(format!("{stage:?} on n{}: {why}", at + 1));
         }
     }
@@ -261,7 +261,8 @@ impl World {
     fn check_phase(
         &mut self,
         at: usize,
-        (key, text): (StageKey, Option<Digest>),
+        key: StageKey,
+        text: Option<Digest>,
         phase: &Phase,
     ) -> Result<(), String> {
         let is_it = |(of, stage): &(StageKey, &mut KnownStage)| *of == key && stage.digest == text;

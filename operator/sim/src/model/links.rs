@@ -46,14 +46,14 @@ impl World {
                 && peer.addresses.get(link) == itself.addresses.get(link);
             if agree {
                 let far = &itself.addresses[link];
-                shared.push((link.get(), self.carries((a, address), (b, far))));
+                shared.push((link.get(), self.carries(a, address, b, far)));
             }
         }
         shared
     }
 
     /// Whether packets between two addresses arrive and can be decrypted.
-    fn carries(&self, (a, near): (usize, &str), (b, far): (usize, &str)) -> bool {
+    fn carries(&self, a: usize, near: &str, b: usize, far: &str) -> bool {
         let networks = (self.hosts[a].network_of(near), self.hosts[b].network_of(far));
         let (Some(one), Some(other)) = networks else { return false };
         let keys = |at: usize| {

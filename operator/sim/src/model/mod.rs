@@ -224,7 +224,7 @@ impl World {
         let now = self.now();
         let (known, count) = self.moment;
         self.moment = (now, if known == now { count + 1 } else { 0 });
-        self.trace.note((now, what, at as u64), details);
+        self.trace.note(now, what, at as u64, details);
     }
 
     /// Whether a task is in a busy loop, which would stop the virtual clock forever.

@@ -16,7 +16,7 @@ impl Network {
     }
 
     /// Connects or disconnects two hosts on a network.
-    pub fn set(&mut self, network: u8, (a, b): (usize, usize), connected: bool) {
+    pub fn set(&mut self, network: u8, a: usize, b: usize, connected: bool) {
         let pair = (network, a.min(b), a.max(b));
         if connected {
             self.cut.remove(&pair);

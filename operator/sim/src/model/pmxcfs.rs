@@ -178,9 +178,9 @@ impl World {
             // A host that has just joined the ring catches up before it applies the write.
             self.hosts[other].db.guests = self.hosts[at].db.guests.clone();
             if everywhere && other != at && self.hosts[other].lags {
-                self.arrive_late(other, (version, conf.cloned()));
+                self.arrive_late(other, version, conf.cloned());
             } else {
-                self.arrive(other, (version, conf.cloned()));
+                self.arrive(other, version, conf.cloned());
             }
         }
         everywhere && conf.is_some()
@@ -203,7 +203,7 @@ impl World {
         Ok(())
     }
 
-    fn arrive(&mut self, at: usize, (version, conf): (u64, Option<Vec<u8>>)) {
+    fn arrive(&mut self, at: usize, version: u64, conf: Option<Vec<u8>>) {
         let db = &mut self.hosts[at].db;
         if db.version < version {
             (db.version, db.conf) = (version, conf);
@@ -215,14 +215,14 @@ impl World {
 
     /// Delays a write, as if pmxcfs had stalled. The disk is updated only after the reload
     /// (facts/pmxcfs.md 2).
-    fn arrive_late(&mut self, at: usize, write: (u64, Option<Vec<u8>>)) {
+    fn arrive_late(&mut self, at: usize, version: u64, conf: Option<Vec<u8>>) {
         self.disturb("a write arrives late", at);
         self.hosts[at].behind += 1;
         let wait = self.rng.between(300, 4_000);
         self.later(wait, move |world| {
             world.hosts[at].behind -= 1;
             if world.hosts[at].mode == Mode::Cluster {
-                world.arrive(at, write);
+                world.arrive(at, version, conf);
                 world.notify(at);
             }
         });
@@ -310,10 +310,10 @@ impl World {
         let replicas = self.replicas(at);
         let databases = replicas.iter().map(|other| &self.hosts[*other].db);
         let Some(newest) = databases.max_by_key(|db| db.version) else { return };
-        let write = (newest.version, newest.conf.clone());
+        let (version, conf) = (newest.version, newest.conf.clone());
         for other in replicas {
             if self.hosts[other].behind > 0 {
-                self.arrive(other, write.clone());
+                self.arrive(other, version, conf.clone());
             }
         }
     }

@@ -181,7 +181,7 @@ impl World {
             0 => self.power_cut(witness),
             1 => self.set_qnetd(witness, false),
             _ => {
-                self.network.set(NETWORK, (node, witness), false);
+                self.network.set(NETWORK, node, witness, false);
                 self.update_device_vote();
             }
         }

@@ -91,7 +91,7 @@ impl World {
         {
             let digest = applied["changeDigest"].as_str().unwrap_or_default().to_owned();
             let together = self.stages.is_together(key);
-            self.checks.outcome(at, &(change, digest, stage), (confirmed, together));
+            self.checks.outcome(at, &(change, digest, stage), confirmed, together);
         }
     }
 

@@ -25,7 +25,7 @@ impl World {
             return self.checks.host_wrote(at);
         }
         let over = self.version_over(at);
-        if let Err(why) = self.checks.written(at, (bytes, &parsed), (place, over)) {
+        if let Err(why) = self.checks.written(at, bytes, &parsed, place, over) {
             self.broken(why);
         }
         self.watch_tombstones(bytes);
@@ -98,7 +98,7 @@ impl World {
                     continue;
                 }
                 let stays = new.links().into_iter().any(|link| {
-                    let same = self.same_addresses(*a, *b, (link, new));
+                    let same = self.same_addresses(*a, *b, link, new);
                     same && self.link(*a, *b, link.get()).is_some_and(|l| l.up && l.wanted)
                 });
                 if !stays {
@@ -122,7 +122,8 @@ impl World {
         &self,
         a: usize,
         b: usize,
-        (link, new): (pvecm_core::ids::LinkNumber, &Config),
+        link: pvecm_core::ids::LinkNumber,
+        new: &Config,
     ) -> bool {
         [a, b].into_iter().all(|at| {
             let Some(daemon) = &self.hosts[at].daemon else { return false };

@@ -210,7 +210,7 @@ impl World {
         let job = self.jobs.swap_remove(chosen);
         let alive = self.hosts[job.host].agent.as_ref().is_some_and(|a| a.pid == job.pid);
         match job.work {
-            Work::Rename { file, back } => self.rename(job.host, job.pid, (file, back)),
+            Work::Rename { file, back } => self.rename(job.host, job.pid, file, back),
             _other if !alive => {}
             Work::Answer(event) => self.event(job.host, event),
             Work::Checks => self.run_checks(job.host),
@@ -281,7 +281,7 @@ impl World {
 
     /// Completes a rename. The result is what the agent reads back, regardless of errno. That read
     /// may fail too.
-    fn rename(&mut self, at: usize, pid: u64, (file, back): (File, bool)) {
+    fn rename(&mut self, at: usize, pid: u64, file: File, back: bool) {
         let landed = self.can_write(at) && (self.calm || !self.rng.chance(100));
         if landed {
             self.land(at, file);

@@ -107,28 +107,28 @@ pub async fn play(shared: Shared, scenario: Scenario) {
             let cut = world.rng.chance(700);
             world.cut_api(&absent, cut);
         });
-        wait(&shared, (1_000, 60_000)).await;
+        wait(&shared, 1_000, 60_000).await;
         shared.with(|world| world.cut_api(&absent, false));
     }
     die(&shared, &absent).await;
     let earliest_boot = tokio::time::Instant::now() + MIN_DOWNTIME;
     if !too_early {
-        wait(&shared, (0, 30_000)).await;
+        wait(&shared, 0, 30_000).await;
         declare(&shared, &absent, Some(dead));
     }
-    run_without(&shared, (scenario, &absent)).await;
+    run_without(&shared, scenario, &absent).await;
     tokio::time::sleep_until(earliest_boot).await;
-    come_back(&shared, (scenario, &absent)).await;
+    come_back(&shared, scenario, &absent).await;
 }
 
 /// Powers the hosts off, either at once or during the first change.
 async fn die(shared: &Shared, absent: &[usize]) {
     if shared.with(|world| world.rng.chance(500)) {
-        wait(shared, (500, 12_000)).await;
+        wait(shared, 500, 12_000).await;
     }
     for at in absent {
         shared.with(|world| world.power_off(*at));
-        wait(shared, (0, 800)).await;
+        wait(shared, 0, 800).await;
     }
 }
 
@@ -139,14 +139,14 @@ fn declare(shared: &Shared, absent: &[usize], dead: Option<bool>) {
 }
 
 /// Sleeps for a random number of milliseconds in a range.
-pub async fn wait(shared: &Shared, (from, to): (u64, u64)) {
+pub async fn wait(shared: &Shared, from: u64, to: u64) {
     let millis = shared.with(|world| world.rng.between(from, to));
     tokio::time::sleep(Duration::from_millis(millis)).await;
 }
 
 /// Lets the cluster run without the absent hosts, usually for long enough to finish a change. If
 /// quorum is lost, the administrator approves its recovery.
-async fn run_without(shared: &Shared, (scenario, absent): (Scenario, &[usize])) {
+async fn run_without(shared: &Shared, scenario: Scenario, absent: &[usize]) {
     const POLL_MS: u64 = 3_000;
     let most = shared.with(|world| {
         let in_the_middle = world.rng.chance(250);
@@ -165,7 +165,7 @@ async fn run_without(shared: &Shared, (scenario, absent): (Scenario, &[usize])) 
         if changes_mind {
             // This may fall between two stages of the quorum recovery, which must then restore the
             // expected votes that it lowered.
-            wait(shared, (60, 600)).await;
+            wait(shared, 60, 600).await;
             return declare(shared, absent, None);
         }
         if is_over {
@@ -177,7 +177,7 @@ async fn run_without(shared: &Shared, (scenario, absent): (Scenario, &[usize])) 
 
 /// Powers the hosts on, before or after the administrator stops declaring them absent. Some dead
 /// hosts stay off, whichever stage the cluster was in when they died.
-async fn come_back(shared: &Shared, (scenario, absent): (Scenario, &[usize])) {
+async fn come_back(shared: &Shared, scenario: Scenario, absent: &[usize]) {
     let (first, permanently) = shared.with(|world| {
         let are_dead = absent.iter().all(|at| world.is_permanently_dead(*at));
         let (first, may_stay_off) = (world.rng.chance(200), scenario != Scenario::Away && are_dead);
@@ -193,7 +193,7 @@ async fn come_back(shared: &Shared, (scenario, absent): (Scenario, &[usize])) {
     }
     if first {
         declare(shared, absent, None);
-        wait(shared, (0, 20_000)).await;
+        wait(shared, 0, 20_000).await;
     }
     reachable(shared, absent).await;
     let again = shared.with(|world| {
@@ -204,12 +204,12 @@ async fn come_back(shared: &Shared, (scenario, absent): (Scenario, &[usize])) {
     });
     for at in absent {
         shared.with(|world| world.power_on(*at));
-        wait(shared, (0, 300)).await;
+        wait(shared, 0, 300).await;
     }
     if again {
         boot_again(shared, absent).await;
     }
-    wait(shared, (6_000, 40_000)).await;
+    wait(shared, 6_000, 40_000).await;
     shared.with(|world| {
         // This approval comes too late, because the hosts are reachable again.
         if scenario == Scenario::Recovery && world.rates.hosts == 0 {
@@ -240,7 +240,7 @@ async fn boot_again(shared: &Shared, absent: &[usize]) {
         for at in absent {
             shared.with(|world| world.power_on(*at));
         }
-        wait(shared, (BOOT_CHECK_MS, 3 * BOOT_CHECK_MS)).await;
+        wait(shared, BOOT_CHECK_MS, 3 * BOOT_CHECK_MS).await;
     }
     shared.with(|world| {
         world.network.reconnect_all();
@@ -344,7 +344,7 @@ impl World {
         let others = (0..self.hosts.len()).filter(|other| !absent.contains(other));
         for (other, at) in others.flat_map(|other| absent.iter().map(move |at| (other, *at))) {
             for network in self.hosts[at].addresses.keys() {
-                self.network.set(*network, (other, at), false);
+                self.network.set(*network, other, at, false);
             }
         }
         self.disturb("machines cut off", absent.first().copied().unwrap_or(0));
@@ -426,7 +426,7 @@ mod tests {
                     world.hosts[at].declaration = Some(Declaration { dead: true, until: None });
                 }
             });
-            come_back(&shared, (Scenario::Recovery, &[0, 1])).await;
+            come_back(&shared, Scenario::Recovery, &[0, 1]).await;
             shared.with(|world| world.hosts[0].off)
         })
     }

@@ -101,7 +101,7 @@ impl World {
         let at = self.feature_rng.index(self.hosts.len());
         for network in self.hosts[at].addresses.keys() {
             for other in (0..self.hosts.len()).filter(|other| *other != at) {
-                self.network.set(*network, (at, other), false);
+                self.network.set(*network, at, other, false);
             }
         }
         self.disturb("host cut off", at);

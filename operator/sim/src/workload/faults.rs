@@ -140,7 +140,7 @@ impl World {
         }
         let networks: Vec<u8> = self.hosts[a].addresses.keys().copied().collect();
         if let Some(network) = self.rng.pick(&networks).copied() {
-            self.network.set(network, (a, b), false);
+            self.network.set(network, a, b, false);
             self.disturb("link cut", a);
             self.settle();
         }
@@ -153,7 +153,7 @@ impl World {
         for (index, network) in networks.into_iter().enumerate() {
             for other in 0..self.hosts.len() {
                 if other != at && (!only_one || index == chosen) {
-                    self.network.set(network, (at, other), false);
+                    self.network.set(network, at, other, false);
                 }
             }
         }

@@ -18,7 +18,7 @@ pub const STORAGE: &str = "backup";
 /// Deletes the PveCluster, and approves the separation of one host after another.
 pub async fn dissolve(shared: Shared) {
     const POLL_MS: u64 = 2_000;
-    wait(&shared, (0, 60_000)).await;
+    wait(&shared, 0, 60_000).await;
     // Wait for the operator's finalizer. Without it the object is deleted at once, and the cluster
     // is not dissolved.
     for _ in 0..60 {

@@ -7,7 +7,7 @@ use std::net::IpAddr;
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use pvecm_agent::ports::{ConfLock, DatacenterFile, HostError, LogEntry, NodeFiles, Pmxcfs};
-use pvecm_core::change::Tombstone;
+use pvecm_core::change::{Departure, Tombstone};
 use pvecm_core::ids::NodeName;
 use pvecm_core::node_settings::SettingKind;
 use pvecm_core::references::ReferenceKind;
@@ -110,7 +110,7 @@ impl NodeFiles for Port {
     }
     fn sweep(&self, gone: &Tombstone, _: &[RootKey]) -> io::Result<()> {
         let name = gone.name.to_string();
-        let may = if gone.keeps_key.is_some() {
+        let may = if gone.departure().is_dead() {
             RemovedNodeAccess::Asks
         } else {
             RemovedNodeAccess::Unknown
@@ -119,7 +119,8 @@ impl NodeFiles for Port {
             let place = world.hosts.iter().position(|host| host.name == name);
             world.edit_db(self.at, |db| {
                 db.removed_nodes.insert(name.clone(), may);
-                db.guests.retain(|_, at| Some(*at) != place || !gone.lives_alone);
+                db.guests
+                    .retain(|_, at| Some(*at) != place || gone.departure() != Departure::Separated);
             })
         })
     }

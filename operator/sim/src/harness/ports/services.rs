@@ -14,8 +14,7 @@ impl Services for Port {
     fn start(&self, unit: Unit) -> BoxFuture<'_, Result<(), HostError>> {
         let (shared, at) = (self.shared.clone(), self.at);
         if unit == Unit::Gate {
-            return self
-                .detached(boot_check::ask_again(shared, (self.clone(), at)).map_err(failure));
+            return self.detached(boot_check::ask_again(shared, self.clone(), at).map_err(failure));
         }
         self.detached(async move {
             let pause = shared.with(|world| world.rng.between(300, 900));

@@ -172,7 +172,7 @@ impl Server {
 
     /// Returns an object as its Rust type.
     pub fn typed(&mut self, kind: Kind, name: &str) -> Option<Typed> {
-        Some(self.get_mut((kind, name)).ok()?.typed(kind))
+        Some(self.get_mut(kind, name).ok()?.typed(kind))
     }
 
     /// Returns a PveHost.
@@ -212,10 +212,10 @@ impl Server {
             typed: None,
         };
         object.merge(self.version);
-        Ok(self.put((kind, name), object))
+        Ok(self.put(kind, name, object))
     }
 
-    fn put(&mut self, (kind, name): (Kind, &str), object: Object) -> Document {
+    fn put(&mut self, kind: Kind, name: &str, object: Object) -> Document {
         let value = object.value.clone();
         self.objects.insert((kind, name.to_owned()), object);
         self.moved(kind, name);
@@ -252,31 +252,27 @@ impl Server {
             known.parts.iter().map(|(part, fields)| (part, &**fields)).collect();
         let old = parts.insert(&own, &write.body).unwrap_or(&Value::Null);
         let parts: Vec<&Value> = parts.into_values().collect();
-        let edits = rules::edits(&known.value, (old, &write.body), &parts);
+        let edits = rules::edits(&known.value, old, &write.body, &parts);
         let allowed = edits.iter().try_for_each(|edit| edit.check(kind, &known.value));
         self.count(kind);
         allowed.map_err(Refusal::Invalid)?;
-        let object = self.get_mut(write.key)?;
+        let object = self.get_mut(kind, name)?;
         object.parts.insert(own, Arc::new(write.body));
         if edits.is_empty() {
             return Ok(object.value.clone());
         }
-        self.replace(write.key, edits)
+        self.replace(kind, name, edits)
     }
 
-    fn get_mut(&mut self, (kind, name): (Kind, &str)) -> Result<&mut Object, Refusal> {
+    fn get_mut(&mut self, kind: Kind, name: &str) -> Result<&mut Object, Refusal> {
         self.objects.get_mut(&(kind, name.to_owned())).ok_or(Refusal::NotFound)
     }
 
     /// Stores the next version of an object.
-    fn replace(
-        &mut self,
-        (kind, name): (Kind, &str),
-        edits: Vec<Edit>,
-    ) -> Result<Document, Refusal> {
+    fn replace(&mut self, kind: Kind, name: &str, edits: Vec<Edit>) -> Result<Document, Refusal> {
         self.version += 1;
         let version = self.version;
-        let object = self.get_mut((kind, name))?;
+        let object = self.get_mut(kind, name)?;
         object.generation += u64::from(edits.iter().any(|edit| edit.section == "spec"));
         for edit in edits {
             edit.make(object.value.edit());
@@ -293,12 +289,12 @@ impl Server {
 
     /// Deletes an object, or marks it as deleted if it has finalizers.
     pub fn delete(&mut self, kind: Kind, name: &str) -> Result<Document, Refusal> {
-        let object = self.get_mut((kind, name))?;
+        let object = self.get_mut(kind, name)?;
         let (value, was_deleted) =
             (object.value.clone(), std::mem::replace(&mut object.deleted, true));
         self.count(kind);
         if has_finalizers(&value) {
-            return if was_deleted { Ok(value) } else { self.replace((kind, name), Vec::new()) };
+            return if was_deleted { Ok(value) } else { self.replace(kind, name, Vec::new()) };
         }
         self.version += 1;
         self.remove(kind, name);
@@ -350,7 +346,7 @@ impl Server {
             let by_users = fields.filter(|((manager, _), _)| manager == "user");
             object.parts.extend(by_users.map(|(part, fields)| (part.clone(), fields.clone())));
             object.merge(self.version);
-            self.put((*kind, name), object);
+            self.put(*kind, name, object);
         }
     }
 

@@ -35,7 +35,7 @@ pub(super) struct Edit {
 
 /// Returns the edits that result from replacing one manager's part. `parts` already contains the
 /// new part.
-pub(super) fn edits(object: &Value, (old, new): (&Value, &Value), parts: &[&Value]) -> Vec<Edit> {
+pub(super) fn edits(object: &Value, old: &Value, new: &Value, parts: &[&Value]) -> Vec<Edit> {
     let mut edits = Vec::new();
     for section in ["metadata", "spec", "status"] {
         for key in differing(&old[section], &new[section]) {
