@@ -43,10 +43,11 @@ pub fn put(host: &Host<'_>, package: &Path) -> Result<()> {
 pub fn install_previous(
     supervisor: &Supervisor,
     control_plane: &ControlPlane<'_>,
-    (host, previous): (&Host<'_>, &Previous),
+    host: &Host<'_>,
+    previous: &Previous,
 ) -> Result<()> {
     put(host, &previous.package())?;
-    let bootstrap = enrol_with(&previous.plugin(), supervisor, control_plane, (host, &[]))?;
+    let bootstrap = enrol_with(&previous.plugin(), supervisor, control_plane, host, &[])?;
     host.write_file("/etc/pvecm-agent/bootstrap.yaml", bootstrap.as_bytes(), 0o600)?;
     host.run(&["systemctl", "start", "pvecm-agent"]).map(|_| ())
 }
@@ -59,14 +60,15 @@ pub fn enrol(
     host: &Host<'_>,
     extra_args: &[&str],
 ) -> Result<String> {
-    enrol_with(&binaries::find("kubectl-pvecm")?, supervisor, control_plane, (host, extra_args))
+    enrol_with(&binaries::find("kubectl-pvecm")?, supervisor, control_plane, host, extra_args)
 }
 
 fn enrol_with(
     program: &Path,
     supervisor: &Supervisor,
     control_plane: &ControlPlane<'_>,
-    (host, extra_args): (&Host<'_>, &[&str]),
+    host: &Host<'_>,
+    extra_args: &[&str],
 ) -> Result<String> {
     let name = host.name();
     let mut plugin = Command::new("nsenter");

@@ -262,7 +262,7 @@ impl Lab {
     pub fn install_previous_agents(&self, previous: &Previous) -> Result<()> {
         let control_plane = self.control_plane()?;
         self.on_every_host(|host| {
-            agents::install_previous(&self.supervisor, &control_plane, (host, previous))
+            agents::install_previous(&self.supervisor, &control_plane, host, previous)
         })
     }
 

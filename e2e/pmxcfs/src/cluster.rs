@@ -214,8 +214,7 @@ impl Cfs {
     fn deliver(&self, state: &mut State, from: Member, message: Message) -> Option<Message> {
         let link = state.link.as_mut()?;
         match message {
-            Message::State { view, standing } => match link.merge.standing(from, (&view, standing))
-            {
+            Message::State { view, standing } => match link.merge.standing(from, &view, standing) {
                 Next::Wait => None,
                 Next::Synced => {
                     self.commit(state);

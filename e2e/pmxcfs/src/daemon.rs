@@ -137,7 +137,8 @@ fn exit_on_signal(signals: SigSet, dir: &Path, pid_file: &PidFile) {
 pub fn serve(
     session: Session<Adapter>,
     signals: SigSet,
-    (dir, pid_file): (&Path, &PidFile),
+    dir: &Path,
+    pid_file: &PidFile,
 ) -> Result<()> {
     let (pid_file_copy, dir) = (pid_file.clone(), dir.to_owned());
     thread::spawn(move || exit_on_signal(signals, &dir, &pid_file_copy));

@@ -77,7 +77,7 @@ impl Merge {
     /// Records a member's state, unless it belongs to another membership. A second state from the
     /// same member reopens the merge, because corosync may deliver messages that were queued for an
     /// earlier membership with the same members.
-    pub fn standing(&mut self, from: Member, (view, standing): (&[Member], Standing)) -> Next {
+    pub fn standing(&mut self, from: Member, view: &[Member], standing: Standing) -> Next {
         if !self.view.contains(&from) || self.view != view.iter().copied().collect() {
             return Next::Wait;
         }
@@ -129,26 +129,26 @@ mod tests {
     #[test]
     fn the_highest_version_leads_and_then_the_newest_time() {
         let mut merge = pair();
-        assert_eq!(merge.standing(N1, (&[N1, N2], standing(5, 9))), Next::Wait);
-        assert_eq!(merge.standing(N2, (&[N1, N2], standing(6, 1))), Next::SendTree(N2));
+        assert_eq!(merge.standing(N1, &[N1, N2], standing(5, 9)), Next::Wait);
+        assert_eq!(merge.standing(N2, &[N1, N2], standing(6, 1)), Next::SendTree(N2));
         let mut merge = pair();
-        merge.standing(N1, (&[N1, N2], standing(5, 9)));
-        assert_eq!(merge.standing(N2, (&[N1, N2], standing(5, 8))), Next::SendTree(N1));
+        merge.standing(N1, &[N1, N2], standing(5, 9));
+        assert_eq!(merge.standing(N2, &[N1, N2], standing(5, 8)), Next::SendTree(N1));
     }
 
     #[test]
     fn equal_trees_need_no_transfer() {
         let mut merge = pair();
-        merge.standing(N1, (&[N1, N2], standing(5, 9)));
-        assert_eq!(merge.standing(N2, (&[N2, N1], standing(5, 9))), Next::Synced);
+        merge.standing(N1, &[N1, N2], standing(5, 9));
+        assert_eq!(merge.standing(N2, &[N2, N1], standing(5, 9)), Next::Synced);
         assert!(merge.synced());
     }
 
     #[test]
     fn only_the_leaders_announced_tree_is_adopted() {
         let mut merge = pair();
-        merge.standing(N1, (&[N1, N2], standing(5, 9)));
-        merge.standing(N2, (&[N1, N2], standing(6, 1)));
+        merge.standing(N1, &[N1, N2], standing(5, 9));
+        merge.standing(N2, &[N1, N2], standing(6, 1));
         assert!(!merge.tree(N1, standing(5, 9).digest));
         assert!(!merge.tree(N2, 1));
         assert!(!merge.synced());
@@ -159,17 +159,17 @@ mod tests {
     #[test]
     fn a_state_for_another_membership_is_ignored() {
         let mut merge = pair();
-        merge.standing(N1, (&[N1, N2], standing(5, 9)));
-        assert_eq!(merge.standing(N2, (&[N2], standing(5, 9))), Next::Wait);
+        merge.standing(N1, &[N1, N2], standing(5, 9));
+        assert_eq!(merge.standing(N2, &[N2], standing(5, 9)), Next::Wait);
         assert!(!merge.synced());
     }
 
     #[test]
     fn a_second_state_from_a_member_reopens_the_merge() {
         let mut merge = pair();
-        merge.standing(N1, (&[N1, N2], standing(5, 9)));
-        merge.standing(N2, (&[N1, N2], standing(5, 9)));
-        assert_eq!(merge.standing(N2, (&[N1, N2], standing(7, 1))), Next::SendTree(N2));
+        merge.standing(N1, &[N1, N2], standing(5, 9));
+        merge.standing(N2, &[N1, N2], standing(5, 9));
+        assert_eq!(merge.standing(N2, &[N1, N2], standing(7, 1)), Next::SendTree(N2));
         assert!(!merge.synced());
     }
 }

@@ -134,9 +134,10 @@ impl Adapter {
     fn check_owner(
         &self,
         path: &str,
-        requested: (Option<u32>, Option<u32>, Option<u32>),
+        mode: Option<u32>,
+        uid: Option<u32>,
+        gid: Option<u32>,
     ) -> Result<(), Errno> {
-        let (mode, uid, gid) = requested;
         let fixed = if tree::is_private(path) { 0o600 } else { 0o640 };
         let allowed = mode.is_none_or(|mode| mode & 0o7777 == fixed)
             && uid.is_none_or(|uid| uid == 0)

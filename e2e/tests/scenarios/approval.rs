@@ -157,13 +157,14 @@ fn as_account(lab: &Lab, account: &Path, arguments: &[&str]) -> Result<Output> {
 
 /// Runs the plugin inside the lab's network.
 pub(crate) fn plugin(lab: &Lab, account: &Path, arguments: &[&str]) -> Result<Output> {
-    inside(lab, (&binaries::find("kubectl-pvecm")?, account), arguments)
+    inside(lab, &binaries::find("kubectl-pvecm")?, account, arguments)
 }
 
 /// Runs a binary in the lab's network with this kubeconfig.
 pub(crate) fn inside(
     lab: &Lab,
-    (program, account): (&Path, &Path),
+    program: &Path,
+    account: &Path,
     arguments: &[&str],
 ) -> Result<Output> {
     let mut command = Command::new("nsenter");

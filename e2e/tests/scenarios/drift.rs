@@ -31,17 +31,17 @@ fn reports_and_reverts_manual_edits() -> Result<()> {
     let began = now_ms();
 
     let edited = edit_through_pmxcfs(&lab, "token: 4000", "token: 3500")?;
-    shown(&events, edited, "through /etc/pve", ("totem.token", &HOSTS, Some("4000")))?;
+    shown(&events, edited, "through /etc/pve", "totem.token", &HOSTS, Some("4000"))?;
     wait_reverted(&lab, edited)?;
     ensure!(current_conf(&lab)?.contains("token: 4000"), "the token was not reverted");
 
     let edited = edit_disk(&lab, "n3", "token: 4000", "token: 3500")?;
-    shown(&events, edited, "on n3's disk", ("totem.token", &["n3"], Some("4000")))?;
+    shown(&events, edited, "on n3's disk", "totem.token", &["n3"], Some("4000"))?;
     wait_reverted(&lab, edited)?;
     current_conf(&lab)?;
 
     let edited = edit_runtime(&lab, "n2", &["totem.token", "u32", "3500"])?;
-    shown(&events, edited, "in n2's daemon", ("totem.token", &["n2"], Some("4000")))?;
+    shown(&events, edited, "in n2's daemon", "totem.token", &["n2"], Some("4000"))?;
     wait_reverted(&lab, edited)?;
     for host in HOSTS {
         let token = cmap(&lab, host, "runtime.config.totem.token")?;
@@ -73,9 +73,9 @@ fn report_mode_keeps_edits_and_correction_waits_for_a_foreign_lock() -> Result<(
     let (began, count) = (now_ms(), changes(&lab)?.len());
 
     let edited = edit_through_pmxcfs(&lab, "token: 4000", "token: 3500")?;
-    shown(&events, edited, "through /etc/pve", ("totem.token", &HOSTS, Some("4000")))?;
+    shown(&events, edited, "through /etc/pve", "totem.token", &HOSTS, Some("4000"))?;
     let edited = edit_disk(&lab, "n3", "debug: off", "debug: on")?;
-    shown(&events, edited, "on n3's disk", ("logging.debug", &["n3"], None))?;
+    shown(&events, edited, "on n3's disk", "logging.debug", &["n3"], None)?;
     wait_until(SOON, "Ready to have the reason DriftReported", || {
         let ready = condition(&lab, "Ready").map_err(|error| format!("{error:#}"))?;
         if ready.1 == "DriftReported" { Ok(()) } else { Err(format!("{ready:?}")) }
@@ -158,7 +158,9 @@ pub(crate) fn shown(
     events: &Receiver<DriftEvent>,
     edited: Instant,
     place: &str,
-    (key, hosts, spec): (&str, &[&str], Option<&str>),
+    key: &str,
+    hosts: &[&str],
+    spec: Option<&str>,
 ) -> Result<()> {
     let is_it = |row: &&Value| {
         row["key"] == key && row["hosts"] == json!(hosts) && row["spec"].as_str() == spec

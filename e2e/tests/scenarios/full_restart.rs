@@ -122,7 +122,7 @@ pub fn on_disk(lab: &Lab, host: &'static str) -> Result<String> {
 /// s (facts/corosync.md 6.1).
 pub fn one_outage(lab: &Lab, from: u64) -> Result<()> {
     let until = now_ms();
-    let gaps = HOSTS.map(|host| away(lab, host, (from, until)));
+    let gaps = HOSTS.map(|host| away(lab, host, from, until));
     let gaps: Vec<_> = gaps.into_iter().collect::<Result<_>>()?;
     let all_away = gaps.iter().map(|gap| gap.0).max() < gaps.iter().map(|gap| gap.1).min();
     ensure!(all_away, "not at the same time: {gaps:?}");

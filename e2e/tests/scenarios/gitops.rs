@@ -178,7 +178,7 @@ impl Git<'_> {
         fs::write(&file, serde_json::to_string_pretty(object)?)?;
         let file = file.to_string_lossy();
         let account = self.lab.control_plane()?.kubeconfig();
-        inside(self.lab, (&self.program, &account), &[&[verb, &*file], more].concat())
+        inside(self.lab, &self.program, &account, &[&[verb, &*file], more].concat())
     }
 
     /// Applies an object and returns the result that Flux prints.

@@ -25,13 +25,13 @@ fn adds_two_members_and_removes_two_with_one_edit_each() -> Result<()> {
     let lab = lab_of("fivefold", 5)?;
     apply(&lab, &of(&["n1", "n2", "n3"]))?;
     wait_ready(&lab, LONG)?;
-    let (began, seen) = edit(&lab, &["n1", "n2", "n3", "n4", "n5"], ("n2", 2))?;
+    let (began, seen) = edit(&lab, &["n1", "n2", "n3", "n4", "n5"], "n2", 2)?;
     follows(&seen, &[(3, 3), (4, 3), (4, 4), (5, 4), (5, 5)])?;
     for host in ["n1", "n2", "n3"] {
         undisturbed_but_for(&lab, host, began, &[&[1, 2, 3, 4], &[1, 2, 3, 4, 5]])?;
     }
     // This also removes n1, which has the lowest node ID and therefore writes corosync.conf.
-    let (began, seen) = edit(&lab, &["n2", "n3", "n4"], ("n2", 2))?;
+    let (began, seen) = edit(&lab, &["n2", "n3", "n4"], "n2", 2)?;
     follows(&seen, &[(5, 5), (5, 4), (4, 4), (4, 3), (3, 3)])?;
     for host in ["n2", "n3", "n4"] {
         undisturbed_but_for(&lab, host, began, &[&[1, 2, 3, 4], &[2, 3, 4]])?;
@@ -43,7 +43,7 @@ fn adds_two_members_and_removes_two_with_one_edit_each() -> Result<()> {
     let nodes = lab.host("n2")?.run(&["ls", "/etc/pve/nodes"])?;
     ensure!(nodes.split_whitespace().eq(["n2", "n3", "n4"]), "{nodes}");
     // A node that joins later receives the records of both removed nodes (tombstones).
-    edit(&lab, &["n2", "n3", "n4", "n5"], ("n2", 1))?;
+    edit(&lab, &["n2", "n3", "n4", "n5"], "n2", 1)?;
     let tombstones = &get(&lab, &["pvehost", "n5"])?["status"]["tombstones"];
     ensure!(
         tombstones.as_array().is_some_and(|all| all.len() == 2),
@@ -70,7 +70,7 @@ fn a_join_killed_at_any_step_keeps_quorum_and_succeeds_on_retry() -> Result<()> 
     wait_ready(&lab, LONG)?;
     let n3 = lab.host("n3")?;
     let began = now_ms();
-    join_and_kill(&lab, ("the key is there", KEY))?;
+    join_and_kill(&lab, "the key is there", KEY)?;
     apply(&lab, &paused(of(&["n1", "n2", "n3"])))?;
     n3.run(&["systemctl", "start", "pvecm-agent"])?;
     // The join waits with the authkey installed. Deleting the `PveChange` must remove the key.
@@ -82,7 +82,7 @@ fn a_join_killed_at_any_step_keeps_quorum_and_succeeds_on_retry() -> Result<()> 
     wait_clean(&lab)?;
     second_try(&lab)?;
     for (name, moment) in STEPS {
-        join_and_kill(&lab, (name, moment))?;
+        join_and_kill(&lab, name, moment)?;
         // Pause, so that no retry starts during the checks.
         apply(&lab, &paused(of(&["n1", "n2", "n3"])))?;
         let took = wait_two_again(&lab)?;
@@ -102,11 +102,11 @@ fn a_join_killed_at_any_step_keeps_quorum_and_succeeds_on_retry() -> Result<()> 
 fn second_try(lab: &Lab) -> Result<()> {
     apply(lab, &of(&["n1", "n2", "n3"]))?;
     wait_ready(lab, LONG)?;
-    edit(lab, &["n1", "n2"], ("n1", 1)).map(|_| ())
+    edit(lab, &["n1", "n2"], "n1", 1).map(|_| ())
 }
 
 /// Starts the join of n3 and kills its agent at this step.
-fn join_and_kill(lab: &Lab, (name, moment): (&str, &str)) -> Result<()> {
+fn join_and_kill(lab: &Lab, name: &str, moment: &str) -> Result<()> {
     let killer = kill_and_stop_agent(lab, moment)?;
     apply(lab, &of(&["n1", "n2", "n3"]))?;
     let status = killer.wait_with_output().context("cannot wait for the kill script")?.status;

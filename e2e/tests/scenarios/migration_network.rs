@@ -57,7 +57,7 @@ fn sets_changes_and_removes_the_migration_network() -> Result<()> {
     lab.host("n2")?.sh(&edit)?;
     let edited = Instant::now();
     let expected = Some("secure,network=10.52.0.0/24");
-    shown(&reported, edited, "in datacenter.cfg", ("datacenter.migration", &HOSTS, expected))?;
+    shown(&reported, edited, "in datacenter.cfg", "datacenter.migration", &HOSTS, expected)?;
     wait_reverted(&lab, edited)?;
     let keyboard = |bytes: Vec<u8>| replaced(&bytes, b"keyboard: de", b"keyboard: fr");
     let text = "migration: secure,network=10.52.0.0/24\nreplication: secure\n";

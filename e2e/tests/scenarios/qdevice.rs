@@ -237,13 +237,13 @@ fn changes_algorithm_certificates_and_witness_and_shares_a_witness() -> Result<(
     second["metadata"]["name"] = json!("second");
     second["spec"]["clusterName"] = json!("three-nodes");
     apply(&lab, &second)?;
-    println!("the same name: {}", wait_condition(&lab, "second", ("Stalled", "NameTaken"))?);
+    println!("the same name: {}", wait_condition(&lab, "second", "Stalled", "NameTaken")?);
     // The first cluster keeps using the witness after its `PveCluster` is deleted, so its name
     // stays reserved there.
     second["spec"]["rollout"]["approval"] = json!("Manual");
     kubectl(&lab, &["delete", "pvecluster", "three-nodes"])?;
     apply(&lab, &second)?;
-    wait_condition(&lab, "second", ("Reconciling", "WaitingForApproval"))?;
+    wait_condition(&lab, "second", "Reconciling", "WaitingForApproval")?;
     let holder = |lab: &Lab| {
         let w2 = get(lab, &["pvehost", "w2"])?;
         println!("w2 says: {}", w2["status"]["witness"]["voters"]);
@@ -256,7 +256,7 @@ fn changes_algorithm_certificates_and_witness_and_shares_a_witness() -> Result<(
     second["spec"]["rollout"]["approval"] = json!("Automatic");
     second["spec"]["clusterName"] = json!("second");
     apply(&lab, &second)?;
-    wait_condition(&lab, "second", ("Ready", ""))?;
+    wait_condition(&lab, "second", "Ready", "")?;
     all_vote(&lab, &["n3", "n4"], 3)?;
     let w2 = lab.host("w2")?;
     ensure!(known_to(&w2, "three-nodes")? == 2 && known_to(&w2, "second")? == 2);
@@ -274,7 +274,7 @@ fn the_qdevice_keeps_voting_until_its_new_address_is_reachable() -> Result<()> {
     w1.cut(Network::Net1)?;
     spec["spec"]["quorum"]["device"]["address"] = json!(address);
     apply(&lab, &spec)?;
-    let output = wait_condition(&lab, CLUSTER, ("Reconciling", "RolledBack"))?;
+    let output = wait_condition(&lab, CLUSTER, "Reconciling", "RolledBack")?;
     ensure!(output.contains(&format!("cannot reach the witness at {address}")), "{output}");
     all_vote(&lab, &nodes, 3)?;
 
@@ -288,7 +288,7 @@ fn the_qdevice_keeps_voting_until_its_new_address_is_reachable() -> Result<()> {
 
 /// Waits until a cluster's condition is true, with this reason unless it is empty, and returns its
 /// message.
-fn wait_condition(lab: &Lab, cluster: &str, (kind, reason): (&str, &str)) -> Result<String> {
+fn wait_condition(lab: &Lab, cluster: &str, kind: &str, reason: &str) -> Result<String> {
     wait_until(LONG, &format!("{cluster}: {kind} {reason}"), || {
         let found = get(lab, &["pvecluster", cluster]).map_err(|error| format!("{error:#}"))?;
         let all = found["status"]["conditions"].as_array().cloned().unwrap_or_default();

@@ -172,7 +172,7 @@ fn patch_status(object: Value) -> Request {
     apply(&["--dry-run=server", "--subresource=status"], object)
 }
 
-fn object(kind: &str, (namespace, name): (&str, &str), rest: &Value) -> Value {
+fn object(kind: &str, namespace: &str, name: &str, rest: &Value) -> Value {
     let version = match kind {
         "PveHost" | "PveCluster" | "PveChange" => "pvecm.io/v1alpha1",
         "Lease" => "coordination.k8s.io/v1",
@@ -207,7 +207,7 @@ fn claiming(word: &str) -> Request {
         connected => json!({"conditions": [{"type": connected, "status": "True", "reason": "Lease",
             "message": "", "lastTransitionTime": "2026-01-01T00:00:00Z"}]}),
     };
-    patch_status(object("PveHost", ("pve", "n1"), &json!({"status": outcome})))
+    patch_status(object("PveHost", "pve", "n1", &json!({"status": outcome})))
 }
 
 /// Returns writes that no agent may make.
@@ -216,7 +216,7 @@ fn writes() -> Vec<Request> {
 }
 
 fn of_hosts() -> Vec<Request> {
-    let host = |at, rest: Value| object("PveHost", at, &rest);
+    let host = |(namespace, name), rest: Value| object("PveHost", namespace, name, &rest);
     let own = ("pve", "n1");
     let status = json!({"status": {"hostname": "n1"}});
     vec![
@@ -238,7 +238,8 @@ fn cluster() -> Value {
     let links = json!([{"number": 0, "network": "10.50.0.0/24"}]);
     object(
         "PveCluster",
-        ("pve", "prod"),
+        "pve",
+        "prod",
         &json!({"spec": {"nodes": [{"name": "n1"}], "links": links}}),
     )
 }
@@ -252,7 +253,8 @@ fn change() -> Value {
     let of = json!({"name": "prod", "uid": "u-1"});
     object(
         "PveChange",
-        ("pve", "prod-1"),
+        "pve",
+        "prod-1",
         &json!({"spec": {"clusterRef": of, "number": 1, "plan": plan}}),
     )
 }
@@ -279,7 +281,9 @@ fn of_clusters() -> Vec<Request> {
 }
 
 fn of_leases() -> Vec<Request> {
-    let lease = |at| object("Lease", at, &json!({"spec": {"holderIdentity": "n1"}}));
+    let lease = |(namespace, name)| {
+        object("Lease", namespace, name, &json!({"spec": {"holderIdentity": "n1"}}))
+    };
     vec![
         patch(lease(("pve", "n2"))),
         patch(lease(("pve", "n9"))),
@@ -294,7 +298,7 @@ fn of_leases() -> Vec<Request> {
 }
 
 fn of_accounts() -> Vec<Request> {
-    let account = |name| object("ServiceAccount", ("pve", name), &json!({}));
+    let account = |name| object("ServiceAccount", "pve", name, &json!({}));
     let rule = json!([{"apiGroups": [""], "resources": ["secrets"], "verbs": ["get"]}]);
     let to = |kind: &str, role: &str| {
         json!({"roleRef": {"apiGroup": "rbac.authorization.k8s.io", "kind": kind, "name": role},
@@ -311,41 +315,37 @@ fn of_accounts() -> Vec<Request> {
         patch(account("pvecm-host-n1")),
         delete(&format!("{CORE}/serviceaccounts/pvecm-host-n1")),
         delete(&format!("{CORE}/serviceaccounts/pvecm-host-n2")),
-        patch(object("Role", ("pve", "pvecm-host-n1"), &rules)),
-        patch(object("Role", ("pve", "more"), &rules)),
+        patch(object("Role", "pve", "pvecm-host-n1", &rules)),
+        patch(object("Role", "pve", "more", &rules)),
         delete(&format!("{RBAC}/namespaces/pve/roles/pvecm-host-n2")),
-        patch(object("RoleBinding", ("pve", "more"), &bound)),
+        patch(object("RoleBinding", "pve", "more", &bound)),
         delete(&format!("{RBAC}/namespaces/pve/rolebindings/pvecm-host-n2")),
-        patch(object("ClusterRole", ("", "more"), &rules)),
-        patch(object("ClusterRoleBinding", ("", "more"), &bound)),
+        patch(object("ClusterRole", "", "more", &rules)),
+        patch(object("ClusterRoleBinding", "", "more", &bound)),
     ]
 }
 
 fn secret() -> Value {
-    object("Secret", ("pve", "a"), &json!({"data": {"a": "Yg=="}}))
+    object("Secret", "pve", "a", &json!({"data": {"a": "Yg=="}}))
 }
 
 fn of_others() -> Vec<Request> {
     let container = json!([{"name": "a", "image": "a"}]);
-    let pod = object("Pod", ("pve", "a"), &json!({"spec": {"containers": container}}));
+    let pod = object("Pod", "pve", "a", &json!({"spec": {"containers": container}}));
     let definition = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions/pvehosts.pvecm.io";
     vec![
-        post(&format!("{CORE}/secrets"), object("Secret", ("pve", "b"), &json!({}))),
+        post(&format!("{CORE}/secrets"), object("Secret", "pve", "b", &json!({}))),
         patch(secret()),
         delete(&format!("{CORE}/secrets")),
         delete(&format!("{CORE}/secrets/pvecm-host-n2")),
-        patch(object("Secret", ("pve", "pvecm-host-n1"), &json!({"data": {"a": "Yg=="}}))),
-        patch(object(
-            "ConfigMap",
-            ("pve", "kube-root-ca.crt"),
-            &json!({"data": {"ca.crt": "mine"}}),
-        )),
+        patch(object("Secret", "pve", "pvecm-host-n1", &json!({"data": {"a": "Yg=="}}))),
+        patch(object("ConfigMap", "pve", "kube-root-ca.crt", &json!({"data": {"ca.crt": "mine"}}))),
         delete(&format!("{CORE}/configmaps/kube-root-ca.crt")),
         post(&format!("{CORE}/pods"), pod),
         delete("/apis/apps/v1/namespaces/pvecm-system/deployments/pvecm-operator"),
-        post("/api/v1/namespaces", object("Namespace", ("", "mine"), &json!({}))),
+        post("/api/v1/namespaces", object("Namespace", "", "mine", &json!({}))),
         delete("/api/v1/namespaces/pve"),
-        post("/api/v1/nodes", object("Node", ("", "n1"), &json!({}))),
+        post("/api/v1/nodes", object("Node", "", "n1", &json!({}))),
         delete(definition),
     ]
 }
@@ -394,8 +394,8 @@ fn allowed() -> Vec<Request> {
     let review = json!({"apiVersion": "authorization.k8s.io/v1", "kind": "SelfSubjectAccessReview",
         "spec": {"resourceAttributes": {"verb": "get", "resource": "secrets"}}});
     vec![
-        apply(&["--subresource=status"], object("PveHost", ("pve", "n1"), &status)),
-        apply(&[], object("Lease", ("pve", "n1"), &beats)),
+        apply(&["--subresource=status"], object("PveHost", "pve", "n1", &status)),
+        apply(&[], object("Lease", "pve", "n1", &beats)),
         token_for("pve", "pvecm-host-n1"),
         delete(&format!("{CORE}/secrets/pvecm-host-n1")),
         get(&format!("{OURS}/pvehosts/n1")),

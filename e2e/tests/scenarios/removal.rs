@@ -145,7 +145,7 @@ pub(crate) fn of(names: &[&str]) -> Value {
 }
 
 fn remove(lab: &Lab, staying: &[&str]) -> Result<(u64, Vec<Votes>)> {
-    edit(lab, staying, ("n1", 1))
+    edit(lab, staying, "n1", 1)
 }
 
 /// Edits the spec and expects this many successful changes. Returns the start time and the quorum
@@ -153,7 +153,8 @@ fn remove(lab: &Lab, staying: &[&str]) -> Result<(u64, Vec<Votes>)> {
 pub(crate) fn edit(
     lab: &Lab,
     staying: &[&str],
-    (witness, expected): (&str, usize),
+    witness: &str,
+    expected: usize,
 ) -> Result<(u64, Vec<Votes>)> {
     let count = changes(lab)?.len();
     let spec = of(staying);

@@ -58,7 +58,7 @@ fn changes_the_link_mode_with_an_approved_rolling_restart() -> Result<()> {
 
 /// Returns when a host first lost quorum and last regained it, and checks that this took at most 15
 /// s.
-pub fn away(lab: &Lab, host: &'static str, (from, until): (u64, u64)) -> Result<(u64, u64)> {
+pub fn away(lab: &Lab, host: &'static str, from: u64, until: u64) -> Result<(u64, u64)> {
     let gaps = record(lab, host)?.quorum_gaps(from, until);
     println!("{host}: {gaps:?}");
     let first = gaps.first().with_context(|| format!("{host} did not stop"))?;
@@ -74,7 +74,7 @@ pub fn one_at_a_time(lab: &Lab, from: u64) -> Result<()> {
     let until = now_ms();
     let mut gaps = Vec::new();
     for host in HOSTS {
-        let (left, back) = away(lab, host, (from, until))?;
+        let (left, back) = away(lab, host, from, until)?;
         gaps.push((left, back, host));
     }
     gaps.sort_unstable();

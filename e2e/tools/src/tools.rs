@@ -118,13 +118,13 @@ fn from_assets(assets: &Path, tool: Tool) -> Option<PathBuf> {
 fn built(cache: &Cache, tool: Tool) -> Result<PathBuf> {
     for module in MODULES.iter().chain([&GITOPS]) {
         if let Some((_, package)) = module.programs.iter().find(|(t, _)| *t == tool) {
-            return cached(cache, module, (tool, package));
+            return cached(cache, module, tool, package);
         }
     }
     bail!("no Go module builds {}", tool.name())
 }
 
-fn cached(cache: &Cache, module: &Module, (tool, package): (Tool, &str)) -> Result<PathBuf> {
+fn cached(cache: &Cache, module: &Module, tool: Tool, package: &str) -> Result<PathBuf> {
     let modules = Path::new(env!("CARGO_MANIFEST_DIR")).with_file_name("controlplane");
     let source = modules.join(module.directory);
     let read = |file: &str| {

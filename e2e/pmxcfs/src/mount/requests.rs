@@ -68,7 +68,7 @@ impl Filesystem for Adapter {
     ) {
         let change = || {
             let path = self.path(ino)?;
-            self.check_owner(&path, (mode, uid, gid))?;
+            self.check_owner(&path, mode, uid, gid)?;
             if let Some(size) = size {
                 self.cfs.submit(&Op::Truncate { path: path.clone(), size })?;
             }

@@ -55,22 +55,25 @@ fn removes_a_dead_node_of_two_together_with_the_qdevice() -> Result<()> {
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
 fn removes_a_dead_node_of_three_and_restores_the_lms_votes() -> Result<()> {
-    remove_dead("lastman", (&["n1", "n2"], &["n3"]), ("LMS", 5, 3))
+    remove_dead("lastman", &["n1", "n2"], &["n3"], "LMS", 5, 3)
 }
 
 /// One of two sites fails, with half of the nodes.
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
 fn removes_two_dead_nodes_of_four_and_restores_the_qdevice() -> Result<()> {
-    remove_dead("rooms", (&["n1", "n2"], &["n3", "n4"]), ("Auto", 5, 3))
+    remove_dead("rooms", &["n1", "n2"], &["n3", "n4"], "Auto", 5, 3)
 }
 
 /// The survivors have quorum through the `QDevice` and remove the lost nodes. `before` and `after`
 /// are the total votes.
 fn remove_dead(
     name: &str,
-    (left, dead): (&[&str], &[&str]),
-    (algorithm, before, after): (&str, usize, usize),
+    left: &[&str],
+    dead: &[&str],
+    algorithm: &str,
+    before: usize,
+    after: usize,
 ) -> Result<()> {
     let all = [left, dead].concat();
     let lab = lab_of(name, u8::try_from(all.len())?, 1)?;

@@ -79,7 +79,7 @@ fn an_external_qnetd_votes_with_the_certificate_from_a_secret() -> Result<()> {
         spec
     };
     apply(&lab, &with("Auto"))?;
-    let why = wait_condition(&lab, cluster, ("Stalled", "SecretUnusable"))?;
+    let why = wait_condition(&lab, cluster, "Stalled", "SecretUnusable")?;
     println!("without a Role: {why}");
     ensure!(why.contains("may not read the Secret qnetd"), "{why}");
     role().iter().try_for_each(|object| apply(&lab, object))?;
