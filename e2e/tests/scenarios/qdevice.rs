@@ -239,11 +239,10 @@ fn changes_algorithm_certificates_and_witness_and_shares_a_witness() -> Result<(
     apply(&lab, &second)?;
     println!("the same name: {}", wait_condition(&lab, "second", "Stalled", "NameTaken")?);
     // The first cluster keeps using the witness after its `PveCluster` is deleted, so its name
-    // stays reserved there.
-    second["spec"]["rollout"]["approval"] = json!("Manual");
+    // stays reserved there. The second cluster could never get its QDevice, so it is not formed.
     kubectl(&lab, &["delete", "pvecluster", "three-nodes"])?;
-    apply(&lab, &second)?;
-    wait_condition(&lab, "second", "Reconciling", "WaitingForApproval")?;
+    wait_condition(&lab, "second", "Stalled", "DeviceNameTaken")?;
+    lab.host("n3")?.run(&["test", "!", "-e", "/etc/corosync/corosync.conf"])?;
     let holder = |lab: &Lab| {
         let w2 = get(lab, &["pvehost", "w2"])?;
         println!("w2 says: {}", w2["status"]["witness"]["voters"]);
@@ -253,7 +252,6 @@ fn changes_algorithm_certificates_and_witness_and_shares_a_witness() -> Result<(
     kubectl(&lab, &["delete", "pvecluster", "second"])?;
     apply_and_wait(&lab, &with_qdevice(&lab, &nodes, "w2", "FFSplit")?, "adopted again")?;
     all_vote(&lab, &nodes, 3)?;
-    second["spec"]["rollout"]["approval"] = json!("Automatic");
     second["spec"]["clusterName"] = json!("second");
     apply(&lab, &second)?;
     wait_condition(&lab, "second", "Ready", "")?;
