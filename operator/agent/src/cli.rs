@@ -17,9 +17,11 @@ use crate::agent::{Agent, Inputs};
 use crate::api::AgentChannels;
 use crate::encryption::SealingKey;
 use crate::enrol::Enrol;
+use crate::identity::{Identity, Installed};
 use crate::ledger_file::LedgerFile;
-use crate::observe::{Identity, Installed, observe, status};
+use crate::observe::observe;
 use crate::ports::Host;
+use crate::status::build::status;
 use crate::watchdog::{LoopHeartbeat, supervise};
 use crate::{STATE_FOLDER, api, boot_check, doctor, systemd};
 
@@ -162,10 +164,10 @@ async fn serve(run: Run) -> anyhow::Result<()> {
     let (expiry_in, token_expiry) = watch::channel(None);
     let outlets = AgentChannels { wanted: wanted_in, status, token_expiry: Arc::new(expiry_in) };
     let identity = identity(&host, key.public());
-    let mut agent = Agent::new(host, bootstrap.host.clone(), (identity, key), ledger_file)
+    let mut agent = Agent::new(host, bootstrap.host.clone(), identity, key, ledger_file)
         .arming_after(Duration::from_secs(bootstrap.arm_after_seconds.into()));
     if let Some(file) = run.metrics_file.clone() {
-        agent = agent.showing(Arc::new(PublicFile(file)));
+        agent = agent.with_metrics(Arc::new(PublicFile(file)));
     }
     let beat = LoopHeartbeat::default();
     tokio::spawn(supervise(beat.clone(), status_in.clone()));

@@ -9,7 +9,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
-use pvecm_crds::condition::{kind, reason};
+use pvecm_core::reason::Reason;
+use pvecm_crds::condition::kind;
 use pvecm_crds::host::PveHostStatus;
 use tokio::sync::watch;
 
@@ -66,7 +67,7 @@ fn not_ready(status: &mut PveHostStatus) -> bool {
     let ready = status.conditions.iter_mut().find(|condition| condition.type_ == kind::READY);
     let Some(ready) = ready.filter(|ready| ready.status == "True") else { return false };
     "False".clone_into(&mut ready.status);
-    reason::DOES_NOT_ANSWER.clone_into(&mut ready.reason);
+    Reason::DoesNotAnswer.as_str().clone_into(&mut ready.reason);
     "/etc/pve or corosync does not answer".clone_into(&mut ready.message);
     ready.last_transition_time = Time(jiff::Timestamp::now());
     true
@@ -77,12 +78,12 @@ mod tests {
     use pvecm_core::node::state::HostState;
 
     use super::*;
-    use crate::observe::{Conditions, facts};
+    use crate::status::conditions::{Conditions, of_member};
 
     #[tokio::test(start_paused = true)]
     async fn a_hung_loop_makes_the_host_not_ready() {
-        let mut facts = facts(&HostState::default(), &[], &[]);
-        facts[0].1 = true;
+        let mut facts = of_member(&HostState::default(), &[], &[]);
+        facts[0].is_true = true;
         let now = Time(jiff::Timestamp::now());
         let conditions = Conditions::default().update(facts, None, &now);
         let known = PveHostStatus { conditions, ..PveHostStatus::default() };

@@ -2,6 +2,7 @@
 //! fail for hours without endangering the host.
 
 mod bootstrap_token;
+pub(crate) mod cache;
 mod change_history;
 pub mod claim;
 mod connect;
@@ -11,18 +12,17 @@ mod publish;
 mod token;
 mod watch;
 
-use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
 use pvecm_crds::bootstrap::Bootstrap;
 use pvecm_crds::host::PveHostStatus;
-use pvecm_crds::{PveChange, PveHost};
 use tokio::sync::{mpsc, watch as latest};
 use tokio::task::JoinSet;
 
 pub use bootstrap_token::usable_token;
+pub use cache::ApiUpdate;
 pub use change_history::{left_by_changes, left_for};
 use connect::client;
 pub use connect::{read_bootstrap, renewed};
@@ -32,15 +32,6 @@ pub use connectivity_check::{ConnectivityError, ConnectivityInfo, reach, token_e
 const CALL_TIMEOUT: Duration = Duration::from_secs(10);
 /// The name under which the agent owns fields.
 const FIELD_MANAGER: &str = "pvecm-agent";
-
-/// An update from the API server.
-#[derive(Debug, Clone)]
-pub enum ApiUpdate {
-    /// The host's own object.
-    Host(Box<PveHost>),
-    /// All `PveChange` objects of the namespace, by name.
-    Changes(BTreeMap<String, Arc<PveChange>>),
-}
 
 /// The channels between the API tasks and the agent's loop.
 #[derive(Debug, Clone)]

@@ -12,8 +12,8 @@ use pvecm_crds::host::Role;
 use super::facts::{BootstrapFile, Facts, PROGRAMS, Units};
 use super::line::Line;
 use crate::STATE_FOLDER;
-use crate::agent::sharing_failure;
 use crate::ports::InterfaceAddress;
+use crate::status::conditions::sharing_failure;
 
 /// A token is renewed after a tenth of its lifetime, so this little time left means that renewals
 /// fail.

@@ -1,5 +1,6 @@
 //! Runs one stage of a change on this host.
 //!
+//! - Starting, resuming and finishing it: `executor`. Late and relayed messages: [`peers`].
 //! - Choosing the stage: [`select`].
 //! - Checks before and after it: [`pvecm_core::node`], [`path_check`].
 //! - Single-host stages: [`local`]. What a stage does: [`actions`].
@@ -8,15 +9,13 @@
 pub mod actions;
 pub mod daemon_lock;
 pub mod error;
-mod finish_stage;
+pub(crate) mod executor;
 pub mod group;
 mod job;
-mod late_peers;
 pub mod local;
 pub mod path_check;
-pub(crate) mod relayed_outcome;
+pub mod peers;
 pub mod select;
-mod start_stage;
 pub mod task;
 
 #[cfg(test)]

@@ -15,7 +15,7 @@ const BETWEEN_STAGES: Duration = Duration::from_millis(500);
 
 /// Tracks drift over time.
 #[derive(Debug, Default)]
-pub struct DriftDebouncer {
+pub(super) struct DriftDebouncer {
     since: Option<Instant>,
     shown: Vec<HostDrift>,
     /// The last observation found no drift.

@@ -1,9 +1,119 @@
-//! Measurements and records that span several observations. They change nothing on the host.
+//! What the agent learns from a series of observations and from its own measurements.
 
 pub(crate) mod cluster_log;
-pub(crate) mod drift;
-pub(crate) mod exit_reason;
-pub(crate) mod link_quality;
-pub(crate) mod node_addresses;
-pub(crate) mod packages;
-pub(crate) mod path_probe;
+mod drift;
+mod exit_reason;
+mod link_quality;
+mod path_probe;
+mod poll;
+
+use pvecm_core::drift::HostDrift;
+use pvecm_core::node::ledger::Started;
+use pvecm_core::node::state::HostState;
+use pvecm_crds::host::{HostLinkFault, HostMeasured};
+
+use crate::env::Env;
+use crate::ledger_file::{LedgerError, LedgerFile};
+use crate::observe::observe;
+use crate::ports::Clock;
+use drift::DriftDebouncer;
+use exit_reason::ExitReasonSearch;
+use link_quality::LinkMonitor;
+pub(crate) use link_quality::broken_links;
+use path_probe::PathProbe;
+use poll::Poller;
+pub(crate) use poll::links_changed;
+
+/// The state of all monitors.
+#[derive(Debug, Default)]
+pub(crate) struct Monitors {
+    poller: Poller,
+    drift: DriftDebouncer,
+    exit_reason: ExitReasonSearch,
+    /// `None` while corosync does not run.
+    links: Option<LinkMonitor>,
+    paths: PathProbe,
+}
+
+impl Monitors {
+    /// Observes the host, and adds what one observation cannot show.
+    pub fn observe(
+        &mut self,
+        env: &Env,
+        ledger_file: &mut LedgerFile,
+        in_stage: bool,
+    ) -> Result<HostState, LedgerError> {
+        let mut state = observe(&env.host).after(&env.state);
+        // A running stage causes temporary differences, which are not drift.
+        if in_stage {
+            self.drift.pause();
+        } else if self.drift.is_due(!state.has_places_of(&env.state)) {
+            self.drift.look(state.drift());
+        }
+        state.idle = self.exit_reason.find(env, &state, ledger_file.ledger());
+        add_start_values(&mut state, &*env.host.clock, ledger_file)?;
+        Ok(state)
+    }
+
+    /// Polls the sources that send no events. Returns whether the last observation is outdated.
+    pub fn needs_observation(&mut self, env: &Env) -> bool {
+        self.poller.has_changed(env) || self.drift.is_due(false)
+    }
+
+    /// Rates the links, and measures the network paths if that is requested. Call between stages.
+    pub fn measure(&mut self, env: &Env) {
+        if env.state.corosync.is_none() {
+            self.links = None;
+        } else if self.links.is_none() {
+            self.links = env.api.host().map(LinkMonitor::resume);
+        }
+        if let Some((links, corosync)) = self.links.as_mut().zip(env.state.corosync.as_ref()) {
+            links.update(env, corosync);
+        }
+        self.paths.update(env);
+    }
+
+    /// The drift that has persisted.
+    pub fn drift(&self) -> &[HostDrift] {
+        self.drift.shown()
+    }
+
+    /// The links that are down or degraded.
+    pub fn link_faults(&self, state: &HostState) -> Vec<HostLinkFault> {
+        match (&state.corosync, &self.links) {
+            (None, _) => Vec::new(),
+            (Some(corosync), None) => broken_links(corosync),
+            (Some(corosync), Some(links)) => links.faults(corosync),
+        }
+    }
+
+    /// The last measurement of the network paths.
+    pub fn measured(&self) -> Option<HostMeasured> {
+        self.paths.report()
+    }
+}
+
+/// Adds the values that corosync started with. The ledger keeps them, because they cannot be read
+/// later.
+fn add_start_values(
+    state: &mut HostState,
+    clock: &dyn Clock,
+    ledger_file: &mut LedgerFile,
+) -> Result<(), LedgerError> {
+    let Some(ticks) = state.corosync.as_ref().and_then(|corosync| corosync.started) else {
+        return Ok(());
+    };
+    let boot_id = clock.now().boot_id;
+    let known = ledger_file.ledger().started.as_ref();
+    if let Some(known) = known.filter(|known| known.boot_id == boot_id && known.ticks == ticks) {
+        state.started.clone_from(&known.values);
+        return Ok(());
+    }
+    state.started = state.started_with();
+    // No values yet: corosync is still starting, or its file cannot be parsed.
+    if state.started.is_empty() {
+        return Ok(());
+    }
+    let started = Started { boot_id, ticks, values: state.started.clone() };
+    ledger_file.change(|ledger| ledger.started = Some(started))
+}

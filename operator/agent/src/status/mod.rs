@@ -1,4 +1,6 @@
 //! The status of this host's PveHost.
 
+pub(crate) mod build;
+pub(crate) mod conditions;
 pub(crate) mod publisher;
-pub(crate) mod throttle;
+mod throttle;

@@ -14,7 +14,7 @@ const LAG: Duration = Duration::from_secs(3);
 
 /// The parts of the status whose changes are published immediately.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Urgent {
+pub(super) struct Urgent {
     /// The stage for which this host has begun to make changes. From then on the operator needs
     /// this host's result to end the change.
     pub acts_in: Option<Attempt>,
@@ -26,7 +26,7 @@ pub(crate) struct Urgent {
 
 /// The [`Urgent`] values that were last published, and since when other updates have been delayed.
 #[derive(Debug, Default)]
-pub(crate) struct StatusThrottle {
+pub(super) struct StatusThrottle {
     published: Option<Urgent>,
     waits_since: Option<Instant>,
 }

@@ -11,6 +11,7 @@ pub mod precheck;
 pub mod qdevice;
 pub mod recovery;
 pub mod removal;
+pub mod repair;
 pub mod select;
 pub mod stage_check;
 pub mod state;

@@ -7,8 +7,8 @@ use std::time::Duration;
 use pvecm_agent::agent::{Agent, Inputs};
 use pvecm_agent::api::ApiUpdate;
 use pvecm_agent::encryption::SealingKey;
+use pvecm_agent::identity::Identity;
 use pvecm_agent::ledger_file::LedgerFile;
-use pvecm_agent::observe::Identity;
 use pvecm_agent::ports::LedgerStore;
 use pvecm_crds::PveChange;
 use pvecm_crds::host::PveHostStatus;
@@ -95,7 +95,7 @@ async fn run(
     let host = port.host();
     let boot_id = host.clock.now().boot_id;
     let identity = Identity { boot_id, sealing_key: key.public(), ..Identity::default() };
-    Agent::new(host, name.parse()?, (identity, key), ledger_file).work(inputs, &status).await
+    Agent::new(host, name.parse()?, identity, key, ledger_file).work(inputs, &status).await
 }
 
 /// Runs the agent. Invariant: it exits only when it is killed.

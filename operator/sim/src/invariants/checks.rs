@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use pvecm_agent::agent::LET_GO;
+use pvecm_agent::execute::peers::REMOVED_MEANWHILE;
 use pvecm_core::ids::Digest;
 
 use crate::invariants::removed_nodes::Tombstones;
@@ -141,7 +141,8 @@ impl Checks {
     /// stage.
     #[must_use]
     pub fn may_report_failure(&self, at: usize, message: &str) -> bool {
-        let was_removed = message == LET_GO || message.contains("was declared dead meanwhile");
+        let was_removed =
+            message == REMOVED_MEANWHILE || message.contains("was declared dead meanwhile");
         let lost_majority = message.ends_with("the others are too few to decide");
         lost_majority || was_removed && self.tombstones.keys().any(|(place, _)| *place == at)
     }

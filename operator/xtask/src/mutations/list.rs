@@ -26,10 +26,8 @@ const PRECHECK: &str = "operator/core/src/node/precheck.rs";
 const RUN: &str = "operator/agent/src/execute/group.rs";
 const SELECT: &str = "operator/core/src/node/select.rs";
 const ACTION: &str = "operator/agent/src/execute/actions/join.rs";
-const AGENT: &str = "operator/agent/src/agent.rs";
-const BEGUN: &str = "operator/agent/src/execute/start_stage.rs";
-const LATE: &str = "operator/agent/src/execute/late_peers.rs";
-const STALE: &str = "operator/agent/src/repair/missed_reload.rs";
+const EXECUTOR: &str = "operator/agent/src/execute/executor.rs";
+const REPAIR: &str = "operator/core/src/node/repair/due.rs";
 const DRIVE: &str = "operator/controller/src/cluster_controller/advance.rs";
 const PROGRESS: &str = "operator/controller/src/cluster_controller/advance/progress.rs";
 const DECIDE: &str = "operator/controller/src/cluster_controller/decide.rs";
@@ -190,17 +188,21 @@ pub const BUGS: &[Bug] = &[
     Bug {
         name: "a missed reload is never repeated",
         edits: &[
-            (STALE, "paused || !self.observed.missed_a_reload()", "true"),
+            (REPAIR, "state.missed_a_reload()", "false"),
             (GROUND, "!view.drift.is_empty() && can_repair_drift(baseline)", "false"),
         ],
     },
     Bug {
         name: "a restarted agent forgets the stage in progress",
-        edits: &[(BEGUN, "Some(pending) => «self.begin_group(pending)?»", "{ let _ = pending; }")],
+        edits: &[(
+            EXECUTOR,
+            "} else {\n            «self.begin_group(env, ledger_file, pending)»",
+            "Ok(())",
+        )],
     },
     Bug {
         name: "a restarted agent does not answer late peers",
-        edits: &[(LATE, "self.ledger_file.ledger().ended.clone()", "None")],
+        edits: &[(EXECUTOR, "ledger_file.ledger().ended.clone()", "None")],
     },
     Bug {
         name: "a joiner keeps its own database",
@@ -352,7 +354,7 @@ pub const BUGS: &[Bug] = &[
     },
     Bug {
         name: "the expected votes stay lowered after an abandoned recovery",
-        edits: &[(AGENT, "self.restore_expected_votes()?", "()")],
+        edits: &[(REPAIR, "self.restore_expected_votes(lookup)", "Verdict::Wait")],
     },
     Bug {
         name: "a host that becomes standalone loses its database",

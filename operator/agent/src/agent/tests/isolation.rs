@@ -1,8 +1,8 @@
 //! The agent and the boot check with objects that have extreme or unreadable values.
 
+use pvecm_crds::PveChange;
 use pvecm_crds::cases::extreme;
 use pvecm_crds::decode::{self, Decode, Decoded};
-use serde_json::{Value, json};
 
 use super::*;
 use crate::api::left_for;
@@ -34,16 +34,18 @@ fn decoded<K: Decode>(object: &Value) -> K {
 
 /// Gives the agent these objects, and returns the status that it publishes.
 fn receive(agent: &mut Agent, [host, change]: &[Value; 2]) -> PveHostStatus {
-    agent.wanted(ApiUpdate::Host(Box::new(decoded(host))));
-    agent.wanted(ApiUpdate::Changes([("prod-1".to_owned(), Arc::new(decoded(change)))].into()));
+    agent.on_api(ApiUpdate::Host(Box::new(decoded(host))));
+    agent.on_api(ApiUpdate::Changes([("prod-1".to_owned(), Arc::new(decoded(change)))].into()));
     agent.step().unwrap();
-    let (out, published) = watch::channel(None);
-    agent.publish(&out, None);
-    published.borrow().clone().unwrap_or_default()
+    published(agent)
 }
 
 fn member() -> Agent {
-    settled(&FakeHost::member("totem {\n  config_version: 1\n}\n"))
+    let fake = FakeHost::member(SINGLE);
+    let mut agent = settled(&fake);
+    // A stage with an extreme timeout must not hold up the test.
+    agent.env.host.workers = fake.host().workers;
+    agent
 }
 
 #[test]
@@ -98,7 +100,7 @@ fn the_boot_check_ignores_only_the_cluster_of_an_unreadable_change() {
 
 #[test]
 fn every_guest_id_that_pmxcfs_accepts_is_reported() {
-    let guests = crate::observe::guest_ids(&[50, u32::MAX].into());
+    let guests = crate::status::build::guest_ids(&[50, u32::MAX].into());
     let status = PveHostStatus { guests, ..PveHostStatus::default() };
     assert_eq!(pvecm_crds::bounds::host_status(&status).json["guests"], json!([50, i32::MAX]));
 }

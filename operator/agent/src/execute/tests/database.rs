@@ -6,7 +6,8 @@ use serde_json::json;
 
 use super::leaving::{archive, listing, member};
 use super::*;
-use crate::observe::{Identity, status};
+use crate::identity::Identity;
+use crate::status::build::status;
 
 fn joiner() -> FakeHost {
     let fake = FakeHost::fresh();

@@ -15,8 +15,8 @@ use std::net::IpAddr;
 use serde::{Deserialize, Serialize};
 
 use crate::change::{Action, Course, Stage, StageResult, Tombstone};
-use crate::ids::{ChangeNumber, Digest, HostName};
-use crate::protocol::{Attempt, Message};
+use crate::ids::{ChangeNumber, Digest, HostName, NodeId};
+use crate::protocol::{Attempt, Message, Phase};
 pub use entries::{
     Arrival, AskedBy, BootTime, ClaimFacts, Disarmed, Last, Lowered, Pending, Started,
 };
@@ -137,9 +137,40 @@ impl Ledger {
         }
     }
 
-    /// Whether the stored outcome of this attempt at a stage may have been evicted by newer ones.
+    /// The UID of the cluster whose change this host accepted last.
     #[must_use]
-    pub fn may_have_forgotten(&self, attempt: Attempt) -> bool {
+    pub fn cluster_uid(&self) -> Option<&str> {
+        self.asked_by.as_ref().map(|asked_by| asked_by.cluster_uid.as_str())
+    }
+
+    /// This host's answer to a message about an earlier stage. `None` if the message may be about a
+    /// stage that is still to come, or if the outcome is unknown.
+    #[must_use]
+    pub fn answer_to(
+        &self,
+        asked: &Message,
+        me: &HostName,
+        node: Option<NodeId>,
+    ) -> Option<Message> {
+        let attempt = asked.attempt;
+        if let Some(answer) = self.answers.iter().find(|answer| answer.attempt == attempt) {
+            return Some(answer.clone());
+        }
+        // An agent may vote to abort a stage that this host never saw and will not start, because
+        // it has accepted a newer change. This happens when the API server is restored from a
+        // backup just after the operator released the stage. Nothing was written, since that needs
+        // every agent's vote. The agents that prepared the stage cannot know that and would wait
+        // forever.
+        let never_began = matches!(asked.phase, Phase::GaveUp { .. })
+            && self.highest > attempt.change
+            && !self.may_have_forgotten(attempt);
+        let node = node.filter(|_| never_began)?;
+        let sentence = format!("{me} never saw this stage, and there is a newer change");
+        Some(Message::bare(attempt, node, Phase::Unwritten { sentence }))
+    }
+
+    /// Whether the stored outcome of this attempt at a stage may have been evicted by newer ones.
+    fn may_have_forgotten(&self, attempt: Attempt) -> bool {
         let oldest = self.answers.first().filter(|_| self.answers.len() >= KEPT_ANSWERS);
         oldest.is_some_and(|oldest| attempt.change <= oldest.attempt.change)
     }

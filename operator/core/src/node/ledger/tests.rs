@@ -1,8 +1,7 @@
 use serde_json::json;
 
 use super::*;
-use crate::ids::NodeId;
-use crate::protocol::{Phase, Record};
+use crate::protocol::Record;
 
 const CHANGE: ChangeNumber = ChangeNumber(7);
 

@@ -1,17 +1,14 @@
-//! The rule for re-arming HA after a change, which the hosts apply even without the operator. No
-//! I/O.
+//! The rule for re-arming HA after a change, which the hosts apply even without the operator.
 //!
 //! HA is re-armed when no stage has followed for 5 minutes and the cluster is quorate and writable.
 
 use std::time::Duration;
 
-use pvecm_core::ha::{Arming, Asked, Ha};
-use pvecm_core::node::ledger::Disarmed;
+use crate::ha::{Arming, Asked, Ha};
+use crate::node::ledger::{BootTime, Disarmed};
 
-use crate::ports::BootTime;
-
-/// The default delay after the last stage.
-pub const GRACE: Duration = Duration::from_secs(300);
+/// The default delay from the last stage until high availability is re-armed.
+pub const REARM_AFTER: Duration = Duration::from_secs(300);
 /// The extra delay for each agent with a lower node ID, so that normally only one sends the
 /// command.
 const TURN: Duration = Duration::from_secs(15);
@@ -74,8 +71,8 @@ pub fn duty(note: &Disarmed, ha: &Ha, moment: RearmContext<'_>) -> RearmAction {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use pvecm_core::ha::HaState;
-    use pvecm_core::ids::ChangeNumber;
+    use crate::ha::HaState;
+    use crate::ids::ChangeNumber;
 
     fn at(millis: u64) -> BootTime {
         BootTime { boot_id: "boot".to_owned(), millis }
@@ -89,55 +86,55 @@ mod tests {
         Ha { state: HaState::Idle, arming, asked, obstacle: None }
     }
 
-    fn duty_at(note: &Disarmed, ha: Ha, (millis, rank, able): (u64, u32, bool)) -> RearmAction {
-        duty(note, &ha, RearmContext { now: &at(millis), grace: GRACE, rank, able })
+    fn duty_at(note: &Disarmed, ha: Ha, millis: u64, rank: u32, able: bool) -> RearmAction {
+        duty(note, &ha, RearmContext { now: &at(millis), grace: REARM_AFTER, rank, able })
     }
 
     #[test]
     fn the_lowest_node_rearms_after_five_minutes_and_the_next_one_later() {
         let (note, ha) = (note(false, true), ha(Arming::Disarmed, None));
-        assert_eq!(duty_at(&note, ha, (300_999, 0, true)), RearmAction::Nothing);
-        assert_eq!(duty_at(&note, ha, (301_000, 0, true)), RearmAction::Arm);
-        assert_eq!(duty_at(&note, ha, (301_000, 1, true)), RearmAction::Nothing);
-        assert_eq!(duty_at(&note, ha, (316_000, 1, true)), RearmAction::Arm);
+        assert_eq!(duty_at(&note, ha, 300_999, 0, true), RearmAction::Nothing);
+        assert_eq!(duty_at(&note, ha, 301_000, 0, true), RearmAction::Arm);
+        assert_eq!(duty_at(&note, ha, 301_000, 1, true), RearmAction::Nothing);
+        assert_eq!(duty_at(&note, ha, 316_000, 1, true), RearmAction::Arm);
     }
 
     #[test]
     fn rearms_immediately_after_a_failed_stage() {
         let ha = ha(Arming::Disarmed, None);
-        assert_eq!(duty_at(&note(true, true), ha, (1_001, 0, true)), RearmAction::Arm);
+        assert_eq!(duty_at(&note(true, true), ha, 1_001, 0, true), RearmAction::Arm);
     }
 
     #[test]
     fn does_not_rearm_without_quorum() {
         let ha = ha(Arming::Disarmed, None);
-        assert_eq!(duty_at(&note(true, true), ha, (900_000, 0, false)), RearmAction::Nothing);
+        assert_eq!(duty_at(&note(true, true), ha, 900_000, 0, false), RearmAction::Nothing);
     }
 
     #[test]
     fn does_not_repeat_a_queued_command() {
         let ha = ha(Arming::Disarmed, Some(Asked::Arm));
-        assert_eq!(duty_at(&note(true, true), ha, (900_000, 0, true)), RearmAction::Nothing);
+        assert_eq!(duty_at(&note(true, true), ha, 900_000, 0, true), RearmAction::Nothing);
     }
 
     #[test]
     fn forgets_the_record_once_ha_is_armed() {
         let armed = ha(Arming::Armed, None);
-        assert_eq!(duty_at(&note(false, true), armed, (1_001, 0, true)), RearmAction::Forget);
+        assert_eq!(duty_at(&note(false, true), armed, 1_001, 0, true), RearmAction::Forget);
         // HA may still become disarmed, because the command is queued for the CRM.
-        assert_eq!(duty_at(&note(false, false), armed, (1_001, 0, true)), RearmAction::Nothing);
-        assert_eq!(duty_at(&note(false, false), armed, (301_000, 0, true)), RearmAction::Forget);
+        assert_eq!(duty_at(&note(false, false), armed, 1_001, 0, true), RearmAction::Nothing);
+        assert_eq!(duty_at(&note(false, false), armed, 301_000, 0, true), RearmAction::Forget);
         let asked = ha(Arming::Armed, Some(Asked::Disarm));
-        assert_eq!(duty_at(&note(false, false), asked, (301_000, 0, true)), RearmAction::Arm);
+        assert_eq!(duty_at(&note(false, false), asked, 301_000, 0, true), RearmAction::Arm);
     }
 
     #[test]
     fn records_the_disarmed_state_and_restarts_the_delay_after_a_reboot() {
         let disarmed = ha(Arming::Disarming, None);
         let seen = RearmAction::Keep(note(false, true));
-        assert_eq!(duty_at(&note(false, false), disarmed, (1_001, 0, true)), seen);
+        assert_eq!(duty_at(&note(false, false), disarmed, 1_001, 0, true), seen);
         let now = BootTime { boot_id: "next".to_owned(), millis: 7 };
-        let moment = RearmContext { now: &now, grace: GRACE, rank: 0, able: true };
+        let moment = RearmContext { now: &now, grace: REARM_AFTER, rank: 0, able: true };
         let kept = RearmAction::Keep(Disarmed { since: now.clone(), ..note(false, true) });
         assert_eq!(duty(&note(false, true), &disarmed, moment), kept);
     }

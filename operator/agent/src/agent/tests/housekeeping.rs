@@ -1,0 +1,30 @@
+//! The leaked lock and the stored node addresses.
+
+use super::*;
+
+/// Rolling back a recovery from lost quorum makes /etc/pve read-only again, so the writer
+/// cannot release its lock. Every retry would then fail on the leaked lock.
+#[tokio::test]
+async fn releases_a_leaked_lock_once_quorate() {
+    let (fake, mut agent) = member(TEXT);
+    fake.world().owes_lock = true;
+    agent.observe().unwrap();
+    agent.step().unwrap();
+    assert!(fake.comes(|world| !world.owes_lock));
+}
+
+#[test]
+fn the_address_of_a_listed_node_stays_stored_while_that_node_is_off() {
+    let (fake, mut agent) = member(TEXT);
+    let mut stored_after = |online: &[(&str, &str)]| {
+        let parse = |(name, ip): &(&str, &str)| ((*name).to_owned(), ip.parse().unwrap());
+        fake.world().node_addresses = online.iter().map(parse).collect();
+        agent.observe().unwrap();
+        agent.step().unwrap();
+        let stored = agent.ledger_file.ledger().node_addresses.iter();
+        stored.map(|(name, ip)| format!("{name} {ip}")).collect::<Vec<_>>()
+    };
+    let all = [("n1", "192.0.2.1"), ("n2", "192.0.2.2"), ("n3", "192.0.2.3"), ("n9", "192.0.2.9")];
+    assert_eq!(stored_after(&all), ["n2 192.0.2.2", "n3 192.0.2.3"]);
+    assert_eq!(stored_after(&[("n2", "192.0.2.22")]), ["n2 192.0.2.22", "n3 192.0.2.3"]);
+}

@@ -1,0 +1,72 @@
+//! Sharing a new member's SSH keys.
+
+use pvecm_core::node::ledger::Arrival;
+use pvecm_crds::condition::reason;
+
+use super::*;
+
+fn joined(fake: &FakeHost) -> Agent {
+    let mut ledger_file = empty_ledger();
+    ledger_file.change(|ledger| ledger.unshared = Some(Arrival::Joined)).unwrap();
+    agent_on(fake, "n1", ledger_file)
+}
+
+/// Starts an attempt if one is due, and collects its result. Returns `Some` if the keys still have
+/// to be shared.
+fn settle(agent: &mut Agent) -> Option<Arrival> {
+    step(agent);
+    if agent.repairs.awaits_a_result() {
+        step(agent);
+    }
+    agent.ledger_file.ledger().unshared
+}
+
+fn keys_shared(agent: &mut Agent) -> Option<Condition> {
+    agent.on_api(ApiUpdate::Host(Box::new(PveHost::new("n1", PveHostSpec::default()))));
+    condition(agent, kind::KEYS_SHARED)
+}
+
+#[tokio::test(start_paused = true)]
+async fn retries_sharing_keys_with_backoff() {
+    let fake = FakeHost::member(SINGLE);
+    fake.world().keeps_keys_back = true;
+    let mut agent = joined(&fake);
+    assert_eq!(keys_shared(&mut agent).unwrap().reason, reason::KEYS_NOT_SHARED);
+    for (seconds, attempts) in [(0, 1), (9, 1), (1, 2), (19, 2), (1, 3)] {
+        tokio::time::advance(Duration::from_secs(seconds)).await;
+        assert_eq!(settle(&mut agent), Some(Arrival::Joined));
+        assert_eq!(fake.world().shared, vec![Arrival::Joined; attempts]);
+    }
+    assert_eq!(fake.world().daemon_reloads, 0);
+
+    let fake = FakeHost::member(SINGLE);
+    assert_eq!(settle(&mut joined(&fake)), None);
+    assert_eq!(fake.world().daemon_reloads, 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_tools_error_is_reported_and_a_manual_fix_is_followed_by_a_reload() {
+    let fake = FakeHost::member(SINGLE);
+    fake.world().keeps_keys_back = true;
+    let mut agent = joined(&fake);
+    settle(&mut agent);
+    let Condition { status, reason, message, .. } = keys_shared(&mut agent).unwrap();
+    assert_eq!((status.as_str(), reason.as_str()), ("False", reason::KEY_SHARING_FAILED));
+    assert!(message.contains("CA expires in less than 2 weeks"), "{message}");
+    fake.world().keeps_keys_back = false;
+    assert_eq!(settle(&mut agent), None);
+    assert_eq!((keys_shared(&mut agent), &agent.ledger_file.ledger().sharing_error), (None, &None));
+    assert_eq!(fake.world().daemon_reloads, 1);
+    assert_eq!(fake.world().shared.len(), 1, "the administrator's certificate stays");
+}
+
+#[test]
+fn shares_no_keys_without_quorum_or_a_cluster() {
+    let fake = FakeHost::member(SINGLE);
+    fake.world().corosync_runs = false;
+    for fake in [fake, FakeHost::fresh()] {
+        let mut agent = joined(&fake);
+        assert_eq!(settle(&mut agent), Some(Arrival::Joined));
+        assert!(fake.world().shared.is_empty());
+    }
+}

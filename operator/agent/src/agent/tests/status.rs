@@ -1,0 +1,118 @@
+//! What the status reports, and when it is published.
+
+use super::*;
+use crate::status::build::status;
+
+const VERIFY_AFTER: Duration = Duration::from_secs(15);
+
+fn agent() -> Agent {
+    agent_on(&FakeHost::fresh(), "n1", empty_ledger())
+}
+
+/// Delivers a PveHost with this status, as the watch would.
+fn deliver(agent: &mut Agent, status: Option<PveHostStatus>) {
+    let mut host = PveHost::new("n1", PveHostSpec::default());
+    host.status = status;
+    agent.on_api(ApiUpdate::Host(Box::new(host)));
+}
+
+#[tokio::test(start_paused = true)]
+async fn republishes_only_a_status_that_the_api_server_has_lost() {
+    let mut agent = agent();
+    let (out, mut published) = watch::channel(None);
+    deliver(&mut agent, None);
+    agent.report(&out, None);
+    let status = published.borrow_and_update().clone().unwrap();
+    // The operator's fields and a different order do not count as a difference.
+    let mut shown = status.clone();
+    shown.conditions.reverse();
+    shown.clusters.push(pvecm_crds::host::ServedCluster::default());
+    shown
+        .conditions
+        .push(Condition { type_: kind::CONNECTED.to_owned(), ..shown.conditions[0].clone() });
+    deliver(&mut agent, Some(shown));
+    tokio::time::advance(VERIFY_AFTER).await;
+    agent.report(&out, None);
+    assert!(!published.has_changed().unwrap());
+
+    let older = PveHostStatus { hostname: Some("before".to_owned()), ..status };
+    for lost in [None, Some(older)] {
+        deliver(&mut agent, lost);
+        agent.report(&out, None);
+        assert!(!published.has_changed().unwrap(), "the watch may be late");
+        tokio::time::advance(VERIFY_AFTER).await;
+        agent.report(&out, None);
+        assert!(published.has_changed().unwrap());
+        published.mark_unchanged();
+    }
+}
+
+#[test]
+fn reports_an_upgrade_without_an_agent_restart() {
+    let fake = FakeHost::fresh();
+    let mut agent = agent_on(&fake, "n1", empty_ledger());
+    let mut reported = || {
+        agent.step().unwrap();
+        status(&agent.env.state, &agent.env.identity, None).corosync_version
+    };
+    assert_eq!(reported().as_deref(), Some("3"));
+    fake.world().upgrades += 1;
+    assert_eq!(reported().as_deref(), Some("4"));
+}
+
+#[test]
+fn the_timer_notices_a_new_interface_address() {
+    let fake = FakeHost::member("totem {\n  config_version: 1\n}\n");
+    let mut agent = settled(&fake);
+    let (interface, cidr) = ("net0".to_owned(), "10.50.0.202/24".to_owned());
+    fake.world().nics.push(InterfaceAddress { interface, cidr });
+    assert!(agent.on_timer().unwrap());
+}
+
+#[test]
+fn notices_and_reports_a_stopped_sshd() {
+    let fake = FakeHost::member("totem {\n  config_version: 1\n}\n");
+    let mut agent = settled(&fake);
+    let reported = || status(&observe(&fake.host()), &Identity::default(), None);
+    assert!(!reported().lacks_ssh);
+    fake.world().lacks_ssh = true;
+    assert!(agent.on_timer().unwrap());
+    assert!(reported().lacks_ssh);
+}
+
+#[test]
+fn a_refused_root_login_is_noticed_by_the_timer_and_reaches_the_planner() {
+    let fake = FakeHost::fresh();
+    let mut agent = settled(&fake);
+    agent.on_api(ApiUpdate::Host(Box::new(PveHost::new("n1", PveHostSpec::default()))));
+    let refusal = pvecm_core::join_requirements::root_login_refusal("permitrootlogin no\n");
+    fake.world().root_login_refusal.clone_from(&refusal);
+    assert!(agent.on_timer().unwrap());
+    agent.observe().unwrap();
+    let (out, published) = watch::channel(None);
+    agent.report(&out, None);
+    let mut host = PveHost::new("n1", PveHostSpec::default());
+    host.status.clone_from(&published.borrow());
+    let view = pvecm_crds::convert::host_view(&host, (true, jiff::Timestamp::UNIX_EPOCH), "", None);
+    assert_eq!(view.unwrap().fitness.root_login_refusal, refusal);
+}
+
+/// A name that two hosts resolve differently is reported. A name that does not resolve is harmless.
+#[test]
+fn notices_and_reports_a_mismatched_node_name() {
+    let fake = FakeHost::member("totem {\n  config_version: 1\n}\n");
+    let nodes = [("n1", "10.0.0.1"), ("n2", "10.0.0.2"), ("n3", "10.0.0.3")];
+    let nodes = nodes.map(|(name, own)| (name.to_owned(), own.parse().unwrap()));
+    fake.world().node_addresses = nodes.into();
+    let mut agent = settled(&fake);
+    let resolved = [("n1", &["10.0.0.9"][..]), ("n2", &["10.0.0.9"]), ("n3", &[])];
+    let resolved = resolved.map(|(name, reported)| {
+        (name.to_owned(), reported.iter().map(|address| address.parse().unwrap()).collect())
+    });
+    fake.world().resolved = resolved.into();
+    assert!(agent.on_timer().unwrap());
+    let reported = status(&observe(&fake.host()), &Identity::default(), None);
+    let stray: Vec<_> = reported.stray_names.iter().map(|stray| stray.name.as_str()).collect();
+    assert_eq!(stray, ["n2"]);
+    assert_eq!(reported.name_addresses, Some(vec!["10.0.0.9".to_owned()]));
+}

@@ -1,0 +1,122 @@
+//! What the other hosts say about a stage outside its votes: messages that come early or late, and
+//! the results that the operator relays through the PveChange for a host that corosync no longer
+//! connects to the others. `pvecm_core::protocol` decides what follows.
+
+use std::collections::VecDeque;
+
+use pvecm_core::change::StageResult;
+use pvecm_core::ids::{Digest, HostName, NodeId};
+use pvecm_core::node::ledger::{Ledger, Pending};
+use pvecm_core::protocol::{Attempt, Event, Message};
+use pvecm_crds::PveChange;
+use pvecm_crds::change::StageResult::Failed;
+use pvecm_crds::change::{Action, HostProgress};
+
+use super::group::say;
+use super::select::newest;
+use crate::api::cache::number;
+use crate::env::Env;
+
+/// The result message of a stage on a host that was removed from the nodelist while the others
+/// finished it.
+pub const REMOVED_MEANWHILE: &str = "the cluster lists this host no more";
+
+/// How many messages are buffered for stages that this host has not started yet.
+const KEPT_MESSAGES: usize = 256;
+
+/// The latest messages about stages that this host has not started yet.
+#[derive(Debug, Default)]
+pub(super) struct EarlyMessages(VecDeque<Message>);
+
+impl EarlyMessages {
+    pub fn push(&mut self, message: Message) {
+        if self.0.len() >= KEPT_MESSAGES {
+            self.0.pop_front();
+        }
+        self.0.push_back(message);
+    }
+
+    /// Empties the buffer, and returns the messages about this attempt.
+    pub fn take(&mut self, attempt: Attempt) -> Vec<Message> {
+        let all = std::mem::take(&mut self.0);
+        all.into_iter().filter(|message| message.attempt == attempt).collect()
+    }
+}
+
+/// Parses a message. Trusts only corosync's sender ID, so that an agent cannot vote on a stage in
+/// another's name.
+pub(super) fn parse(from: NodeId, bytes: &[u8]) -> Option<Message> {
+    serde_json::from_slice::<Message>(bytes).ok().filter(|message| message.from == from)
+}
+
+/// Returns whether the message is about an earlier stage, and replies with its outcome if the
+/// sender asks for it.
+pub(super) fn answer_late(env: &Env, ledger: &Ledger, asked: &Message) -> bool {
+    let Some(answer) = ledger.answer_to(asked, &env.name, env.node_id()) else { return false };
+    if !asked.phase.is_outcome() {
+        say(&env.host, &Message { writable: env.state.writable, ..answer });
+    }
+    true
+}
+
+/// Returns what the PveChange objects say about the unfinished stage. The plan's digest must match,
+/// because a restored API server or a recreated cluster may reuse the change's number.
+pub(crate) fn relayed_event(env: &Env, pending: &Pending, digest: Option<Digest>) -> Option<Event> {
+    let newest = env.api.host().and_then(|host| newest(host, env.api.changes()));
+    newest.and_then(|change| removal(&change, pending, &env.name)).or_else(|| {
+        env.api.numbered(pending.attempt.change, None).find_map(|change| {
+            let event = outcome(change, pending, &env.name)?;
+            (digest == Some(change.spec.plan.digest())).then_some(event)
+        })
+    })
+}
+
+/// Abandons the unfinished stage if a newer change removes this host or makes it standalone. The
+/// others have then dropped it from the nodelist and will never report the earlier stage's outcome
+/// to it.
+fn removal(change: &PveChange, pending: &Pending, me: &HostName) -> Option<Event> {
+    let released = change.status.as_ref()?.released_stage;
+    let stage = change.spec.plan.stages.get(usize::try_from(released).ok()?.checked_sub(1)?)?;
+    let mut own = stage.actions.iter().filter(|actions| actions.host == me.as_str());
+    let leaves =
+        |action: &Action| matches!(action, Action::LeaveCluster {} | Action::Separate { .. });
+    let is_removed = change.spec.number > number(pending.attempt.change.0)
+        && own.any(|actions| actions.actions.iter().any(leaves));
+    is_removed.then(|| Event::GivenUp(REMOVED_MEANWHILE.to_owned()))
+}
+
+/// Returns an event if a member has rolled the stage back, or if the change has ended with this
+/// host marked as failed.
+fn outcome(change: &PveChange, pending: &Pending, me: &HostName) -> Option<Event> {
+    let Pending { attempt, stage, .. } = pending;
+    let status = change.status.as_ref()?;
+    let is_this = |host: &&HostProgress| u32::try_from(host.stage) == Ok(attempt.stage);
+    let own = status.hosts.iter().filter(is_this).find(|host| host.host == me.as_str());
+    let is_over = status.outcome.is_some();
+    if let Some(own) = own.filter(|own| is_over && own.result == Failed) {
+        return Some(Event::GivenUp(own.message.clone()));
+    }
+    let rolled_back = status.hosts.iter().filter(is_this).find(|host| {
+        let is_member = stage.group.values().any(|member| member.as_str() == host.host);
+        is_member && StageResult::from(host.result).is_against()
+    });
+    rolled_back.map(|member| Event::Told(member.message.clone()))
+}
+
+#[cfg(test)]
+mod tests {
+    use pvecm_core::ids::ChangeNumber;
+    use pvecm_core::protocol::Phase;
+
+    use super::*;
+
+    #[test]
+    fn ignores_a_message_with_a_forged_sender() {
+        let node = |id: u32| NodeId::try_from(id).unwrap();
+        let attempt = Attempt { change: ChangeNumber(1), stage: 1, attempt: 1 };
+        let message = Message::bare(attempt, node(2), Phase::Going);
+        let bytes = serde_json::to_vec(&message).unwrap();
+        assert_eq!(parse(node(3), &bytes), None);
+        assert_eq!(parse(node(2), &bytes), Some(message));
+    }
+}
