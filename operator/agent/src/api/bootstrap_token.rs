@@ -15,10 +15,11 @@ use kube::{Api, Client};
 use pvecm_crds::bootstrap::{Bootstrap, account_name};
 use serde_json::Value;
 
-use super::connect::TOKEN;
-use super::in_time;
+use super::call::in_time;
 use crate::adapters::replace_file;
 
+/// The state file with the current token.
+pub(super) const TOKEN: &str = "token";
 /// The state file with the UID of the Secret that the agent deleted last.
 const REVOKED: &str = "revoked-bootstrap";
 

@@ -10,7 +10,8 @@ use pvecm_crds::convert::was_in_force;
 use pvecm_crds::decode::{self, Decoded};
 use pvecm_crds::{PveChange, PveHost};
 
-use super::{client, in_time, read_bootstrap};
+use super::call::in_time;
+use super::connect::{client, read_bootstrap};
 
 /// Returns the latest corosync.conf of the cluster that manages this host. No cluster manages a
 /// removed host, so it gets that of every cluster in the namespace, and the caller picks the

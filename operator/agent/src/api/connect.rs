@@ -24,12 +24,12 @@ use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::{ClientConfig, RootCertStore};
 use tower::{BoxError, ServiceBuilder};
 
-use super::bootstrap_token::usable_token;
+use super::bootstrap_token::{TOKEN, usable_token};
+use super::call::CALL_TIMEOUT;
 use crate::STATE_FOLDER;
 use crate::adapters::replace_file;
 
-/// The state files with the current token and CA.
-pub(super) const TOKEN: &str = "token";
+/// The state file with the current CA.
 pub(super) const AUTHORITY: &str = "ca.crt";
 
 /// The read timeout, which is longer than an idle watch lasts. Without it, a server that vanished
@@ -103,7 +103,7 @@ fn assemble(
 ) -> anyhow::Result<Client> {
     let base = BaseUriLayer::new(server(bootstrap)?);
     let mut connector = TimeoutConnector::new(tls(authority, bootstrap.tls_server_name.clone())?);
-    connector.set_connect_timeout(Some(super::CALL_TIMEOUT));
+    connector.set_connect_timeout(Some(CALL_TIMEOUT));
     connector.set_read_timeout(Some(IO_TIMEOUT));
     connector.set_write_timeout(Some(IO_TIMEOUT));
     connector.set_reset_reader_on_write(true);

@@ -1,6 +1,8 @@
 //! Diagnoses the connection to the API server: DNS, TCP, TLS, token and RBAC permissions. Changes
 //! nothing.
 
+use std::error::Error;
+use std::io;
 use std::time::Duration;
 
 use jiff::Timestamp;
@@ -16,8 +18,8 @@ use tokio::net::TcpStream;
 use tokio::time::timeout;
 
 use super::bootstrap_token::claims;
+use super::call::in_time;
 use super::connect::{client_of, server};
-use super::in_time;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -159,11 +161,22 @@ fn unreached(bootstrap: &Bootstrap, error: &anyhow::Error) -> ConnectivityError 
             ConnectivityError::Forbidden { host: own, why: status.message.clone() }
         }
         Some(kube::Error::Api(status)) if status.code == 404 => ConnectivityError::NoHost(own),
-        _ if why.contains("certificate") => {
+        _ if error.chain().any(is_about_a_certificate) => {
             ConnectivityError::Untrusted { server: server.clone(), host: host.to_string(), why }
         }
         _ => ConnectivityError::Strange { at: server.clone(), why },
     }
+}
+
+fn is_about_a_certificate(error: &(dyn Error + 'static)) -> bool {
+    // `source` skips the error that an `io::Error` wraps.
+    if let Some(wrapped) = error.downcast_ref().and_then(io::Error::get_ref) {
+        return is_about_a_certificate(wrapped);
+    }
+    matches!(
+        error.downcast_ref(),
+        Some(rustls::Error::InvalidCertificate(_) | rustls::Error::NoCertificatesPresented)
+    )
 }
 
 /// Returns the expiry time from the `exp` claim of a ServiceAccount token.
@@ -261,13 +274,15 @@ mod tests {
 
     #[test]
     fn distinguishes_certificate_errors_from_other_errors() {
-        let of = |why: &'static str| {
-            let error = anyhow::anyhow!(why);
-            unreached(&bootstrap("https://api:6443", ""), &error).to_string()
+        // The TLS stream and the connector each wrap the error.
+        let of = |error: rustls::Error| {
+            let error = io::Error::other(io::Error::new(io::ErrorKind::InvalidData, error));
+            let error = kube::Error::Service(error.into());
+            unreached(&bootstrap("https://api:6443", ""), &error.into()).to_string()
         };
-        let untrusted = of("invalid peer certificate: UnknownIssuer");
+        let untrusted = of(rustls::CertificateError::UnknownIssuer.into());
         assert!(untrusted.contains("UnknownIssuer; if its CA was changed, paste"), "{untrusted}");
-        assert!(of("connection closed").contains("unexpected response"));
+        assert!(of(rustls::Error::DecryptError).contains("unexpected response"));
     }
 
     #[tokio::test]

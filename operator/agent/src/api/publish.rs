@@ -1,11 +1,13 @@
 //! Status and heartbeat, by server-side apply.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use k8s_openapi::api::coordination::v1::Lease;
-use kube::Api;
 use kube::api::{Patch, PatchParams};
 use kube::core::Request;
+use kube::{Api, Client};
+use pvecm_crds::bootstrap::Bootstrap;
 use pvecm_crds::bounds::{self, Fitted};
 use pvecm_crds::decode::Decoded;
 use pvecm_crds::host::PveHostStatus;
@@ -15,24 +17,30 @@ use serde::de::IgnoredAny;
 use serde_json::json;
 use tokio::sync::watch;
 
-use super::{Backoff, FIELD_MANAGER, HostClient, in_time, older_crd};
+use super::call::{RETRY, in_time, wait_to_retry};
+use super::older_crd;
+use crate::backoff::Backoff;
+
+/// The name under which the agent owns fields.
+const FIELD_MANAGER: &str = "pvecm-agent";
 
 /// Publishes the latest status whenever it changes. `published` is true while the API server has
 /// the latest one.
 pub(super) async fn publish(
-    (client, bootstrap): HostClient,
+    client: Client,
+    bootstrap: Arc<Bootstrap>,
     mut status: watch::Receiver<Option<PveHostStatus>>,
     published: watch::Sender<bool>,
 ) {
     let api: Api<PveHost> = Api::namespaced(client, &bootstrap.namespace);
-    let mut backoff = Backoff::default();
+    let mut backoff = Backoff::new(RETRY);
     loop {
         let latest = status.borrow_and_update().clone();
         if let Some(latest) = latest {
             let accepted = apply(&api, bootstrap.host.as_str(), &latest).await;
             published.send_replace(accepted);
             if !accepted {
-                backoff.wait().await;
+                wait_to_retry(&mut backoff).await;
                 continue;
             }
         }
@@ -79,7 +87,8 @@ async fn patch_status(
 /// status of a connected host, and a status from before a power cut would claim quorum. Returns
 /// when the API server was restored from a backup, because watches then receive nothing.
 pub(super) async fn heartbeat(
-    (client, bootstrap): HostClient,
+    client: Client,
+    bootstrap: Arc<Bootstrap>,
     mut published: watch::Receiver<bool>,
 ) {
     let api: Api<Decoded<Lease>> = Api::namespaced(client, &bootstrap.namespace);
@@ -126,13 +135,11 @@ async fn renew(api: &Api<Decoded<Lease>>, host: &str, seconds: u32) -> Option<Le
 #[cfg(test)]
 mod tests {
     use std::convert::Infallible;
+    use std::sync::Mutex;
     use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-    use std::sync::{Arc, Mutex};
 
     use http::{Request, Response};
-    use kube::Client;
     use kube::client::Body;
-    use pvecm_crds::bootstrap::Bootstrap;
 
     use super::*;
 
@@ -185,11 +192,10 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn sends_no_heartbeat_until_the_latest_status_is_published() {
         let server = Server::default();
-        let own = || (server.client(), bootstrap());
         let (sender, latest) = watch::channel(Some(PveHostStatus::default()));
         let (published_in, published) = watch::channel(false);
-        tokio::spawn(publish(own(), latest, published_in));
-        tokio::spawn(heartbeat(own(), published));
+        tokio::spawn(publish(server.client(), bootstrap(), latest, published_in));
+        tokio::spawn(heartbeat(server.client(), bootstrap(), published));
         let soon = Duration::from_secs(60);
         tokio::time::sleep(soon).await;
         assert!(!server.asked.lock().unwrap().is_empty(), "the status was not even sent");
@@ -211,7 +217,7 @@ mod tests {
         let server = Server::default();
         server.version.store(900, Ordering::Relaxed);
         let (_published_in, published) = watch::channel(true);
-        let mut beating = tokio::spawn(heartbeat((server.client(), bootstrap()), published));
+        let mut beating = tokio::spawn(heartbeat(server.client(), bootstrap(), published));
         let soon = Duration::from_secs(60);
         assert!(
             tokio::time::timeout(soon, &mut beating).await.is_err(),

@@ -14,10 +14,12 @@ use pvecm_crds::bootstrap::{Bootstrap, account_name};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 
-use super::connect::{AUTHORITY, TOKEN, client_trusting};
-use super::{Backoff, bootstrap_token, in_time};
+use super::bootstrap_token::{self, TOKEN};
+use super::call::{RETRY, in_time, wait_to_retry};
+use super::connect::{AUTHORITY, client_trusting};
 use crate::STATE_FOLDER;
 use crate::adapters::replace_file;
+use crate::backoff::Backoff;
 
 /// During a CA rotation, both CAs may be published for only a few hours, while a tenth of a token's
 /// lifetime can be nine days.
@@ -30,7 +32,7 @@ pub(super) async fn renew_periodically(
     bootstrap: &Bootstrap,
     expiry: &watch::Sender<Option<Timestamp>>,
 ) {
-    let mut backoff = Backoff::default();
+    let mut backoff = Backoff::new(RETRY);
     loop {
         match renew(client, bootstrap).await {
             Ok(Renewed::Certificates) => return,
@@ -45,7 +47,7 @@ pub(super) async fn renew_periodically(
             }
             Err(error) => {
                 tracing::warn!(error = format!("{error:#}"), "cannot renew the token");
-                backoff.wait().await;
+                wait_to_retry(&mut backoff).await;
             }
         }
     }

@@ -1,6 +1,5 @@
 //! Watches this host's PveHost and every PveChange in its namespace.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -8,12 +7,14 @@ use futures::StreamExt;
 use kube::runtime::WatchStreamExt;
 use kube::runtime::utils::Backoff;
 use kube::runtime::watcher::{self, DefaultBackoff, Event};
-use kube::{Api, ResourceExt};
+use kube::{Api, Client, ResourceExt};
+use pvecm_crds::bootstrap::Bootstrap;
 use pvecm_crds::decode::{self, Decode, Decoded};
 use pvecm_crds::{PveChange, PveHost};
 use tokio::sync::mpsc::UnboundedSender;
 
-use super::{ApiUpdate, HostClient, with_jitter};
+use super::cache::{ApiUpdate, Changes};
+use super::call::with_jitter;
 
 /// A dead connection is noticed after this many seconds. kube's default is five minutes.
 const WATCH_SECONDS: u32 = 30;
@@ -40,7 +41,8 @@ impl Backoff for CappedBackoff {
 }
 
 pub(super) async fn watch_host(
-    (client, bootstrap): HostClient,
+    client: Client,
+    bootstrap: Arc<Bootstrap>,
     updates: UnboundedSender<ApiUpdate>,
 ) {
     let api: Api<Decoded<PveHost>> = Api::namespaced(client, &bootstrap.namespace);
@@ -58,9 +60,6 @@ pub(super) async fn watch_host(
         }
     }
 }
-
-/// Each PveChange by name. One that cannot be fully decoded has only its readable fields.
-type Changes = BTreeMap<String, Arc<PveChange>>;
 
 fn keep(changes: &mut Changes, change: Decoded<PveChange>) {
     changes.insert(change.name_any(), Arc::new(logged(change)));
@@ -106,7 +105,8 @@ impl Watched {
 }
 
 pub(super) async fn watch_changes(
-    (client, bootstrap): HostClient,
+    client: Client,
+    bootstrap: Arc<Bootstrap>,
     updates: UnboundedSender<ApiUpdate>,
 ) {
     let api: Api<Decoded<PveChange>> = Api::namespaced(client, &bootstrap.namespace);

@@ -1,0 +1,55 @@
+//! Runs the tasks that talk to the API server.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use pvecm_crds::bootstrap::Bootstrap;
+use pvecm_crds::host::PveHostStatus;
+use tokio::sync::{mpsc, watch as latest};
+use tokio::task::JoinSet;
+
+use super::cache::ApiUpdate;
+use super::connect::client;
+use super::{publish, token, watch};
+
+/// The channels between the API tasks and the agent's loop.
+#[derive(Debug, Clone)]
+pub struct AgentChannels {
+    /// Updates from the API server.
+    pub wanted: mpsc::UnboundedSender<ApiUpdate>,
+    /// The status to publish.
+    pub status: latest::Receiver<Option<PveHostStatus>>,
+    /// The token's expiry time.
+    pub token_expiry: Arc<latest::Sender<Option<jiff::Timestamp>>>,
+}
+
+/// Runs the API tasks, and restarts them when the CA changes or the API server was restored from a
+/// backup. Returns only if no client can be built.
+pub async fn serve(
+    bootstrap: Arc<Bootstrap>,
+    path: PathBuf,
+    outlets: AgentChannels,
+) -> anyhow::Result<()> {
+    loop {
+        let client = client(&bootstrap, &path)?;
+        let mut tasks = JoinSet::new();
+        tasks.spawn(watch::watch_host(client.clone(), bootstrap.clone(), outlets.wanted.clone()));
+        tasks.spawn(watch::watch_changes(
+            client.clone(),
+            bootstrap.clone(),
+            outlets.wanted.clone(),
+        ));
+        let (published_in, published) = latest::channel(false);
+        tasks.spawn(publish::publish(
+            client.clone(),
+            bootstrap.clone(),
+            outlets.status.clone(),
+            published_in,
+        ));
+        tokio::select! {
+            () = publish::heartbeat(client.clone(), bootstrap.clone(), published) => {}
+            () = token::renew_periodically(&client, &bootstrap, &outlets.token_expiry) => {}
+        }
+        tasks.shutdown().await;
+    }
+}
