@@ -9,25 +9,26 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 use etcd_client::{Client, WatchOptions};
+use pvecm_server::Pki;
 use tokio::time::{Instant, timeout_at};
 
-use crate::controlplane::ETCD_URL;
 use crate::supervisor::Supervisor;
 
 /// The maximum time that a watch may lag behind the writes.
 const LAG: Duration = Duration::from_secs(10);
 
 /// A handle on a lab's etcd.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub struct Etcd<'lab> {
     supervisor: &'lab Supervisor,
+    pki: Pki,
 }
 
 impl<'lab> Etcd<'lab> {
     /// Creates a handle without connecting.
     #[must_use]
-    pub fn new(supervisor: &'lab Supervisor) -> Self {
-        Self { supervisor }
+    pub fn new(supervisor: &'lab Supervisor, pki: Pki) -> Self {
+        Self { supervisor, pki }
     }
 
     /// Returns etcd's revision, which every write increments.
@@ -51,15 +52,12 @@ impl<'lab> Etcd<'lab> {
     }
 
     fn with_client<T: Send, F: Future<Output = Result<T>>>(
-        self,
+        &self,
         request: impl FnOnce(Client) -> F + Send,
     ) -> Result<T> {
         self.supervisor.within_network(|| {
             let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-            runtime.block_on(async {
-                let client = Client::connect([ETCD_URL], None).await;
-                request(client.context("cannot connect to etcd")?).await
-            })
+            runtime.block_on(async { request(pvecm_server::etcd::connect(&self.pki).await?).await })
         })
     }
 }

@@ -208,7 +208,7 @@ impl Lab {
             self.options.external_kubeconfig().is_none(),
             "cannot access the etcd of an external API server"
         );
-        self.control_plane().map(|_| Etcd::new(&self.supervisor))
+        self.control_plane().map(|plane| Etcd::new(&self.supervisor, plane.pki()))
     }
 
     /// The operator.

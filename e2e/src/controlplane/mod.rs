@@ -1,6 +1,6 @@
 //! The lab's Kubernetes control plane: etcd, the API server and the controller manager on the
-//! management network. It has RBAC, bound ServiceAccount tokens and an admin token for the lab
-//! itself. A relay to an external API server can replace it.
+//! management network, with the certificates and flags of the standalone server. A relay to an
+//! external API server can replace it.
 
 mod external;
 
@@ -11,8 +11,11 @@ use std::process::Command;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
+use jiff::Timestamp;
 use nix::sys::signal::Signal;
 pub use pvecm_lab_tools::tools;
+use pvecm_server::{Address, Component, Config, Pki, kubeconfig};
+pub use pvecm_server::{OPERATOR_NAMESPACE, PVE_NAMESPACE};
 use serde_json::{Value, json};
 
 use crate::command::{self, Output};
@@ -23,22 +26,27 @@ use crate::wait::wait_until;
 use external::{ExternalApiServer, LAB_LABEL};
 use tools::Tool;
 
-/// Namespace of the clusters and hosts, and the default of `lab kubectl`.
-pub const PVE_NAMESPACE: &str = "pve";
-
-/// Namespace of the operator.
-pub const OPERATOR_NAMESPACE: &str = "pvecm-system";
-
-/// The URL of etcd, on the loopback interface of the lab's control network.
-pub(crate) const ETCD_URL: &str = "http://127.0.0.1:2379";
-const ADMIN_TOKEN: &str = "lab-admin";
-const MANAGER: &str = "kube-controller-manager";
+/// The chart also has a Deployment, and scenarios check the status of its admission policies.
+const CHART_CONTROLLERS: &str = "--controllers=deployment-controller,replicaset-controller,\
+    validatingadmissionpolicy-status-controller";
+/// A lab's data is temporary. Skipping fsync leaves more CPU time for the scenarios.
+const NO_FSYNC: &str = "--unsafe-no-fsync";
+const MANAGER: &str = Component::ControllerManager.binary();
 const READY_WITHIN: Duration = Duration::from_secs(60);
 
 /// Returns the API server's URL, which is valid on the hosts and in the control network.
 #[must_use]
 pub fn api_url() -> String {
     format!("https://{CONTROL_ADDRESS}:6443")
+}
+
+fn config() -> Result<Config> {
+    let mut config = Config::new(Address::Ip(CONTROL_ADDRESS.parse()?));
+    config.extra_arguments = BTreeMap::from([
+        (Component::Etcd, vec![NO_FSYNC.to_owned()]),
+        (Component::ControllerManager, vec![CHART_CONTROLLERS.to_owned()]),
+    ]);
+    Ok(config)
 }
 
 fn copy(from: &Path, to: &Path) -> Result<()> {
@@ -67,13 +75,15 @@ impl<'lab> ControlPlane<'lab> {
 
     /// Starts the control plane, waits until it is ready, and creates [`PVE_NAMESPACE`].
     pub fn start(&self) -> Result<()> {
-        fs::create_dir_all(self.lab.join("kube/serving"))?;
+        fs::create_dir_all(self.lab.join("kube"))?;
         if self.external_kubeconfig.is_some() {
             self.start_api_server()?;
             self.take_over()?;
         } else {
-            self.write_files()?;
-            self.launch("etcd", Tool::Etcd, self.etcd_arguments())?;
+            self.pki().issue(&config()?, Timestamp::now())?;
+            let admin = kubeconfig::local_admin(&self.pki(), &api_url());
+            fs::write(self.kubeconfig(), admin.to_string())?;
+            self.launch(Component::Etcd, Tool::Etcd)?;
             self.start_api_server()?;
             self.launch_manager()?;
         }
@@ -99,7 +109,7 @@ impl<'lab> ControlPlane<'lab> {
     pub fn start_api_server(&self) -> Result<()> {
         let started = match self.external_kubeconfig {
             Some(kubeconfig) => self.launch_relay(&ExternalApiServer::read(kubeconfig)?),
-            None => self.launch(self.api_process(), Tool::ApiServer, self.api_server_arguments()),
+            None => self.launch(Component::ApiServer, Tool::ApiServer),
         };
         started?;
         wait_until(READY_WITHIN, "the API server to be ready", || self.ready())
@@ -130,7 +140,7 @@ impl<'lab> ControlPlane<'lab> {
         self.stop_api_server()?;
         self.supervisor.end("etcd", Signal::SIGTERM)?;
         work(&self.lab.join("etcd"), &self.lab.join("etcd.backup"))?;
-        self.launch("etcd", Tool::Etcd, self.etcd_arguments())?;
+        self.launch(Component::Etcd, Tool::Etcd)?;
         self.start_api_server()?;
         self.launch_manager()
     }
@@ -142,13 +152,16 @@ impl<'lab> ControlPlane<'lab> {
             "cannot replace the certificates of an external API server"
         );
         self.stop_api_server()?;
-        fs::remove_dir_all(self.lab.join("kube/serving"))?;
-        fs::create_dir_all(self.lab.join("kube/serving"))?;
+        let pki = self.pki();
+        for file in ["ca.crt", "ca.key"] {
+            fs::remove_file(pki.path(file))?;
+        }
+        pki.issue(&config()?, Timestamp::now())?;
         self.start_api_server()?;
         // The controller manager publishes the CA that it read at startup.
         self.supervisor.end(MANAGER, Signal::SIGKILL)?;
         self.launch_manager()?;
-        let certificate = fs::read_to_string(self.certificate())?;
+        let certificate = fs::read_to_string(pki.path("ca.crt"))?;
         wait_until(READY_WITHIN, "the new certificates to be published", || {
             let published =
                 ["get", "configmap", "kube-root-ca.crt", "-o", "jsonpath={.data.ca\\.crt}"];
@@ -158,8 +171,7 @@ impl<'lab> ControlPlane<'lab> {
     }
 
     fn launch_manager(&self) -> Result<()> {
-        let arguments = self.controller_manager_arguments();
-        self.launch(MANAGER, Tool::ControllerManager, arguments)
+        self.launch(Component::ControllerManager, Tool::ControllerManager)
     }
 
     fn api_process(&self) -> &'static str {
@@ -167,16 +179,15 @@ impl<'lab> ControlPlane<'lab> {
     }
 
     fn ready(&self) -> Result<(), String> {
-        if self.external_kubeconfig.is_none() {
-            if !self.certificate().is_file() {
-                return Err("no serving certificate yet".to_owned());
-            }
-            // The readiness check needs a kubeconfig, which does not exist before the first start.
-            self.write_admin().map_err(|error| format!("{error:#}"))?;
-        }
         let output =
             self.kubectl(&["get", "--raw=/readyz"]).map_err(|error| format!("{error:#}"))?;
         if output.success() { Ok(()) } else { Err(output.stderr.trim().to_owned()) }
+    }
+
+    /// The keys and certificates of the lab's own control plane.
+    #[must_use]
+    pub fn pki(&self) -> Pki {
+        Pki::at(self.lab.join("kube/pki"))
     }
 
     /// The admin's kubeconfig, for clients inside the lab's network.
@@ -237,37 +248,14 @@ impl<'lab> ControlPlane<'lab> {
         Ok(path)
     }
 
-    fn write_admin(&self) -> Result<()> {
-        let config = json!({
-            "apiVersion": "v1", "kind": "Config", "current-context": "lab",
-            "clusters": [{"name": "lab", "cluster": {
-                "server": api_url(), "certificate-authority": self.certificate(),
-            }}],
-            "users": [{"name": "admin", "user": {"token": ADMIN_TOKEN}}],
-            "contexts": [{"name": "lab", "context": {
-                "cluster": "lab", "user": "admin", "namespace": PVE_NAMESPACE,
-            }}],
-        });
-        fs::write(self.kubeconfig(), config.to_string()).context("could not write a kubeconfig")
-    }
-
-    /// Returns the path of the certificate bundle with which clients verify the lab's API server.
-    fn certificate(&self) -> PathBuf {
-        self.lab.join("kube/serving/apiserver.crt")
-    }
-
-    fn write_files(&self) -> Result<()> {
-        let kube = self.lab.join("kube");
-        let admin = format!("{ADMIN_TOKEN},lab-admin,lab-admin,system:masters\n");
-        fs::write(kube.join("tokens.csv"), admin)?;
-        let mut openssl = Command::new("openssl");
-        openssl.args(["genrsa", "-out"]).arg(kube.join("service-accounts.key")).arg("2048");
-        command::run(&mut openssl).map(|_| ()).context("could not generate the token signing key")
-    }
-
-    fn launch(&self, name: &str, tool: Tool, arguments: Vec<String>) -> Result<()> {
-        let program = tools::path(tool)?.display().to_string();
-        self.start_process(name, std::iter::once(program).chain(arguments).collect(), false)
+    fn launch(&self, component: Component, tool: Tool) -> Result<()> {
+        let mut argv = vec![tools::path(tool)?.display().to_string()];
+        argv.extend(component.arguments(
+            &config()?,
+            self.pki().directory(),
+            &self.lab.join("etcd"),
+        ));
+        self.start_process(component.binary(), argv, false)
     }
 
     fn launch_relay(&self, server: &ExternalApiServer) -> Result<()> {
@@ -278,50 +266,5 @@ impl<'lab> ControlPlane<'lab> {
     fn start_process(&self, name: &str, argv: Vec<String>, outside: bool) -> Result<()> {
         let (name, log) = (name.to_owned(), self.lab.log(name));
         self.supervisor.start(&Process { name, argv, env: BTreeMap::new(), log, outside })
-    }
-
-    fn etcd_arguments(&self) -> Vec<String> {
-        vec![
-            format!("--data-dir={}", self.lab.join("etcd").display()),
-            format!("--listen-client-urls={ETCD_URL}"),
-            format!("--advertise-client-urls={ETCD_URL}"),
-            "--listen-peer-urls=http://127.0.0.1:2380".to_owned(),
-            "--log-level=warn".to_owned(),
-            // A lab's data is temporary. Skipping fsync leaves more CPU time for the scenarios.
-            "--unsafe-no-fsync".to_owned(),
-        ]
-    }
-
-    fn api_server_arguments(&self) -> Vec<String> {
-        let kube = self.lab.join("kube");
-        let key = kube.join("service-accounts.key");
-        vec![
-            format!("--etcd-servers={ETCD_URL}"),
-            format!("--advertise-address={CONTROL_ADDRESS}"),
-            "--secure-port=6443".to_owned(),
-            format!("--cert-dir={}", kube.join("serving").display()),
-            "--authorization-mode=RBAC".to_owned(),
-            format!("--token-auth-file={}", kube.join("tokens.csv").display()),
-            "--service-cluster-ip-range=10.96.0.0/16".to_owned(),
-            "--service-account-issuer=https://kubernetes.default.svc".to_owned(),
-            format!("--service-account-signing-key-file={}", key.display()),
-            format!("--service-account-key-file={}", key.display()),
-            "--endpoint-reconciler-type=none".to_owned(),
-        ]
-    }
-
-    fn controller_manager_arguments(&self) -> Vec<String> {
-        let kube = self.lab.join("kube");
-        vec![
-            format!("--kubeconfig={}", self.kubeconfig().display()),
-            format!("--root-ca-file={}", self.certificate().display()),
-            format!(
-                "--service-account-private-key-file={}",
-                kube.join("service-accounts.key").display()
-            ),
-            "--use-service-account-credentials=false".to_owned(),
-            "--leader-elect=false".to_owned(),
-            "--secure-port=0".to_owned(),
-        ]
     }
 }

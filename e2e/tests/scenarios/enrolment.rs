@@ -140,15 +140,22 @@ fn expired_token(lab: &Lab) -> Result<String> {
             {"name": "pvecm-host-n1", "uid": account["metadata"]["uid"]}},
     });
     let encode = |part: &Value| BASE64_URL_SAFE_NO_PAD.encode(part.to_string());
-    let signed = format!("{}.{}", encode(&json!({"alg": "RS256", "typ": "JWT"})), encode(&claims));
-    let key = lab.state().join("kube/service-accounts.key");
+    let signed = format!("{}.{}", encode(&json!({"alg": "ES256", "typ": "JWT"})), encode(&claims));
+    let key = lab.control_plane()?.pki().path("service-accounts.key");
     let mut openssl = std::process::Command::new("openssl");
     openssl.args(["dgst", "-sha256", "-sign"]).arg(key).arg("-hex");
     let output = command::run_with_input(&mut openssl, signed.as_bytes())?;
     let hex = output.trim().rsplit(' ').next().context("openssl signed nothing")?;
     let byte = |at: usize| u8::from_str_radix(&hex[at..at + 2], 16);
-    let signature = (0..hex.len()).step_by(2).map(byte).collect::<Result<Vec<_>, _>>()?;
-    Ok(format!("{signed}.{}", BASE64_URL_SAFE_NO_PAD.encode(signature)))
+    let der = (0..hex.len()).step_by(2).map(byte).collect::<Result<Vec<_>, _>>()?;
+    Ok(format!("{signed}.{}", BASE64_URL_SAFE_NO_PAD.encode(fixed_width(&der))))
+}
+
+/// Converts an ECDSA signature from a DER sequence of two integers to the 64 bytes of a JWT.
+fn fixed_width(der: &[u8]) -> Vec<u8> {
+    let (first, rest) = der[4..].split_at(der[3].into());
+    let padded = |integer: &[u8]| [&[0; 32], integer].concat().split_off(integer.len());
+    [padded(first), padded(&rest[2..])].concat()
 }
 
 /// Waits until the host's `ServiceAccount` and RBAC objects are deleted and its token is rejected.

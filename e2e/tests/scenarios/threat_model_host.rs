@@ -80,7 +80,7 @@ fn a_host_works_with_an_endpoint_that_the_published_ca_has_not_signed() -> Resul
         !refused.success() && refused.stderr.contains("--certificate-authority"),
         "{refused:?}"
     );
-    let real = lab.state().join("kube/serving/apiserver.crt");
+    let real = lab.control_plane()?.pki().path("ca.crt");
     host.sh(&lab.enrol("n1", &["--one-line", &flag(&real)])?)?;
     renews_its_token(&lab)?;
     lab.supervisor().signal("kube-controller-manager", Signal::SIGCONT)

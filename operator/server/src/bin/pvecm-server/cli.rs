@@ -1,0 +1,149 @@
+//! The command line.
+
+use std::io::Write as _;
+use std::os::unix::fs::MetadataExt as _;
+use std::path::PathBuf;
+use std::process::ExitCode;
+use std::time::Duration;
+use std::{fs, io};
+
+use anyhow::{Result, ensure};
+use clap::builder::NonEmptyStringValueParser;
+use clap::{Parser, Subcommand};
+use jiff::Timestamp;
+use pvecm_server::{Component, kubeconfig};
+
+use crate::{backup, init, installation, manifests, restore, services, status};
+
+/// Manage the Kubernetes API server and the operator on this machine.
+///
+/// The settings are in /etc/pvecm-server/config.yaml. `systemctl restart pvecm-server` applies
+/// them and restarts all services.
+#[derive(Debug, Parser)]
+#[command(name = "pvecm-server", version)]
+pub struct Cli {
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(Debug, Subcommand)]
+enum Command {
+    /// Create the settings, keys, certificates and kubeconfig that are missing.
+    ///
+    /// The package runs this. Running it again is harmless, and checks the settings.
+    Init {
+        /// Also issue new certificates. Only for the unit, because running services keep the old
+        /// ones and would no longer be restarted in time.
+        #[arg(long, hide = true)]
+        starting: bool,
+    },
+    /// Check the services, the certificates and the backups.
+    ///
+    /// The exit code is 0 if all is well, 1 if something is wrong, and 2 if the check cannot run.
+    Status {
+        /// Wait up to this long for all checks to pass.
+        #[arg(long, value_name = "SECONDS", default_value_t = 0)]
+        wait: u32,
+    },
+    /// Print a kubeconfig with full permissions for another machine.
+    ///
+    /// It is valid for a year, and cannot be revoked without replacing all keys.
+    Kubeconfig {
+        /// The user name in the certificate.
+        #[arg(long, default_value = "admin", value_parser = NonEmptyStringValueParser::new())]
+        user: String,
+    },
+    /// Save the objects, keys and settings in one file, and print its path.
+    Backup {
+        /// A new file. Default: one in /var/backups/pvecm-server, where the oldest are deleted.
+        file: Option<PathBuf>,
+    },
+    /// Replace the objects, keys and settings with those of a backup.
+    Restore {
+        /// The backup.
+        file: PathBuf,
+        /// Do not ask for confirmation.
+        #[arg(long)]
+        yes: bool,
+    },
+    /// Renew the certificates and restart the server, if they expire within 90 days.
+    ///
+    /// A timer runs this daily. Every start of the server also renews them.
+    Renew,
+    /// Run a component. For the units.
+    #[command(hide = true)]
+    Run { component: Component },
+    /// Apply the operator's CRDs, roles and policies, and request its token. For the units.
+    #[command(hide = true)]
+    Apply,
+}
+
+impl Cli {
+    pub fn run(self) -> Result<ExitCode> {
+        // /proc/self belongs to the effective user.
+        let is_root = fs::metadata("/proc/self")?.uid() == 0;
+        ensure!(is_root || matches!(self.command, Command::Run { .. }), "run this command as root");
+        match self.command {
+            Command::Init { starting } => init::run(starting)?,
+            Command::Status { wait } => return status::run(Duration::from_secs(wait.into())),
+            Command::Kubeconfig { user } => print_kubeconfig(&user)?,
+            Command::Backup { file } => println!("{}", backup::run(file)?.display()),
+            Command::Restore { file, yes } => return restore::run(&file, yes),
+            Command::Renew => renew()?,
+            Command::Run { component } => match services::exec(component)? {},
+            Command::Apply => manifests::apply()?,
+        }
+        Ok(ExitCode::SUCCESS)
+    }
+}
+
+fn print_kubeconfig(user: &str) -> Result<()> {
+    let url = installation::config()?.url();
+    let config = kubeconfig::portable_admin(&installation::pki(), &url, user, Timestamp::now())?;
+    Ok(io::stdout().write_all(serde_yaml::to_string(&config)?.as_bytes())?)
+}
+
+fn renew() -> Result<()> {
+    let pki = installation::pki();
+    if pki.needs_renewal(Timestamp::now()) {
+        ensure!(
+            services::state(services::SERVER)? == "active",
+            "the server is not running; `systemctl start pvecm-server` renews the certificates"
+        );
+        // A restart with invalid settings would stop a working server.
+        installation::config()?;
+        services::systemctl("restart", &[services::SERVER])?;
+    }
+    println!("The certificates are valid until {}.", pki.expiry()?);
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    use clap::CommandFactory as _;
+    use clap_mangen::Man;
+
+    use super::*;
+
+    /// The pages are committed, so that the package can be built without running its binary.
+    #[test]
+    fn man_pages_match_the_command_line() {
+        let mut all = Cli::command().disable_help_subcommand(true);
+        all.build();
+        let commands = all.get_subcommands().filter(|command| !command.is_hide_set());
+        for command in commands.chain([&all]) {
+            let name = command.get_bin_name().unwrap_or("pvecm-server").replace(' ', "-");
+            let mut page = Vec::new();
+            let man = Man::new(command.clone()).title(&name).section("8").source("pvecm-operator");
+            man.render(&mut page).unwrap();
+            let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("debian/man8/{name}.8"));
+            if std::env::var_os("UPDATE_GUIDE").is_some() {
+                fs::write(&path, &page).unwrap();
+            }
+            let is_current = fs::read(&path).is_ok_and(|committed| committed == page);
+            assert!(is_current, "{name}.8 is stale; run this test with UPDATE_GUIDE set");
+        }
+    }
+}

@@ -1,0 +1,108 @@
+//! `init`: creates the settings, the certificates and root's kubeconfig.
+
+use std::fs;
+use std::path::Path;
+
+use anyhow::{Context as _, Result};
+use jiff::Timestamp;
+use pvecm_server::files::PRIVATE;
+use pvecm_server::{Address, Config, kubeconfig};
+use serde_json::Value;
+
+use crate::installation::{self, ADMIN_KUBECONFIG, CONFIG, SETTINGS, STATE};
+use crate::network::{self, LocalAddress};
+
+const ROOT_KUBE_DIRECTORY: &str = "/root/.kube";
+const ROOT_KUBECONFIG: &str = "/root/.kube/config";
+
+/// pmxcfs has this file only on a member of a cluster.
+const CLUSTER_CONFIG: &str = "/etc/pve/corosync.conf";
+
+const MEMBER_WARNING: &str = "\
+Warning: this machine is a member of a Proxmox VE cluster. The server would fail or be fenced
+together with this node, just when you need it to recover the cluster, and it could not replace
+this node. Install it on a machine outside the cluster, such as the QDevice witness.";
+
+/// Creates what is missing. `starting` means that no service runs, so all certificates are renewed.
+pub fn run(starting: bool) -> Result<()> {
+    if Path::new(CLUSTER_CONFIG).exists() {
+        eprintln!("{MEMBER_WARNING}");
+    }
+    installation::create_directory(SETTINGS, 0o755)?;
+    installation::create_directory(STATE, 0o755)?;
+    let addresses = network::addresses()?;
+    if !Path::new(CONFIG).exists() {
+        create_config(&addresses)?;
+    }
+    let mut config = installation::config()?;
+    let pki = installation::pki();
+    if starting || !pki.exists() {
+        config.extra_addresses.extend(addresses.iter().map(|address| Address::Ip(address.ip)));
+        pki.issue(&config, Timestamp::now())?;
+    }
+    let admin = serde_yaml::to_string(&kubeconfig::local_admin(&pki, &config.url()))?;
+    installation::write(ADMIN_KUBECONFIG, admin.as_bytes(), PRIVATE)?;
+    // The server must start even if root's home directory is read-only.
+    if let Err(error) = configure_root(&admin, &config.url()) {
+        eprintln!("{error:#}. To use this server, run: export KUBECONFIG={ADMIN_KUBECONFIG}");
+    }
+    Ok(())
+}
+
+fn create_config(addresses: &[LocalAddress]) -> Result<()> {
+    let address = addresses.first().with_context(|| {
+        format!("this machine has no network address; write `address: ADDRESS` into {CONFIG}")
+    })?;
+    let text = Config::template(&Address::Ip(address.ip));
+    installation::write(CONFIG, text.as_bytes(), 0o644)?;
+    eprintln!("Hosts will reach this server at {}. To change that, edit {CONFIG}.", address.ip);
+    if address.dynamic {
+        eprintln!("Warning: that address is assigned dynamically. Make sure that it stays.");
+    }
+    Ok(())
+}
+
+/// Creates root's kubeconfig. In an existing one, only the URL of this server's own entry is
+/// updated.
+fn configure_root(admin: &str, url: &str) -> Result<()> {
+    if fs::symlink_metadata(ROOT_KUBECONFIG).is_err() {
+        installation::create_directory(ROOT_KUBE_DIRECTORY, 0o700)?;
+        return installation::write(ROOT_KUBECONFIG, admin.as_bytes(), PRIVATE);
+    }
+    let existing = fs::read_to_string(ROOT_KUBECONFIG).unwrap_or_default();
+    let known = own_url(&existing)
+        .with_context(|| format!("{ROOT_KUBECONFIG} exists already and was left unchanged"))?;
+    if known != url {
+        let mut kubectl = installation::kubectl(ROOT_KUBECONFIG);
+        kubectl.args(["config", "set", &format!("clusters.{}.server", kubeconfig::NAME), url]);
+        installation::output(&mut kubectl, "")
+            .with_context(|| format!("cannot update {ROOT_KUBECONFIG}"))?;
+    }
+    Ok(())
+}
+
+/// Returns the URL of the entry that `init` has written. An entry for another machine's server has
+/// the same name, but contains its CA instead of a path.
+fn own_url(kubeconfig: &str) -> Option<String> {
+    let config: Value = serde_yaml::from_str(kubeconfig).ok()?;
+    let entry = config["clusters"].as_array()?.iter().find(|it| it["name"] == kubeconfig::NAME)?;
+    let authority = Path::new(entry["cluster"]["certificate-authority"].as_str()?);
+    let url = entry["cluster"]["server"].as_str()?;
+    (authority == installation::pki().path("ca.crt")).then(|| url.to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use pvecm_server::Pki;
+
+    use super::*;
+
+    #[test]
+    fn only_the_entry_of_this_server_is_recognised() {
+        let written = |pki| kubeconfig::local_admin(&pki, "https://a:1").to_string();
+        assert_eq!(own_url(&written(installation::pki())).as_deref(), Some("https://a:1"));
+        for other in [&written(Pki::at("/elsewhere")), "", "clusters: null", "{"] {
+            assert_eq!(own_url(other), None, "{other}");
+        }
+    }
+}

@@ -1,0 +1,23 @@
+//! `pvecm-server`: sets up, starts, checks, backs up and restores the standalone server.
+
+mod archive;
+mod backup;
+mod cli;
+mod init;
+mod installation;
+mod manifests;
+mod network;
+mod restore;
+mod services;
+mod status;
+
+use std::process::ExitCode;
+
+use clap::Parser as _;
+
+fn main() -> ExitCode {
+    cli::Cli::parse().run().unwrap_or_else(|error| {
+        eprintln!("pvecm-server: {error:#}");
+        ExitCode::from(2)
+    })
+}

@@ -1,0 +1,129 @@
+//! `restore`: replaces the objects, keys and settings with those of a backup.
+
+use std::fs;
+use std::io::{self, IsTerminal as _};
+use std::path::Path;
+use std::process::ExitCode;
+use std::time::Duration;
+
+use anyhow::{Context as _, Result, ensure};
+use etcd_client::Client;
+use jiff::Timestamp;
+use pvecm_server::{Address, Component, Config};
+
+use crate::archive::{Archive, Entry};
+use crate::installation::{self, CONFIG, ETCD_DATA, PKI, RESTORING, SETTINGS, STATE};
+use crate::{backup, network, services, status};
+
+/// Holds the files that the last restore has replaced.
+const REPLACED: &str = "/var/lib/pvecm-server/replaced";
+const READY_WITHIN: Duration = Duration::from_secs(120);
+
+pub fn run(file: &Path, confirmed: bool) -> Result<ExitCode> {
+    let bytes = fs::read(file).with_context(|| format!("cannot read {}", file.display()))?;
+    let archive =
+        Archive::decode(&bytes).with_context(|| format!("cannot restore {}", file.display()))?;
+    let config = Config::parse(&archive.config)?;
+    describe(&archive, &config)?;
+    if !confirmed {
+        confirm()?;
+    }
+    // The present state may be broken, which is often the reason for the restore.
+    match backup::store() {
+        Ok(file) => eprintln!("The present state is saved in {}.", file.display()),
+        Err(error) => eprintln!("There is no backup of the present state: {error}."),
+    }
+    replace(&archive, &config).context("the restore has not finished; run it again")?;
+    services::systemctl("restart", &[services::SERVER])?;
+    status::run(READY_WITHIN)
+}
+
+fn describe(archive: &Archive, config: &Config) -> Result<()> {
+    eprintln!(
+        "Backup of {} by version {}, taken at {:.0}. Clusters: {}. Hosts: {}.",
+        config.url(),
+        archive.version,
+        archive.created,
+        archive.count("pveclusters"),
+        archive.count("pvehosts"),
+    );
+    if let Address::Ip(ip) = config.address
+        && !network::addresses()?.iter().any(|address| address.ip == ip)
+    {
+        eprintln!("Warning: the hosts connect to {ip}, which is not an address of this machine.");
+    }
+    Ok(())
+}
+
+fn confirm() -> Result<()> {
+    ensure!(io::stdin().is_terminal(), "nothing was restored; confirm with --yes");
+    eprint!("Replace all objects, keys and settings of this server? [y/N] ");
+    let mut answer = String::new();
+    io::stdin().read_line(&mut answer)?;
+    ensure!(["y", "yes"].contains(&answer.trim().to_lowercase().as_str()), "nothing was restored");
+    Ok(())
+}
+
+fn replace(archive: &Archive, config: &Config) -> Result<()> {
+    let units = Component::ALL.map(services::unit);
+    services::systemctl("stop", &[&[services::SERVER][..], &units].concat())?;
+    installation::create_directory(SETTINGS, 0o755)?;
+    installation::create_directory(STATE, 0o755)?;
+    if !Path::new(RESTORING).exists() {
+        installation::remove(REPLACED)?;
+        installation::write(RESTORING, b"", 0o644)?;
+    }
+    installation::create_directory(REPLACED, 0o700)?;
+    let aside = |name| Path::new(REPLACED).join(name);
+    set_aside(Path::new(ETCD_DATA), &aside("etcd"))?;
+    set_aside(Path::new(PKI), &aside("pki"))?;
+    // /etc may be another file system, so this file is copied.
+    if Path::new(CONFIG).exists() && !aside("config.yaml").exists() {
+        fs::copy(CONFIG, aside("config.yaml")).with_context(|| format!("cannot copy {CONFIG}"))?;
+    }
+
+    installation::write(CONFIG, archive.config.as_bytes(), 0o644)?;
+    let pki = installation::pki();
+    pki.import(&archive.identity)?;
+    pki.issue(config, Timestamp::now())?;
+    services::systemctl("start", &[services::unit(Component::Etcd)])?;
+    installation::with_etcd(async |client| write_all(client, &archive.entries).await)?;
+    installation::remove(RESTORING)
+}
+
+/// Moves a directory to `aside`. If an interrupted restore has already done so, the directory holds
+/// only that restore's partial work and is deleted.
+fn set_aside(directory: &Path, aside: &Path) -> Result<()> {
+    if aside.exists() || !directory.exists() {
+        return installation::remove(directory);
+    }
+    fs::rename(directory, aside)
+        .with_context(|| format!("cannot move {} to {}", directory.display(), aside.display()))
+}
+
+async fn write_all(mut client: Client, entries: &[Entry]) -> Result<()> {
+    for Entry { key, value } in entries {
+        let written = client.put(key.as_str(), value.as_slice(), None).await;
+        written.with_context(|| format!("cannot write {key} to etcd"))?;
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_repeated_restore_keeps_the_original_data() {
+        let root = tempfile::tempdir().unwrap();
+        let (data, aside) = (root.path().join("etcd"), root.path().join("aside"));
+        set_aside(&data, &aside).unwrap();
+        for content in ["original", "partial"] {
+            fs::create_dir(&data).unwrap();
+            fs::write(data.join("db"), content).unwrap();
+            set_aside(&data, &aside).unwrap();
+            assert!(!data.exists());
+            assert_eq!(fs::read_to_string(aside.join("db")).unwrap(), "original");
+        }
+    }
+}

@@ -1,0 +1,196 @@
+//! The server's settings, as stored in `config.yaml`.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::net::IpAddr;
+use std::num::NonZeroU16;
+
+use rustls::pki_types::DnsName;
+use serde::Deserialize;
+
+use crate::Component;
+
+const DEFAULT_PORT: NonZeroU16 = NonZeroU16::new(6443).expect("it is not zero");
+const DEFAULT_BACKUPS: NonZeroU16 = NonZeroU16::new(14).expect("it is not zero");
+
+/// Why settings are invalid.
+#[derive(Debug, thiserror::Error)]
+pub enum ConfigError {
+    /// The text is not valid YAML, or a key or value is wrong.
+    #[error(transparent)]
+    Syntax(#[from] serde_yaml::Error),
+    /// An address has a scheme, a port or an invalid character.
+    #[error("`{0}` is neither an IP address nor a DNS name; write it without scheme and port")]
+    NotAnAddress(String),
+    /// An address only works on this machine.
+    #[error("hosts cannot reach this machine at `{0}`; use its address in their network")]
+    Local(String),
+}
+
+/// An IP address or DNS name at which other machines can reach the server.
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
+#[serde(try_from = "String")]
+pub enum Address {
+    /// An IPv4 or IPv6 address.
+    Ip(IpAddr),
+    /// A DNS name.
+    Dns(String),
+}
+
+impl TryFrom<String> for Address {
+    type Error = ConfigError;
+
+    fn try_from(text: String) -> Result<Self, ConfigError> {
+        match text.parse::<IpAddr>() {
+            Ok(ip) if ip.is_loopback() || ip.is_unspecified() => Err(ConfigError::Local(text)),
+            Ok(ip) => Ok(Self::Ip(ip)),
+            Err(_) if text.eq_ignore_ascii_case("localhost") => Err(ConfigError::Local(text)),
+            Err(_) if DnsName::try_from(text.as_str()).is_ok() => Ok(Self::Dns(text)),
+            Err(_) => Err(ConfigError::NotAnAddress(text)),
+        }
+    }
+}
+
+impl fmt::Display for Address {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Ip(ip) => ip.fmt(f),
+            Self::Dns(name) => name.fmt(f),
+        }
+    }
+}
+
+/// The server's settings.
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct Config {
+    /// The address that enrolment gives to agents.
+    pub address: Address,
+    /// The API server's port.
+    #[serde(default = "default_port")]
+    pub port: NonZeroU16,
+    /// More addresses for the API server's certificate.
+    #[serde(default)]
+    pub extra_addresses: Vec<Address>,
+    /// The number of backups to keep.
+    #[serde(default = "default_backups")]
+    pub keep_backups: NonZeroU16,
+    /// Flags that follow the built-in ones.
+    #[serde(default)]
+    pub extra_arguments: BTreeMap<Component, Vec<String>>,
+}
+
+const fn default_port() -> NonZeroU16 {
+    DEFAULT_PORT
+}
+
+const fn default_backups() -> NonZeroU16 {
+    DEFAULT_BACKUPS
+}
+
+impl Config {
+    /// Returns the default settings for a server at this address.
+    #[must_use]
+    pub const fn new(address: Address) -> Self {
+        Self {
+            address,
+            port: DEFAULT_PORT,
+            extra_addresses: Vec::new(),
+            keep_backups: DEFAULT_BACKUPS,
+            extra_arguments: BTreeMap::new(),
+        }
+    }
+
+    /// Parses the content of `config.yaml`.
+    pub fn parse(text: &str) -> Result<Self, ConfigError> {
+        Ok(serde_yaml::from_str(text)?)
+    }
+
+    /// Returns a commented `config.yaml` with the default settings.
+    #[must_use]
+    pub fn template(address: &Address) -> String {
+        format!(
+            "# Settings of pvecm-server. After editing, run: systemctl restart pvecm-server
+
+# The IP address or DNS name at which the hosts reach this machine. Enrolled hosts keep the
+# address and port that they were given.
+address: \"{address}\"
+#port: {DEFAULT_PORT}
+
+# More addresses or names for the certificate. It already has all addresses of this machine.
+#extraAddresses: [pvecm.example.net]
+
+# The number of backups that are kept in /var/backups/pvecm-server.
+#keepBackups: {DEFAULT_BACKUPS}
+
+# More flags for etcd, apiserver, controller-manager or operator.
+#extraArguments:
+#  operator: [\"--listen=[::]:8080\"]
+"
+        )
+    }
+
+    /// Returns the API server's URL for agents and administrators.
+    #[must_use]
+    pub fn url(&self) -> String {
+        match &self.address {
+            Address::Ip(IpAddr::V6(ip)) => format!("https://[{ip}]:{}", self.port),
+            Address::Ip(IpAddr::V4(_)) | Address::Dns(_) => {
+                format!("https://{}:{}", self.address, self.port)
+            }
+        }
+    }
+
+    /// Returns the API server's URL for the server's own services, which must not depend on the
+    /// network.
+    #[must_use]
+    pub fn local_url(&self) -> String {
+        format!("https://127.0.0.1:{}", self.port)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_template_has_the_defaults_for_every_kind_of_address() {
+        for (address, url) in [
+            ("192.0.2.1", "https://192.0.2.1:6443"),
+            ("2001:db8::", "https://[2001:db8::]:6443"),
+            ("pvecm.example.net", "https://pvecm.example.net:6443"),
+        ] {
+            let address = Address::try_from(address.to_owned()).unwrap();
+            let config = Config::parse(&Config::template(&address)).unwrap();
+            assert_eq!(config.url(), url);
+            assert_eq!(config, Config::new(address));
+        }
+    }
+
+    #[test]
+    fn the_examples_in_the_template_are_valid() {
+        let template = Config::template(&Address::Dns("a".to_owned()));
+        let lines = template.lines().filter(|line| !line.starts_with("# ") || line.contains('['));
+        let text = lines.map(|line| line.trim_start_matches('#')).collect::<Vec<_>>().join("\n");
+        let config = Config::parse(&text).unwrap();
+        assert_eq!(config.extra_arguments[&Component::Operator], ["--listen=[::]:8080"]);
+        assert_eq!(config.extra_addresses.len(), 1);
+    }
+
+    #[test]
+    fn invalid_settings_are_rejected_with_the_reason() {
+        for (text, reason) in [
+            ("port: 1", "missing field `address`"),
+            ("address: 127.0.0.1", "hosts cannot reach"),
+            ("address: localhost", "hosts cannot reach"),
+            ("address: https://a:6443", "without scheme and port"),
+            ("address: 192.0.2.300", "neither an IP address"),
+            ("address: a\nkeepBackups: 0", "keepBackups"),
+            ("address: a\nprot: 1", "unknown field `prot`"),
+            ("address: a\nextraArguments: {kubelet: []}", "unknown variant `kubelet`"),
+        ] {
+            let error = Config::parse(text).unwrap_err().to_string();
+            assert!(error.contains(reason), "{text}: {error}");
+        }
+    }
+}

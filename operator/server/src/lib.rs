@@ -1,0 +1,21 @@
+//! The control plane of the standalone server: its settings, certificates and command lines.
+//!
+//! The `pvecm-server` binary runs it under systemd. The lab runs it under its own supervisor, so
+//! every scenario uses the same certificates and flags.
+
+mod component;
+mod config;
+pub mod etcd;
+pub mod files;
+pub mod kubeconfig;
+mod pki;
+
+pub use component::Component;
+pub use config::{Address, Config, ConfigError};
+pub use pki::{Identity, Pki, PkiError};
+
+/// The namespace of hosts and clusters, and the default of every kubeconfig.
+pub const PVE_NAMESPACE: &str = "pve";
+
+/// The namespace of the operator's ServiceAccount and Lease.
+pub const OPERATOR_NAMESPACE: &str = "pvecm-system";

@@ -1,0 +1,107 @@
+use std::os::unix::fs::PermissionsExt as _;
+use std::sync::Arc;
+
+use rustls::RootCertStore;
+use rustls::client::WebPkiServerVerifier;
+use rustls::client::danger::ServerCertVerifier as _;
+use rustls::pki_types::pem::PemObject as _;
+use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
+use tempfile::TempDir;
+
+use super::*;
+
+fn config() -> Config {
+    Config::parse("address: 192.0.2.1\nextraAddresses: [a.example, '2001:db8::1']").unwrap()
+}
+
+fn day(number: i32) -> Timestamp {
+    "2030-01-01T12:00:00Z".parse::<Timestamp>().unwrap() + DAY * number
+}
+
+fn issued() -> (TempDir, Pki) {
+    let directory = TempDir::new().unwrap();
+    let pki = Pki::at(directory.path().join("pki"));
+    assert!(!pki.exists());
+    pki.issue(&config(), day(0)).unwrap();
+    assert!(pki.exists());
+    (directory, pki)
+}
+
+/// Verifies a server's certificate with the library that the agent uses.
+fn agent_trusts(authority: &str, certificate: &str, name: &str, now: Timestamp) -> bool {
+    let der = |pem: &str| CertificateDer::from_pem_slice(pem.as_bytes()).unwrap();
+    let mut roots = RootCertStore::empty();
+    roots.add(der(authority)).unwrap();
+    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let verifier = WebPkiServerVerifier::builder_with_provider(roots.into(), provider);
+    let now = UnixTime::since_unix_epoch(now.as_duration().unsigned_abs());
+    let name = ServerName::try_from(name).unwrap();
+    verifier.build().unwrap().verify_server_cert(&der(certificate), &[], &name, &[], now).is_ok()
+}
+
+#[test]
+fn the_certificate_is_valid_for_the_configured_addresses_only() {
+    let (_directory, pki) = issued();
+    let (authority, served) = (pki.read("ca.crt").unwrap(), pki.read("apiserver.crt").unwrap());
+    for name in ["192.0.2.1", "a.example", "2001:db8::1", "127.0.0.1"] {
+        assert!(agent_trusts(&authority, &served, name, day(0)), "{name}");
+    }
+    assert!(!agent_trusts(&authority, &served, "192.0.2.2", day(0)));
+    assert!(!agent_trusts(&authority, &pki.read("etcd.crt").unwrap(), "127.0.0.1", day(0)));
+}
+
+#[test]
+fn only_the_owner_can_read_the_files() {
+    let (_directory, pki) = issued();
+    let entries = fs::read_dir(pki.directory()).unwrap().map(|entry| entry.unwrap().path());
+    for path in entries.chain([pki.directory().to_owned()]) {
+        assert_eq!(path.metadata().unwrap().permissions().mode() & 0o077, 0, "{}", path.display());
+    }
+}
+
+#[test]
+fn renewal_is_due_90_days_before_expiry_and_after_the_clock_was_set_back() {
+    let (_directory, pki) = issued();
+    assert_eq!(pki.expiry().unwrap().to_string(), "2031-01-01T00:00:00Z");
+    let due = [-3, 0, 274, 275, 400].map(|number| pki.needs_renewal(day(number)));
+    assert_eq!(due, [true, false, false, true, true]);
+}
+
+#[test]
+fn an_agent_with_the_first_ca_certificate_trusts_every_renewal() {
+    let (_directory, pki) = issued();
+    let first = pki.identity().unwrap();
+    for (number, same_ca) in [(300, true), (3000, false), (8000, false)] {
+        let served = || pki.read("apiserver.crt").unwrap();
+        pki.issue(&config(), day(number)).unwrap();
+        assert!(!pki.needs_renewal(day(number)));
+        assert!(agent_trusts(&first.ca_certificate, &served(), "192.0.2.1", day(number + 100)));
+        let renewed = pki.identity().unwrap();
+        assert_eq!(renewed.ca_certificate == first.ca_certificate, same_ca);
+        assert_eq!(renewed.service_account_key, first.service_account_key);
+    }
+}
+
+#[test]
+fn a_lost_or_damaged_key_is_not_replaced() {
+    for name in ["ca.key", TOKEN_KEY] {
+        let (_directory, pki) = issued();
+        fs::write(pki.path(name), "x").unwrap();
+        assert!(matches!(pki.issue(&config(), day(1)), Err(PkiError::Damaged(_))));
+        assert!(!pki.identity().unwrap().is_valid());
+        fs::remove_file(pki.path(name)).unwrap();
+        assert!(matches!(pki.issue(&config(), day(1)), Err(PkiError::Lost(_))));
+    }
+}
+
+#[test]
+fn an_imported_identity_is_kept() {
+    let ((_old, old), new) = (issued(), TempDir::new().unwrap());
+    let (identity, new) = (old.identity().unwrap(), Pki::at(new.path()));
+    assert!(identity.is_valid());
+    new.import(&identity).unwrap();
+    new.issue(&config(), day(1)).unwrap();
+    assert_eq!(new.identity().unwrap(), identity);
+    let foreign = Identity { ca_key: new.read("etcd-ca.key").unwrap(), ..identity };
+    assert!(!foreign.is_valid());
+}
