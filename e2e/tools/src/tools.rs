@@ -95,6 +95,11 @@ pub fn path(tool: Tool) -> Result<PathBuf> {
     built(&cache, tool)
 }
 
+/// Returns the path of a binary that is built from the Go modules, whatever else is available.
+pub fn from_source(tool: Tool) -> Result<PathBuf> {
+    built(&Cache::open()?, tool)
+}
+
 /// Builds all missing binaries. Kubernetes takes longest and leaves a core idle while it is
 /// downloaded and linked, so the others are built in parallel with it.
 pub fn build_missing() -> Result<()> {

@@ -73,7 +73,7 @@ pub fn build_what_hosts_run() -> Result<()> {
     step("building the operator, agent, plugin and lab", || {
         run(&["build", "--quiet", "--locked", "--workspace", "--bins", "--test=scenarios"])
     })?;
-    step("packing the agent", || package::pack("debug"))
+    step("packing the agent", || package::pack_agent(package::Build::Debug))
 }
 
 /// Runs `pvecm-lab` and returns its exit code. An existing binary is not rebuilt, because a running

@@ -83,8 +83,10 @@ enum Command {
     Crds,
     /// Check and build the documentation in operator/docs, and print the path of its index.
     Docs,
-    /// Build the agent's Debian package and print its path.
+    /// Build the Debian packages. Standard output is the path of the named one, or of the agent's.
     Package {
+        /// Build only this package. By default, both.
+        only: Option<package::Package>,
         /// Build the optimised release version.
         #[arg(long)]
         release: bool,
@@ -154,9 +156,10 @@ fn main() -> Result<ExitCode> {
             cargo::generate()
         }
         Command::Docs => docs::build().map(|()| ExitCode::SUCCESS),
-        Command::Package { release } => {
+        Command::Package { only, release } => {
             packages::ensure()?;
-            package::package(release).map(|()| ExitCode::SUCCESS)
+            let build = if release { package::Build::Release } else { package::Build::Debug };
+            package::package(only, build).map(|()| ExitCode::SUCCESS)
         }
         Command::Image { release } => {
             packages::ensure()?;

@@ -36,6 +36,9 @@ pub fn run(all: bool, use_cluster: bool, only: &[String]) -> Result<ExitCode> {
     let more: &[&str] = if all { &["--include-ignored"] } else { &[] };
     let before = if only.is_empty() { before_scenarios(more, &mut count)? } else { Ok(()) };
     cargo::build_lab()?;
+    if only.is_empty() || all {
+        package::pack_server(package::Build::Debug)?;
+    }
     if only.is_empty() {
         package::lint()?;
     }

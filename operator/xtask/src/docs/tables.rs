@@ -18,12 +18,13 @@ const NONE: [&str; 3] = ["not needed", "not built", "not tested"];
 /// The directory of the end-to-end tests, whose paths in the documentation have no crate name.
 const SCENARIOS: &str = "e2e/tests/scenarios";
 /// The crates whose tests can be named, with their directories.
-const CRATES: [(&str, &str); 7] = [
+const CRATES: [(&str, &str); 8] = [
     ("kubectl_pvecm", "operator/cli"),
     ("pvecm_agent", "operator/agent"),
     ("pvecm_core", "operator/core"),
     ("pvecm_crds", "crds"),
     ("pvecm_operator", "operator/controller"),
+    ("pvecm_server", "operator/server"),
     ("pvecm_sim", "operator/sim"),
     ("xtask", "operator/xtask"),
 ];
@@ -103,7 +104,7 @@ fn files(module: &str) -> Vec<PathBuf> {
     let mut files = Vec::new();
     // A `tests` module may be inline in its parent's file.
     for module in [rest, rest.strip_suffix("::tests").unwrap_or(rest)] {
-        for root in ["src", "tests"] {
+        for root in ["src", "src/bin/pvecm-server", "tests"] {
             let path = Path::new(directory).join(root).join(module.replace("::", "/"));
             files.extend([path.with_extension("rs"), path.join("mod.rs"), path.join("main.rs")]);
         }

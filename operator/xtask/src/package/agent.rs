@@ -1,0 +1,37 @@
+//! The content of the agent's package.
+
+use anyhow::Result;
+
+use super::staging::{Staging, UNITS};
+use super::{Build, Package};
+use crate::cargo;
+
+/// The environment file of the units.
+const SETTINGS: &str = "etc/default/pvecm-agent";
+
+pub fn stage(build: Build) -> Result<Staging> {
+    let profile = match build {
+        Build::Debug => "debug",
+        Build::Release => "agent",
+    };
+    let mut staging = Staging::new(Package::Agent)?;
+    staging.binary(&cargo::target().join(profile).join("pvecm-agent"), "usr/bin/pvecm-agent")?;
+    for (from, to) in [
+        ("pvecm-agent.service", "pvecm-agent.service"),
+        ("pvecm-agent-gate.service", "pvecm-agent-gate.service"),
+        ("corosync-held.conf", "corosync.service.d/pvecm-agent.conf"),
+    ] {
+        staging.copy(from, &format!("{UNITS}/{to}"), 0o644)?;
+    }
+    staging.copy("default", SETTINGS, 0o644)?;
+    // A conffile keeps the administrator's edits across upgrades.
+    staging.write("DEBIAN/conffiles", format!("/{SETTINGS}\n").as_bytes(), 0o644)?;
+    for (from, to) in [
+        ("pvecm-agent.bash", "bash-completion/completions/pvecm-agent"),
+        ("_pvecm-agent", "zsh/vendor-completions/_pvecm-agent"),
+        ("pvecm-agent.fish", "fish/vendor_completions.d/pvecm-agent.fish"),
+    ] {
+        staging.copy(format!("completions/{from}"), &format!("usr/share/{to}"), 0o644)?;
+    }
+    Ok(staging)
+}

@@ -1,0 +1,90 @@
+//! The content of the standalone server's package.
+
+use std::{fs, path};
+
+use anyhow::Result;
+use pvecm_lab_tools::tools::{self, Tool};
+
+use super::staging::{Staging, UNITS};
+use super::{Build, Package};
+use crate::cargo;
+
+const BINARIES: &str = "usr/lib/pvecm-server/bin";
+const SHARE: &str = "usr/share/pvecm-server";
+
+pub fn stage(build: Build) -> Result<Staging> {
+    let mut staging = Staging::new(Package::Server)?;
+    let built = cargo::target().join(match build {
+        Build::Debug => "debug",
+        Build::Release => "release",
+    });
+    for (name, directory) in
+        [("pvecm-server", "usr/bin"), ("kubectl-pvecm", "usr/bin"), ("pvecm-operator", BINARIES)]
+    {
+        staging.binary(&built.join(name), &format!("{directory}/{name}"))?;
+    }
+    for tool in [Tool::Etcd, Tool::ApiServer, Tool::ControllerManager, Tool::Kubectl] {
+        // The lab may use the oldest supported versions. A release always has the newest.
+        let from = match build {
+            Build::Debug => tools::path(tool)?,
+            Build::Release => tools::from_source(tool)?,
+        };
+        // Go's linker strips them. `strip` cannot read all of conda-forge's.
+        staging.copy(path::absolute(from)?, &format!("{BINARIES}/{}", tool.name()), 0o755)?;
+    }
+    staging.copy("kubectl_complete-pvecm", "usr/bin/kubectl_complete-pvecm", 0o755)?;
+    let agent = path::absolute(Package::Agent.path())?;
+    staging.copy(agent, &format!("{SHARE}/pvecm-agent.deb"), 0o644)?;
+    staging.write(&format!("{SHARE}/manifests.yaml"), manifests()?.as_bytes(), 0o644)?;
+
+    for unit in Package::Server.sources().join("units").read_dir()? {
+        let unit = unit?;
+        staging.copy(unit.path(), &format!("{UNITS}/{}", unit.file_name().display()), 0o644)?;
+    }
+    // systemd applies the second directory to every service whose name begins like it.
+    for services in ["pvecm-server", "pvecm-server-"] {
+        staging.copy(
+            "sandbox.conf",
+            &format!("{UNITS}/{services}.service.d/00-sandbox.conf"),
+            0o644,
+        )?;
+    }
+    staging.copy("sysusers.conf", "usr/lib/sysusers.d/pvecm-server.conf", 0o644)?;
+    staging.copy("triggers", "DEBIAN/triggers", 0o644)?;
+    Ok(staging)
+}
+
+/// Returns the rendered chart without the objects that need a pod.
+fn manifests() -> Result<String> {
+    let all = fs::read_to_string(cargo::root().join("manifests/install.yaml"))?;
+    let needs_pod = |line: &str| ["kind: Deployment", "kind: Service"].contains(&line);
+    let objects: Vec<_> = all.split("\n---\n").filter(|it| !it.lines().any(needs_pod)).collect();
+    Ok(objects.join("\n---\n").replace("managed-by: kustomize", "managed-by: pvecm-server"))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+
+    /// A new kind in the chart needs a decision: the server runs only a few controllers.
+    #[test]
+    fn the_server_gets_the_crds_roles_and_policies_of_the_chart() {
+        let manifests = manifests().unwrap();
+        let kinds: BTreeSet<_> =
+            manifests.lines().filter_map(|it| it.strip_prefix("kind: ")).collect();
+        let expected = [
+            "ClusterRole",
+            "ClusterRoleBinding",
+            "CustomResourceDefinition",
+            "Namespace",
+            "Role",
+            "RoleBinding",
+            "ServiceAccount",
+            "ValidatingAdmissionPolicy",
+            "ValidatingAdmissionPolicyBinding",
+        ];
+        assert_eq!(kinds, expected.into());
+    }
+}
