@@ -23,7 +23,16 @@ pub fn find(name: &str) -> Result<PathBuf> {
 
 /// Returns the path of the agent's Debian package, which `cargo xtask package` builds.
 pub fn package() -> Result<PathBuf> {
-    let name = format!("debian/pvecm-agent_{}_{ARCHITECTURE}.deb", env!("CARGO_PKG_VERSION"));
+    debian_package("pvecm-agent")
+}
+
+/// Returns the path of the standalone server's Debian package.
+pub fn server_package() -> Result<PathBuf> {
+    debian_package("pvecm-server")
+}
+
+fn debian_package(name: &str) -> Result<PathBuf> {
+    let name = format!("debian/{name}_{}_{ARCHITECTURE}.deb", env!("CARGO_PKG_VERSION"));
     xtask_output("package", &name)
 }
 

@@ -25,6 +25,7 @@ pub mod previous_release;
 pub mod prometheus;
 pub mod record;
 pub mod relay;
+pub mod server;
 pub mod state;
 pub mod supervisor;
 pub mod wait;

@@ -52,6 +52,7 @@ mod removal;
 mod rollback;
 mod rolling_restart;
 mod separation;
+mod server;
 mod stored_objects;
 mod support;
 mod threat_model;

@@ -1,0 +1,29 @@
+//! Installs the standalone server's package on a host. A witness of a lab without a control plane
+//! serves as the bare Debian machine.
+
+use std::fs;
+
+use anyhow::{Context, Result};
+
+use crate::binaries;
+use crate::hosts::Host;
+
+/// Copies the package into /root under its own name, and returns its path there.
+pub fn upload(host: &Host<'_>) -> Result<String> {
+    let package = binaries::server_package()?;
+    let bytes = fs::read(&package).with_context(|| format!("cannot read {}", package.display()))?;
+    let path = format!("/root/{}", package.file_name().unwrap_or_default().display());
+    host.write_file(&path, &bytes, 0o644)?;
+    Ok(path)
+}
+
+/// Copies and installs the package, and returns all of apt's output. The server is then ready.
+pub fn install(host: &Host<'_>) -> Result<String> {
+    let output = host.sh(&format!("apt-get install --yes {} 2>&1", upload(host)?))?;
+    // The package does not fail if the server does not start.
+    host.run(&["pvecm-server", "status"]).with_context(|| {
+        let journal = host.sh("journalctl --unit='pvecm-server*' --lines=60");
+        format!("{output}{}", journal.unwrap_or_default())
+    })?;
+    Ok(output)
+}

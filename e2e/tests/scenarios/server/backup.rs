@@ -1,0 +1,68 @@
+//! Backups, and their restoration onto a new machine.
+
+use anyhow::{Result, ensure};
+use pvecm_e2e::{Host, Level, server};
+use pvecm_lab_tools::debian;
+
+use super::{Site, refuses};
+
+const RESTORE: &str = "pvecm-server restore /root/pvecm.json.gz";
+
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn a_backup_restores_the_server_on_a_new_machine() -> Result<()> {
+    let site = Site::up("server-restore", 1, Level::Hosts)?;
+    let server = site.server()?;
+    keeps_a_bounded_number(&server)?;
+    site.types("pvecm-server backup /root/pvecm.json.gz")?;
+    refuses(&server, "pvecm-server backup /root/pvecm.json.gz", "exists")?;
+    let (copy, objects) = (server.sh("base64 pvecm.json.gz")?, identities(&server)?);
+
+    server.crash()?;
+    server.wipe(&debian::root()?, &site.lab.state().join("layer"))?;
+    server.boot()?;
+    server::install(&server)?;
+    server.write_file("/root/copy", copy.as_bytes(), 0o600)?;
+    server.sh("base64 --decode copy > pvecm.json.gz; head --bytes=-9 pvecm.json.gz > short")?;
+    refuses(&server, "pvecm-server restore --yes short", "it is damaged")?;
+    refuses(&server, RESTORE, "confirm with --yes")?;
+    server.sh("pvecm-server status")?;
+    is_safe_to_interrupt(&server)?;
+
+    println!("{}", site.types(&format!("{RESTORE} --yes"))?);
+    ensure!(identities(&server)? == objects, "the objects differ from:\n{objects}");
+    let settings = server.sh("cat /etc/pvecm-server/config.yaml")?;
+    ensure!(settings.contains("\nkeepBackups: 2"), "{settings}");
+    site.assert_manages(2)?;
+    site.assert_quorum_was_kept()
+}
+
+/// Lists objects from the beginning, the middle and the end of etcd's keys.
+fn identities(server: &Host<'_>) -> Result<String> {
+    let kinds = "crd,clusterroles,pveclusters,pvehosts,serviceaccounts,validatingadmissionpolicies";
+    server.sh(&format!("kubectl get {kinds} -o custom-columns=:.metadata.name,:.metadata.uid"))
+}
+
+fn keeps_a_bounded_number(server: &Host<'_>) -> Result<()> {
+    server.sh("echo 'keepBackups: 2' >> /etc/pvecm-server/config.yaml")?;
+    server.sh("for _ in 1 2 3; do systemctl start pvecm-server-backup; done")?;
+    let modes = server.sh("stat --format=%a /var/backups/pvecm-server/*")?;
+    ensure!(modes == "600\n600\n", "{modes}");
+    Ok(())
+}
+
+/// Cuts the power during a restore. The API server must not start on a part of the objects.
+fn is_safe_to_interrupt(server: &Host<'_>) -> Result<()> {
+    // etcd creates its directory again just before it receives the objects.
+    server.sh(&format!(
+        "{RESTORE} --yes >/dev/null 2>&1 &
+         timeout 60 sh -c 'cd /var/lib/pvecm-server
+             until [ -d replaced/etcd ] && [ -d etcd/member ]; do sleep 0.01; done'
+         kill -KILL $!"
+    ))?;
+    server.crash()?;
+    server.boot()?;
+    refuses(server, "pvecm-server status", "a restore has not finished")?;
+    refuses(server, "pvecm-server backup", "a restore has not finished")?;
+    refuses(server, "kubectl get --raw /readyz", "refused")
+}
