@@ -23,6 +23,7 @@ pub mod inventory;
 pub mod ledger_file;
 mod monitor;
 pub mod observe;
+mod operations;
 pub mod paths;
 pub mod ports;
 mod qnetd;

@@ -9,7 +9,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use tokio::sync::{Mutex, MutexGuard};
 
-use crate::ports::{Host, Unit};
+use crate::operations::stop_corosync;
+use crate::ports::Host;
 
 /// How often to poll for the previous job to end by itself, and the interval between polls.
 const POLLS: usize = 40;
@@ -60,13 +61,6 @@ impl DaemonTicket {
             stop_corosync(host).await;
         }
         self.queue.mutex.lock().await
-    }
-}
-
-/// Stops corosync and only logs a failure, because the next step has to run in any case.
-pub(crate) async fn stop_corosync(host: &Host) {
-    if let Err(error) = host.services.stop(Unit::Corosync).await {
-        tracing::warn!(%error, "corosync did not stop in time");
     }
 }
 

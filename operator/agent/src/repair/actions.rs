@@ -9,18 +9,18 @@ use pvecm_core::node::state::CorosyncView;
 use crate::api::left_for;
 use crate::backoff::Backoff;
 use crate::env::Env;
-use crate::execute::actions::authkey;
-use crate::execute::actions::expected_votes::expect_nodelist_votes;
-use crate::execute::daemon_lock::stop_corosync;
 use crate::ledger_file::{LedgerError, LedgerFile};
 use crate::observe::observe;
-use crate::ports::{DiskFile, Host, HostError, Unit};
+use crate::operations::{expect_nodelist_votes, remove_authkey_copies, stop_corosync};
+use crate::ports::{CorosyncError, DiskFile, Host, HostError, Unit};
 
-/// Why corosync was not started with the cluster's file.
+/// Why corosync was not restarted.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum RestartError {
     #[error(transparent)]
     Host(#[from] HostError),
+    #[error(transparent)]
+    Corosync(#[from] CorosyncError),
     #[error("the boot check found no newer corosync.conf for this host")]
     NothingFetched,
     #[error("corosync was not restarted: the boot check found no newer file")]
@@ -103,7 +103,7 @@ pub(super) fn remove_staged_authkeys(
     host: &Host,
     ledger_file: &mut LedgerFile,
 ) -> Result<(), LedgerError> {
-    match authkey::forget(host) {
+    match remove_authkey_copies(host) {
         Ok(()) => ledger_file.change(|ledger| ledger.laid = None)?,
         Err(error) => tracing::warn!(%error, "cannot remove an unused authkey"),
     }
@@ -161,7 +161,8 @@ pub(super) fn restore_expected_votes(
         replace_refused_file(env);
     }
     if env.state.corosync.as_ref().is_some_and(CorosyncView::has_two_node) {
-        let restart = |host: Host| async move { expect_nodelist_votes(&host).await };
+        let restart =
+            |host: Host| async move { expect_nodelist_votes::<RestartError>(&host).await };
         return restarts.restart_daemon(&env.host, "corosync", restart);
     }
     let asked = env.host.corosync.reload();

@@ -35,6 +35,12 @@ pub(crate) fn status(seen: &HostState, identity: &Identity, known: Option<&str>)
     let corosync = seen.corosync.as_ref();
     let Inventory { guests, references, node_settings, shared_storages, storage_servers } =
         seen.inventory.clone().unwrap_or_default();
+    let storage_server = |(address, name): (&IpAddr, &String)| StorageServer {
+        address: address.to_string(),
+        name: limited(name),
+    };
+    let started =
+        |(key, value): (&String, &String)| StartedWith { key: key.clone(), value: value.clone() };
     PveHostStatus {
         agent_version: Some(env!("CARGO_PKG_VERSION").to_owned()),
         corosync_version: identity.installed.corosync.clone(),
@@ -113,14 +119,6 @@ fn limited(name: &str) -> String {
 /// An ID that is too large is reported as the largest one, because the guest still counts.
 pub(crate) fn guest_ids(guests: &BTreeSet<u32>) -> Vec<i32> {
     guests.iter().map(|id| i32::try_from(*id).unwrap_or(i32::MAX)).collect()
-}
-
-fn storage_server((address, name): (&IpAddr, &String)) -> StorageServer {
-    StorageServer { address: address.to_string(), name: limited(name) }
-}
-
-fn started((key, value): (&String, &String)) -> StartedWith {
-    StartedWith { key: key.clone(), value: value.clone() }
 }
 
 fn address(nic: &InterfaceAddress) -> HostAddress {

@@ -18,8 +18,8 @@ fn asked(agent: &mut Agent, measure: i64, status: PveHostStatus) -> Option<HostM
     agent.monitors.measured()
 }
 
-fn of(found: &HostMeasured, at: (i32, i64)) -> &MeasuredWay {
-    found.ways.iter().find(|way| (way.link, way.node_id) == at).unwrap()
+fn of(found: &HostMeasured, link: i32, node_id: i64) -> &MeasuredWay {
+    found.ways.iter().find(|way| (way.link, way.node_id) == (link, node_id)).unwrap()
 }
 
 #[test]
@@ -40,7 +40,7 @@ fn each_increment_measures_every_path_once() {
         path_mtu_bytes: None,
         message: None,
     };
-    assert_eq!(of(&found, (1, 3)), &wanted);
+    assert_eq!(of(&found, 1, 3), &wanted);
     asked(&mut agent, 1, PveHostStatus::default());
     assert_eq!(fake.world().asked.len(), 4);
     assert_eq!(asked(&mut agent, 2, PveHostStatus::default()).unwrap().request, 2);
@@ -65,13 +65,13 @@ fn reports_class_metrics_and_message_for_each_path() {
     let two = Ok(Some("02:00:00:00:00:07".to_owned()));
     fake.world().claimed.insert("10.0.0.1".parse().unwrap(), two);
     let found = asked(&mut agent, 1, PveHostStatus::default()).unwrap();
-    let way = of(&found, (1, 2));
+    let way = of(&found, 1, 2);
     assert_eq!((way.class, way.loss_per_mille), (ApiLinkClass::Lossy, Some(50)));
     assert_eq!(
         way.message.as_deref(),
         Some("packet loss is 5% (10 of 200), above the limit of 1%")
     );
-    let way = of(&found, (1, 3));
+    let way = of(&found, 1, 3);
     assert_eq!((way.class, way.p50_micros), (ApiLinkClass::Broken, None));
     assert_eq!(way.message.as_deref(), Some("no reply from 10.1.0.3"));
     let message_text = "also in use by another machine (MAC address 02:00:00:00:00:07)";
@@ -82,7 +82,7 @@ fn reports_class_metrics_and_message_for_each_path() {
     let cluster = Some(HostCluster { limits, ..HostCluster::default() });
     let status = PveHostStatus { cluster, ..PveHostStatus::default() };
     let found = asked(&mut agent, 2, status).unwrap();
-    assert_eq!(of(&found, (1, 2)).class, ApiLinkClass::Good, "the limit is 5%");
+    assert_eq!(of(&found, 1, 2).class, ApiLinkClass::Good, "the limit is 5%");
 }
 
 #[test]
@@ -91,7 +91,7 @@ fn suggests_firewall_rules_when_only_ping_works() {
     fake.world().links.insert((node(3), link(1)), false);
     fake.world().others = [node(2), node(3)].into();
     let found = asked(&mut agent, 1, PveHostStatus::default()).unwrap();
-    let way = of(&found, (1, 3));
+    let way = of(&found, 1, 3);
     assert_eq!((way.class, way.p50_micros), (ApiLinkClass::Broken, Some(100)));
     let message_text = way.message.as_deref().unwrap();
     let rules = "`IN ACCEPT -p udp -dport 5405:5412 -source 10.1.0.0/24` and `OUT ACCEPT -p \

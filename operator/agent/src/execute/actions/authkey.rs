@@ -14,6 +14,7 @@ use zeroize::Zeroizing;
 
 use crate::execute::error::StageError;
 use crate::observe::fingerprint;
+use crate::operations::remove_authkey_copies;
 use crate::ports::{ConfLock, DiskFile, FileOperation, Host};
 
 /// Key bytes that are zeroed on drop.
@@ -149,7 +150,9 @@ impl Exchange {
     pub fn keep(&self, host: &Host, keys: Option<&Keys>, key: Key) -> Result<Key, StageError> {
         let laid = if keys.is_some() { self.lay(host, keys, key) } else { Ok(key) };
         let _files = guard(&self.0.files);
-        laid.and_then(|key| forget(host).map(|()| key))
+        let key = laid?;
+        remove_authkey_copies(host).map_err(FileOperation::Delete.of("a copy of the authkey"))?;
+        Ok(key)
     }
 }
 
@@ -165,12 +168,4 @@ pub fn set_aside(host: &Host, keys: Option<&Keys>) -> Result<(), StageError> {
     let active = read(host, DiskFile::Authkey)?.filter(|key| Fingerprint::of(key) == keys.old);
     let active = active.ok_or(StageError::AuthkeyReplacedBefore)?;
     Ok(host.disk.replace(DiskFile::OldAuthkey, &active)?)
-}
-
-/// Deletes the staged key and the copy of the old key.
-pub fn forget(host: &Host) -> Result<(), StageError> {
-    for file in [DiskFile::NewAuthkey, DiskFile::OldAuthkey] {
-        host.disk.remove(file).map_err(FileOperation::Delete.of("a copy of the authkey"))?;
-    }
-    Ok(())
 }

@@ -20,6 +20,7 @@ use pvecm_core::node::recovery::Recovery;
 use crate::execute::error::{ActionError, StageError, not_started};
 use crate::execute::task::{Task, wait};
 use crate::observe::observe;
+use crate::operations::expect_nodelist_votes;
 use crate::ports::{Host, Unit};
 
 /// Lowers the expected votes to those of the survivors. Waits until this host is quorate and
@@ -43,16 +44,6 @@ pub async fn lower(
     };
     let Err(why) = lowered else { return Ok(()) };
     Err(ActionError::after(why, "restoring the expected votes", expect_nodelist_votes(host).await))
-}
-
-/// Resets the expected votes to the configured value. With `two_node` this needs a restart, because
-/// corosync keeps quorum once it has had it. After the restart it waits for the other node.
-pub async fn expect_nodelist_votes(host: &Host) -> Result<(), StageError> {
-    if host.corosync.view().is_some_and(|corosync| corosync.has_two_node()) {
-        host.services.stop(Unit::Corosync).await?;
-        return Ok(host.services.start(Unit::Corosync).await?);
-    }
-    Ok(host.corosync.reload()?)
 }
 
 #[cfg(test)]

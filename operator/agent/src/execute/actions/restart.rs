@@ -6,10 +6,10 @@ use pvecm_core::node::verify::{check_applied, is_restarted};
 use pvecm_core::protocol::WhichConfig;
 
 use super::config::{check_local_file, exit_reason};
-use crate::execute::daemon_lock::stop_corosync;
 use crate::execute::error::StageError;
 use crate::execute::task::{Task, wait};
 use crate::observe::observe;
+use crate::operations::stop_corosync;
 use crate::ports::{DiskFile, Host, Unit};
 
 /// Restarts corosync and waits until this host is a member again. Skips the restart if it has
