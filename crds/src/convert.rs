@@ -1,11 +1,15 @@
 //! Conversion between API objects and the validated types of `pvecm-core`.
 
 mod adopted;
+mod change_record;
+mod claim;
+mod cluster_state;
 mod counters;
 mod desired;
 mod host;
 mod limits;
 mod migration;
+mod name_conflict;
 mod observed;
 mod plan;
 mod qdevice;
@@ -15,15 +19,19 @@ mod unreadable;
 use pvecm_core::ids::IdError;
 
 pub use adopted::{LeftOut, adopted};
-pub use desired::{InvalidSpec, desired, dissolves};
+pub use change_record::{InvalidObject, open_change};
+pub use claim::Claims;
+pub use cluster_state::{ClusterObjects, HostObject, WitnessObject, witness_entry};
+pub use desired::{desired, dissolves};
 pub use host::host_view;
 pub use limits::{limits_to_core, stated_limits};
 pub use observed::{
     HostNotUnderstood, left, met, observed, observed_with_unreadable, texts, was_in_force,
 };
 pub use plan::{plan_from_core, plan_stages, stage_from_core, stage_to_core};
+pub use pvecm_core::desired::InvalidSpec;
 pub use qdevice::{Holder, witness_view};
-pub use unreadable::{host_view_or_unreadable, witness_view_or_unreadable};
+pub use unreadable::host_view_or_unreadable;
 
 /// Why an object that the API server accepted could not be read or written.
 #[derive(Debug, thiserror::Error)]

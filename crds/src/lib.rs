@@ -29,6 +29,10 @@ pub use host::{PveHost, PveHostSpec, PveHostStatus};
 pub const GROUP: &str = "pvecm.io";
 /// The label that ties a `PveChange` to the name of its `PveCluster`.
 pub const CLUSTER_LABEL: &str = "pvecm.io/cluster";
+/// The finalizer on a `PveChange`, from when the hosts may start its first stage until it ends.
+pub const CHANGE_FINALIZER: &str = "pvecm.io/in-flight";
+/// The finalizer on a `PveCluster` whose deletion makes its hosts standalone.
+pub const CLUSTER_FINALIZER: &str = "pvecm.io/dissolve";
 /// The name of the Lease that the leading operator renews, in the operator's own namespace.
 pub const LEADER_LEASE: &str = "pvecm-operator";
 /// The annotation of that Lease with the version of the operator that holds it.

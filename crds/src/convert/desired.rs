@@ -2,6 +2,7 @@
 
 mod logging;
 mod migration;
+mod numbers;
 mod qdevice;
 mod totem;
 
@@ -12,29 +13,14 @@ use ipnet::IpNet;
 use kube::ResourceExt as _;
 use pvecm_core::conf::LinkOptions;
 use pvecm_core::desired::{
-    Approval, DesiredCluster, DesiredLink, DesiredNode, Drift, HighAvailability, MaxRisk, Removal,
-    Rollout,
+    Approval, DesiredCluster, DesiredLink, DesiredNode, Drift, HighAvailability, InvalidSpec,
+    MaxRisk, Removal, Rollout,
 };
 use pvecm_core::ids::{IdError, LinkNumber, NodeId};
 use pvecm_core::link_quality::Limits;
 
+use self::numbers::{number, optional};
 use crate::cluster::{self, DeletionPolicy, Link, LinkAddress, LinkLimits, Node, PveCluster};
-
-/// A spec that breaks a rule.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{field}: {sentence}")]
-pub struct InvalidSpec {
-    /// The path of the field, with list keys in brackets.
-    pub field: String,
-    /// The error message.
-    pub sentence: String,
-}
-
-impl InvalidSpec {
-    fn new(field: impl Into<String>, sentence: impl Into<String>) -> Self {
-        Self { field: field.into(), sentence: sentence.into() }
-    }
-}
 
 /// Validates and converts the spec.
 pub fn desired(cluster: &PveCluster) -> Result<DesiredCluster, InvalidSpec> {
@@ -106,14 +92,6 @@ fn rollout(wanted: &cluster::Rollout) -> Result<Rollout, InvalidSpec> {
         },
         paused: wanted.paused,
     })
-}
-
-fn number<T: TryFrom<i32>>(field: &str, value: i32) -> Result<T, InvalidSpec> {
-    T::try_from(value).map_err(|_| InvalidSpec::new(field, format!("{value} is out of range")))
-}
-
-fn optional<T: TryFrom<i32>>(field: &str, value: Option<i32>) -> Result<Option<T>, InvalidSpec> {
-    value.map(|value| number(field, value)).transpose()
 }
 
 fn id<T: TryFrom<u32, Error = IdError>>(field: &str, value: i32) -> Result<T, InvalidSpec> {

@@ -41,7 +41,7 @@ pub fn observed<'a>(
         let refused = |why| HostNotUnderstood { host: host.name_any(), why };
         host_view(host, (*connected, now), uid, None).map_err(refused)?;
     }
-    Ok(observed_with_unreadable(hosts, changes, (uid, now)))
+    Ok(observed_with_unreadable(hosts, changes, uid, now))
 }
 
 /// Builds the observed state of one cluster. Each host comes with whether its agent is connected.
@@ -54,7 +54,8 @@ pub fn observed<'a>(
 pub fn observed_with_unreadable<'a>(
     hosts: impl IntoIterator<Item = (&'a HostName, &'a PveHost, bool)>,
     changes: &[&PveChange],
-    (uid, now): (&str, Timestamp),
+    uid: &str,
+    now: Timestamp,
 ) -> ObservedCluster {
     let texts = texts(changes.iter().copied());
     let mut views: BTreeMap<HostName, HostView> = BTreeMap::new();
@@ -67,7 +68,7 @@ pub fn observed_with_unreadable<'a>(
             views.insert(name.clone(), unreadable_view(host, &error, uid));
             continue;
         }
-        let mut view = host_view_or_unreadable(host, (connected, now), uid);
+        let mut view = host_view_or_unreadable(host, connected, now, uid);
         for file in view.pmxcfs_file.iter_mut().chain(&mut view.disk_file) {
             let known = texts.get(file.digest.to_string().as_str());
             file.text = file.text.take().or_else(|| known.map(|known| known.text.clone()));

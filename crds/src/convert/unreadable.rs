@@ -20,7 +20,8 @@ use crate::host::{PveHost, PveHostSpec, PveHostStatus, ServedCluster};
 #[must_use]
 pub fn host_view_or_unreadable(
     host: &PveHost,
-    (connected, now): (bool, Timestamp),
+    connected: bool,
+    now: Timestamp,
     cluster_uid: &str,
 ) -> HostView {
     host_view(host, (connected, now), cluster_uid, None)
@@ -35,11 +36,12 @@ pub(super) fn unreadable_view(host: &PveHost, error: &ConvertError, cluster_uid:
 }
 
 /// Like [`witness_view`], but an invalid status gives a view that is marked as unreadable.
-#[must_use]
-pub fn witness_view_or_unreadable(
+pub(super) fn witness_view_or_unreadable(
     host: &PveHost,
-    (connected, now): (bool, Timestamp),
-    (holder, own): (impl Fn(&ServedCluster) -> Holder, &BTreeSet<IpAddr>),
+    connected: bool,
+    now: Timestamp,
+    holder: impl Fn(&ServedCluster) -> Holder,
+    own: &BTreeSet<IpAddr>,
 ) -> WitnessView {
     witness_view(host, (connected, now), (&holder, own)).unwrap_or_else(|error| {
         let view = witness_view(&without_facts(host), (false, now), (&holder, own));

@@ -12,12 +12,13 @@ use parking_lot::Mutex;
 use tokio::time::{Instant, timeout};
 
 use crate::backoff::Backoff;
-use crate::cache::{ClusterKey, HostKey, Stores};
+use crate::cache::Stores;
 use crate::client::{ApiClient, PATIENCE};
-use crate::cluster_controller::{Prediction, Question, Stages};
 use crate::heartbeat::Heartbeats;
 use crate::leader::Leadership;
+use crate::margins::Margins;
 use crate::metrics::Metrics;
+use crate::object_key::{ClusterKey, HostKey};
 use crate::queue::Triggers;
 use crate::recorder::EventRecorder;
 
@@ -42,7 +43,7 @@ pub struct Context {
     /// Counters.
     pub metrics: Arc<Metrics>,
     /// The start times of stages, for traces.
-    pub stages: Stages,
+    pub stages: Mutex<HashMap<ClusterKey, StageStart>>,
     /// Events.
     pub recorder: EventRecorder,
     /// The wall clock.
@@ -62,10 +63,13 @@ impl Context {
     /// Creates the context with empty counters.
     #[must_use]
     pub fn new(
-        (client, leadership): (Client, Leadership),
-        (reporter, time): (Reporter, TimeOfDay),
+        client: Client,
+        leadership: Leadership,
+        reporter: Reporter,
+        time: TimeOfDay,
         stores: Arc<Stores>,
-        (beats, clusters): (Arc<Heartbeats>, Triggers<ClusterKey>),
+        beats: Arc<Heartbeats>,
+        clusters: Triggers<ClusterKey>,
     ) -> Arc<Self> {
         Arc::new(Self {
             access: ApiClient::new(client.clone(), leadership),
@@ -77,7 +81,7 @@ impl Context {
             outcomes: Outcomes::default(),
             margins: Margins::default(),
             metrics: Arc::default(),
-            stages: Stages::default(),
+            stages: Mutex::default(),
             recorder: EventRecorder::new(client, reporter),
             time,
         })
@@ -120,30 +124,13 @@ impl Outcomes {
     }
 }
 
-/// The last prediction of how many node failures each cluster survives, cached with its inputs.
-#[derive(Debug, Default)]
-pub struct Margins(Mutex<HashMap<ClusterKey, (Question, Prediction)>>);
-
-impl Margins {
-    /// Returns the prediction, and computes it only if the inputs have changed.
-    pub fn of(
-        &self,
-        key: &ClusterKey,
-        question: Question,
-        ask: impl FnOnce(&Question) -> Prediction,
-    ) -> Prediction {
-        let known = self.0.lock().get(key).cloned();
-        if let Some((_, answer)) = known.filter(|(asked, _)| *asked == question) {
-            return answer;
-        }
-        let answer = ask(&question);
-        let answered = (question, answer.clone());
-        self.0.lock().insert(key.clone(), answered);
-        answer
-    }
-
-    /// Forgets a cluster that is gone.
-    pub fn forget(&self, key: &ClusterKey) {
-        self.0.lock().remove(key);
-    }
+/// The time at which this process first saw the current stage of a change.
+#[derive(Debug, Clone)]
+pub struct StageStart {
+    /// The UID of the change.
+    pub change: String,
+    /// The stage, counted from 1; 0 before the first.
+    pub stage: u32,
+    /// The time.
+    pub since: Timestamp,
 }

@@ -14,7 +14,7 @@ use k8s_openapi::jiff::Timestamp;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-use crate::cache::HostKey;
+use crate::object_key::HostKey;
 
 /// For a Lease that names no duration: the agents' default heartbeat of 30 s, missed three times.
 const USUAL_DURATION: Duration = Duration::from_secs(90);

@@ -13,10 +13,11 @@ use pvecm_crds::condition::{kind, reason};
 use pvecm_crds::{PveCluster, PveHost};
 use serde_json::json;
 
-use crate::cache::{ClusterKey, HostKey, Notifiers};
+use crate::cache::Notifiers;
 use crate::client::{ApiError, CONNECTED_MANAGER, MANAGER, Target};
 use crate::context::Context;
 use crate::heartbeat::Liveness;
+use crate::object_key::{ClusterKey, HostKey};
 
 /// How often to recheck a host whose PveCluster was deleted while a change is still running.
 const CLAIM_AGAIN: Duration = Duration::from_secs(5);

@@ -17,11 +17,15 @@ use tokio::sync::watch;
 use crate::leader::Leadership;
 use crate::metrics::Metrics;
 
+/// The state that the routes report.
 #[derive(Debug, Clone)]
-struct Serving {
-    metrics: Arc<Metrics>,
-    leadership: Leadership,
-    warm: watch::Receiver<bool>,
+pub struct Serving {
+    /// The metrics.
+    pub metrics: Arc<Metrics>,
+    /// Whether this process leads.
+    pub leadership: Leadership,
+    /// True once all stores are filled.
+    pub warm: watch::Receiver<bool>,
 }
 
 /// Binds the address. In a pod, `[::]` also accepts IPv4. It fails on a kernel without IPv6, and
@@ -38,18 +42,17 @@ pub async fn listen<L, F: Future<Output = io::Result<L>>>(
     }
 }
 
-/// Serves until `stop` resolves. `warm` is true once all stores are filled.
+/// Serves until `stop` resolves.
 pub async fn serve(
     listener: TcpListener,
-    (metrics, leadership): (Arc<Metrics>, Leadership),
-    warm: watch::Receiver<bool>,
+    serving: Serving,
     stop: impl Future<Output = ()> + Send + 'static,
 ) -> io::Result<()> {
     let routes = Router::new()
         .route("/live", get(async || "ok\n"))
         .route("/ready", get(ready))
         .route("/metrics", get(exposition))
-        .with_state(Serving { metrics, leadership, warm });
+        .with_state(serving);
     axum::serve(listener, routes).with_graceful_shutdown(stop).await
 }
 
@@ -88,8 +91,8 @@ mod tests {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let server = listener.local_addr().unwrap();
         let (_sender, warm) = watch::channel(true);
-        let state = (Arc::default(), Leadership::always());
-        tokio::spawn(serve(listener, state, warm, std::future::pending()));
+        let state = Serving { metrics: Arc::default(), leadership: Leadership::always(), warm };
+        tokio::spawn(serve(listener, state, std::future::pending()));
         assert!(!succeeds(server, "GET /no-such-route"));
         let routes = pvecm_compat::listed("routes").into_iter();
         pvecm_compat::assert_kept("routes", routes.filter(|route| succeeds(server, route)));

@@ -12,11 +12,23 @@ use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
+use pvecm_core::rollout::Outcome;
 use pvecm_crds::cluster::PveClusterStatus;
 use pvecm_crds::host::{AbsenceKind, PveHost};
 
-use crate::cache::ClusterKey;
-use crate::cluster_controller::{Ending, Unshared};
+use crate::object_key::ClusterKey;
+
+/// A member whose agent reports `KeysShared: False`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Unshared {
+    /// The node's name.
+    pub node: String,
+    /// Whether an attempt has failed. Otherwise the first one is still running, or the agent is too
+    /// old to report it.
+    pub has_failed: bool,
+    /// The agent's message, with the error of `pvecm updatecerts` if there is one.
+    pub message: String,
+}
 
 /// The outcome of a reconcile.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, EncodeLabelValue)]
@@ -47,7 +59,13 @@ struct ReconcileLabels {
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
 struct ChangeLabels {
-    outcome: Ending,
+    outcome: String,
+}
+
+impl From<Outcome> for ChangeLabels {
+    fn from(outcome: Outcome) -> Self {
+        Self { outcome: format!("{outcome:?}") }
+    }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
@@ -142,8 +160,8 @@ impl Default for Metrics {
         for outcome in ReconcileResult::ALL {
             drop(passes.get_or_create(&ReconcileLabels { outcome }));
         }
-        for outcome in Ending::ALL {
-            drop(changes.get_or_create(&ChangeLabels { outcome }));
+        for outcome in Outcome::ALL {
+            drop(changes.get_or_create(&ChangeLabels::from(outcome)));
         }
         Self { passes, changes, clusters: Mutex::default(), unseen: Mutex::default() }
     }
@@ -166,8 +184,8 @@ impl Metrics {
     }
 
     /// Counts a change that ended.
-    pub fn ended(&self, outcome: Ending) {
-        self.changes.get_or_create(&ChangeLabels { outcome }).inc();
+    pub fn ended(&self, outcome: Outcome) {
+        self.changes.get_or_create(&ChangeLabels::from(outcome)).inc();
     }
 
     /// Updates a cluster's metrics from its status.
@@ -348,7 +366,7 @@ mod tests {
         metrics.took_over(["prod", "test"].map(|name| ClusterKey::new("pve", name)).into());
         metrics.passed(ReconcileResult::Idle);
         metrics.seen(&ClusterKey::new("pve", "prod"));
-        metrics.ended(Ending::Succeeded);
+        metrics.ended(Outcome::Succeeded);
         let condition = |kind: &str, status: &str| {
             json!({"type": kind, "status": status, "reason": "Some", "message": "",
                    "lastTransitionTime": "2026-01-01T00:00:00Z"})

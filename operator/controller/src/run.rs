@@ -52,14 +52,20 @@ pub async fn run(flags: Flags) -> anyhow::Result<()> {
     let (stores, _watches) = watch_all(&source, &flags.namespaces, &news, warm);
     let reporter = Reporter { controller: MANAGER.to_owned(), instance: Some(identity) };
     let context = Context::new(
-        (client.clone(), leadership.clone()),
-        (reporter, Box::new(jiff::Timestamp::now)),
+        client.clone(),
+        leadership.clone(),
+        reporter,
+        Box::new(jiff::Timestamp::now),
         stores,
-        (beats, clusters),
+        beats,
+        clusters,
     );
-    let served_state = (context.metrics.clone(), leadership.clone());
-    let serving =
-        tokio::spawn(http::serve(listener, served_state, is_warm.clone(), stopped(stop.clone())));
+    let serving = http::Serving {
+        metrics: context.metrics.clone(),
+        leadership: leadership.clone(),
+        warm: is_warm.clone(),
+    };
+    let serving = tokio::spawn(http::serve(listener, serving, stopped(stop.clone())));
     tokio::spawn(host_controller::mark_unreachable(news.clone()));
     tokio::spawn(start_over(leadership, news, context.clone()));
     let of_hosts = context.clone();

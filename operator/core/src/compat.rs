@@ -2,6 +2,24 @@
 
 #![allow(deprecated, reason = "keeps the paths of the first release")]
 
+/// The former name of [`crate::rollout::approval`].
+#[deprecated(note = "moved to `rollout::approval`")]
+pub mod approval {
+    use crate::change::Stage;
+    pub use crate::rollout::approval::*;
+
+    /// Builds the message of an [`ApprovalRequest`]. `approve` is the command that approves it.
+    #[must_use]
+    pub fn sentence(
+        (name, summary): (&str, &str),
+        stages: &[Stage],
+        need: Need,
+        approve: &str,
+    ) -> String {
+        ApprovalRequest::new(name, summary, stages, need, approve.to_owned()).to_string()
+    }
+}
+
 /// The former name of [`crate::qdevice`].
 #[deprecated(note = "renamed to `qdevice`")]
 pub mod device {
@@ -65,6 +83,7 @@ mod tests {
     #[test]
     fn old_paths_name_the_renamed_items() {
         for (old, new) in [
+            (type_name::<crate::approval::Need>(), "::Need"),
             (type_name::<crate::device::DeviceView>(), "::DeviceView"),
             (type_name::<crate::device::WantedDevice>(), "::DesiredDevice"),
             (type_name::<crate::device::LaidView>(), "::StagedCertificateView"),

@@ -12,6 +12,24 @@ use crate::ids::{ClusterName, HostName, LinkNumber, NodeId, NodeName};
 use crate::link_quality::Limits;
 use crate::qdevice::DeviceWish;
 
+/// A spec that breaks a rule.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{field}: {sentence}")]
+pub struct InvalidSpec {
+    /// The path of the field, with list keys in brackets.
+    pub field: String,
+    /// The error message.
+    pub sentence: String,
+}
+
+impl InvalidSpec {
+    /// The error for one field.
+    #[must_use]
+    pub fn new(field: impl Into<String>, sentence: impl Into<String>) -> Self {
+        Self { field: field.into(), sentence: sentence.into() }
+    }
+}
+
 /// The validated spec of a `PveCluster`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DesiredCluster {

@@ -9,7 +9,7 @@
 //! - current and desired state: [`desired`], [`observed`], [`freshness`], [`conf`] (corosync.conf),
 //!   [`datacenter`] (datacenter.cfg), [`qdevice`] (the QDevice), [`ha`], [`quorum`];
 //! - a change: [`plan`](mod@plan) creates it, [`change`] defines its types, [`guard`](mod@guard)
-//!   checks it, [`approval`] decides whether it may start, and the hosts agree on each stage with
+//!   checks it, [`rollout`] decides when each stage starts, and the hosts agree on each stage with
 //!   [`protocol`];
 //! - members that join and leave: [`join_requirements`], [`link_quality`], [`inventory`],
 //!   [`removed_nodes`], [`references`], [`node_settings`], [`root_keys`], [`guest_access`],
@@ -19,7 +19,6 @@
 
 mod absence;
 pub mod adopt;
-pub mod approval;
 pub mod change;
 mod compat;
 pub mod conf;
@@ -47,6 +46,7 @@ pub mod quorum;
 pub mod reason;
 pub mod references;
 pub mod removed_nodes;
+pub mod rollout;
 pub mod root_keys;
 pub mod separation;
 mod text;
@@ -54,4 +54,4 @@ mod watchdog;
 pub mod whatif;
 
 #[allow(deprecated, reason = "keeps the paths of the first release")]
-pub use compat::{device, explain, fitness, gate, leaving};
+pub use compat::{approval, device, explain, fitness, gate, leaving};

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use ipnet::IpNet;
 use pvecm_core::datacenter::{self as core, Traffic, TransferWish};
+use pvecm_core::desired::InvalidSpec;
 
-use super::InvalidSpec;
 use crate::cluster::{PveClusterSpec, Transfer, TransferType, UnencryptedTraffic};
 
 /// Converts both lines. This repeats the CRD's validation rules, because a spec from a local file

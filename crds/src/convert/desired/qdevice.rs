@@ -2,10 +2,11 @@
 
 use std::net::{AddrParseError, IpAddr};
 
+use pvecm_core::desired::InvalidSpec;
 use pvecm_core::ids::IdError;
 use pvecm_core::qdevice::{AlgorithmWish, DesiredDevice, DeviceWish, Voter};
 
-use super::{InvalidSpec, optional};
+use super::numbers::optional;
 use crate::cluster::{Device, DeviceAlgorithm, DeviceType};
 
 /// Validates and converts the QDevice settings.

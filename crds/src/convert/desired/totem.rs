@@ -1,8 +1,9 @@
 //! Maps `spec.totem` to corosync.conf values.
 
 use pvecm_core::conf::{self, TotemOptions};
+use pvecm_core::desired::InvalidSpec;
 
-use super::{InvalidSpec, optional};
+use super::numbers::optional;
 use crate::cluster::{
     Cipher, Compression, CompressionModel, Crypto, Hash, IpVersion, LinkMode, Totem, Transport,
 };

@@ -43,12 +43,6 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
     approve(&client, &namespace, &name).await
 }
 
-/// The command that approves a change, whatever the default namespace is.
-pub(super) fn command(change: &PveChange) -> String {
-    let namespace = change.namespace().unwrap_or_default();
-    format!("kubectl pvecm approve {} -n {namespace}", change.name_any())
-}
-
 pub(super) async fn approve(
     client: &Client,
     namespace: &str,

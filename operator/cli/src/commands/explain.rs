@@ -1,7 +1,8 @@
 //! `kubectl pvecm explain`: explains what blocks a cluster, and what to do about it.
 
-use kube::ResourceExt as _;
+use kube::{Client, ResourceExt as _};
 use pvecm_core::reason::Page;
+use pvecm_core::rollout::decide;
 use pvecm_crds::PveCluster;
 use pvecm_crds::condition::{kind, reason};
 use serde::Serialize;
@@ -41,6 +42,18 @@ pub struct Explanation {
     /// The reason why the conditions may be outdated.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub stale: Option<String>,
+    /// The operator's decision for a spec that the conditions do not describe yet.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub expected: Option<Expected>,
+}
+
+/// The state that the operator is expected to report next.
+#[derive(Debug, Serialize)]
+pub struct Expected {
+    pub reason: &'static str,
+    /// The message for that reason.
+    pub sentence: String,
+    pub page: &'static Page,
 }
 
 /// A condition that needs an explanation.
@@ -87,10 +100,24 @@ pub fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
         let name = live::cluster_name(&client, &namespace, args.cluster.name()).await?;
         let cluster = live::cluster(&client, &namespace, &name).await?;
         let outage = liveness::outage_if_known(&client, Some(&cluster)).await;
-        Ok(explain_during(&cluster, outage))
+        let explanation = explain_during(&cluster, outage);
+        Ok(Explanation { expected: expected(&client, &namespace, cluster).await, ..explanation })
     })?;
     print(args.output, &explanation, || shown(&explanation))?;
     Ok(Verdict::Fine)
+}
+
+/// Predicts the operator's decision if the spec was edited after the last status. There is no
+/// prediction if it would depend on a Secret, or if the user may not read the hosts and changes.
+async fn expected(client: &Client, namespace: &str, cluster: PveCluster) -> Option<Expected> {
+    let reported = cluster.reported()?.observed_generation?;
+    if reported >= cluster.metadata.generation? || cluster.spec.secret().is_some() {
+        return None;
+    }
+    let snapshot = live::snapshot_of(client, namespace, cluster).await.ok()?;
+    let status = decide(&snapshot.state().ok()?).status;
+    let reason = status.reason();
+    Some(Expected { reason: reason.as_str(), sentence: status.to_string(), page: reason.page() })
 }
 
 fn page(reason: &str, sentence: &str) -> Option<&'static Page> {
@@ -123,7 +150,14 @@ fn explain(cluster: &PveCluster) -> Explanation {
     let stale = stale(cluster);
     let absences = absence::sentences(&status);
     let waiting_for = status.plan.map(|plan| plan.waiting).unwrap_or_default();
-    Explanation { cluster: cluster.name_any(), matters, absences, waiting_for, stale }
+    Explanation {
+        cluster: cluster.name_any(),
+        matters,
+        absences,
+        waiting_for,
+        stale,
+        expected: None,
+    }
 }
 
 /// A warning if the status does not describe the current spec.
@@ -147,7 +181,7 @@ pub(super) fn text(cluster: &PveCluster, outage: Option<String>) -> Text {
 }
 
 fn shown(explanation: &Explanation) -> Text {
-    let Explanation { cluster, matters, absences, waiting_for, stale } = explanation;
+    let Explanation { cluster, matters, absences, waiting_for, stale, expected } = explanation;
     let mut text = Text::default();
     if let Some(stale) = stale {
         text.verdict(cluster, Tone::Warning, stale);
@@ -157,6 +191,10 @@ fn shown(explanation: &Explanation) -> Text {
     for Problem { condition, reason, sentence, page } in matters {
         text.line(format!("{cluster} {condition}, {reason}: {sentence}"));
         text.facts(&page.map(help).unwrap_or_default());
+    }
+    if let Some(Expected { reason, sentence, page }) = expected {
+        text.line(format!("{cluster} expected for the edited spec, {reason}: {sentence}"));
+        text.facts(&help(page));
     }
     for absence in absences {
         text.line(format!("{cluster}: {absence}"));
@@ -247,5 +285,16 @@ mod tests {
         let mut edited = well;
         edited.metadata.generation = Some(2);
         assert!(shown(&explain(&edited)).to_string().contains("generation 1, not 2"));
+    }
+
+    #[tokio::test]
+    async fn an_edited_spec_is_explained_by_the_operators_decision() {
+        let client = fake::client(&fake::server(&[]));
+        let mut cluster = with(&[("Ready", "True", "AsWanted", "all is as wanted")]);
+        assert!(expected(&client, "pve", cluster.clone()).await.is_none());
+        cluster.metadata.generation = Some(2);
+        let expected = expected(&client, "pve", cluster.clone()).await;
+        let text = shown(&Explanation { expected, ..explain(&cluster) }).to_string();
+        assert!(text.contains("prod expected for the edited spec, HostMissing: "), "{text}");
     }
 }

@@ -127,7 +127,7 @@ impl Import {
                 Ok(name) => {
                     let one = [(&name, host, live::is_connected(host))];
                     let now = Timestamp::now();
-                    all.extend(convert::observed_with_unreadable(one, &changes, (&uid, now)).hosts);
+                    all.extend(convert::observed_with_unreadable(one, &changes, &uid, now).hosts);
                 }
                 Err(error) => output::note(format!("warning: a PveHost is skipped: {error}")),
             }

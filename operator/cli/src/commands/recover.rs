@@ -18,13 +18,14 @@ use pvecm_crds::host::AbsenceKind;
 use pvecm_crds::{PveChange, PveHost, change::Risk, convert};
 use tokio::time::{Instant, sleep};
 
-use super::{approve, plan};
+use super::approve;
 use crate::commands::host::absence::{self, POWER_OFF, Statement};
 use crate::connection::Connection;
 use crate::exit::Verdict;
 use crate::prompt::{self, Ask};
 use crate::render::plan_text::render;
 use crate::source::live::{self, ClusterSnapshot};
+use crate::source::plan;
 use crate::{completion, duration, output};
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -140,7 +141,7 @@ async fn recover(
         return Ok(Verdict::refused(&format!(
             "not approved; withdraw the declarations with `kubectl pvecm host back`, or approve \
              the plan with `{}`",
-            approve::command(change)
+            plan::approve_command(change)
         )));
     }
     approve::approve(client, namespace, &change.name_any()).await

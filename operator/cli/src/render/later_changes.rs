@@ -1,40 +1,12 @@
 //! The changes that follow the next one, as `plan` shows them.
 
-use pvecm_core::approval::Interruption;
-use pvecm_core::change::{Risk, Stage};
+use pvecm_core::change::Stage;
 use pvecm_core::desired::DesiredCluster;
 use pvecm_core::observed::ObservedCluster;
 use pvecm_core::plan::{Forecast, forecast};
-use serde::Serialize;
+use pvecm_core::rollout::approval::{Interruption, need_of_plan};
 
-use super::plan_output::{PlanSource, PlanView};
-
-/// Everything that remains to be done after the next change.
-#[derive(Debug, Serialize)]
-#[serde(rename_all = "camelCase")]
-pub struct RemainingWork {
-    /// The highest risk of all changes, including the next one.
-    pub highest_risk: Risk,
-    /// The first change with that risk; the next change is number 1.
-    pub riskiest_change: usize,
-    /// The hosts that this change interrupts.
-    pub interruption: Interruption,
-    /// The changes after the next one, in order.
-    pub later_changes: Vec<LaterChange>,
-    /// Why no further change can be planned yet.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub blocked_by: Option<String>,
-}
-
-/// A predicted change, for which the operator has not created a `PveChange` yet.
-#[derive(Debug, Serialize)]
-pub struct LaterChange {
-    /// Its description in one line.
-    pub summary: String,
-    /// Its risk and stages.
-    #[serde(flatten)]
-    pub plan: PlanView,
-}
+use super::plan_output::{LaterChange, PlanSource, PlanView, RemainingWork};
 
 impl RemainingWork {
     /// The changes after these stages; `None` if the cluster matches the spec after them.
@@ -55,13 +27,12 @@ impl RemainingWork {
             let found = PlanSource {
                 summary: &change.summary,
                 change: None,
-                approved: false,
-                held: None,
+                waits: need_of_plan(&change.stages, &desired.rollout, observed),
                 parent: change.parent,
                 parent_text: before.last().map(|stage| stage.config.text.as_str()),
                 stages: &change.stages,
             };
-            let plan = PlanView::of(&found, &desired.rollout, observed);
+            let plan = PlanView::of(&found, observed);
             LaterChange { summary: change.summary.clone(), plan }
         });
         Some(Self {

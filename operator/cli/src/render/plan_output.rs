@@ -1,23 +1,15 @@
-//! The data that `plan` prints. It comes from the operator's own planner, safety checks (guards)
-//! and approval rules.
+//! The data that `plan` prints. [`crate::source::plan`] gets it from the operator's own decision.
 
 use std::collections::BTreeMap;
-use std::net::IpAddr;
 
-use pvecm_core::approval::{Interruption, Need, need_of_away, need_of_stages};
 use pvecm_core::change::{Action, Parent, Risk, Stage};
-use pvecm_core::conf::{Config, Document};
 use pvecm_core::datacenter::{DatacenterWrite, Traffic, Transfer};
-use pvecm_core::desired::{DesiredCluster, Rollout};
-use pvecm_core::guard::guard;
 use pvecm_core::ids::{Digest, Fingerprint, HostName};
-use pvecm_core::observed::{HostView, ObservedCluster};
-use pvecm_core::plan::{Planned, State, plan};
-use pvecm_core::qdevice::{Authority, DesiredDevice, DeviceWish, SecretView, Voter};
-use pvecm_crds::condition::reason;
+use pvecm_core::observed::ObservedCluster;
+use pvecm_core::reason::Reason;
+use pvecm_core::rollout::approval::{Interruption, Need};
 use serde::Serialize;
 
-use super::later_changes::RemainingWork;
 use crate::render::diff::unified;
 
 /// The entry of `waiting_for` while the rollout is paused.
@@ -49,6 +41,33 @@ pub struct PlanOutput {
     /// Whether the plan was made from files alone.
     #[serde(skip)]
     pub is_offline: bool,
+}
+
+/// Everything that remains to be done after the next change.
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct RemainingWork {
+    /// The highest risk of all changes, including the next one.
+    pub highest_risk: Risk,
+    /// The first change with that risk; the next change is number 1.
+    pub riskiest_change: usize,
+    /// The hosts that this change interrupts.
+    pub interruption: Interruption,
+    /// The changes after the next one, in order.
+    pub later_changes: Vec<LaterChange>,
+    /// Why no further change can be planned yet.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub blocked_by: Option<String>,
+}
+
+/// A predicted change, for which the operator has not created a `PveChange` yet.
+#[derive(Debug, Serialize)]
+pub struct LaterChange {
+    /// Its description in one line.
+    pub summary: String,
+    /// Its risk and stages.
+    #[serde(flatten)]
+    pub plan: PlanView,
 }
 
 /// One change.
@@ -110,10 +129,8 @@ pub struct PlanSource<'a> {
     /// The name of the `PveChange` and the last stage that the hosts may start, if it exists
     /// already.
     pub change: Option<(String, u32)>,
-    /// Whether it is approved.
-    pub approved: bool,
-    /// A reason for approval that does not depend on the rollout settings.
-    pub held: Option<Need>,
+    /// Why it waits for approval, if it does.
+    pub waits: Option<Need>,
     /// The configuration that it starts from.
     pub parent: Option<Parent>,
     /// The content of `parent`, if it is the result of an earlier change that no host has yet.
@@ -122,108 +139,17 @@ pub struct PlanSource<'a> {
     pub stages: &'a [Stage],
 }
 
-/// Runs the planner and its safety checks (guards), also during a pause. The plugin does not read
-/// Secrets, so a Secret in the spec is assumed to be usable.
-pub fn plan_spec(desired: &DesiredCluster, observed: &ObservedCluster) -> PlanOutput {
-    let mut answer = plan_and_prove(desired, &with_secret(desired, observed));
-    answer.not_known.extend(external(desired).map(|(secret, address)| {
-        format!("whether the Secret {secret} has the certificates for the QNetd at {address}")
-    }));
-    answer
-}
-
-/// The observed state, assuming that the Secret named in the spec is usable.
-pub fn with_secret(desired: &DesiredCluster, observed: &ObservedCluster) -> ObservedCluster {
-    let usable = |(_, address)| SecretView::Usable(authority_in_use(address, observed));
-    ObservedCluster { secret: external(desired).map(usable), ..observed.clone() }
-}
-
-/// The name of the Secret and the address of an external QNetd, if the spec has one.
-fn external(desired: &DesiredCluster) -> Option<(&str, IpAddr)> {
-    let DeviceWish::Present(DesiredDevice { voter, .. }) = desired.device.as_ref()? else {
-        return None;
-    };
-    match voter {
-        Voter::External { address, secret } => Some((secret, *address)),
-        Voter::Managed { .. } => None,
-    }
-}
-
-/// The CA that the Secret is assumed to contain: that of the nodes which already use this QNetd.
-fn authority_in_use(address: IpAddr, observed: &ObservedCluster) -> Authority {
-    let votes_there = |host: &&HostView| {
-        let text = host.pmxcfs_file.as_ref().and_then(|file| file.text.as_ref());
-        let config = text.and_then(|text| Config::read(&Document::parse(text.as_bytes())).ok());
-        let device = config.and_then(|config| config.quorum.device);
-        device.and_then(|device| device.host).is_some_and(|host| host == address.to_string())
-    };
-    let mut voting = observed.hosts.values().filter(votes_there);
-    let held = voting.find_map(|host| host.device.certificate);
-    let fingerprint = held.map_or_else(|| Digest::of(b""), |held| held.authority);
-    Authority { certificate: "(that of the Secret)".to_owned(), fingerprint }
-}
-
-fn plan_and_prove(desired: &DesiredCluster, observed: &ObservedCluster) -> PlanOutput {
-    let rollout = Rollout { paused: false, ..desired.rollout.clone() };
-    let awake = DesiredCluster { rollout, ..desired.clone() };
-    let Planned { report, plan: proposed } = plan(&awake, observed);
-    let reason = match report.state {
-        State::Settled => reason::AS_WANTED,
-        State::Proposing => reason::CHANGE_IN_PROGRESS,
-        State::Waiting => reason::PAUSED,
-        State::Reported => reason::DRIFT_REPORTED,
-        State::Blocked(blocker) => blocker.reason(),
-    };
-    let mut answer = PlanOutput {
-        cluster: desired.name.to_string(),
-        reason: reason.to_owned(),
-        sentence: report.sentence,
-        stopped: matches!(report.state, State::Blocked(_)),
-        plan: None,
-        outlook: None,
-        waiting_for: report.waiting_for,
-        not_known: Vec::new(),
-        is_offline: false,
-    };
-    let Some(proposed) = proposed else { return answer };
-    match guard(proposed, &awake, observed) {
-        Ok(proven) => {
-            let (parent, stages) = (proven.parent, proven.stages.as_slice());
-            let found = PlanSource {
-                summary: &proven.summary,
-                change: None,
-                approved: false,
-                held: None,
-                parent,
-                parent_text: None,
-                stages,
-            };
-            answer.plan = Some(PlanView::of(&found, &desired.rollout, observed));
-            answer.outlook = RemainingWork::after(stages, &awake, observed);
-            if desired.rollout.paused {
-                reason::PAUSED.clone_into(&mut answer.reason);
-                answer.waiting_for.insert(0, PAUSE.to_owned());
-            }
-        }
-        Err(refusal) => {
-            answer.stopped = true;
-            (answer.reason, answer.sentence) = (refusal.reason().to_owned(), refusal.sentence());
-        }
-    }
-    answer
-}
-
 impl PlanOutput {
     /// The output for a spec that is invalid regardless of the hosts.
     pub fn invalid(cluster: String, why: &impl ToString) -> Self {
-        Self::blocked(cluster, reason::INVALID_SPEC, why.to_string())
+        Self::blocked(cluster, Reason::InvalidSpec, why.to_string())
     }
 
     /// The output without any change, for this reason.
-    pub fn blocked(cluster: String, reason: &str, message: String) -> Self {
+    pub fn blocked(cluster: String, reason: Reason, message: String) -> Self {
         Self {
             cluster,
-            reason: reason.to_owned(),
+            reason: reason.to_string(),
             sentence: message,
             stopped: true,
             plan: None,
@@ -243,20 +169,14 @@ impl PlanOutput {
 
 impl PlanView {
     /// Describes a change, with the diff of each stage against the stage before it.
-    pub fn of(found: &PlanSource<'_>, rollout: &Rollout, observed: &ObservedCluster) -> Self {
+    pub fn of(found: &PlanSource<'_>, observed: &ObservedCluster) -> Self {
         let stages = found.stages;
         let risk = Stage::worst(stages);
-        let begun = found.change.as_ref().is_some_and(|(_, released)| *released > 0);
-        let waits = found
-            .held
-            .or_else(|| need_of_away(stages, observed))
-            .or_else(|| need_of_stages(stages, rollout));
-        let waits = waits.filter(|_| !found.approved && !begun);
         Self {
             change: found.change.as_ref().map(|(name, _)| name.clone()),
             released: found.change.as_ref().map_or(0, |(_, released)| *released),
             risk,
-            waits: waits.map(|need| need.to_string()),
+            waits: found.waits.map(|need| need.to_string()),
             approve_with: None,
             summary: found.summary.to_owned(),
             planned: stages.to_vec(),

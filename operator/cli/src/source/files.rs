@@ -24,8 +24,9 @@ use pvecm_crds::convert::Holder;
 use pvecm_crds::host::ServedCluster;
 use pvecm_crds::{PveCluster, PveHost, convert};
 
+use super::plan::of_spec;
 use crate::input::{Input, Invalid, Manifests};
-use crate::render::plan_output::{PlanOutput, plan_spec};
+use crate::render::plan_output::PlanOutput;
 
 /// The files to plan from.
 #[derive(Debug, Clone, Copy)]
@@ -52,7 +53,7 @@ pub fn answer(files: Files<'_>, hosts: Option<&Input>) -> anyhow::Result<PlanOut
             let datacenter = files.datacenter.map(Input::config).transpose()?;
             let facts = facts(&hosts)?;
             let witness = witness(cluster, &hosts, &facts)?;
-            plan(&desired, (conf.as_deref(), datacenter.as_deref()), (&facts, witness))
+            plan(&desired, conf.as_deref(), datacenter.as_deref(), &facts, witness)
         }
         Err(why) => Ok(PlanOutput::invalid(cluster.name_any(), &why)),
     }
@@ -132,8 +133,10 @@ fn witness(
 
 fn plan(
     desired: &DesiredCluster,
-    (conf, datacenter): (Option<&str>, Option<&[u8]>),
-    (facts, witness): (&Facts, Option<WitnessView>),
+    conf: Option<&str>,
+    datacenter: Option<&[u8]>,
+    facts: &Facts,
+    witness: Option<WitnessView>,
 ) -> anyhow::Result<PlanOutput> {
     if let Some(refusal) = refuse_to_form(desired, facts).filter(|_| conf.is_none()) {
         return Ok(refusal);
@@ -155,7 +158,7 @@ fn plan(
     let gone: Vec<DesiredNode> = gone.collect();
     let hosts = desired.nodes.iter().chain(&gone).map(view).collect();
     let mut answer =
-        plan_spec(desired, &ObservedCluster { hosts, witness, ..ObservedCluster::default() });
+        of_spec(desired, ObservedCluster { hosts, witness, ..ObservedCluster::default() });
     answer.not_known.extend(not_known(desired, current.as_ref(), facts));
     if !desired.datacenter.is_empty() && current.is_some() && !known {
         answer
@@ -175,7 +178,7 @@ fn refuse_to_form(desired: &DesiredCluster, facts: &Facts) -> Option<PlanOutput>
         "a cluster already exists on {members}, so none can be formed; pass its corosync.conf \
          with --conf, or plan against the live hosts with `kubectl pvecm plan {name} -f FILE`"
     );
-    let reason = Blocker::HostNotEmpty.reason();
+    let reason = Blocker::HostNotEmpty.into();
     (!members.is_empty()).then(|| PlanOutput::blocked(name.to_string(), reason, message))
 }
 
@@ -373,7 +376,7 @@ quorum {
 
     #[test]
     fn a_plan_from_files_is_that_of_the_operator() {
-        let answer = plan(&spec(|_| ()), (Some(CONF), None), (&hosts(), None)).unwrap();
+        let answer = plan(&spec(|_| ()), Some(CONF), None, &hosts(), None).unwrap();
         insta::assert_snapshot!(render(&answer, true).to_string());
     }
 
@@ -382,7 +385,7 @@ quorum {
         let wanted = spec(|cluster| {
             cluster["spec"]["totem"] = json!({"ipVersion": "IPv4", "linkMode": "Active"});
         });
-        let answer = plan(&wanted, (Some(CONF), None), (&hosts(), None)).unwrap();
+        let answer = plan(&wanted, Some(CONF), None, &hosts(), None).unwrap();
         let text = render(&answer, false).to_string();
         assert!(text.starts_with("prod: 3 changes, highest risk Outage (change 3)"), "{text}");
         assert!(text.lines().all(|line| line.len() <= 100), "{text}");
@@ -400,18 +403,18 @@ quorum {
             cluster["spec"]["migration"] = json!({"type": "Secure", "network": "10.0.1.0/24"});
         });
         let text = b"# ours\r\nmigration:  type=insecure\r\nreplication: secure\n";
-        let answer = plan(&wanted, (Some(CONF), Some(text.as_slice())), (&hosts(), None)).unwrap();
+        let answer = plan(&wanted, Some(CONF), Some(text.as_slice()), &hosts(), None).unwrap();
         let wanted_diff = "--- datacenter.cfg\n+++ datacenter.cfg\n@@ -1,2 +1,2 @@\n-migration: \
                            insecure\n+migration: secure,network=10.0.1.0/24\n replication: \
                            secure\n";
         assert_eq!(answer.plan.unwrap().stages[0].diff, wanted_diff);
-        let blind = plan(&wanted, (Some(CONF), None), (&hosts(), None)).unwrap();
+        let blind = plan(&wanted, Some(CONF), None, &hosts(), None).unwrap();
         assert!(blind.not_known.iter().any(|note| note.contains("--datacenter")));
     }
 
     #[test]
     fn a_network_needs_host_reports_and_the_plan_says_so() {
-        let answer = plan(&spec(|_| ()), (Some(CONF), None), (&Facts::new(), None)).unwrap();
+        let answer = plan(&spec(|_| ()), Some(CONF), None, &Facts::new(), None).unwrap();
         assert_eq!((answer.reason.as_str(), answer.stopped), ("AddressMissing", true));
         assert!(answer.not_known[0].contains("n1, n2, n3"), "{:?}", answer.not_known);
     }
@@ -425,7 +428,7 @@ quorum {
                 cluster["spec"]["nodes"][n]["addresses"] = json!([{"link": 1, "address": address}]);
             }
         });
-        let answer = plan(&stated, (Some(CONF), None), (&Facts::new(), None)).unwrap();
+        let answer = plan(&stated, Some(CONF), None, &Facts::new(), None).unwrap();
         assert!(answer.plan.unwrap().stages[0].diff.contains("+    ring1_addr: 10.0.1.3"));
     }
 
@@ -449,20 +452,20 @@ quorum {
                 "clusters": [{"clusterName": "prod", "name": "prod", "uid": "u-1"}]}});
         let found = witness(&object, &[serde_json::from_value(w1).unwrap()], &hosts()).unwrap();
         let wanted = spec(even(managed));
-        let answer = plan(&wanted, (Some(CONF), None), (&hosts(), found)).unwrap();
+        let answer = plan(&wanted, Some(CONF), None, &hosts(), found).unwrap();
         assert!(answer.plan.unwrap().stages[0].summary.contains("ask w1 for certificates"));
-        let without = plan(&wanted, (Some(CONF), None), (&hosts(), None)).unwrap();
+        let without = plan(&wanted, Some(CONF), None, &hosts(), None).unwrap();
         assert_eq!((without.reason.as_str(), without.stopped), ("HostMissing", true));
         let lent = json!({"type": "External", "address": "10.9.0.7", "algorithm": "LMS",
             "certificatesSecretRef": {"name": "qnetd"}});
-        let answer = plan(&spec(even(lent)), (Some(CONF), None), (&hosts(), None)).unwrap();
+        let answer = plan(&spec(even(lent)), Some(CONF), None, &hosts(), None).unwrap();
         assert!(answer.plan.unwrap().stages[0].summary.contains("from the Secret qnetd"));
         assert!(answer.not_known[0].contains("whether the Secret qnetd has"));
     }
 
     #[test]
     fn without_a_corosync_conf_a_cluster_is_formed() {
-        let answer = plan(&spec(|_| ()), (None, None), (&hosts(), None)).unwrap();
+        let answer = plan(&spec(|_| ()), None, None, &hosts(), None).unwrap();
         let plan = answer.plan.unwrap();
         assert!(plan.stages[0].diff.starts_with("--- /dev/null\n"), "{}", plan.stages[0].diff);
         assert_eq!(answer.waiting_for, ["Join n2 to the cluster", "Join n3 to the cluster"]);
@@ -471,7 +474,7 @@ quorum {
     #[test]
     fn hosts_that_already_run_a_cluster_are_not_formed_again() {
         let running = members(CONF, &hosts()).unwrap();
-        let answer = plan(&spec(|_| ()), (None, None), (&running, None)).unwrap();
+        let answer = plan(&spec(|_| ()), None, None, &running, None).unwrap();
         assert_eq!((answer.reason.as_str(), answer.stopped), ("HostNotEmpty", true));
         assert!(answer.sentence.contains("exists on n1, n2, n3"), "{}", answer.sentence);
     }
@@ -481,7 +484,7 @@ quorum {
         let careful = spec(|cluster| {
             cluster["spec"]["rollout"] = json!({"paused": true, "approval": "Manual"});
         });
-        let answer = plan(&careful, (Some(CONF), None), (&hosts(), None)).unwrap();
+        let answer = plan(&careful, Some(CONF), None, &hosts(), None).unwrap();
         assert_eq!((answer.reason.as_str(), answer.stopped), ("Paused", false));
         assert!(answer.plan.unwrap().waits.unwrap().contains("`rollout.approval` is Manual"));
     }
@@ -492,14 +495,14 @@ quorum {
             cluster["spec"]["nodes"].as_array_mut().unwrap().pop();
             cluster["spec"]["links"].as_array_mut().unwrap().pop();
         });
-        let answer = plan(&fewer, (Some(CONF), None), (&Facts::new(), None)).unwrap();
+        let answer = plan(&fewer, Some(CONF), None, &Facts::new(), None).unwrap();
         let plan = answer.plan.unwrap();
         assert_eq!(plan.stages[0].summary, "Stop corosync and pmxcfs on n3");
         assert!(plan.waits.is_some(), "a removal needs approval");
         let replaced = spec(|cluster| {
             cluster["spec"]["nodes"] = json!([{"name": "n9"}]);
         });
-        let answer = super::plan(&replaced, (Some(CONF), None), (&hosts(), None)).unwrap();
+        let answer = super::plan(&replaced, Some(CONF), None, &hosts(), None).unwrap();
         assert_eq!((answer.reason.as_str(), answer.stopped), ("NobodyStays", true));
         assert!(answer.plan.is_none());
     }

@@ -2,18 +2,18 @@
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
+use std::time::Duration;
 
 use anyhow::{Context as _, bail};
-use ipnet::IpNet;
 use jiff::Timestamp;
 use kube::api::ListParams;
 use kube::{Api, Client, ResourceExt as _};
 use pvecm_core::ids::HostName;
 use pvecm_core::observed::ObservedCluster;
+use pvecm_core::rollout::ClusterState;
 use pvecm_crds::condition::kind;
-use pvecm_crds::convert::Holder;
+use pvecm_crds::convert::{ClusterObjects, HostObject, WitnessObject};
 use pvecm_crds::decode::{self, Decode, Decoded};
-use pvecm_crds::host::ServedCluster;
 use pvecm_crds::{CLUSTER_LABEL, PveChange, PveCluster, PveHost, convert};
 
 /// The usual cause of a missing cluster is the wrong namespace.
@@ -167,38 +167,51 @@ impl ClusterSnapshot {
         self.changes.iter().find(|change| change.outcome().is_none())
     }
 
-    /// The planner's input. A host is connected if the operator has reported that.
+    /// The planner's input.
     pub fn observed(&self) -> ObservedCluster {
-        let hosts = self.hosts.iter().map(|(name, host)| (name, host, is_connected(host)));
-        let changes: Vec<_> = self.changes.iter().collect();
-        let uid = self.cluster.uid().unwrap_or_default();
-        let mut observed =
-            convert::observed_with_unreadable(hosts, &changes, (&uid, Timestamp::now()));
-        observed.met = convert::met(&self.cluster);
-        if let Some((witness, clusters)) = &self.witness {
-            let holder = |served: &ServedCluster| self.holder(served, clusters);
-            let addresses = observed.hosts.values().flat_map(|host| &host.addresses);
-            let own = addresses.map(IpNet::addr).collect();
-            let now = (is_connected(witness), Timestamp::now());
-            let view = convert::witness_view_or_unreadable(witness, now, (holder, &own));
-            observed.witness = Some(view);
-        }
-        observed
+        self.objects().observed()
     }
 
-    /// Which `PveCluster` has registered a cluster name at the witness (QNetd host). A deleted
-    /// cluster of the same name owns nothing.
-    fn holder(&self, served: &ServedCluster, clusters: &[PveCluster]) -> Holder {
-        let is_there = |uid: &str| clusters.iter().any(|one| one.uid().as_deref() == Some(uid));
-        let is_same = served.cluster_name == self.cluster.effective_name();
-        if self.cluster.uid().as_ref() == Some(&served.uid) {
-            Holder::Own
-        } else if is_same && !is_there(&served.uid) {
-            Holder::Nobody
-        } else {
-            Holder::Other
+    /// The input of the operator's decision, without the Secret that the spec may name.
+    pub fn state(&self) -> anyhow::Result<ClusterState> {
+        let objects = self.objects();
+        Ok(objects.state(convert::open_change(&objects.changes, objects.cluster)?))
+    }
+
+    /// A host is connected if the operator has reported that. Only the operator knows its retry
+    /// timers, so they count as expired.
+    fn objects(&self) -> ClusterObjects<'_> {
+        let hosts = self.hosts.iter().map(|(name, object)| HostObject {
+            name,
+            object,
+            connected: is_connected(object),
+            clock_ahead_secs: None,
+        });
+        let witnesses = self.witness.iter().filter_map(|(object, clusters)| {
+            Some(WitnessObject {
+                name: object.name_any().parse().ok()?,
+                object,
+                connected: is_connected(object),
+                registrants: clusters.iter().collect(),
+            })
+        });
+        ClusterObjects {
+            namespace: self.cluster.metadata.namespace.as_deref().unwrap_or_default(),
+            cluster: Some(&self.cluster),
+            hosts: hosts.collect(),
+            witnesses: witnesses.collect(),
+            changes: self.changes.iter().collect(),
+            now: Timestamp::now(),
+            outcome_age: Duration::MAX,
+            ..ClusterObjects::default()
         }
     }
+}
+
+/// The number of the last stage that the operator has allowed the hosts to start; 0 before the
+/// change starts.
+pub fn released(change: &PveChange) -> i32 {
+    change.status.as_ref().map_or(0, |status| status.released_stage)
 }
 
 /// Whether the operator reports the host's agent as connected.

@@ -3,4 +3,5 @@
 pub mod files;
 pub mod live;
 pub mod liveness;
+pub mod plan;
 pub mod preview;

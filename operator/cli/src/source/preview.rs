@@ -6,8 +6,7 @@ use kube::{Api, Client, Resource as _, ResourceExt as _};
 use pvecm_crds::PveCluster;
 use serde_json::{Value, json};
 
-use super::live;
-use crate::commands::plan;
+use super::{live, plan};
 use crate::connection::Connection;
 use crate::failure;
 use crate::field_owner::FIELD_MANAGER;
@@ -86,7 +85,7 @@ impl<'a> Target<'a> {
         // The operator supersedes a change for an earlier spec unless it has started.
         snapshot.changes.retain(|change| {
             change.outcome().is_some()
-                || plan::released(change) > 0
+                || live::released(change) > 0
                 || Some(change.spec.plan.generation) == edited.metadata.generation
         });
         let mut answer = plan::of_cluster(&snapshot)?;

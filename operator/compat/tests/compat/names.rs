@@ -10,8 +10,8 @@ use pvecm_core::guard::Refusal;
 use pvecm_core::plan::Blocker;
 use pvecm_crds::condition::{kind, reason};
 use pvecm_crds::{PveCluster, install};
-use pvecm_operator::cache::ClusterKey;
 use pvecm_operator::metrics::Metrics;
+use pvecm_operator::object_key::ClusterKey;
 use serde_json::{Value, json};
 
 use crate::objects::named;

@@ -8,11 +8,9 @@ mod compressed;
 mod decoding;
 mod list_splitter;
 mod list_watch;
-mod object_key;
 mod prune;
 mod store;
 mod watches;
 
-pub use object_key::{ClusterKey, HostKey};
 pub use store::{Follower, Intake, Listener, Notifiers, Stores, intakes};
 pub use watches::{Source, watch_all};

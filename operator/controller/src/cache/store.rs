@@ -9,8 +9,8 @@ use kube::runtime::watcher::Event;
 use pvecm_crds::{CLUSTER_LABEL, PveChange, PveCluster, PveHost, decode};
 
 use super::compressed::{Cacheable, CompressedCache, Mark};
-use super::object_key::{ClusterKey, HostKey};
 use crate::heartbeat::Heartbeats;
+use crate::object_key::{ClusterKey, HostKey};
 use crate::queue::Triggers;
 
 /// The cached objects: one cache per kind and watched namespace, or per kind for all namespaces.
@@ -217,8 +217,8 @@ pub fn intakes(scopes: usize, news: &Notifiers) -> (Arc<Stores>, Vec<Intake>) {
     let mut stores = Stores::default();
     let mut writers = Vec::new();
     for _ in 0..scopes {
-        let (clusters, hosts) = (new_shelf(&mut stores.clusters), new_shelf(&mut stores.hosts));
-        writers.push((clusters, hosts, new_shelf(&mut stores.changes)));
+        let (clusters, hosts) = (new_cache(&mut stores.clusters), new_cache(&mut stores.hosts));
+        writers.push((clusters, hosts, new_cache(&mut stores.changes)));
     }
     let stores = Arc::new(stores);
     let intake = |(clusters, hosts, changes)| {
@@ -254,7 +254,7 @@ pub fn intakes(scopes: usize, news: &Notifiers) -> (Arc<Stores>, Vec<Intake>) {
     (stores, intakes)
 }
 
-fn new_shelf<K: Cacheable>(caches: &mut Vec<Arc<CompressedCache<K>>>) -> Arc<CompressedCache<K>> {
+fn new_cache<K: Cacheable>(caches: &mut Vec<Arc<CompressedCache<K>>>) -> Arc<CompressedCache<K>> {
     let cache = Arc::new(CompressedCache::default());
     caches.push(cache.clone());
     cache

@@ -13,22 +13,23 @@ use kube::{Resource, ResourceExt};
 use pvecm_core::change::{Plan, Proven};
 use pvecm_core::ids::HostName;
 use pvecm_core::observed::HostView;
-use pvecm_crds::change::{HostProgress, Outcome, PveChangeStatus, SealedFor, StageResult};
+use pvecm_core::rollout::{Effect, Ending, Handoff, Registration, given_up};
+use pvecm_crds::change::{HostProgress, PveChangeStatus, SealedFor, StageResult};
+use pvecm_crds::convert::{Claims, ConvertError};
+use pvecm_crds::host::ServedCluster;
 use pvecm_crds::reference::ClusterRef;
-use pvecm_crds::{CLUSTER_LABEL, PveChange, PveChangeSpec, PveCluster, PveHost, convert, limited};
+use pvecm_crds::{
+    CHANGE_FINALIZER, CLUSTER_FINALIZER, CLUSTER_LABEL, PveChange, PveChangeSpec, PveCluster,
+    PveHost, convert, limited,
+};
 use serde_json::json;
 
-use super::advance::{Ending, given_up};
-use super::decide::Effect;
-use super::handoff::Handoff;
 use super::read::Observation;
-use super::witness_registration::Registration;
-use super::{DISSOLVES, IN_FLIGHT};
 use crate::client::{ApiClient, ApiError, MANAGER, Target};
 
 /// Why an effect could not be carried out.
 #[derive(Debug, thiserror::Error)]
-pub enum DispatchError {
+pub enum ApplyError {
     /// A call failed.
     #[error("cannot {doing}")]
     Access {
@@ -38,17 +39,15 @@ pub enum DispatchError {
         #[source]
         source: ApiError,
     },
+    /// A host's public key is invalid, with the message of the age library.
+    #[error("cannot encrypt the Secret for {0}: {1}")]
+    PublicKey(HostName, &'static str),
     /// The Secret cannot be encrypted for a host.
-    #[error("cannot encrypt the Secret for {host}: {why}")]
-    Seal {
-        /// The host.
-        host: HostName,
-        /// The problem with the host's public key.
-        why: String,
-    },
+    #[error("cannot encrypt the Secret for {0}")]
+    Encrypt(HostName, #[source] age::EncryptError),
     /// The plan cannot be converted to a PveChange. This is a bug in the planner.
-    #[error("cannot convert the plan to a PveChange: {0}")]
-    Plan(String),
+    #[error("cannot convert the plan to a PveChange")]
+    Plan(#[from] ConvertError),
 }
 
 /// The effect that was performed, for events and the log.
@@ -59,7 +58,7 @@ pub enum Applied {
     /// A stage was released.
     Released(String, u32),
     /// A change got its outcome.
-    Finished(String, Ending, String),
+    Finished(String, Ending),
     /// A write that needs no event.
     NoEvent,
     /// The finalizer of a deleted PveCluster was removed.
@@ -69,87 +68,73 @@ pub enum Applied {
 }
 
 /// Carries out one effect.
-pub async fn dispatch(
+pub async fn apply(
     effect: Effect,
     seen: &Observation,
     access: &ApiClient,
-) -> Result<Applied, DispatchError> {
-    let doing = effect.verb();
-    carry_out(effect, seen, access).await.map_err(|error| match error {
-        Failure::Access(source) => DispatchError::Access { doing, source },
-        Failure::Plan(why) => DispatchError::Plan(why),
-        Failure::Seal(host, why) => DispatchError::Seal { host, why },
-    })
-}
-
-enum Failure {
-    Access(ApiError),
-    Plan(String),
-    Seal(HostName, String),
-}
-
-impl From<ApiError> for Failure {
-    fn from(error: ApiError) -> Self {
-        Self::Access(error)
-    }
-}
-
-async fn carry_out(
-    effect: Effect,
-    seen: &Observation,
-    access: &ApiClient,
-) -> Result<Applied, Failure> {
-    match effect {
-        Effect::Claim(names) => claim(&names, seen, access).await?,
-        Effect::ReleaseHosts(names) => release_hosts(&names, seen, access).await?,
-        Effect::RegisterAtWitness(due) => register(due, seen, access).await?,
-        Effect::Create(plan) => return create(&plan, seen, access).await,
-        Effect::HandOff(Handoff { mut sealed, unsealed, certificates }) => {
-            sealed.extend(seal(&unsealed, seen)?);
+) -> Result<Applied, ApplyError> {
+    let doing = verb(&effect);
+    let no_event = |()| Applied::NoEvent;
+    let applied = match effect {
+        Effect::Claim(names) => claim(&names, seen, access).await.map(no_event),
+        Effect::ReleaseHosts(names) => release_hosts(&names, seen, access).await.map(no_event),
+        Effect::RegisterAtWitness(update) => register(update, seen, access).await.map(no_event),
+        Effect::Create(plan) => {
+            let Some(cluster) = &seen.cluster else { return Ok(Applied::Nothing) };
+            let change = object(&plan, seen.state.observed.last_change.next().0, cluster)?;
+            create(&change, seen, access).await
+        }
+        Effect::HandOff(Handoff { secrets, encrypt_for, certificates }) => {
+            let encrypted = encrypt(&encrypt_for, seen)?;
             let set = |status: &mut PveChangeStatus| {
-                (status.sealed, status.certificates) = (sealed, certificates);
+                status.sealed = secrets.into_iter().map(Into::into).chain(encrypted).collect();
+                status.certificates = certificates.into_iter().map(Into::into).collect();
             };
-            write(seen, access, None, set).await?;
+            write(seen, access, None, set).await.map(no_event)
         }
-        Effect::RelayOutcome => write(seen, access, None, |_status| ()).await?,
-        Effect::Release(stage) => return Ok(release(stage, seen, access).await?),
-        Effect::Finish(ending, why) => return Ok(finish(ending, why, seen, access).await?),
-        Effect::SetClusterFinalizer(held) => {
-            return Ok(set_cluster_finalizer(held, seen, access).await?);
-        }
+        Effect::RelayOutcome => write(seen, access, None, |_status| ()).await.map(no_event),
+        Effect::Release(stage) => release(stage, seen, access).await,
+        Effect::Finish(ending) => finish(ending, seen, access).await,
+        Effect::SetClusterFinalizer(held) => set_cluster_finalizer(held, seen, access).await,
         Effect::RemoveFinalizer(name) => {
-            set_change_finalizers(&name, &[], seen, access).await?;
+            set_change_finalizers(&name, &[], seen, access).await.map(|_| Applied::NoEvent)
         }
-        Effect::DeleteChange(name) => {
-            if let Some(change) = seen.changes.iter().find(|change| change.name_any() == name) {
-                access.delete(&**change).await?;
-            }
-        }
-    }
-    Ok(Applied::NoEvent)
+        Effect::DeleteChange(name) => delete(&name, seen, access).await.map(no_event),
+    };
+    applied.map_err(|source| ApplyError::Access { doing, source })
 }
 
 /// Encrypts the Secret's PKCS#12 bundle to each host's public key.
-fn seal(hosts: &BTreeMap<HostName, String>, seen: &Observation) -> Result<Vec<SealedFor>, Failure> {
+fn encrypt(
+    hosts: &BTreeMap<HostName, String>,
+    seen: &Observation,
+) -> Result<Vec<SealedFor>, ApplyError> {
     let Some(bundle) = seen.secret.as_ref().and_then(|found| found.bundle.as_ref()) else {
         return Ok(Vec::new());
     };
-    let seal = |(host, recipient): (&HostName, &String)| {
-        let recipient = recipient.parse::<Recipient>().map_err(str::to_owned);
-        let sealed = recipient.and_then(|recipient| {
-            age::encrypt_and_armor(&recipient, bundle).map_err(|error| error.to_string())
-        });
-        let data = sealed.map_err(|why| Failure::Seal(host.clone(), why))?;
+    let encrypt = |(host, key): (&HostName, &String)| {
+        let key =
+            key.parse::<Recipient>().map_err(|why| ApplyError::PublicKey(host.clone(), why))?;
+        let data = age::encrypt_and_armor(&key, bundle)
+            .map_err(|source| ApplyError::Encrypt(host.clone(), source))?;
         Ok(SealedFor { host: host.to_string(), data })
     };
-    hosts.iter().map(seal).collect()
+    hosts.iter().map(encrypt).collect()
+}
+
+async fn delete(name: &str, seen: &Observation, access: &ApiClient) -> Result<(), ApiError> {
+    let Some(change) = seen.change(name) else { return Ok(()) };
+    access.delete(change).await
 }
 
 /// Claims hosts for this cluster by writing their `status.cluster`. Each write is conditional, so
 /// the first cluster wins.
 async fn claim(names: &[HostName], seen: &Observation, access: &ApiClient) -> Result<(), ApiError> {
-    let desired = |name| Some((seen.hosts.get(name)?, super::claim::desired(seen, name)?));
-    let claims = names.iter().filter_map(desired).map(|(host, claim)| {
+    let Some(cluster) = &seen.cluster else { return Ok(()) };
+    let hosts = seen.hosts.values().map(AsRef::as_ref);
+    let claims = Claims::new(cluster, hosts, &seen.state.observed, seen.state.known_digest.clone());
+    let desired = |name| Some((seen.hosts.get(name)?, claims.of(name)));
+    let writes = names.iter().filter_map(desired).map(|(host, claim)| {
         let target = Target {
             namespace: &seen.key.namespace,
             name: host.metadata.name.as_deref().unwrap_or_default(),
@@ -159,7 +144,7 @@ async fn claim(names: &[HostName], seen: &Observation, access: &ApiClient) -> Re
         let status = json!({"cluster": claim});
         async move { access.apply_status::<PveHost>(target, &status).await }
     });
-    futures::future::try_join_all(claims).await.map(drop)
+    futures::future::try_join_all(writes).await.map(drop)
 }
 
 /// Clears `status.cluster` on the hosts that are unchanged since they were read.
@@ -184,11 +169,10 @@ async fn release_hosts(
 /// the first cluster to register a name keeps it. One field manager per name lets several clusters
 /// share the list.
 async fn register(
-    due: Registration,
+    Registration { witness, entry }: Registration,
     seen: &Observation,
     access: &ApiClient,
 ) -> Result<(), ApiError> {
-    let Registration { witness, entry } = due;
     let (Some(cluster), Some(found)) = (&seen.cluster, seen.witnesses.get(&witness)) else {
         return Ok(());
     };
@@ -198,25 +182,27 @@ async fn register(
         version: found.host.metadata.resource_version.as_deref(),
         manager: &format!("{MANAGER}-serves-{}", cluster.effective_name()),
     };
-    let status = entry.map_or_else(|| json!({}), |entry| json!({"clusters": [entry]}));
+    let status =
+        entry.map_or_else(|| json!({}), |entry| json!({"clusters": [ServedCluster::from(entry)]}));
     access.apply_status::<PveHost>(target, &status).await
 }
 
-/// Creates the change with the next number. If the name exists, another reconcile was first,
+/// Creates a change. If the name exists, another reconcile was first,
 /// possibly in another process.
 async fn create(
-    plan: &Plan<Proven>,
+    change: &PveChange,
     seen: &Observation,
     access: &ApiClient,
-) -> Result<Applied, Failure> {
-    let Some(cluster) = &seen.cluster else { return Ok(Applied::Nothing) };
-    let number = seen.view.last_change.next();
-    let change = object(plan, number.0, cluster).map_err(Failure::Plan)?;
-    let created = access.create(&seen.key.namespace, &change).await?;
+) -> Result<Applied, ApiError> {
+    let created = access.create(&seen.key.namespace, change).await?;
     Ok(if created { Applied::Created(change.name_any()) } else { Applied::Nothing })
 }
 
-fn object(plan: &Plan<Proven>, number: u64, cluster: &PveCluster) -> Result<PveChange, String> {
+fn object(
+    plan: &Plan<Proven>,
+    number: u64,
+    cluster: &PveCluster,
+) -> Result<PveChange, ConvertError> {
     let (name, uid) = (cluster.name_any(), cluster.uid().unwrap_or_default());
     let owner = OwnerReference {
         api_version: PveCluster::api_version(&()).into_owned(),
@@ -229,8 +215,8 @@ fn object(plan: &Plan<Proven>, number: u64, cluster: &PveCluster) -> Result<PveC
     };
     let spec = PveChangeSpec {
         cluster_ref: ClusterRef { name: name.clone(), uid },
-        number: i64::try_from(number).map_err(|why| why.to_string())?,
-        plan: convert::plan_from_core(plan).map_err(|why| why.to_string())?,
+        number: i64::try_from(number).map_err(|_| ConvertError::Number("spec.number"))?,
+        plan: convert::plan_from_core(plan)?,
         approved: false,
     };
     let mut change = PveChange::new(&format!("{name}-{number}"), spec);
@@ -246,12 +232,12 @@ fn object(plan: &Plan<Proven>, number: u64, cluster: &PveCluster) -> Result<PveC
 
 /// Lets the hosts start a stage. The finalizer is added first, before any host can act.
 async fn release(stage: u32, seen: &Observation, access: &ApiClient) -> Result<Applied, ApiError> {
-    let Some((change, object)) = &seen.open else { return Ok(Applied::Nothing) };
-    let held = object.finalizers().iter().any(|name| name == IN_FLIGHT);
+    let Some((change, object)) = seen.open() else { return Ok(Applied::Nothing) };
+    let held = object.finalizers().iter().any(|name| name == CHANGE_FINALIZER);
     let version = if held {
         None
     } else {
-        set_change_finalizers(&change.name, &[IN_FLIGHT], seen, access).await?
+        set_change_finalizers(&change.name, &[CHANGE_FINALIZER], seen, access).await?
     };
     let total = change.stages.len();
     let released = i32::try_from(stage).unwrap_or(i32::MAX);
@@ -266,20 +252,13 @@ async fn release(stage: u32, seen: &Observation, access: &ApiClient) -> Result<A
 
 async fn finish(
     ending: Ending,
-    why: String,
     seen: &Observation,
     access: &ApiClient,
 ) -> Result<Applied, ApiError> {
-    let Some((change, _)) = &seen.open else { return Ok(Applied::Nothing) };
-    let outcome = match ending {
-        Ending::Succeeded => Outcome::Succeeded,
-        Ending::RolledBack => Outcome::RolledBack,
-        Ending::Superseded => Outcome::Superseded,
-        Ending::Failed => Outcome::Failed,
-    };
-    let message = limited(&why);
+    let Some((change, _)) = seen.open() else { return Ok(Applied::Nothing) };
+    let (outcome, message) = (ending.outcome(), limited(&ending.to_string()));
     write(seen, access, None, |status| {
-        for host in given_up(change, &seen.view.hosts, ending) {
+        for host in given_up(change, &seen.state.observed.hosts, outcome) {
             status.hosts.retain(|known| known.host != host.as_str());
             status.hosts.push(HostProgress {
                 host: host.to_string(),
@@ -288,12 +267,12 @@ async fn finish(
                 message: message.clone(),
             });
         }
-        status.outcome = Some(outcome);
+        status.outcome = Some(outcome.into());
         status.message = Some(message);
         (status.sealed, status.certificates) = Default::default();
     })
     .await?;
-    Ok(Applied::Finished(change.name.clone(), ending, why))
+    Ok(Applied::Finished(change.name.clone(), ending))
 }
 
 /// Writes the open change's status with the hosts' current results and one edit. The write is
@@ -305,7 +284,7 @@ async fn write(
     written: Option<String>,
     edit: impl FnOnce(&mut PveChangeStatus),
 ) -> Result<(), ApiError> {
-    let Some((change, object)) = &seen.open else { return Ok(()) };
+    let Some((change, object)) = seen.open() else { return Ok(()) };
     let mut status = object.status.clone().unwrap_or_default();
     status.hosts = progress(seen);
     edit(&mut status);
@@ -321,7 +300,7 @@ async fn write(
 
 /// How far each host got with the open change.
 fn progress(seen: &Observation) -> Vec<HostProgress> {
-    let Some((change, _)) = &seen.open else { return Vec::new() };
+    let Some((change, _)) = seen.open() else { return Vec::new() };
     let of = |(name, view): (&HostName, &HostView)| {
         let applied = view.applied.as_ref().filter(|applied| change.is_of(applied))?;
         Some(HostProgress {
@@ -331,7 +310,7 @@ fn progress(seen: &Observation) -> Vec<HostProgress> {
             message: limited(&applied.message),
         })
     };
-    seen.view.hosts.iter().filter_map(of).collect()
+    seen.state.observed.hosts.iter().filter_map(of).collect()
 }
 
 /// Adds or removes the PveCluster's finalizer. Removal is conditional, because the deletion policy
@@ -348,7 +327,7 @@ async fn set_cluster_finalizer(
         version: cluster.metadata.resource_version.as_deref().filter(|_| !held),
         manager: MANAGER,
     };
-    let finalizers: &[&str] = if held { &[DISSOLVES] } else { &[] };
+    let finalizers: &[&str] = if held { &[CLUSTER_FINALIZER] } else { &[] };
     access.apply_finalizers::<PveCluster>(target, finalizers).await?;
     let ends = !held && cluster.metadata.deletion_timestamp.is_some();
     Ok(if ends { Applied::DeletionAllowed } else { Applied::NoEvent })
@@ -362,27 +341,24 @@ async fn set_change_finalizers(
     access: &ApiClient,
 ) -> Result<Option<String>, ApiError> {
     // After a restore from a backup, a change that was read as ended may be under way again.
-    let read = seen.changes.iter().find(|change| change.name_any() == name);
-    let version = read.and_then(|change| change.metadata.resource_version.as_deref());
+    let version = seen.change(name).and_then(|change| change.metadata.resource_version.as_deref());
     let target = Target { namespace: &seen.key.namespace, name, version, manager: MANAGER };
     access.apply_finalizers::<PveChange>(target, finalizers).await
 }
 
-impl Effect {
-    /// Describes the action for an error message.
-    const fn verb(&self) -> &'static str {
-        match self {
-            Self::Claim(_) => "claim hosts",
-            Self::ReleaseHosts(_) => "release the claim on hosts",
-            Self::RegisterAtWitness(_) => "update the cluster's entry at the witness",
-            Self::Create(_) => "create a change",
-            Self::HandOff(_) => "relay keys and certificates to the hosts",
-            Self::RelayOutcome => "relay the outcome of a stage",
-            Self::Release(_) => "release a stage",
-            Self::Finish(..) => "write a change's outcome",
-            Self::SetClusterFinalizer(_) => "update the finalizer of the PveCluster",
-            Self::RemoveFinalizer(_) => "remove the finalizer from a change",
-            Self::DeleteChange(_) => "delete an old change",
-        }
+/// Describes the action for an error message.
+const fn verb(effect: &Effect) -> &'static str {
+    match effect {
+        Effect::Claim(_) => "claim hosts",
+        Effect::ReleaseHosts(_) => "release the claim on hosts",
+        Effect::RegisterAtWitness(_) => "update the cluster's entry at the witness",
+        Effect::Create(_) => "create a change",
+        Effect::HandOff(_) => "relay keys and certificates to the hosts",
+        Effect::RelayOutcome => "relay the outcome of a stage",
+        Effect::Release(_) => "release a stage",
+        Effect::Finish(..) => "write a change's outcome",
+        Effect::SetClusterFinalizer(_) => "update the finalizer of the PveCluster",
+        Effect::RemoveFinalizer(_) => "remove the finalizer from a change",
+        Effect::DeleteChange(_) => "delete an old change",
     }
 }

@@ -5,10 +5,10 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::Resource;
 use kube::runtime::events::{Event, EventType};
 use pvecm_core::plan::Blocker;
+use pvecm_core::rollout::Outcome;
 use pvecm_crds::condition::{kind, reason};
 use pvecm_crds::{PveChange, limited};
 
-use super::advance::Ending;
 use super::apply::Applied;
 use super::read::Observation;
 use crate::context::Context;
@@ -61,21 +61,21 @@ news! {
 }
 
 /// Logs the effect of a reconcile and publishes its event.
-pub async fn tell(seen: &Observation, sent: &Applied, context: &Context) {
-    let (news, name, note) = match sent {
+pub async fn of_effect(seen: &Observation, applied: &Applied, context: &Context) {
+    let (news, name, note) = match applied {
         // No event: stages come and go within seconds, and the change's own object shows them.
         Applied::Released(_, stage) => return log_release(*stage),
         Applied::Created(name) => {
             (ClusterEvent::ChangeCreated, name, format!("created change {name}"))
         }
-        Applied::Finished(name, ending, why) => {
-            context.metrics.ended(*ending);
-            (ended(*ending), name, format!("{name}: {why}"))
+        Applied::Finished(name, ending) => {
+            context.metrics.ended(ending.outcome());
+            (ended(ending.outcome()), name, format!("{name}: {ending}"))
         }
         Applied::NoEvent | Applied::DeletionAllowed | Applied::Nothing => return,
     };
     log(seen, news, &note);
-    publish(seen, (news, &note), Some(name), context).await;
+    publish(seen, news, &note, Some(name), context).await;
 }
 
 fn log_release(stage: u32) {
@@ -84,16 +84,17 @@ fn log_release(stage: u32) {
 
 fn log(seen: &Observation, news: ClusterEvent, note: &str) {
     // A change that was just created is not among the objects that this reconcile read.
-    let change = seen.open.as_ref().map_or(seen.view.last_change.next(), |(open, _)| open.number);
+    let change =
+        seen.state.open.as_ref().map_or(seen.state.observed.last_change.next(), |open| open.number);
     tracing::info!(change = change.0, reason = ?news, note, "change updated");
 }
 
-const fn ended(ending: Ending) -> ClusterEvent {
-    match ending {
-        Ending::Succeeded => ClusterEvent::ChangeSucceeded,
-        Ending::RolledBack => ClusterEvent::ChangeRolledBack,
-        Ending::Superseded => ClusterEvent::ChangeSuperseded,
-        Ending::Failed => ClusterEvent::ChangeFailed,
+const fn ended(outcome: Outcome) -> ClusterEvent {
+    match outcome {
+        Outcome::Succeeded => ClusterEvent::ChangeSucceeded,
+        Outcome::RolledBack => ClusterEvent::ChangeRolledBack,
+        Outcome::Superseded => ClusterEvent::ChangeSuperseded,
+        Outcome::Failed => ClusterEvent::ChangeFailed,
     }
 }
 
@@ -105,9 +106,9 @@ pub async fn moved(seen: &Observation, now: &[Condition], context: &Context) {
         let old = before.iter().find(|old| old.type_ == condition.type_);
         let Some(news) = news(old, condition) else { continue };
         // Equal events form one series unless their related objects differ.
-        let open = seen.open.as_ref().filter(|_| news == ClusterEvent::WaitingForApproval);
-        let change = open.map(|(change, _)| &change.name);
-        publish(seen, (news, &condition.message), change, context).await;
+        let open = seen.state.open.as_ref().filter(|_| news == ClusterEvent::WaitingForApproval);
+        let change = open.map(|change| &change.name);
+        publish(seen, news, &condition.message, change, context).await;
     }
 }
 
@@ -138,7 +139,8 @@ fn news(old: Option<&Condition>, now: &Condition) -> Option<ClusterEvent> {
 /// information.
 async fn publish(
     seen: &Observation,
-    (news, note): (ClusterEvent, &str),
+    news: ClusterEvent,
+    note: &str,
     change: Option<&String>,
     context: &Context,
 ) {

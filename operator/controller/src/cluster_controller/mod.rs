@@ -1,56 +1,31 @@
-//! Reconciles one cluster: observe -> validate -> plan -> check the plan -> write -> report.
+//! Reconciles one cluster: read, decide, apply, write the status.
 //!
 //! A reconcile first decides from the watch caches, which costs no request. If a write is needed,
 //! it reads the objects from the API server, decides again and performs that second decision,
 //! because the cache may be stale. No decision is kept for the next reconcile.
 
-mod advance;
 mod apply;
-mod certificates;
-mod claim;
-mod decide;
-mod dissolution;
 mod events;
-mod ha_cooldown;
-mod handoff;
-mod name_conflict;
 mod read;
-mod relay_outcome;
-mod secret;
 mod spans;
 mod status;
-mod witness_registration;
-mod witnesses;
 
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures::FutureExt;
-use pvecm_crds::condition::reason;
+use pvecm_core::rollout::{Decision, StallReason, Status, WaitReason, decide};
 use tracing::field::Empty;
 use tracing::{Instrument as _, Span};
 
 use crate::backoff::spread;
-use crate::cache::ClusterKey;
 use crate::client::ApiError;
 use crate::context::Context;
 use crate::metrics::ReconcileResult;
-use apply::{Applied, DispatchError, dispatch};
-use decide::{Status, Verdict, decide};
-use read::{Observation, ObserveError, ReadFrom, observe};
-use status::{report, report_unobserved};
-
-pub use advance::Ending;
-pub use spans::Stages;
-pub use status::quorum::{Prediction, Question};
-pub use status::ssh_keys::Unshared;
-
-/// The finalizer on a change, from when the hosts may start its first stage until it ends.
-pub const IN_FLIGHT: &str = "pvecm.io/in-flight";
-
-/// The finalizer on a cluster whose deletion makes its hosts standalone.
-pub const DISSOLVES: &str = "pvecm.io/dissolve";
+use crate::object_key::ClusterKey;
+use apply::{Applied, ApplyError, apply};
+use read::{Observation, ReadError, ReadFrom, read};
 
 /// The resync period of an idle cluster. Watches trigger all other reconciles.
 const IDLE_RESYNC: Duration = Duration::from_mins(10);
@@ -69,13 +44,13 @@ const REPORT_AFTER_FAILURES: u32 = 3;
 pub enum Error {
     /// Nothing could be observed.
     #[error("cannot observe the cluster")]
-    Observe(#[from] ObserveError),
+    Read(#[from] ReadError),
     /// The write that the reconcile decided on failed.
     #[error("cannot perform the next step")]
-    Dispatch(#[from] DispatchError),
+    Apply(#[from] ApplyError),
     /// The status could not be written.
     #[error("cannot write the status")]
-    Report(#[source] ApiError),
+    Status(#[source] ApiError),
     /// A bug in the operator.
     #[error("the reconcile panicked; this is a bug in the operator")]
     Panicked,
@@ -84,7 +59,7 @@ pub enum Error {
 impl Error {
     /// Returns the delay until the next reconcile, which is `backoff` for most errors.
     fn retry_delay(&self, backoff: Duration) -> Duration {
-        let Self::Dispatch(DispatchError::Access { source, .. }) = self else { return backoff };
+        let Self::Apply(ApplyError::Access { source, .. }) = self else { return backoff };
         if source.is_policy_not_ready() { POLICY_RETRY } else { backoff }
     }
 }
@@ -99,72 +74,61 @@ pub async fn reconcile(key: ClusterKey, context: Arc<Context>) -> Option<Duratio
         return None;
     }
     let pass = tracing::info_span!("pass", cluster = %key, change = Empty, stage = Empty);
-    reconcile_once(key, context).instrument(pass).await
-}
-
-async fn reconcile_once(key: ClusterKey, context: Arc<Context>) -> Option<Duration> {
-    let outcome = AssertUnwindSafe(step(&key, &context)).catch_unwind().await;
-    let outcome = outcome.unwrap_or(Err(Error::Panicked));
-    let (verdict, failed) = match outcome {
-        Ok(Done { seen, mut verdict, sent }) => {
-            context.stages.passed(&seen, &sent, (context.time)());
-            events::tell(&seen, &sent, &context).await;
-            let reported = match sent {
-                // The PveCluster is gone, so there is no status to write.
-                Applied::DeletionAllowed => Ok(()),
-                // The objects were read before the stage was released to the hosts. That write
-                // triggers another reconcile, which reports the new stage.
-                Applied::Released(..) => tokio::time::sleep(BEGUN).map(Ok).await,
-                _ => report(&seen, &verdict, &context).await.map_err(Error::Report),
-            };
-            verdict.again = verdict.again.into_iter().chain(status::recheck(&seen)).min();
-            (Some((verdict, sent)), reported.err())
+    let attempt = async {
+        let outcome = AssertUnwindSafe(reconcile_once(&key, &context)).catch_unwind().await;
+        match outcome.unwrap_or(Err(Error::Panicked)) {
+            Ok(delay) => Some(delay),
+            // The new leader reconciles the cluster itself.
+            Err(_) if !context.access.leads() => None,
+            Err(error) => handle_error(&key, &error, &context).await,
         }
-        Err(error) => (None, Some(error)),
     };
-    match (failed, verdict) {
-        // The new leader reconciles the cluster itself.
-        (Some(_), _) if !context.access.leads() => None,
-        (Some(error), _) => handle_error(&key, &error, &context).await,
-        (None, Some((verdict, sent))) => {
-            context.cluster_backoff.reset(&key);
-            context.metrics.seen(&key);
-            Some(resync_delay(&verdict, &sent, &context))
-        }
-        (None, None) => None,
-    }
+    attempt.instrument(pass).await
 }
 
-/// The result of a successful reconcile.
-struct Done {
-    seen: Observation,
-    verdict: Verdict,
-    sent: Applied,
-}
-
-/// Reads the cluster's objects, decides, and performs at most one write (effect).
-async fn step(key: &ClusterKey, context: &Context) -> Result<Done, Error> {
-    let seen = observe(key, ReadFrom::Cache, context).await?;
-    let verdict = decide(&seen);
-    if verdict.effect.is_none() {
-        mark(&seen);
-        return Ok(Done { seen, verdict, sent: Applied::Nothing });
+/// Performs at most one write (effect) besides the status. Returns the resync delay.
+async fn reconcile_once(key: &ClusterKey, context: &Context) -> Result<Duration, Error> {
+    let mut seen = read(key, ReadFrom::Cache, context).await?;
+    let mut decision = decide(&seen.state);
+    if decision.effect.is_some() {
+        let cached = std::mem::replace(&mut seen, read(key, ReadFrom::Live, context).await?);
+        seen.state.reuse_plan_of(cached.state);
+        decision = decide(&seen.state);
     }
-    let cached = seen;
-    let mut seen = observe(key, ReadFrom::Live, context).await?;
-    seen.reuse_plan_of(cached);
     mark(&seen);
-    let mut verdict = decide(&seen);
-    let sent = match verdict.effect.take() {
-        Some(effect) => dispatch(effect, &seen, &context.access).await?,
+    let applied = match decision.effect.take() {
+        Some(effect) => apply(effect, &seen, &context.access).await?,
         None => Applied::Nothing,
     };
-    Ok(Done { seen, verdict, sent })
+    spans::emit(&seen, &applied, context);
+    events::of_effect(&seen, &applied, context).await;
+    write_status(&seen, &decision, &applied, context).await.map_err(Error::Status)?;
+    context.cluster_backoff.reset(key);
+    context.metrics.seen(key);
+    Ok(resync_delay(&seen, &decision, &applied, context))
+}
+
+async fn write_status(
+    seen: &Observation,
+    decision: &Decision,
+    applied: &Applied,
+    context: &Context,
+) -> Result<(), ApiError> {
+    match applied {
+        // The PveCluster is gone, so there is no status to write.
+        Applied::DeletionAllowed => Ok(()),
+        // The objects were read before the stage was released to the hosts. That write triggers
+        // another reconcile, which reports the new stage.
+        Applied::Released(..) => tokio::time::sleep(BEGUN).map(Ok).await,
+        Applied::Created(_) | Applied::Finished(..) | Applied::NoEvent | Applied::Nothing => {
+            status::update(seen, decision, context).await
+        }
+    }
 }
 
 /// Adds the open change and its stage to the log span.
 fn mark(seen: &Observation) {
-    let Some((change, _)) = &seen.open else { return };
+    let Some(change) = &seen.state.open else { return };
     let pass = Span::current();
     pass.record("change", change.number.0);
     if change.released > 0 {
@@ -173,15 +137,20 @@ fn mark(seen: &Observation) {
 }
 
 /// Returns the resync delay. The operator's own writes trigger a reconcile through the watch.
-fn resync_delay(verdict: &Verdict, sent: &Applied, context: &Context) -> Duration {
-    let (outcome, period) = match (sent, verdict.stand) {
-        (Applied::Nothing, Status::Settled | Status::Paused) => {
+fn resync_delay(
+    seen: &Observation,
+    decision: &Decision,
+    applied: &Applied,
+    context: &Context,
+) -> Duration {
+    let (outcome, period) = match (applied, &decision.status) {
+        (Applied::Nothing, Status::UpToDate(_) | Status::Deleted | Status::Paused(_)) => {
             (ReconcileResult::Idle, IDLE_RESYNC)
         }
-        (Applied::Nothing, Status::Working | Status::Waiting) => {
+        (Applied::Nothing, Status::Progressing(_) | Status::Waiting(_)) => {
             (ReconcileResult::Waiting, WAITING)
         }
-        (Applied::Nothing, Status::Stalled) => (ReconcileResult::Stalled, WAITING * 4),
+        (Applied::Nothing, Status::Stalled(_)) => (ReconcileResult::Stalled, WAITING * 4),
         (
             Applied::Created(_)
             | Applied::Released(..)
@@ -192,7 +161,8 @@ fn resync_delay(verdict: &Verdict, sent: &Applied, context: &Context) -> Duratio
         ) => (ReconcileResult::Acted, WAITING),
     };
     context.metrics.passed(outcome);
-    verdict.again.map_or_else(|| spread(period), |again| again.min(period))
+    let requeue = decision.requeue.into_iter().chain(status::recheck(seen)).min();
+    requeue.map_or_else(|| spread(period), |requeue| requeue.min(period))
 }
 
 /// Counts and logs a failed reconcile. From the third in a row, the status reports it.
@@ -201,40 +171,42 @@ async fn handle_error(key: &ClusterKey, error: &Error, context: &Context) -> Opt
     context.metrics.passed(if panicked { ReconcileResult::Panic } else { ReconcileResult::Error });
     let (count, wait) = context.cluster_backoff.failed(key.clone());
     tracing::warn!(error = %crate::chain(error), count, "reconcile failed");
-    if let Some(verdict) = error_verdict(error, count) {
-        report_error(key, verdict, context).await;
+    if let Some(failure) = error_status(error, count) {
+        report_error(key, failure, context).await;
     }
     Some(error.retry_delay(wait))
 }
 
-/// Returns the verdict for the `count`th consecutive failure. API errors are often transient.
-fn error_verdict(error: &Error, count: u32) -> Option<Verdict> {
+/// Returns the state to report for the `count`th consecutive failure. API errors are often
+/// transient.
+fn error_status(error: &Error, count: u32) -> Option<Status> {
     let message = crate::chain(error);
     match error {
-        Error::Panicked => Some(Verdict::new(Status::Stalled, reason::INTERNAL_ERROR, message)),
-        Error::Observe(
-            bad @ (ObserveError::Unreadable(_) | ObserveError::NotUnderstood { .. }),
-        ) => Some(Verdict::new(Status::Stalled, reason::OBJECT_UNREADABLE, bad.to_string())),
-        Error::Observe(ObserveError::Access(_)) | Error::Dispatch(_) | Error::Report(_) => (count
-            >= REPORT_AFTER_FAILURES)
-            .then(|| Verdict::new(Status::Waiting, reason::API_ERROR, message)),
+        Error::Panicked => Some(Status::Stalled(StallReason::InternalError(message))),
+        Error::Read(bad @ (ReadError::Unreadable(_) | ReadError::Invalid(_))) => {
+            Some(Status::Stalled(StallReason::ObjectUnreadable(bad.to_string())))
+        }
+        Error::Read(ReadError::Access(_)) | Error::Apply(_) | Error::Status(_) => {
+            let is_persistent = count >= REPORT_AFTER_FAILURES;
+            is_persistent.then_some(Status::Waiting(WaitReason::ApiError(message)))
+        }
     }
 }
 
 /// Puts a failure into the status. If that fails too, the next reconcile tries again.
-async fn report_error(key: &ClusterKey, verdict: Verdict, context: &Context) {
-    let reported = report_failure(key, &verdict, context).await;
+async fn report_error(key: &ClusterKey, failure: Status, context: &Context) {
+    let reported = write_failure(key, failure, context).await;
     tracing::debug!(ok = reported.is_ok(), "failure reported");
 }
 
-async fn report_failure(
+async fn write_failure(
     key: &ClusterKey,
-    verdict: &Verdict,
+    failure: Status,
     context: &Context,
 ) -> Result<(), ApiError> {
-    match observe(key, ReadFrom::Cache, context).await {
-        Ok(seen) => report(&seen, verdict, context).await,
-        Err(_) => report_unobserved(key, verdict, context).await,
+    match read(key, ReadFrom::Cache, context).await {
+        Ok(seen) => status::update(&seen, &failure.into(), context).await,
+        Err(_) => status::update_unobserved(key, &failure, context).await,
     }
 }
 

@@ -10,14 +10,17 @@ use kube::Client;
 use kube::client::Body;
 use kube::runtime::events::Reporter;
 use pvecm_core::observed::Claim;
+use pvecm_core::rollout::Effect;
 use pvecm_crds::change::Outcome;
-use pvecm_crds::{PveChange, PveCluster, PveHost};
+use pvecm_crds::condition::reason;
+use pvecm_crds::{CHANGE_FINALIZER, PveChange, PveCluster, PveHost};
 use serde_json::{Value, json};
 
 use super::*;
-use crate::cache::{HostKey, Stores};
+use crate::cache::Stores;
 use crate::heartbeat::Heartbeats;
 use crate::leader::Leadership;
+use crate::object_key::HostKey;
 use crate::queue::Queue;
 
 mod api_errors;
@@ -205,10 +208,13 @@ fn hearing(server: &Shared, leadership: Leadership, just_started: bool) -> Arc<C
     let client = client(server);
     let reporter = Reporter { controller: "test".to_owned(), instance: None };
     Context::new(
-        (client, leadership),
-        (reporter, Box::new(jiff::Timestamp::now)),
+        client,
+        leadership,
+        reporter,
+        Box::new(jiff::Timestamp::now),
         Arc::new(stores),
-        (Arc::new(beats), Queue::new().1),
+        Arc::new(beats),
+        Queue::new().1,
     )
 }
 
@@ -260,7 +266,7 @@ async fn claims_creates_and_releases_with_one_effect_per_reconcile() {
     assert!(released.contains(&format!("PATCH {GROUP}/pvechanges/prod-42/status")), "{released:?}");
     let change: PveChange = object(&server, "pvechanges/prod-42").unwrap();
     assert_eq!(change.status.unwrap().released_stage, 1);
-    assert_eq!(change.metadata.finalizers.unwrap(), [IN_FLIGHT]);
+    assert_eq!(change.metadata.finalizers.unwrap(), [CHANGE_FINALIZER]);
 }
 
 #[tokio::test]
@@ -462,8 +468,8 @@ async fn a_change_keeps_its_hosts_after_the_cluster_is_deleted() {
     }
     server.lock().unwrap().objects.remove(&format!("{GROUP}/pveclusters/prod"));
     let context = context(&server, Leadership::always());
-    let seen = observe(&ClusterKey::new("pve", "prod"), ReadFrom::Live, &context).await.unwrap();
-    let claims: Vec<_> = seen.view.hosts.values().map(|host| &host.claim).collect();
+    let seen = read(&ClusterKey::new("pve", "prod"), ReadFrom::Live, &context).await.unwrap();
+    let claims: Vec<_> = seen.state.observed.hosts.values().map(|host| &host.claim).collect();
     assert_eq!(claims, [&Claim::Ours]);
 }
 

@@ -16,6 +16,7 @@ use pvecm_operator::client::MANAGER;
 use pvecm_operator::context::Context;
 use pvecm_operator::heartbeat::Heartbeats;
 use pvecm_operator::leader::{Claim, LEASE, LeaseTimes};
+use pvecm_operator::object_key::ClusterKey;
 use pvecm_operator::queue::{Queue, REST};
 use pvecm_operator::run::start_over;
 use pvecm_operator::{cluster_controller, host_controller};
@@ -100,8 +101,7 @@ fn start(shared: &Shared, index: usize) {
     let reporter = Reporter { controller: MANAGER.to_owned(), instance: Some(identity) };
     let world = shared.clone();
     let time = Box::new(move || world.with(|world| world.time()));
-    let own = (client, leadership.clone());
-    let context = Context::new(own, (reporter, time), stores, (beats, clusters));
+    let context = Context::new(client, leadership.clone(), reporter, time, stores, beats, clusters);
     let (of_clusters, of_hosts) = (context.clone(), context.clone());
     let reconcile_cluster = move |key| cluster_controller::reconcile(key, of_clusters.clone());
     let reconcile_host = move |key| host_controller::pass(key, of_hosts.clone());

@@ -28,11 +28,13 @@ const SELECT: &str = "operator/core/src/node/select.rs";
 const ACTION: &str = "operator/agent/src/execute/actions/join.rs";
 const EXECUTOR: &str = "operator/agent/src/execute/executor.rs";
 const REPAIR: &str = "operator/core/src/node/repair/due.rs";
-const DRIVE: &str = "operator/controller/src/cluster_controller/advance.rs";
-const PROGRESS: &str = "operator/controller/src/cluster_controller/advance/progress.rs";
-const DECIDE: &str = "operator/controller/src/cluster_controller/decide.rs";
+const DRIVE: &str = "operator/core/src/rollout/advance.rs";
+const STALENESS: &str = "operator/core/src/rollout/staleness.rs";
+const RETRY: &str = "operator/core/src/rollout/retry.rs";
+const PROGRESS: &str = "operator/core/src/rollout/progress.rs";
+const DECIDE: &str = "operator/core/src/rollout/decide.rs";
 const DISPATCH: &str = "operator/controller/src/cluster_controller/apply.rs";
-const PASSED: &str = "operator/controller/src/cluster_controller/handoff.rs";
+const PASSED: &str = "operator/core/src/rollout/handoff.rs";
 const HOSTS: &str = "operator/controller/src/host_controller.rs";
 const STORES: &str = "operator/controller/src/cache/store.rs";
 const LEADER: &str = "operator/controller/src/leader.rs";
@@ -49,7 +51,7 @@ const NODE_REMOVAL: &str = "operator/core/src/node/removal.rs";
 const STAGE_LEAVE: &str = "operator/agent/src/execute/actions/leave.rs";
 const GUARD_SEPARATION: &str = "operator/core/src/guard/separation.rs";
 const REMOVE: &str = "operator/core/src/plan/members/remove.rs";
-const DISSOLUTION: &str = "operator/controller/src/cluster_controller/dissolution.rs";
+const DISSOLUTION: &str = "operator/core/src/rollout/claims.rs";
 const SEPARATE: &str = "operator/agent/src/execute/actions/separate.rs";
 const PAST: &str = "operator/agent/src/api/change_history.rs";
 const LEAVING: &str = "operator/core/src/removed_nodes.rs";
@@ -241,7 +243,7 @@ pub const BUGS: &[Bug] = &[
     },
     Bug {
         name: "a change ends after its first stage",
-        edits: &[(DRIVE, "let Some(next) = «next_stage(change)» else", "None")],
+        edits: &[(DRIVE, "let Some(next) = «change.next_stage()» else", "None")],
     },
     Bug {
         name: "a change ends while hosts are still working",
@@ -253,19 +255,27 @@ pub const BUGS: &[Bug] = &[
     },
     Bug {
         name: "a failed change is retried forever",
-        edits: &[(DECIDE, "held_back(seen, &proposed)", "None::<Verdict>")],
+        edits: &[(
+            RETRY,
+            "«after_failures(state, proposed)».or_else",
+            "after_failures(state, proposed).filter(|_| false)",
+        )],
     },
     Bug {
         name: "the finalizer is never removed",
         edits: &[(
             DECIDE,
-            "all.find(|change| held(change))",
-            "{ let _ = (&mut all, held); None::<&PveChange> }",
+            "ended.find(|change| change.has_finalizer)",
+            "{ let _ = &mut ended; None::<&super::state::ChangeRecord> }",
         )],
     },
     Bug {
         name: "a stage is released before the change has a finalizer",
-        edits: &[(DISPATCH, "object.finalizers().iter().any(|name| name == IN_FLIGHT)", "true")],
+        edits: &[(
+            DISPATCH,
+            "object.finalizers().iter().any(|name| name == CHANGE_FINALIZER)",
+            "true",
+        )],
     },
     Bug {
         name: "a secret is deleted before its receiver has it",
@@ -315,9 +325,9 @@ pub const BUGS: &[Bug] = &[
             ),
             (NODE_REMOVAL, "corosync.sees(removed.node_id)", "false"),
             (
-                DRIVE,
+                STALENESS,
                 "rest.find_map(|stage| removes_live_node(stage, hosts))",
-                "{ let _ = &mut rest; None::<&'static str> }",
+                "{ let _ = &mut rest; None::<SupersededBy> }",
             ),
         ],
     },
@@ -390,7 +400,11 @@ pub const BUGS: &[Bug] = &[
     },
     Bug {
         name: "the PveCluster is deleted before its hosts are separated",
-        edits: &[(DISSOLUTION, "!has_hosts && !named", "{ let _ = (has_hosts, named); true }")],
+        edits: &[(
+            DISSOLUTION,
+            "!has_hosts && !is_registered",
+            "{ let _ = (has_hosts, is_registered); true }",
+        )],
     },
     Bug {
         name: "an unmounted /etc/pve counts as having no guests",

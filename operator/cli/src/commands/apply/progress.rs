@@ -10,13 +10,14 @@ use pvecm_crds::{PveChange, PveCluster};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::consent::Consent;
-use crate::commands::{approve, plan};
+use crate::commands::approve;
 use crate::exit::Verdict;
 use crate::failure;
 use crate::output::{self, Text, Tone};
 use crate::prompt::{Ask, confirm};
 use crate::render::plan_text::render;
 use crate::source::live::{self, ClusterSnapshot};
+use crate::source::plan;
 use crate::source::preview::Target;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
@@ -96,7 +97,7 @@ impl State {
 }
 
 fn progress(change: &PveChange) -> String {
-    let (name, plan, number) = (change.name_any(), &change.spec.plan, plan::released(change));
+    let (name, plan, number) = (change.name_any(), &change.spec.plan, live::released(change));
     let stage = usize::try_from(number - 1).ok().and_then(|index| plan.stages.get(index));
     match stage {
         Some(stage) => {
@@ -161,7 +162,7 @@ impl Rollout<'_> {
         let is_waiting = |change: &&PveChange| {
             matches!(state, State::Working(_))
                 && !change.spec.approved
-                && plan::released(change) == 0
+                && live::released(change) == 0
                 && Some(change.spec.plan.generation) == self.applied.metadata.generation
         };
         let Some(change) = snapshot.open().filter(is_waiting) else { return Ok(state) };
@@ -169,7 +170,7 @@ impl Rollout<'_> {
         let Some(shown) = answer.plan.as_ref().filter(|shown| shown.waits.is_some()) else {
             return Ok(state);
         };
-        let (name, command, risk) = (change.name_any(), approve::command(change), shown.risk);
+        let (name, command, risk) = (change.name_any(), plan::approve_command(change), shown.risk);
         let unapproved = |cause| State::Stuck {
             verdict: "needs approval".to_owned(),
             cause,

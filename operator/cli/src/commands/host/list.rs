@@ -102,7 +102,7 @@ fn table(rows: Vec<[String; 14]>, wide: bool, all_namespaces: bool) -> Text {
 
 /// Values that may be outdated are shown as `?`.
 fn rows(hosts: &[PveHost], lacks_operator: bool, now: Timestamp) -> Vec<[String; 14]> {
-    let view = |host| host_view_or_unreadable(host, (is_connected(host), now), "");
+    let view = |host| host_view_or_unreadable(host, is_connected(host), now, "");
     let mut rows = Vec::new();
     // The API server sorts by namespace. Only hosts of one namespace can share a ring.
     for hosts in hosts.chunk_by(|one, next| one.metadata.namespace == next.metadata.namespace) {

@@ -11,9 +11,10 @@ use pvecm_crds::yaml;
 use serde::Serialize;
 use serde_json::Value;
 
-use crate::commands::{explain, plan, status};
+use crate::commands::{explain, status};
 use crate::render::plan_text;
 use crate::source::live::ClusterSnapshot;
+use crate::source::plan;
 
 /// Markers of encrypted data and private keys.
 const SECRETS: [&str; 2] = ["BEGIN AGE ENCRYPTED FILE", "PRIVATE KEY"];

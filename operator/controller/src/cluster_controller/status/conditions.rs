@@ -5,13 +5,16 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use pvecm_core::drift::Difference;
 use pvecm_core::ids::HostName;
 use pvecm_core::plan::Blocker;
+use pvecm_core::reason::Reason;
+use pvecm_core::rollout::Status;
 use pvecm_crds::cluster::{LinkFault, NodeStatus};
-use pvecm_crds::condition::{kind, reason};
+use pvecm_crds::condition::kind;
 use pvecm_crds::host::{AbsenceKind, LinkClass};
 use pvecm_crds::{PveCluster, limited};
 
+use super::draft::Draft;
 use super::quorate::quorate;
-use super::{Observation, Status, Verdict};
+use crate::cluster_controller::read::Observation;
 use crate::heartbeat::Liveness;
 
 /// The inputs of the conditions.
@@ -19,8 +22,8 @@ use crate::heartbeat::Liveness;
 pub struct Facts<'a> {
     /// The observed objects.
     pub seen: &'a Observation,
-    /// The result of the reconcile.
-    pub verdict: &'a Verdict,
+    /// The cluster's state.
+    pub status: &'a Status,
     /// The nodes as the status reports them.
     pub nodes: &'a [NodeStatus],
     /// The broken or degraded links.
@@ -33,107 +36,94 @@ pub struct Facts<'a> {
     pub now: Timestamp,
 }
 
-/// A condition without its transition time and generation.
-pub(super) struct Claim {
-    kind: &'static str,
-    status: &'static str,
-    reason: String,
-    message: String,
-}
-
-impl Claim {
-    pub(super) fn new(
-        kind: &'static str,
-        status: &'static str,
-        reason: impl Into<String>,
-        message: impl Into<String>,
-    ) -> Self {
-        Self { kind, status, reason: reason.into(), message: message.into() }
-    }
-}
-
 /// Returns all conditions. A transition time changes only when the condition's status does.
 pub fn conditions(cluster: &PveCluster, facts: &Facts<'_>) -> Vec<Condition> {
-    let claims = [
-        ready(facts.verdict, (facts.nodes, facts.links), facts.device),
-        reconciling(facts.verdict),
-        stalled(facts.verdict),
+    let drafts = [
+        ready(facts.status, facts.nodes, facts.links, facts.device),
+        reconciling(facts.status),
+        stalled(facts.status),
         quorate(facts.seen, facts.now),
         unreadable_hosts(facts.seen).unwrap_or_else(|| hosts_connected(facts.seen)),
         links_healthy(facts),
         drifted(facts),
         paused(cluster),
     ];
-    with_times(cluster, claims, facts.now)
+    with_times(cluster, drafts, facts.now)
 }
 
 /// The conditions of a cluster whose hosts cannot be observed.
-pub fn unobserved(cluster: &PveCluster, verdict: &Verdict, now: Timestamp) -> Vec<Condition> {
+pub fn unobserved(cluster: &PveCluster, status: &Status, now: Timestamp) -> Vec<Condition> {
     let unknown = |kind| {
-        Claim::new(kind, "Unknown", reason::UNKNOWN, "the operator cannot observe the cluster")
+        Draft::new(kind, "Unknown", Reason::Unknown, "the operator cannot observe the cluster")
     };
-    let claims = [
-        ready(verdict, (&[], &[]), None),
-        reconciling(verdict),
-        stalled(verdict),
+    let drafts = [
+        ready(status, &[], &[], None),
+        reconciling(status),
+        stalled(status),
         unknown(kind::QUORATE),
         unknown(kind::HOSTS_CONNECTED),
         unknown(kind::LINKS_HEALTHY),
         unknown(kind::DRIFTED),
         paused(cluster),
     ];
-    with_times(cluster, claims, now)
+    with_times(cluster, drafts, now)
 }
 
-fn with_times(cluster: &PveCluster, claims: [Claim; 8], now: Timestamp) -> Vec<Condition> {
+fn with_times(cluster: &PveCluster, drafts: [Draft; 8], now: Timestamp) -> Vec<Condition> {
     let old = |kind: &str| {
         let conditions = cluster.status.iter().flat_map(|status| &status.conditions);
         conditions.into_iter().find(|old| old.type_ == kind)
     };
-    let condition = |claim: Claim| {
-        let Claim { kind, status, reason, message } = claim;
+    let condition = |draft: Draft| {
+        let Draft { kind, status, reason, message } = draft;
         let since = old(kind).filter(|old| old.status == status);
         Condition {
             type_: kind.to_owned(),
             status: status.to_owned(),
-            reason,
+            reason: reason.to_string(),
             message,
             observed_generation: cluster.metadata.generation,
             last_transition_time: since
                 .map_or_else(|| Time(now), |old| old.last_transition_time.clone()),
         }
     };
-    claims.into_iter().map(condition).collect()
+    drafts.into_iter().map(condition).collect()
 }
 
 fn ready(
-    verdict: &Verdict,
-    (nodes, links): (&[NodeStatus], &[LinkFault]),
+    status: &Status,
+    nodes: &[NodeStatus],
+    links: &[LinkFault],
     device: Option<&str>,
-) -> Claim {
-    if verdict.stand != Status::Settled {
-        return Claim::new(kind::READY, "False", &verdict.reason, &verdict.sentence);
+) -> Draft {
+    if !status.is_settled() {
+        return Draft::new(kind::READY, "False", status.reason(), status.to_string());
     }
     let (absent, here): (Vec<_>, Vec<_>) =
         nodes.iter().partition(|node| !node.online && node.absence.is_some());
     let sick = here.iter().find_map(|node| Some((node, node.message.as_ref()?)));
     if let Some((node, why)) = sick {
         let sentence = format!("{}: {why}", node.name);
-        return Claim::new(kind::READY, "False", reason::NODE_UNHEALTHY, sentence);
+        return Draft::new(kind::READY, "False", Reason::NodeUnhealthy, sentence);
     }
     if let Some(node) = here.iter().find(|node| !node.online) {
         let sentence = format!("{} is not in the corosync membership", node.name);
-        return Claim::new(kind::READY, "False", reason::NODE_UNHEALTHY, sentence);
+        return Draft::new(kind::READY, "False", Reason::NodeUnhealthy, sentence);
     }
     let is_missed = |fault: &&LinkFault| absent.iter().any(|node| node.name == fault.to);
     let is_broken = |fault: &&LinkFault| fault.class == LinkClass::Broken;
     if let Some(fault) = links.iter().filter(is_broken).find(|fault| !is_missed(fault)) {
         let sentence = limited(&format!("link {fault}"));
-        return Claim::new(kind::READY, "False", Blocker::LinkNotConnected.reason(), sentence);
+        return Draft::new(
+            kind::READY,
+            "False",
+            Reason::Blocker(Blocker::LinkNotConnected),
+            sentence,
+        );
     }
     if let Some(why) = device {
         let sentence = limited(why);
-        return Claim::new(kind::READY, "False", reason::DEVICE_NOT_VOTING, sentence);
+        return Draft::new(kind::READY, "False", Reason::DeviceNotVoting, sentence);
     }
     // An offline node does not have the desired configuration, even if its absence is declared.
     if let Some((node, absence)) =
@@ -142,109 +132,121 @@ fn ready(
         let (name, because) = (&node.name, &absence.because);
         let (reason, what) = match absence.kind {
             AbsenceKind::Away => (
-                Blocker::HostAway.reason(),
+                Reason::Blocker(Blocker::HostAway),
                 format!("{name} is declared away ({because}) and will be updated when it returns"),
             ),
             AbsenceKind::Dead => (
-                reason::NODE_UNHEALTHY,
+                Reason::NodeUnhealthy,
                 format!(
                     "{name} is declared dead ({because}), so changes go ahead without it: remove \
                      it from spec.nodes"
                 ),
             ),
         };
-        let sentence = limited(&format!("{}; {what}", verdict.sentence));
-        return Claim::new(kind::READY, "False", reason, sentence);
+        let sentence = limited(&format!("{status}; {what}"));
+        return Draft::new(kind::READY, "False", reason, sentence);
     }
-    Claim::new(kind::READY, "True", reason::AS_WANTED, &verdict.sentence)
+    Draft::new(kind::READY, "True", Reason::AsWanted, status.to_string())
 }
 
-fn reconciling(verdict: &Verdict) -> Claim {
-    match verdict.stand {
-        Status::Working | Status::Waiting => {
-            Claim::new(kind::RECONCILING, "True", &verdict.reason, &verdict.sentence)
+fn reconciling(status: &Status) -> Draft {
+    match status {
+        Status::Progressing(_) | Status::Waiting(_) => {
+            Draft::new(kind::RECONCILING, "True", status.reason(), status.to_string())
         }
-        Status::Settled | Status::Paused | Status::Stalled => {
-            Claim::new(kind::RECONCILING, "False", &verdict.reason, "no change is in progress")
+        Status::UpToDate(_) | Status::Deleted | Status::Paused(_) | Status::Stalled(_) => {
+            Draft::new(kind::RECONCILING, "False", status.reason(), "no change is in progress")
         }
     }
 }
 
-fn stalled(verdict: &Verdict) -> Claim {
-    match verdict.stand {
-        Status::Stalled => Claim::new(kind::STALLED, "True", &verdict.reason, &verdict.sentence),
-        Status::Settled | Status::Working | Status::Waiting | Status::Paused => {
-            Claim::new(kind::STALLED, "False", reason::AS_WANTED, "no manual action is needed")
+fn stalled(status: &Status) -> Draft {
+    match status {
+        Status::Stalled(_) => {
+            Draft::new(kind::STALLED, "True", status.reason(), status.to_string())
+        }
+        Status::UpToDate(_)
+        | Status::Deleted
+        | Status::Progressing(_)
+        | Status::Waiting(_)
+        | Status::Paused(_) => {
+            Draft::new(kind::STALLED, "False", Reason::AsWanted, "no manual action is needed")
         }
     }
 }
 
 /// A fresh heartbeat is of no use while the host's status is invalid.
-fn unreadable_hosts(seen: &Observation) -> Option<Claim> {
-    let hosts = seen.view.hosts.iter().map(|(name, view)| (name, &view.unreadable));
-    let witnesses = seen.witnesses.iter().map(|(name, witness)| (name, &witness.view.unreadable));
+fn unreadable_hosts(seen: &Observation) -> Option<Draft> {
+    let hosts = seen.state.observed.hosts.iter().map(|(name, view)| (name, &view.unreadable));
+    let witnesses =
+        seen.state.witnesses.iter().map(|(name, witness)| (name, &witness.view.unreadable));
     let errors = hosts.chain(witnesses).filter_map(|(name, error)| {
         Some(format!("PveHost {name} is invalid: {}", error.as_ref()?))
     });
     let errors: Vec<_> = errors.collect();
     (!errors.is_empty()).then(|| {
         let message = named(errors.iter().take(NAMED).cloned(), errors.len());
-        Claim::new(kind::HOSTS_CONNECTED, "False", Blocker::HostUnreadable.reason(), message)
+        Draft::new(
+            kind::HOSTS_CONNECTED,
+            "False",
+            Reason::Blocker(Blocker::HostUnreadable),
+            message,
+        )
     })
 }
 
-fn hosts_connected(seen: &Observation) -> Claim {
+fn hosts_connected(seen: &Observation) -> Draft {
     let named = |wanted: Liveness| {
         let found = seen.heard.iter().filter(move |(_, heard)| **heard == wanted);
         found.map(|(name, _)| name.to_string()).collect::<Vec<_>>().join(", ")
     };
     let (silent, unknown) = (named(Liveness::Silent), named(Liveness::Unknown));
     let is_known = |name: &&HostName| {
-        seen.view.hosts.get(*name).is_some_and(|view| view.declared_away().is_some())
+        seen.state.observed.hosts.get(*name).is_some_and(|view| view.declared_away().is_some())
     };
     let mut all =
         seen.heard.iter().filter(|(_, heard)| **heard == Liveness::Silent).map(|(n, _)| n);
     if !silent.is_empty() && all.all(|name| is_known(&name)) {
         let sentence = format!("no heartbeat from hosts that are declared away: {silent}");
-        let reason = Blocker::HostAway.reason();
-        Claim::new(kind::HOSTS_CONNECTED, "False", reason, sentence)
+        let reason = Reason::Blocker(Blocker::HostAway);
+        Draft::new(kind::HOSTS_CONNECTED, "False", reason, sentence)
     } else if !silent.is_empty() {
         let sentence = format!("no heartbeat from {silent}; check pvecm-agent there");
-        Claim::new(kind::HOSTS_CONNECTED, "False", reason::HEARTBEAT_STALE, sentence)
+        Draft::new(kind::HOSTS_CONNECTED, "False", Reason::HeartbeatStale, sentence)
     } else if !unknown.is_empty() {
         let sentence = format!("no heartbeat since the operator started: {unknown}");
-        Claim::new(kind::HOSTS_CONNECTED, "Unknown", reason::UNKNOWN, sentence)
+        Draft::new(kind::HOSTS_CONNECTED, "Unknown", Reason::Unknown, sentence)
     } else if seen.heard.is_empty() {
-        Claim::new(kind::HOSTS_CONNECTED, "False", reason::NEVER_SEEN, "there are no hosts yet")
+        Draft::new(kind::HOSTS_CONNECTED, "False", Reason::NeverSeen, "there are no hosts yet")
     } else {
         let sentence = "all agents are connected";
-        Claim::new(kind::HOSTS_CONNECTED, "True", reason::HEARTBEAT_FRESH, sentence)
+        Draft::new(kind::HOSTS_CONNECTED, "True", Reason::HeartbeatFresh, sentence)
     }
 }
 
 /// A degraded link shows here but does not affect `Ready`. Links to nodes that are offline and
 /// declared absent are ignored.
-fn links_healthy(facts: &Facts<'_>) -> Claim {
+fn links_healthy(facts: &Facts<'_>) -> Draft {
     let is_off = |name: &String| {
         facts.nodes.iter().any(|node| node.name == *name && node.absence.is_some() && !node.online)
     };
     let faults: Vec<_> = facts.links.iter().filter(|fault| !is_off(&fault.to)).collect();
-    if facts.seen.view.current().next().is_none() {
+    if facts.seen.state.observed.current().next().is_none() {
         let sentence = "no agent of this cluster is connected";
-        return Claim::new(kind::LINKS_HEALTHY, "Unknown", reason::UNKNOWN, sentence);
+        return Draft::new(kind::LINKS_HEALTHY, "Unknown", Reason::Unknown, sentence);
     }
     let Some(worst) = faults.iter().map(|fault| fault.class).max_by_key(|class| severity(*class))
     else {
         let sentence = "all configured links are connected and within their limits";
-        return Claim::new(kind::LINKS_HEALTHY, "True", reason::AS_WANTED, sentence);
+        return Draft::new(kind::LINKS_HEALTHY, "True", Reason::AsWanted, sentence);
     };
     let reason = match worst {
-        LinkClass::Broken => Blocker::LinkNotConnected.reason(),
-        LinkClass::Good | LinkClass::Slow | LinkClass::Lossy => reason::LINKS_DEGRADED,
+        LinkClass::Broken => Reason::Blocker(Blocker::LinkNotConnected),
+        LinkClass::Good | LinkClass::Slow | LinkClass::Lossy => Reason::LinksDegraded,
     };
     let worst: Vec<_> = faults.iter().filter(|fault| fault.class == worst).collect();
     let said = worst.iter().take(NAMED).map(|fault| format!("link {fault}"));
-    Claim::new(kind::LINKS_HEALTHY, "False", reason, named(said, worst.len()))
+    Draft::new(kind::LINKS_HEALTHY, "False", reason, named(said, worst.len()))
 }
 
 fn severity(class: LinkClass) -> pvecm_core::link_quality::LinkClass {
@@ -262,35 +264,36 @@ fn named(first: impl Iterator<Item = String>, all: usize) -> String {
 }
 
 /// The `Drifted` condition. Its message names the keys and hosts.
-fn drifted(facts: &Facts<'_>) -> Claim {
-    let (drift, view) = (facts.drift, &facts.seen.view);
+fn drifted(facts: &Facts<'_>) -> Draft {
+    let (drift, view) = (facts.drift, &facts.seen.state.observed);
     if !view.hosts.is_empty() && view.current().next().is_none() {
-        return Claim::new(
+        return Draft::new(
             kind::DRIFTED,
             "Unknown",
-            reason::UNKNOWN,
+            Reason::Unknown,
             "no host has a current report",
         );
     }
     if drift.is_empty() {
         let sentence = "no managed value was edited out of band";
-        return Claim::new(kind::DRIFTED, "False", reason::AS_WANTED, sentence);
+        return Draft::new(kind::DRIFTED, "False", Reason::AsWanted, sentence);
     }
     let sentence = named(drift.iter().take(NAMED).map(ToString::to_string), drift.len());
-    Claim::new(kind::DRIFTED, "True", reason::EDITED_ELSEWHERE, sentence)
+    Draft::new(kind::DRIFTED, "True", Reason::EditedElsewhere, sentence)
 }
 
-fn paused(cluster: &PveCluster) -> Claim {
+fn paused(cluster: &PveCluster) -> Draft {
     if cluster.spec.rollout.paused {
         let sentence = "`rollout.paused` is true: no new change is started";
-        Claim::new(kind::PAUSED, "True", reason::PAUSED, sentence)
+        Draft::new(kind::PAUSED, "True", Reason::Paused, sentence)
     } else {
-        Claim::new(kind::PAUSED, "False", reason::NOT_PAUSED, "the rollout is not paused")
+        Draft::new(kind::PAUSED, "False", Reason::NotPaused, "the rollout is not paused")
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use pvecm_core::rollout::Progress;
     use pvecm_crds::host::Absence;
 
     use super::*;
@@ -302,7 +305,7 @@ mod tests {
 
     #[test]
     fn ready_is_false_without_a_node_and_gives_the_next_step() {
-        let settled = Verdict::new(Status::Settled, reason::AS_WANTED, "as wanted");
+        let settled = Status::UpToDate("as wanted".to_owned());
         let here = NodeStatus { name: "n1".to_owned(), online: true, ..NodeStatus::default() };
         let fault = |to: &str| LinkFault {
             from: "n1".to_owned(),
@@ -310,7 +313,7 @@ mod tests {
             ..LinkFault::default()
         };
         let said = |nodes: &[NodeStatus], links: &[LinkFault]| {
-            let Claim { status, reason, message, .. } = ready(&settled, (nodes, links), None);
+            let Draft { status, reason, message, .. } = ready(&settled, nodes, links, None);
             (status, reason, message)
         };
         let with = |node: NodeStatus| said(&[here.clone(), node], &[fault("n3")]);
@@ -341,16 +344,16 @@ mod tests {
     /// Otherwise the cluster would seem to tolerate one more failure than it does.
     #[test]
     fn ready_is_false_if_only_the_qdevice_does_not_vote() {
-        let settled = Verdict::new(Status::Settled, reason::AS_WANTED, "as wanted");
+        let settled = Status::UpToDate("as wanted".to_owned());
         let here = NodeStatus { name: "n1".to_owned(), online: true, ..NodeStatus::default() };
         let device = Some("the QDevice provides no votes to n1");
-        let Claim { status, reason, message, .. } =
-            ready(&settled, (std::slice::from_ref(&here), &[]), device);
+        let Draft { status, reason, message, .. } =
+            ready(&settled, std::slice::from_ref(&here), &[], device);
         assert_eq!((status, reason.as_str()), ("False", "DeviceNotVoting"));
         assert_eq!(Some(message.as_str()), device);
         let sick = NodeStatus { message: Some("not quorate".to_owned()), ..here };
-        assert_eq!(ready(&settled, (&[sick], &[]), device).reason, "NodeUnhealthy");
-        let working = Verdict::new(Status::Working, reason::CHANGE_IN_PROGRESS, "...");
-        assert_eq!(ready(&working, (&[], &[]), device).reason, "ChangeInProgress");
+        assert_eq!(ready(&settled, &[sick], &[], device).reason.as_str(), "NodeUnhealthy");
+        let working = Status::Progressing(Progress::Proposing("...".to_owned()));
+        assert_eq!(ready(&working, &[], &[], device).reason.as_str(), "ChangeInProgress");
     }
 }

@@ -1,15 +1,12 @@
 //! Reports out-of-band edits in the status.
 
 use pvecm_core::drift::{self, Difference};
+use pvecm_core::rollout::ClusterState;
 use pvecm_crds::cluster::Drifted;
-use pvecm_crds::{PveCluster, convert};
-
-use super::Observation;
 
 /// Returns all differences from the spec, or none if the spec is invalid.
-pub fn differences(cluster: &PveCluster, seen: &Observation) -> Vec<Difference> {
-    let desired = convert::desired(cluster);
-    desired.map(|desired| drift::differences(&desired, &seen.view)).unwrap_or_default()
+pub fn differences(state: &ClusterState) -> Vec<Difference> {
+    state.desired().map(|desired| drift::differences(desired, &state.observed)).unwrap_or_default()
 }
 
 /// Converts a difference to an entry of `status.drift`.

@@ -2,33 +2,34 @@
 //! changed. It contains no value that changes with time alone.
 
 mod conditions;
+mod current_config;
+mod draft;
 mod drift;
 mod nodes;
 mod quorate;
-pub mod quorum;
-pub mod ssh_keys;
+mod quorum;
+mod ssh_keys;
 
 use jiff::Timestamp;
 use kube::ResourceExt;
-use pvecm_core::conf::{Config, Document};
-use pvecm_core::ids::Digest;
 use pvecm_core::observed::{HostView, KeyView};
+use pvecm_core::rollout::{Decision, Status};
 use pvecm_crds::cluster::{Authkey, ChangeProgress, PlanReport, PveClusterStatus, SpecMet};
 use pvecm_crds::{PveCluster, limited};
 
-use super::decide::{Status, Verdict};
+use self::current_config::CurrentConfig;
 use super::events;
 use super::read::Observation;
-use crate::cache::ClusterKey;
 use crate::client::{ApiError, MANAGER, Target};
-use crate::context::{Context, Margins};
-use crate::heartbeat::Liveness;
+use crate::context::Context;
+use crate::margins::Margins;
+use crate::object_key::ClusterKey;
 pub use quorate::recheck;
 
 /// Writes the status if it changed.
-pub async fn report(
+pub async fn update(
     seen: &Observation,
-    verdict: &Verdict,
+    decision: &Decision,
     context: &Context,
 ) -> Result<(), ApiError> {
     let Some(cluster) = &seen.cluster else {
@@ -40,7 +41,7 @@ pub async fn report(
     if too_early(cluster, seen) {
         return Ok(());
     }
-    let status = status(cluster, seen, (verdict, (context.time)()), &context.margins);
+    let status = status(cluster, seen, decision, (context.time)(), &context.margins);
     context.metrics.cluster(&seen.key, &status, &ssh_keys::unshared(&cluster.spec, seen));
     let witnesses = seen.witnesses.values().map(|witness| &*witness.host);
     context.metrics.tokens(&seen.key, seen.hosts.values().map(AsRef::as_ref).chain(witnesses));
@@ -58,18 +59,18 @@ pub async fn report(
 
 /// Replaces the status of a cluster that cannot be observed, so that its last known state does not
 /// look current.
-pub async fn report_unobserved(
+pub async fn update_unobserved(
     key: &ClusterKey,
-    verdict: &Verdict,
+    failure: &Status,
     context: &Context,
 ) -> Result<(), ApiError> {
     let Some(cluster) = context.stores.cluster(key) else { return Ok(()) };
     let status = PveClusterStatus {
         observed_generation: cluster.metadata.generation,
-        conditions: conditions::unobserved(&cluster, verdict, (context.time)()),
+        conditions: conditions::unobserved(&cluster, failure, (context.time)()),
         cluster_name: Some(cluster_name(&cluster)),
         met: cluster.status.as_ref().and_then(|status| status.met.clone()),
-        plan: Some(PlanReport { sentence: limited(&verdict.sentence), waiting: Vec::new() }),
+        plan: Some(PlanReport { sentence: limited(&failure.to_string()), waiting: Vec::new() }),
         ..PveClusterStatus::default()
     };
     context.metrics.cluster(key, &status, &[]);
@@ -100,7 +101,7 @@ fn cluster_name(cluster: &PveCluster) -> String {
 fn too_early(cluster: &PveCluster, seen: &Observation) -> bool {
     let reported = cluster.status.as_ref().and_then(|status| status.observed_generation);
     reported == cluster.metadata.generation
-        && seen.heard.values().any(|h| *h == Liveness::Unknown)
+        && seen.state.awaits_heartbeats
         && !cluster.status.as_ref().is_some_and(|status| is_too_optimistic(status, seen))
 }
 
@@ -108,8 +109,9 @@ fn too_early(cluster: &PveCluster, seen: &Observation) -> bool {
 /// have restarted because its node failed, and the heartbeat of that node stays undecided for a
 /// whole lease duration.
 fn is_too_optimistic(status: &PveClusterStatus, seen: &Observation) -> bool {
-    let newest = seen.view.hosts.values().filter_map(HostView::ring_sequence).max();
-    let mut in_newest = seen.view.hosts.iter().filter(|(_, view)| view.ring_sequence() == newest);
+    let newest = seen.state.observed.hosts.values().filter_map(HostView::ring_sequence).max();
+    let mut in_newest =
+        seen.state.observed.hosts.iter().filter(|(_, view)| view.ring_sequence() == newest);
     in_newest.any(|(name, view)| {
         let votes = seen.hosts.get(name).and_then(|host| host.status.as_ref()?.quorum.as_ref());
         let votes = votes.zip(status.quorum.as_ref());
@@ -121,7 +123,8 @@ fn is_too_optimistic(status: &PveClusterStatus, seen: &Observation) -> bool {
 fn status(
     cluster: &PveCluster,
     seen: &Observation,
-    (verdict, now): (&Verdict, Timestamp),
+    decision: &Decision,
+    now: Timestamp,
     margins: &Margins,
 ) -> PveClusterStatus {
     let active = CurrentConfig::of(seen);
@@ -129,16 +132,16 @@ fn status(
     let mut nodes = nodes::nodes(&cluster.spec, config, seen);
     let unshared = ssh_keys::unshared(&cluster.spec, seen);
     ssh_keys::mark(&mut nodes, &unshared);
-    let incomplete_join = ssh_keys::verdict(verdict, &unshared);
-    let (quorum, device) = quorum::quorum((seen, active.as_ref()), &nodes, margins);
+    let incomplete_join = ssh_keys::incomplete_join(&decision.status, &unshared);
+    let (quorum, device) = quorum::quorum(seen, active.as_ref(), &nodes, margins);
     let links = nodes::links(seen, &nodes);
-    let drift = drift::differences(cluster, seen);
+    let drift = drift::differences(&seen.state);
     let ready = cluster.spec.nodes.iter().filter(|wanted| {
         nodes.iter().any(|node| node.name == wanted.name && node.online && node.message.is_none())
     });
     let facts = conditions::Facts {
         seen,
-        verdict: incomplete_join.as_ref().unwrap_or(verdict),
+        status: incomplete_join.as_ref().unwrap_or(&decision.status),
         nodes: &nodes,
         links: &links,
         device: device.as_deref(),
@@ -156,65 +159,44 @@ fn status(
         quorum,
         links,
         drift: drift.iter().take(64).map(drift::row).collect(),
-        met: met(cluster, seen, verdict),
-        change: progress(seen, verdict),
+        met: met(cluster, seen, decision),
+        change: progress(seen, decision),
         plan: Some(PlanReport {
-            sentence: limited(&verdict.sentence),
-            waiting: verdict.waiting.iter().take(64).map(|s| limited(s)).collect(),
+            sentence: limited(&decision.status.to_string()),
+            waiting: decision.pending.iter().take(64).map(|s| limited(s)).collect(),
         }),
     }
 }
 
 /// Returns the generation and configuration with which the cluster last matched its spec.
-fn met(cluster: &PveCluster, seen: &Observation, verdict: &Verdict) -> Option<SpecMet> {
-    let is_so = verdict.stand == Status::Settled && seen.open.is_none();
+fn met(cluster: &PveCluster, seen: &Observation, decision: &Decision) -> Option<SpecMet> {
+    let is_so = decision.status.is_settled() && seen.state.open.is_none();
     let now = is_so.then(|| {
-        let (generation, file) = (cluster.metadata.generation?, seen.view.file_in_force()?);
+        let (generation, file) =
+            (cluster.metadata.generation?, seen.state.observed.file_in_force()?);
         Some(SpecMet { generation, config_digest: file.digest.to_string() })
     });
     now.flatten().or_else(|| cluster.status.as_ref()?.met.clone())
-}
-
-/// The active corosync.conf, if a host reports it and it can be parsed.
-#[derive(Debug)]
-pub struct CurrentConfig<'a> {
-    digest: Digest,
-    text: &'a str,
-    config: Config,
-}
-
-impl<'a> CurrentConfig<'a> {
-    fn of(seen: &'a Observation) -> Option<Self> {
-        let views = || seen.view.current().map(|(_, view)| view);
-        let ranked = views().filter(|view| view.quorate).chain(views());
-        let texts = ranked.filter_map(|view| {
-            let mut files = view.pmxcfs_file.iter().chain(&view.disk_file);
-            files.find_map(|file| Some((file.digest, file.text.as_deref()?)))
-        });
-        let mut read = texts.map(|(digest, text)| {
-            let config = Config::read(&Document::parse(text.as_bytes())).ok()?;
-            Some(Self { digest, text, config })
-        });
-        read.find_map(|read| read)
-    }
 }
 
 /// Returns the `config_version` that all hosts run, ignoring disconnected hosts that are declared
 /// absent. An outdated report can contradict the version, but only a current report can establish
 /// it.
 fn common_version(seen: &Observation) -> Option<i64> {
-    let views = seen.view.hosts.values().filter(|view| view.connected || view.absence.is_none());
+    let views =
+        seen.state.observed.hosts.values().filter(|view| view.connected || view.absence.is_none());
     let mut versions = views.filter_map(|view| view.running_version);
-    let first = seen.view.current().find_map(|(_, view)| view.running_version)?;
+    let first = seen.state.observed.current().find_map(|(_, view)| view.running_version)?;
     versions.all(|version| version == first).then(|| i64::try_from(first.0).ok()).flatten()
 }
 
 /// Returns the highest authkey generation among the members, with the fingerprint if all have the
 /// same key.
 fn authkey(seen: &Observation) -> Option<Authkey> {
-    let members = seen.view.hosts.values().filter(|view| view.running_version.is_some());
+    let members = seen.state.observed.hosts.values().filter(|view| view.running_version.is_some());
     let keys: Vec<KeyView> = members.filter_map(|view| view.authkey).collect();
-    let mut current = seen.view.current().filter(|(_, view)| view.running_version.is_some());
+    let mut current =
+        seen.state.observed.current().filter(|(_, view)| view.running_version.is_some());
     let first = current.find_map(|(_, view)| view.authkey)?.fingerprint;
     let same = keys.iter().all(|key| key.fingerprint == first);
     let generation = keys.iter().map(|key| key.generation).max().unwrap_or(0);
@@ -224,12 +206,12 @@ fn authkey(seen: &Observation) -> Option<Authkey> {
     })
 }
 
-fn progress(seen: &Observation, verdict: &Verdict) -> Option<ChangeProgress> {
-    let (change, _) = seen.open.as_ref()?;
+fn progress(seen: &Observation, decision: &Decision) -> Option<ChangeProgress> {
+    let change = seen.state.open.as_ref()?;
     Some(ChangeProgress {
         name: change.name.clone(),
         stage: i32::try_from(change.released).unwrap_or(i32::MAX),
         stages: i32::try_from(change.stages.len()).unwrap_or(i32::MAX),
-        sentence: limited(&verdict.sentence),
+        sentence: limited(&decision.status.to_string()),
     })
 }

@@ -9,7 +9,7 @@ use pvecm_core::observed::HostView;
 use pvecm_crds::cluster::{LinkAddress, LinkFault, NodeStatus, PveClusterSpec};
 use pvecm_crds::host::{Absence, HostLinkFault};
 
-use super::Observation;
+use crate::cluster_controller::read::Observation;
 
 /// Returns the nodes of the spec, followed by those that only corosync.conf lists.
 pub fn nodes(
@@ -19,7 +19,7 @@ pub fn nodes(
 ) -> Vec<NodeStatus> {
     let wanted = spec.nodes.iter().map(|node| {
         let host = node.host().parse::<HostName>().ok();
-        let view = host.and_then(|host| seen.view.hosts.get(&host));
+        let view = host.and_then(|host| seen.state.observed.hosts.get(&host));
         let listed =
             config.and_then(|config| config.nodes.iter().find(|n| n.name.as_str() == node.name));
         (node.name.clone(), listed, Some(view))
@@ -46,7 +46,7 @@ pub fn nodes(
 fn absence(name: &str, spec: &PveClusterSpec, seen: &Observation) -> Option<Absence> {
     let node = spec.nodes.iter().find(|node| node.name == name)?;
     let host = node.host().parse::<HostName>().ok()?;
-    seen.view.hosts.get(&host)?.absence.as_ref()?;
+    seen.state.observed.hosts.get(&host)?.absence.as_ref()?;
     seen.hosts.get(&host)?.spec.absence.clone()
 }
 
@@ -60,13 +60,13 @@ fn addresses(node: &pvecm_core::conf::Node) -> Vec<LinkAddress> {
 
 /// Whether a quorate host with a current report has this node in its membership.
 fn online(node: NodeId, seen: &Observation) -> bool {
-    seen.view.current().any(|(_, view)| view.quorate && view.members.contains(&node))
+    seen.state.observed.current().any(|(_, view)| view.quorate && view.members.contains(&node))
 }
 
 /// Returns the problem with the host of a node in the spec, if any.
 fn trouble(view: Option<&HostView>, seen: &Observation) -> Option<String> {
     let Some(view) = view else { return Some("this node has no PveHost".to_owned()) };
-    match seen.view.freshness(view) {
+    match seen.state.observed.freshness(view) {
         Freshness::Current => reported_trouble(view),
         Freshness::Superseded => {
             Some("the agent has not reported since the membership changed".to_owned())
@@ -93,7 +93,7 @@ fn reported_trouble(view: &HostView) -> Option<String> {
 pub fn links(seen: &Observation, nodes: &[NodeStatus]) -> Vec<LinkFault> {
     let names: BTreeMap<i64, &String> =
         nodes.iter().filter_map(|node| Some((node.node_id?, &node.name))).collect();
-    let faults = seen.view.current().flat_map(|(host, view)| {
+    let faults = seen.state.observed.current().flat_map(|(host, view)| {
         let status = seen.hosts.get(host).and_then(|host| host.status.as_ref());
         let fault = |fault: &HostLinkFault| LinkFault {
             number: fault.link,

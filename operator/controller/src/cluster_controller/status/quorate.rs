@@ -10,11 +10,12 @@ use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use pvecm_core::freshness::{Freshness, split_brain};
 use pvecm_core::plan::Blocker;
-use pvecm_crds::condition::{kind, reason};
+use pvecm_core::reason::Reason;
+use pvecm_crds::condition::kind;
 use pvecm_crds::limited;
 
-use super::Observation;
-use super::conditions::Claim;
+use super::draft::Draft;
+use crate::cluster_controller::read::Observation;
 
 /// How long the majority partition has to report its new ring. Transition times are rounded down to
 /// seconds, so one second is guaranteed.
@@ -23,30 +24,30 @@ const GRACE: SignedDuration = SignedDuration::from_secs(2);
 const RECHECK: Duration = Duration::from_millis(500);
 
 /// The condition, from current reports only.
-pub(super) fn quorate(seen: &Observation, now: Timestamp) -> Claim {
-    let current = || seen.view.current().map(|(_, view)| view);
+pub(super) fn quorate(seen: &Observation, now: Timestamp) -> Draft {
+    let current = || seen.state.observed.current().map(|(_, view)| view);
     let is_in_grace = |old: &Condition| {
         old.status == "True" || now.duration_since(old.last_transition_time.0) < GRACE
     };
     if let Some(message) = split_brain(current()) {
-        Claim::new(kind::QUORATE, "True", reason::SPLIT_BRAIN, limited(&message))
+        Draft::new(kind::QUORATE, "True", Reason::SplitBrain, limited(&message))
     } else if current().any(|view| view.quorate) {
-        Claim::new(kind::QUORATE, "True", reason::QUORATE, "the cluster has quorum")
+        Draft::new(kind::QUORATE, "True", Reason::Quorate, "the cluster has quorum")
     } else if undecided(seen).is_some_and(is_in_grace) {
         let message = "the membership changed, and the nodes that had quorum have not reported yet";
-        Claim::new(kind::QUORATE, "Unknown", reason::UNKNOWN, message)
+        Draft::new(kind::QUORATE, "Unknown", Reason::Unknown, message)
     } else if current().next().is_none() {
-        Claim::new(
+        Draft::new(
             kind::QUORATE,
             "Unknown",
-            reason::UNKNOWN,
+            Reason::Unknown,
             "no agent of this cluster is connected",
         )
     } else if current().all(|view| view.disk_file.is_none()) {
-        Claim::new(kind::QUORATE, "Unknown", reason::NOT_FORMED, "there is no cluster yet")
+        Draft::new(kind::QUORATE, "Unknown", Reason::NotFormed, "there is no cluster yet")
     } else {
-        let reason = Blocker::NotQuorate.reason();
-        Claim::new(kind::QUORATE, "False", reason, "no host with a current report is quorate")
+        let reason = Reason::Blocker(Blocker::NotQuorate);
+        Draft::new(kind::QUORATE, "False", reason, "no host with a current report is quorate")
     }
 }
 
@@ -61,7 +62,11 @@ fn undecided(seen: &Observation) -> Option<&Condition> {
     let conditions = &seen.cluster.as_ref()?.status.as_ref()?.conditions;
     let old = conditions.iter().find(|old| old.type_ == kind::QUORATE && old.status != "False")?;
     let claims_quorum = |freshness: Freshness<'_>| {
-        seen.view.hosts.values().any(|view| view.quorate && seen.view.freshness(view) == freshness)
+        seen.state
+            .observed
+            .hosts
+            .values()
+            .any(|view| view.quorate && seen.state.observed.freshness(view) == freshness)
     };
     (!claims_quorum(Freshness::Current) && claims_quorum(Freshness::Superseded)).then_some(old)
 }

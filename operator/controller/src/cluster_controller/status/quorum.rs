@@ -2,63 +2,38 @@
 //! QDevice's votes. It does no I/O, and caches only the last computed failure tolerance.
 
 use pvecm_core::conf::{Document, Overview};
-use pvecm_core::ids::Digest;
 use pvecm_core::observed::HostView;
 use pvecm_core::whatif::{Margin, Standing, VoteModel};
 use pvecm_crds::cluster::{NodeStatus, QuorumStatus};
 use pvecm_crds::host::HostQuorum;
 
-use super::{CurrentConfig, Observation};
-use crate::context::Margins;
+use super::current_config::CurrentConfig;
+use crate::cluster_controller::read::Observation;
+use crate::margins::{Device, Margins, Prediction, Question};
 
-/// The failure tolerance that corosync.conf predicts for the current membership.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Prediction {
-    /// The configured QDevice.
-    pub device: Option<Device>,
-    /// How many more nodes may fail, or `None` if that cannot be predicted.
-    pub margin: Option<Margin>,
-}
-
-/// The QDevice as corosync.conf configures it.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Device {
-    /// Its votes.
-    pub votes: u64,
-    /// The address of its QNetd.
-    pub address: String,
-    /// The reason why corosync-qdevice exits at startup with this configuration.
-    pub never_votes: Option<String>,
-}
-
-/// The inputs of a [`Prediction`], used as its cache key.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Question {
-    digest: Digest,
-    standing: Standing,
-}
-
-impl Prediction {
-    fn of(CurrentConfig { text, config, .. }: &CurrentConfig<'_>, standing: &Standing) -> Self {
-        let document = Document::parse(text.as_bytes());
-        let votes_model = VoteModel::of(&document).ok();
-        let model = votes_model.as_ref().and_then(VoteModel::device);
-        let device = config.quorum.device.as_ref().and_then(|device| {
-            Some(Device {
-                votes: Overview::of(&document).quorum.votes.device_votes?.value,
-                address: device.host.clone().unwrap_or_default(),
-                never_votes: model.and_then(|device| device.never_votes.clone()),
-            })
-        });
-        let margin = votes_model.and_then(|votes_model| Margin::of(&votes_model, standing));
-        Self { device, margin }
-    }
+fn predict(
+    CurrentConfig { text, config, .. }: &CurrentConfig<'_>,
+    standing: &Standing,
+) -> Prediction {
+    let document = Document::parse(text.as_bytes());
+    let votes_model = VoteModel::of(&document).ok();
+    let model = votes_model.as_ref().and_then(VoteModel::device);
+    let device = config.quorum.device.as_ref().and_then(|device| {
+        Some(Device {
+            votes: Overview::of(&document).quorum.votes.device_votes?.value,
+            address: device.host.clone().unwrap_or_default(),
+            never_votes: model.and_then(|device| device.never_votes.clone()),
+        })
+    });
+    let margin = votes_model.and_then(|votes_model| Margin::of(&votes_model, standing));
+    Prediction { device, margin }
 }
 
 /// Returns the votes as the quorate partition counts them, and a message if the QDevice does not
 /// vote.
 pub fn quorum(
-    (seen, active): (&Observation, Option<&CurrentConfig<'_>>),
+    seen: &Observation,
+    active: Option<&CurrentConfig<'_>>,
     nodes: &[NodeStatus],
     margins: &Margins,
 ) -> (Option<QuorumStatus>, Option<String>) {
@@ -67,7 +42,7 @@ pub fn quorum(
     let has_device = standing.has_device;
     let predicted = active.map(|active| {
         let question = Question { digest: active.digest, standing };
-        margins.of(&seen.key, question, |question| Prediction::of(active, &question.standing))
+        margins.of(&seen.key, question, |question| predict(active, &question.standing))
     });
     let Prediction { device, margin } = predicted.unwrap_or_default();
     let lacking_votes = device.iter().flat_map(|_| lacking_votes(seen, active)).collect::<Vec<_>>();
@@ -83,7 +58,7 @@ pub fn quorum(
         predicted.unwrap_or_else(|| counted(counts.total_votes - cast))
     });
     let is_unreachable =
-        seen.view.current().any(|(_, view)| view.quorate && view.device.unreachable);
+        seen.state.observed.current().any(|(_, view)| view.quorate && view.device.unreachable);
     let failures_survived = without.filter(|_| is_unreachable).unwrap_or(failures_survived);
     let status = QuorumStatus {
         present: counts.total_votes,
@@ -99,7 +74,7 @@ pub fn quorum(
 
 /// Returns the current report with the most votes, preferring quorate hosts.
 fn counted(seen: &Observation) -> Option<(&HostView, &HostQuorum)> {
-    let counts = seen.view.current().filter_map(|(name, view)| {
+    let counts = seen.state.observed.current().filter_map(|(name, view)| {
         Some((view, seen.hosts.get(name)?.status.as_ref()?.quorum.as_ref()?))
     });
     counts.max_by_key(|(view, counts)| (view.quorate, counts.total_votes, view.device.casts))
@@ -124,7 +99,7 @@ fn lacking_votes<'a>(
     let version = active.map(|active| active.config.version);
     let runs =
         move |view: &&HostView| view.running_version.is_some() && view.running_version == version;
-    let members = seen.view.current().map(|(_, view)| view).filter(runs);
+    let members = seen.state.observed.current().map(|(_, view)| view).filter(runs);
     members.filter(|view| !view.device.is_reliable()).map(|view| view.hostname.clone())
 }
 
@@ -136,7 +111,7 @@ fn fault(device: &Device, lacking_votes: &[String], seen: &Observation) -> Optio
     }
     let who = lacking_votes.join(", ");
     let of = if lacking_votes.len() == 1 { format!(" on {first}") } else { " there".to_owned() };
-    let agent_note = seen.view.witness.as_ref().is_some_and(|witness| !witness.connected);
+    let agent_note = seen.state.observed.witness.as_ref().is_some_and(|witness| !witness.connected);
     let agent_note = if agent_note { "; the agent on the witness is disconnected too" } else { "" };
     Some(format!(
         "the QDevice at {address} provides no votes to {who}: check `systemctl status \
@@ -161,31 +136,7 @@ fn failures_survived(present: i64, needed: i64, votes: &[i64]) -> i32 {
 
 #[cfg(test)]
 mod tests {
-    use std::cell::Cell;
-    use std::collections::BTreeSet;
-
     use super::*;
-    use crate::cache::ClusterKey;
-
-    #[test]
-    fn caches_the_prediction_per_configuration_and_membership() {
-        let (margins, asked) = (Margins::default(), Cell::new(0));
-        let key = ClusterKey::new("pve", "prod");
-        let predict = |has_device: bool| {
-            let members = BTreeSet::new();
-            let standing = Standing { members, has_device, present: 3, expected: 3, needed: 2 };
-            let question = Question { digest: Digest::of(b"text"), standing };
-            margins.of(&key, question, |_| {
-                asked.set(asked.get() + 1);
-                Prediction::default()
-            });
-        };
-        [true, true, false, false].into_iter().for_each(predict);
-        assert_eq!(asked.get(), 2);
-        margins.forget(&key);
-        predict(false);
-        assert_eq!(asked.get(), 3);
-    }
 
     #[test]
     fn the_worst_failures_come_first() {

@@ -2,29 +2,19 @@
 //! when they are.
 
 use pvecm_core::ids::HostName;
+use pvecm_core::rollout::{StallReason, Status, WaitReason};
 use pvecm_crds::cluster::{NodeStatus, PveClusterSpec};
 use pvecm_crds::condition::{kind, reason};
 use pvecm_crds::limited;
 
-use super::{Observation, Status, Verdict};
-
-/// A member whose agent reports `KeysShared: False`.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Unshared {
-    /// The node's name.
-    pub node: String,
-    /// Whether an attempt has failed. Otherwise the first one is still running, or the agent is too
-    /// old to report it.
-    pub has_failed: bool,
-    /// The agent's message, with the error of `pvecm updatecerts` if there is one.
-    pub message: String,
-}
+use crate::cluster_controller::read::Observation;
+use crate::metrics::Unshared;
 
 /// The affected nodes of the spec. Hosts without a current report are left out.
 pub fn unshared(spec: &PveClusterSpec, seen: &Observation) -> Vec<Unshared> {
     let found = spec.nodes.iter().filter_map(|node| {
         let name: HostName = node.host().parse().ok()?;
-        seen.view.current().find(|(current, _)| **current == name)?;
+        seen.state.observed.current().find(|(current, _)| **current == name)?;
         let mut conditions = seen.hosts.get(&name)?.status.as_ref()?.conditions.iter();
         let condition = conditions.find(|c| c.type_ == kind::KEYS_SHARED && c.status == "False")?;
         Some(Unshared {
@@ -46,14 +36,13 @@ pub fn mark(nodes: &mut [NodeStatus], unshared: &[Unshared]) {
 
 /// The state to report if the cluster matches its spec but a member's SSH keys are missing. It
 /// stops no change.
-pub fn verdict(planned: &Verdict, unshared: &[Unshared]) -> Option<Verdict> {
+pub fn incomplete_join(decided: &Status, unshared: &[Unshared]) -> Option<Status> {
     let worst = unshared.iter().min_by_key(|unshared| !unshared.has_failed);
-    let Unshared { node, has_failed, message } =
-        worst.filter(|_| planned.stand == Status::Settled)?;
+    let Unshared { node, has_failed, message } = worst.filter(|_| decided.is_settled())?;
     let message = limited(&format!("{node}: {message}"));
     Some(if *has_failed {
-        Verdict::new(Status::Stalled, reason::KEY_SHARING_FAILED, message)
+        Status::Stalled(StallReason::KeySharingFailed(message))
     } else {
-        Verdict::new(Status::Waiting, reason::KEYS_NOT_SHARED, message)
+        Status::Waiting(WaitReason::KeysNotShared(message))
     })
 }

@@ -1,7 +1,7 @@
 //! The retry delay and the status after the API server denies a write.
 
 use super::*;
-use crate::cluster_controller::apply::DispatchError;
+use crate::cluster_controller::apply::ApplyError;
 use crate::cluster_controller::{Error, POLICY_RETRY, handle_error};
 
 const NOT_LOADED: &str = "ValidatingAdmissionPolicy 'pvecm-operator-rollout' denied request: \
@@ -12,7 +12,7 @@ const NOT_LOADED: &str = "ValidatingAdmissionPolicy 'pvecm-operator-rollout' den
 async fn delays_after_denials(server: &Shared, message: &str) -> Vec<Option<Duration>> {
     let (key, context) = (ClusterKey::new("pve", "prod"), context(server, Leadership::always()));
     let source = kube::Error::Api(serde_json::from_value(status(422, message)).unwrap()).into();
-    let error = Error::Dispatch(DispatchError::Access { doing: "release a stage", source });
+    let error = Error::Apply(ApplyError::Access { doing: "release a stage", source });
     let mut delays = Vec::new();
     for _ in 0..12 {
         delays.push(handle_error(&key, &error, &context).await);

@@ -1,9 +1,9 @@
 //! Tests changes whose hosts need QDevice certificates from a witness (QNetd host).
 
+use pvecm_core::rollout::Ending;
 use pvecm_crds::PveChangeStatus;
 use pvecm_crds::change::CertificateFor;
 
-use super::decide::Effect;
 use super::witness::{AUTHORITY, asks, entry, fingerprint, told_before, voting};
 use super::*;
 
@@ -25,7 +25,7 @@ fn asked() -> Shared {
         "pvechanges",
         json!({"apiVersion": "pvecm.io/v1alpha1", "kind": "PveChange",
                "metadata": {"name": "prod-42", "namespace": "pve", "resourceVersion": "7",
-                            "finalizers": [IN_FLIGHT], "labels": {"pvecm.io/cluster": "prod"}},
+                            "finalizers": [CHANGE_FINALIZER], "labels": {"pvecm.io/cluster": "prod"}},
                "spec": {"clusterRef": {"name": "prod", "uid": "u-1"}, "number": 42,
                    "approved": true,
                         "plan": {"generation": 1, "summary": "a device", "risk": "Live",
@@ -63,18 +63,18 @@ fn certificate() -> CertificateFor {
 }
 
 /// Returns the reconcile's decision, with or without a heartbeat from the witness w1.
-async fn verdict(server: &Shared, is_heard: bool) -> Verdict {
+async fn decision(server: &Shared, is_heard: bool) -> Decision {
     let context = context(server, Leadership::always());
     if !is_heard {
         context.beats.forget(&HostKey::new("pve", "w1"));
     }
-    decide(&observe(&ClusterKey::new("pve", "prod"), ReadFrom::Live, &context).await.unwrap())
+    decide(&read(&ClusterKey::new("pve", "prod"), ReadFrom::Live, &context).await.unwrap().state)
 }
 
 /// Returns the message with which a reconcile's decision ends the change.
-fn ends(verdict: &Verdict) -> Option<&str> {
-    match &verdict.effect {
-        Some(Effect::Finish(Ending::Superseded, why)) => Some(why),
+fn ends(decision: &Decision) -> Option<String> {
+    match &decision.effect {
+        Some(Effect::Finish(Ending::Superseded(why))) => Some(why.to_string()),
         _other => None,
     }
 }
@@ -84,10 +84,14 @@ fn ends(verdict: &Verdict) -> Option<&str> {
 #[tokio::test]
 async fn a_stage_starts_once_the_witness_has_signed_all_certificates() {
     let server = asked();
-    let waits = verdict(&server, true).await;
+    let waits = decision(&server, true).await;
     assert!(waits.effect.is_none());
-    assert_eq!(waits.sentence, "stage 2 waits: w1 has not signed the certificates of n1 yet");
-    assert_eq!((waits.stand, waits.reason.as_str()), (Status::Waiting, "WaitingForHost"));
+    assert_eq!(
+        waits.status.to_string(),
+        "stage 2 waits: w1 has not signed the certificates of n1 yet"
+    );
+    assert_eq!(waits.status.reason().as_str(), "WaitingForHost");
+    assert!(matches!(waits.status, Status::Waiting(_)));
     signed(&server, "an earlier request of n1");
     pass(&server).await;
     assert_eq!((change(&server).released_stage, change(&server).certificates), (1, vec![]));
@@ -103,20 +107,21 @@ async fn a_stage_starts_once_the_witness_has_signed_all_certificates() {
 #[tokio::test]
 async fn names_the_host_that_blocks_signing() {
     let server = asked();
-    let silent = verdict(&server, false).await;
+    let silent = decision(&server, false).await;
     let disconnected =
         "witness w1 must sign the certificates of n1, but its agent is not connected";
-    assert_eq!(silent.sentence, format!("stage 2 waits: {disconnected}"));
-    assert_eq!((silent.stand, silent.reason.as_str()), (Status::Stalled, "HostNotConnected"));
+    assert_eq!(silent.status.to_string(), format!("stage 2 waits: {disconnected}"));
+    assert_eq!(silent.status.reason().as_str(), "HostNotConnected");
+    assert!(matches!(silent.status, Status::Stalled(_)));
     edit(&server, "pvehosts/w1", |host| host["spec"]["paused"] = json!(true));
-    let paused = verdict(&server, true).await.sentence;
+    let paused = decision(&server, true).await.status.to_string();
     assert!(paused.contains("w1 must sign the certificates of n1, but it is paused"), "{paused}");
     edit(&server, "pvehosts/n1", |host| host["status"]["device"] = Value::Null);
-    let unasked = verdict(&server, true).await.sentence;
+    let unasked = decision(&server, true).await.status.to_string();
     assert!(unasked.contains("n1 has not published its certificate request yet"), "{unasked}");
     asks(&server, "n1", REQUEST, AUTHORITY);
     server.lock().unwrap().objects.remove(&format!("{GROUP}/pvehosts/w1"));
-    let gone = verdict(&server, true).await.sentence;
+    let gone = decision(&server, true).await.status.to_string();
     assert!(gone.contains("the witness that n1 asked for certificates has no PveHost"), "{gone}");
 }
 
@@ -126,8 +131,8 @@ async fn waiting_for_a_witness_ends_on_a_spec_edit_a_deletion_or_a_new_ca() {
     let server = asked();
     edit(&server, "pveclusters/prod", |o| o["metadata"]["generation"] = json!(2));
     for is_heard in [true, false] {
-        let verdict = verdict(&server, is_heard).await;
-        assert!(ends(&verdict).unwrap().contains("the spec changed while the change was waiting"));
+        let decision = decision(&server, is_heard).await;
+        assert!(ends(&decision).unwrap().contains("the spec changed while the change was waiting"));
     }
     signed(&server, REQUEST);
     for _ in 0..2 {
@@ -143,20 +148,20 @@ async fn waiting_for_a_witness_ends_on_a_spec_edit_a_deletion_or_a_new_ca() {
     edit(&server, "pvechanges/prod-42", |o| {
         o["metadata"]["deletionTimestamp"] = json!("2026-01-01T00:00:00Z");
     });
-    assert_eq!(ends(&verdict(&server, true).await), Some("deleted after stage 1 of 2"));
+    assert_eq!(ends(&decision(&server, true).await).as_deref(), Some("deleted after stage 1 of 2"));
 
     let server = asked();
     edit(&server, "pveclusters/prod", |o| o["spec"]["rollout"]["paused"] = json!(true));
-    assert_eq!(verdict(&server, true).await.sentence, "stage 2 waits: paused");
+    assert_eq!(decision(&server, true).await.status.to_string(), "stage 2 waits: paused");
 
     let server = asked();
     edit(&server, "pvehosts/w1", |host| {
         host["status"]["witness"]["fingerprint"] = json!(fingerprint("b"));
     });
     let other = "the CA certificate of w1 changed after n1 requested certificates";
-    assert_eq!(ends(&verdict(&server, true).await), Some(other));
+    assert_eq!(ends(&decision(&server, true).await).as_deref(), Some(other));
     assert_eq!(
-        ends(&verdict(&server, false).await),
+        ends(&decision(&server, false).await),
         None,
         "an outdated report must not end the change"
     );

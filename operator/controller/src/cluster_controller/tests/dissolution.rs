@@ -1,5 +1,7 @@
 //! Tests `deletionPolicy: Dissolve`.
 
+use pvecm_crds::CLUSTER_FINALIZER;
+
 use super::*;
 
 fn dissolving() -> Shared {
@@ -27,7 +29,7 @@ async fn adds_the_finalizer_first_and_only_for_dissolve() {
     let server = dissolving();
     let writes = pass(&server).await;
     assert_eq!(writes[0], format!("PATCH {GROUP}/pveclusters/prod"));
-    assert_eq!(held(&server), [DISSOLVES]);
+    assert_eq!(held(&server), [CLUSTER_FINALIZER]);
     edit(&server, "pveclusters/prod", |cluster| {
         cluster["spec"]["deletionPolicy"] = json!("Orphan");
     });
@@ -50,7 +52,7 @@ async fn a_dissolving_cluster_releases_its_empty_hosts_and_is_then_deleted() {
     deleted(&server);
     let claim = format!("PATCH {GROUP}/pvehosts/n1/status");
     assert!(pass(&server).await.contains(&claim));
-    assert_eq!(held(&server), [DISSOLVES], "the host stays claimed until that is written");
+    assert_eq!(held(&server), [CLUSTER_FINALIZER], "the host stays claimed until that is written");
     edit(&server, "pvehosts/n1", |host| host["status"]["cluster"] = Value::Null);
     let host: PveHost = object(&server, "pvehosts/n1").unwrap();
     assert!(host.status.unwrap().cluster.is_none());
@@ -74,7 +76,7 @@ async fn the_witness_entry_of_an_older_cluster_does_not_block_deletion() {
             json!([{"clusterName": "prod", "addresses": ["10.0.0.7"]}]);
     });
     pass(&server).await;
-    assert_eq!(held(&server), [DISSOLVES]);
+    assert_eq!(held(&server), [CLUSTER_FINALIZER]);
     deleted(&server);
     edit(&server, "pvehosts/n1", |host| host["status"]["cluster"] = Value::Null);
     pass(&server).await;

@@ -23,7 +23,7 @@ async fn only_the_sender_in_the_plan_can_give_a_host_a_secret() {
             {"host": "n2", "actions": [{"receiveAuthkey": {}}]}]});
     let change = json!({"apiVersion": "pvecm.io/v1alpha1", "kind": "PveChange",
         "metadata": {"name": "prod-42", "namespace": "pve", "resourceVersion": "7",
-            "finalizers": [IN_FLIGHT], "labels": {"pvecm.io/cluster": "prod"}},
+            "finalizers": [CHANGE_FINALIZER], "labels": {"pvecm.io/cluster": "prod"}},
         "spec": {"clusterRef": {"name": "prod", "uid": "u-1"}, "number": 42,
             "plan": {"generation": 1, "summary": "a join", "risk": "Live", "stages": [stage]}},
         "status": {"releasedStage": 1}});

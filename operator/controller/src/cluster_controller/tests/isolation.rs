@@ -51,10 +51,13 @@ async fn reconcile_with(name: &str, own: &[Value], stores: &Arc<Stores>) -> (Val
     }
     let reporter = Reporter { controller: "test".to_owned(), instance: None };
     let context = Context::new(
-        (client(&server), Leadership::always()),
-        (reporter, Box::new(jiff::Timestamp::now)),
+        client(&server),
+        Leadership::always(),
+        reporter,
+        Box::new(jiff::Timestamp::now),
         stores.clone(),
-        (Arc::new(beats), Queue::new().1),
+        Arc::new(beats),
+        Queue::new().1,
     );
     reconcile(ClusterKey::new("pve", name), context).await;
     let cluster: Value = object(&server, &format!("pveclusters/{name}")).unwrap();

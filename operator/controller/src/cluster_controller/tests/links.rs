@@ -8,7 +8,7 @@ use super::*;
 
 /// Sets n1's report on its link to n2.
 async fn told_by_n1(faults: Value) -> PveClusterStatus {
-    let server = running("", (2, 2, 2), &[]);
+    let server = running("", [2, 2, 2], &[]);
     edit(&server, "pvehosts/n1", |host| host["status"]["linkFaults"] = faults);
     pass(&server).await;
     object::<PveCluster>(&server, "pveclusters/prod").unwrap().status.unwrap()

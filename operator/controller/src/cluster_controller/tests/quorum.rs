@@ -23,7 +23,7 @@ pub(super) fn text(nodes: u32, device: &str) -> String {
 /// the QDevice's votes.
 pub(super) fn running(
     device: &str,
-    (present, expected, needed): (u32, u32, u32),
+    [present, expected, needed]: [u32; 3],
     casting: &[&str],
 ) -> Shared {
     let server = world();
@@ -55,22 +55,22 @@ async fn quorum(server: &Shared) -> QuorumStatus {
 
 #[tokio::test]
 async fn reports_a_voting_qdevice_and_the_failures_that_it_covers() {
-    let votes = quorum(&running(DEVICE, (3, 3, 2), &["n1", "n2"])).await;
+    let votes = quorum(&running(DEVICE, [3, 3, 2], &["n1", "n2"])).await;
     assert_eq!((votes.device, votes.device_missing_on.len()), (Some(1), 0));
     assert_eq!((votes.failures_survived, votes.failures_survived_without_device), (1, Some(0)));
-    let votes = quorum(&running("", (2, 2, 2), &[])).await;
+    let votes = quorum(&running("", [2, 2, 2], &[])).await;
     assert_eq!((votes.device, votes.device_missing_on.len()), (None, 0));
     assert_eq!((votes.failures_survived, votes.failures_survived_without_device), (0, None));
 }
 
 #[tokio::test]
 async fn members_that_do_not_count_the_device_are_named() {
-    let votes = quorum(&running(DEVICE, (2, 3, 2), &[])).await;
+    let votes = quorum(&running(DEVICE, [2, 3, 2], &[])).await;
     assert_eq!((votes.device, votes.device_missing_on), (Some(0), vec!["n1".into(), "n2".into()]));
     assert_eq!((votes.failures_survived, votes.failures_survived_without_device), (0, Some(0)));
-    let votes = quorum(&running(DEVICE, (3, 3, 2), &["n1"])).await;
+    let votes = quorum(&running(DEVICE, [3, 3, 2], &["n1"])).await;
     assert_eq!((votes.device, votes.device_missing_on), (Some(1), vec!["n2".to_owned()]));
-    let server = running(DEVICE, (3, 3, 2), &["n1"]);
+    let server = running(DEVICE, [3, 3, 2], &["n1"]);
     edit(&server, "pvehosts/n2", |host| host["status"]["running"]["configVersion"] = json!(2));
     let votes = quorum(&server).await;
     assert!(votes.device_missing_on.is_empty(), "what it runs may have no device");
@@ -78,7 +78,7 @@ async fn members_that_do_not_count_the_device_are_named() {
 
 #[tokio::test]
 async fn the_vote_of_an_unreachable_witness_is_no_margin() {
-    let server = running(DEVICE, (3, 3, 2), &["n1", "n2"]);
+    let server = running(DEVICE, [3, 3, 2], &["n1", "n2"]);
     edit(&server, "pvehosts/n2", |host| host["status"]["device"]["unreachable"] = json!(true));
     let votes = quorum(&server).await;
     assert_eq!((votes.failures_survived, votes.device_missing_on), (0, vec!["n2".to_owned()]));
@@ -87,7 +87,7 @@ async fn the_vote_of_an_unreachable_witness_is_no_margin() {
 /// After a recovery changes the expected votes, the numbers of the running daemons apply.
 #[tokio::test]
 async fn uses_the_reported_votes_if_they_differ_from_the_configuration() {
-    let votes = quorum(&running(DEVICE, (3, 3, 1), &["n1", "n2"])).await;
+    let votes = quorum(&running(DEVICE, [3, 3, 1], &["n1", "n2"])).await;
     assert_eq!((votes.failures_survived, votes.failures_survived_without_device), (2, Some(1)));
 }
 
@@ -95,7 +95,7 @@ async fn uses_the_reported_votes_if_they_differ_from_the_configuration() {
 /// no longer has it, which is a deadlock.
 #[tokio::test]
 async fn requests_a_configuration_again_when_no_change_contains_it() {
-    let (server, text) = (running("", (2, 2, 2), &[]), text(2, ""));
+    let (server, text) = (running("", [2, 2, 2], &[]), text(2, ""));
     edit(&server, "pveclusters/prod", |cluster| cluster["spec"]["rollout"] = json!({}));
     let claim = |known: Value| {
         edit(&server, "pvehosts/n1", |host| {
@@ -116,7 +116,7 @@ async fn requests_a_configuration_again_when_no_change_contains_it() {
 /// from a spec edit.
 #[tokio::test]
 async fn records_the_last_synced_generation_and_configuration() {
-    let (server, text) = (running("", (2, 2, 2), &[]), text(2, ""));
+    let (server, text) = (running("", [2, 2, 2], &[]), text(2, ""));
     edit(&server, "pvehosts/n2", |host| {
         host["status"]["addresses"] = json!([{"interface": "eth0", "cidr": "10.0.0.2/24"}]);
     });
@@ -134,7 +134,7 @@ async fn records_the_last_synced_generation_and_configuration() {
 
 #[tokio::test]
 async fn publishes_one_event_each_for_lost_and_regained_quorum() {
-    let server = running("", (2, 2, 2), &[]);
+    let server = running("", [2, 2, 2], &[]);
     pass(&server).await;
     let vote = |quorate: bool| {
         for host in ["pvehosts/n1", "pvehosts/n2"] {

@@ -1,10 +1,9 @@
 //! Tests a joining host that cannot learn the outcome of its stage from the members.
 
-use super::super::decide::Effect;
 use super::*;
 
 /// A host's result in a change.
-fn applied(server: &Shared, host: &str, (plan, result): (&str, &str)) {
+fn applied(server: &Shared, host: &str, plan: &str, result: &str) {
     edit(server, &format!("pvehosts/{host}"), |host| {
         host["status"]["cluster"] = json!({"name": "prod", "uid": "u-1"});
         host["status"]["applied"] = json!({
@@ -29,13 +28,13 @@ fn rolled_back(course: &str, result: &str) -> (Shared, String) {
         "pvechanges",
         json!({"apiVersion": "pvecm.io/v1alpha1", "kind": "PveChange",
                "metadata": {"name": "prod-42", "namespace": "pve", "resourceVersion": "9",
-                            "finalizers": [IN_FLIGHT]},
+                            "finalizers": [CHANGE_FINALIZER]},
                "spec": {"clusterRef": {"name": "prod", "uid": "u-1"}, "number": 42, "plan": plan},
                "status": {"releasedStage": 1, "stage": "1/1"}}),
     );
     let digest = first(&server).spec.plan.digest().to_string();
-    applied(&server, "n1", (&digest, "Acting"));
-    applied(&server, "n2", (&digest, result));
+    applied(&server, "n1", &digest, "Acting");
+    applied(&server, "n2", &digest, result);
     (server, digest)
 }
 
@@ -56,7 +55,7 @@ async fn relays_a_rollback_to_the_joining_host_once() {
         assert_eq!((n2.stage, n2.message.as_str()), (1, "n1 left the membership"));
         assert_eq!(pass(&server).await, Vec::<String>::new(), "{result}");
 
-        applied(&server, "n1", (&digest, "RolledBack"));
+        applied(&server, "n1", &digest, "RolledBack");
         pass(&server).await;
         let ended = first(&server).outcome().unwrap();
         let failed = result == "Failed";
@@ -81,8 +80,8 @@ async fn relays_nothing_without_a_rollback_or_to_a_member() {
 #[tokio::test]
 async fn does_not_relay_a_result_of_another_plan() {
     let (server, own) = rolled_back("Start", "RolledBack");
-    applied(&server, "n1", (&own, "RolledBack"));
-    applied(&server, "n2", (&digest("another"), "RolledBack"));
+    applied(&server, "n1", &own, "RolledBack");
+    applied(&server, "n2", &digest("another"), "RolledBack");
     pass(&server).await;
     let status = first(&server).status.unwrap();
     assert!(status.outcome.is_some());
@@ -97,9 +96,8 @@ async fn the_release_of_a_join_has_a_deadline_by_the_clock_of_the_joining_host()
         let (server, _) = rolled_back(course, "Acting");
         edit(&server, "pvechanges/prod-42", |change| change["status"] = json!({}));
         let context = context(&server, Leadership::always());
-        let seen =
-            observe(&ClusterKey::new("pve", "prod"), ReadFrom::Live, &context).await.unwrap();
-        dispatch(Effect::Release(1), &seen, &context.access).await.unwrap();
+        let seen = read(&ClusterKey::new("pve", "prod"), ReadFrom::Live, &context).await.unwrap();
+        apply(Effect::Release(1), &seen, &context.access).await.unwrap();
         assert_eq!(json!(first(&server).status.unwrap().join_deadline), deadline, "{course}");
     }
 }

@@ -3,15 +3,15 @@
 use age::x25519::Identity;
 use k8s_openapi::ByteString;
 use pvecm_core::qdevice::SecretView;
+use pvecm_core::rollout::Ending;
 use pvecm_crds::PveChangeStatus;
 use pvecm_crds::change::SealedFor;
 
-use super::decide::Effect;
 use super::*;
 
 const SECRET: &str = "/api/v1/namespaces/pve/secrets/qnetd";
 const BUNDLE: &[u8] = &[0x30, 0x80, 0x02, 0x01, 0x03, 0x42];
-const OF_QNETD: &[u8] = include_bytes!("../secret/qnetd-cacert.crt");
+const OF_QNETD: &[u8] = include_bytes!("../read/secret/qnetd-cacert.crt");
 
 /// A managed cluster of the single node n1, with an external QNetd in the spec.
 fn lent() -> Shared {
@@ -36,13 +36,13 @@ fn put(server: &Shared, bundle: &[u8]) {
 
 async fn seen(server: &Shared) -> Observation {
     let context = context(server, Leadership::always());
-    observe(&ClusterKey::new("pve", "prod"), ReadFrom::Live, &context).await.unwrap()
+    read(&ClusterKey::new("pve", "prod"), ReadFrom::Live, &context).await.unwrap()
 }
 
 #[tokio::test]
 async fn reports_a_missing_forbidden_or_invalid_secret_with_the_fix() {
     let server = lent();
-    let said = async || match seen(&server).await.view.secret {
+    let said = async || match seen(&server).await.state.observed.secret {
         Some(SecretView::Unusable(why)) => why,
         other => panic!("{other:?}"),
     };
@@ -100,7 +100,7 @@ fn importing(server: &Shared, key: &Identity, authority: &str) {
         "pvechanges",
         json!({"apiVersion": "pvecm.io/v1alpha1", "kind": "PveChange",
                "metadata": {"name": "prod-42", "namespace": "pve", "resourceVersion": "7",
-                            "finalizers": [IN_FLIGHT], "labels": {"pvecm.io/cluster": "prod"}},
+                            "finalizers": [CHANGE_FINALIZER], "labels": {"pvecm.io/cluster": "prod"}},
                "spec": {"clusterRef": {"name": "prod", "uid": "u-1"}, "number": 42,
                    "approved": true,
                         "plan": {"generation": 1, "summary": "a device", "risk": "Live",
@@ -128,7 +128,9 @@ fn change(server: &Shared) -> PveChangeStatus {
 async fn under_way() -> (Shared, Identity) {
     let (server, key) = (lent(), Identity::generate());
     put(&server, BUNDLE);
-    let Some(SecretView::Usable(authority)) = seen(&server).await.view.secret else { panic!() };
+    let Some(SecretView::Usable(authority)) = seen(&server).await.state.observed.secret else {
+        panic!()
+    };
     importing(&server, &key, &authority.certificate);
     (server, key)
 }
@@ -160,21 +162,26 @@ async fn encrypts_the_secret_once_before_the_stage_and_removes_it_afterwards() {
 async fn an_import_waits_for_the_secret_and_ends_if_it_was_replaced() {
     let (server, key) = under_way().await;
     server.lock().unwrap().objects.remove(SECRET);
-    let waits = decide(&seen(&server).await);
+    let waits = decide(&seen(&server).await.state);
     assert!(waits.effect.is_none());
-    assert_eq!((waits.stand, waits.reason.as_str()), (Status::Stalled, "SecretUnusable"));
-    assert!(waits.sentence.starts_with("stage 2 waits: Secret qnetd ("), "{}", waits.sentence);
+    assert_eq!(waits.status.reason().as_str(), "SecretUnusable");
+    assert!(matches!(waits.status, Status::Stalled(_)));
+    assert!(
+        waits.status.to_string().starts_with("stage 2 waits: Secret qnetd ("),
+        "{}",
+        waits.status
+    );
     put(&server, BUNDLE);
     importing(&server, &key, "another QNetd's");
-    let ended = decide(&seen(&server).await);
-    let Some(Effect::Finish(Ending::Superseded, why)) = ended.effect else { panic!() };
-    assert!(why.contains("now contains the certificates of another QNetd"), "{why}");
+    let ended = decide(&seen(&server).await.state);
+    let Some(Effect::Finish(Ending::Superseded(why))) = ended.effect else { panic!() };
+    assert!(why.to_string().contains("now contains the certificates of another QNetd"), "{why}");
     edit(&server, "pveclusters/prod", |o| {
         o["spec"]["quorum"] = json!({"device": {"type": "None"}});
     });
-    let ended = decide(&seen(&server).await);
-    let Some(Effect::Finish(Ending::Superseded, why)) = ended.effect else { panic!() };
-    assert!(why.contains("the spec no longer refers to a Secret"), "{why}");
+    let ended = decide(&seen(&server).await.state);
+    let Some(Effect::Finish(Ending::Superseded(why))) = ended.effect else { panic!() };
+    assert!(why.to_string().contains("the spec no longer refers to a Secret"), "{why}");
 }
 
 /// An invalid public key is a bug in its writer. The Secret is then encrypted for no host.
@@ -188,8 +195,8 @@ async fn an_encryption_error_names_the_host() {
     edit(&server, "pvechanges/prod-42", stages);
     confirmed(&server, 1);
     let (seen, context) = (seen(&server).await, context(&server, Leadership::always()));
-    let effect = decide(&seen).effect.unwrap();
-    let why = dispatch(effect, &seen, &context.access).await.unwrap_err().to_string();
+    let effect = decide(&seen.state).effect.unwrap();
+    let why = apply(effect, &seen, &context.access).await.unwrap_err().to_string();
     assert!(why.starts_with("cannot encrypt the Secret for n1"), "{why}");
     assert_eq!(change(&server).sealed, []);
 }

@@ -6,7 +6,7 @@ use super::*;
 /// Reconciles while n2 reports this reason. Returns which of Ready, Reconciling and Stalled are
 /// true, the status and the metrics.
 async fn reported(reason: Option<&str>) -> (Vec<String>, Value, String) {
-    let server = running("", (2, 2, 2), &[]);
+    let server = running("", [2, 2, 2], &[]);
     edit(&server, "pveclusters/prod", |cluster| cluster["spec"]["rollout"] = json!({}));
     let conditions = reason.map(|reason| {
         json!({"type": "KeysShared", "status": "False", "reason": reason,

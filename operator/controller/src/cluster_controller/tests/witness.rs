@@ -1,5 +1,6 @@
 //! Tests the registration of clusters at witnesses, the hosts that run QNetd.
 
+use pvecm_core::rollout::witness_registration;
 use pvecm_crds::host::ServedCluster;
 
 use super::*;
@@ -121,7 +122,7 @@ async fn two_clusters_share_a_witness_and_each_removes_only_its_own_entry() {
 #[tokio::test]
 async fn an_entry_is_written_only_at_a_witness_that_is_still_as_it_was_read() {
     let server = voting();
-    let seen = observe(
+    let seen = read(
         &ClusterKey::new("pve", "prod"),
         ReadFrom::Live,
         &context(&server, Leadership::always()),
@@ -130,9 +131,9 @@ async fn an_entry_is_written_only_at_a_witness_that_is_still_as_it_was_read() {
     .unwrap();
     told_before(&server, &[entry("prod", "u-2", &[])]);
     edit(&server, "pvehosts/w1", |host| host["metadata"]["resourceVersion"] = json!("8"));
-    let due = witness_registration::due(&seen).unwrap();
+    let register = Effect::RegisterAtWitness(witness_registration(&seen.state).unwrap());
     let access = &context(&server, Leadership::always()).access;
-    assert!(dispatch(decide::Effect::RegisterAtWitness(due), &seen, access).await.is_err());
+    assert!(apply(register, &seen, access).await.is_err());
     assert_eq!(served(&server, "w1"), [entry("prod", "u-2", &[])]);
 }
 
@@ -264,7 +265,7 @@ async fn an_orphaned_cluster_keeps_its_entry_and_a_dissolved_one_removes_it() {
 
 /// n1 runs without n2, which was removed as dead and still has its old certificate.
 fn widowed() -> Shared {
-    let server = quorum::running("", (1, 1, 1), &[]);
+    let server = quorum::running("", [1, 1, 1], &[]);
     edit(&server, "pveclusters/prod", |cluster| {
         cluster["spec"]["quorum"] =
             json!({"device": {"type": "Managed", "hostRef": {"name": "w1"}}});
@@ -345,9 +346,8 @@ async fn rejects_a_listed_dead_node_once_the_others_have_left_the_witness() {
         if !is_heard {
             context.beats.forget(&HostKey::new("pve", "n2"));
         }
-        let seen =
-            observe(&ClusterKey::new("pve", "prod"), ReadFrom::Live, &context).await.unwrap();
-        witness_registration::due(&seen).unwrap().entry.unwrap().refused
+        let seen = read(&ClusterKey::new("pve", "prod"), ReadFrom::Live, &context).await.unwrap();
+        witness_registration(&seen.state).unwrap().entry.unwrap().refused
     };
     assert_eq!(refused("", false).await, ["n2's own"]);
     assert!(refused("", true).await.is_empty());

@@ -4,13 +4,13 @@ use std::collections::BTreeSet;
 
 use super::goldens::{round, settles};
 use super::world::{World, host, id};
-use crate::approval::need;
 use crate::change::{Action, Plan, Risk, Stage};
 use crate::guard::{Refusal, guard};
 use crate::inventory::InventoryState;
 use crate::observed::Claim;
 use crate::plan::{Blocker, State, plan};
 use crate::references::{Reference, ReferenceKind};
+use crate::rollout::approval::need;
 
 /// n4 of four becomes standalone, with two guests and two shared storages.
 fn separating() -> World {

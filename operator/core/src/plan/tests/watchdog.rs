@@ -2,10 +2,10 @@
 
 use super::goldens::proven;
 use super::world::{World, host};
-use crate::approval::{Need, need_of_away};
 use crate::guard::{Refusal, guard};
 use crate::ha::HaState;
 use crate::plan::plan;
+use crate::rollout::approval::{Need, need_of_away};
 
 /// Three nodes whose token timeout changes, with this HA state on n2.
 fn setting_token(millis: u32, ha: HaState) -> World {

@@ -16,8 +16,8 @@ use x509_cert::der::pem::LineEnding;
 use x509_cert::der::{Decode, DecodePem, Encode, EncodePem};
 use zeroize::Zeroizing;
 
-use crate::cache::ClusterKey;
 use crate::client::{ApiClient, ApiError};
+use crate::object_key::ClusterKey;
 
 /// QNetd's CA certificate as its certutil writes it: a description followed by PEM.
 const AUTHORITY: &str = "qnetd-cacert.crt";
@@ -40,6 +40,43 @@ impl std::fmt::Debug for Found {
     }
 }
 
+/// Why the Secret cannot be used.
+#[derive(Debug, thiserror::Error)]
+enum Unusable<'a> {
+    #[error(
+        "Secret {name} (`quorum.device.certificatesSecretRef`) does not exist in namespace \
+         {namespace}: create it with the keys {AUTHORITY} and {BUNDLE}"
+    )]
+    Missing { name: &'a str, namespace: &'a str },
+    #[error(
+        "the operator may not read the Secret {name}: give its ServiceAccount a Role with the \
+         verb `get` for `secrets`, resourceNames [{name}], in the namespace {namespace}"
+    )]
+    Forbidden { name: &'a str, namespace: &'a str },
+    #[error("the Secret {name} {cause}")]
+    Invalid { name: &'a str, cause: InvalidData },
+}
+
+/// What is wrong with the Secret's data. The message continues the phrase "the Secret NAME".
+#[derive(Debug, thiserror::Error)]
+enum InvalidData {
+    #[error(
+        "has no key {AUTHORITY}: copy this file from /etc/corosync/qnetd/nssdb on the QNetd host"
+    )]
+    AuthorityMissing,
+    #[error("has no certificate under {AUTHORITY}: expected PEM or DER")]
+    NotACertificate,
+    #[error(
+        "has no key {BUNDLE}: create it from the signed certificate with \
+         `corosync-qdevice-net-certutil -M`"
+    )]
+    BundleMissing,
+    #[error("has no PKCS#12 under {BUNDLE}")]
+    NotPkcs12,
+    #[error("has {0} bytes under {BUNDLE}, above the limit of {LARGEST}")]
+    TooLarge(usize),
+}
+
 /// Reads the Secret that a spec names.
 pub async fn read(
     cluster: Option<&PveCluster>,
@@ -50,22 +87,18 @@ pub async fn read(
     let namespace = &key.namespace;
     let validated = match access.get::<Secret>(namespace, name).await {
         Ok(Some(secret)) => validate(secret.data.unwrap_or_default())
-            .map_err(|why| format!("the Secret {name} {why}")),
-        Ok(None) => Err(format!(
-            "Secret {name} (`quorum.device.certificatesSecretRef`) does not exist in namespace \
-             {namespace}: create it with the keys {AUTHORITY} and {BUNDLE}"
-        )),
-        Err(ApiError::Refused(error)) if is_forbidden(&error) => Err(format!(
-            "the operator may not read the Secret {name}: give its ServiceAccount a Role with the \
-             verb `get` for `secrets`, resourceNames [{name}], in the namespace {namespace}"
-        )),
+            .map_err(|cause| Unusable::Invalid { name, cause }),
+        Ok(None) => Err(Unusable::Missing { name, namespace }),
+        Err(ApiError::Refused(error)) if is_forbidden(&error) => {
+            Err(Unusable::Forbidden { name, namespace })
+        }
         Err(error) => return Err(error),
     };
     Ok(Some(match validated {
         Ok((authority, bundle)) => {
             Found { view: SecretView::Usable(authority), bundle: Some(bundle) }
         }
-        Err(why) => Found { view: SecretView::Unusable(why), bundle: None },
+        Err(why) => Found { view: SecretView::Unusable(why.to_string()), bundle: None },
     }))
 }
 
@@ -73,31 +106,18 @@ fn is_forbidden(error: &kube::Error) -> bool {
     matches!(error, kube::Error::Api(status) if status.is_forbidden())
 }
 
-/// Validates the Secret's data. An error continues the phrase "the Secret NAME".
 fn validate(
     mut data: BTreeMap<String, ByteString>,
-) -> Result<(Authority, Zeroizing<Vec<u8>>), String> {
+) -> Result<(Authority, Zeroizing<Vec<u8>>), InvalidData> {
     let bundle = data.remove(BUNDLE).map(|ByteString(bytes)| Zeroizing::new(bytes));
-    let authority = data.remove(AUTHORITY).ok_or_else(|| {
-        format!(
-            "has no key {AUTHORITY}: copy this file from /etc/corosync/qnetd/nssdb on the QNetd \
-             host"
-        )
-    })?;
-    let authority = certificate(&authority.0)
-        .ok_or_else(|| format!("has no certificate under {AUTHORITY}: expected PEM or DER"))?;
-    let bundle = bundle.ok_or_else(|| {
-        format!(
-            "has no key {BUNDLE}: create it from the signed certificate with \
-             `corosync-qdevice-net-certutil -M`"
-        )
-    })?;
+    let authority = data.remove(AUTHORITY).ok_or(InvalidData::AuthorityMissing)?;
+    let authority = certificate(&authority.0).ok_or(InvalidData::NotACertificate)?;
+    let bundle = bundle.ok_or(InvalidData::BundleMissing)?;
     if !is_pkcs12(&bundle) {
-        return Err(format!("has no PKCS#12 under {BUNDLE}"));
+        return Err(InvalidData::NotPkcs12);
     }
     if bundle.len() > LARGEST {
-        let size = bundle.len();
-        return Err(format!("has {size} bytes under {BUNDLE}, above the limit of {LARGEST}"));
+        return Err(InvalidData::TooLarge(bundle.len()));
     }
     Ok((authority, bundle))
 }
@@ -128,7 +148,9 @@ mod tests {
     /// The first bytes of a real bundle.
     const OF_CLUSTER: &[u8] = &[0x30, 0x80, 0x02, 0x01, 0x03, 0x30, 0x80];
 
-    fn validated(edit: impl FnOnce(&mut BTreeMap<&str, Vec<u8>>)) -> Result<Authority, String> {
+    fn validated(
+        edit: impl FnOnce(&mut BTreeMap<&str, Vec<u8>>),
+    ) -> Result<Authority, InvalidData> {
         let mut data =
             BTreeMap::from([(AUTHORITY, OF_QNETD.to_vec()), (BUNDLE, OF_CLUSTER.to_vec())]);
         edit(&mut data);
@@ -155,7 +177,7 @@ mod tests {
     #[test]
     fn names_the_missing_or_invalid_key() {
         let refused = |edit: fn(&mut BTreeMap<&str, Vec<u8>>), word: &str| {
-            let why = validated(edit).unwrap_err();
+            let why = validated(edit).unwrap_err().to_string();
             assert!(why.contains(word), "{why}");
         };
         refused(|data| _ = data.remove(AUTHORITY), "has no key qnetd-cacert.crt");

@@ -13,7 +13,8 @@ fn a_reload_waits_while_members_run_different_corosync_versions() {
     }
     let Next::Wait(why) = at(&change(1), &all) else { panic!("it goes on") };
     assert!(
-        why.ends_with("n1 and n2 run different corosync versions: finish the upgrade first"),
+        why.to_string()
+            .ends_with("n1 and n2 run different corosync versions: finish the upgrade first"),
         "{why}"
     );
 }
@@ -27,7 +28,7 @@ fn a_change_does_not_pause_while_the_qdevice_daemons_are_stopped() {
         votes.stages[at].actions.insert(host("n1"), vec![action]);
         for (generation, paused) in [(Some(3), true), (None, false)] {
             let around = AdvanceContext { generation, paused, ..usual(&hosts) };
-            assert_eq!(drive(&votes, around), Next::Release(2), "{at} {generation:?}");
+            assert_eq!(advance(&votes, around), Next::Release(2), "{at} {generation:?}");
         }
     }
 }
@@ -40,11 +41,11 @@ fn a_change_that_would_wait_for_a_watchdog_makes_room_for_one_that_disarms_it() 
         let mut restarts = change(released);
         restarts.stages[1].risk = Risk::NodeRestart;
         let next = |change: &OpenChange, hosts: &Hosts| {
-            drive(change, AdvanceContext { disarms: true, ..usual(hosts) })
+            advance(change, AdvanceContext { disarms: true, ..usual(hosts) })
         };
         assert_eq!(next(&restarts, &hosts), Next::Release(released + 1));
         hosts.get_mut(&host("n2")).unwrap().ha = HaState::Active;
-        ends(&next(&restarts, &hosts), Ending::Superseded);
+        ends(&next(&restarts, &hosts), Outcome::Superseded);
         assert_eq!(next(&change(released), &hosts), Next::Release(released + 1), "all is live");
         if released == 0 {
             restarts.stages[0].actions.insert(host("n2"), vec![Action::DisarmHa {}]);
@@ -58,9 +59,9 @@ fn a_change_that_would_wait_for_a_watchdog_makes_room_for_one_that_disarms_it() 
 #[test]
 fn a_change_that_appears_behind_a_newer_one_never_begins() {
     let late = OpenChange { overtaken: true, ..change(0) };
-    ends(&at(&late, &hosts(4, None)), Ending::Superseded);
+    ends(&at(&late, &hosts(4, None)), Outcome::Superseded);
     let before_a_restore = hosts(4, applied(1, StageResult::Prepared));
-    ends(&at(&late, &before_a_restore), Ending::Superseded);
+    ends(&at(&late, &before_a_restore), Outcome::Superseded);
 }
 
 /// n1 lost power during the stage, and a later change removed it. Its agent blocks corosync's
@@ -77,7 +78,7 @@ fn a_restored_change_does_not_wait_for_a_host_without_quorum_that_the_others_hav
     let newer = AppliedStage { change: ChangeNumber(12), ..applied(1, StageResult::Confirmed) };
     let mut moved_on = hosts(16, newer);
     moved_on.insert(host("n1"), stuck.clone());
-    ends(&at(&change(1), &moved_on), Ending::Superseded);
+    ends(&at(&change(1), &moved_on), Outcome::Superseded);
 
     let mut rolled_back = hosts(6, applied(1, StageResult::RolledBack));
     rolled_back.insert(host("n1"), stuck);
@@ -94,5 +95,8 @@ fn a_removal_that_meets_a_watchdog_after_the_stop_is_planned_again_with_disarmin
     let mut removal = change(1);
     removal.stages[1].risk = Risk::NodeRestart;
     removal.stages[1].actions.insert(host("n1"), vec![Action::Bury(removed)]);
-    ends(&drive(&removal, AdvanceContext { disarms: true, ..usual(&hosts) }), Ending::Superseded);
+    ends(
+        &advance(&removal, AdvanceContext { disarms: true, ..usual(&hosts) }),
+        Outcome::Superseded,
+    );
 }

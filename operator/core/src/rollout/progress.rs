@@ -1,27 +1,26 @@
 //! Combines the hosts' results for the stage that the operator has released to them, and checks
 //! each result against the host's state.
+//!
+//! A confirmation counts only if the state that the host reports agrees, because a successful
+//! reload command proves nothing about other nodes.
 
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 
-use pvecm_core::change::{ConfText, Course, Stage, StageResult};
-use pvecm_core::ids::HostName;
-use pvecm_core::observed::HostView;
-
-use super::{Ending, OpenChange, current_stage, replaced};
+use super::ending::{GoneHost, StageEnd};
+use super::outcome::Outcome;
+use super::staleness::{gone, replaced};
+use super::state::OpenChange;
+use super::wait::HostWait;
+use crate::change::{ConfText, Stage, StageKind, StageResult};
+use crate::ids::HostName;
+use crate::observed::HostView;
 
 /// The progress of the current stage across all hosts.
-pub(super) enum Progress {
-    Held,
-    Ended(Ending, String),
-    Running(String),
-}
-
-/// Returns one host's result for the current stage.
-fn result(change: &OpenChange, view: &HostView) -> Option<StageResult> {
-    let applied = view.applied.as_ref()?;
-    let same = change.is_of(applied) && applied.stage == change.released;
-    same.then_some(applied.result)
+pub(super) enum StageProgress {
+    Applied,
+    Ended(StageEnd),
+    Running(HostWait),
 }
 
 /// Combines the hosts' results for the current stage.
@@ -29,20 +28,20 @@ pub(super) fn progress(
     change: &OpenChange,
     stage: &Stage,
     hosts: &BTreeMap<HostName, HostView>,
-) -> Progress {
-    let mut ended: Option<(Ending, String)> = None;
+) -> StageProgress {
+    let mut ended: Option<StageEnd> = None;
     let mut running = None;
     let mut silent = None;
     let mut gone = None;
     // If corosync.conf was edited right after all hosts confirmed, no host may ever report the
     // stage's `config_version`.
-    let past = stage.course != Course::Local && replaced(stage, hosts, stage.config.digest);
+    let past = stage.kind() != StageKind::Local && replaced(stage, hosts, stage.config.digest);
     // For equal outcomes, prefer a joining host's message. The members only know that it is
     // unreachable.
     let others = stage.hosts().collect::<BTreeSet<_>>().into_iter();
     let others = others.filter(|host| !stage.joining.values().any(|joiner| joiner == *host));
     for host in stage.joining.values().chain(others) {
-        match host_result(change, stage, (host, hosts.get(host))) {
+        match host_result(change, stage, host, hosts.get(host)) {
             HostResult::Seen => {}
             HostResult::Unseen(_) if past => {}
             HostResult::Working(_) if is_left_behind(change, stage, host, hosts) => {}
@@ -55,9 +54,10 @@ pub(super) fn progress(
             HostResult::Gone(why) => {
                 gone.get_or_insert(why);
             }
-            HostResult::Ended(ending, why) => {
-                if ended.as_ref().is_none_or(|(so_far, _)| ending.is_worse_than(*so_far)) {
-                    ended = Some((ending, why));
+            HostResult::Ended(end) => {
+                let is_worse = |so_far: &StageEnd| end.outcome().is_worse_than(so_far.outcome());
+                if ended.as_ref().is_none_or(is_worse) {
+                    ended = Some(end);
                 }
             }
         }
@@ -66,18 +66,14 @@ pub(super) fn progress(
     // with a host that is about to write.
     match (ended, running, silent, gone) {
         (_, Some(_), _, Some(gone)) if blocked_by_dead_nodes(stage, hosts) => {
-            Progress::Ended(Ending::Failed, format!("{gone}, and the others are too few to decide"))
+            StageProgress::Ended(StageEnd::MajorityDead(gone))
         }
-        (_, Some(busy), _, _) => Progress::Running(busy),
-        (Some((ending, sentence)), None, _, _) => Progress::Ended(ending, sentence),
-        (None, None, Some(silent), _) => Progress::Running(silent),
+        (_, Some(wait), _, _) | (None, None, Some(wait), _) => StageProgress::Running(wait),
+        (Some(end), None, _, _) => StageProgress::Ended(end),
         // A new plan covers the remaining work without that host.
-        (None, None, None, Some(gone)) => Progress::Ended(Ending::Superseded, gone),
-        (None, None, None, None) if past => {
-            let why = "all hosts confirmed the stage, but corosync.conf has been replaced since";
-            Progress::Ended(Ending::Superseded, why.to_owned())
-        }
-        (None, None, None, None) => Progress::Held,
+        (None, None, None, Some(gone)) => StageProgress::Ended(StageEnd::HostGone(gone)),
+        (None, None, None, None) if past => StageProgress::Ended(StageEnd::ConfigReplaced),
+        (None, None, None, None) => StageProgress::Applied,
     }
 }
 
@@ -107,33 +103,41 @@ fn blocked_by_dead_nodes(stage: &Stage, hosts: &BTreeMap<HostName, HostView>) ->
     2 * dead > stage.group.len() || (dead > 0 && !has_quorum)
 }
 
-/// Returns why a host may never report on this change: its PveHost was deleted, or it is
-/// disconnected and declared dead or away.
-pub(super) fn gone(host: &HostName, view: Option<&HostView>) -> Option<String> {
-    let Some(view) = view else { return Some(format!("PveHost {host} was deleted meanwhile")) };
-    let absence = view.absence.as_ref().filter(|_| !view.connected)?;
-    let state = if absence.is_dead { "dead" } else { "away" };
-    Some(format!("{host} was declared {state} meanwhile ({})", absence.because))
-}
-
 /// Returns the hosts that must end the current stage as failed, because the change ends without
 /// their result. Either their peers are dead or they are absent themselves, and no peer may be left
 /// to give them the outcome later.
 pub fn given_up<'a>(
     change: &'a OpenChange,
     hosts: &'a BTreeMap<HostName, HostView>,
-    ending: Ending,
+    outcome: Outcome,
 ) -> impl Iterator<Item = &'a HostName> {
-    let stage = current_stage(change).into_iter();
+    let stage = change.current_stage().into_iter();
     let hosts = stage.flat_map(Stage::hosts).filter_map(|host| Some((host, hosts.get(host)?)));
     let is_at_work = |view| {
         let at_work = [None, Some(StageResult::Prepared), Some(StageResult::Acting)];
-        at_work.contains(&result(change, view))
+        at_work.contains(&change.result_on(view))
     };
     let given_up = hosts.filter(move |(host, view)| {
-        is_at_work(view) && (ending == Ending::Failed || gone(host, Some(view)).is_some())
+        is_at_work(view) && (outcome == Outcome::Failed || gone(host, Some(view)).is_some())
     });
     given_up.map(|(host, _)| host)
+}
+
+/// Whether a joining host still works on a stage that a member has rolled back, and the `PveChange`
+/// does not show that yet. The host cannot reach the members, because they have removed it from the
+/// nodelist again. One member's result is enough, because all members reach the same outcome.
+pub(super) fn joiner_misses_rollback(
+    change: &OpenChange,
+    hosts: &BTreeMap<HostName, HostView>,
+) -> bool {
+    let Some(stage) = change.current_stage() else { return false };
+    let StageKind::Join { joiners } = stage.kind() else { return false };
+    let result = |host: &HostName| change.result_on(hosts.get(host)?);
+    let works = |host| matches!(result(host), Some(StageResult::Prepared | StageResult::Acting));
+    let is_rolled_back = |host| result(host).is_some_and(StageResult::is_against);
+    !change.shows_rollback
+        && joiners.values().any(works)
+        && stage.group.values().any(is_rolled_back)
 }
 
 /// One host's state in the current stage.
@@ -141,87 +145,94 @@ enum HostResult {
     /// Confirmed, and the host's state agrees.
     Seen,
     /// Confirmed, but the host's state does not agree yet.
-    Unseen(String),
-    Working(String),
-    Silent(String),
+    Unseen(HostWait),
+    Working(HostWait),
+    Silent(HostWait),
     /// The host is not waited for.
-    Gone(String),
-    Ended(Ending, String),
+    Gone(GoneHost),
+    Ended(StageEnd),
 }
 
 fn host_result(
     change: &OpenChange,
     stage: &Stage,
-    (host, view): (&HostName, Option<&HostView>),
+    host: &HostName,
+    view: Option<&HostView>,
 ) -> HostResult {
     let Some(view) = view else {
         return gone(host, None).map_or(HostResult::Seen, HostResult::Gone);
     };
-    let ending = match result(change, view) {
+    let message = || with_host(host, stage, view.applied.as_ref().map_or("", |at| &at.message));
+    match change.result_on(view) {
         Some(StageResult::Confirmed) => {
-            return unseen(host, stage, view).map_or(HostResult::Seen, HostResult::Unseen);
+            unseen(host, stage, view).map_or(HostResult::Seen, HostResult::Unseen)
         }
         Some(StageResult::Prepared | StageResult::Acting) if view.connected => {
-            return HostResult::Working(format!("{host} is applying the stage"));
+            HostResult::Working(HostWait::Applying(host.clone()))
         }
         Some(StageResult::Prepared | StageResult::Acting) | None => {
-            return match (applied_newer_change(change, host, view), gone(host, Some(view))) {
-                (Some(why), _) => HostResult::Ended(Ending::Superseded, why),
-                (None, Some(why)) => HostResult::Gone(why),
+            match (applied_newer_change(change, host, view), gone(host, Some(view))) {
+                (Some(end), _) => HostResult::Ended(end),
+                (None, Some(gone)) => HostResult::Gone(gone),
                 (None, None) => HostResult::Silent(silence(host, view)),
-            };
+            }
         }
-        Some(StageResult::RolledBack | StageResult::Refused) => Ending::RolledBack,
-        Some(StageResult::Failed) => Ending::Failed,
-    };
-    let message = view.applied.as_ref().map_or("", |applied| applied.message.as_str());
-    // The message of a result that the agents agreed on already starts with the name of the
-    // affected host.
-    let named = stage.hosts().any(|host| message.starts_with(host.as_str()));
-    HostResult::Ended(ending, if named { message.to_owned() } else { format!("{host}: {message}") })
-}
-
-/// Returns a message if a host has applied a newer change, or another one with this number. That
-/// happens after etcd is restored from a backup. Agents never accept an older change, so this one
-/// would wait forever.
-fn applied_newer_change(change: &OpenChange, host: &HostName, view: &HostView) -> Option<String> {
-    let applied = view.applied.as_ref()?;
-    let newest = applied.change.0;
-    match applied.change.cmp(&change.number) {
-        Ordering::Less => None,
-        Ordering::Equal => (applied.digest != change.digest).then(|| {
-            format!("{host} applied a different change {newest} before the API server was restored")
-        }),
-        Ordering::Greater => {
-            Some(format!("{host} has already applied change {newest} and rejects older ones"))
+        Some(StageResult::RolledBack | StageResult::Refused) => {
+            HostResult::Ended(StageEnd::RolledBack(message()))
         }
+        Some(StageResult::Failed) => HostResult::Ended(StageEnd::Failed(message())),
     }
 }
 
-fn silence(host: &HostName, view: &HostView) -> String {
+/// Formats the message from a host's status so that it names one host. The message of a result that
+/// the agents agreed on already starts with the name of the affected host. No decision depends on
+/// this.
+fn with_host(host: &HostName, stage: &Stage, message: &str) -> String {
+    let is_named = stage.hosts().any(|host| message.starts_with(host.as_str()));
+    if is_named { message.to_owned() } else { format!("{host}: {message}") }
+}
+
+/// Ends the stage if a host has applied a newer change, or another one with this number. That
+/// happens after etcd is restored from a backup. Agents never accept an older change, so this one
+/// would wait forever.
+fn applied_newer_change(change: &OpenChange, host: &HostName, view: &HostView) -> Option<StageEnd> {
+    let applied = view.applied.as_ref()?;
+    match applied.change.cmp(&change.number) {
+        Ordering::Less => None,
+        Ordering::Equal => (applied.digest != change.digest)
+            .then(|| StageEnd::NumberReused(host.clone(), applied.change)),
+        Ordering::Greater => Some(StageEnd::NewerChangeApplied(host.clone(), applied.change)),
+    }
+}
+
+fn silence(host: &HostName, view: &HostView) -> HostWait {
     if view.connected {
-        format!("{host} has not reported yet")
+        HostWait::NotReported(host.clone())
     } else {
-        format!("the agent on {host} is not connected")
+        HostWait::Disconnected(host.clone())
     }
 }
 
 /// Returns the first mismatch on a host that confirmed the stage. Both of its corosync.conf files
 /// and its running corosync must have the stage's configuration.
-fn unseen(host: &HostName, stage: &Stage, view: &HostView) -> Option<String> {
-    match stage.course {
-        Course::Local => return None,
+fn unseen(host: &HostName, stage: &Stage, view: &HostView) -> Option<HostWait> {
+    match stage.kind() {
+        StageKind::Local => return None,
         // A host reports datacenter.cfg together with its confirmation, and a manual edit may
         // follow at once.
-        Course::Write | Course::Start | Course::Restart | Course::Outage | Course::Datacenter => {}
+        StageKind::Reload { .. }
+        | StageKind::Join { .. }
+        | StageKind::RestartOne { .. }
+        | StageKind::RestartAll
+        | StageKind::Datacenter => {}
     }
     let ConfText { version, digest, text: _ } = &stage.config;
     let files = [("/etc/pve", &view.pmxcfs_file), ("/etc/corosync", &view.disk_file)];
-    for (place, file) in files {
+    for (directory, file) in files {
         if file.as_ref().map(|file| file.digest) != Some(*digest) {
-            return Some(format!("{host} does not have version {version} in {place} yet"));
+            return Some(HostWait::FileDiffers(host.clone(), *version, directory));
         }
     }
     let runs = view.running_version == Some(*version);
-    (!runs).then(|| format!("corosync on {host} does not run version {version} yet"))
+    (!runs).then(|| HostWait::NotLoaded(host.clone(), *version))
 }

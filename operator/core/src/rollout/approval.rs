@@ -8,7 +8,8 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::change::{Action, Course, Risk, Stage};
+use super::state::OpenChange;
+use crate::change::{Action, Risk, Stage, StageKind};
 use crate::desired::{Approval, MaxRisk, Rollout};
 use crate::ha::endangers_return;
 use crate::ids::HostName;
@@ -84,6 +85,30 @@ pub fn need_of_away(stages: &[Stage], observed: &ObservedCluster) -> Option<Need
     endangers_return(stages, observed).then_some(Need::AwayMember)
 }
 
+/// Returns why a new plan needs approval, or `None` if it starts automatically.
+#[must_use]
+pub fn need_of_plan(
+    stages: &[Stage],
+    rollout: &Rollout,
+    observed: &ObservedCluster,
+) -> Option<Need> {
+    need_of_away(stages, observed).or_else(|| need_of_stages(stages, rollout))
+}
+
+/// Returns why a stored change needs approval, whether or not it has it. `rollout` is `None` if the
+/// spec is invalid or deleted. Every change then needs approval.
+#[must_use]
+pub fn need_of_change(
+    change: &OpenChange,
+    rollout: Option<&Rollout>,
+    observed: &ObservedCluster,
+) -> Option<Need> {
+    need_of_past(change.generation, observed.obeyed_generation).or_else(|| match rollout {
+        Some(rollout) => need_of_plan(&change.stages, rollout, observed),
+        None => need_of_away(&change.stages, observed).or(Some(Need::Always)),
+    })
+}
+
 impl From<MaxRisk> for Risk {
     fn from(max: MaxRisk) -> Self {
         match max {
@@ -149,7 +174,7 @@ impl Interruption {
             reset_hosts: reset.map(|(host, _)| host.clone()).collect(),
             risk: Stage::worst(stages),
             hosts: stopping().flat_map(stopped).cloned().collect(),
-            restarts: stopping().any(|stage| stage.course == Course::Restart),
+            restarts: stopping().any(|stage| matches!(stage.kind(), StageKind::RestartOne { .. })),
             removes: stopping().any(|stage| stage.actions.values().flatten().any(ends)),
             most_secs: stopping().map(|stage| stage.confirm_timeout_secs).max().unwrap_or(0),
         }
@@ -216,21 +241,40 @@ impl Interruption {
     }
 }
 
-/// Builds the message for a change that waits for approval. `approve` is the command that approves
-/// it.
-#[must_use]
-pub fn sentence(
-    (name, summary): (&str, &str),
-    stages: &[Stage],
-    need: Need,
-    approve: &str,
-) -> String {
-    let interruption = Interruption::of(stages);
-    format!(
-        "{name} waits for approval: {summary}; its risk is {:?}, and {need}; {interruption}; \
-         approve it with `{approve}`",
-        interruption.risk
-    )
+/// A change that waits for approval.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ApprovalRequest {
+    /// The name of the change.
+    pub change: String,
+    /// The summary of its plan.
+    pub summary: String,
+    /// Why it needs approval.
+    pub need: Need,
+    /// What it interrupts.
+    pub interruption: Interruption,
+    /// The command that approves it.
+    pub command: String,
+}
+
+impl ApprovalRequest {
+    /// The request for a change with these stages.
+    #[must_use]
+    pub fn new(change: &str, summary: &str, stages: &[Stage], need: Need, command: String) -> Self {
+        let (change, summary) = (change.to_owned(), summary.to_owned());
+        Self { change, summary, need, interruption: Interruption::of(stages), command }
+    }
+}
+
+impl fmt::Display for ApprovalRequest {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { change, summary, need, interruption, command } = self;
+        write!(
+            f,
+            "{change} waits for approval: {summary}; its risk is {:?}, and {need}; {interruption}; \
+             approve it with `{command}`",
+            interruption.risk
+        )
+    }
 }
 
 #[cfg(test)]
@@ -238,7 +282,7 @@ mod tests {
     use std::collections::BTreeMap;
 
     use super::*;
-    use crate::change::{Action, ConfText};
+    use crate::change::{ConfText, Course};
     use crate::desired::{Drift, HighAvailability, Removal};
     use crate::ids::{ConfigVersion, NodeId};
 
@@ -370,7 +414,14 @@ mod tests {
     fn the_message_has_the_change_the_reason_the_interruption_and_the_command() {
         let stages = [stage(Risk::NodeRestart, &[1]), stage(Risk::NodeRestart, &[2])];
         let why = Need::Above(MaxRisk::Live);
-        let message = sentence(("prod-7", "Change the link mode"), &stages, why, "approve prod-7");
+        let message = ApprovalRequest::new(
+            "prod-7",
+            "Change the link mode",
+            &stages,
+            why,
+            "approve prod-7".to_owned(),
+        )
+        .to_string();
         let expected = "prod-7 waits for approval: Change the link mode; its risk is NodeRestart, \
                         and `rollout.maxRisk` is Live; corosync restarts on n1, n2, one host at a \
                         time, each without quorum for about 4 to 6 s; the others keep quorum; \

@@ -10,57 +10,44 @@
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
-use kube::ResourceExt as _;
-use pvecm_core::change::Tombstone;
-use pvecm_core::conf::{Config, Document, Overview};
-use pvecm_core::ids::{ClusterName, HostName};
-use pvecm_core::observed::{Claim, HostView, ObservedCluster};
-use pvecm_core::qdevice::StagedCertificateView;
-use pvecm_crds::PveCluster;
-use pvecm_crds::host::ServedCluster;
-
-use super::dissolution;
-use super::read::Observation;
-use super::witnesses::Witness;
-
-/// The desired entry for the cluster's name at a witness.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Registration {
-    /// The witness.
-    pub witness: HostName,
-    /// The entry, or `None` to remove it.
-    pub entry: Option<ServedCluster>,
-}
+use super::effect::Registration;
+use super::state::{ClusterRecord, ClusterState, Witness, WitnessEntry};
+use crate::change::Tombstone;
+use crate::conf::{Config, Document, Overview};
+use crate::ids::ClusterName;
+use crate::observed::{Claim, HostView, ObservedCluster};
+use crate::qdevice::StagedCertificateView;
 
 /// Returns the first witness entry that has to change.
-pub fn due(seen: &Observation) -> Option<Registration> {
-    let cluster = seen.cluster.as_deref()?;
-    let named = cluster.spec.witness().filter(|_| !dissolution::ends(seen));
-    let own_name: ClusterName = cluster.effective_name().parse().ok()?;
+#[must_use]
+pub fn witness_registration(state: &ClusterState) -> Option<Registration> {
+    let cluster = state.cluster.as_ref()?;
+    let named = cluster.witness.as_deref().filter(|_| !state.dissolves());
+    let own_name: ClusterName = cluster.corosync_name.parse().ok()?;
     let mut readable =
-        seen.witnesses.iter().filter(|(_, witness)| witness.view.unreadable.is_none());
+        state.witnesses.iter().filter(|(_, witness)| witness.view.unreadable.is_none());
     readable.find_map(|(name, witness)| {
-        let Witness { view, entry, .. } = witness;
+        let Witness { view, entry } = witness;
         let is_taken = view.holder(&own_name).is_some();
         let is_named = named == Some(name.as_str()) && view.is_witness && !is_taken;
-        let is_own = entry.as_ref().is_some_and(|entry| cluster.uid().as_ref() == Some(&entry.uid));
-        let wanted = match entry {
-            _ if is_named => Some(written(cluster, seen, witness)),
+        let is_own = entry.as_ref().is_some_and(|entry| entry.uid == cluster.uid);
+        let desired = match entry {
+            _ if is_named => Some(written(cluster, state, witness)),
             Some(entry) if !is_own && is_taken => Some(entry.clone()),
-            Some(entry) if is_used(seen, witness) => {
-                Some(if is_own { written(cluster, seen, witness) } else { entry.clone() })
+            Some(entry) if is_used(state, witness) => {
+                Some(if is_own { written(cluster, state, witness) } else { entry.clone() })
             }
             Some(_) | None => None,
         };
-        (wanted != *entry).then(|| Registration { witness: name.clone(), entry: wanted })
+        (desired != *entry).then(|| Registration { witness: name.clone(), entry: desired })
     })
 }
 
 /// Builds the entry. It contains only the certificate requests that this cluster's hosts made for
 /// this witness.
-fn written(cluster: &PveCluster, seen: &Observation, witness: &Witness) -> ServedCluster {
+fn written(cluster: &ClusterRecord, state: &ClusterState, witness: &Witness) -> WitnessEntry {
     let authority = witness.view.authority.as_ref().map(|authority| authority.fingerprint);
-    let hosts = seen.view.hosts.values().filter(|host| host.claim == Claim::Ours);
+    let hosts = state.observed.hosts.values().filter(|host| host.claim == Claim::Ours);
     let open = hosts.filter_map(|host| match host.device.laid.as_ref()? {
         StagedCertificateView { certificate, request: Some(request) }
             if Some(certificate.authority) == authority =>
@@ -70,12 +57,12 @@ fn written(cluster: &PveCluster, seen: &Observation, witness: &Witness) -> Serve
         StagedCertificateView { .. } => None,
     });
     let requests: BTreeSet<String> = open.collect();
-    ServedCluster {
-        cluster_name: cluster.effective_name(),
-        name: cluster.name_any(),
-        uid: cluster.uid().unwrap_or_default(),
+    WitnessEntry {
+        cluster_name: cluster.corosync_name.clone(),
+        name: cluster.name.clone(),
+        uid: cluster.uid.clone(),
         requests: requests.into_iter().collect(),
-        refused: refused(seen, witness),
+        refused: refused(state, witness),
     }
 }
 
@@ -84,13 +71,13 @@ fn written(cluster: &PveCluster, seen: &Observation, witness: &Witness) -> Serve
 /// give it quorum beside the surviving node. The same applies to a dead node that awaits removal
 /// after the others have left the witness. Entries are permanent, because a node that rejoins gets
 /// a new certificate.
-fn refused(seen: &Observation, witness: &Witness) -> Vec<String> {
+fn refused(state: &ClusterState, witness: &Witness) -> Vec<String> {
     let authority = witness.view.authority.as_ref().map(|authority| authority.fingerprint);
     let known = witness.entry.iter().flat_map(|entry| entry.refused.iter().cloned());
-    let Some(config) = active_config(&seen.view) else { return known.collect() };
+    let Some(config) = active_config(&state.observed) else { return known.collect() };
     let is_gone = |host: &&HostView| {
         let is_it = |gone: &Tombstone| {
-            gone.keeps_key.is_some()
+            gone.departure().is_dead()
                 && gone.name.as_str() == host.hostname
                 && gone.machine_id == host.machine_id
         };
@@ -99,7 +86,7 @@ fn refused(seen: &Observation, witness: &Witness) -> Vec<String> {
         if is_listed {
             waits && host.declared_dead().is_some()
         } else {
-            seen.view.tombstones().any(is_it)
+            state.observed.tombstones().any(is_it)
         }
     };
     let of_it = |host: &HostView| {
@@ -108,9 +95,9 @@ fn refused(seen: &Observation, witness: &Witness) -> Vec<String> {
     };
     // `pvecm qdevice setup` gives all nodes the same certificate. Rejecting it would lock out the
     // live nodes too.
-    let living = seen.view.hosts.values().filter(|host| !is_gone(host));
+    let living = state.observed.hosts.values().filter(|host| !is_gone(host));
     let in_use: BTreeSet<&String> = living.filter_map(|host| host.device.issued.as_ref()).collect();
-    let gone = seen.view.hosts.values().filter(is_gone).filter_map(of_it);
+    let gone = state.observed.hosts.values().filter(is_gone).filter_map(of_it);
     let gone = gone.filter(|certificate| !in_use.contains(certificate));
     let all: BTreeSet<String> = known.chain(gone).collect();
     all.into_iter().take(64).collect()
@@ -124,10 +111,10 @@ fn active_config(view: &ObservedCluster) -> Option<Config> {
 }
 
 /// Whether a node of the cluster may be using the witness, now or during the open change.
-fn is_used(seen: &Observation, witness: &Witness) -> bool {
-    let hosts = seen.view.hosts.values().filter(|host| host.claim == Claim::Ours);
+fn is_used(state: &ClusterState, witness: &Witness) -> bool {
+    let hosts = state.observed.hosts.values().filter(|host| host.claim == Claim::Ours);
     let mut alive = hosts.filter(|host| host.declared_dead().is_none());
-    seen.open.is_some() || alive.any(|host| may_use(host, &witness.view.addresses))
+    state.open.is_some() || alive.any(|host| may_use(host, &witness.view.addresses))
 }
 
 /// Assumes that the host uses the witness if its configuration is unknown or has a host name

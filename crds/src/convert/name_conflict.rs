@@ -6,11 +6,12 @@
 //! adopted.
 
 use kube::ResourceExt as _;
-use pvecm_crds::PveCluster;
+
+use crate::cluster::PveCluster;
 
 /// Returns the oldest PveCluster in the namespace that had this cluster name before `cluster`. The
 /// UID breaks ties.
-pub fn first_of_name<'a>(
+pub(super) fn first_of_name<'a>(
     cluster: &PveCluster,
     others: impl Iterator<Item = &'a PveCluster>,
 ) -> Option<String> {
@@ -21,15 +22,6 @@ pub fn first_of_name<'a>(
     };
     let earlier = others.filter(is_same).filter(|other| age(other) < age(cluster));
     earlier.min_by_key(|other| age(other)).map(kube::ResourceExt::name_any)
-}
-
-/// Returns the error message for the newer cluster.
-pub fn sentence(cluster: &PveCluster, first: &str) -> String {
-    format!(
-        "PveCluster {first} already uses the cluster name `{}`: recreate this PveCluster with \
-         another `spec.clusterName` or in another namespace",
-        cluster.effective_name()
-    )
 }
 
 #[cfg(test)]

@@ -1,16 +1,17 @@
-use pvecm_core::change::{Action, ConfText, StageResult, Tombstone};
-use pvecm_core::drift::HostDrift;
-use pvecm_core::ids::{ConfigVersion, NodeId};
-use pvecm_core::inventory::InventoryState;
-use pvecm_core::join_requirements::Fitness;
-use pvecm_core::observed::{Absence, AppliedStage, FileView};
-use pvecm_core::qdevice::DeviceView;
-
 use super::*;
+use crate::change::{ConfText, Course, Parent, StageResult, Tombstone};
+use crate::drift::HostDrift;
+use crate::ha::HaState;
+use crate::ids::{ChangeNumber, ConfigVersion, NodeId};
+use crate::inventory::InventoryState;
+use crate::join_requirements::Fitness;
+use crate::observed::{Absence, AppliedStage, FileView};
+use crate::qdevice::DeviceView;
+use crate::rollout::{Outcome, given_up};
 
 mod between_stages;
 
-fn host(name: &str) -> HostName {
+pub fn host(name: &str) -> HostName {
     name.parse().unwrap()
 }
 
@@ -48,7 +49,11 @@ fn change(released: u32) -> OpenChange {
         approved: false,
         stages: vec![stage(5, Course::Write), stage(7, Course::Write)],
         released,
-        ending: false,
+        is_deleted: false,
+        summary: "a change".to_owned(),
+        secrets: Vec::new(),
+        certificates: Vec::new(),
+        shows_rollback: false,
         overtaken: false,
     }
 }
@@ -59,7 +64,7 @@ fn applied(stage: u32, result: StageResult) -> AppliedStage {
     AppliedStage { change: ChangeNumber(9), digest, stage, result, message }
 }
 
-fn view(version: u64, applied: Option<AppliedStage>) -> HostView {
+pub fn view(version: u64, applied: Option<AppliedStage>) -> HostView {
     HostView {
         connected: true,
         unreadable: None,
@@ -118,25 +123,24 @@ fn usual(hosts: &Hosts) -> AdvanceContext<'_> {
         paused: false,
         disarms: false,
         need: None,
-        awaits: None,
+        certificates: None,
     }
 }
 
 fn at(change: &OpenChange, hosts: &Hosts) -> Next {
-    drive(change, usual(hosts))
+    advance(change, usual(hosts))
 }
 
 fn waits_for(next: &Next, word: &str) {
-    match next {
-        Next::Wait(sentence) => assert!(sentence.contains(word), "{sentence}"),
-        Next::Release(_) | Next::Finish(..) | Next::Ask(_) | Next::WaitForWitness(_) => {
-            panic!("{next:?} does not wait for {word}")
-        }
-    }
+    let Next::Wait(why) = next else { panic!("{next:?} does not wait for {word}") };
+    assert!(why.to_string().contains(word), "{why}");
 }
 
-fn ends(next: &Next, wanted: Ending) {
-    assert!(matches!(next, Next::Finish(ending, _) if *ending == wanted), "{next:?}");
+/// Checks the outcome, and returns its message.
+fn ends(next: &Next, outcome: Outcome) -> String {
+    let Next::Finish(ending) = next else { panic!("{next:?} does not end the change") };
+    assert_eq!(ending.outcome(), outcome, "{ending}");
+    ending.to_string()
 }
 
 #[test]
@@ -165,8 +169,8 @@ fn a_host_that_reports_a_started_stage_does_not_replace_the_approval() {
     let mut hosts = hosts(4, None);
     hosts.get_mut(&host("n2")).unwrap().applied = Some(applied(1, StageResult::Acting));
     let manual = AdvanceContext { need: Some(Need::Manual), ..usual(&hosts) };
-    assert_eq!(drive(&change(0), manual), Next::Ask(Need::Manual));
-    assert_eq!(drive(&OpenChange { approved: true, ..change(0) }, manual), Next::Release(1));
+    assert_eq!(advance(&change(0), manual), Next::Ask(Need::Manual));
+    assert_eq!(advance(&OpenChange { approved: true, ..change(0) }, manual), Next::Release(1));
 }
 
 #[test]
@@ -191,7 +195,7 @@ fn another_configuration_blocks_on_one_host_and_supersedes_on_all() {
     let mut one = hosts(4, None);
     one.insert(host("n3"), view(40, None));
     waits_for(&at(&change(0), &one), "n3");
-    ends(&at(&change(0), &hosts(40, None)), Ending::Superseded);
+    ends(&at(&change(0), &hosts(40, None)), Outcome::Superseded);
 }
 
 /// The edited file is repaired by a new change, which is planned only once this one has ended.
@@ -206,17 +210,17 @@ fn a_disk_that_was_edited_while_it_waited_supersedes_what_has_not_begun() {
         disk: Some("5000".to_owned()),
         running: None,
     }];
-    ends(&at(&change(0), &edited), Ending::Superseded);
+    ends(&at(&change(0), &edited), Outcome::Superseded);
 }
 
 #[test]
 fn a_host_whose_object_is_deleted_is_not_waited_for() {
     let mut fewer = hosts(4, None);
     fewer.remove(&host("n3"));
-    ends(&at(&change(0), &fewer), Ending::Superseded);
+    ends(&at(&change(0), &fewer), Outcome::Superseded);
     let mut fewer = hosts(5, applied(1, StageResult::Confirmed));
     fewer.remove(&host("n3"));
-    ends(&at(&change(1), &fewer), Ending::Superseded);
+    ends(&at(&change(1), &fewer), Outcome::Superseded);
     fewer.get_mut(&host("n2")).unwrap().applied = Some(applied(1, StageResult::Acting));
     waits_for(&at(&change(1), &fewer), "n2 is applying the stage");
 }
@@ -225,14 +229,14 @@ fn a_host_whose_object_is_deleted_is_not_waited_for() {
 fn a_changed_spec_supersedes_only_what_has_not_begun() {
     let hosts4 = hosts(4, None);
     let around = |hosts| AdvanceContext { generation: Some(4), ..usual(hosts) };
-    ends(&drive(&change(0), around(&hosts4)), Ending::Superseded);
+    ends(&advance(&change(0), around(&hosts4)), Outcome::Superseded);
     let hosts5 = hosts(5, Some(applied(1, StageResult::Confirmed)));
-    assert_eq!(drive(&change(1), around(&hosts5)), Next::Release(2));
+    assert_eq!(advance(&change(1), around(&hosts5)), Next::Release(2));
 }
 
 fn asking(change: &OpenChange, hosts: &Hosts) -> Next {
     let need = Some(Need::Manual);
-    drive(change, AdvanceContext { need, ..usual(hosts) })
+    advance(change, AdvanceContext { need, ..usual(hosts) })
 }
 
 #[test]
@@ -250,7 +254,7 @@ fn a_change_that_has_begun_is_not_asked_about_again() {
 
 #[test]
 fn a_waiting_change_for_an_outdated_configuration_is_superseded() {
-    ends(&asking(&change(0), &hosts(40, None)), Ending::Superseded);
+    ends(&asking(&change(0), &hosts(40, None)), Outcome::Superseded);
 }
 
 #[test]
@@ -261,7 +265,7 @@ fn a_waiting_formation_is_superseded_when_the_host_got_a_cluster_meanwhile() {
         ..stage(1, Course::Local)
     };
     let change = OpenChange { parent: None, stages: vec![forming], ..change(0) };
-    ends(&asking(&change, &hosts(4, None)), Ending::Superseded);
+    ends(&asking(&change, &hosts(4, None)), Outcome::Superseded);
     let empty = HostView { pmxcfs_file: None, disk_file: None, ..view(0, None) };
     let empty = Hosts::from([(host("n1"), empty)]);
     assert_eq!(asking(&change, &empty), Next::Ask(Need::Manual));
@@ -271,9 +275,9 @@ fn a_waiting_formation_is_superseded_when_the_host_got_a_cluster_meanwhile() {
 fn a_pause_blocks_the_next_stage_but_not_the_outcome() {
     let around = |hosts| AdvanceContext { paused: true, ..usual(hosts) };
     let held = hosts(5, Some(applied(1, StageResult::Confirmed)));
-    waits_for(&drive(&change(1), around(&held)), "paused");
+    waits_for(&advance(&change(1), around(&held)), "paused");
     let done = hosts(7, Some(applied(2, StageResult::Confirmed)));
-    ends(&drive(&change(2), around(&done)), Ending::Succeeded);
+    ends(&advance(&change(2), around(&done)), Outcome::Succeeded);
 }
 
 #[test]
@@ -286,7 +290,7 @@ fn a_started_change_does_not_pause_while_a_vote_is_missing() {
             _later => hosts(5, Some(applied(1, StageResult::Confirmed))),
         };
         let around = AdvanceContext { paused: true, ..usual(&hosts) };
-        drive(&change, around)
+        advance(&change, around)
     };
     let gone = Tombstone {
         name: "n4".parse().unwrap(),
@@ -339,33 +343,29 @@ fn a_rollback_ends_the_change_with_the_hosts_message_once_all_have_finished() {
     hosts.insert(host("n2"), view(5, Some(applied(1, StageResult::Acting))));
     waits_for(&at(&change(1), &hosts), "n2");
     hosts.get_mut(&host("n2")).unwrap().connected = false;
-    match at(&change(1), &hosts) {
-        Next::Finish(Ending::RolledBack, sentence) => {
-            assert_eq!(sentence, "stage 1 of 2: n1: link 1 did not connect");
-        }
-        other => panic!("{other:?}"),
-    }
+    let message = ends(&at(&change(1), &hosts), Outcome::RolledBack);
+    assert_eq!(message, "stage 1 of 2: n1: link 1 did not connect");
 }
 
 #[test]
 fn a_failure_on_one_host_outweighs_a_roll_back_on_another() {
     let mut hosts = hosts(6, Some(applied(1, StageResult::RolledBack)));
     hosts.insert(host("n3"), view(5, Some(applied(1, StageResult::Failed))));
-    ends(&at(&change(1), &hosts), Ending::Failed);
+    ends(&at(&change(1), &hosts), Outcome::Failed);
 }
 
 #[test]
 fn a_deleted_change_ends_at_the_next_boundary_and_not_inside_a_stage() {
-    let ending = |released| OpenChange { ending: true, ..change(released) };
-    ends(&at(&ending(0), &hosts(4, None)), Ending::Superseded);
+    let ending = |released| OpenChange { is_deleted: true, ..change(released) };
+    ends(&at(&ending(0), &hosts(4, None)), Outcome::Superseded);
     waits_for(&at(&ending(1), &hosts(5, Some(applied(1, StageResult::Acting)))), "n1");
     let mut held = hosts(5, Some(applied(1, StageResult::Confirmed)));
-    ends(&at(&ending(1), &held), Ending::Superseded);
+    ends(&at(&ending(1), &held), Outcome::Superseded);
     let mut listed = ending(1);
     listed.stages[1].course = Course::Start;
     assert_eq!(at(&listed, &held), Next::Release(2), "its vote would be missing for ever");
     held.get_mut(&host("n2")).unwrap().connected = false;
-    ends(&at(&listed, &held), Ending::Superseded);
+    ends(&at(&listed, &held), Outcome::Superseded);
 }
 
 #[test]
@@ -386,7 +386,7 @@ fn a_local_stage_needs_only_the_confirmation_of_its_hosts() {
 fn a_manual_edit_right_after_a_confirmed_stage_ends_the_change() {
     let confirmed = applied(2, StageResult::Confirmed);
     let mut hosts = hosts(9, confirmed);
-    ends(&at(&change(2), &hosts), Ending::Superseded);
+    ends(&at(&change(2), &hosts), Outcome::Superseded);
     // If only one host differs, the change waits.
     hosts.insert(host("n2"), view(7, Some(applied(2, StageResult::Confirmed))));
     assert!(matches!(at(&change(2), &hosts), Next::Wait(_)));
@@ -395,7 +395,7 @@ fn a_manual_edit_right_after_a_confirmed_stage_ends_the_change() {
 #[test]
 fn a_restored_change_ends_if_the_hosts_have_applied_a_newer_one() {
     let newer = AppliedStage { change: ChangeNumber(12), ..applied(1, StageResult::Confirmed) };
-    ends(&at(&change(1), &hosts(7, newer.clone())), Ending::Superseded);
+    ends(&at(&change(1), &hosts(7, newer.clone())), Outcome::Superseded);
     // It waits while a host is working. A host with an older change has not started yet.
     let mut busy = hosts(7, newer);
     busy.insert(host("n2"), view(5, Some(applied(1, StageResult::Acting))));
@@ -407,8 +407,8 @@ fn a_restored_change_ends_if_the_hosts_have_applied_a_newer_one() {
 #[test]
 fn a_change_with_a_reused_number_ends_and_ignores_the_old_results() {
     let other = AppliedStage { digest: Digest::of(b"other"), ..applied(2, StageResult::Confirmed) };
-    ends(&at(&change(1), &hosts(7, other.clone())), Ending::Superseded);
-    ends(&at(&change(2), &hosts(7, other)), Ending::Superseded);
+    ends(&at(&change(1), &hosts(7, other.clone())), Outcome::Superseded);
+    ends(&at(&change(2), &hosts(7, other)), Outcome::Superseded);
 }
 
 /// A change whose second stage restarts a daemon, with the hosts just before that stage and n2 in
@@ -437,7 +437,7 @@ fn a_stage_that_stalls_a_host_whose_watchdog_runs_waits_and_names_it() {
 fn a_change_ends_if_ha_was_rearmed() {
     let disarmed = |ha| restarting(Some(Action::DisarmHa {}), ha);
     assert_eq!(disarmed(HaState::Disarmed), Next::Release(2));
-    ends(&disarmed(HaState::Active), Ending::Superseded);
+    ends(&disarmed(HaState::Active), Outcome::Superseded);
     waits_for(&disarmed(HaState::Unknown), "n2");
 }
 
@@ -472,13 +472,11 @@ fn the_removal_of_a_dead_host_ends_if_it_reconnects_or_is_no_longer_declared_dea
         assert!(!matches!(next, Next::Finish(..)), "{released}: {next:?}");
         hosts.get_mut(&host("n3")).unwrap().connected = true;
         let reconnected = at(&drops(released), &hosts);
-        let is_said = format!("{reconnected:?}").contains("declared dead is connected again");
-        assert!(matches!(reconnected, Next::Finish(..)) && is_said, "{released}: {reconnected:?}");
+        assert_eq!(reconnected, superseded(SupersededBy::DeadNodeSeen), "{released}");
         let mut hosts = dead(version, stage);
         hosts.get_mut(&host("n3")).unwrap().absence = None;
         let back = at(&drops(released), &hosts);
-        let is_said = format!("{back:?}").contains("no longer declared dead");
-        assert!(matches!(back, Next::Finish(..)) && is_said, "{released}: {back:?}");
+        assert_eq!(back, superseded(SupersededBy::DeclarationWithdrawn), "{released}");
     }
 }
 
@@ -498,14 +496,14 @@ fn a_change_that_waits_for_approval_ends_when_one_of_its_hosts_is_dead() {
     let asks = |hosts: &Hosts| {
         let need = Some(Need::Always);
         let around = AdvanceContext { need, ..usual(hosts) };
-        drive(&change(0), around)
+        advance(&change(0), around)
     };
     let mut hosts = hosts(4, None);
     hosts.get_mut(&host("n3")).unwrap().connected = false;
     assert!(matches!(asks(&hosts), Next::Ask(_)));
     hosts.get_mut(&host("n3")).unwrap().absence =
         Some(Absence { is_dead: true, because: "burnt".to_owned() });
-    ends(&asks(&hosts), Ending::Superseded);
+    ends(&asks(&hosts), Outcome::Superseded);
 }
 
 /// The removal of dead node n3 waits for approval when n2 dies too. No stage of it involves a dead
@@ -522,15 +520,15 @@ fn a_change_that_has_not_begun_ends_when_quorum_is_lost_with_dead_machines() {
     }
     let asks = |change: &OpenChange, hosts: &Hosts| {
         let need = Some(Need::Always);
-        drive(change, AdvanceContext { need, ..usual(hosts) })
+        advance(change, AdvanceContext { need, ..usual(hosts) })
     };
     assert!(matches!(asks(&removes, &all), Next::Ask(_)), "no host is dead");
     let n3 = all.get_mut(&host("n3")).unwrap();
     (n3.connected, n3.absence) =
         (false, Some(Absence { is_dead: true, because: "burnt".to_owned() }));
-    ends(&asks(&removes, &all), Ending::Superseded);
+    ends(&asks(&removes, &all), Outcome::Superseded);
     removes.approved = true;
-    ends(&asks(&removes, &all), Ending::Superseded);
+    ends(&asks(&removes, &all), Outcome::Superseded);
     removes.stages[0].risk = Risk::Recovery;
     assert!(!matches!(asks(&removes, &all), Next::Finish(..)), "that is what is needed");
 }
@@ -543,8 +541,8 @@ fn a_rolled_back_join_reports_the_error_of_the_joining_host() {
     let mut hosts = hosts(5, applied(1, StageResult::RolledBack));
     let said = hosts.get_mut(&host("n3")).unwrap().applied.as_mut().unwrap();
     said.message = "n3: pmxcfs is not mounted at /etc/pve".to_owned();
-    let Next::Finish(Ending::RolledBack, why) = at(&starts, &hosts) else { panic!("it goes on") };
-    assert!(why.ends_with("n3: pmxcfs is not mounted at /etc/pve"), "{why}");
+    let why = ends(&at(&starts, &hosts), Outcome::RolledBack);
+    assert_eq!(why, "stage 1 of 2: n3: pmxcfs is not mounted at /etc/pve");
 }
 
 /// Otherwise a host that dies during a change would block all later changes, including its own
@@ -553,7 +551,7 @@ fn a_rolled_back_join_reports_the_error_of_the_joining_host() {
 fn a_stage_in_which_a_host_died_ends_when_the_others_are_through() {
     for (is_dead, state) in [(true, "dead"), (false, "away")] {
         let through = without_n3(is_dead, hosts(5, applied(1, StageResult::Confirmed)));
-        let Next::Finish(Ending::Superseded, why) = at(&change(1), &through) else { panic!() };
+        let why = ends(&at(&change(1), &through), Outcome::Superseded);
         assert_eq!(
             why,
             format!("stage 1 of 2: n3 was declared {state} meanwhile (PDU port 7 off)")
@@ -570,7 +568,7 @@ fn a_stage_in_which_a_host_died_ends_when_the_others_are_through() {
 fn a_stage_that_needs_a_host_which_died_before_is_not_begun() {
     let mut hosts = without_n3(true, hosts(4, None));
     hosts.get_mut(&host("n3")).unwrap().applied = None;
-    ends(&at(&change(0), &hosts), Ending::Superseded);
+    ends(&at(&change(0), &hosts), Outcome::Superseded);
 }
 
 /// Two of three hosts die during a stage. The third agent would wait for their agreement on the
@@ -583,19 +581,19 @@ fn a_stage_whose_majority_died_has_failed() {
     for view in without_quorum.values_mut() {
         view.quorate = false;
     }
-    ends(&at(&change(1), &without_quorum), Ending::Failed);
+    ends(&at(&change(1), &without_quorum), Outcome::Failed);
     // n1 has enough corosync votes to keep quorum alone.
     hosts.insert(host("n2"), hosts[&host("n3")].clone());
-    let Next::Finish(Ending::Failed, why) = at(&change(1), &hosts) else { panic!() };
+    let why = ends(&at(&change(1), &hosts), Outcome::Failed);
     assert!(why.ends_with("(PDU port 7 off), and the others are too few to decide"), "{why}");
     let open = change(1);
     let aborted = |ending| given_up(&open, &hosts, ending).cloned().collect::<Vec<_>>();
     assert_eq!(
-        aborted(Ending::Failed),
+        aborted(Outcome::Failed),
         ["n1", "n2", "n3"].map(host),
         "only the operator can end their stage"
     );
-    assert_eq!(aborted(Ending::Superseded), ["n2", "n3"].map(host));
+    assert_eq!(aborted(Outcome::Superseded), ["n2", "n3"].map(host));
     for name in ["n2", "n3"] {
         hosts.get_mut(&host(name)).unwrap().absence.as_mut().unwrap().is_dead = false;
     }

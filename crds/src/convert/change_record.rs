@@ -1,0 +1,130 @@
+//! Converts `PveChange` objects for the operator's decision.
+
+use std::fmt::Display;
+
+use kube::ResourceExt as _;
+use pvecm_core::change::StageResult;
+use pvecm_core::ids::ChangeNumber;
+use pvecm_core::rollout::{self, ChangeRecord, OpenChange, Relayed};
+
+use super::plan::plan_stages;
+use crate::CHANGE_FINALIZER;
+use crate::change::{Action, CertificateFor, Outcome, PveChange, PveChangeStatus, SealedFor};
+use crate::cluster::PveCluster;
+
+/// An object with a value that its schema should have rejected.
+#[derive(Debug, thiserror::Error)]
+#[error("{kind} {name} is invalid: {cause}")]
+pub struct InvalidObject {
+    kind: String,
+    name: String,
+    cause: String,
+}
+
+impl InvalidObject {
+    /// The error for this object.
+    pub fn new<K: kube::Resource<DynamicType = ()>>(object: &K, cause: &dyn Display) -> Self {
+        Self { kind: K::kind(&()).into_owned(), name: object.name_any(), cause: cause.to_string() }
+    }
+}
+
+/// Converts the oldest change without an outcome. `changes` must be ordered by number.
+pub fn open_change(
+    changes: &[&PveChange],
+    cluster: Option<&PveCluster>,
+) -> Result<Option<OpenChange>, InvalidObject> {
+    let Some(&object) = changes.iter().find(|change| change.outcome().is_none()) else {
+        return Ok(None);
+    };
+    let invalid = |cause: &dyn Display| InvalidObject::new(object, cause);
+    let (spec, not_started) = (&object.spec, PveChangeStatus::default());
+    let status = object.status.as_ref().unwrap_or(&not_started);
+    let (parent, stages) = plan_stages(&spec.plan).map_err(|cause| invalid(&cause))?;
+    let is_newer = |other: &&PveChange| is_own(other, cluster) && other.spec.number > spec.number;
+    let mut results = status.hosts.iter().filter(|host| host.stage == status.released_stage);
+    Ok(Some(OpenChange {
+        name: object.name_any(),
+        number: ChangeNumber(u64::try_from(spec.number).map_err(|cause| invalid(&cause))?),
+        digest: spec.plan.digest(),
+        summary: spec.plan.summary.clone(),
+        parent,
+        generation: spec.plan.generation,
+        approved: spec.approved,
+        stages,
+        released: u32::try_from(status.released_stage).map_err(|cause| invalid(&cause))?,
+        is_deleted: !is_own(object, cluster) || object.metadata.deletion_timestamp.is_some(),
+        overtaken: changes.iter().any(is_newer),
+        secrets: status.sealed.iter().cloned().map(Into::into).collect(),
+        certificates: status.certificates.iter().cloned().map(Into::into).collect(),
+        shows_rollback: results.any(|host| StageResult::from(host.result).is_against()),
+    }))
+}
+
+pub(super) fn change_record(change: &PveChange, cluster: Option<&PveCluster>) -> ChangeRecord {
+    let plan = &change.spec.plan;
+    let hosts = plan.stages.iter().flat_map(|stage| &stage.actions);
+    let mut actions = hosts.flat_map(|host| &host.actions);
+    let message = change.status.as_ref().and_then(|status| status.message.clone());
+    ChangeRecord {
+        name: change.name_any(),
+        is_own: is_own(change, cluster),
+        generation: plan.generation,
+        summary: plan.summary.clone(),
+        disarms_ha: actions.any(|action| matches!(action, Action::DisarmHa {})),
+        outcome: change.outcome().map(Into::into),
+        message: message.unwrap_or_default(),
+        has_finalizer: change.finalizers().iter().any(|name| name == CHANGE_FINALIZER),
+        is_deleted: change.metadata.deletion_timestamp.is_some(),
+    }
+}
+
+/// Whether a change belongs to this cluster and not to an earlier one with the same name.
+fn is_own(change: &PveChange, cluster: Option<&PveCluster>) -> bool {
+    cluster.and_then(|cluster| cluster.metadata.uid.as_ref()) == Some(&change.spec.cluster_ref.uid)
+}
+
+impl From<Outcome> for rollout::Outcome {
+    fn from(outcome: Outcome) -> Self {
+        match outcome {
+            Outcome::Succeeded => Self::Succeeded,
+            Outcome::RolledBack => Self::RolledBack,
+            Outcome::Superseded => Self::Superseded,
+            Outcome::Failed => Self::Failed,
+        }
+    }
+}
+
+impl From<rollout::Outcome> for Outcome {
+    fn from(outcome: rollout::Outcome) -> Self {
+        match outcome {
+            rollout::Outcome::Succeeded => Self::Succeeded,
+            rollout::Outcome::RolledBack => Self::RolledBack,
+            rollout::Outcome::Superseded => Self::Superseded,
+            rollout::Outcome::Failed => Self::Failed,
+        }
+    }
+}
+
+impl From<SealedFor> for Relayed {
+    fn from(SealedFor { host, data }: SealedFor) -> Self {
+        Self { host, data }
+    }
+}
+
+impl From<Relayed> for SealedFor {
+    fn from(Relayed { host, data }: Relayed) -> Self {
+        Self { host, data }
+    }
+}
+
+impl From<CertificateFor> for Relayed {
+    fn from(CertificateFor { host, certificate }: CertificateFor) -> Self {
+        Self { host, data: certificate }
+    }
+}
+
+impl From<Relayed> for CertificateFor {
+    fn from(Relayed { host, data }: Relayed) -> Self {
+        Self { host, certificate: data }
+    }
+}

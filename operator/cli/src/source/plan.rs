@@ -1,0 +1,270 @@
+//! Asks the operator's decision function what a spec leads to.
+
+use std::net::IpAddr;
+
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
+use kube::ResourceExt as _;
+use pvecm_core::conf::{Config, Document};
+use pvecm_core::desired::DesiredCluster;
+use pvecm_core::ids::Digest;
+use pvecm_core::observed::{HostView, ObservedCluster};
+use pvecm_core::plan::name_warnings;
+use pvecm_core::qdevice::{Authority, DesiredDevice, DeviceWish, SecretView, Voter};
+use pvecm_core::reason::Reason;
+use pvecm_core::rollout::approval::{need_of_change, need_of_plan};
+use pvecm_core::rollout::{ClusterState, Decision, Effect, OpenChange, decide};
+use pvecm_crds::condition::kind;
+use pvecm_crds::{PveChange, PveCluster, convert};
+
+use super::live::{ClusterSnapshot, released};
+use crate::render::plan_output::{PAUSE, PlanOutput, PlanSource, PlanView, RemainingWork};
+
+/// The plan that starts with the unfinished `PveChange`, or a new plan if there is none.
+pub fn of_cluster(snapshot: &ClusterSnapshot) -> anyhow::Result<PlanOutput> {
+    let desired = match convert::desired(&snapshot.cluster) {
+        Ok(desired) => desired,
+        Err(why) => {
+            let mut answer = PlanOutput::invalid(snapshot.cluster.name_any(), &why);
+            let begun = snapshot.open().filter(|change| released(change) > 0);
+            let goes_on = |change: &PveChange| {
+                format!("{} has already started and continues", change.name_any())
+            };
+            answer.waiting_for.extend(begun.map(goes_on));
+            return Ok(answer);
+        }
+    };
+    let ClusterState { open, observed, .. } = snapshot.state()?;
+    Ok(match open.zip(snapshot.open()) {
+        Some((change, object)) => of_change(&change, approve_command(object), &desired, observed),
+        None => held_back(of_spec(&desired, observed), &snapshot.cluster),
+    })
+}
+
+/// The change that the operator would create for this spec, also during a pause. The plugin does
+/// not read Secrets, so a Secret in the spec is assumed to be usable.
+pub fn of_spec(desired: &DesiredCluster, observed: ObservedCluster) -> PlanOutput {
+    let mut resumed = desired.clone();
+    resumed.rollout.paused = false;
+    let state = ClusterState::for_preview(resumed.clone(), with_secret(desired, observed));
+    let Decision { status, pending, effect, requeue: _ } = decide(&state);
+    let secret = external(desired).map(|(secret, address)| {
+        format!("whether the Secret {secret} has the certificates for the QNetd at {address}")
+    });
+    let mut answer = PlanOutput {
+        cluster: desired.name.to_string(),
+        reason: status.reason().to_string(),
+        sentence: status.to_string(),
+        stopped: status.is_blocked(),
+        plan: None,
+        outlook: None,
+        waiting_for: pending,
+        not_known: secret.into_iter().collect(),
+        is_offline: false,
+    };
+    let Some(Effect::Create(plan)) = effect else { return answer };
+    let source = PlanSource {
+        summary: &plan.summary,
+        change: None,
+        waits: need_of_plan(&plan.stages, &desired.rollout, &state.observed),
+        parent: plan.parent,
+        parent_text: None,
+        stages: &plan.stages,
+    };
+    answer.plan = Some(PlanView::of(&source, &state.observed));
+    answer.outlook = RemainingWork::after(&plan.stages, &resumed, &state.observed);
+    if desired.rollout.paused {
+        answer.reason = Reason::Paused.to_string();
+        answer.waiting_for.insert(0, PAUSE.to_owned());
+    }
+    answer
+}
+
+/// Marks the plan as blocked if the operator is stalled. It knows more than the planner, such as
+/// earlier failures and other clusters.
+fn held_back(answer: PlanOutput, cluster: &PveCluster) -> PlanOutput {
+    let status = cluster.status.as_ref();
+    let status = status.filter(|status| status.observed_generation == cluster.metadata.generation);
+    let mut conditions = status.into_iter().flat_map(|status| &status.conditions);
+    let stalled = conditions.find(|c| c.type_ == kind::STALLED && c.status == "True");
+    match stalled.filter(|_| answer.plan.is_some()) {
+        Some(Condition { reason, message, .. }) => PlanOutput {
+            stopped: true,
+            reason: reason.clone(),
+            sentence: message.clone(),
+            ..answer
+        },
+        None => answer,
+    }
+}
+
+/// Describes a change that the operator has created already. It does not count as blocked while it
+/// waits for a host: `status` and `explain` show that.
+fn of_change(
+    change: &OpenChange,
+    approve_with: String,
+    desired: &DesiredCluster,
+    observed: ObservedCluster,
+) -> PlanOutput {
+    let observed = with_secret(desired, observed);
+    let is_new = change.released == 0;
+    let need = need_of_change(change, Some(&desired.rollout), &observed);
+    let waits = need.filter(|_| is_new && !change.approved);
+    let source = PlanSource {
+        summary: &change.summary,
+        change: Some((change.name.clone(), change.released)),
+        waits,
+        parent: change.parent,
+        parent_text: None,
+        stages: &change.stages,
+    };
+    let plan = PlanView::of(&source, &observed);
+    let is_outdated = is_new && change.generation != desired.generation;
+    let outdated = "this change is for an older spec; it will be superseded without starting";
+    let is_paused = desired.rollout.paused;
+    let remarks = is_outdated.then_some(outdated).into_iter().chain(is_paused.then_some(PAUSE));
+    let reason = match (waits, is_paused) {
+        (Some(_), _) => Reason::WaitingForApproval,
+        (None, true) => Reason::Paused,
+        (None, false) => Reason::ChangeInProgress,
+    };
+    let outlook = RemainingWork::after(change.unfinished(), desired, &observed);
+    PlanOutput {
+        cluster: desired.name.to_string(),
+        reason: reason.to_string(),
+        sentence: match change.stages.len() {
+            1 => format!("{}, in one stage", change.summary),
+            several => format!("{}, in {several} stages", change.summary),
+        },
+        stopped: false,
+        plan: Some(PlanView { approve_with: waits.map(|_| approve_with), ..plan }),
+        outlook: outlook.filter(|_| !is_outdated),
+        waiting_for: remarks.map(str::to_owned).chain(name_warnings(desired, &observed)).collect(),
+        not_known: Vec::new(),
+        is_offline: false,
+    }
+}
+
+/// The command that approves a change, whatever the default namespace is.
+pub fn approve_command(change: &PveChange) -> String {
+    let namespace = change.namespace().unwrap_or_default();
+    format!("kubectl pvecm approve {} -n {namespace}", change.name_any())
+}
+
+/// The observed state, assuming that the Secret named in the spec is usable.
+fn with_secret(desired: &DesiredCluster, observed: ObservedCluster) -> ObservedCluster {
+    let authority = external(desired).map(|(_, address)| authority_in_use(address, &observed));
+    ObservedCluster { secret: authority.map(SecretView::Usable), ..observed }
+}
+
+/// The name of the Secret and the address of an external QNetd, if the spec has one.
+fn external(desired: &DesiredCluster) -> Option<(&str, IpAddr)> {
+    let DeviceWish::Present(DesiredDevice { voter, .. }) = desired.device.as_ref()? else {
+        return None;
+    };
+    match voter {
+        Voter::External { address, secret } => Some((secret, *address)),
+        Voter::Managed { .. } => None,
+    }
+}
+
+/// The CA that the Secret is assumed to contain: that of the nodes which already use this QNetd.
+fn authority_in_use(address: IpAddr, observed: &ObservedCluster) -> Authority {
+    let votes_there = |host: &&HostView| {
+        let text = host.pmxcfs_file.as_ref().and_then(|file| file.text.as_ref());
+        let config = text.and_then(|text| Config::read(&Document::parse(text.as_bytes())).ok());
+        let device = config.and_then(|config| config.quorum.device);
+        device.and_then(|device| device.host).is_some_and(|host| host == address.to_string())
+    };
+    let mut voting = observed.hosts.values().filter(votes_there);
+    let held = voting.find_map(|host| host.device.certificate);
+    let fingerprint = held.map_or_else(|| Digest::of(b""), |held| held.authority);
+    Authority { certificate: "(that of the Secret)".to_owned(), fingerprint }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use serde_json::{Value, json};
+
+    use super::*;
+    use crate::fake;
+    use crate::render::plan_text::render;
+
+    fn snapshot(cluster: Value, changes: Vec<Value>) -> ClusterSnapshot {
+        let change = |change| serde_json::from_value(change).unwrap();
+        ClusterSnapshot {
+            witness: None,
+            cluster: serde_json::from_value(cluster).unwrap(),
+            hosts: BTreeMap::new(),
+            changes: changes.into_iter().map(change).collect(),
+        }
+    }
+
+    #[test]
+    fn a_change_that_waits_is_shown_with_its_risk_and_why_it_waits() {
+        let answer = of_cluster(&snapshot(fake::cluster(), vec![fake::change(7, "NodeRestart")]));
+        insta::assert_snapshot!(render(&answer.unwrap(), true).to_string());
+    }
+
+    #[test]
+    fn a_change_for_an_older_spec_is_marked() {
+        let mut edited = fake::cluster();
+        edited["metadata"]["generation"] = json!(2);
+        let answer = of_cluster(&snapshot(edited, vec![fake::change(7, "Live")])).unwrap();
+        assert!(answer.waiting_for[0].contains("older spec"), "{:?}", answer.waiting_for);
+    }
+
+    #[test]
+    fn an_invalid_spec_blocks_the_plan() {
+        let mut twice = fake::cluster();
+        let address = json!([{"link": 0, "address": "10.0.0.1"}]);
+        for n in 0..2 {
+            twice["spec"]["nodes"][n]["addresses"] = address.clone();
+        }
+        let answer = of_cluster(&snapshot(twice.clone(), Vec::new())).unwrap();
+        assert_eq!((answer.reason.as_str(), answer.stopped), ("InvalidSpec", true));
+        assert!(answer.sentence.contains("10.0.0.1"), "{}", answer.sentence);
+        assert!(answer.waiting_for.is_empty());
+        let mut begun = fake::change(7, "Live");
+        begun["status"] = json!({"releasedStage": 1});
+        let answer = of_cluster(&snapshot(twice, vec![begun])).unwrap();
+        assert_eq!(answer.waiting_for, ["prod-7 has already started and continues"]);
+    }
+
+    #[test]
+    fn a_paused_change_does_not_start() {
+        let mut paused = fake::cluster();
+        paused["spec"]["rollout"] = json!({"paused": true});
+        let answer = of_cluster(&snapshot(paused, vec![fake::change(7, "Live")])).unwrap();
+        let said = render(&answer, false).to_string();
+        assert!(said.contains("when the pause ends"), "{said}");
+    }
+
+    #[test]
+    fn a_stalled_operator_blocks_the_plan() {
+        let plan = |stalled: &str, generation: i64| {
+            let mut cluster = fake::cluster();
+            cluster["status"] = json!({"observedGeneration": generation, "conditions": [{
+                "type": "Stalled", "status": stalled, "reason": "RolledBack", "message": "rolled back 3 times",
+                "lastTransitionTime": "2026-01-01T00:00:00Z",
+            }]});
+            let open = snapshot(fake::cluster(), vec![fake::change(7, "Live")]);
+            let planned = of_cluster(&open).unwrap();
+            held_back(planned, &serde_json::from_value(cluster).unwrap())
+        };
+        let stopped = plan("True", 1);
+        assert_eq!(
+            (stopped.reason.as_str(), stopped.sentence.as_str()),
+            ("RolledBack", "rolled back 3 times")
+        );
+        assert!(render(&stopped, false).to_string().contains("not while the cluster is blocked"));
+        assert!(!plan("False", 1).stopped && !plan("True", 0).stopped);
+    }
+
+    #[test]
+    fn missing_hosts_block_the_plan() {
+        let answer = of_cluster(&snapshot(fake::cluster(), Vec::new())).unwrap();
+        assert_eq!((answer.reason.as_str(), answer.stopped), ("HostMissing", true));
+    }
+}

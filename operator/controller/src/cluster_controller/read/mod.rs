@@ -1,0 +1,175 @@
+//! Reads the objects of one cluster and converts them to the input of the decision.
+
+mod objects;
+mod secret;
+mod witnesses;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use jiff::Timestamp;
+use kube::ResourceExt as _;
+use pvecm_core::change::{Stage, StageKind};
+use pvecm_core::ids::HostName;
+use pvecm_core::rollout::{ClusterState, OpenChange};
+use pvecm_crds::cluster::Node;
+use pvecm_crds::convert::{self, ClusterObjects, HostObject, WitnessObject};
+use pvecm_crds::{PveChange, PveCluster, PveHost, decode};
+
+use crate::context::Context;
+use crate::heartbeat::Liveness;
+use crate::object_key::ClusterKey;
+use objects::Reader;
+pub use objects::{ReadError, ReadFrom};
+use witnesses::Witness;
+
+/// One cluster at one moment: its objects, and the input of the decision that they convert to.
+#[derive(Debug)]
+pub struct Observation {
+    /// Namespace and name.
+    pub key: ClusterKey,
+    /// The PveCluster, or `None` if it was deleted.
+    pub cluster: Option<Arc<PveCluster>>,
+    /// The existing hosts that the spec or an unfinished change lists, or whose `status.cluster`
+    /// names this cluster.
+    pub hosts: BTreeMap<HostName, Arc<PveHost>>,
+    /// The heartbeat state of these hosts and of the spec's witness.
+    pub heard: BTreeMap<HostName, Liveness>,
+    /// The cluster's current and former witnesses (QNetd hosts).
+    pub witnesses: BTreeMap<HostName, Witness>,
+    /// The certificates for an external QNetd, if the spec refers to a Secret.
+    pub secret: Option<secret::Found>,
+    /// The changes under the cluster's label, by number, the oldest first.
+    pub changes: Vec<Arc<PveChange>>,
+    /// The deadline for the host that joins in the open change's next stage, if that stage starts
+    /// now.
+    pub join_deadline: Option<Timestamp>,
+    /// The input of the decision.
+    pub state: ClusterState,
+}
+
+impl Observation {
+    /// The open change and its object.
+    pub fn open(&self) -> Option<(&OpenChange, &PveChange)> {
+        let open = self.state.open.as_ref()?;
+        Some((open, self.change(&open.name)?))
+    }
+
+    /// The change with this name.
+    pub fn change(&self, name: &str) -> Option<&PveChange> {
+        let mut changes = self.changes.iter().map(AsRef::as_ref);
+        changes.find(|change: &&PveChange| change.metadata.name.as_deref() == Some(name))
+    }
+}
+
+/// Reads the objects of one cluster.
+pub async fn read(
+    key: &ClusterKey,
+    source: ReadFrom,
+    context: &Context,
+) -> Result<Observation, ReadError> {
+    let reader = Reader { key, source, context };
+    let object = reader.cluster(&key.name).await?;
+    let changes = reader.changes().await?;
+    let cluster = object.as_deref();
+    let history: Vec<&PveChange> = changes.iter().map(AsRef::as_ref).collect();
+    // An unreadable change may be running. Even a finished one has `config_version`s that must not
+    // be reused.
+    cluster.map_or(Ok(()), decode::check)?;
+    history.iter().try_for_each(|change| decode::check(*change))?;
+    let open = convert::open_change(&history, cluster)?;
+    let hosts = read_hosts(reader, cluster, open.as_ref()).await?;
+    let (members, mut heard) = with_heartbeats(reader, &hosts);
+    let now = (context.time)();
+    let witnesses = witnesses::read(reader, cluster).await?;
+    let named = cluster.and_then(|cluster| cluster.spec.witness());
+    let named = witnesses.iter().filter(|(name, _)| named == Some(name.as_str()));
+    heard.extend(named.map(|(name, witness)| (name.clone(), witness.heard)));
+    let secret = secret::read(cluster, key, &context.access).await?;
+    let last = history.iter().rev().find(|change| change.outcome().is_some());
+    let same_name = cluster.map(|it| context.stores.named(&key.namespace, &it.effective_name()));
+    let objects = ClusterObjects {
+        namespace: &key.namespace,
+        cluster,
+        hosts: members,
+        witnesses: witnesses.iter().map(|(name, witness)| witness_object(name, witness)).collect(),
+        other_clusters: same_name.iter().flatten().map(AsRef::as_ref).collect(),
+        secret: secret.as_ref().map(|found| found.view.clone()),
+        now,
+        outcome_age: last.map_or(Duration::ZERO, |it| context.outcomes.age(key, &it.name_any())),
+        awaits_heartbeats: heard.values().any(|heard| *heard == Liveness::Unknown),
+        changes: history,
+    };
+    Ok(Observation {
+        key: key.clone(),
+        join_deadline: open.as_ref().and_then(|change| join_deadline(reader, change)),
+        state: objects.state(open),
+        cluster: object,
+        hosts,
+        heard,
+        witnesses,
+        secret,
+        changes,
+    })
+}
+
+/// Reads the hosts that the spec or the open change lists, or whose `status.cluster` names this
+/// cluster.
+async fn read_hosts(
+    reader: Reader<'_>,
+    cluster: Option<&PveCluster>,
+    open: Option<&OpenChange>,
+) -> Result<BTreeMap<HostName, Arc<PveHost>>, ReadError> {
+    let listed = listed_hosts(cluster, open);
+    let mut names = listed.clone();
+    names.extend(reader.context.stores.claimed(reader.key));
+    let mut hosts = reader.hosts(&names).await?;
+    let uid = cluster.and_then(|cluster| cluster.metadata.uid.as_ref());
+    hosts.retain(|name, host| {
+        let claim = host.status.as_ref().and_then(|status| status.cluster.as_ref());
+        claim.is_some_and(|claim| uid == Some(&claim.uid)) || listed.contains(name.as_str())
+    });
+    Ok(hosts)
+}
+
+fn listed_hosts(cluster: Option<&PveCluster>, open: Option<&OpenChange>) -> BTreeSet<String> {
+    let nodes = cluster.into_iter().flat_map(|cluster| cluster.spec.nodes.iter().map(Node::host));
+    let stages = open.into_iter().flat_map(|change| &change.stages);
+    let working: BTreeSet<&HostName> = stages.flat_map(Stage::hosts).collect();
+    nodes.chain(working.into_iter().map(ToString::to_string)).collect()
+}
+
+/// Adds what the heartbeats show about each host.
+fn with_heartbeats<'a>(
+    reader: Reader<'_>,
+    hosts: &'a BTreeMap<HostName, Arc<PveHost>>,
+) -> (Vec<HostObject<'a>>, BTreeMap<HostName, Liveness>) {
+    let beats = &reader.context.beats;
+    let keys: Vec<_> = hosts.keys().map(|name| reader.host_key(name.as_str())).collect();
+    let heard: BTreeMap<_, _> =
+        hosts.keys().cloned().zip(keys.iter().map(|key| beats.heard(key))).collect();
+    let objects = hosts.iter().zip(beats.clocks_ahead(&keys)).map(|((name, object), ahead)| {
+        let connected = heard.get(name) == Some(&Liveness::Fresh);
+        HostObject { name, object, connected, clock_ahead_secs: ahead }
+    });
+    (objects.collect(), heard)
+}
+
+fn witness_object<'a>(name: &HostName, witness: &'a Witness) -> WitnessObject<'a> {
+    WitnessObject {
+        name: name.clone(),
+        object: &witness.host,
+        connected: witness.heard == Liveness::Fresh,
+        registrants: witness.registrant.as_deref().into_iter().collect(),
+    }
+}
+
+/// Computes the deadline of a join by the joining host's own clock, so the operator's clock may
+/// differ from it by any amount.
+fn join_deadline(reader: Reader<'_>, change: &OpenChange) -> Option<Timestamp> {
+    let stage = change.next_stage()?;
+    let StageKind::Join { joiners } = stage.kind() else { return None };
+    let now = reader.context.beats.clock(&reader.host_key(joiners.values().next()?.as_str()))?;
+    now.checked_add(Duration::from_secs(stage.confirm_timeout_secs.into())).ok()
+}

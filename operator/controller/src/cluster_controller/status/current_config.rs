@@ -1,0 +1,30 @@
+//! Finds the corosync.conf that the status describes.
+
+use pvecm_core::conf::{Config, Document};
+use pvecm_core::ids::Digest;
+
+use crate::cluster_controller::read::Observation;
+
+/// The active corosync.conf, if a host reports it and it can be parsed.
+#[derive(Debug)]
+pub struct CurrentConfig<'a> {
+    pub digest: Digest,
+    pub text: &'a str,
+    pub config: Config,
+}
+
+impl<'a> CurrentConfig<'a> {
+    pub fn of(seen: &'a Observation) -> Option<Self> {
+        let views = || seen.state.observed.current().map(|(_, view)| view);
+        let ranked = views().filter(|view| view.quorate).chain(views());
+        let texts = ranked.filter_map(|view| {
+            let mut files = view.pmxcfs_file.iter().chain(&view.disk_file);
+            files.find_map(|file| Some((file.digest, file.text.as_deref()?)))
+        });
+        let mut read = texts.map(|(digest, text)| {
+            let config = Config::read(&Document::parse(text.as_bytes())).ok()?;
+            Some(Self { digest, text, config })
+        });
+        read.find_map(|read| read)
+    }
+}

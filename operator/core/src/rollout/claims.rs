@@ -1,0 +1,90 @@
+//! Decides which hosts a cluster manages, and keeps a `PveCluster` that is deleted with
+//! `deletionPolicy: Dissolve` until it manages none.
+//!
+//! A claim is a host's `status.cluster`, which names the `PveCluster` that manages the host.
+
+use super::state::{ClusterRecord, ClusterState, Deletion, HostRecord};
+use crate::conf::{Config, Document};
+use crate::ids::HostName;
+use crate::observed::{Claim, HostView};
+use crate::removed_nodes::is_listed;
+
+/// Returns the hosts whose claim has to be written: unclaimed hosts, and this cluster's hosts whose
+/// claim is outdated. A cluster that is being dissolved claims no host. A member of another cluster
+/// is skipped, because the spec lists it by mistake.
+pub(super) fn to_write(state: &ClusterState) -> Vec<HostName> {
+    let is_due = |record: &HostRecord, view: &HostView| match view.claim {
+        Claim::Free => {
+            !state.dissolves() && view.unreadable.is_none() && !is_in_other_cluster(state, view)
+        }
+        Claim::Other(_) => false,
+        Claim::Ours => {
+            // A host must report corosync.conf again if no change contains it any more. That
+            // happens just after a PveCluster is recreated, when its old changes are deleted.
+            let lacks_text = view.pmxcfs_file.as_ref().is_some_and(|file| file.text.is_none());
+            let needs_digest = state.known_digest.is_some() || lacks_text;
+            needs_digest && record.claimed_digest != state.known_digest || record.is_claim_outdated
+        }
+    };
+    select(state, |name, view| state.hosts.get(name).is_some_and(|record| is_due(record, view)))
+}
+
+/// Returns the hosts of an open change whose `PveHost`s were recreated. Their agents apply no
+/// change until the operator writes the claim again.
+pub(super) fn reenrolled(state: &ClusterState) -> Vec<HostName> {
+    select(state, |_, view| view.claim == Claim::Free && !state.dissolves())
+}
+
+/// Returns the hosts that the cluster stops managing: the spec does not list them, they keep no
+/// state of this cluster, and no nodelist contains them. Until then, their claim records that they
+/// may be removed from this cluster.
+pub(super) fn to_release(state: &ClusterState) -> Vec<HostName> {
+    let Some(cluster) = state.cluster.as_ref().filter(|_| state.open.is_none()) else {
+        return Vec::new();
+    };
+    let is_desired = |name: &HostName| !state.dissolves() && cluster.hosts.contains(name.as_str());
+    let has_left = |view: &HostView| {
+        view.is_empty() && !is_listed(&state.observed, &view.hostname)
+            || is_in_other_cluster(state, view)
+    };
+    select(state, |name, view| {
+        view.claim == Claim::Ours && view.connected && !is_desired(name) && has_left(view)
+    })
+}
+
+fn select(state: &ClusterState, matches: impl Fn(&HostName, &HostView) -> bool) -> Vec<HostName> {
+    let hosts = state.observed.hosts.iter().filter(|(name, view)| matches(name, view));
+    hosts.map(|(name, _)| name.clone()).collect()
+}
+
+/// Whether a host's corosync.conf has another cluster name.
+fn is_in_other_cluster(state: &ClusterState, view: &HostView) -> bool {
+    let Some(cluster) = &state.cluster else { return false };
+    let texts = view.pmxcfs_file.iter().chain(&view.disk_file).filter_map(|f| f.text.as_ref());
+    let mut configs = texts.filter_map(|t| Config::read(&Document::parse(t.as_bytes())).ok());
+    configs.any(|config| config.cluster_name.as_str() != cluster.corosync_name)
+}
+
+/// Returns whether to add (`true`) or remove (`false`) the finalizer of the `PveCluster`, or `None`
+/// if it is correct. Without it, a deletion would finish before any host was separated. With
+/// another policy, it would block the deletion forever.
+pub(super) fn finalizer_update(state: &ClusterState) -> Option<bool> {
+    let cluster = state.cluster.as_ref()?;
+    let Deletion { is_requested, dissolves, has_finalizer } = cluster.deletion;
+    match (is_requested, has_finalizer) {
+        (false, _) => (has_finalizer != dissolves).then_some(dissolves),
+        (true, true) => (!dissolves || is_dissolved(state, cluster)).then_some(false),
+        // The API server accepts no new finalizer on a deleted object.
+        (true, false) => None,
+    }
+}
+
+/// Whether the cluster manages no host, is not registered at a witness (QNetd host), and has no
+/// unfinished change. Dead hosts are ignored.
+fn is_dissolved(state: &ClusterState, cluster: &ClusterRecord) -> bool {
+    let mut hosts = state.observed.hosts.values();
+    let has_hosts = hosts.any(|view| view.claim == Claim::Ours && view.declared_dead().is_none());
+    let mut entries = state.witnesses.values().filter_map(|witness| witness.entry.as_ref());
+    let is_registered = entries.any(|entry| entry.uid == cluster.uid);
+    !has_hosts && !is_registered && state.open.is_none()
+}

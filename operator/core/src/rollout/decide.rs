@@ -1,0 +1,288 @@
+//! Decides the result of a reconcile: the cluster's state and at most one write (effect).
+//!
+//! An open (unfinished) change comes first, even if the spec has changed since. Claiming hosts, by
+//! writing their `status.cluster`, comes next. The planner's proposal comes last, and must pass the
+//! safety checks (guards).
+
+use std::time::Duration;
+
+use super::advance::{AdvanceContext, Next, advance};
+use super::approval::{self, ApprovalRequest, Need};
+use super::effect::{Effect, Registration};
+use super::ending::{Ending, SupersededBy};
+use super::retry::{self, Delay};
+use super::state::{ClusterRecord, ClusterState, OpenChange};
+use super::status::{PauseReason, Progress, StallReason, Status, WaitReason};
+use super::wait::{StageWait, Unready};
+use super::witness::witness_registration;
+use super::{certificates, claims, handoff, progress};
+use crate::change::{Plan, Stage};
+use crate::desired::{DesiredCluster, HighAvailability};
+use crate::guard::{Refusal, guard};
+use crate::observed::HostView;
+use crate::plan::{Blocker, Class, Planned, Report, State};
+
+/// The number of changes to keep per cluster.
+const HISTORY_LIMIT: usize = 20;
+
+/// The delay until the next reconcile after the cluster stopped managing some hosts. Their updates
+/// no longer trigger one, and the status is outdated until then.
+const AFTER_RELEASE: Duration = Duration::from_secs(1);
+
+/// The result of a reconcile.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Decision {
+    /// The cluster's state.
+    pub status: Status,
+    /// The planner's list of prerequisites, later changes and warnings.
+    pub pending: Vec<String>,
+    /// The write to perform now.
+    pub effect: Option<Effect>,
+    /// The delay until the next reconcile if nothing triggers one.
+    pub requeue: Option<Duration>,
+}
+
+impl From<Status> for Decision {
+    fn from(status: Status) -> Self {
+        Self { status, pending: Vec::new(), effect: None, requeue: None }
+    }
+}
+
+impl From<Delay> for Decision {
+    fn from(Delay { status, remaining }: Delay) -> Self {
+        Self { requeue: remaining, ..status.into() }
+    }
+}
+
+impl Decision {
+    fn with(self, effect: Effect) -> Self {
+        Self { effect: Some(effect), ..self }
+    }
+}
+
+/// Decides the next step for a cluster.
+#[must_use]
+pub fn decide(state: &ClusterState) -> Decision {
+    let mut decision = match (&state.open, &state.cluster) {
+        (Some(change), _) => open_change(state, change),
+        (None, Some(cluster)) => next_change(state, cluster),
+        (None, None) => Status::Deleted.into(),
+    };
+    if let Some(is_needed) = claims::finalizer_update(state) {
+        decision.effect = Some(Effect::SetClusterFinalizer(is_needed));
+    }
+    if decision.effect.is_none() {
+        decision.effect = cleanup(state);
+    }
+    if matches!(decision.effect, Some(Effect::ReleaseHosts(_))) {
+        decision.requeue = Some(AFTER_RELEASE);
+    }
+    decision
+}
+
+/// Runs the planner, and the safety checks (guards) on its proposal.
+fn next_change(state: &ClusterState, cluster: &ClusterRecord) -> Decision {
+    let desired = match (&cluster.desired, &cluster.name_owner) {
+        (Err(invalid), _) => return stalled(StallReason::InvalidSpec(invalid.clone())),
+        (Ok(_), Some(owner)) => {
+            let (owner, name) = (owner.clone(), cluster.corosync_name.clone());
+            return stalled(StallReason::NameTaken { owner, name });
+        }
+        (Ok(desired), None) => desired,
+    };
+    let Planned { report, plan: proposed } = state.planned(desired);
+    let decision = reported(state, report);
+    if let Some(effect) = preparation(state) {
+        return decision.with(effect);
+    }
+    let Some(proposed) = proposed else { return decision };
+    if let Some(delay) = retry::delay(state, proposed) {
+        return delay.into();
+    }
+    match guard(proposed.clone(), desired, &state.observed) {
+        Ok(proven) => decision.with(Effect::Create(Box::new(proven))),
+        Err(refusal) => refused(refusal),
+    }
+}
+
+/// Returns the write that has to come before a new change.
+fn preparation(state: &ClusterState) -> Option<Effect> {
+    if is_paused(state) {
+        return None;
+    }
+    let unclaimed = claims::to_write(state);
+    if unclaimed.is_empty() {
+        witness_registration(state).map(Effect::RegisterAtWitness)
+    } else {
+        Some(Effect::Claim(unclaimed))
+    }
+}
+
+/// Converts the planner's report to the cluster's state.
+fn reported(state: &ClusterState, report: &Report) -> Decision {
+    let message = report.sentence.clone();
+    let status = match report.state {
+        State::Settled => Status::UpToDate(message),
+        State::Proposing => Status::Progressing(Progress::Proposing(message)),
+        State::Waiting => Status::Paused(PauseReason::Plan(message)),
+        State::Reported => Status::Paused(PauseReason::DriftReported(message)),
+        State::Blocked(blocker @ Blocker::HostNotConnected) if state.awaits_heartbeats => {
+            Status::Waiting(WaitReason::Blocked(blocker, message))
+        }
+        State::Blocked(blocker) => match blocker.class() {
+            Class::Waiting => Status::Waiting(WaitReason::Blocked(blocker, message)),
+            Class::Blocked | Class::Invalid => {
+                Status::Stalled(StallReason::Blocked(blocker, message))
+            }
+        },
+    };
+    Decision { pending: report.waiting_for.clone(), ..status.into() }
+}
+
+/// Decides the next step of an open change.
+fn open_change(state: &ClusterState, change: &OpenChange) -> Decision {
+    if let Some(handoff) = handoff::update(change, state) {
+        let progress = Progress::HandingOff(change.summary.clone());
+        return progressing(progress, Effect::HandOff(handoff));
+    }
+    let rollout = state.desired().map(|desired| &desired.rollout);
+    let missing_certificates = certificates::missing(change, state);
+    let context = AdvanceContext {
+        hosts: &state.observed.hosts,
+        generation: state.cluster.as_ref().and_then(|cluster| cluster.generation),
+        paused: is_paused(state),
+        disarms: rollout.is_some_and(|it| it.high_availability == HighAvailability::Disarm),
+        need: approval::need_of_change(change, rollout, &state.observed),
+        certificates: missing_certificates.as_ref(),
+    };
+    match advance(change, context) {
+        Next::Release(1) => begin(state, change),
+        Next::Release(stage) => release(change, stage),
+        Next::Finish(ending) => finish(ending),
+        Next::Ask(need) => ask(state, change, need),
+        Next::Wait(wait) => waiting(state, change, wait),
+    }
+}
+
+fn ask(state: &ClusterState, change: &OpenChange, need: Need) -> Decision {
+    let command = format!("kubectl pvecm approve {} -n {}", change.name, state.namespace);
+    let request =
+        ApprovalRequest::new(&change.name, &change.summary, &change.stages, need, command);
+    Status::Waiting(WaitReason::Approval(Box::new(request))).into()
+}
+
+/// Returns the decision for a change that cannot advance, with the write that may unblock it.
+fn waiting(state: &ClusterState, change: &OpenChange, wait: StageWait) -> Decision {
+    let (blocker, effect) = match &wait {
+        StageWait::NotReleased(_, Unready::Certificates(missing)) => (missing.blocker(), None),
+        _ if is_paused(state) && change.released == 0 => {
+            return Status::Paused(PauseReason::Stage(wait)).into();
+        }
+        _ => (host_blocker(state, change), unblocking_write(state, change)),
+    };
+    let status = match blocker {
+        Some(blocker) => Status::Stalled(StallReason::Stage(blocker, wait)),
+        None => Status::Waiting(WaitReason::Stage(wait)),
+    };
+    Decision { effect, ..status.into() }
+}
+
+/// A change is stalled if a host of the current or the next stage is unreachable or paused, because
+/// an administrator has to fix that.
+fn host_blocker(state: &ClusterState, change: &OpenChange) -> Option<Blocker> {
+    let names = change.unfinished().iter().take(2).flat_map(Stage::hosts);
+    let hosts = names.filter_map(|host| state.observed.hosts.get(host));
+    let hosts: Vec<&HostView> = hosts.filter(|host| host.absence.is_none()).collect();
+    if hosts.iter().any(|host| !host.connected) && !state.awaits_heartbeats {
+        Some(Blocker::HostNotConnected)
+    } else {
+        hosts.iter().any(|host| host.paused).then_some(Blocker::HostPaused)
+    }
+}
+
+fn unblocking_write(state: &ClusterState, change: &OpenChange) -> Option<Effect> {
+    if progress::joiner_misses_rollback(change, &state.observed.hosts) {
+        return Some(Effect::RelayOutcome);
+    }
+    let recreated = claims::reenrolled(state);
+    (!recreated.is_empty() && !is_paused(state)).then_some(Effect::Claim(recreated))
+}
+
+/// Lets the hosts start the first stage, after running the safety checks (guards) again. The change
+/// may have waited days for approval, and a link that it relies on may be down by now.
+fn begin(state: &ClusterState, change: &OpenChange) -> Decision {
+    let Some(desired) = state.desired() else {
+        return finish(Ending::Superseded(SupersededBy::SpecChanged));
+    };
+    let OpenChange { parent, generation, summary, stages, .. } = change;
+    let again = Plan::proposed(*parent, *generation, summary.clone(), stages.clone());
+    match guard(again, desired, &state.observed) {
+        // The safety checks only judge this change. The planner also checks the ones that follow
+        // it.
+        Ok(_) => match &state.planned(desired).report {
+            report @ Report { state: State::Blocked(_), .. } => reported(state, report),
+            Report { .. } => release(change, 1),
+        },
+        Err(refusal) if refusal.may_pass() && !has_alternative(state, desired) => refused(refusal),
+        Err(refusal) => finish(Ending::Superseded(SupersededBy::Refused(Box::new(refusal)))),
+    }
+}
+
+/// Whether the cluster no longer needs a change that the safety checks (guards) refuse: it matches
+/// its spec, or another plan passes them. Waiting would then block that plan forever.
+fn has_alternative(state: &ClusterState, desired: &DesiredCluster) -> bool {
+    let Planned { report, plan } = state.planned(desired);
+    match plan {
+        Some(proposed) => guard(proposed.clone(), desired, &state.observed).is_ok(),
+        None => matches!(report.state, State::Settled | State::Reported),
+    }
+}
+
+fn release(change: &OpenChange, stage: u32) -> Decision {
+    let summary = change.next_stage().map(|stage| stage.summary.clone());
+    progressing(Progress::Releasing(summary.unwrap_or_default()), Effect::Release(stage))
+}
+
+fn finish(ending: Ending) -> Decision {
+    progressing(Progress::Finishing(ending.clone()), Effect::Finish(ending))
+}
+
+fn progressing(progress: Progress, effect: Effect) -> Decision {
+    Decision::from(Status::Progressing(progress)).with(effect)
+}
+
+fn refused(refusal: Refusal) -> Decision {
+    stalled(StallReason::Refused(Box::new(refusal)))
+}
+
+fn stalled(reason: StallReason) -> Decision {
+    Status::Stalled(reason).into()
+}
+
+fn is_paused(state: &ClusterState) -> bool {
+    state.cluster.as_ref().is_some_and(|cluster| cluster.paused)
+}
+
+/// Returns the next cleanup step after finished changes.
+fn cleanup(state: &ClusterState) -> Option<Effect> {
+    let mut ended = state.changes.iter().filter(|change| change.outcome.is_some());
+    if let Some(change) = ended.find(|change| change.has_finalizer) {
+        return Some(Effect::RemoveFinalizer(change.name.clone()));
+    }
+    let free = claims::to_release(state);
+    if !free.is_empty() {
+        return Some(Effect::ReleaseHosts(free));
+    }
+    if let Some(update) = witness_registration(state).filter(|update| is_urgent(update, state)) {
+        return Some(Effect::RegisterAtWitness(update));
+    }
+    let oldest = state.changes.first().filter(|_| state.changes.len() > HISTORY_LIMIT)?;
+    (oldest.outcome.is_some() && !oldest.is_deleted)
+        .then(|| Effect::DeleteChange(oldest.name.clone()))
+}
+
+/// Whether the cluster's entry at a witness (QNetd host) may be written regardless of the planner.
+/// That applies to its removal, and to an open change that needs certificate requests signed.
+fn is_urgent(update: &Registration, state: &ClusterState) -> bool {
+    update.entry.is_none() || state.open.is_some() && !is_paused(state)
+}

@@ -1,0 +1,29 @@
+//! The outcome of a change.
+
+/// How a change ended, as its `status.outcome` records it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub enum Outcome {
+    /// All stages are applied.
+    Succeeded,
+    /// A stage was rolled back or refused. The earlier stages stay applied.
+    RolledBack,
+    /// The change ended between stages because it became obsolete.
+    Superseded,
+    /// A stage is neither applied nor rolled back.
+    Failed,
+}
+
+impl Outcome {
+    /// All variants.
+    pub const ALL: [Self; 4] = [Self::Succeeded, Self::RolledBack, Self::Superseded, Self::Failed];
+
+    /// Whether this outcome is more severe than `other`.
+    pub(super) fn is_worse_than(self, other: Self) -> bool {
+        let rank = |outcome| match outcome {
+            Self::Succeeded | Self::Superseded => 0,
+            Self::RolledBack => 1,
+            Self::Failed => 2,
+        };
+        rank(self) > rank(other)
+    }
+}
