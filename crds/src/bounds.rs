@@ -73,7 +73,7 @@ impl Schema {
     fn fit(&self, value: &mut Value, path: &str, adjusted: &mut BTreeSet<String>) {
         let is_adjusted = match value {
             Value::Object(fields) => {
-                fields.retain(|name, field| self.fit_field((name, field), path, adjusted));
+                fields.retain(|name, field| self.fit_field(name, field, path, adjusted));
                 false
             }
             Value::Array(items) => self.fit_list(items, path, adjusted),
@@ -89,13 +89,15 @@ impl Schema {
     /// Returns whether the field stays.
     fn fit_field(
         &self,
-        (name, field): (&String, &mut Value),
+        name: &str,
+        field: &mut Value,
         path: &str,
         adjusted: &mut BTreeSet<String>,
     ) -> bool {
         let Some(schema) = self.properties.get(name) else { return true };
         let path = format!("{path}.{name}");
-        if !self.required.contains(name) && schema.is_oversized_file(field) {
+        if !self.required.iter().any(|required| required == name) && schema.is_oversized_file(field)
+        {
             adjusted.insert(path);
             return false;
         }

@@ -5,6 +5,7 @@
     reason = "each printer column is an attribute with the same keys"
 )]
 
+mod link_address;
 mod logging;
 mod migration;
 mod quorum;
@@ -16,8 +17,9 @@ mod totem;
 use kube::{CustomResource, KubeSchema, ResourceExt as _};
 use serde::{Deserialize, Serialize};
 
+pub use link_address::LinkAddress;
 pub use logging::{DebugMessages, Logging, SyslogPriority};
-pub use migration::{Transfer, TransferType, UnencryptedTraffic};
+pub use migration::{Transfer, UnencryptedTraffic};
 pub use quorum::{Device, DeviceAlgorithm, DeviceType, Quorum};
 pub use rollout::{Approval, DeletionPolicy, Drift, HighAvailability, MaxRisk, Removal, Rollout};
 pub use status::{
@@ -29,6 +31,7 @@ pub use totem::{
 };
 
 use crate::reference::HostRef;
+pub use crate::transfer_type::TransferType;
 
 /// The desired state of the cluster. An unset setting is not managed: it keeps its current value on
 /// the hosts.
@@ -205,18 +208,6 @@ impl Node {
             None => self.name.to_ascii_lowercase(),
         }
     }
-}
-
-/// A node's address on one link.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
-#[serde(rename_all = "camelCase")]
-pub struct LinkAddress {
-    /// The link's number, 0 to 7.
-    #[schemars(range(min = 0, max = 7))]
-    pub link: i32,
-    /// An IP address or a host name.
-    #[schemars(length(min = 1, max = 253))]
-    pub address: String,
 }
 
 /// A corosync link.

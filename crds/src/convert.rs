@@ -1,11 +1,13 @@
 //! Conversion between API objects and the validated types of `pvecm-core`.
 
+mod absence;
 mod adopted;
 mod change_record;
 mod claim;
 mod cluster_state;
 mod counters;
 mod desired;
+mod history;
 mod host;
 mod limits;
 mod migration;
@@ -23,11 +25,10 @@ pub use change_record::{InvalidObject, open_change};
 pub use claim::Claims;
 pub use cluster_state::{ClusterObjects, HostObject, WitnessObject, witness_entry};
 pub use desired::{desired, dissolves};
+pub use history::{left, texts, was_in_force};
 pub use host::host_view;
 pub use limits::{limits_to_core, stated_limits};
-pub use observed::{
-    HostNotUnderstood, left, met, observed, observed_with_unreadable, texts, was_in_force,
-};
+pub use observed::{HostNotUnderstood, met, observed, observed_with_unreadable};
 pub use plan::{plan_from_core, plan_stages, stage_from_core, stage_to_core};
 pub use pvecm_core::desired::InvalidSpec;
 pub use qdevice::{Holder, witness_view};

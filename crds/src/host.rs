@@ -23,9 +23,11 @@ pub use removal::{NodeRootKey, NodeSetting, SettingKind};
 pub use status::{
     AppliedStage, DisarmObstacle, FileView, Files, HaState, HostAddress, HostAuthkey, HostCluster,
     HostDatacenter, HostDrift, HostHa, HostQuorum, HostTransfer, Ledger, Membership, MissingNode,
-    ObeyedSpec, Pmxcfs, PveHostStatus, Reference, ReferenceKind, Running, SealedSecret,
-    StartedWith, StorageServer, StrayName,
+    ObeyedSpec, Pmxcfs, PveHostStatus, Running, SealedSecret, StartedWith, StorageServer,
+    StrayName,
 };
+
+pub use crate::node_reference::{Reference, ReferenceKind};
 
 /// The administrator's settings for one machine.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, CustomResource, KubeSchema)]

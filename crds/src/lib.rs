@@ -15,8 +15,10 @@ pub mod convert;
 pub mod decode;
 pub mod host;
 pub mod install;
+mod node_reference;
 pub mod reference;
 pub mod restore_detection;
+mod transfer_type;
 pub mod yaml;
 
 pub use change::{PveChange, PveChangeSpec, PveChangeStatus};

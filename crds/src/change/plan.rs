@@ -5,8 +5,8 @@ use pvecm_core::ids::Digest;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::cluster::TransferType;
-use crate::host::Reference;
+use crate::node_reference::Reference;
+use crate::transfer_type::TransferType;
 
 /// The stages of a change, and the configuration that it starts from.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]

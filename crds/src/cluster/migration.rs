@@ -5,6 +5,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::rules;
+use crate::transfer_type::TransferType;
 
 /// Network and encryption for migration or replication: one line of /etc/pve/datacenter.cfg.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
@@ -28,19 +29,6 @@ pub struct Transfer {
     /// Acknowledges the risk of `type: Insecure`. It has no other effect.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unencrypted_traffic: Option<UnencryptedTraffic>,
-}
-
-/// The transport for migration or replication traffic.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub enum TransferType {
-    /// Through an SSH tunnel.
-    Secure,
-    /// Unencrypted, which exposes the guests' memory with its passwords and keys. Only for fully
-    /// private networks.
-    Insecure,
-    /// No line in datacenter.cfg. Proxmox VE then uses `Secure` for migration, and the migration
-    /// settings for replication.
-    Default,
 }
 
 /// Required with `type: Insecure`, and has no other effect. `Accepted` acknowledges that an

@@ -6,7 +6,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::KubeSchema;
 use serde::{Deserialize, Serialize};
 
-use super::LinkAddress;
+use super::link_address::LinkAddress;
 use crate::host::{Absence, LinkClass};
 
 /// The observed state of the cluster.

@@ -19,8 +19,9 @@ use pvecm_core::rollout::{
 use super::change_record::change_record;
 use super::claim::Claims;
 use super::desired::desired;
+use super::history::texts;
 use super::name_conflict::first_of_name;
-use super::observed::{met, observed_with_unreadable, texts};
+use super::observed::{met, observed_with_unreadable};
 use super::qdevice::Holder;
 use super::unreadable::witness_view_or_unreadable;
 use crate::CLUSTER_FINALIZER;

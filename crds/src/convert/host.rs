@@ -12,17 +12,18 @@ use pvecm_core::ids::{ChangeNumber, ConfigVersion, LinkNumber, NodeId};
 use pvecm_core::inventory::InventoryState;
 use pvecm_core::join_requirements::{Fitness, StrayName};
 use pvecm_core::node_settings::NodeSetting;
-use pvecm_core::observed::{Absence, AppliedStage, Claim, FileView, HostView, KeyView};
+use pvecm_core::observed::{AppliedStage, Claim, FileView, HostView, KeyView};
 use pvecm_core::references::Reference;
 
+use super::absence::absence;
 use super::migration::view_to_core;
 use super::plan::tombstone_to_core;
 use super::qdevice::device_view;
 use super::{ConvertError, id, id_number, number};
 use crate::condition::{kind, reason};
 use crate::host::{
-    self, AbsenceKind, AfterRemoval, HostAddress, HostCluster, HostLinkFault, LinkClass, PveHost,
-    PveHostStatus, Role, StorageServer,
+    self, AfterRemoval, HostAddress, HostCluster, HostLinkFault, LinkClass, PveHost, PveHostStatus,
+    Role, StorageServer,
 };
 
 /// Validates and converts a host's report.
@@ -185,14 +186,6 @@ fn stray_name(stray: &host::StrayName) -> Result<StrayName, AddrParseError> {
 fn has_exit_reason(condition: &Condition) -> bool {
     let reason = condition.reason.as_str();
     condition.type_ == kind::QUORATE && [reason::HELD, reason::OUTRUN].contains(&reason)
-}
-
-/// Returns the administrator's declaration that the host is powered off, unless it has expired.
-pub(super) fn absence(stated: &host::Absence, now: Timestamp) -> Option<Absence> {
-    let host::Absence { kind, because, until } = stated;
-    let is_dead = *kind == AbsenceKind::Dead;
-    let is_valid = until.as_ref().is_none_or(|end| now < end.0);
-    is_valid.then(|| Absence { is_dead, because: because.clone() })
 }
 
 /// Which cluster manages the host. Compares UIDs, because a recreated `PveCluster` with the same

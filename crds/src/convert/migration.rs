@@ -106,20 +106,26 @@ pub(super) fn view_to_core(reported: HostDatacenter) -> Result<DatacenterView, C
     let HostDatacenter { digest, migration, replication } = reported;
     let lines = [(Traffic::Migration, migration), (Traffic::Replication, replication)];
     let lines = lines.into_iter().filter_map(|(traffic, line)| Some((traffic, line?)));
-    let lines = lines.map(|(traffic, line)| Ok((traffic, reported_line(line)?)));
+    let lines = lines.map(|(traffic, HostTransfer { kind, network, ignored })| {
+        let line = reported_line(kind, network.as_deref())?;
+        Ok((traffic, line.ok_or_else(|| ignored.unwrap_or_default())))
+    });
     Ok(DatacenterView {
         digest: id("status.datacenter.digest", &digest)?,
         lines: lines.collect::<Result<_, ConvertError>>()?,
     })
 }
 
-fn reported_line(line: HostTransfer) -> Result<Result<core::Transfer, String>, ConvertError> {
-    let HostTransfer { kind, network, ignored } = line;
+/// Returns `None` for a line that Proxmox VE ignores.
+fn reported_line(
+    kind: Option<TransferType>,
+    network: Option<&str>,
+) -> Result<Option<core::Transfer>, ConvertError> {
     let kind = match kind {
         Some(TransferType::Secure) => core::TransferType::Secure,
         Some(TransferType::Insecure) => core::TransferType::Insecure,
-        Some(TransferType::Default) | None => return Ok(Err(ignored.unwrap_or_default())),
+        Some(TransferType::Default) | None => return Ok(None),
     };
-    let network = network.as_deref().map(network_to_core).transpose()?;
-    Ok(Ok(core::Transfer { kind, network }))
+    let network = network.map(network_to_core).transpose()?;
+    Ok(Some(core::Transfer { kind, network }))
 }

@@ -12,10 +12,11 @@ use pvecm_core::observed::{HostView, LastSynced, ObservedCluster};
 use pvecm_core::quorum::Votes;
 
 use super::counters::CounterLimits;
+use super::history::{left, read, texts};
 use super::temporary_votes::lent;
 use super::unreadable::unreadable_view;
 use super::{ConvertError, host_view, host_view_or_unreadable, stage_to_core};
-use crate::change::{ConfigText, Course, Outcome, PveChange, Stage, StageResult};
+use crate::change::{Course, Outcome, PveChange};
 use crate::cluster::{PveCluster, SpecMet};
 use crate::host::{Ledger, MissingNode, PveHost};
 
@@ -157,61 +158,6 @@ fn written_by_unfinished_change(
     written.get(current.as_str()).and_then(|text| read(text))
 }
 
-/// The configuration that the newest finished change of this `PveCluster` left. `changes` must be
-/// ordered by number. A rollback configuration has the previous contents with a higher version.
-#[must_use]
-pub fn left(changes: &[&PveChange], uid: &str) -> Option<ConfText> {
-    newest(changes, uid, |change| match change.outcome()? {
-        Outcome::Succeeded | Outcome::Superseded => released(change, 0).map(|last| &last.config),
-        Outcome::RolledBack | Outcome::Failed => {
-            let back = released(change, 0).and_then(|last| last.back.as_ref());
-            back.or_else(|| released(change, 1).map(|before| &before.config))
-        }
-    })
-}
-
-/// The newest configuration that finished changes prove to have been active.
-///
-/// A stage that never started writes nothing, not even its rollback configuration. If a host booted
-/// with that unused version, corosync would exit as outdated on every member that starts after it.
-#[must_use]
-pub fn was_in_force(changes: &[&PveChange], uid: &str) -> Option<ConfText> {
-    newest(changes, uid, |change| {
-        let status = change.status.as_ref()?;
-        let is_confirmed = status.hosts.iter().any(|host| {
-            host.stage == status.released_stage && host.result == StageResult::Confirmed
-        });
-        let stays = match status.outcome? {
-            Outcome::Succeeded => true,
-            Outcome::Superseded => is_confirmed,
-            Outcome::RolledBack | Outcome::Failed => false,
-        };
-        released(change, usize::from(!stays)).map(|stage| &stage.config)
-    })
-}
-
-fn newest(
-    changes: &[&PveChange],
-    uid: &str,
-    text: impl Fn(&PveChange) -> Option<&ConfigText>,
-) -> Option<ConfText> {
-    let mut ours = changes.iter().rev().filter(|change| change.spec.cluster_ref.uid == uid);
-    read(ours.find_map(|change| text(change))?)
-}
-
-pub(super) fn read(text: &ConfigText) -> Option<ConfText> {
-    let ConfigText { version, digest: _, text } = text;
-    Some(ConfText::new(ConfigVersion(u64::try_from(*version).ok()?), text.clone()))
-}
-
-/// The last stage that the operator has released to the hosts, or the one `before` stages earlier.
-pub(super) fn released(change: &PveChange, before: usize) -> Option<&Stage> {
-    let stages = &change.spec.plan.stages;
-    let released = change.status.as_ref().map_or(0, |status| status.released_stage);
-    let released = usize::try_from(released).unwrap_or(0).min(stages.len());
-    stages.get(released.checked_sub(before + 1)?)
-}
-
 /// The lines of datacenter.cfg that this `PveCluster`'s changes wrote. `changes` must be ordered by
 /// number. An unsuccessful change left nothing: it was rolled back, or a manual edit came first.
 fn left_datacenter(changes: &[&PveChange], uid: &str) -> Lines {
@@ -224,13 +170,4 @@ fn left_datacenter(changes: &[&PveChange], uid: &str) -> Lines {
         Some(stage.datacenter_write()?.lines.clone())
     });
     writes.flatten().collect()
-}
-
-/// Every corosync.conf in these changes, including those prepared for a rollback, by digest.
-pub fn texts<'a>(
-    changes: impl IntoIterator<Item = &'a PveChange>,
-) -> BTreeMap<&'a str, &'a ConfigText> {
-    let stages = changes.into_iter().flat_map(|change| &change.spec.plan.stages);
-    let texts = stages.flat_map(|stage| [Some(&stage.config), stage.back.as_ref()]).flatten();
-    texts.map(|text| (text.digest.as_str(), text)).collect()
 }

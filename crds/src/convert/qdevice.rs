@@ -9,7 +9,7 @@ use pvecm_core::qdevice::{
     Authority, CertificateView, DeviceView, StagedCertificateView, WitnessView,
 };
 
-use super::host::absence;
+use super::absence::absence;
 use super::{ConvertError, id, number};
 use crate::host::{
     ConnectedNodes, HostCertificate, HostDevice, HostWitness, PveHost, Role, ServedCluster,

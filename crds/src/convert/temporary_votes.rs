@@ -5,7 +5,7 @@ use pvecm_core::conf::{Config, Document};
 use pvecm_core::observed::ObservedCluster;
 use pvecm_core::quorum::Votes;
 
-use super::observed::{left, read, released};
+use super::history::{left, read, released};
 use crate::change::{ConfigText, PveChange};
 
 /// Scans this cluster's changes in order. Votes that a change left above its planned final value

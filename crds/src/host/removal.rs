@@ -20,22 +20,6 @@ pub struct NodeRootKey {
     pub digest: String,
 }
 
-impl super::PveHostStatus {
-    /// Whether `guests` is known. If it is not, the list is empty although the host may have
-    /// guests.
-    #[must_use]
-    pub fn knows_guests(&self) -> bool {
-        self.pmxcfs.as_ref().is_some_and(|pmxcfs| pmxcfs.mounted) && !self.guests_unknown
-    }
-
-    /// The root key that this host reports, if its agent does so.
-    #[must_use]
-    pub fn root_key(&self) -> Option<NodeRootKey> {
-        let (node, digest) = self.hostname.clone().zip(self.root_key_digest.clone())?;
-        Some(NodeRootKey { node, machine_id: self.machine_id.clone(), digest })
-    }
-}
-
 /// A setting in /etc/pve that names a node, and that the operator never edits.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]

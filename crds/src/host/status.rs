@@ -9,7 +9,8 @@ use super::link::{HostLinkFault, HostMeasured};
 use super::qdevice::{HostDevice, HostWitness, ServedCluster};
 use super::removal::{NodeRootKey, NodeSetting};
 use crate::change::{ConfigText, StageLimits, StageResult, Tombstone};
-use crate::cluster::TransferType;
+use crate::node_reference::Reference;
+use crate::transfer_type::TransferType;
 
 /// The observed state of this machine. The operator writes `cluster`, `clusters` and the condition
 /// `Connected`. The agent writes everything else.
@@ -174,6 +175,22 @@ pub struct PveHostStatus {
     /// When the agent's token expires unless it is renewed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub token_expiry: Option<Time>,
+}
+
+impl PveHostStatus {
+    /// Whether `guests` is known. If it is not, the list is empty although the host may have
+    /// guests.
+    #[must_use]
+    pub fn knows_guests(&self) -> bool {
+        self.pmxcfs.as_ref().is_some_and(|pmxcfs| pmxcfs.mounted) && !self.guests_unknown
+    }
+
+    /// The root key that this host reports, if its agent does so.
+    #[must_use]
+    pub fn root_key(&self) -> Option<NodeRootKey> {
+        let (node, digest) = self.hostname.clone().zip(self.root_key_digest.clone())?;
+        Some(NodeRootKey { node, machine_id: self.machine_id.clone(), digest })
+    }
 }
 
 /// The `PveCluster` that manages a host.
@@ -464,42 +481,9 @@ pub enum DisarmObstacle {
     ResourcesBusy,
 }
 
-/// A section of a file in /etc/pve that names a node.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
-#[serde(rename_all = "camelCase")]
-pub struct Reference {
-    /// The kind of section.
-    pub kind: ReferenceKind,
-    /// The section's name.
-    #[schemars(length(max = 128))]
-    pub name: String,
-    /// The same list also names other nodes, so this node can be removed from it.
-    #[serde(default, skip_serializing_if = "is_false")]
-    pub names_others: bool,
-}
-
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde's signature")]
 fn is_false(flag: &bool) -> bool {
     !*flag
-}
-
-/// A kind of entry that can name a node.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub enum ReferenceKind {
-    /// A replication job.
-    ReplicationJob,
-    /// An HA rule.
-    HaRule,
-    /// An HA group, used before Proxmox VE 9.
-    HaGroup,
-    /// A storage that only some nodes have.
-    Storage,
-    /// A backup job of one node.
-    BackupJob,
-    /// An HA-managed guest of the node.
-    HaResource,
-    /// A Ceph daemon with data on the machine, by its Ceph name (`osd.3`).
-    CephService,
 }
 
 /// The HA state of a host.

@@ -40,7 +40,7 @@ fn the_reported_lines_survive_a_round_trip() {
 #[test]
 fn only_successful_changes_leave_datacenter_lines() {
     let change = |number: i64, uid: &str, line: Value, outcome: &str| -> PveChange {
-        let mut change = ended(number, uid, &["a"], (outcome, 1));
+        let mut change = ended(number, uid, &["a"], outcome, 1);
         let action = json!({"writeDatacenterConfig": {
             "parent": Digest::of(b"").to_string(), "migration": line,
         }});

@@ -398,7 +398,7 @@ fn an_invalid_status_is_an_error_and_not_an_empty_host() {
 
 /// A finished change with one stage per configuration, its outcome, and the last stage that the
 /// hosts were allowed to start.
-fn ended(number: i64, uid: &str, texts: &[&str], (outcome, released): (&str, i64)) -> PveChange {
+fn ended(number: i64, uid: &str, texts: &[&str], outcome: &str, released: i64) -> PveChange {
     let text = |text: &str| {
         let digest = Digest::of(text.as_bytes()).to_string();
         json!({ "version": 7, "digest": digest, "text": text })
@@ -420,16 +420,16 @@ fn ended(number: i64, uid: &str, texts: &[&str], (outcome, released): (&str, i64
 
 #[test]
 fn finds_the_configuration_that_the_last_change_left() {
-    let first = ended(1, "u1", &["old"], ("Succeeded", 1));
+    let first = ended(1, "u1", &["old"], "Succeeded", 1);
     let left = |last: &PveChange| {
         let view = observed([], &[&first, last], ("u1", NOW)).expect("a view");
         view.left.expect("a text").text
     };
-    assert_eq!(left(&ended(2, "u1", &["a", "b"], ("Succeeded", 2))), "b");
-    assert_eq!(left(&ended(2, "u1", &["a", "b"], ("Superseded", 1))), "a");
-    assert_eq!(left(&ended(2, "u1", &["a", "b"], ("Superseded", 0))), "old");
-    assert_eq!(left(&ended(2, "u1", &["a", "b"], ("RolledBack", 2))), "before b");
-    assert_eq!(left(&ended(2, "u2", &["a"], ("Succeeded", 1))), "old");
+    assert_eq!(left(&ended(2, "u1", &["a", "b"], "Succeeded", 2)), "b");
+    assert_eq!(left(&ended(2, "u1", &["a", "b"], "Superseded", 1)), "a");
+    assert_eq!(left(&ended(2, "u1", &["a", "b"], "Superseded", 0)), "old");
+    assert_eq!(left(&ended(2, "u1", &["a", "b"], "RolledBack", 2)), "before b");
+    assert_eq!(left(&ended(2, "u2", &["a"], "Succeeded", 1)), "old");
     let none: [&PveChange; 0] = [];
     assert_eq!(observed([], &none, ("u1", NOW)).expect("a view").left, None);
 }
@@ -438,9 +438,9 @@ fn finds_the_configuration_that_the_last_change_left() {
 /// revert it.
 #[test]
 fn the_write_of_an_unfinished_change_is_not_drift() {
-    let first = ended(1, "u1", &["old"], ("Succeeded", 1));
+    let first = ended(1, "u1", &["old"], "Succeeded", 1);
     let left_after = |outcome, uid: &str, current: &str| {
-        let mut open = ended(2, uid, &["a", "b"], ("Succeeded", 1));
+        let mut open = ended(2, uid, &["a", "b"], "Succeeded", 1);
         open.status.as_mut().expect("a status").outcome = outcome;
         let digest = Digest::of(current.as_bytes()).to_string();
         let report = reporting(&json!({
@@ -464,10 +464,10 @@ fn the_write_of_an_unfinished_change_is_not_drift() {
 /// from the API server, corosync would exit on every member that starts later.
 #[test]
 fn a_booting_host_only_gets_a_configuration_that_was_active() {
-    let first = ended(1, "u1", &["old"], ("Succeeded", 1));
+    let first = ended(1, "u1", &["old"], "Succeeded", 1);
     let reported = |last: &PveChange| was_in_force(&[&first, last], "u1").expect("a text").text;
     let superseded = |results: &[&str]| {
-        let mut last = ended(2, "u1", &["a", "b"], ("Superseded", 2));
+        let mut last = ended(2, "u1", &["a", "b"], "Superseded", 2);
         let of = |result: &&str| {
             serde_json::from_value(json!({"host": "n1", "stage": 2, "result": result}))
         };
@@ -475,15 +475,15 @@ fn a_booting_host_only_gets_a_configuration_that_was_active() {
         last.status.as_mut().expect("a status").hosts = hosts;
         last
     };
-    assert_eq!(reported(&ended(2, "u1", &["a", "b"], ("Succeeded", 2))), "b");
+    assert_eq!(reported(&ended(2, "u1", &["a", "b"], "Succeeded", 2)), "b");
     for outcome in ["RolledBack", "Failed"] {
-        assert_eq!(reported(&ended(2, "u1", &["a", "b"], (outcome, 2))), "a");
-        assert_eq!(reported(&ended(2, "u1", &["a", "b"], (outcome, 1))), "old");
+        assert_eq!(reported(&ended(2, "u1", &["a", "b"], outcome, 2)), "a");
+        assert_eq!(reported(&ended(2, "u1", &["a", "b"], outcome, 1)), "old");
     }
     assert_eq!(reported(&superseded(&["Acting", "Confirmed"])), "b");
     assert_eq!(reported(&superseded(&["Acting"])), "a");
-    assert_eq!(reported(&ended(2, "u1", &["a", "b"], ("Superseded", 0))), "old");
-    assert_eq!(reported(&ended(2, "u2", &["a"], ("Succeeded", 1))), "old");
+    assert_eq!(reported(&ended(2, "u1", &["a", "b"], "Superseded", 0)), "old");
+    assert_eq!(reported(&ended(2, "u2", &["a"], "Succeeded", 1)), "old");
     assert_eq!(was_in_force(&[], "u1"), None);
 }
 

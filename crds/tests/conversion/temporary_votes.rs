@@ -18,7 +18,7 @@ fn temporary_votes_are_tracked_until_a_change_removes_them() {
         let change = |(number, (votes, outcome, released)): (i64, &(&[u32], &str, i64))| {
             let texts: Vec<String> = votes.iter().map(|votes| text(7, *votes)).collect();
             let texts: Vec<&str> = texts.iter().map(String::as_str).collect();
-            ended(number, "u1", &texts, (outcome, *released))
+            ended(number, "u1", &texts, outcome, *released)
         };
         let changes: Vec<PveChange> = (1..).zip(ends).map(change).collect();
         let current = text(7, 2);
