@@ -39,22 +39,57 @@ impl RequestError {
     pub fn unreachable(route: &str, error: &kube::Error) -> Self {
         let root = causes(error).last().map(ToString::to_string).unwrap_or_default();
         let cause = root.split(" (os error").next().unwrap_or_default();
-        let (cause, advice) = if cause.contains("UnknownIssuer") || cause.contains("BadSignature") {
-            ("its certificate is from an unknown CA", "fix certificate-authority in the kubeconfig")
-        } else if cause.contains("not valid for name") {
-            (
-                "its certificate is for another name",
-                "fix server or tls-server-name in the kubeconfig",
-            )
-        } else if cause.contains("corrupt message") {
-            ("it does not speak TLS", "fix server in the kubeconfig")
-        } else if cause.contains("ertificate") || cause.contains("UnknownCA") {
-            (cause, "check the certificates in the kubeconfig")
-        } else {
-            (cause, "check the network, and the context with `kubectl cluster-info`")
-        };
+        let (summary, advice) = tls_error(error)
+            .and_then(tls_advice)
+            .unwrap_or((None, "check the network, and the context with `kubectl cluster-info`"));
+        let cause = summary.unwrap_or(cause);
         Self::Unreachable { route: route.to_owned(), cause: cause.to_owned(), advice }
     }
+}
+
+/// Finds the TLS error among the causes. `io::Error::source` skips the error that it wraps.
+fn tls_error(error: &kube::Error) -> Option<&rustls::Error> {
+    causes(error).find_map(|mut cause| {
+        while let Some(inner) = cause.downcast_ref().and_then(std::io::Error::get_ref) {
+            cause = inner;
+        }
+        cause.downcast_ref()
+    })
+}
+
+/// A plainer description of a TLS error if there is one, and the next step.
+const fn tls_advice(error: &rustls::Error) -> Option<(Option<&'static str>, &'static str)> {
+    use rustls::AlertDescription as Alert;
+    use rustls::CertificateError as Certificate;
+    use rustls::Error::{
+        AlertReceived, InvalidCertificate, InvalidMessage, NoCertificatesPresented,
+    };
+
+    Some(match error {
+        InvalidCertificate(Certificate::UnknownIssuer | Certificate::BadSignature) => (
+            Some("its certificate is from an unknown CA"),
+            "fix certificate-authority in the kubeconfig",
+        ),
+        InvalidCertificate(
+            Certificate::NotValidForName | Certificate::NotValidForNameContext { .. },
+        ) => (
+            Some("its certificate is for another name"),
+            "fix server or tls-server-name in the kubeconfig",
+        ),
+        InvalidMessage(_) => (Some("it does not speak TLS"), "fix server in the kubeconfig"),
+        InvalidCertificate(_)
+        | NoCertificatesPresented
+        | AlertReceived(
+            Alert::BadCertificate
+            | Alert::UnsupportedCertificate
+            | Alert::CertificateRevoked
+            | Alert::CertificateExpired
+            | Alert::CertificateUnknown
+            | Alert::CertificateRequired
+            | Alert::UnknownCA,
+        ) => (None, "check the certificates in the kubeconfig"),
+        _ => return None,
+    })
 }
 
 /// The error and its causes, separated by colons.
@@ -161,5 +196,29 @@ fn of_status(status: &Status) -> String {
         (409, _) => format!("{message}; run the command again"),
         (429 | 500.., _) => format!("the API server failed ({message}); try again later"),
         _ => message.clone(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io;
+
+    use rustls::{AlertDescription, CertificateError};
+
+    use super::*;
+
+    #[test]
+    fn a_tls_error_gets_advice_for_its_kind() {
+        for (error, advice) in [
+            (rustls::Error::from(CertificateError::UnknownIssuer), "fix certificate-authority"),
+            (CertificateError::NotValidForName.into(), "tls-server-name"),
+            (rustls::Error::AlertReceived(AlertDescription::UnknownCA), "check the certificates"),
+            (rustls::Error::DecryptError, "check the network"),
+        ] {
+            // tokio-rustls and hyper-rustls each wrap it once.
+            let wrapped = io::Error::other(io::Error::new(io::ErrorKind::InvalidData, error));
+            let error = RequestError::unreachable("api", &kube::Error::Service(wrapped.into()));
+            assert!(error.to_string().contains(advice), "{error}");
+        }
     }
 }

@@ -65,7 +65,7 @@ impl Document {
             false if version.is_empty() => ("apiVersion", "is required".to_owned()),
             true | false => return None,
         };
-        Some(Violation { path: path.to_owned(), message })
+        Some(Violation::new(path.to_owned(), message))
     }
 }
 
@@ -263,7 +263,8 @@ fn decode<T: Resource<DynamicType = ()> + DeserializeOwned>(
             validator.validate(&document.json);
         match purpose {
             Purpose::Apply if !in_status.is_empty() => {
-                violations.extend(in_status.into_iter().filter(Violation::is_unknown_field));
+                violations
+                    .extend(in_status.into_iter().filter(|violation| violation.is_unknown_field));
                 object["status"] = Value::Null;
             }
             Purpose::Apply | Purpose::Report => {

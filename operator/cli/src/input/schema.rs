@@ -23,16 +23,16 @@ pub struct Violation {
     pub path: String,
     /// What is wrong there.
     pub message: String,
+    /// Whether the schema does not have the field.
+    pub is_unknown_field: bool,
 }
 
 impl Violation {
-    /// Whether the schema does not have the field.
-    pub fn is_unknown_field(&self) -> bool {
-        self.message.starts_with(UNKNOWN_FIELD)
+    /// A violation in a field that the schema has.
+    pub const fn new(path: String, message: String) -> Self {
+        Self { path, message, is_unknown_field: false }
     }
 }
-
-const UNKNOWN_FIELD: &str = "unknown field";
 
 impl fmt::Display for Violation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -58,7 +58,7 @@ impl Checker {
     }
 
     fn report(&mut self, path: &str, message: String) {
-        self.violations.push(Violation { path: path.to_owned(), message });
+        self.violations.push(Violation::new(path.to_owned(), message));
     }
 
     fn value(&mut self, schema: &Value, value: &mut Value, path: &str) {
@@ -96,7 +96,8 @@ impl Checker {
             }
             let declared = schema["properties"].get(name);
             let Some(field) = declared.or_else(|| schema.get("additionalProperties")) else {
-                self.report(&child(name), unknown_field(schema, name));
+                let (path, message) = (child(name), unknown_field(schema, name));
+                self.violations.push(Violation { path, message, is_unknown_field: true });
                 return false;
             };
             self.value(field, value, &child(name));
@@ -216,7 +217,7 @@ fn unknown_field(schema: &Value, name: &str) -> String {
     let known = schema["properties"].as_object().into_iter().flat_map(Map::keys);
     let known: Vec<&str> = known.map(String::as_str).collect();
     let all = || format!("; the fields here are {}", known.join(", "));
-    format!("{UNKNOWN_FIELD}{}", suggestion(name, &known).unwrap_or_else(all))
+    format!("unknown field{}", suggestion(name, &known).unwrap_or_else(all))
 }
 
 /// The end of a message that proposes the nearest known name, if one is near.

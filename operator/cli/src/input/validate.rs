@@ -75,9 +75,8 @@ impl Validator {
         let applied =
             json!({"metadata": {"name": object["metadata"]["name"]}, "spec": object["spec"]});
         let errors = cel::validate_compiled(rules, &applied, None).err().into_iter().flatten();
-        let mut violations: Vec<_> = errors
-            .map(|error| Violation { path: error.field_path, message: error.message })
-            .collect();
+        let mut violations: Vec<_> =
+            errors.map(|error| Violation::new(error.field_path, error.message)).collect();
         // kube visits the fields in random order.
         violations.sort_by(|a, b| a.path.cmp(&b.path));
         violations
