@@ -10,6 +10,11 @@ use crate::invariants::removed_nodes::Tombstones;
 use crate::invariants::status_check::StatusCheck;
 use crate::model::Parsed;
 
+// A host's status has only the message of a failed stage, so the invariants recognise two of the
+// operator's messages. A test builds them from the operator's types.
+const DECLARED_DEAD: &str = "was declared dead meanwhile";
+const MAJORITY_DEAD: &str = "the others are too few to decide";
+
 /// The history that the invariants need.
 #[derive(Debug, Default)]
 pub struct Checks {
@@ -141,9 +146,8 @@ impl Checks {
     /// stage.
     #[must_use]
     pub fn may_report_failure(&self, at: usize, message: &str) -> bool {
-        let was_removed =
-            message == REMOVED_MEANWHILE || message.contains("was declared dead meanwhile");
-        let lost_majority = message.ends_with("the others are too few to decide");
+        let was_removed = message == REMOVED_MEANWHILE || message.contains(DECLARED_DEAD);
+        let lost_majority = message.ends_with(MAJORITY_DEAD);
         lost_majority || was_removed && self.tombstones.keys().any(|(place, _)| *place == at)
     }
 
@@ -162,15 +166,17 @@ impl Checks {
 
 #[cfg(test)]
 mod tests {
+    use pvecm_core::rollout::{Ending, GoneHost, StageEnd, StagePosition};
+
     use super::*;
 
     #[test]
     fn a_member_may_report_a_kept_stage_as_failed_only_after_the_majority_has_died() {
-        let dead = "stage 1 of 1: n2 was declared dead meanwhile (power supply)";
+        let dead = || GoneHost::Dead("n2".parse().unwrap(), "power supply".to_owned());
+        let message = |end| Ending::InStage(StagePosition { stage: 1, stages: 1 }, end).to_string();
         let checks = Checks::default();
-        assert!(
-            checks.may_report_failure(0, &format!("{dead}, and the others are too few to decide"))
-        );
-        assert!(!checks.may_report_failure(0, dead));
+        assert!(checks.may_report_failure(0, &message(StageEnd::MajorityDead(dead()))));
+        assert!(!checks.may_report_failure(0, &message(StageEnd::HostGone(dead()))));
+        assert!(message(StageEnd::HostGone(dead())).contains(DECLARED_DEAD));
     }
 }
