@@ -16,7 +16,6 @@ use pvecm_operator::client::MANAGER;
 use pvecm_operator::context::Context;
 use pvecm_operator::heartbeat::Heartbeats;
 use pvecm_operator::leader::{Claim, LEASE, LeaseTimes};
-use pvecm_operator::object_key::ClusterKey;
 use pvecm_operator::queue::{Queue, REST};
 use pvecm_operator::run::start_over;
 use pvecm_operator::{cluster_controller, host_controller};
