@@ -2,9 +2,9 @@
 //! one by one, and reports the status.
 //!
 //! This crate connects the Kubernetes API to `pvecm_core`, which makes the decisions. It never
-//! connects to a host: the agents read released stages and apply them. Start with [`cluster_controller`] for
-//! one reconcile of a cluster, and [`run`] for the wiring. It is a library so that the simulation
-//! can assemble the same parts.
+//! connects to a host: the agents read released stages and apply them. Start with
+//! [`cluster_controller`] for one reconcile of a cluster, and [`run`] for the wiring. It is a
+//! library so that the simulation can assemble the same parts.
 
 pub mod backoff;
 pub mod cache;
