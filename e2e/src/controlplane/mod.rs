@@ -14,7 +14,7 @@ use anyhow::{Context, Result, ensure};
 use jiff::Timestamp;
 use nix::sys::signal::Signal;
 pub use pvecm_lab_tools::tools;
-use pvecm_server::{Address, Component, Config, Pki, kubeconfig};
+use pvecm_server::{Address, Component, Config, Pki};
 pub use pvecm_server::{OPERATOR_NAMESPACE, PVE_NAMESPACE};
 use serde_json::{Value, json};
 
@@ -81,7 +81,7 @@ impl<'lab> ControlPlane<'lab> {
             self.take_over()?;
         } else {
             self.pki().issue(&config()?, Timestamp::now())?;
-            let admin = kubeconfig::local_admin(&self.pki(), &api_url());
+            let admin = self.pki().local_kubeconfig(&api_url());
             fs::write(self.kubeconfig(), admin.to_string())?;
             self.launch(Component::Etcd, Tool::Etcd)?;
             self.start_api_server()?;
@@ -250,7 +250,8 @@ impl<'lab> ControlPlane<'lab> {
 
     fn launch(&self, component: Component, tool: Tool) -> Result<()> {
         let mut argv = vec![tools::path(tool)?.display().to_string()];
-        argv.extend(component.arguments(
+        argv.extend(pvecm_server::arguments(
+            component,
             &config()?,
             self.pki().directory(),
             &self.lab.join("etcd"),

@@ -1,43 +1,35 @@
-//! Builds kubeconfigs for the server.
+//! The layout of the server's kubeconfigs. `Pki` supplies their credentials.
+
+use std::path::Path;
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
-use jiff::Timestamp;
 use serde_json::{Value, json};
 
-use crate::{PVE_NAMESPACE, Pki, PkiError};
+use crate::PVE_NAMESPACE;
 
 /// The name of the cluster, the user and the context.
 pub const NAME: &str = "pvecm-server";
 
-/// Returns the administrator's kubeconfig for this machine. It names the certificates by path, so
-/// it stays valid when they are renewed.
-#[must_use]
-pub fn local_admin(pki: &Pki, url: &str) -> Value {
-    let cluster = json!({"server": url, "certificate-authority": pki.path("ca.crt")});
-    let user =
-        json!({"client-certificate": pki.path("admin.crt"), "client-key": pki.path("admin.key")});
-    assemble(&cluster, &user)
+pub(crate) fn with_paths(url: &str, authority: &Path, certificate: &Path, key: &Path) -> Value {
+    let cluster = json!({"server": url, "certificate-authority": authority});
+    assemble(&cluster, &json!({"client-certificate": certificate, "client-key": key}))
 }
 
-/// Returns a self-contained kubeconfig with a new key and full permissions, valid for a year.
-pub fn portable_admin(pki: &Pki, url: &str, user: &str, now: Timestamp) -> Result<Value, PkiError> {
-    let (certificate, key) = pki.sign_administrator(user, now)?;
+pub(crate) fn with_certificate(url: &str, authority: &str, certificate: &str, key: &str) -> Value {
     let user = json!({
         "client-certificate-data": BASE64_STANDARD.encode(certificate),
         "client-key-data": BASE64_STANDARD.encode(key),
     });
-    Ok(assemble(&portable_cluster(pki, url)?, &user))
+    assemble(&embedded_cluster(url, authority), &user)
 }
 
-/// Returns a self-contained kubeconfig that authenticates with a token.
-pub fn with_token(pki: &Pki, url: &str, token: &str) -> Result<Value, PkiError> {
-    Ok(assemble(&portable_cluster(pki, url)?, &json!({"token": token})))
+pub(crate) fn with_token(url: &str, authority: &str, token: &str) -> Value {
+    assemble(&embedded_cluster(url, authority), &json!({"token": token}))
 }
 
-fn portable_cluster(pki: &Pki, url: &str) -> Result<Value, PkiError> {
-    let authority = BASE64_STANDARD.encode(pki.read("ca.crt")?);
-    Ok(json!({"server": url, "certificate-authority-data": authority}))
+fn embedded_cluster(url: &str, authority: &str) -> Value {
+    json!({"server": url, "certificate-authority-data": BASE64_STANDARD.encode(authority)})
 }
 
 fn assemble(cluster: &Value, user: &Value) -> Value {

@@ -3,6 +3,7 @@
 //! The `pvecm-server` binary runs it under systemd. The lab runs it under its own supervisor, so
 //! every scenario uses the same certificates and flags.
 
+mod command_line;
 mod component;
 mod config;
 pub mod etcd;
@@ -10,6 +11,7 @@ pub mod files;
 pub mod kubeconfig;
 mod pki;
 
+pub use command_line::arguments;
 pub use component::Component;
 pub use config::{Address, Config, ConfigError};
 pub use pki::{Identity, Pki, PkiError};

@@ -22,17 +22,28 @@ fn refuses_unauthenticated_requests_and_idles_within_600_mib() -> Result<()> {
     let api = format!("{}:6443", server.address(Network::Mgmt));
     ensure!(node.run(&["cat", BOOTSTRAP])?.contains(&format!("https://{api}")), "not {api}");
 
+    api_server_needs_credentials(&server, &node, &api)?;
+    etcd_needs_its_own_certificate(&server)?;
+    only_root_gets_credentials(&site)?;
+    idles_unprivileged_within_the_limit(&server)
+}
+
+fn api_server_needs_credentials(server: &Host<'_>, node: &Host<'_>, api: &str) -> Result<()> {
     for path in ["/readyz", "/version", "/apis/pvecm.io/v1alpha1/pvehosts"] {
-        let answer = get(&node, &api, path, None)?;
+        let answer = get(node, api, path, None)?;
         ensure!(answer.contains(" 401 Unauthorized"), "{path}: {answer}");
     }
-    ensure!(get(&server, &api, "/api", Some("admin"))?.contains(" 200 OK"), "root is refused");
-    ensure!(get(&server, &api, "/api", Some("etcd-client"))?.contains(" 401 "), "etcd's CA counts");
+    ensure!(get(server, api, "/api", Some("admin"))?.contains(" 200 OK"), "root is refused");
+    ensure!(get(server, api, "/api", Some("etcd-client"))?.contains(" 401 "), "etcd's CA counts");
+    Ok(())
+}
+
+fn etcd_needs_its_own_certificate(server: &Host<'_>) -> Result<()> {
     for etcd in ["127.0.0.1:12379", "127.0.0.1:12380"] {
         for (certificate, is_served) in
             [(Some("etcd-client"), true), (Some("admin"), false), (None, false)]
         {
-            let answer = get(&server, etcd, "/version", certificate)?;
+            let answer = get(server, etcd, "/version", certificate)?;
             ensure!(answer.contains("HTTP/") == is_served, "{etcd}, {certificate:?}: {answer}");
         }
     }
@@ -41,17 +52,25 @@ fn refuses_unauthenticated_requests_and_idles_within_600_mib() -> Result<()> {
     let is_ours = |line: &&str| ["etcd", "kube", "pvecm"].iter().any(|name| line.contains(name));
     ensure!(listening.lines().filter(is_ours).count() == 4, "{listening}");
     ensure!(!listening.lines().filter(is_ours).any(|line| is_open(&line)), "{listening}");
+    Ok(())
+}
+
+fn only_root_gets_credentials(site: &Site) -> Result<()> {
+    let server = site.server()?;
     let unprivileged = "setpriv --reuid=nobody --regid=nogroup --clear-groups";
     refuses(&server, &format!("{unprivileged} cat {PKI}/admin.key"), "Permission denied")?;
     refuses(&server, &format!("{unprivileged} pvecm-server kubeconfig"), "as root")?;
     site.types("pvecm-server kubeconfig --user alice > alice.kubeconfig")?;
     let user = server.sh("kubectl --kubeconfig alice.kubeconfig auth whoami")?;
     ensure!(user.contains("alice"), "{user}");
+    Ok(())
+}
 
+fn idles_unprivileged_within_the_limit(server: &Host<'_>) -> Result<()> {
     std::thread::sleep(IDLE_PERIOD);
     let mut total = 0;
     for service in SERVICES {
-        let (user, mebibytes) = user_and_memory(&server, service)?;
+        let (user, mebibytes) = user_and_memory(server, service)?;
         println!("{service}: user {user}, {mebibytes} MiB resident");
         ensure!(user != "0", "{service} runs as root");
         total += mebibytes;

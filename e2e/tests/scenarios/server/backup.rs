@@ -1,6 +1,6 @@
 //! Backups, and their restoration onto a new machine.
 
-use anyhow::{Result, ensure};
+use anyhow::{Context, Result, ensure};
 use pvecm_e2e::{Host, Level, server};
 use pvecm_lab_tools::debian;
 
@@ -61,7 +61,10 @@ fn is_safe_to_interrupt(server: &Host<'_>) -> Result<()> {
          kill -KILL $!"
     ))?;
     server.crash()?;
-    server.boot()?;
+    server.boot().with_context(|| {
+        let jobs = server.sh("systemctl list-jobs; journalctl --boot --lines=40");
+        format!("after the interrupted restore:\n{}", jobs.unwrap_or_default())
+    })?;
     refuses(server, "pvecm-server status", "a restore has not finished")?;
     refuses(server, "pvecm-server backup", "a restore has not finished")?;
     refuses(server, "kubectl get --raw /readyz", "refused")

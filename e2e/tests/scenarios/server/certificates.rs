@@ -44,7 +44,9 @@ fn shorten(server: &Host<'_>, days: i8) -> Result<()> {
         "cd {PKI}
          for pair in apiserver:ca admin:ca etcd:etcd-ca etcd-client:etcd-ca; do
              name=${{pair%:*}} ca=${{pair#*:}}
-             openssl x509 -in $name.crt -CA $ca.crt -CAkey $ca.key -days {days} -out new
+             openssl x509 -x509toreq -copy_extensions copy -in $name.crt -key $name.key |
+                 openssl x509 -req -copy_extensions copy -CA $ca.crt -CAkey $ca.key \
+                     -days {days} -out new
              mv new $name.crt
          done
          for ca in ca etcd-ca; do

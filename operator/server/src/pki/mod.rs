@@ -14,6 +14,7 @@ use std::path::{Path, PathBuf};
 use jiff::Timestamp;
 use rcgen::{Issuer, KeyPair, PublicKeyData as _};
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 use x509_cert::Certificate;
 use x509_cert::der::{DecodePem as _, Encode as _};
 use x509_cert::time::Time;
@@ -132,7 +133,7 @@ impl Pki {
         }
         // The garbage collector deletes objects of every kind, so a narrower role gains nothing.
         let user = "system:kube-controller-manager";
-        let manager = kubeconfig::portable_admin(self, &config.local_url(), user, now)?;
+        let manager = self.portable_kubeconfig(&config.local_url(), user, now)?;
         self.write(MANAGER_KUBECONFIG, &manager.to_string())
     }
 
@@ -171,15 +172,31 @@ impl Pki {
         self.write(TOKEN_KEY, &identity.service_account_key)
     }
 
-    /// Returns a certificate with full permissions and its new key, neither of which is stored.
-    pub(crate) fn sign_administrator(
+    /// Returns the administrator's kubeconfig for this machine. It names the certificates by path,
+    /// so it stays valid when they are renewed.
+    #[must_use]
+    pub fn local_kubeconfig(&self, url: &str) -> Value {
+        let [authority, certificate, key] =
+            ["ca.crt", "admin.crt", "admin.key"].map(|name| self.path(name));
+        kubeconfig::with_paths(url, &authority, &certificate, &key)
+    }
+
+    /// Returns a self-contained kubeconfig with a new key and full permissions, valid for a year.
+    pub fn portable_kubeconfig(
         &self,
+        url: &str,
         user: &str,
         now: Timestamp,
-    ) -> Result<(String, String), PkiError> {
+    ) -> Result<Value, PkiError> {
         let (key, issuer) = (KeyPair::generate()?, self.issuer(Authority::Kubernetes, now)?);
-        let certificate = profile::administrator(user, now).signed_by(&key, &issuer)?;
-        Ok((certificate.pem(), key.serialize_pem()))
+        let certificate = profile::administrator(user, now).signed_by(&key, &issuer)?.pem();
+        let authority = self.read("ca.crt")?;
+        Ok(kubeconfig::with_certificate(url, &authority, &certificate, &key.serialize_pem()))
+    }
+
+    /// Returns a self-contained kubeconfig that authenticates with a token.
+    pub fn token_kubeconfig(&self, url: &str, token: &str) -> Result<Value, PkiError> {
+        Ok(kubeconfig::with_token(url, &self.read("ca.crt")?, token))
     }
 
     pub(crate) fn read(&self, name: &str) -> Result<String, PkiError> {

@@ -11,7 +11,7 @@ use anyhow::{Result, ensure};
 use clap::builder::NonEmptyStringValueParser;
 use clap::{Parser, Subcommand};
 use jiff::Timestamp;
-use pvecm_server::{Component, kubeconfig};
+use pvecm_server::Component;
 
 use crate::{backup, init, installation, manifests, restore, services, status};
 
@@ -99,7 +99,7 @@ impl Cli {
 
 fn print_kubeconfig(user: &str) -> Result<()> {
     let url = installation::config()?.url();
-    let config = kubeconfig::portable_admin(&installation::pki(), &url, user, Timestamp::now())?;
+    let config = installation::pki().portable_kubeconfig(&url, user, Timestamp::now())?;
     Ok(io::stdout().write_all(serde_yaml::to_string(&config)?.as_bytes())?)
 }
 

@@ -40,7 +40,7 @@ pub fn run(starting: bool) -> Result<()> {
         config.extra_addresses.extend(addresses.iter().map(|address| Address::Ip(address.ip)));
         pki.issue(&config, Timestamp::now())?;
     }
-    let admin = serde_yaml::to_string(&kubeconfig::local_admin(&pki, &config.url()))?;
+    let admin = serde_yaml::to_string(&pki.local_kubeconfig(&config.url()))?;
     installation::write(ADMIN_KUBECONFIG, admin.as_bytes(), PRIVATE)?;
     // The server must start even if root's home directory is read-only.
     if let Err(error) = configure_root(&admin, &config.url()) {
@@ -99,7 +99,7 @@ mod tests {
 
     #[test]
     fn only_the_entry_of_this_server_is_recognised() {
-        let written = |pki| kubeconfig::local_admin(&pki, "https://a:1").to_string();
+        let written = |pki: Pki| pki.local_kubeconfig("https://a:1").to_string();
         assert_eq!(own_url(&written(installation::pki())).as_deref(), Some("https://a:1"));
         for other in [&written(Pki::at("/elsewhere")), "", "clusters: null", "{"] {
             assert_eq!(own_url(other), None, "{other}");

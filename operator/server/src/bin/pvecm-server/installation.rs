@@ -15,7 +15,7 @@ pub const ADMIN_KUBECONFIG: &str = "/etc/pvecm-server/admin.kubeconfig";
 pub const STATE: &str = "/var/lib/pvecm-server";
 pub const PKI: &str = "/var/lib/pvecm-server/pki";
 pub const ETCD_DATA: &str = "/var/lib/pvecm-server/etcd";
-/// Exists while etcd holds only a part of a backup.
+/// Exists while etcd holds only a part of a backup. No other service starts then.
 pub const RESTORING: &str = "/var/lib/pvecm-server/restoring";
 
 pub const BACKUPS: &str = "/var/backups/pvecm-server";
@@ -34,8 +34,7 @@ pub fn config() -> Result<Config> {
     Config::parse(&config_text()?).with_context(|| format!("{CONFIG} is invalid"))
 }
 
-/// Fails after an interrupted restore. The operator and the garbage collector would take the
-/// missing objects for deleted ones.
+/// Fails during a restore, and after an interrupted one.
 pub fn ensure_data_is_complete() -> Result<()> {
     ensure!(
         !Path::new(RESTORING).exists(),

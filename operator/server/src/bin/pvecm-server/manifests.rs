@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result};
 use pvecm_server::files::PRIVATE;
-use pvecm_server::{OPERATOR_NAMESPACE, PVE_NAMESPACE, kubeconfig};
+use pvecm_server::{OPERATOR_NAMESPACE, PVE_NAMESPACE};
 use serde_json::json;
 
 use crate::installation::{self, ADMIN_KUBECONFIG};
@@ -20,7 +20,6 @@ const READY_WITHIN: Duration = Duration::from_secs(60);
 pub fn apply() -> Result<()> {
     // Without this file the operator cannot start, so it never runs with outdated CRDs.
     installation::remove(OPERATOR_KUBECONFIG)?;
-    installation::ensure_data_is_complete()?;
     let url = installation::config()?.local_url();
     let kubectl = |arguments: &[&str], input: &str| {
         let mut kubectl = installation::kubectl(ADMIN_KUBECONFIG);
@@ -46,7 +45,7 @@ pub fn apply() -> Result<()> {
 
     let request = ["create", "token", ACCOUNT, "--namespace", OPERATOR_NAMESPACE, TOKEN_LIFETIME];
     let token = kubectl(&request, "").context("cannot get a token for the operator")?;
-    let config = kubeconfig::with_token(&installation::pki(), &url, token.trim())?;
+    let config = installation::pki().token_kubeconfig(&url, token.trim())?;
     installation::write(OPERATOR_KUBECONFIG, config.to_string().as_bytes(), PRIVATE)
 }
 

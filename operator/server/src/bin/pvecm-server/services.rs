@@ -38,13 +38,11 @@ pub fn state(unit: &str) -> Result<String> {
 
 /// Replaces this process with a component. Its unit provides only the keys that it needs.
 pub fn exec(component: Component) -> Result<Infallible> {
-    if component != Component::Etcd {
-        installation::ensure_data_is_complete()?;
-    }
     let credentials = env::var_os("CREDENTIALS_DIRECTORY")
         .with_context(|| format!("only {} can run this command", unit(component)))?;
     let config = installation::config()?;
-    let arguments = component.arguments(&config, Path::new(&credentials), Path::new(ETCD_DATA));
+    let arguments =
+        pvecm_server::arguments(component, &config, Path::new(&credentials), Path::new(ETCD_DATA));
     let binary = Path::new(BINARIES).join(component.binary());
     let error = Command::new(&binary).args(arguments).exec();
     Err(error).with_context(|| format!("cannot start {}", binary.display()))
@@ -68,7 +66,12 @@ mod tests {
             text.lines().filter_map(|line| Some(line.split_once(&prefix)?.1.to_owned())).collect()
         };
         for component in Component::ALL {
-            let flags = component.arguments(&config, Path::new(&prefix), Path::new(ETCD_DATA));
+            let flags = pvecm_server::arguments(
+                component,
+                &config,
+                Path::new(&prefix),
+                Path::new(ETCD_DATA),
+            );
             let loaded = files(&fs::read_to_string(debian.join(unit(component))).unwrap());
             assert_eq!(loaded, files(&flags.join("\n")), "{component:?}");
             assert_eq!(loaded.is_empty(), component == Component::Operator);
