@@ -13,15 +13,18 @@ impl Outcome {
     /// Describes which nodes keep quorum, which lose it, and which HA resets. `ha` may be empty.
     #[must_use]
     pub fn verdict(&self, ha: &Ha) -> String {
-        let survivors: Vec<String> =
-            self.quorate().map(|part| list(&part.quorate_names())).collect();
+        let survivors: Vec<Vec<&str>> = self.quorate().map(Part::quorate_names).collect();
         let mut clauses = match &survivors[..] {
             [] => vec!["no node keeps quorum".to_owned()],
-            [one] => vec![format!("{one} {} quorum", verb(one, "keeps", "keep"))],
+            [one] => vec![format!("{} quorum", with_verb(one, "keeps", "keep"))],
             several => vec![format!(
                 "SPLIT BRAIN: {} keep quorum while separated, and each starts the guests of the \
                  other",
-                several.iter().map(|part| format!("[{part}]")).collect::<Vec<_>>().join(" and ")
+                several
+                    .iter()
+                    .map(|part| format!("[{}]", part.join(", ")))
+                    .collect::<Vec<_>>()
+                    .join(" and ")
             )],
         };
         clauses.extend(self.losers(ha));
@@ -49,8 +52,7 @@ impl Outcome {
             into.push(name.as_str());
         }
         let blocked = |names: &[&str]| {
-            let list = list(names);
-            format!("{list} {} quorum, with /etc/pve read-only", verb(&list, "loses", "lose"))
+            format!("{} quorum, with /etc/pve read-only", with_verb(names, "loses", "lose"))
         };
         let clauses = [
             (&still, String::new()),
@@ -70,11 +72,7 @@ impl Part {
     }
 }
 
-fn list(names: &[&str]) -> String {
-    names.join(", ")
-}
-
-/// Picks the singular or plural verb for a list of names.
-fn verb(list: &str, one: &'static str, several: &'static str) -> &'static str {
-    if list.contains(", ") { several } else { one }
+/// Lists the names, followed by the singular or the plural verb.
+fn with_verb(names: &[&str], singular: &str, plural: &str) -> String {
+    format!("{} {}", names.join(", "), if names.len() > 1 { plural } else { singular })
 }
