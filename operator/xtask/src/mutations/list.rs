@@ -10,62 +10,61 @@ pub struct Bug {
     pub edits: &'static [(&'static str, &'static str, &'static str)],
 }
 
-const TALLY: &str = "operator/core/src/protocol/tally.rs";
-const MACHINE: &str = "operator/core/src/protocol/machine/mod.rs";
-const STEPS: &str = "operator/core/src/protocol/machine/forward.rs";
-const UNDO: &str = "operator/core/src/protocol/machine/rollback.rs";
-const DRAFT: &str = "operator/core/src/plan/builder.rs";
-const GROUND: &str = "operator/core/src/plan/baseline/establish.rs";
-const JOIN: &str = "operator/core/src/plan/members/join.rs";
-const LINKS: &str = "operator/core/src/plan/links/add_remove.rs";
-const GUARD: &str = "operator/core/src/guard/votes.rs";
-const LEDGER: &str = "operator/core/src/node/ledger/mod.rs";
-const WRITE: &str = "operator/agent/src/execute/actions/config.rs";
-const PROBE: &str = "operator/core/src/node/verify.rs";
-const PRECHECK: &str = "operator/core/src/node/precheck.rs";
-const RUN: &str = "operator/agent/src/execute/group.rs";
-const SELECT: &str = "operator/core/src/node/select.rs";
-const ACTION: &str = "operator/agent/src/execute/actions/join.rs";
-const EXECUTOR: &str = "operator/agent/src/execute/executor.rs";
-const REPAIR: &str = "operator/core/src/node/repair/due.rs";
-const DRIVE: &str = "operator/core/src/rollout/advance.rs";
-const STALENESS: &str = "operator/core/src/rollout/staleness.rs";
-const RETRY: &str = "operator/core/src/rollout/retry.rs";
-const PROGRESS: &str = "operator/core/src/rollout/progress.rs";
-const DECIDE: &str = "operator/core/src/rollout/decide.rs";
-const DISPATCH: &str = "operator/controller/src/cluster_controller/apply.rs";
-const PASSED: &str = "operator/core/src/rollout/handoff.rs";
-const HOSTS: &str = "operator/controller/src/host_controller.rs";
-const STORES: &str = "operator/controller/src/cache/store.rs";
-const LEADER: &str = "operator/controller/src/leader.rs";
-
-const GATE: &str = "operator/core/src/node/boot_check/mod.rs";
-const KEYS: &str = "operator/core/src/plan/settings/authkey.rs";
-const AWAY: &str = "operator/core/src/plan/baseline/away_nodes.rs";
-const APPROVAL: &str = "operator/core/src/approval.rs";
-const GUARD_INPUT: &str = "operator/core/src/guard/input.rs";
-const GUARD_HOSTS: &str = "operator/core/src/guard/hosts.rs";
-const GUARD_REMOVAL: &str = "operator/core/src/guard/removal.rs";
-const STAGE_AWAY: &str = "operator/core/src/node/excluded_nodes.rs";
-const NODE_REMOVAL: &str = "operator/core/src/node/removal.rs";
-const STAGE_LEAVE: &str = "operator/agent/src/execute/actions/leave.rs";
-const GUARD_SEPARATION: &str = "operator/core/src/guard/separation.rs";
-const REMOVE: &str = "operator/core/src/plan/members/remove.rs";
-const DISSOLUTION: &str = "operator/core/src/rollout/claims.rs";
-const SEPARATE: &str = "operator/agent/src/execute/actions/separate.rs";
-const PAST: &str = "operator/agent/src/api/change_history.rs";
-const LEAVING: &str = "operator/core/src/removed_nodes.rs";
-const PLAN: &str = "operator/core/src/plan/mod.rs";
+const AGENT_CHANGE_HISTORY: &str = "operator/agent/src/api/change_history.rs";
+const AGENT_CONFIG: &str = "operator/agent/src/execute/actions/config.rs";
+const AGENT_EXECUTOR: &str = "operator/agent/src/execute/executor.rs";
+const AGENT_GROUP: &str = "operator/agent/src/execute/group.rs";
+const AGENT_JOIN: &str = "operator/agent/src/execute/actions/join.rs";
+const AGENT_LEAVE: &str = "operator/agent/src/execute/actions/leave.rs";
+const AGENT_SEPARATE: &str = "operator/agent/src/execute/actions/separate.rs";
+const CONTROLLER_APPLY: &str = "operator/controller/src/cluster_controller/apply.rs";
+const CONTROLLER_HOST_CONTROLLER: &str = "operator/controller/src/host_controller.rs";
+const CONTROLLER_LEADER: &str = "operator/controller/src/leader.rs";
+const CONTROLLER_STORE: &str = "operator/controller/src/cache/store.rs";
+const CRDS_HOST: &str = "crds/src/convert/host.rs";
 const GUARD_HA: &str = "operator/core/src/guard/ha.rs";
+const GUARD_HOSTS: &str = "operator/core/src/guard/hosts.rs";
+const GUARD_INPUT: &str = "operator/core/src/guard/input.rs";
+const GUARD_REMOVAL: &str = "operator/core/src/guard/removal.rs";
+const GUARD_SEPARATION: &str = "operator/core/src/guard/separation.rs";
+const GUARD_VOTES: &str = "operator/core/src/guard/votes.rs";
 const HA_STATUS: &str = "operator/core/src/ha/status.rs";
-const STATED: &str = "crds/src/convert/host.rs";
+const NODE_BOOT_CHECK: &str = "operator/core/src/node/boot_check/mod.rs";
+const NODE_DUE: &str = "operator/core/src/node/repair/due.rs";
+const NODE_EXCLUDED_NODES: &str = "operator/core/src/node/excluded_nodes.rs";
+const NODE_LEDGER: &str = "operator/core/src/node/ledger/mod.rs";
+const NODE_PRECHECK: &str = "operator/core/src/node/precheck.rs";
+const NODE_REMOVAL: &str = "operator/core/src/node/removal.rs";
+const NODE_SELECT: &str = "operator/core/src/node/select.rs";
+const NODE_VERIFY: &str = "operator/core/src/node/verify.rs";
+const PLAN: &str = "operator/core/src/plan/mod.rs";
+const PLAN_ADD_REMOVE: &str = "operator/core/src/plan/links/add_remove.rs";
+const PLAN_AUTHKEY: &str = "operator/core/src/plan/settings/authkey.rs";
+const PLAN_AWAY_NODES: &str = "operator/core/src/plan/baseline/away_nodes.rs";
+const PLAN_BUILDER: &str = "operator/core/src/plan/builder.rs";
+const PLAN_ESTABLISH: &str = "operator/core/src/plan/baseline/establish.rs";
+const PLAN_JOIN: &str = "operator/core/src/plan/members/join.rs";
+const PLAN_REMOVE: &str = "operator/core/src/plan/members/remove.rs";
+const PROTOCOL_FORWARD: &str = "operator/core/src/protocol/machine/forward.rs";
+const PROTOCOL_MACHINE: &str = "operator/core/src/protocol/machine/mod.rs";
+const PROTOCOL_ROLLBACK: &str = "operator/core/src/protocol/machine/rollback.rs";
+const PROTOCOL_TALLY: &str = "operator/core/src/protocol/tally.rs";
+const REMOVED_NODES: &str = "operator/core/src/removed_nodes.rs";
+const ROLLOUT_ADVANCE: &str = "operator/core/src/rollout/advance.rs";
+const ROLLOUT_APPROVAL: &str = "operator/core/src/rollout/approval.rs";
+const ROLLOUT_CLAIMS: &str = "operator/core/src/rollout/claims.rs";
+const ROLLOUT_DECIDE: &str = "operator/core/src/rollout/decide.rs";
+const ROLLOUT_HANDOFF: &str = "operator/core/src/rollout/handoff.rs";
+const ROLLOUT_PROGRESS: &str = "operator/core/src/rollout/progress.rs";
+const ROLLOUT_RETRY: &str = "operator/core/src/rollout/retry.rs";
+const ROLLOUT_STALENESS: &str = "operator/core/src/rollout/staleness.rs";
 
 /// All mutations, numbered from 1 in this order.
 pub const BUGS: &[Bug] = &[
     Bug {
         name: "one vote is enough to start",
         edits: &[(
-            TALLY,
+            PROTOCOL_TALLY,
             "2 * self.votes(has_gone) > self.group.len()",
             "self.votes(has_gone) > 0",
         )],
@@ -73,7 +72,7 @@ pub const BUGS: &[Bug] = &[
     Bug {
         name: "one vote is enough to commit",
         edits: &[(
-            TALLY,
+            PROTOCOL_TALLY,
             "2 * self.votes(|phase| matches!(phase, Phase::Sealed)) > self.group.len()",
             "self.votes(|phase| matches!(phase, Phase::Sealed)) > 0",
         )],
@@ -81,7 +80,7 @@ pub const BUGS: &[Bug] = &[
     Bug {
         name: "hosts vote to commit when only one host has verified",
         edits: &[(
-            TALLY,
+            PROTOCOL_TALLY,
             "self.group.iter().chain(&self.joining).copied().find(|id| !held(id))",
             "self.group.first().copied().filter(|_| !self.group.iter().any(held))",
         )],
@@ -89,7 +88,7 @@ pub const BUGS: &[Bug] = &[
     Bug {
         name: "a stage starts before all hosts are prepared",
         edits: &[(
-            TALLY,
+            PROTOCOL_TALLY,
             "self.group.iter().chain(&self.restarting).copied().find(|id| !prepared(id))",
             "{ let _ = prepared; None::<NodeId> }",
         )],
@@ -97,7 +96,7 @@ pub const BUGS: &[Bug] = &[
     Bug {
         name: "a stage is verified although its probes fail",
         edits: &[(
-            MACHINE,
+            PROTOCOL_MACHINE,
             "passed && self.view.quorate && written",
             "self.view.quorate && written",
         )],
@@ -105,7 +104,7 @@ pub const BUGS: &[Bug] = &[
     Bug {
         name: "no host ever votes to roll back",
         edits: &[(
-            STEPS,
+            PROTOCOL_FORWARD,
             "(lost || late).then(|| self.loss_or_deadline())",
             "{ let _ = (lost, late); None }",
         )],
@@ -113,45 +112,49 @@ pub const BUGS: &[Bug] = &[
     Bug {
         name: "every host is the writer",
         edits: &[(
-            STEPS,
+            PROTOCOL_FORWARD,
             "self.writer == Some(self.setup.me) && self.view.quorate && self.view.writable",
             "self.view.quorate && self.view.writable",
         )],
     },
     Bug {
         name: "an isolated host never restores its own disk",
-        edits: &[(UNDO, "self.alone_too_long() && restores", "false")],
+        edits: &[(PROTOCOL_ROLLBACK, "self.alone_too_long() && restores", "false")],
     },
     Bug {
         name: "an isolated joiner ignores the relayed outcome",
-        edits: &[(UNDO, "self.given_up.clone()).filter(|_| «is_cut_off»)", "false")],
+        edits: &[(PROTOCOL_ROLLBACK, "self.given_up.clone()).filter(|_| «is_cut_off»)", "false")],
     },
     Bug {
         name: "a host that restored its disk never returns to the cluster's configuration",
         edits: &[
-            (MACHINE, "self.restored && self.setup.in_force != WhichConfig::Back", "false"),
-            (GROUND, "!view.drift.is_empty() && can_repair_drift(baseline)", "false"),
+            (
+                PROTOCOL_MACHINE,
+                "self.restored && self.setup.in_force != WhichConfig::Back",
+                "false",
+            ),
+            (PLAN_ESTABLISH, "!view.drift.is_empty() && can_repair_drift(baseline)", "false"),
         ],
     },
     Bug {
         name: "a finished host does not answer its peers",
-        edits: &[(MACHINE, "asks && !self.unfinished()", "{ let _ = asks; false }")],
+        edits: &[(PROTOCOL_MACHINE, "asks && !self.unfinished()", "{ let _ = asks; false }")],
     },
     Bug {
         name: "a host never repeats its phase, even for a new peer",
         edits: &[
-            (MACHINE, "now_ms >= self.said_at + REPEAT_MS", "false"),
-            (MACHINE, "if «regrouped || changed» {\n            self.say()", "changed"),
+            (PROTOCOL_MACHINE, "now_ms >= self.said_at + REPEAT_MS", "false"),
+            (PROTOCOL_MACHINE, "if «regrouped || changed» {\n            self.say()", "changed"),
         ],
     },
     Bug {
         name: "an old change is treated as the newest",
-        edits: &[(LEDGER, "Ordering::Less => «Admission::Older»", "Admission::Known")],
+        edits: &[(NODE_LEDGER, "Ordering::Less => «Admission::Older»", "Admission::Known")],
     },
     Bug {
         name: "the stage is not stored in the ledger",
         edits: &[(
-            RUN,
+            AGENT_GROUP,
             "ledger_file.change(|ledger| ledger.pending = Some(pending))",
             "{ let _ = (ledger_file, pending); Ok(()) }",
         )],
@@ -159,75 +162,75 @@ pub const BUGS: &[Bug] = &[
     Bug {
         name: "a finished stage starts again",
         edits: &[
-            (SELECT, "last.stage < released", "{ let _ = (last, released); true }"),
-            (SELECT, "(Some(_), None) | (None, Some(_)) => «false»", "true"),
+            (NODE_SELECT, "last.stage < released", "{ let _ = (last, released); true }"),
+            (NODE_SELECT, "(Some(_), None) | (None, Some(_)) => «false»", "true"),
         ],
     },
     Bug {
         name: "the writer overwrites any configuration",
-        edits: &[(WRITE, "before == target || !over(before)", "before == target")],
+        edits: &[(AGENT_CONFIG, "before == target || !over(before)", "before == target")],
     },
     Bug {
         name: "the writer does not check the parent configuration",
-        edits: &[(PRECHECK, "parent_is_active(expects, observed)?", "()")],
+        edits: &[(NODE_PRECHECK, "parent_is_active(expects, observed)?", "()")],
     },
     Bug {
         name: "the probes ignore the running configuration",
         edits: &[
-            (PROBE, "every_member_runs(corosync, config.version)?", "()"),
+            (NODE_VERIFY, "every_member_runs(corosync, config.version)?", "()"),
             (
-                PROBE,
+                NODE_VERIFY,
                 "observed.disk_conf.as_deref(), config)?;\n    «runs(observed, config.version)?»",
                 "()",
             ),
-            (PROBE, "running == value.as_ref()", "true"),
+            (NODE_VERIFY, "running == value.as_ref()", "true"),
         ],
     },
     Bug {
         name: "the probes accept a disconnected link",
-        edits: &[(PROBE, "corosync.links.get(&(**node, link)) != Some(&true)", "false")],
+        edits: &[(NODE_VERIFY, "corosync.links.get(&(**node, link)) != Some(&true)", "false")],
     },
     Bug {
         name: "a missed reload is never repeated",
         edits: &[
-            (REPAIR, "state.missed_a_reload()", "false"),
-            (GROUND, "!view.drift.is_empty() && can_repair_drift(baseline)", "false"),
+            (NODE_DUE, "state.missed_a_reload()", "false"),
+            (PLAN_ESTABLISH, "!view.drift.is_empty() && can_repair_drift(baseline)", "false"),
         ],
     },
     Bug {
         name: "a restarted agent forgets the stage in progress",
         edits: &[(
-            EXECUTOR,
+            AGENT_EXECUTOR,
             "} else {\n            «self.begin_group(env, ledger_file, pending)»",
             "Ok(())",
         )],
     },
     Bug {
         name: "a restarted agent does not answer late peers",
-        edits: &[(EXECUTOR, "ledger_file.ledger().ended.clone()", "None")],
+        edits: &[(AGENT_EXECUTOR, "ledger_file.ledger().ended.clone()", "None")],
     },
     Bug {
         name: "a joiner keeps its own database",
-        edits: &[(ACTION, "host.disk.set_database_aside(task.pending.attempt)?", "()")],
+        edits: &[(AGENT_JOIN, "host.disk.set_database_aside(task.pending.attempt)?", "()")],
     },
     Bug {
         name: "the joiner's corosync.conf remains after a rollback",
         edits: &[(
-            ACTION,
+            AGENT_JOIN,
             "stop(Unit::Corosync).await?;\n    «host.disk.remove(DiskFile::Conf)?»;\n    host.disk",
             "()",
         )],
     },
     Bug {
         name: "a join adds no temporary vote",
-        edits: &[(JOIN, "quorum::staying_are_quorate(&now, &then)", "true")],
+        edits: &[(PLAN_JOIN, "quorum::staying_are_quorate(&now, &then)", "true")],
     },
     Bug {
         name: "a join adds no temporary vote, and no guard checks quorum",
         edits: &[
-            (JOIN, "let lent = «lend(&mut builder, &entry)?»", "0"),
+            (PLAN_JOIN, "let lent = «lend(&mut builder, &entry)?»", "0"),
             (
-                GUARD,
+                GUARD_VOTES,
                 "is_plain(text) && !case.is_before_recovery(text) && !is_quorate(present, expected)",
                 "false",
             ),
@@ -235,20 +238,20 @@ pub const BUGS: &[Bug] = &[
     },
     Bug {
         name: "a configuration and its rollback have the same version",
-        edits: &[(DRAFT, "(self.next, self.next.next())", "(self.next, self.next)")],
+        edits: &[(PLAN_BUILDER, "(self.next, self.next.next())", "(self.next, self.next)")],
     },
     Bug {
         name: "no link is ever removed",
-        edits: &[(LINKS, "if «!remove.is_empty()» {\n        connected", "false")],
+        edits: &[(PLAN_ADD_REMOVE, "if «!remove.is_empty()» {\n        connected", "false")],
     },
     Bug {
         name: "a change ends after its first stage",
-        edits: &[(DRIVE, "let Some(next) = «change.next_stage()» else", "None")],
+        edits: &[(ROLLOUT_ADVANCE, "let Some(next) = «change.next_stage()» else", "None")],
     },
     Bug {
         name: "a change ends while hosts are still working",
         edits: &[(
-            PROGRESS,
+            ROLLOUT_PROGRESS,
             "(ended, running, silent, gone)",
             "{ let none = ended.is_none(); (ended, running.filter(|_| none), silent, gone) }",
         )],
@@ -256,7 +259,7 @@ pub const BUGS: &[Bug] = &[
     Bug {
         name: "a failed change is retried forever",
         edits: &[(
-            RETRY,
+            ROLLOUT_RETRY,
             "«after_failures(state, proposed)».or_else",
             "after_failures(state, proposed).filter(|_| false)",
         )],
@@ -264,7 +267,7 @@ pub const BUGS: &[Bug] = &[
     Bug {
         name: "the finalizer is never removed",
         edits: &[(
-            DECIDE,
+            ROLLOUT_DECIDE,
             "ended.find(|change| change.has_finalizer)",
             "{ let _ = &mut ended; None::<&super::state::ChangeRecord> }",
         )],
@@ -272,51 +275,63 @@ pub const BUGS: &[Bug] = &[
     Bug {
         name: "a stage is released before the change has a finalizer",
         edits: &[(
-            DISPATCH,
+            CONTROLLER_APPLY,
             "object.finalizers().iter().any(|name| name == CHANGE_FINALIZER)",
             "true",
         )],
     },
     Bug {
         name: "a secret is deleted before its receiver has it",
-        edits: &[(PASSED, "!received(change, &to, hosts, Stage::receives_secret)", "false")],
+        edits: &[(
+            ROLLOUT_HANDOFF,
+            "!received(change, &to, hosts, Stage::receives_secret)",
+            "false",
+        )],
     },
     Bug {
         name: "the condition Connected is written with each heartbeat",
         edits: &[
-            (HOSTS, "old.is_some_and(|old| old.status == status)", "false"),
-            (STORES, "beats.has_flipped(&key)", "true"),
+            (CONTROLLER_HOST_CONTROLLER, "old.is_some_and(|old| old.status == status)", "false"),
+            (CONTROLLER_STORE, "beats.has_flipped(&key)", "true"),
         ],
     },
     Bug {
         name: "an operator takes the lease before it expires",
         edits: &[(
-            LEADER,
+            CONTROLLER_LEADER,
             "holder.is_empty() || now.duration_since(*at) > duration(spec)",
             "{ let _ = at; true }",
         )],
     },
     Bug {
         name: "leadership is not checked",
-        edits: &[(LEADER, "self.held.borrow().holds()", "true")],
+        edits: &[(CONTROLLER_LEADER, "self.held.borrow().holds()", "true")],
     },
     Bug {
         name: "the boot check blocks no host",
-        edits: &[(GATE, "answers.iter().all(|answer| !self.is_listed(&answer.config))", "false")],
+        edits: &[(
+            NODE_BOOT_CHECK,
+            "answers.iter().all(|answer| !self.is_listed(&answer.config))",
+            "false",
+        )],
     },
     Bug {
         name: "the boot check never installs a newer configuration",
-        edits: &[(GATE, "if «is_one» { Verdict::Refresh", "{ let _ = is_one; false }")],
+        edits: &[(NODE_BOOT_CHECK, "if «is_one» { Verdict::Refresh", "{ let _ = is_one; false }")],
     },
     Bug {
         name: "the boot check installs a rollback configuration that was never used",
-        edits: &[(PAST, "was_in_force(changes, uid)", "pvecm_crds::convert::left(changes, uid)")],
+        edits: &[(
+            AGENT_CHANGE_HISTORY,
+            "was_in_force(changes, uid)",
+            "pvecm_crds::convert::left(changes, uid)",
+        )],
     },
     Bug {
         name: "running nodes are removed as dead",
         edits: &[
-            (GROUND, "refuse_living(&baseline, observed.witness.as_ref())?", "()"),
-            (GROUND, "view.members != *listed", "!listed.is_subset(&view.members)"),
+            (PLAN_ESTABLISH, "refuse_living(&baseline, observed.witness.as_ref())?", "()"),
+            (PLAN_ESTABLISH, "view.members != *listed", "!listed.is_subset(&view.members)"),
             (GUARD_HOSTS, "view.members != case.members", "!case.members.is_subset(&view.members)"),
             (
                 GUARD_REMOVAL,
@@ -325,7 +340,7 @@ pub const BUGS: &[Bug] = &[
             ),
             (NODE_REMOVAL, "corosync.sees(removed.node_id)", "false"),
             (
-                STALENESS,
+                ROLLOUT_STALENESS,
                 "rest.find_map(|stage| removes_live_node(stage, hosts))",
                 "{ let _ = &mut rest; None::<SupersededBy> }",
             ),
@@ -333,12 +348,12 @@ pub const BUGS: &[Bug] = &[
     },
     Bug {
         name: "an absence declaration never expires",
-        edits: &[(STATED, "until.as_ref().is_none_or(|end| now < end.0)", "true")],
+        edits: &[(CRDS_HOST, "until.as_ref().is_none_or(|end| now < end.0)", "true")],
     },
     Bug {
         name: "the authkey is not rotated after a dead node is removed",
         edits: &[(
-            KEYS,
+            PLAN_AUTHKEY,
             "(is_kept || is_lost).then(|| now.saturating_add(1))",
             "(is_kept && is_lost && false).then(|| now.saturating_add(1))",
         )],
@@ -346,30 +361,38 @@ pub const BUGS: &[Bug] = &[
     Bug {
         name: "a running member is excluded as away",
         edits: &[
-            (GROUND, "view.members != *listed", "!listed.is_subset(&view.members)"),
+            (PLAN_ESTABLISH, "view.members != *listed", "!listed.is_subset(&view.members)"),
             (
-                AWAY,
+                PLAN_AWAY_NODES,
                 "away.find_map(connected)",
                 "{ let _ = (&mut away, connected); None::<(&Member<'_>, String)> }",
             ),
             (GUARD_HOSTS, "view.members != case.members", "!case.members.is_subset(&view.members)"),
             (GUARD_INPUT, "!is_heard(case, parent, listed)", "true"),
-            (STAGE_AWAY, "if «corosync.members.contains(&id)» {", "false"),
-            (STAGE_AWAY, "links.find(|(_, connected)| **connected)", "links.find(|_| false)"),
+            (NODE_EXCLUDED_NODES, "if «corosync.members.contains(&id)» {", "false"),
+            (
+                NODE_EXCLUDED_NODES,
+                "links.find(|(_, connected)| **connected)",
+                "links.find(|_| false)",
+            ),
         ],
     },
     Bug {
         name: "a recovery needs no approval",
-        edits: &[(APPROVAL, "Risk::Recovery | Risk::Dissolution => «Some(Need::Always)»", "None")],
+        edits: &[(
+            ROLLOUT_APPROVAL,
+            "Risk::Recovery | Risk::Dissolution => «Some(Need::Always)»",
+            "None",
+        )],
     },
     Bug {
         name: "the expected votes stay lowered after an abandoned recovery",
-        edits: &[(REPAIR, "self.restore_expected_votes(lookup)", "Verdict::Wait")],
+        edits: &[(NODE_DUE, "self.restore_expected_votes(lookup)", "Verdict::Wait")],
     },
     Bug {
         name: "a host that becomes standalone loses its database",
         edits: &[(
-            SEPARATE,
+            AGENT_SEPARATE,
             "host.disk.copy_database_aside(attempt)",
             "host.disk.set_database_aside(attempt)",
         )],
@@ -377,7 +400,7 @@ pub const BUGS: &[Bug] = &[
     Bug {
         name: "a host that becomes standalone keeps the other nodes' guests",
         edits: &[(
-            SEPARATE,
+            AGENT_SEPARATE,
             "host.node_files.archive_other_nodes(&peers, &task.pending.claim.root_keys)",
             "{ let _ = (&peers, task); Ok::<(), std::io::Error>(()) }",
         )],
@@ -386,7 +409,7 @@ pub const BUGS: &[Bug] = &[
         name: "shared storages need no consent for a separation",
         edits: &[
             (
-                REMOVE,
+                PLAN_REMOVE,
                 "inventory.shared_storages.difference(accepted).cloned().collect()",
                 "Vec::<String>::new()",
             ),
@@ -401,7 +424,7 @@ pub const BUGS: &[Bug] = &[
     Bug {
         name: "the PveCluster is deleted before its hosts are separated",
         edits: &[(
-            DISSOLUTION,
+            ROLLOUT_CLAIMS,
             "!has_hosts && !is_registered",
             "{ let _ = (has_hosts, is_registered); true }",
         )],
@@ -410,11 +433,11 @@ pub const BUGS: &[Bug] = &[
         name: "an unmounted /etc/pve counts as having no guests",
         edits: &[
             (
-                LEAVING,
+                REMOVED_NODES,
                 "InventoryState::NotMounted => «!was_removed_by_operator(view, observed)»,",
                 "false",
             ),
-            (STAGE_LEAVE, "if «!task.pending.claim.removed_as_dead» {", "false"),
+            (AGENT_LEAVE, "if «!task.pending.claim.removed_as_dead» {", "false"),
         ],
     },
     Bug {
