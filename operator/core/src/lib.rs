@@ -7,7 +7,7 @@
 //!
 //! Where to read next:
 //! - current and desired state: [`desired`], [`observed`], [`freshness`], [`conf`] (corosync.conf),
-//!   [`datacenter`] (datacenter.cfg), [`qdevice`] (the QDevice), [`ha`], [`quorum`];
+//!   [`datacenter`] (datacenter.cfg), [`qdevice`] (the QDevice), [`ha`], [`watchdog`], [`quorum`];
 //! - a change: [`plan`](mod@plan) creates it, [`change`] defines its types, [`guard`](mod@guard)
 //!   checks it, [`rollout`] decides when each stage starts, and the hosts agree on each stage with
 //!   [`protocol`];
@@ -50,7 +50,7 @@ pub mod rollout;
 pub mod root_keys;
 pub mod separation;
 mod text;
-mod watchdog;
+pub mod watchdog;
 pub mod whatif;
 
 #[allow(deprecated, reason = "keeps the paths of the first release")]

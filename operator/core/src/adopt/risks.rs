@@ -5,7 +5,8 @@ use std::net::IpAddr;
 use super::finding::{Findings, Kind};
 use super::hosts::Member;
 use crate::conf::Config;
-use crate::ha::{MAX_STALL_MILLIS, stall_millis};
+use crate::ha::MAX_STALL_MILLIS;
+use crate::watchdog::stall_millis;
 
 pub(super) fn check(config: &Config, members: &[Member<'_>], found: &mut Findings) {
     transport(config, found);

@@ -6,9 +6,10 @@ use std::collections::BTreeSet;
 use super::input::{GuardInput, Step};
 use super::refusal::Refusal;
 use crate::change::{Action, Course, Risk, Stage};
-use crate::ha::{MAX_CONFIRM_TIMEOUT_SECS, MAX_STALL_MILLIS, stall_millis};
+use crate::ha::MAX_STALL_MILLIS;
 use crate::ids::{HostName, NodeId};
 use crate::observed::HostView;
+use crate::watchdog::{MAX_CONFIRM_TIMEOUT_SECS, stall_millis};
 
 /// Prevents the reset of all HA hosts and their guests by a stage that may stall the cluster while
 /// watchdogs are open (pve.md 7).

@@ -3,8 +3,9 @@
 use ipnet::IpNet;
 
 use crate::conf::{Cipher, Hash, Transport};
-use crate::ha::{DisarmObstacle, MAX_CONFIRM_TIMEOUT_SECS, MAX_STALL_MILLIS, STOP_BY_HAND};
+use crate::ha::{DisarmObstacle, MAX_STALL_MILLIS, STOP_BY_HAND};
 use crate::ids::{ConfigVersion, HostName, LinkNumber, NodeId, NodeName};
+use crate::watchdog::MAX_CONFIRM_TIMEOUT_SECS;
 
 /// Why a safety check (guard) refused a plan. The variant's name is the condition's reason.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

@@ -10,7 +10,6 @@
 mod state;
 mod status;
 
-pub use crate::watchdog::{MAX_CONFIRM_TIMEOUT_SECS, endangers_return, stall_millis};
 pub use state::{Arming, DisarmObstacle, HaFiles, HaState};
 use status::Status;
 

@@ -11,9 +11,9 @@ use serde::{Deserialize, Serialize};
 use super::state::OpenChange;
 use crate::change::{Action, Risk, Stage, StageKind};
 use crate::desired::{Approval, MaxRisk, Rollout};
-use crate::ha::endangers_return;
 use crate::ids::HostName;
 use crate::observed::ObservedCluster;
+use crate::watchdog::endangers_return;
 
 /// How long a host is without quorum while its corosync restarts. Measured: 3.7 s with 3 hosts, up
 /// to 5.7 s with 5 (corosync.md 6.1, rolling restart).
