@@ -21,7 +21,7 @@ const CONTROLLER_APPLY: &str = "operator/controller/src/cluster_controller/apply
 const CONTROLLER_HOST_CONTROLLER: &str = "operator/controller/src/host_controller.rs";
 const CONTROLLER_LEADER: &str = "operator/controller/src/leader.rs";
 const CONTROLLER_STORE: &str = "operator/controller/src/cache/store.rs";
-const CRDS_HOST: &str = "crds/src/convert/host.rs";
+const CRDS_ABSENCE: &str = "crds/src/convert/absence.rs";
 const GUARD_HA: &str = "operator/core/src/guard/ha.rs";
 const GUARD_HOSTS: &str = "operator/core/src/guard/hosts.rs";
 const GUARD_INPUT: &str = "operator/core/src/guard/input.rs";
@@ -348,7 +348,7 @@ pub const BUGS: &[Bug] = &[
     },
     Bug {
         name: "an absence declaration never expires",
-        edits: &[(CRDS_HOST, "until.as_ref().is_none_or(|end| now < end.0)", "true")],
+        edits: &[(CRDS_ABSENCE, "until.as_ref().is_none_or(|end| now < end.0)", "true")],
     },
     Bug {
         name: "the authkey is not rotated after a dead node is removed",
