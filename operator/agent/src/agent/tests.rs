@@ -37,7 +37,7 @@ use serde_json::{Value, json};
 use super::*;
 use crate::observe::observe;
 use crate::ports::{DiskFile, InterfaceAddress, Votes, Workers};
-use crate::testing::{FakeHost, MemoryStore};
+use crate::testing::{FakeHost, Fault, MemoryStore};
 
 /// The corosync.conf of a host whose nodelist does not matter.
 const SINGLE: &str = "totem {\n  config_version: 1\n}\n";

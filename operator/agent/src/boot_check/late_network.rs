@@ -7,7 +7,7 @@ use pvecm_core::node::boot_check::Weight;
 use tokio::time::{Instant, sleep};
 
 use super::*;
-use crate::testing::FakeHost;
+use crate::testing::{FakeHost, Fault};
 
 /// A corosync.conf of the nodes with these numbers.
 fn conf(version: u32, nodes: &[u32]) -> String {
@@ -70,11 +70,13 @@ async fn boot(surroundings: Surroundings, carrier_after: u64) -> (bool, u64) {
     let (fake, directory) = (FakeHost::fresh(), tempfile::tempdir().unwrap());
     let disk = conf(5, &[1, 2, 3]).into_bytes();
     fake.world().disk.insert(DiskFile::Conf, disk.clone());
-    fake.world().lacks_carrier = carrier_after > 0;
+    if carrier_after > 0 {
+        fake.world().inject(Fault::NoCarrier);
+    }
     let interface = fake.clone();
     tokio::spawn(async move {
         sleep(Duration::from_secs(carrier_after)).await;
-        interface.world().lacks_carrier = false;
+        interface.world().clear(Fault::NoCarrier);
     });
     let stored = [("n2".to_owned(), "192.0.2.2".parse().unwrap())].into();
     let (hold, start) = (StartBlock::at(directory.path()), Instant::now());

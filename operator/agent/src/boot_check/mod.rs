@@ -201,7 +201,7 @@ mod tests {
 
     use super::*;
     use crate::ports::Votes;
-    use crate::testing::FakeHost;
+    use crate::testing::{FakeHost, Fault};
 
     const OLD: &[u8] = b"totem {\n  config_version: 5\n}\n";
 
@@ -236,7 +236,7 @@ mod tests {
     #[test]
     fn an_invalid_file_is_not_installed_and_does_not_block_corosync() {
         let (fake, _directory, block) = on_disk();
-        fake.world().refuses_conf = true;
+        fake.world().inject(Fault::ConfigRejected);
         act(&fake.host(), &block, OLD, refresh()).unwrap();
         assert_eq!(fake.world().disk[&DiskFile::Conf], OLD);
         assert_eq!(block.reason(OLD), None);

@@ -27,7 +27,7 @@ use crate::encryption::{SealingKey, seal};
 use crate::ledger_file::LedgerFile;
 use crate::observe::observe;
 use crate::ports::{Clock, DiskFile, Pmxcfs, Votes};
-use crate::testing::{FakeHost, MemoryStore, World};
+use crate::testing::{FakeHost, Fault, MemoryStore, World};
 
 mod authkey_handoff;
 mod authkey_rotation;
@@ -126,10 +126,10 @@ fn creating_a_cluster_is_idempotent() {
 #[test]
 fn failed_cluster_creation_is_rolled_back() {
     for fails in [
-        |world: &mut World| world.corosync_starts = false,
-        |world: &mut World| world.corosync_ends = true,
-        |world: &mut World| world.refuses_conf = true,
-        |world: &mut World| world.foreign_lock = true,
+        |world: &mut World| world.inject(Fault::CorosyncDoesNotStart),
+        |world: &mut World| world.inject(Fault::CorosyncExits),
+        |world: &mut World| world.inject(Fault::ConfigRejected),
+        |world: &mut World| world.inject(Fault::LockHeld),
     ] {
         let fake = FakeHost::fresh();
         fails(&mut fake.world());
@@ -156,7 +156,7 @@ fn restarts_pmxcfs_after_a_crash_during_cluster_creation() {
     form(&fake).unwrap();
     let fake = FakeHost::fresh();
     (fake.world().pmxcfs_runs, fake.world().local_runs) = (false, true);
-    fake.world().corosync_starts = false;
+    fake.world().inject(Fault::CorosyncDoesNotStart);
     assert!(matches!(form(&fake), Err(ActionError::RolledBack(_))));
     let world = fake.world();
     assert!(world.pmxcfs_runs && !world.local_runs && world.pmxcfs_conf.is_none());
@@ -177,7 +177,7 @@ fn refuses_to_create_a_cluster_while_the_watchdog_runs() {
 fn failed_cluster_creation_keeps_an_existing_authkey() {
     let fake = FakeHost::fresh();
     fake.world().disk.insert(DiskFile::Authkey, b"old".to_vec());
-    fake.world().corosync_starts = false;
+    fake.world().inject(Fault::CorosyncDoesNotStart);
     assert!(matches!(form(&fake), Err(ActionError::RolledBack(_))));
     assert_eq!(fake.world().disk[&DiskFile::Authkey], b"old");
 }
@@ -338,7 +338,7 @@ fn refuses_to_create_a_cluster_if_the_plan_has_a_parent() {
 #[test]
 fn nothing_is_written_while_another_program_has_the_lock() {
     let fake = FakeHost::member(&text(1));
-    fake.world().foreign_lock = true;
+    fake.world().inject(Fault::LockHeld);
     let mut single = SingleMemberGroup::start(fake, Arc::default());
     for _ in 0..100 {
         single.turn();
@@ -379,7 +379,7 @@ fn refresh_restores_the_local_file_without_a_reload() {
 #[test]
 fn refresh_is_refused_during_or_after_another_write() {
     let held = drifted(&text(900), &text(2));
-    held.world().foreign_lock = true;
+    held.world().inject(Fault::LockHeld);
     let faster = drifted(&text(900), &text(2));
     faster.world().meanwhile = Some(text(5).into());
     for fake in [held, faster] {
@@ -412,7 +412,7 @@ fn refuses_to_reload_a_local_file_that_has_drifted() {
 #[test]
 fn ignored_reload_is_reported_with_the_differing_key() {
     let fake = drifted(&text(2), &text(1));
-    fake.world().refuses_reload = true;
+    fake.world().inject(Fault::ReloadIgnored);
     let ended = repair(&fake, Action::Reload {});
     let Err(ActionError::RolledBack(why)) = &ended else { panic!("{ended:?}") };
     assert!(why.to_string().contains("config_version"), "{why}");
@@ -453,7 +453,7 @@ fn restart_is_verified_only_by_a_new_daemon() {
 fn restart_fails_when_corosync_exits() {
     let fake = FakeHost::member(&text(1));
     let pending = restarting(&fake);
-    fake.world().corosync_ends = true;
+    fake.world().inject(Fault::CorosyncExits);
     with_task(&fake, &pending, |task| {
         assert_eq!(
             block_on(restart(&fake.host(), task)).unwrap_err().to_string(),
@@ -470,9 +470,9 @@ async fn roll_back(fake: &FakeHost, pending: &Pending) -> Result<(), StageError>
 fn failed_restart_starts_with_the_rollback_configuration() {
     let fake = FakeHost::member(&text(1));
     let pending = restarting(&fake);
-    fake.world().corosync_starts = false;
+    fake.world().inject(Fault::CorosyncDoesNotStart);
     with_task(&fake, &pending, |task| block_on(restart(&fake.host(), task)).unwrap_err());
-    fake.world().corosync_starts = true;
+    fake.world().clear(Fault::CorosyncDoesNotStart);
     block_on(roll_back(&fake, &pending)).unwrap();
     assert_eq!(fake.world().disk[&DiskFile::Conf], text(3).as_bytes());
     assert!(fake.world().corosync_runs && fake.world().running == Some(text(3)));
@@ -543,12 +543,12 @@ fn full_restart_writes_etc_pve_last() {
 #[test]
 fn full_restart_resumes_after_an_agent_crash() {
     let mut single = outage(FakeHost::member(&text(1)), Arc::default());
-    single.fake.world().corosync_starts = false;
+    single.fake.world().inject(Fault::CorosyncDoesNotStart);
     single.until(|single| !single.fake.world().corosync_runs);
     let (fake, store) = (single.fake.clone(), single.store.clone());
     drop(single);
     fake.world().sent.clear();
-    fake.world().corosync_starts = true;
+    fake.world().clear(Fault::CorosyncDoesNotStart);
     let mut again = outage(fake, store);
     assert_eq!(again.result(), StageResult::Confirmed);
     assert_eq!(places(&again.fake), everywhere(2));
@@ -566,8 +566,8 @@ fn full_restart_rolls_back_when_corosync_does_not_start() {
 #[test]
 fn full_restart_requires_a_valid_configuration_and_a_writable_disk() {
     for (fault, why) in [
-        ((|world| world.refuses_conf = true) as fn(&mut World), "corosync says no"),
-        (|world| world.disk_is_full = true, "cannot write corosync.conf to the local disk"),
+        ((|world| world.inject(Fault::ConfigRejected)) as fn(&mut World), "corosync says no"),
+        (|world| world.inject(Fault::DiskFull), "cannot write corosync.conf to the local disk"),
     ] {
         let fake = FakeHost::member(&text(1));
         fault(&mut fake.world());
@@ -582,7 +582,7 @@ fn full_restart_requires_a_valid_configuration_and_a_writable_disk() {
 #[test]
 fn corosync_is_started_even_if_the_disk_is_full() {
     let fake = FakeHost::member(&text(1));
-    fake.world().disk_is_full = true;
+    fake.world().inject(Fault::DiskFull);
     let stage = stage(Course::Outage);
     assert!(block_on(start_with(&fake.host(), &stage, Some(&text(1)), WhichConfig::New)).is_err());
     assert_eq!((places(&fake), fake.world().started), (everywhere(1), Some(2)));

@@ -257,7 +257,7 @@ mod tests {
     use super::*;
     use crate::observe::observe;
     use crate::ports::Votes;
-    use crate::testing::FakeHost;
+    use crate::testing::{FakeHost, Fault};
 
     const TEXT: &str = "totem {\n  version: 2\n  cluster_name: prod\n  config_version: \
                         1\n}\nnodelist {\n  node {\n    name: n1\n    nodeid: 1\n    ring0_addr: \
@@ -277,9 +277,9 @@ mod tests {
         assert_eq!(found.len(), 1);
         assert_eq!((found[0].name.as_str(), &found[0].guests), ("n2", &vec![100]));
         assert_eq!(found[0].references[0].name, "nightly");
-        fake.world().guests_unreadable = true;
+        fake.world().inject(Fault::GuestsUnreadable);
         assert!(reported().is_empty(), "unknown guests are not reported as none");
-        fake.world().guests_unreadable = false;
+        fake.world().clear(Fault::GuestsUnreadable);
         fake.world().votes = votes(1);
         assert!(reported().is_empty(), "its files may be old");
     }

@@ -6,7 +6,7 @@ use pvecm_core::conf::{Document, flat};
 use pvecm_core::ids::{LinkNumber, NodeId};
 use pvecm_core::link_quality::Pings;
 
-use super::{FakeHost, World, failure};
+use super::{FakeHost, Fault, World, failure};
 use crate::ports::{Corosync, CorosyncError, CorosyncView, DeviceState, DiskFile, HostError};
 
 impl World {
@@ -65,7 +65,7 @@ impl Corosync for FakeHost {
             ring: "1.1".to_owned(),
             members: world.others.iter().copied().chain([node()]).collect(),
             local: Some(node()),
-            device: world.device.state(),
+            device: world.device_state(),
             started: world.started,
         })
     }
@@ -77,7 +77,7 @@ impl Corosync for FakeHost {
     }
     fn device(&self) -> Option<DeviceState> {
         let world = self.world();
-        world.corosync_runs.then(|| world.device.state())
+        world.corosync_runs.then(|| world.device_state())
     }
     fn send(&self, bytes: &[u8]) -> Result<(), CorosyncError> {
         self.world().sent.push(bytes.to_vec());
@@ -86,7 +86,7 @@ impl Corosync for FakeHost {
     fn reload(&self) -> Result<(), CorosyncError> {
         let mut world = self.world();
         world.reloads += 1;
-        if world.refuses_reload {
+        if world.has(Fault::ReloadIgnored) {
             return Ok(());
         }
         let listed = world.listed_votes;
@@ -107,6 +107,10 @@ impl Corosync for FakeHost {
         Ok(())
     }
     fn check(&self, _: &str) -> Result<(), HostError> {
-        if self.world().refuses_conf { Err(failure("corosync says no")) } else { Ok(()) }
+        if self.world().has(Fault::ConfigRejected) {
+            Err(failure("corosync says no"))
+        } else {
+            Ok(())
+        }
     }
 }

@@ -2,6 +2,7 @@
 //! use.
 
 mod corosync;
+mod fault;
 mod pmxcfs;
 mod qdevice;
 
@@ -29,6 +30,7 @@ use crate::ports::{
     Workers,
 };
 
+pub use fault::Fault;
 pub use qdevice::{Device, certificate};
 
 /// Bytes in memory.
@@ -54,6 +56,7 @@ fn failure(message: &str) -> HostError {
 #[derive(Debug, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts of one host")]
 pub struct World {
+    faults: BTreeSet<Fault>,
     pub disk: BTreeMap<DiskFile, Vec<u8>>,
     pub pmxcfs_conf: Option<Vec<u8>>,
     pub pmxcfs_runs: bool,
@@ -62,30 +65,21 @@ pub struct World {
     pub database_copy: Option<(Attempt, Option<Vec<u8>>)>,
     /// pmxcfs runs in local mode, outside its unit.
     pub local_runs: bool,
-    /// pmxcfs fails to start in local mode.
-    pub local_fails: bool,
-    /// Makes corosync.conf reappear in /etc/pve when pmxcfs starts.
-    pub conf_comes_back: bool,
     /// The nodes whose directories and keys were archived.
     pub archive: Option<BTreeSet<NodeName>>,
     pub set_aside: BTreeMap<DiskFile, Vec<u8>>,
     /// The other members.
     pub others: BTreeSet<NodeId>,
-    pub corosync_hangs: bool,
     pub guests: BTreeSet<u32>,
     /// The files in /etc/pve that refer to nodes; `None` for one that cannot be read.
     pub naming: BTreeMap<ReferenceKind, Option<String>>,
-    /// Which of them were locked, in order, and which one cannot be written.
+    /// Which of them were locked, in order.
     pub locked: Vec<ReferenceKind>,
-    pub refuses_naming: Option<ReferenceKind>,
-    /// datacenter.cfg, a manual edit made while the agent waits for its lock, and whether writes
-    /// fail.
+    /// datacenter.cfg, and a manual edit made while the agent waits for its lock.
     pub datacenter: Vec<u8>,
     pub datacenter_meanwhile: Option<Vec<u8>>,
-    pub refuses_datacenter: bool,
     /// Guests in the directories of other nodes.
     pub other_guests: BTreeMap<u32, String>,
-    pub guests_unreadable: bool,
     pub settings: BTreeMap<SettingKind, String>,
     /// The nodes whose files were cleaned up.
     pub swept: Vec<Tombstone>,
@@ -93,30 +87,16 @@ pub struct World {
     pub running: Option<String>,
     /// The authkey that the daemon read last.
     pub daemon_key: Option<Vec<u8>>,
-    /// Writing the authkey fails.
-    pub refuses_key: bool,
     /// Identifies the simulated corosync process. Each start increments it.
     pub started: Option<u64>,
-    pub corosync_starts: bool,
-    pub corosync_ends: bool,
     /// corosync's exit reason, and how often it was queried.
     pub idle: Option<Idle>,
     pub asked_why_idle: u32,
     /// The file that the boot check installs.
     pub gate_finds: Option<Vec<u8>>,
-    /// The boot check times out, whatever it found.
-    pub gate_is_late: bool,
     pub gate_asked: u32,
     /// corosync fails to start with this configuration.
     pub starts_not_with: Option<String>,
-    /// Writes to corosync's local files fail.
-    pub disk_is_full: bool,
-    /// No database is copied.
-    pub backups_are_full: bool,
-    pub refuses_conf: bool,
-    pub refuses_reload: bool,
-    /// /etc/pve is read-only even with quorum.
-    pub is_read_only: bool,
     /// The votes that votequorum counts, and those that it expects after a reload. If `None`, the
     /// host is quorate.
     pub votes: Option<Votes>,
@@ -127,7 +107,6 @@ pub struct World {
     pub links: BTreeMap<(NodeId, LinkNumber), bool>,
     pub pings: BTreeMap<(NodeId, LinkNumber), Pings>,
     pub reloads: u32,
-    pub foreign_lock: bool,
     pub owes_lock: bool,
     /// A manual edit made while the agent waits for the lock.
     pub meanwhile: Option<Vec<u8>>,
@@ -136,17 +115,13 @@ pub struct World {
     pub shared: Vec<Arrival>,
     /// The operations on root's keys of a leaving host.
     pub root_keys: Vec<&'static str>,
-    pub keeps_keys_back: bool,
     pub nics: Vec<InterfaceAddress>,
     /// The address that each node has for its own name, and what names resolve to here.
     pub node_addresses: BTreeMap<String, IpAddr>,
     pub resolved: BTreeMap<String, BTreeSet<IpAddr>>,
     /// Daemons of Ceph with data on this host.
     pub ceph_services: BTreeSet<String>,
-    /// Nothing listens on port 22.
-    pub lacks_ssh: bool,
     pub root_login_refusal: Option<String>,
-    pub lacks_carrier: bool,
     /// How often pvedaemon and pveproxy were reloaded.
     pub daemon_reloads: u32,
     pub cluster_log: Vec<LogEntry>,
@@ -162,12 +137,9 @@ pub struct World {
     pub asked: Vec<(String, IpAddr)>,
     pub millis: u64,
     pub device: Device,
-    /// HA's files, whether its CRM is down, and the commands that it received.
+    /// HA's files, and the commands that its CRM received.
     pub ha: HaFiles,
-    pub crm_is_away: bool,
     pub ha_commands: Vec<&'static str>,
-    /// The HA daemons do not stop.
-    pub ha_daemons_hang: bool,
     pub kept_lrm_statuses: BTreeSet<NodeName>,
 }
 
@@ -184,7 +156,6 @@ impl FakeHost {
     pub fn fresh() -> Self {
         let fake = Self::default();
         fake.world().pmxcfs_runs = true;
-        fake.world().corosync_starts = true;
         fake
     }
 
@@ -215,6 +186,18 @@ impl FakeHost {
 }
 
 impl World {
+    pub fn inject(&mut self, fault: Fault) {
+        self.faults.insert(fault);
+    }
+
+    pub fn clear(&mut self, fault: Fault) {
+        self.faults.remove(&fault);
+    }
+
+    fn has(&self, fault: Fault) -> bool {
+        self.faults.contains(&fault)
+    }
+
     fn set_lrm_mode(&mut self, mode: &str) {
         if let Some(status) = &mut self.ha.lrm_status {
             *status = format!(r#"{{"state":"wait_for_agent_lock","mode":"{mode}"}}"#);
@@ -228,7 +211,8 @@ impl Disk for FakeHost {
     }
     fn replace(&self, file: DiskFile, bytes: &[u8]) -> io::Result<()> {
         let mut world = self.world();
-        let full = world.disk_is_full || world.refuses_key && file == DiskFile::Authkey;
+        let full = world.has(Fault::DiskFull)
+            || world.has(Fault::AuthkeyUnwritable) && file == DiskFile::Authkey;
         if full {
             return Err(io::Error::other("the disk is full"));
         }
@@ -252,7 +236,7 @@ impl Disk for FakeHost {
     fn copy_database_aside(&self, attempt: Attempt) -> io::Result<()> {
         let mut world = self.world();
         assert!(!world.pmxcfs_runs && !world.local_runs, "the database is in use");
-        if world.backups_are_full {
+        if world.has(Fault::BackupsFull) {
             return Err(io::Error::other("no space left"));
         }
         if world.database_copy.as_ref().is_none_or(|(known, _)| *known != attempt) {
@@ -285,7 +269,7 @@ impl Services for FakeHost {
         let disk = world.disk.get(&DiskFile::Conf).cloned();
         match unit {
             Unit::Corosync
-                if !world.corosync_starts
+                if world.has(Fault::CorosyncDoesNotStart)
                     || world.starts_not_with.as_ref().map(String::as_bytes) == disk.as_deref()
                         && disk.is_some() =>
             {
@@ -296,7 +280,7 @@ impl Services for FakeHost {
                     world.started = Some(world.started.unwrap_or(0) + 1);
                     world.recount_votes();
                 }
-                world.corosync_runs = !world.corosync_ends;
+                world.corosync_runs = !world.has(Fault::CorosyncExits);
                 world.running = disk.and_then(|bytes| String::from_utf8(bytes).ok());
             }
             Unit::PveCluster if world.local_runs => {
@@ -304,20 +288,20 @@ impl Services for FakeHost {
             }
             Unit::PveCluster => {
                 world.pmxcfs_runs = true;
-                if world.conf_comes_back && world.pmxcfs_conf.is_none() {
+                if world.has(Fault::ConfReappears) && world.pmxcfs_conf.is_none() {
                     world.pmxcfs_conf = world.set_aside.get(&DiskFile::Conf).cloned();
                 }
                 if world.database_aside.is_some() && world.pmxcfs_conf.is_none() {
                     world.pmxcfs_conf = disk;
                 }
             }
-            Unit::Qdevice | Unit::Qnetd => return ready(world.device.start(unit)).boxed(),
+            Unit::Qdevice | Unit::Qnetd => return ready(world.start_device(unit)).boxed(),
             Unit::Gate => {
                 world.gate_asked += 1;
                 if let Some(text) = world.gate_finds.clone() {
                     world.disk.insert(DiskFile::Conf, text);
                 }
-                if world.gate_is_late {
+                if world.has(Fault::BootCheckTimesOut) {
                     return ready(Err(failure("the gate took too long"))).boxed();
                 }
             }
@@ -326,7 +310,7 @@ impl Services for FakeHost {
     }
     fn stop(&self, unit: Unit) -> BoxFuture<'_, Result<(), HostError>> {
         match unit {
-            Unit::Corosync if self.world().corosync_hangs => {
+            Unit::Corosync if self.world().has(Fault::CorosyncDoesNotStop) => {
                 return ready(Err(failure("corosync does not end"))).boxed();
             }
             Unit::Corosync => {
@@ -353,7 +337,7 @@ impl Services for FakeHost {
     }
     fn start_local_pmxcfs(&self) -> BoxFuture<'_, Result<(), HostError>> {
         let mut world = self.world();
-        if world.local_fails || world.local_runs {
+        if world.has(Fault::LocalPmxcfsDoesNotStart) || world.local_runs {
             return ready(Err(failure("pmxcfs: failed"))).boxed();
         }
         world.local_runs = true;
@@ -384,16 +368,16 @@ impl SystemInfo for FakeHost {
         self.world().ceph_services.clone()
     }
     fn is_qnetd_unreachable(&self, _: SocketAddr) -> bool {
-        self.world().device.is_alone
+        self.world().has(Fault::WitnessUnreachable)
     }
     fn lacks_ssh(&self) -> bool {
-        self.world().lacks_ssh
+        self.world().has(Fault::NoSshListener)
     }
     fn root_login_refusal(&self) -> Option<String> {
         self.world().root_login_refusal.clone()
     }
     fn has_carrier(&self, _: IpAddr) -> bool {
-        !self.world().lacks_carrier
+        !self.world().has(Fault::NoCarrier)
     }
     fn machine_id(&self) -> Option<String> {
         None
@@ -403,7 +387,7 @@ impl SystemInfo for FakeHost {
     }
     fn package_version(&self, _: &str) -> Option<String> {
         let world = self.world();
-        (!world.device.is_missing).then(|| (3 + world.upgrades).to_string())
+        (!world.has(Fault::PackagesMissing)).then(|| (3 + world.upgrades).to_string())
     }
 }
 
@@ -450,12 +434,13 @@ impl Clock for FakeHost {
 impl SshTrust for FakeHost {
     fn is_shared(&self) -> bool {
         let world = self.world();
-        !world.shared.is_empty() && !world.keeps_keys_back
+        !world.shared.is_empty() && !world.has(Fault::KeySharingFails)
     }
     fn share(&self, arrival: Arrival) -> BoxFuture<'_, Result<(), HostError>> {
         self.world().shared.push(arrival);
         let error = "pvecm updatecerts: exit status: 255: CA expires in less than 2 weeks";
-        ready(if self.world().keeps_keys_back { Err(failure(error)) } else { Ok(()) }).boxed()
+        ready(if self.world().has(Fault::KeySharingFails) { Err(failure(error)) } else { Ok(()) })
+            .boxed()
     }
     fn reload_daemons(&self) -> Result<(), HostError> {
         self.world().daemon_reloads += 1;

@@ -13,7 +13,7 @@ use pvecm_core::node_settings::SettingKind;
 use pvecm_core::references::ReferenceKind;
 use pvecm_core::root_keys::RootKey;
 
-use super::{FakeHost, failure};
+use super::{FakeHost, Fault, failure};
 use crate::ports::{
     ConfLock, Corosync as _, DatacenterFile, DiskFile, HighAvailability, HostError, LogEntry,
     NodeFiles, Pmxcfs,
@@ -34,7 +34,7 @@ impl Pmxcfs for FakeHost {
     }
     fn writable(&self) -> bool {
         let world = self.world();
-        let has_quorum = world.corosync_runs && world.is_quorate() && !world.is_read_only;
+        let has_quorum = world.corosync_runs && world.is_quorate() && !world.has(Fault::ReadOnly);
         let in_cluster = world.pmxcfs_conf.is_none() || has_quorum;
         world.local_runs || world.pmxcfs_runs && in_cluster
     }
@@ -57,7 +57,7 @@ impl Pmxcfs for FakeHost {
         self.world().owes_lock
     }
     fn lock(&self, _: u64) -> BoxFuture<'_, io::Result<Box<dyn ConfLock>>> {
-        if self.world().foreign_lock {
+        if self.world().has(Fault::LockHeld) {
             let held = io::Error::new(io::ErrorKind::TimedOut, "another process holds the lock");
             return ready(Err(held)).boxed();
         }
@@ -81,7 +81,7 @@ impl DatacenterFile for FakeHost {
     }
     fn replace_datacenter(&self, bytes: &[u8]) -> io::Result<()> {
         let mut world = self.world();
-        if world.refuses_datacenter {
+        if world.has(Fault::DatacenterUnwritable) {
             return Err(io::Error::other("no quorum"));
         }
         world.datacenter = bytes.to_vec();
@@ -99,7 +99,7 @@ impl DatacenterFile for FakeHost {
 
 impl NodeFiles for FakeHost {
     fn guests(&self) -> io::Result<BTreeMap<u32, String>> {
-        if !self.mounted() || self.world().guests_unreadable {
+        if !self.mounted() || self.world().has(Fault::GuestsUnreadable) {
             return Err(io::ErrorKind::NotConnected.into());
         }
         let world = self.world();
@@ -118,7 +118,7 @@ impl NodeFiles for FakeHost {
     }
     fn replace_references(&self, kind: ReferenceKind, bytes: &[u8]) -> io::Result<()> {
         let mut world = self.world();
-        if world.refuses_naming == Some(kind) {
+        if world.has(Fault::ReferencesUnwritable(kind)) {
             return Err(io::Error::other("no quorum"));
         }
         let text = String::from_utf8(bytes.to_vec()).unwrap();
@@ -152,7 +152,7 @@ impl FakeHost {
     fn ask_crm(&self, command: &'static str, disarm: &str) {
         let mut world = self.world();
         world.ha_commands.push(command);
-        if world.crm_is_away {
+        if world.has(Fault::CrmDown) {
             world.ha.crm_commands = Some(format!("{command}\n"));
             return;
         }
@@ -178,7 +178,7 @@ impl HighAvailability for FakeHost {
     }
     fn stop_daemons(&self) -> BoxFuture<'_, Result<(), HostError>> {
         let mut world = self.world();
-        if world.ha_daemons_hang {
+        if world.has(Fault::HaDaemonsDoNotStop) {
             return ready(Err(failure("pve-ha-crm does not stop"))).boxed();
         }
         // Without quorum the CRM cannot release its lock.

@@ -8,7 +8,7 @@ use futures::future::{BoxFuture, ready};
 use pvecm_core::ids::{ClusterName, Digest};
 use pvecm_core::protocol::Attempt;
 
-use super::{FakeHost, failure};
+use super::{FakeHost, Fault, World, failure};
 use crate::ports::{
     Certificates, DeviceState, HostError, InstalledCertificates, QnetdClients, QnetdServer,
     RequestFor, StoredCertificate, Unit,
@@ -16,24 +16,15 @@ use crate::ports::{
 
 /// The state of the QDevice.
 #[derive(Debug, Default)]
-#[expect(clippy::struct_excessive_bools, reason = "independent facts of one host")]
 pub struct Device {
     pub enabled: BTreeSet<Unit>,
     pub runs: bool,
-    /// The daemon registers and then exits.
-    pub ends: bool,
-    /// It does not reach the witness.
-    pub is_alone: bool,
-    /// corosync goes on counting its votes.
-    pub lingers: bool,
     pub registered: bool,
     pub starts: u32,
     pub installed: InstalledCertificates,
     pub before: Option<StoredCertificate>,
     pub exchanged: Option<Attempt>,
     pub archive: u32,
-    /// corosync-qdevice is not installed.
-    pub is_missing: bool,
     /// An address that refuses connections.
     pub refuses: Option<IpAddr>,
     /// `QNetd`: its own certificate, whether it runs, and how often it was asked to sign.
@@ -54,30 +45,33 @@ impl Device {
         Self { enabled, runs: true, registered: true, installed, ..Self::default() }
     }
 
-    pub fn state(&self) -> DeviceState {
-        let casts = self.runs && !self.is_alone || self.lingers;
-        let votes = u32::from(self.registered);
-        DeviceState { registered: self.registered, alive: self.runs, casts, votes }
-    }
-
-    pub fn start(&mut self, unit: Unit) -> Result<(), HostError> {
-        self.starts += 1;
-        if unit == Unit::Qnetd {
-            self.serves = true;
-            return Ok(());
-        }
-        let has_certificate =
-            self.installed.in_use.as_ref().is_some_and(StoredCertificate::is_issued);
-        self.registered = true;
-        self.runs = !self.ends && has_certificate;
-        if self.runs { Ok(()) } else { Err(failure("corosync-qdevice: failed")) }
-    }
-
     pub fn stop(&mut self, unit: Unit) {
         match unit {
             Unit::Qnetd => self.serves = false,
             _qdevice => (self.runs, self.registered) = (false, false),
         }
+    }
+}
+
+impl World {
+    pub(super) fn device_state(&self) -> DeviceState {
+        let casts = self.device.runs && !self.has(Fault::WitnessUnreachable)
+            || self.has(Fault::QdeviceVoteLingers);
+        let votes = u32::from(self.device.registered);
+        DeviceState { registered: self.device.registered, alive: self.device.runs, casts, votes }
+    }
+
+    pub(super) fn start_device(&mut self, unit: Unit) -> Result<(), HostError> {
+        self.device.starts += 1;
+        if unit == Unit::Qnetd {
+            self.device.serves = true;
+            return Ok(());
+        }
+        let has_certificate =
+            self.device.installed.in_use.as_ref().is_some_and(StoredCertificate::is_issued);
+        self.device.registered = true;
+        self.device.runs = !self.has(Fault::QdeviceExits) && has_certificate;
+        if self.device.runs { Ok(()) } else { Err(failure("corosync-qdevice: failed")) }
     }
 }
 

@@ -112,7 +112,7 @@ fn a_damaged_file_on_the_disk_is_replaced_before_the_reload() {
 async fn a_valid_edit_on_the_disk_is_replaced_only_after_a_reload_has_failed() {
     let (fake, mut agent) = lowered(StageResult::Failed);
     fake.world().disk.insert(DiskFile::Conf, TEXT.into());
-    fake.world().refuses_reload = true;
+    fake.world().inject(Fault::ReloadIgnored);
     step(&mut agent);
     assert_eq!(fake.world().disk[&DiskFile::Conf], TEXT.as_bytes());
     tokio::time::advance(Duration::from_secs(5)).await;

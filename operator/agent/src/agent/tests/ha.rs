@@ -48,7 +48,7 @@ fn rearms_after_the_grace_period_without_the_operator() {
 #[test]
 fn rearms_once_and_immediately_after_a_failed_stage() {
     let (fake, mut agent) = disarmed(StageResult::RolledBack);
-    fake.world().crm_is_away = true;
+    fake.world().inject(Fault::CrmDown);
     for _ in 0..4 {
         step(&mut agent);
     }

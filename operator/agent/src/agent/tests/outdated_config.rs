@@ -10,7 +10,7 @@ use super::*;
 async fn backs_off_when_corosync_rejects_the_reload() {
     let fake = FakeHost::member("totem {\n  config_version: 1\n}\n");
     let newer = b"totem {\n  config_version: 2\n}\n".to_vec();
-    fake.world().refuses_reload = true;
+    fake.world().inject(Fault::ReloadIgnored);
     fake.world().disk.insert(DiskFile::Conf, newer.clone());
     fake.world().pmxcfs_conf = Some(newer);
     let mut agent = agent_on(&fake, "n1", empty_ledger());
@@ -64,7 +64,9 @@ fn ends(idle: Option<Idle>, paused: Option<bool>, found: Option<&str>) -> (bool,
         let mut world = fake.world();
         (world.corosync_runs, world.idle) = (false, idle);
         world.gate_finds = found.map(|text| text.as_bytes().to_vec());
-        world.gate_is_late = found.is_some();
+        if found.is_some() {
+            world.inject(Fault::BootCheckTimesOut);
+        }
     }
     agent.observe().unwrap();
     agent.step().unwrap();

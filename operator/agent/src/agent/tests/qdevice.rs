@@ -63,7 +63,7 @@ async fn waits_fifteen_seconds_for_a_registered_daemon() {
 #[tokio::test(start_paused = true)]
 async fn backs_off_when_restarts_do_not_help() {
     let (fake, mut agent) = member();
-    fake.world().device.ends = true;
+    fake.world().inject(Fault::QdeviceExits);
     fake.world().device.runs = false;
     let mut pauses = Vec::new();
     let mut seconds = 0;
@@ -141,7 +141,7 @@ fn an_unreachable_witness_is_reported_while_its_vote_still_counts() {
     fake.world().cmap.extend([("quorum.device.net.host".to_owned(), "192.0.2.9".to_owned())]);
     agent.observe().unwrap();
     assert!(!published(&mut agent).device.unwrap().unreachable);
-    fake.world().device.is_alone = true;
+    fake.world().inject(Fault::WitnessUnreachable);
     let status = published(&mut agent).device.unwrap();
     assert!(status.casts && status.unreachable);
 }
@@ -221,7 +221,7 @@ fn notices_qdevice_state_changes() {
     agent.env.state.corosync.as_mut().unwrap().links.clear();
     agent.on_timer().unwrap();
     let moved = agent.on_timer().unwrap();
-    fake.world().device.is_alone = true;
+    fake.world().inject(Fault::WitnessUnreachable);
     assert!(!moved && agent.on_timer().unwrap());
     agent.observe().unwrap();
     fake.world().device.enabled.clear();

@@ -108,6 +108,6 @@ async fn the_boot_check_is_not_repeated_with_quorum_on_a_paused_host_or_during_a
 async fn corosync_is_not_stopped_for_a_file_that_it_would_refuse() {
     let (fake, mut agent) = isolated();
     fake.world().gate_finds = Some(moved(9).into());
-    fake.world().refuses_conf = true;
+    fake.world().inject(Fault::ConfigRejected);
     assert_eq!(after_grace(&fake, &mut agent).await, (1, TEXT.to_owned()));
 }

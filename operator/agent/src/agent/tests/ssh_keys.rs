@@ -29,7 +29,7 @@ fn keys_shared(agent: &mut Agent) -> Option<Condition> {
 #[tokio::test(start_paused = true)]
 async fn retries_sharing_keys_with_backoff() {
     let fake = FakeHost::member(SINGLE);
-    fake.world().keeps_keys_back = true;
+    fake.world().inject(Fault::KeySharingFails);
     let mut agent = joined(&fake);
     assert_eq!(keys_shared(&mut agent).unwrap().reason, reason::KEYS_NOT_SHARED);
     for (seconds, attempts) in [(0, 1), (9, 1), (1, 2), (19, 2), (1, 3)] {
@@ -47,13 +47,13 @@ async fn retries_sharing_keys_with_backoff() {
 #[tokio::test(start_paused = true)]
 async fn the_tools_error_is_reported_and_a_manual_fix_is_followed_by_a_reload() {
     let fake = FakeHost::member(SINGLE);
-    fake.world().keeps_keys_back = true;
+    fake.world().inject(Fault::KeySharingFails);
     let mut agent = joined(&fake);
     settle(&mut agent);
     let Condition { status, reason, message, .. } = keys_shared(&mut agent).unwrap();
     assert_eq!((status.as_str(), reason.as_str()), ("False", reason::KEY_SHARING_FAILED));
     assert!(message.contains("CA expires in less than 2 weeks"), "{message}");
-    fake.world().keeps_keys_back = false;
+    fake.world().clear(Fault::KeySharingFails);
     assert_eq!(settle(&mut agent), None);
     assert_eq!((keys_shared(&mut agent), &agent.ledger_file.ledger().sharing_error), (None, &None));
     assert_eq!(fake.world().daemon_reloads, 1);

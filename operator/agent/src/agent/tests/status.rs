@@ -75,7 +75,7 @@ fn notices_and_reports_a_stopped_sshd() {
     let mut agent = settled(&fake);
     let reported = || status(&observe(&fake.host()), &Identity::default(), None);
     assert!(!reported().lacks_ssh);
-    fake.world().lacks_ssh = true;
+    fake.world().inject(Fault::NoSshListener);
     assert!(agent.on_timer().unwrap());
     assert!(reported().lacks_ssh);
 }

@@ -58,7 +58,7 @@ mod tests {
     use super::*;
     use crate::encryption::SealingKey;
     use crate::ports::{Clock as _, Votes};
-    use crate::testing::{Device, FakeHost, MemoryStore};
+    use crate::testing::{Device, FakeHost, Fault, MemoryStore};
 
     fn node(id: u32) -> NodeId {
         NodeId::try_from(id).unwrap()
@@ -212,7 +212,7 @@ mod tests {
     async fn rollback_with_two_node_restarts_corosync() {
         let fake = survivor();
         fake.world().cmap.insert("quorum.two_node".to_owned(), "1".to_owned());
-        fake.world().is_read_only = true;
+        fake.world().inject(Fault::ReadOnly);
         let failed = lowered(&fake).await;
         assert!(matches!(failed, Err(ActionError::RolledBack(_))), "{failed:?}");
         let world = fake.world();
@@ -224,7 +224,7 @@ mod tests {
     #[tokio::test]
     async fn restores_the_expected_votes_when_etc_pve_stays_read_only() {
         let fake = survivor();
-        fake.world().is_read_only = true;
+        fake.world().inject(Fault::ReadOnly);
         let failed = lowered(&fake).await;
         assert!(matches!(failed, Err(ActionError::RolledBack(_))), "{failed:?}");
         assert_eq!(fake.world().votes.unwrap().expected, 3);

@@ -99,7 +99,7 @@ mod tests {
     use futures::FutureExt;
 
     use super::*;
-    use crate::testing::FakeHost;
+    use crate::testing::{FakeHost, Fault};
 
     /// Runs a future on the fake host, which never blocks.
     fn now<T>(job: impl Future<Output = T>) -> T {
@@ -137,7 +137,7 @@ mod tests {
     #[test]
     fn unresponsive_crm_gets_one_command_and_times_out() {
         let fake = active();
-        fake.world().crm_is_away = true;
+        fake.world().inject(Fault::CrmDown);
         let ended = now(disarm(&fake.host(), 120_000));
         assert!(matches!(ended, Err(ActionError::RolledBack(_))), "{ended:?}");
         assert_eq!(fake.world().ha_commands, ["disarm-ha freeze"]);

@@ -124,7 +124,7 @@ fn crash_at_any_point_leaves_the_same_key_on_disk_and_in_the_daemon() {
 #[test]
 fn rolls_back_when_the_key_cannot_be_written() {
     let (fake, _) = ready();
-    fake.world().refuses_key = true;
+    fake.world().inject(Fault::AuthkeyUnwritable);
     let reloads = fake.world().reloads;
     let mut single = start(fake, Arc::default());
     assert_eq!(single.result(), StageResult::RolledBack);
@@ -138,7 +138,7 @@ fn rotation_requires_a_staged_key_and_the_lock() {
     let (missing, _) = ready();
     missing.world().disk.remove(&DiskFile::NewAuthkey);
     let (held, _) = ready();
-    held.world().foreign_lock = true;
+    held.world().inject(Fault::LockHeld);
     for fake in [missing, held] {
         let mut single = start(fake, Arc::default());
         assert_eq!(single.result(), StageResult::Refused);

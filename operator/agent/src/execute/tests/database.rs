@@ -43,8 +43,11 @@ fn a_removed_node_keeps_a_database_with_guests_whether_or_not_pmxcfs_runs() {
 #[test]
 fn a_database_that_cannot_be_checked_is_kept() {
     let faults: [fn(&mut World); 2] = [
-        |world| (world.pmxcfs_runs, world.local_fails) = (false, true),
-        |world| world.guests_unreadable = true,
+        |world| {
+            world.pmxcfs_runs = false;
+            world.inject(Fault::LocalPmxcfsDoesNotStart);
+        },
+        |world| world.inject(Fault::GuestsUnreadable),
     ];
     for fault in faults {
         let (leaver, joiner) = (member(), joiner());
@@ -133,7 +136,7 @@ fn an_interrupted_join_resumes_with_a_copy_of_the_clusters_guests() {
 fn an_unreadable_guest_list_is_reported_and_stops_joins_and_removals() {
     let (leaver, joiner) = (member(), joiner());
     for fake in [&leaver, &joiner] {
-        fake.world().guests_unreadable = true;
+        fake.world().inject(Fault::GuestsUnreadable);
         assert!(status(&observe(&fake.host()), &Identity::default(), None).guests_unknown);
     }
     assert!(may_join(&joiner.host(), &stage(Course::Start)).is_err());

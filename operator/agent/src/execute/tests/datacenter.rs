@@ -111,8 +111,8 @@ fn write_and_rollback_are_idempotent() {
 #[test]
 fn reports_a_held_lock_and_a_failed_write() {
     let (held, refused) = (member(), member());
-    held.world().foreign_lock = true;
-    refused.world().refuses_datacenter = true;
+    held.world().inject(Fault::LockHeld);
+    refused.world().inject(Fault::DatacenterUnwritable);
     for (fake, expected) in [(held, "cannot lock datacenter.cfg"), (refused, "no quorum")] {
         let pending = ready(&fake);
         let why = block_on(write(&fake.host(), &pending)).unwrap_err().to_string();

@@ -38,7 +38,7 @@ fn a_host_that_has_guests_does_not_join() {
 fn join_rollback_is_retried_when_a_daemon_hangs() {
     let fake = FakeHost::fresh();
     let attempt = pending(&fake, stage(Course::Start), None).attempt;
-    fake.world().corosync_hangs = true;
+    fake.world().inject(Fault::CorosyncDoesNotStop);
     let begun = fake.now().millis;
     assert_eq!(
         block_on(roll_back_join(&fake.host(), attempt)).unwrap_err().to_string(),
@@ -50,7 +50,7 @@ fn join_rollback_is_retried_when_a_daemon_hangs() {
 #[test]
 fn join_fails_early_when_corosync_exits() {
     let fake = FakeHost::fresh();
-    fake.world().corosync_ends = true;
+    fake.world().inject(Fault::CorosyncExits);
     let pending = pending(&fake, stage(Course::Start), None);
     with_task(&fake, &pending, |task| {
         let deadline_ms = task.deadline_ms + 60_000;

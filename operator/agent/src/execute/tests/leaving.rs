@@ -126,7 +126,7 @@ fn refuses_to_stop_with_ceph_data() {
 #[test]
 fn host_that_cannot_stop_stays_a_member() {
     let fake = member();
-    fake.world().corosync_hangs = true;
+    fake.world().inject(Fault::CorosyncDoesNotStop);
     let Err(ActionError::RolledBack(why)) = stop(&fake) else { panic!("it was not rolled back") };
     assert_eq!(why.to_string(), "corosync does not end");
     assert!(fake.world().corosync_runs && fake.world().pmxcfs_runs);
@@ -325,12 +325,12 @@ fn a_leaving_crm_master_releases_its_lock_before_corosync_stops() {
 fn a_host_that_cannot_stop_stays_a_member_with_its_ha_daemons_as_they_were() {
     for (lrm_mode, runs) in [("disarm", true), ("restart", false)] {
         let fake = disarmed_master(lrm_mode);
-        fake.world().corosync_hangs = true;
+        fake.world().inject(Fault::CorosyncDoesNotStop);
         assert!(matches!(stop(&fake), Err(ActionError::RolledBack(_))));
         assert_eq!(fake.world().ha.lrm_runs(), runs);
     }
     let fake = disarmed_master("disarm");
-    fake.world().ha_daemons_hang = true;
+    fake.world().inject(Fault::HaDaemonsDoNotStop);
     assert!(matches!(stop(&fake), Err(ActionError::RolledBack(_))));
     assert!(fake.world().corosync_runs);
 }

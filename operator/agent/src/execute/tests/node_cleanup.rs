@@ -65,7 +65,7 @@ fn refuses_to_empty_a_list_or_to_write_without_the_lock() {
     };
     let why = why.to_string();
     assert_eq!(why, "own in storage.cfg names only n2");
-    fake.world().foreign_lock = true;
+    fake.world().inject(Fault::LockHeld);
     let held = clean(&fake, &[(ReferenceKind::Storage, "fast")]);
     assert!(matches!(held, Err(ActionError::NotStarted(_))), "{held:?}");
     assert_eq!(text(&fake, ReferenceKind::Storage), STORAGES);
@@ -79,7 +79,7 @@ fn io_errors_report_whether_anything_was_changed() {
     assert!(matches!(clean(&fake, &both), Err(ActionError::NotStarted(_))));
     assert_eq!(text(&fake, ReferenceKind::Storage), STORAGES);
     let fake = with_files();
-    fake.world().refuses_naming = Some(ReferenceKind::Storage);
+    fake.world().inject(Fault::ReferencesUnwritable(ReferenceKind::Storage));
     let Err(ActionError::Failed(why)) = clean(&fake, &both) else { panic!("it was cleaned") };
     let why = why.to_string();
     assert_eq!(why, "cannot write storage.cfg: no quorum");
@@ -135,6 +135,6 @@ fn refuses_to_archive_a_member_or_a_node_with_guests() {
     let why = refused(&fake, listing(2, &[1]), "n2");
     assert!(why.contains("guest 100"), "{why}");
     let fake = FakeHost::member(&listing(2, &[1]).text);
-    fake.world().foreign_lock = true;
+    fake.world().inject(Fault::LockHeld);
     assert!(refused(&fake, listing(2, &[1]), "n2").contains("lock"));
 }

@@ -76,7 +76,7 @@ fn a_rollback_configuration_that_is_on_the_disk_already_is_reloaded_and_not_writ
     let fake = FakeHost::member(&text(2));
     fake.world().disk.insert(DiskFile::Conf, text(3).into());
     // Any write fails.
-    fake.world().disk_is_full = true;
+    fake.world().inject(Fault::DiskFull);
     block_on(restore_own_disk(&fake.host(), &stage(Course::Write), None)).unwrap();
     assert_eq!(fake.world().running, Some(text(3)));
 }

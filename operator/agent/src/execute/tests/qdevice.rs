@@ -75,7 +75,8 @@ fn unreachable_witness_is_detected_before_a_key_is_created() {
         assert!(why.contains(expected), "{why}");
     }
     assert_eq!(fake.installed().laid, None);
-    fake.world().device = Device { is_missing: true, ..Device::default() };
+    fake.world().device = Device::default();
+    fake.world().inject(Fault::PackagesMissing);
     assert!(refusal(request(&fake)).contains("corosync-qdevice is not installed"));
 }
 
@@ -189,13 +190,11 @@ fn voting_daemon_is_restarted_only_for_a_new_certificate() {
 /// Only the votes that corosync counts prove success, not an exit status.
 #[test]
 fn start_is_rolled_back_when_no_vote_arrives() {
-    for fails in
-        [|device: &mut Device| device.ends = true, |device: &mut Device| device.is_alone = true]
-    {
+    for fault in [Fault::QdeviceExits, Fault::WitnessUnreachable] {
         let fake = member();
         fake.world().device.installed.in_use = Some(certificate(1));
         fake.world().device.installed.laid = Some(certificate(2));
-        fails(&mut fake.world().device);
+        fake.world().inject(fault);
         let ended = start(&fake);
         assert!(matches!(ended, Err(ActionError::RolledBack(_))), "{ended:?}");
         let world = fake.world();
@@ -209,7 +208,8 @@ fn start_is_rolled_back_when_no_vote_arrives() {
 #[test]
 fn rollback_restarts_the_daemon_with_its_old_certificate() {
     let fake = member();
-    fake.world().device = Device { is_alone: true, ..Device::voting() };
+    fake.world().device = Device::voting();
+    fake.world().inject(Fault::WitnessUnreachable);
     fake.world().device.installed.laid = Some(certificate(2));
     let ended = start(&fake);
     assert!(matches!(ended, Err(ActionError::RolledBack(_))), "{ended:?}");
@@ -228,7 +228,8 @@ fn stop_waits_until_the_votes_are_no_longer_counted() {
     assert!(!fake.world().device.runs && fake.world().device.enabled.is_empty());
     stop(&fake).unwrap();
 
-    fake.world().device = Device { lingers: true, ..Device::voting() };
+    fake.world().device = Device::voting();
+    fake.world().inject(Fault::QdeviceVoteLingers);
     let ended = stop(&fake);
     let Err(ActionError::RolledBack(why)) = &ended else { panic!("{ended:?}") };
     assert!(why.to_string().contains("still counts"), "{why}");

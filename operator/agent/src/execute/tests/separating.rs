@@ -109,11 +109,11 @@ fn refuses_to_stop_while_a_guest_is_an_ha_resource() {
 /// The guests need their configurations, so the database is restored even though it is read-only.
 #[test]
 fn restores_the_database_when_standalone_pmxcfs_fails() {
-    type Fault = fn(&FakeHost);
-    let faults: [(Fault, &str); 4] = [
-        (|fake| fake.world().backups_are_full = true, "no space left"),
-        (|fake| fake.world().local_fails = true, "pmxcfs: failed"),
-        (|fake| fake.world().conf_comes_back = true, "reappeared"),
+    type Breaks = fn(&FakeHost);
+    let faults: [(Breaks, &str); 4] = [
+        (|fake| fake.world().inject(Fault::BackupsFull), "no space left"),
+        (|fake| fake.world().inject(Fault::LocalPmxcfsDoesNotStart), "pmxcfs: failed"),
+        (|fake| fake.world().inject(Fault::ConfReappears), "reappeared"),
         (
             |fake| _ = fake.world().naming.insert(ReferenceKind::Storage, None),
             "storage.cfg is not readable",
