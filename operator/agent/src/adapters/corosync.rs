@@ -207,11 +207,7 @@ fn track(cmap: &cmap::Handle, prefixes: &[&str], purpose: Purpose) -> cs::Result
 }
 
 /// The crate passes the old value before the new one, contrary to its signature.
-#[expect(
-    clippy::too_many_arguments,
-    clippy::needless_pass_by_value,
-    reason = "the library's signature"
-)]
+#[expect(clippy::needless_pass_by_value, reason = "the library's signature")]
 fn on_value(
     _: &cmap::Handle,
     _: &cmap::TrackHandle,
@@ -236,11 +232,7 @@ fn on_quorum(_: &quorum::Handle, _: bool, _: quorum::RingId, _: Vec<cs::NodeId>)
     notify_loop(CorosyncEvent::Changed);
 }
 
-#[expect(
-    clippy::too_many_arguments,
-    clippy::needless_pass_by_value,
-    reason = "the library's signature"
-)]
+#[expect(clippy::needless_pass_by_value, reason = "the library's signature")]
 fn on_nodelist(
     _: &quorum::Handle,
     ring: quorum::RingId,

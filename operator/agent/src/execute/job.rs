@@ -44,8 +44,8 @@ pub(super) struct Job {
 }
 
 impl Job {
-    /// Executes the effect in its turn, unless a later job has superseded it. The result is reported
-    /// before the next job gets its turn.
+    /// Executes the effect in its turn, unless a later job has superseded it. The result is
+    /// reported before the next job gets its turn.
     pub async fn run(&self, effect: Effect, report: impl FnOnce(Event)) {
         tracing::info!(?effect, "executing an effect");
         let _guard = match &self.turn {

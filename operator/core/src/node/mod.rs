@@ -1,4 +1,10 @@
-//! The decisions of one host's agent.
+//! The decisions of one host's agent. Their input is a [`state::HostState`] and the [`ledger`].
+//!
+//! - Whether to run a stage: [`select`], [`precheck`], [`stage_check`], [`excluded_nodes`].
+//! - Whether it has taken effect, and whether a rollback is safe: [`verify`].
+//! - The checks of particular stages: [`removal`], [`recovery`], [`datacenter`], [`qdevice`].
+//! - The result of any failed check: [`failure::CheckFailure`].
+//! - Outside of stages: [`repair`], [`boot_check`].
 
 pub mod boot_check;
 pub mod conf_file;

@@ -113,8 +113,8 @@ impl HostState {
         version.map(ConfigVersion)
     }
 
-    /// Returns the differences between /etc/pve, the disk and the running corosync. Without a file in
-    /// /etc/pve there is no reference, and so no drift.
+    /// Returns the differences between /etc/pve, the disk and the running corosync. Without a file
+    /// in /etc/pve there is no reference, and so no drift.
     #[must_use]
     pub fn drift(&self) -> Vec<HostDrift> {
         let Some(pmxcfs) = &self.pmxcfs_conf else { return Vec::new() };
@@ -122,9 +122,9 @@ impl HostState {
         of_host(&Places { pmxcfs, disk: self.disk_conf.as_deref(), cmap })
     }
 
-    /// Returns the values that a newly observed corosync started with, taken from corosync.conf if it
-    /// runs that version. The result can be wrong if corosync reloaded while the agent was down. Such
-    /// an error triggers no restart, because the assumed value equals the desired one.
+    /// Returns the values that a newly observed corosync started with, taken from corosync.conf if
+    /// it runs that version. The result can be wrong if corosync reloaded while the agent was down.
+    /// Such an error triggers no restart, because the assumed value equals the desired one.
     #[must_use]
     pub fn started_with(&self) -> BTreeMap<String, String> {
         let config = self.disk_conf.as_ref().and_then(ConfFile::config);

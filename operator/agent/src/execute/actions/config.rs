@@ -81,8 +81,8 @@ async fn locked(
     Ok(host.pmxcfs.lock(timeout_ms).await.map_err(FileOperation::Lock.of("corosync.conf"))?)
 }
 
-/// Replaces the file with `text`, which is the `target` configuration, if `over` accepts the current
-/// one. Returns which configuration is current afterwards.
+/// Replaces the file with `text`, which is the `target` configuration, if `over` accepts the
+/// current one. Returns which configuration is current afterwards.
 async fn put(
     host: &Host,
     stage: &Stage,
