@@ -1,0 +1,80 @@
+//! Tests of creating a cluster.
+
+use super::*;
+
+#[test]
+fn creating_a_cluster_is_idempotent() {
+    let fake = FakeHost::fresh();
+    form(&fake).unwrap();
+    let key = fake.world().disk[&DiskFile::Authkey].clone();
+    assert_eq!(key.len(), 256);
+    assert_eq!(fake.world().pmxcfs_conf.as_deref(), Some(text(2).as_bytes()));
+    form(&fake).unwrap();
+    assert_eq!(fake.world().disk[&DiskFile::Authkey], key);
+}
+
+#[test]
+fn failed_cluster_creation_is_rolled_back() {
+    for fails in [
+        |world: &mut World| world.inject(Fault::CorosyncDoesNotStart),
+        |world: &mut World| world.inject(Fault::CorosyncExits),
+        |world: &mut World| world.inject(Fault::ConfigRejected),
+        |world: &mut World| world.inject(Fault::LockHeld),
+    ] {
+        let fake = FakeHost::fresh();
+        fails(&mut fake.world());
+        assert!(matches!(form(&fake), Err(ActionError::RolledBack(_))));
+        assert_eq!(fake.world().pmxcfs_conf, None);
+        assert!(fake.world().disk.is_empty(), "the generated authkey must be removed too");
+        assert!(fake.world().pmxcfs_runs && !fake.world().corosync_runs);
+    }
+}
+
+#[test]
+fn keeps_a_cluster_that_is_created_manually_at_the_same_time() {
+    let fake = FakeHost::fresh();
+    fake.world().meanwhile = Some(text(7).into());
+    assert!(matches!(form(&fake), Err(ActionError::Failed(_))));
+    assert_eq!(fake.world().pmxcfs_conf.as_deref(), Some(text(7).as_bytes()));
+}
+
+/// The guests' configurations are in /etc/pve.
+#[test]
+fn restarts_pmxcfs_after_a_crash_during_cluster_creation() {
+    let fake = FakeHost::fresh();
+    fake.world().pmxcfs_runs = false;
+    form(&fake).unwrap();
+    let fake = FakeHost::fresh();
+    (fake.world().pmxcfs_runs, fake.world().local_runs) = (false, true);
+    fake.world().inject(Fault::CorosyncDoesNotStart);
+    assert!(matches!(form(&fake), Err(ActionError::RolledBack(_))));
+    let world = fake.world();
+    assert!(world.pmxcfs_runs && !world.local_runs && world.pmxcfs_conf.is_none());
+}
+
+/// In a cluster, the LRM lock of the standalone host is not renewed, so the watchdog would reset
+/// the host.
+#[test]
+fn refuses_to_create_a_cluster_while_the_watchdog_runs() {
+    let fake = FakeHost::fresh();
+    fake.world().ha.lrm_status = Some("{\"state\": \"active\", \"mode\": \"active\"}".to_owned());
+    let Err(ActionError::NotStarted(why)) = form(&fake) else { panic!("the cluster was created") };
+    let why = why.to_string();
+    assert!(why.contains("watchdog"), "{why}");
+}
+
+#[test]
+fn failed_cluster_creation_keeps_an_existing_authkey() {
+    let fake = FakeHost::fresh();
+    fake.world().disk.insert(DiskFile::Authkey, b"old".to_vec());
+    fake.world().inject(Fault::CorosyncDoesNotStart);
+    assert!(matches!(form(&fake), Err(ActionError::RolledBack(_))));
+    assert_eq!(fake.world().disk[&DiskFile::Authkey], b"old");
+}
+
+#[test]
+fn refuses_to_create_a_cluster_on_a_member() {
+    let fake = FakeHost::member(&text(9));
+    assert!(matches!(form(&fake), Err(ActionError::NotStarted(_))));
+    assert_eq!(fake.world().pmxcfs_conf.as_deref(), Some(text(9).as_bytes()));
+}
