@@ -11,7 +11,7 @@ use crate::commands::{ClusterCommand, adopt, check, version};
 use crate::connection::{Connection, online};
 use crate::exit::Verdict;
 use crate::output::{WIDTH, print_bytes};
-use crate::{completion, duration, help, object_name};
+use crate::{completion, duration, help, object_name, ui};
 
 /// Manage Proxmox VE clusters that are described by Kubernetes custom resources.
 #[derive(Debug, Parser)]
@@ -41,6 +41,11 @@ enum Command {
     Host(Host),
     #[command(subcommand)]
     Conf(Conf),
+    /// Serve a web page that shows the clusters, their changes, and what would fail.
+    ///
+    /// The page listens on 127.0.0.1 and uses your credentials. It writes nothing but approvals.
+    /// It lists the clusters of all namespaces, unless you pass --namespace or may not list them.
+    Ui(ui::Args),
     /// Print the script that gives `kubectl pvecm` shell completion.
     ///
     /// kubectl 1.26 and later looks for it in the PATH. kubectl's own completion must be set up.
@@ -128,6 +133,7 @@ impl Args {
             Command::Hosts(args) => online(list::run(&args, connection)),
             Command::Host(command) => online(command.run(connection)),
             Command::Conf(command) => command.run(),
+            Command::Ui(args) => ui::run(&args, connection),
             Command::Completion => {
                 print_bytes(completion::SCRIPT.as_bytes()).map(|()| Verdict::Fine)
             }

@@ -25,6 +25,7 @@ mod provision;
 mod render;
 mod source;
 mod ssh;
+mod ui;
 
 use std::process::ExitCode;
 

@@ -42,6 +42,9 @@ fn the_docs_show_the_real_output_of_offline_commands() {
                 directories.push(path);
                 continue;
             }
+            if path.extension().is_none_or(|extension| extension != "md") {
+                continue;
+            }
             let page = fs::read_to_string(&path).unwrap();
             let (regenerated, count) = regenerate(&page);
             ran += count;

@@ -68,7 +68,8 @@ fn command_lines(plugin: &Plugin) -> Vec<String> {
     let commands = commands(plugin, "");
     assert!(commands.len() > 20 && commands.contains(&"host back".to_owned()), "{commands:?}");
     let mut lines = Vec::new();
-    for command in commands {
+    // `ui` runs until it is interrupted, unless it fails at the start.
+    for command in commands.into_iter().filter(|command| command != "ui") {
         let listed = ARGUMENTS.iter().find(|(name, _)| *name == command);
         let runs = listed.map_or(&[""][..], |(_, runs)| runs);
         lines.extend(runs.iter().map(|arguments| format!("{command} {arguments}")));
@@ -95,7 +96,8 @@ fn assert_clean(line: &str, output: &Output) {
 /// Every command that needs the server must fail with one short line that contains `expected`.
 #[track_caller]
 fn assert_every_command_fails(plugin: &Plugin, expected: &str) {
-    for line in command_lines(plugin).iter().filter(|line| !is_offline(line)) {
+    let lines = [command_lines(plugin), vec!["ui".to_owned()]].concat();
+    for line in lines.iter().filter(|line| !is_offline(line)) {
         let output = plugin.run(line);
         assert_clean(line, &output);
         // `check` reports the failure as one of its results.

@@ -11,3 +11,4 @@ mod login;
 mod plugin;
 mod proxy;
 mod server;
+mod ui;

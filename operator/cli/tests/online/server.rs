@@ -9,12 +9,13 @@ use pvecm_compat::{PREVIOUS, stored};
 use pvecm_crds::yaml;
 use serde_json::{Value, json};
 
-/// The request line and the headers of a request.
+/// A request that the server received.
 #[derive(Debug, Clone)]
 pub struct Request {
     pub method: String,
     pub path: String,
     pub headers: Vec<String>,
+    pub body: Vec<u8>,
 }
 
 /// A server that runs until the test process ends.
@@ -133,8 +134,9 @@ pub fn read_request(connection: &TcpStream) -> Option<Request> {
     let lines = reader.by_ref().lines().map_while(Result::ok);
     let headers: Vec<String> = lines.take_while(|line| !line.is_empty()).collect();
     let length = headers.iter().find_map(|line| line.strip_prefix("content-length: "));
-    reader.read_exact(&mut vec![0; length.map_or(0, |length| length.parse().unwrap())]).ok()?;
+    let mut body = vec![0; length.map_or(0, |length| length.parse().unwrap())];
+    reader.read_exact(&mut body).ok()?;
     let mut words = headers.first()?.split([' ', '?']).map(str::to_owned);
     let (method, path) = (words.next()?, words.next()?);
-    Some(Request { method, path, headers })
+    Some(Request { method, path, headers, body })
 }

@@ -1,0 +1,65 @@
+//! `kubectl pvecm ui`: serves a web page on loopback, with the user's own credentials.
+//!
+//! A request passes [`access`], and [`routes`] turns its address into a [`page::Page`]. [`source`]
+//! reads what that page needs, and [`view`] renders it from the functions that the text commands
+//! use. [`updates`] repeats both for every open browser tab. The only write is in [`approval`].
+//!
+//! The style sheet and the script are in `operator/cli/web`.
+
+mod access;
+mod approval;
+mod mesh;
+mod page;
+mod routes;
+mod source;
+mod state;
+mod topology;
+mod updates;
+mod view;
+
+use std::net::Ipv4Addr;
+
+use anyhow::Context as _;
+use pvecm_crds::PveCluster;
+use tokio::net::TcpListener;
+
+use self::access::Access;
+use self::source::Source;
+use crate::connection::{Connection, online};
+use crate::exit::Verdict;
+use crate::input::Input;
+use crate::output::{note, say};
+use crate::{completion, object_name};
+
+/// The arguments of `ui`.
+#[derive(Debug, clap::Args)]
+pub struct Args {
+    /// The PveCluster to open first [default: the overview of all clusters].
+    #[arg(add = completion::clusters(), value_parser = object_name::parse::<PveCluster>)]
+    cluster: Option<String>,
+    /// Work offline, and show this corosync.conf.
+    #[arg(long, value_name = "FILE", conflicts_with = "cluster")]
+    conf: Option<Input>,
+    /// The port on 127.0.0.1 [default: a free one].
+    #[arg(long)]
+    port: Option<u16>,
+}
+
+/// Prints the address of the page, and serves it until the process is interrupted.
+pub fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
+    online(async {
+        let (source, start) = match &args.conf {
+            Some(file) => Source::file(file)?,
+            None => Source::api_server(connection, args.cluster.as_deref()).await?,
+        };
+        let port = args.port.unwrap_or(0);
+        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port)).await.with_context(|| {
+            format!("cannot listen on 127.0.0.1:{port}, so choose another --port")
+        })?;
+        let access = Access::new(start.href()).context("cannot generate the token")?;
+        say(access.url(listener.local_addr()?))?;
+        note("Open this address in a browser, and do not share it. Press Ctrl+C to stop.");
+        axum::serve(listener, routes::router(source, access)).await?;
+        Ok(Verdict::Fine)
+    })
+}

@@ -1,0 +1,107 @@
+//! The HTTP handlers.
+
+use std::sync::Arc;
+use std::time::Instant;
+
+use axum::Router;
+use axum::extract::{Path, RawQuery, State};
+use axum::middleware::from_fn_with_state;
+use axum::response::{Html, IntoResponse, Redirect, Response, Sse};
+use axum::routing::get;
+use http::StatusCode;
+use http::header::CONTENT_TYPE;
+
+use super::access::{Access, guard};
+use super::approval::{NotApproved, approve};
+use super::page::{BadAddress, Page, View};
+use super::source::Source;
+use super::{updates, view};
+use crate::failure::describe;
+
+/// The name, media type and content of each static file.
+const ASSETS: [(&str, &str, &str); 3] = [
+    ("style.css", "text/css; charset=utf-8", include_str!("../../web/style.css")),
+    ("live.js", "text/javascript; charset=utf-8", include_str!("../../web/live.js")),
+    ("icon.svg", "image/svg+xml", include_str!("../../web/icon.svg")),
+];
+
+/// All routes, behind the access check.
+pub fn router(source: Source, access: Access) -> Router {
+    let prefix = access.prefix();
+    Router::new()
+        .route(&format!("{prefix}/{{page}}"), get(show).post(submit))
+        .route(&format!("{prefix}/events/{{page}}"), get(events))
+        .route(&format!("{prefix}/assets/{{name}}"), get(asset))
+        .fallback(async || BadAddress::NoPage)
+        .with_state(Arc::new(source))
+        .layer(from_fn_with_state(Arc::new(access), guard))
+}
+
+impl IntoResponse for BadAddress {
+    fn into_response(self) -> Response {
+        (StatusCode::NOT_FOUND, self.to_string()).into_response()
+    }
+}
+
+async fn show(
+    State(source): State<Arc<Source>>,
+    Path(name): Path<String>,
+    RawQuery(query): RawQuery,
+) -> Result<Response, BadAddress> {
+    let page = Page::parse(&name, &query.unwrap_or_default())?;
+    Ok(document(&source, &page, None).await)
+}
+
+async fn submit(
+    State(source): State<Arc<Source>>,
+    Path(name): Path<String>,
+    RawQuery(query): RawQuery,
+) -> Result<Response, BadAddress> {
+    let page = Page::parse(&name, &query.unwrap_or_default())?;
+    let (Source::ApiServer { client, .. }, Some(cluster), View::Change { uid }) =
+        (&*source, &page.cluster, &page.view)
+    else {
+        return Err(BadAddress::NoPage);
+    };
+    Ok(match approve(client, cluster, uid).await {
+        Ok(()) => Redirect::to(&page.href()).into_response(),
+        Err(refusal) => {
+            (refusal.status(), document(&source, &page, Some(&refusal)).await).into_response()
+        }
+    })
+}
+
+async fn events(
+    State(source): State<Arc<Source>>,
+    Path(name): Path<String>,
+    RawQuery(query): RawQuery,
+) -> Result<Response, BadAddress> {
+    let page = Page::parse(&name, &query.unwrap_or_default())?;
+    Ok(Sse::new(updates::stream(source, page)).into_response())
+}
+
+async fn asset(Path(name): Path<String>) -> Result<Response, BadAddress> {
+    let (_, media_type, content) =
+        ASSETS.into_iter().find(|(known, ..)| *known == name).ok_or(BadAddress::NoPage)?;
+    Ok(([(CONTENT_TYPE, media_type)], content).into_response())
+}
+
+/// The complete HTML of a page. If its content cannot be read, it has only the error, and the
+/// live updates fill it in later.
+async fn document(source: &Source, page: &Page, refusal: Option<&NotApproved>) -> Response {
+    let began = Instant::now();
+    let content = source.read(page).await;
+    let read = began.elapsed();
+    let body = content.as_ref().map(|content| view::body(page, content));
+    let (status, html) = match &body {
+        Ok(body) => (StatusCode::OK, view::document(source, body, refusal, None)),
+        Err(error) => {
+            let (empty, outage) = (view::Body::empty(page), describe(error));
+            (StatusCode::BAD_GATEWAY, view::document(source, &empty, refusal, Some(&outage)))
+        }
+    };
+    let [read, render] =
+        [read, began.elapsed().saturating_sub(read)].map(|time| time.as_secs_f64() * 1e3);
+    let timing = format!("read;dur={read:.1}, render;dur={render:.1}");
+    (status, [("server-timing", timing)], Html(html.into_string())).into_response()
+}

@@ -1,0 +1,182 @@
+//! The status page of a cluster.
+
+use kube::ResourceExt as _;
+use maud::{Markup, html};
+use pvecm_crds::PveCluster;
+use pvecm_crds::cluster::{Drifted, LinkFault, PveClusterStatus};
+
+use super::votes::Votes;
+use super::widgets::{bullets, card, icon, notice, plain, prose, table};
+use super::{changes, diagram, matrix};
+use crate::commands::explain::{Problem, explain_during};
+use crate::commands::status::health::{Health, Level, is_progress, offline_members};
+use crate::commands::status::screen::{margin, qdevice};
+use crate::source::live::ClusterSnapshot;
+use crate::ui::mesh::Mesh;
+use crate::ui::page::ClusterId;
+use crate::ui::state::{State, Tone};
+use crate::ui::topology::Topology;
+
+/// `link` selects the matrix of a large cluster.
+pub fn view(id: &ClusterId, snapshot: &ClusterSnapshot, link: Option<i32>) -> Markup {
+    let cluster = &snapshot.cluster;
+    let Some(status) = cluster.reported() else { return problems(cluster) };
+    let mesh = Mesh::of(snapshot);
+    let topology = Topology::of_cluster(cluster, &mesh);
+    html! {
+        div.columns {
+            div.side {
+                (card("quorum", "Quorum", &quorum(status)))
+                (open_change(id, snapshot))
+                (problems(cluster))
+            }
+            div.wide {
+                (card("topology", "Nodes and links", &diagram::view(&topology, None)))
+                @if mesh.members.len() > 1 {
+                    @let paths = matrix::view(id, &mesh, &topology.links, link);
+                    (card("paths", "Paths", &html! { (paths) (link_faults(status)) }))
+                }
+                (drift(&status.drift))
+                (card("details", "Node details", &nodes(&topology, Some(status))))
+            }
+        }
+    }
+}
+
+fn quorum(status: &PveClusterStatus) -> Markup {
+    let Some(quorum) = &status.quorum else {
+        return State::new(Tone::Unknown, "No host reports its votes").inline();
+    };
+    let votes = Votes::from(quorum);
+    html! {
+        (votes.bar())
+        dl.facts {
+            dt { "Margin" }
+            dd {
+                @if votes.is_quorate { (margin(quorum.failures_survived)) } @else { "no quorum" }
+            }
+            @if let Some(device) = qdevice(quorum) { dt { "QDevice" } dd { (plain(&device)) } }
+            dt { "Config" }
+            dd {
+                @if let Some(version) = status.config_version {
+                    "Version " (version)
+                } @else {
+                    "The version is unknown or differs between nodes"
+                }
+            }
+        }
+    }
+}
+
+fn open_change(id: &ClusterId, snapshot: &ClusterSnapshot) -> Markup {
+    let Some(change) = snapshot.open() else { return html! {} };
+    let content = html! {
+        p { (prose(&change.spec.plan.summary)) }
+        p.hint { (change.name_any()) " · " (changes::position(change)) }
+        a.button href=(id.change_page(change).href()) { "Show the change" }
+    };
+    card("open-change", "Current change", &content)
+}
+
+/// Everything that `explain` says.
+fn problems(cluster: &PveCluster) -> Markup {
+    let explanation = explain_during(cluster, None);
+    let content = html! {
+        @if let Some(stale) = &explanation.stale {
+            (notice(Tone::Warning, "Not current", stale))
+        } @else if explanation.matters.is_empty() {
+            p { (State::new(Tone::Good, "Nothing. The cluster matches its spec.").inline()) }
+        }
+        @for matter in &explanation.matters { (problem(cluster, matter)) }
+        (bullets(&explanation.absences))
+        @if !explanation.waiting_for.is_empty() {
+            h3 { "Pending" }
+            (bullets(&explanation.waiting_for))
+        }
+    };
+    card("problems", "Needs attention", &content)
+}
+
+fn problem(cluster: &PveCluster, problem: &Problem) -> Markup {
+    let Problem { reason, sentence, page, .. } = problem;
+    let tone = match Health::of(cluster).level {
+        _ if is_progress(reason) => Tone::Busy,
+        Level::Critical => Tone::Bad,
+        Level::Healthy | Level::Changing | Level::Warning | Level::Unknown => Tone::Warning,
+    };
+    let ClusterId { namespace, name } = ClusterId::of(cluster);
+    let arguments = format!("{name} -n {namespace}");
+    html! {
+        article.problem id={ "problem/" (reason) } {
+            h3 { (icon(tone)) (plain(reason)) }
+            p { (prose(sentence)) }
+            @if let Some(page) = page {
+                p.next { strong { "Next step " } (prose(&page.act.replace("CLUSTER", &arguments))) }
+                details {
+                    summary { "Explanation" }
+                    p { (prose(page.means)) }
+                    @if !page.prevents.is_empty() { p { "Prevents: " (prose(page.prevents)) } }
+                }
+            }
+        }
+    }
+}
+
+/// The causes that the hosts know. The matrix has them only as tooltips.
+fn link_faults(status: &PveClusterStatus) -> Markup {
+    let offline = offline_members(status);
+    let has_cause = |fault: &&LinkFault| fault.message.is_some() && !offline.contains(&&*fault.to);
+    let faults = status.links.iter().filter(has_cause);
+    let faults: Vec<_> = faults.map(|fault| format!("Link {fault}")).collect();
+    html! {
+        @if !faults.is_empty() {
+            details { summary { "Causes (" (faults.len()) ")" } (bullets(&faults)) }
+        }
+    }
+}
+
+fn drift(drift: &[Drifted]) -> Markup {
+    if drift.is_empty() {
+        return html! {};
+    }
+    let rows = html! {
+        @for Drifted { hosts, key, spec, pmxcfs, disk, running } in drift {
+            tr {
+                th scope="row" { code { (plain(key)) } }
+                @for value in [spec, pmxcfs, disk, running] {
+                    td { (plain(value.as_deref().unwrap_or("-"))) }
+                }
+                td { (plain(&hosts.join(", "))) }
+            }
+        }
+    };
+    let header = ["Key", "Spec", "/etc/pve", "Disk", "Running", "Hosts"];
+    card("drift", "Manual edits (drift)", &table(&header, &rows))
+}
+
+/// The table of the nodes with their addresses. A file has no `status`.
+pub fn nodes(topology: &Topology, status: Option<&PveClusterStatus>) -> Markup {
+    let message = |name: &str| status?.nodes.iter().find(|one| one.name == name)?.message.as_ref();
+    let rows = html! {
+        @for node in &topology.nodes {
+            tr {
+                th scope="row" { (plain(&node.name)) }
+                td { (node.id.map(|id| id.to_string()).unwrap_or_default()) }
+                td { (node.votes.map(|votes| votes.to_string()).unwrap_or_default()) }
+                td.addresses {
+                    @for (link, (address, _)) in &node.ports {
+                        span { b { (link) } (plain(address)) } " "
+                    }
+                }
+                @if status.is_some() {
+                    td {
+                        (node.state.inline())
+                        @if let Some(message) = message(&node.name) { p.hint { (prose(message)) } }
+                    }
+                }
+            }
+        }
+    };
+    let header = ["Node", "ID", "Votes", "Addresses by link", "State"];
+    table(if status.is_some() { &header } else { &header[..4] }, &rows)
+}

@@ -1,0 +1,104 @@
+//! The page of a corosync.conf: its diagram, its votes and the findings of `conf lint`.
+
+use maud::{Markup, html};
+use pvecm_core::conf::lint::{Effect, Finding, Reader, lint};
+use pvecm_core::conf::{Document, Overview};
+
+use super::widgets::{card, icon, plain, prose};
+use super::{cluster, diagram};
+use crate::commands::conf::lint::verdict;
+use crate::output::escape;
+use crate::ui::state::Tone;
+use crate::ui::topology::Topology;
+
+/// Shows a file, even one that corosync refuses.
+pub fn view(text: &str) -> Markup {
+    let document = Document::parse(text.as_bytes());
+    let (overview, findings) = (Overview::of(&document), lint(&document, &Reader::TODAY));
+    let topology = Topology::of_file(&overview);
+    html! {
+        div.columns {
+            div.side {
+                (card("settings", "Settings", &settings(&overview)))
+                (card("findings", "Findings", &report(&findings)))
+            }
+            div.wide {
+                @if !topology.nodes.is_empty() {
+                    (card("topology", "Nodes and links", &diagram::view(&topology, None)))
+                    (card("details", "Node details", &cluster::nodes(&topology, None)))
+                }
+                (card("listing", "Content", &listing(text, &findings)))
+            }
+        }
+    }
+}
+
+fn settings(overview: &Overview) -> Markup {
+    let votes = &overview.quorum.votes;
+    html! {
+        dl.facts {
+            dt { "Cluster" } dd { (plain(overview.cluster_name.as_deref().unwrap_or("-"))) }
+            dt { "Config" } dd { "Version " (overview.config_version.value) }
+            dt { "Transport" } dd { (plain(&overview.totem.transport.value)) }
+            dt { "Votes" } dd { (votes.expected.value) " expected, " (votes.needed) " needed" }
+        }
+    }
+}
+
+/// The tone of the worst of these findings.
+fn tone<'a>(findings: impl IntoIterator<Item = &'a Finding>) -> Option<Tone> {
+    Some(match findings.into_iter().map(|finding| finding.effect).min()? {
+        Effect::Refuses | Effect::Breaks => Tone::Bad,
+        Effect::Misreads => Tone::Warning,
+        Effect::Advice => Tone::Plain,
+    })
+}
+
+fn report(findings: &[Finding]) -> Markup {
+    let harm = |reader: Reader| {
+        let own = findings.iter().filter(|finding| finding.reader == reader);
+        tone(own.filter(|finding| finding.effect != Effect::Advice)).unwrap_or(Tone::Good)
+    };
+    html! {
+        ul.readers {
+            @for reader in Reader::TODAY {
+                li {
+                    (icon(harm(reader)))
+                    span { strong { (reader) } " " (verdict(findings, reader)) }
+                }
+            }
+        }
+        @for one in findings { (finding(one)) }
+    }
+}
+
+fn finding(finding: &Finding) -> Markup {
+    let Finding { code, reader, effect, line, message } = finding;
+    html! {
+        article.problem {
+            h3 { (icon(tone([finding]).unwrap_or(Tone::Plain))) span { (prose(code.title)) } }
+            p.hint {
+                @if let Some(line) = line { a href={ "#line-" (line) } { "Line " (line) } " · " }
+                (reader) " " (effect) " · " (code.name)
+            }
+            p { (prose(message)) }
+            details { summary { "Explanation" } p { (prose(code.explanation)) } }
+        }
+    }
+}
+
+fn listing(text: &str, findings: &[Finding]) -> Markup {
+    html! {
+        pre.lines.numbered {
+            @for (number, line) in (1..).zip(escape::lines(text).lines()) {
+                @if let Some(tone) = tone(findings.iter().filter(|one| one.line == Some(number))) {
+                    span.marked.(tone.class()) id={ "line-" (number) } {
+                        (line) " " (icon(tone)) "\n"
+                    }
+                } @else {
+                    span { (line) "\n" }
+                }
+            }
+        }
+    }
+}

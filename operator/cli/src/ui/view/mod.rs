@@ -1,0 +1,156 @@
+//! The HTML of the pages. maud escapes every value, and no view bypasses that.
+
+mod change;
+mod changes;
+mod cluster;
+mod diagram;
+mod file;
+mod matrix;
+mod overview;
+mod votes;
+mod whatif;
+mod widgets;
+
+use maud::{DOCTYPE, Markup, html};
+use pvecm_core::whatif::Asked;
+
+use self::widgets::{badge, icon, notice, plain, prose};
+use super::approval::NotApproved;
+use super::page::{ClusterId, Page, View};
+use super::source::{Content, Operator, Source};
+use super::state::Tone;
+use crate::source::live::ClusterSnapshot;
+
+/// The part of a page that live updates replace.
+#[derive(Debug)]
+pub struct Body {
+    pub title: String,
+    pub html: Markup,
+}
+
+impl Body {
+    /// The body of a page whose content could not be read.
+    pub fn empty(page: &Page) -> Self {
+        let title = page.cluster.as_ref().map_or("pvecm", |id| &id.name).to_owned();
+        Self { html: html! { header.heading { h1 { (title) } } }, title }
+    }
+}
+
+/// Renders the content of a page.
+pub fn body(page: &Page, content: &Content) -> Body {
+    match content {
+        Content::Clusters { clusters, namespace, operator } => {
+            let list = overview::view(clusters, namespace.as_deref(), operator);
+            Body { title: "Clusters".to_owned(), html: maintained_by(operator, &list) }
+        }
+        Content::Cluster { snapshot, operator } => of_cluster(page, snapshot, operator),
+        Content::File { name, text } => {
+            let html = html! {
+                header.heading { h1 { (plain(name)) } }
+                (tabs(page, &[("File", View::STATUS), ("What if", View::WhatIf(Asked::default()))]))
+                @if let View::WhatIf(asked) = &page.view {
+                    (whatif::of_file(page, name, text, asked))
+                } @else {
+                    (file::view(text))
+                }
+            };
+            Body { title: plain(name), html }
+        }
+    }
+}
+
+fn of_cluster(page: &Page, snapshot: &ClusterSnapshot, operator: &Operator) -> Body {
+    let id = ClusterId::of(&snapshot.cluster);
+    let (tone, verdict) = overview::verdict(&snapshot.cluster, operator);
+    let content = match &page.view {
+        View::Status { link } => cluster::view(&id, snapshot, *link),
+        View::Changes => changes::view(&id, &snapshot.changes),
+        View::Change { uid } => change::view(&id, snapshot, uid),
+        View::WhatIf(asked) => whatif::of_cluster(page, snapshot, asked),
+    };
+    let what_if = View::WhatIf(Asked::default());
+    let html = html! {
+        header.heading {
+            nav.crumbs aria-label="Breadcrumb" {
+                a href=(Page::HOME.href()) { "Clusters" } " / " (id.namespace)
+            }
+            h1 { (id.name) }
+            span #verdict role="status" { (badge(tone, &verdict)) }
+        }
+        (tabs(page, &[("Status", View::STATUS), ("Changes", View::Changes), ("What if", what_if)]))
+        (content)
+    };
+    Body { title: format!("{}: {verdict}", id.name), html: maintained_by(operator, &html) }
+}
+
+fn tabs(page: &Page, tabs: &[(&str, View)]) -> Markup {
+    let current = match page.view {
+        View::Change { .. } => View::Changes.name(),
+        View::Status { .. } | View::Changes | View::WhatIf(_) => page.view.name(),
+    };
+    html! {
+        nav.tabs aria-label="Views" {
+            @for (label, view) in tabs {
+                a href=(page.with(view.clone()).href())
+                    aria-current=[(view.name() == current).then_some("page")] { (label) }
+            }
+        }
+    }
+}
+
+/// Marks content as old if no operator maintains the statuses that it comes from.
+fn maintained_by(operator: &Operator, content: &Markup) -> Markup {
+    html! {
+        @if let Operator::Stopped(warning) = operator {
+            div #no-operator { (notice(Tone::Warning, "Not current", warning)) }
+        }
+        div #content .outdated[operator.is_stopped()] { (content) }
+        @if let Operator::Unchecked(error) = operator {
+            p.hint { "Cannot check that an operator keeps this status current: " (prose(error)) }
+        }
+    }
+}
+
+/// A complete page. `outage` is the reason why its content could not be read.
+pub fn document(
+    source: &Source,
+    body: &Body,
+    refusal: Option<&NotApproved>,
+    outage: Option<&str>,
+) -> Markup {
+    html! {
+        (DOCTYPE)
+        html lang="en" {
+            head {
+                meta charset="utf-8";
+                meta name="viewport" content="width=device-width, initial-scale=1";
+                title { (body.title) }
+                link rel="icon" href="assets/icon.svg";
+                link rel="stylesheet" href="assets/style.css";
+                script type="module" src="assets/live.js" {}
+            }
+            body {
+                (widgets::icon_definitions())
+                a.skip href="#main" { "Skip to the content" }
+                header.bar {
+                    a.brand href=(Page::HOME.href()) { img src="assets/icon.svg" alt=""; "pvecm" }
+                    span.source { (source.label()) }
+                    span #live {}
+                }
+                div #outage hidden[outage.is_none()] {
+                    (icon(Tone::Warning))
+                    p {
+                        strong { "Not current. " } span #outage-age {}
+                        span #outage-reason role="alert" { (plain(outage.unwrap_or_default())) }
+                    }
+                }
+                @if let Some(refusal) = refusal {
+                    div #refusal role="alert" {
+                        (notice(Tone::Bad, "Not approved", &refusal.to_string()))
+                    }
+                }
+                main #main tabindex="-1" { (body.html) }
+            }
+        }
+    }
+}
