@@ -3,6 +3,7 @@
 //! - `conf` compares our corosync.conf model with the libraries of pcs and crmsh on the same files,
 //!   and measures the cold start of `kubectl-pvecm conf lint`.
 //! - `plan` measures the planner and the guards by cluster size and kind of change.
+//! - `ui` measures the web pages beside the text commands.
 //! - `fleet` measures the operator and the agent in the lab.
 
 use std::collections::BTreeMap;
@@ -66,6 +67,11 @@ pub fn plan() -> Result<()> {
         );
     }
     Ok(())
+}
+
+/// Runs the `ui` benchmark.
+pub fn ui() -> Result<()> {
+    cargo::run(&["bench", "--quiet", "--locked", "--package", "kubectl-pvecm", "--bench", "ui"])
 }
 
 /// Builds the release operator and agent, and measures them in the lab.

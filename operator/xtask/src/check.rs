@@ -9,7 +9,7 @@ use anyhow::{Context as _, Result, ensure};
 
 use crate::count::Count;
 use crate::step::step;
-use crate::{cargo, packages};
+use crate::{cargo, javascript, packages};
 
 /// The test targets that need root, apart from the end-to-end tests. Their manifests say
 /// `test = false`.
@@ -43,11 +43,12 @@ pub fn run() -> Result<ExitCode> {
     units.and(chart).map(|()| ExitCode::SUCCESS)
 }
 
-/// rustfmt, shellcheck and Clippy, the quickest first.
+/// rustfmt, shellcheck, the JavaScript checks and Clippy, the quickest first.
 pub fn lints() -> Result<()> {
     step("formatting", || cargo::run(&["fmt", "--all", "--check"]))?;
     packages::install(&["shellcheck"])?;
     step("shell scripts", shellcheck)?;
+    javascript::check()?;
     step("lints", || {
         clippy(&["--all-targets"])?;
         // `--all-targets` skips targets with `test = false`.

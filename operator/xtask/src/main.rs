@@ -9,6 +9,7 @@ mod deny;
 mod docs;
 mod fuzz;
 mod image;
+mod javascript;
 mod mutations;
 mod package;
 mod packages;
@@ -107,6 +108,8 @@ enum Subject {
     Conf,
     /// Measure the planner and the guards, from small clusters to large ones.
     Plan,
+    /// Measure the pages of `kubectl pvecm ui`, beside the text commands.
+    Ui,
     /// Measure the memory and time of the operator and the agent in the lab, with one cluster and
     /// with a thousand.
     #[command(disable_help_flag = true)]
@@ -139,6 +142,7 @@ fn main() -> Result<ExitCode> {
         }
         Command::Bench { what: Subject::Conf } => bench::conf().map(|()| ExitCode::SUCCESS),
         Command::Bench { what: Subject::Plan } => bench::plan().map(|()| ExitCode::SUCCESS),
+        Command::Bench { what: Subject::Ui } => bench::ui().map(|()| ExitCode::SUCCESS),
         Command::Bench { what: Subject::Fleet { arguments } } => {
             packages::ensure()?;
             bench::fleet(&arguments)

@@ -44,6 +44,9 @@ const FOR_RUNNING: &[&str] = &[
     "dpkg",
 ];
 
+/// The browser of the web page's scenarios, and the font of its screenshots.
+pub const FOR_BROWSER_TESTS: &[&str] = &["chromium", "fonts-inter", "fonts-dejavu-core"];
+
 /// Installs all packages for building and testing.
 pub fn ensure() -> Result<()> {
     install(&[FOR_BUILDING, FOR_RUNNING].concat())

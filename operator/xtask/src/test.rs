@@ -32,6 +32,7 @@ const NEED_OWN_STORE: [&str; 5] = [
 pub fn run(all: bool, use_cluster: bool, only: &[String]) -> Result<ExitCode> {
     let cluster = use_cluster.then(kubeconfig).transpose()?;
     packages::ensure()?;
+    packages::install(packages::FOR_BROWSER_TESTS)?;
     let mut count = Count::default();
     let more: &[&str] = if all { &["--include-ignored"] } else { &[] };
     let before = if only.is_empty() { before_scenarios(more, &mut count)? } else { Ok(()) };
