@@ -1,10 +1,10 @@
 //! The lab's command line.
 
-use std::net::SocketAddr;
+use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
 use std::time::Instant;
-use std::{fs, io};
+use std::{fs, io, thread};
 
 use anyhow::{Context, Result};
 use clap::{Parser, Subcommand};
@@ -66,6 +66,12 @@ enum Action {
         /// Arguments of kubectl.
         #[arg(last = true, required = true)]
         arguments: Vec<String>,
+    },
+    /// Run `kubectl pvecm ui` as admin, for a browser on this machine.
+    Ui {
+        /// The port on 127.0.0.1. By default, a free one.
+        #[arg(long)]
+        port: Option<u16>,
     },
     /// Run helm as admin; the default namespace is `pvecm-system`.
     Helm {
@@ -166,6 +172,7 @@ impl Arguments {
                 kubectl.env("PATH", binaries::path_with_own()?);
                 return exit_as(kubectl);
             }
+            Action::Ui { port } => return ui(Lab::open(name)?, port.unwrap_or(0)),
             Action::Helm { arguments } => {
                 let argv: Vec<&str> = arguments.iter().map(String::as_str).collect();
                 return exit_as(Lab::open(name)?.control_plane()?.helm_command(&argv)?);
@@ -200,6 +207,28 @@ fn up(options: Options) -> Result<()> {
         io::copy(&mut io::stdin(), &mut io::sink()).context("cannot read standard input")?;
     }
     Ok(())
+}
+
+/// The plugin must run in the lab's network to reach the API server. The same port is forwarded
+/// from the machine's loopback interface, so the address that the plugin prints is valid there.
+fn ui(lab: Lab, port: u16) -> Result<ExitCode> {
+    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port))
+        .with_context(|| format!("cannot listen on 127.0.0.1:{port}"))?;
+    let address = listener.local_addr()?;
+    let mut plugin = Command::new("nsenter");
+    plugin.args(["-t", &lab.supervisor().pid().to_string(), "-n", "--"]);
+    // The plugin must not outlive this process, which forwards its port.
+    plugin.args(["setpriv", "--pdeathsig", "TERM"]).arg(binaries::find("kubectl-pvecm")?);
+    plugin.args(["ui", "--port", &address.port().to_string()]);
+    plugin.env("KUBECONFIG", lab.control_plane()?.kubeconfig());
+    thread::spawn(move || {
+        let forward = || relay::forward_all(listener, address);
+        if let Err(error) = lab.supervisor().within_network(forward) {
+            eprintln!("cannot forward {address} into the lab: {error:#}");
+        }
+    });
+    let status = plugin.status().context("could not start the plugin")?;
+    Ok(if status.success() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
 fn render() -> Result<()> {

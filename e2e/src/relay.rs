@@ -18,8 +18,13 @@ use crate::supervisor::OUTSIDE_VARIABLE;
 pub fn serve(listen: SocketAddr, to: SocketAddr) -> Result<()> {
     let listener =
         StdListener::bind(listen).with_context(|| format!("cannot listen on {listen}"))?;
-    listener.set_nonblocking(true)?;
     setns(outside()?, CloneFlags::CLONE_NEWNET).context("cannot enter the machine's network")?;
+    forward_all(listener, to)
+}
+
+/// Forwards every connection of `listener` to `to` in the calling thread's network namespace.
+pub fn forward_all(listener: StdListener, to: SocketAddr) -> Result<()> {
+    listener.set_nonblocking(true)?;
     // Use a single thread, because `setns` only affects the calling thread.
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     runtime.block_on(async {

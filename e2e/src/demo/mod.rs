@@ -90,8 +90,9 @@ fn next_steps(name: &str) -> String {
     let lab = |verb: &str, rest: &str| format!("  cargo xtask lab {verb} --name {name}{rest}\n");
     let link = format!(" -- apply -f {SAMPLE_TWO_LINKS}");
     format!(
-        "The lab is still running. You can add a second link, inspect a host, or remove the \
-         lab:\n\n{}{}{}",
+        "The lab is still running. You can watch it in a browser, add a second link, inspect a \
+         host, or remove it:\n\n{}{}{}{}",
+        lab("ui", ""),
         lab("kubectl", &link),
         lab("exec", " n1 -- corosync-cfgtool -n"),
         lab("down", "")

@@ -136,7 +136,7 @@ fn editors() -> Value {
 }
 
 /// Creates a `ServiceAccount` with this role and returns its kubeconfig.
-fn account(lab: &Lab, name: &str, kind: &str, role: &str) -> Result<PathBuf> {
+pub(crate) fn account(lab: &Lab, name: &str, kind: &str, role: &str) -> Result<PathBuf> {
     let meta = json!({"name": name, "namespace": "pve"});
     apply(lab, &json!({"apiVersion": "v1", "kind": "ServiceAccount", "metadata": meta}))?;
     apply(

@@ -60,5 +60,6 @@ mod threat_model_host;
 mod totem;
 mod tour;
 mod transport;
+mod ui;
 mod upgrade;
 mod whatif;

@@ -16,9 +16,9 @@ use crate::support::{CLUSTER, changes};
 
 /// Other tests run the lines that contain these strings. `tour` and `install` run the lab's
 /// commands, and the plugin's tests run the offline ones. `manual_removal` runs the scripts with
-/// `pmxcfs -l`, and xtask runs `cargo test`. The standalone server and the commands that use SSH
-/// have scenarios of their own.
-const ELSEWHERE: [&str; 10] = [
+/// `pmxcfs -l`, and xtask runs `cargo test`. The standalone server, the web page and the commands
+/// that use SSH have scenarios of their own.
+const ELSEWHERE: [&str; 11] = [
     "cargo xtask ",
     "cargo test ",
     "pvecm conf ",
@@ -29,6 +29,7 @@ const ELSEWHERE: [&str; 10] = [
     "pvecm adopt ",
     "--ssh ",
     "pvecm host upgrade",
+    "pvecm ui",
 ];
 
 /// The database of the pmxcfs stand-in is not in the format of the real one, so a script with this
@@ -145,7 +146,7 @@ fn lines_under(dir: &Path) -> Result<BTreeSet<String>> {
         let path = entry?.path();
         if path.is_dir() {
             lines.extend(lines_under(&path)?);
-        } else {
+        } else if path.extension().is_some_and(|extension| extension == "md") {
             let page = fs::read_to_string(path)?.replace("\\\n", "");
             lines.extend(page.split("```").skip(1).step_by(2).flat_map(lines_of));
         }
