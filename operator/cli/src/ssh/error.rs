@@ -7,7 +7,7 @@ use super::Destination;
 /// The exit code of `ssh` for its own errors. Any other code comes from the host.
 const SSH_FAILED: i32 = 255;
 /// apt prints its reasons last.
-const LAST_LINES: usize = 5;
+const LAST_LINES: usize = 8;
 
 /// A failure of `ssh`, or of a command on the host.
 #[derive(Debug, thiserror::Error)]
@@ -104,7 +104,7 @@ mod tests {
 
     #[test]
     fn a_failed_command_is_not_taken_for_a_failure_of_ssh() {
-        let stderr = "1\n2\n3\n\n4\n5\nPermission denied (13)\n";
-        assert_eq!(message(1, stderr), "cannot install: 2 3 4 5 Permission denied (13)");
+        let stderr = "1\n2\n3\n\n4\n5\n6\n7\n8\nPermission denied (13)\n";
+        assert_eq!(message(1, stderr), "cannot install: 2 3 4 5 6 7 8 Permission denied (13)");
     }
 }

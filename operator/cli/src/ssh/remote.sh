@@ -86,20 +86,30 @@ has_same_binary() {
 }
 
 apt_install() {
-    apt-get install --yes --quiet --reinstall --no-remove -o DPkg::Lock::Timeout=300 \
+    apt-get install --yes --quiet --no-remove -o DPkg::Lock::Timeout=300 \
         -o Dpkg::Options::=--force-confold "$@" </dev/null 2>&1
 }
 
 install_package() {
     # The package lists may be missing or old. Without a subscription, the update fails for
     # Proxmox's enterprise repository, and Debian's is enough.
-    apt_install --download-only "$1" >/dev/null ||
+    apt_install --download-only "$@" >/dev/null ||
         apt-get update </dev/null >/dev/null 2>&1 || true
-    output=$(apt_install --simulate "$1") || fail "$output"
+    output=$(apt_install --simulate "$@") || fail "$output"
     if printf '%s\n' "$output" | grep -qE '^Inst (corosync|pve-cluster) \['; then
         fail 'apt would also upgrade corosync or pve-cluster, which restarts it; upgrade the host first'
     fi
-    output=$(apt_install "$1") || fail "$output"
+    output=$(apt_install "$@") || fail "$output"
+}
+
+# apt needs --reinstall for another build of the installed version, but fails with that option if
+# an earlier installation was not completed.
+install_agent() {
+    if [ -n "$(installed_version pvecm-agent)" ]; then
+        install_package --reinstall "$package"
+    else
+        install_package "$package"
+    fi
 }
 
 # Passes a bootstrap file of $1 bytes from standard input to the agent. The plugin has already
@@ -115,7 +125,7 @@ serve() {
         case $request in
         reach) reach "$first" "$second" ;;
         upload) upload "$first" ;;
-        install-agent) install_package "$package" ;;
+        install-agent) install_agent ;;
         install-qnetd) install_package corosync-qnetd ;;
         enrol) enrol "$first" ;;
         *) fail 'unknown request' ;;
