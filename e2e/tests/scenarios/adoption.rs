@@ -153,10 +153,20 @@ fn adopts_a_proxmox_ve_5_configuration() -> Result<()> {
 /// report it.
 pub fn built(name: &str, hosts: u8, conf: &str) -> Result<Lab> {
     let lab = Lab::up(Options { hosts, ..Options::scenario(name) }, &mut |_| ())?;
+    form(&lab, &names(&lab), conf)?;
+    wait_until(SOON, "a cluster that every agent reports", || {
+        reported(&lab, hosts).map_err(|error| format!("{error:#}"))
+    })?;
+    Ok(lab)
+}
+
+/// Builds a cluster of n1 and other hosts from `conf`, and waits until all of them are in it.
+pub fn form(lab: &Lab, names: &[&str], conf: &str) -> Result<()> {
+    let hosts = names.iter().map(|name| lab.host(name)).collect::<Result<Vec<_>>>()?;
     let first = lab.host("n1")?;
     first.sh("corosync-keygen -l -k /etc/corosync/authkey && chmod 0400 /etc/corosync/authkey")?;
     let key = first.run(&["base64", "-w0", "/etc/corosync/authkey"])?;
-    for host in lab.hosts() {
+    for host in &hosts {
         if host.name() != "n1" {
             // A joining node discards its database and receives the cluster's.
             let script = format!(
@@ -170,13 +180,24 @@ pub fn built(name: &str, hosts: u8, conf: &str) -> Result<Lab> {
     }
     first.write_file("/root/corosync.conf", conf.as_bytes(), 0o644)?;
     first.sh("cp /root/corosync.conf /etc/pve/corosync.conf")?;
-    for host in lab.hosts() {
+    for host in &hosts {
         host.sh("systemctl restart pve-cluster && systemctl start corosync")?;
     }
-    wait_until(SOON, "a cluster that every agent reports", || {
-        reported(&lab, hosts).map_err(|error| format!("{error:#}"))
-    })?;
-    Ok(lab)
+    let joined = format!(
+        "corosync-quorumtool -s | grep '^Nodes: *{}$'; test -e /etc/pve/corosync.conf; \
+         mkdir /etc/pve/$(hostname); rmdir /etc/pve/$(hostname)",
+        names.len()
+    );
+    for host in &hosts {
+        wait_until(SOON, "a writable /etc/pve with all members", || {
+            host.sh(&joined).map_err(|error| format!("{error:#}"))
+        })?;
+    }
+    Ok(())
+}
+
+fn names(lab: &Lab) -> Vec<&str> {
+    lab.hosts().iter().map(pvecm_e2e::Host::name).collect()
 }
 
 /// Checks that each host reports the full membership, identical files and a writable /etc/pve.
@@ -215,12 +236,12 @@ fn import(lab: &Lab) -> Result<(bool, String)> {
 
 /// Imports and applies the spec, and checks that no file changed on any host.
 pub fn adopted(lab: &Lab) -> Result<Value> {
-    let before = footprint(lab)?;
+    let before = footprint(lab, &names(lab))?;
     let began = now_ms();
     let (possible, text) = import(lab)?;
     println!("{text}");
     ensure!(possible, "the import was refused");
-    ensure!(footprint(lab)? == before, "the import itself wrote something");
+    ensure!(footprint(lab, &names(lab))? == before, "the import itself wrote something");
     let object: Value = pvecm_crds::yaml::read(&text).context("no object is printed")?;
     apply(lab, &object)?;
     wait_ready(lab, SOON)?;
@@ -231,7 +252,7 @@ pub fn adopted(lab: &Lab) -> Result<Value> {
         if now_ms() >= until { Ok(()) } else { Err("not yet".to_owned()) }
     })?;
     ensure!(changes(lab)?.is_empty(), "a change was made: {:?}", changes(lab)?);
-    let after = footprint(lab)?;
+    let after = footprint(lab, &names(lab))?;
     ensure!(after == before, "bytes changed:\n{before}\n{after}");
     for host in lab.hosts() {
         let versions = record(lab, host.name())?.config_versions(began, now_ms());
@@ -242,10 +263,11 @@ pub fn adopted(lab: &Lab) -> Result<Value> {
     Ok(object)
 }
 
-/// Returns the digest, modification time, owner and mode of every cluster file on every host.
-fn footprint(lab: &Lab) -> Result<String> {
+/// Returns the digest, modification time, owner and mode of every cluster file on these hosts.
+pub fn footprint(lab: &Lab, names: &[&str]) -> Result<String> {
     let mut all = String::new();
-    for host in lab.hosts() {
+    for name in names {
+        let host = lab.host(name)?;
         let output = host.sh("for f in /etc/pve/corosync.conf $(find /etc/corosync -type f | \
                                sort); do sha256sum $f; stat -c '%n %Y %s %a %U' $f; done")?;
         all.push_str(&format!("{}\n{output}\n", host.name()));

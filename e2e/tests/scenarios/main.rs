@@ -53,6 +53,7 @@ mod rollback;
 mod rolling_restart;
 mod separation;
 mod server;
+mod ssh;
 mod stored_objects;
 mod support;
 mod threat_model;

@@ -201,8 +201,13 @@ pub fn record(lab: &Lab, host: &str) -> Result<Record> {
 
 /// Checks that every host stayed quorate and writable in the same membership since `from`.
 pub fn assert_undisturbed(lab: &Lab, from: u64) -> Result<()> {
+    undisturbed(lab, &lab.hosts().iter().map(pvecm_e2e::Host::name).collect::<Vec<_>>(), from)
+}
+
+/// Like [`assert_undisturbed`], for some of the hosts.
+pub fn undisturbed(lab: &Lab, hosts: &[&str], from: u64) -> Result<()> {
     let until = now_ms();
-    for host in lab.hosts().iter().map(pvecm_e2e::Host::name) {
+    for host in hosts {
         let record = record(lab, host)?;
         let lost = record.quorum_gaps(from, until);
         ensure!(lost.is_empty(), "{host} lost quorum: {lost:?}");

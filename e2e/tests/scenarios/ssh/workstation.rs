@@ -1,0 +1,73 @@
+//! The administrator's machine, `w1`, and a cluster that was built without the operator.
+
+use std::fs;
+
+use anyhow::{Result, ensure};
+use pvecm_e2e::command::Output;
+use pvecm_e2e::{Host, Lab, Level, Options, binaries};
+
+use crate::adoption::{form, plain};
+use crate::support::{HOSTS, kubectl};
+
+/// The agent's package on the workstation.
+pub const PACKAGE: &str = "/root/pvecm-agent.deb";
+
+/// Starts the chart's operator, and a workstation with the plugin. The hosts have no agent.
+pub fn lab_with_chart(name: &str) -> Result<Lab> {
+    let options = Options { level: Level::Bare, witnesses: 1, ..Options::scenario(name) };
+    let lab = Lab::up(options, &mut |_| ())?;
+    lab.operator()?.install()?;
+    lab.operator()?.start()?;
+    let desk = lab.host("w1")?;
+    let plugin = fs::read(binaries::find("kubectl-pvecm")?)?;
+    desk.write_file("/usr/local/bin/kubectl-pvecm", &plugin, 0o755)?;
+    desk.write_file(PACKAGE, &fs::read(binaries::package()?)?, 0o644)?;
+    let kubeconfig = kubectl(&lab, &["config", "view", "--raw", "--flatten"])?;
+    desk.write_file("/root/.kube/config", kubeconfig.as_bytes(), 0o600)?;
+    Ok(lab)
+}
+
+/// Forms a cluster of n1, n2 and n3 as `pvecm` would, and gives the workstation access to it.
+pub fn unmanaged_cluster(lab: &Lab) -> Result<()> {
+    form(lab, &HOSTS, &plain(3, |n| format!("10.50.0.{n}"), ""))?;
+    allow_login(lab, &HOSTS)
+}
+
+/// Authorises the workstation's key on these hosts, and makes their host keys known to it.
+pub fn allow_login(lab: &Lab, names: &[&str]) -> Result<()> {
+    let desk = lab.host("w1")?;
+    let key = desk.run(&["cat", "/root/.ssh/id_rsa.pub"])?;
+    for name in names {
+        let host = lab.host(name)?;
+        host.sh(&format!("echo '{}' >> /root/.ssh/authorized_keys", key.trim()))?;
+        learn_host_key(&desk, &host)?;
+    }
+    Ok(())
+}
+
+/// Replaces the workstation's entry for a host in `known_hosts`.
+pub fn learn_host_key(desk: &Host<'_>, host: &Host<'_>) -> Result<()> {
+    let (name, address) = (host.name(), host.address(pvecm_e2e::network::Network::Net0));
+    let key = host.run(&["cat", "/etc/ssh/ssh_host_ed25519_key.pub"])?;
+    let file = "/root/.ssh/known_hosts";
+    let entry = format!("{name},{address} {}", key.trim());
+    desk.sh(&format!("touch {file}; sed -i '/^{name},/d' {file}; echo '{entry}' >> {file}"))
+        .map(drop)
+}
+
+/// Runs the plugin without a terminal. `stdout` of the result has both streams, in their order.
+pub fn pvecm(lab: &Lab, arguments: &str) -> Result<Output> {
+    let line = format!("kubectl-pvecm {arguments} 2>&1");
+    let output = lab.host("w1")?.exec(&["setsid", "--wait", "sh", "-c", &line])?;
+    println!("$ kubectl pvecm {arguments}\n{}", output.stdout);
+    Ok(output)
+}
+
+/// Runs the plugin, and checks its exit code and that it prints these phrases in this order.
+pub fn expect(lab: &Lab, arguments: &str, code: i32, phrases: &[&str]) -> Result<String> {
+    let output = pvecm(lab, arguments)?;
+    let words = output.stdout.split_whitespace().collect::<Vec<_>>().join(" ");
+    let rest = phrases.iter().try_fold(&*words, |rest, it| Some(rest.split_once(it)?.1));
+    ensure!(output.code == code && rest.is_some(), "expected {code} and {phrases:?}: {output:?}");
+    Ok(output.stdout)
+}
