@@ -1,0 +1,175 @@
+//! Holds the sources to the rules in operator/docs/architecture.md.
+
+#![cfg(test)]
+
+mod cycles;
+mod module;
+mod tree;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
+
+use module::Module;
+use tree::{Dependency, ModuleTree, name};
+
+/// The directories of the crates that users run or link.
+const SHIPPED: &[&str] = &[
+    "crds",
+    "operator/agent",
+    "operator/cli",
+    "operator/controller",
+    "operator/core",
+    "operator/server",
+    "operator/telemetry",
+];
+
+/// The agent's layers, each with the layers that it may use. Other modules are not restricted.
+const AGENT_LAYERS: &[(&str, &[&str])] = &[
+    ("ports", &[]),
+    ("adapters", &["ports"]),
+    ("observe", &["ports"]),
+    ("execute", &["ports", "observe"]),
+    ("repair", &["ports", "observe"]),
+    ("monitor", &["ports", "observe"]),
+    ("status", &["ports", "observe", "execute", "repair", "monitor"]),
+    ("agent", &["ports", "observe", "execute", "repair", "monitor", "status"]),
+];
+
+/// The crates that the core may use. None of them does I/O, reads a clock or draws random numbers.
+const PURE_CRATES: &[&str] =
+    &["compact_str", "ipnet", "memchr", "serde", "serde_json", "sha2", "thiserror"];
+
+/// The parts of `std` that reach outside the process or differ from run to run. A `HashMap` seeds
+/// its order randomly.
+const IMPURE_MODULES: &[&str] = &["env", "fs", "io", "os", "process", "thread"];
+const IMPURE_NAMES: &[&str] = &[
+    "HashMap",
+    "HashSet",
+    "Instant",
+    "RandomState",
+    "SystemTime",
+    "TcpListener",
+    "TcpStream",
+    "ToSocketAddrs",
+    "UdpSocket",
+    "eprint!",
+    "eprintln!",
+    "print!",
+    "println!",
+];
+
+/// The released public signatures with a `Result<_, String>`, which must stay as they are.
+const RELEASED_STRING_RESULTS: &[&str] = &[
+    "operator/core: datacenter::lines::DatacenterView",
+    "operator/core: protocol::event::Event",
+    "operator/core: references::without",
+];
+
+/// The shipped crates by directory. Parsing takes seconds, so all tests share the result.
+static CRATES: LazyLock<BTreeMap<&str, Vec<ModuleTree>>> =
+    LazyLock::new(|| SHIPPED.iter().map(|directory| (*directory, trees(directory))).collect());
+
+fn workspace() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")
+}
+
+/// The library of a crate, followed by its binaries.
+fn trees(directory: &str) -> Vec<ModuleTree> {
+    let sources = workspace().join(directory).join("src");
+    let binaries = std::fs::read_dir(sources.join("bin")).into_iter().flatten();
+    let binaries = binaries.map(|entry| entry.unwrap().path());
+    let binaries = binaries.map(|path| if path.is_dir() { path.join("main.rs") } else { path });
+    let roots = [sources.join("lib.rs"), sources.join("main.rs")].into_iter().chain(binaries);
+    let roots = roots.filter(|root| root.exists());
+    let trees: Vec<_> = roots.map(|root| ModuleTree::read(&root).unwrap()).collect();
+    assert!(!trees.is_empty(), "{directory} has no crate");
+    trees
+}
+
+/// Runs a check on every shipped crate, and puts the crate's directory before each finding.
+fn in_shipped_crates(check: impl Fn(&ModuleTree) -> BTreeSet<String>) -> BTreeSet<String> {
+    let mut findings = BTreeSet::new();
+    for (directory, trees) in &*CRATES {
+        for tree in trees {
+            findings.extend(check(tree).iter().map(|finding| format!("{directory}: {finding}")));
+        }
+    }
+    findings
+}
+
+#[track_caller]
+fn assert_none(problem: &str, findings: impl IntoIterator<Item = String>) {
+    let findings: Vec<_> = findings.into_iter().collect();
+    assert!(findings.is_empty(), "{problem}:\n{}", findings.join("\n"));
+}
+
+#[test]
+fn modules_have_no_import_cycles() {
+    assert_none("move the shared items below their users", in_shipped_crates(cycles::find));
+}
+
+#[test]
+fn the_layers_of_the_agent_depend_one_way() {
+    let agent = &CRATES["operator/agent"][0];
+    for (layer, _) in AGENT_LAYERS {
+        assert!(agent.0.contains_key(&vec![(*layer).to_owned()]), "no module {layer}");
+    }
+    let layer = |module: &[String]| {
+        AGENT_LAYERS.iter().find(|(layer, _)| module.first().is_some_and(|top| top == layer))
+    };
+    let is_forbidden = |Dependency { from, to, .. }: &Dependency| {
+        let layers = layer(from).zip(layer(to));
+        layers.is_some_and(|((from, allowed), (to, _))| from != to && !allowed.contains(to))
+    };
+    let forbidden = agent.dependencies().into_iter().filter(is_forbidden);
+    assert_none("these uses cross the layers", forbidden.map(|found| found.to_string()));
+}
+
+fn impurities(module: &Module) -> Vec<String> {
+    let paths = module.imports.iter().map(|import| &import.path).chain(&module.paths);
+    let impure = paths.filter(|path| {
+        matches!(&path[..], [std, part, ..] if std == "std" && IMPURE_MODULES.contains(&&**part))
+            || path.iter().any(|segment| IMPURE_NAMES.contains(&&**segment))
+    });
+    impure.map(|path| path.join("::")).chain(module.has_async.then(|| "async".to_owned())).collect()
+}
+
+#[test]
+fn the_core_has_no_io_clock_or_randomness() {
+    let core = &CRATES["operator/core"][0];
+    let findings = core.0.iter().flat_map(|(path, module)| {
+        impurities(module).into_iter().map(|found| format!("{} uses {found}", name(path)))
+    });
+    assert_none("pass the result in as a value instead", findings);
+
+    let source = "use std::{fmt, fs}; async fn f() { println!(\"{:?}\", Instant::now()) }";
+    let impure = ModuleTree::of_source(source).unwrap();
+    assert_eq!(
+        impurities(&impure.0[&Vec::new()]),
+        ["std::fs", "Instant::now", "println!", "async"]
+    );
+}
+
+#[test]
+fn the_core_depends_only_on_pure_crates() {
+    let manifest = std::fs::read_to_string(workspace().join("operator/core/Cargo.toml")).unwrap();
+    let section = manifest.lines().skip_while(|line| *line != "[dependencies]").skip(1);
+    let entries = section.take_while(|line| !line.starts_with('['));
+    let names = entries.filter_map(|line| line.split(['.', ' ']).next());
+    let names: Vec<_> = names.filter(|name| !name.is_empty() && *name != "#").collect();
+    assert_eq!(names, PURE_CRATES);
+}
+
+#[test]
+fn errors_are_not_strings() {
+    let found = in_shipped_crates(|tree| {
+        let items = tree.0.iter().flat_map(|(path, module)| {
+            module.string_results.iter().map(|item| format!("{}::{item}", name(path)))
+        });
+        items.collect()
+    });
+    let released: BTreeSet<_> = RELEASED_STRING_RESULTS.iter().map(ToString::to_string).collect();
+    assert_none("use an error enum", found.difference(&released).cloned());
+    assert_none("these released signatures changed", released.difference(&found).cloned());
+}
