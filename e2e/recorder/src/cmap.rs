@@ -61,7 +61,6 @@ fn track(handle: &Handle) -> Result<()> {
 
 /// Forwards only the key's name. rust-corosync swaps the old and new values, and holds a
 /// process-wide mutex during the callback.
-#[expect(clippy::too_many_arguments, reason = "the binding sets the signature")]
 fn on_change(_: &Handle, _: &TrackHandle, _: TrackType, key: &str, _: &Data, _: &Data, _: u64) {
     if let Some(changed) = CHANGED.get() {
         // The receiver lives as long as the process.

@@ -54,7 +54,6 @@ fn on_quorum(_: &Handle, quorate: bool, ring: RingId, members: Vec<NodeId>) {
     record(Event::Quorum { quorate, ring_id: ring_id(ring), members: ids(members) });
 }
 
-#[expect(clippy::too_many_arguments, reason = "the binding sets the signature")]
 fn on_nodelist(
     _: &Handle,
     ring: RingId,

@@ -97,7 +97,7 @@ fn agent_on(fake: &FakeHost, name: &str, ledger_file: LedgerFile) -> Agent {
 
 /// An agent whose observation is up to date.
 fn settled(fake: &FakeHost) -> Agent {
-    let mut agent = agent_on(&fake, "n1", empty_ledger());
+    let mut agent = agent_on(fake, "n1", empty_ledger());
     agent.observe().unwrap();
     agent.on_timer().unwrap();
     assert!(!agent.on_timer().unwrap(), "nothing differs");

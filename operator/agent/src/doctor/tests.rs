@@ -290,7 +290,7 @@ fn reports_stopped_or_disabled_units() {
         facts.units = Some(Units { agent_runs: false, boot_check_enabled: true });
     });
     one(Wrong, "boot check: not enabled", |facts| {
-        facts.units = Some(Units { agent_runs: true, boot_check_enabled: false })
+        facts.units = Some(Units { agent_runs: true, boot_check_enabled: false });
     });
     one(Note, "units: systemd is not running", |facts| facts.units = None);
 }

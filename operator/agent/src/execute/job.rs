@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use futures::future::OptionFuture;
 use pvecm_core::change::{Stage, StageKind};
 use pvecm_core::ids::NodeId;
 use pvecm_core::node::ledger::Pending;
@@ -48,10 +49,7 @@ impl Job {
     /// reported before the next job gets its turn.
     pub async fn run(&self, effect: Effect, report: impl FnOnce(Event)) {
         tracing::info!(?effect, "executing an effect");
-        let _guard = match &self.turn {
-            Some(turn) => Some(turn.take(&self.host).await),
-            None => None,
-        };
+        let _guard = OptionFuture::from(self.turn.as_ref().map(|turn| turn.take(&self.host))).await;
         if self.turn.as_ref().is_some_and(DaemonTicket::is_over) {
             return;
         }

@@ -43,15 +43,15 @@ impl MetricsExporter {
         Self { sink, last: None, is_refused: false }
     }
 
-    /// Writes the metrics if the state changed or the interval has passed. `stage` is the result of
-    /// the last stage.
-    pub fn export(&mut self, env: &Env, stage: Option<StageResult>) {
+    /// Writes the metrics if the state changed or the interval has passed. `result` is that of the
+    /// last stage.
+    pub fn export(&mut self, env: &Env, result: Option<StageResult>) {
         let state = &env.state;
         let facts = Facts {
             quorate: state.quorate(),
             writable: state.writable,
             version: state.running_version(),
-            stage,
+            stage: result,
             links: state.corosync.as_ref().map(|c| c.links.clone()).unwrap_or_default(),
         };
         if self.last.as_ref().is_some_and(|(last, at)| *last == facts && at.elapsed() < EVERY) {

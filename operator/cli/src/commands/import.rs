@@ -91,9 +91,9 @@ fn of_file(name: &str, conf: &Input, known: Option<&Input>) -> anyhow::Result<Im
     let known = known.map(files::known).transpose()?.unwrap_or_default();
     let Some(hosts) = files::members(&text, &known) else {
         let adoption = Adoption { desired: None, findings: read_alone(&text) };
-        return Import::of(name, None, &BTreeMap::new(), adoption);
+        return Import::of(name, None, &BTreeMap::new(), &adoption);
     };
-    let mut import = Import::of(name, None, &hosts, adopt(&hosts))?;
+    let mut import = Import::of(name, None, &hosts, &adopt(&hosts))?;
     import.report.push(
         "assumed: every member runs this corosync.conf, is quorate and has all links connected"
             .to_owned(),
@@ -133,7 +133,7 @@ impl Import {
             }
         }
         let hosts = chosen(all, name, members)?;
-        let mut import = Self::of(name, Some(namespace), &hosts, adopt(&hosts))?;
+        let mut import = Self::of(name, Some(namespace), &hosts, &adopt(&hosts))?;
         if existing.is_some() {
             let note =
                 "a PveCluster with this name exists already; applying this replaces its spec";
@@ -167,7 +167,7 @@ impl Import {
         name: &str,
         namespace: Option<&str>,
         hosts: &BTreeMap<HostName, HostView>,
-        adoption: Adoption,
+        adoption: &Adoption,
     ) -> anyhow::Result<Self> {
         // Kubernetes names are lower case. If corosync's name differs, it goes into
         // `spec.clusterName`.
@@ -303,7 +303,7 @@ mod tests {
         let mut all = String::new();
         for (name, text) in ALL {
             let hosts = views(text, if text.contains("n3") { 1..=3 } else { 1..=2 });
-            let import = Import::of(name, Some("pve"), &hosts, adopt(&hosts)).unwrap();
+            let import = Import::of(name, Some("pve"), &hosts, &adopt(&hosts)).unwrap();
             all.push_str(&format!("{}\n", import.as_yaml().unwrap()));
         }
         insta::assert_snapshot!(all);
@@ -314,7 +314,7 @@ mod tests {
         for (name, text) in ALL.into_iter().filter(|(name, _)| *name != "old") {
             let hosts = views(text, if text.contains("n3") { 1..=3 } else { 1..=2 });
             // Use another object name, so that `clusterName` must be set.
-            let import = Import::of("other", None, &hosts, adopt(&hosts)).unwrap();
+            let import = Import::of("other", None, &hosts, &adopt(&hosts)).unwrap();
             let written: PveCluster = yaml::read(&import.as_yaml().unwrap()).unwrap();
             assert_eq!(written.spec.cluster_name.as_deref(), Some(name));
             let desired = convert::desired(&written).unwrap();
@@ -331,7 +331,7 @@ mod tests {
             for view in hosts.values_mut() {
                 view.datacenter = Some(DatacenterView::of(text.as_bytes()));
             }
-            let import = Import::of("grown", None, &hosts, adopt(&hosts)).unwrap();
+            let import = Import::of("grown", None, &hosts, &adopt(&hosts)).unwrap();
             let yaml = import.as_yaml().unwrap();
             let written: PveCluster = yaml::read(&yaml).unwrap();
             let desired = convert::desired(&written).unwrap();
@@ -356,7 +356,7 @@ mod tests {
     fn omits_and_reports_a_value_outside_the_range_of_the_spec() {
         let text = GROWN.replace("token: 4000", "token: 700000");
         let hosts = views(&text, 1..=3);
-        let import = Import::of("grown", None, &hosts, adopt(&hosts)).unwrap();
+        let import = Import::of("grown", None, &hosts, &adopt(&hosts)).unwrap();
         let yaml = import.as_yaml().unwrap();
         assert!(yaml.contains("- `spec.totem.tokenMillis` does not accept 700000"), "{yaml}");
         assert!(!yaml.contains("tokenMillis:"), "{yaml}");
@@ -366,7 +366,7 @@ mod tests {
     fn an_invalid_spec_is_reported_and_not_printed() {
         let text = GROWN.replace("10.0.1.", "ring1-n").replace("ring1-n2", "ring1-n1");
         let hosts = views(&text, 1..=3);
-        let import = Import::of("grown", None, &hosts, adopt(&hosts)).unwrap();
+        let import = Import::of("grown", None, &hosts, &adopt(&hosts)).unwrap();
         assert_eq!(import.object, None);
         let yaml = import.as_yaml().unwrap();
         assert!(yaml.contains("`ring1-n1` is already assigned to node n1"), "{yaml}");
@@ -378,7 +378,7 @@ mod tests {
         let mut hosts = views(GROWN, 1..=3);
         let view = hosts.remove(&"n2".parse().unwrap()).unwrap();
         hosts.insert("rack4-n2".parse().unwrap(), view);
-        let import = Import::of("grown", None, &hosts, adopt(&hosts)).unwrap();
+        let import = Import::of("grown", None, &hosts, &adopt(&hosts)).unwrap();
         let written = import.object.unwrap();
         assert_eq!(written["spec"]["nodes"][1]["hostRef"], json!({"name": "rack4-n2"}));
         assert_eq!(written["spec"]["nodes"][0]["hostRef"], Value::Null);

@@ -8,7 +8,7 @@ use crate::input::{Input, Manifests};
 use crate::output::{Format, print};
 use crate::render::plan_output::PlanOutput;
 use crate::render::plan_text::render;
-pub use crate::source::plan::of_cluster;
+use crate::source::plan::of_cluster;
 use crate::source::preview::Target;
 use crate::source::{files, live, liveness};
 use crate::{completion, object_name};

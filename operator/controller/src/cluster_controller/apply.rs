@@ -44,7 +44,7 @@ pub enum ApplyError {
     PublicKey(HostName, &'static str),
     /// The Secret cannot be encrypted for a host.
     #[error("cannot encrypt the Secret for {0}")]
-    Encrypt(HostName, #[source] age::EncryptError),
+    Encrypt(HostName, #[source] Box<age::EncryptError>),
     /// The plan cannot be converted to a PveChange. This is a bug in the planner.
     #[error("cannot convert the plan to a PveChange")]
     Plan(#[from] ConvertError),
@@ -116,7 +116,7 @@ fn encrypt(
         let key =
             key.parse::<Recipient>().map_err(|why| ApplyError::PublicKey(host.clone(), why))?;
         let data = age::encrypt_and_armor(&key, bundle)
-            .map_err(|source| ApplyError::Encrypt(host.clone(), source))?;
+            .map_err(|source| ApplyError::Encrypt(host.clone(), Box::new(source)))?;
         Ok(SealedFor { host: host.to_string(), data })
     };
     hosts.iter().map(encrypt).collect()

@@ -44,9 +44,9 @@ pub(super) fn issued<'a>(
 
 /// Returns why the next stage lacks certificates, if it does.
 pub(super) fn missing(change: &OpenChange, state: &ClusterState) -> Option<CertificateWait> {
-    let stage = change.next_stage()?;
+    let next = change.next_stage()?;
     let (mut unsigned, mut first_authority) = (Vec::new(), None);
-    for host in stage.actions.keys().filter(|host| stage.receives_certificate(host)) {
+    for host in next.actions.keys().filter(|host| next.receives_certificate(host)) {
         match state.observed.hosts.get(host).map(|view| issued(view, &state.witnesses)) {
             None | Some(Issued::Unasked) => {
                 return Some(CertificateWait::NotRequested(host.clone()));
@@ -58,18 +58,18 @@ pub(super) fn missing(change: &OpenChange, state: &ClusterState) -> Option<Certi
             Some(Issued::Here(_) | Issued::Taken) => {}
         }
     }
-    missing_import(change, stage, state)
+    missing_import(change, next, state)
         .or_else(|| Some(unsigned_by(first_authority?, unsigned, state)))
 }
 
 /// Returns why a host has not received its encrypted copy of the Secret.
 fn missing_import(
     change: &OpenChange,
-    stage: &Stage,
+    next: &Stage,
     state: &ClusterState,
 ) -> Option<CertificateWait> {
     let has_copy = |host: &HostName| change.secrets.iter().any(|copy| copy.host == host.as_str());
-    let (host, ..) = stage.imports().find(|(host, ..)| !has_copy(host))?;
+    let (host, ..) = next.imports().find(|(host, ..)| !has_copy(host))?;
     Some(match &state.observed.secret {
         Some(SecretView::Unusable(why)) => CertificateWait::SecretUnusable(why.clone()),
         Some(SecretView::Usable(_)) => CertificateWait::SecretReplaced(host.clone()),

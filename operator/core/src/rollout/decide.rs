@@ -157,7 +157,7 @@ fn open_change(state: &ClusterState, change: &OpenChange) -> Decision {
     };
     match advance(change, context) {
         Next::Release(1) => begin(state, change),
-        Next::Release(stage) => release(change, stage),
+        Next::Release(number) => release(change, number),
         Next::Finish(ending) => finish(ending),
         Next::Ask(need) => ask(state, change, need),
         Next::Wait(wait) => waiting(state, change, wait),

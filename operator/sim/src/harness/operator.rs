@@ -196,7 +196,7 @@ async fn feed(shared: Shared, mut intakes: Vec<Intake>) {
             list(&shared, intake, changed);
         } else {
             for (kind, name) in changed {
-                pass_on(&shared, intake, kind, name);
+                pass_on(&shared, intake, kind, &name);
             }
         }
         notifier.notified().await;
@@ -229,23 +229,23 @@ fn list(shared: &Shared, intake: &mut Intake, changed: Vec<(Kind, String)>) {
     intake.changes.take(Event::InitDone);
 }
 
-fn pass_on(shared: &Shared, intake: &mut Intake, kind: Kind, name: String) {
-    match shared.with(|world| world.api.typed(kind, &name)) {
+fn pass_on(shared: &Shared, intake: &mut Intake, kind: Kind, name: &str) {
+    match shared.with(|world| world.api.typed(kind, name)) {
         Some(Typed::Cluster(cluster)) => intake.clusters.take(Event::Apply((*cluster).clone())),
         Some(Typed::Host(host)) => intake.hosts.take(Event::Apply((*host).clone())),
         Some(Typed::Change(change)) => intake.changes.take(Event::Apply((*change).clone())),
         Some(Typed::None) => {
-            if let Some(lease) = lease(shared, &name) {
+            if let Some(lease) = lease(shared, name) {
                 intake.beats.take(&Event::Apply(lease));
             }
         }
         None if kind == Kind::Change => {
-            if let Some(change) = shared.with(|world| world.api.last_deleted(&name)) {
+            if let Some(change) = shared.with(|world| world.api.last_deleted(name)) {
                 intake.changes.take(Event::Delete(change));
             }
         }
         None => {
-            if let Some(cluster) = shared.with(|world| world.api.last_deleted(&name)) {
+            if let Some(cluster) = shared.with(|world| world.api.last_deleted(name)) {
                 intake.clusters.take(Event::Delete(cluster));
             }
         }

@@ -14,14 +14,14 @@ const SHARE: &str = "usr/share/pvecm-server";
 
 pub fn stage(build: Build) -> Result<Staging> {
     let mut staging = Staging::new(Package::Server)?;
-    let built = cargo::target().join(match build {
+    let output = cargo::target().join(match build {
         Build::Debug => "debug",
         Build::Release => "release",
     });
     for (name, directory) in
         [("pvecm-server", "usr/bin"), ("kubectl-pvecm", "usr/bin"), ("pvecm-operator", BINARIES)]
     {
-        staging.binary(&built.join(name), &format!("{directory}/{name}"))?;
+        staging.binary(&output.join(name), &format!("{directory}/{name}"))?;
     }
     for tool in [Tool::Etcd, Tool::ApiServer, Tool::ControllerManager, Tool::Kubectl] {
         // The lab may use the oldest supported versions. A release always has the newest.

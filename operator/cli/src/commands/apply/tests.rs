@@ -4,10 +4,10 @@ use pvecm_core::ids::Digest;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::commands::plan;
 use crate::fake::{self, Shared};
 use crate::input::Object;
 use crate::source::live;
+use crate::source::plan;
 
 fn args(yes: bool) -> Args {
     let (file, timeout) = (Input::Stdin, Duration::ZERO);

@@ -127,7 +127,7 @@ async fn check_all<'a>(
         Ok::<_, HostError>(Candidate { session, host, upload })
     };
     let names: Vec<_> = sessions.iter().map(|session| session.facts.hostname.clone()).collect();
-    let results = join_all(sessions.into_iter().map(|session| check(session))).await;
+    let results = join_all(sessions.into_iter().map(check)).await;
     names.into_iter().zip(results).filter_map(|(name, it)| failures.record(name, it)).collect()
 }
 

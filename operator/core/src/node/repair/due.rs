@@ -225,7 +225,7 @@ impl Situation<'_> {
             rank: u32::try_from(rank).unwrap_or(u32::MAX),
             able: self.can_write() && !self.pause.forbids(Work::Other),
         };
-        match duty(&note, &state.ha, moment) {
+        match duty(&note, state.ha, moment) {
             RearmAction::Nothing => Verdict::Wait,
             RearmAction::Keep(note) => Verdict::Record(Note::Disarmed(Some(note))),
             RearmAction::Forget => Verdict::Record(Note::Disarmed(None)),

@@ -41,7 +41,7 @@ pub enum RearmAction {
 
 /// Decides the next action. Do not call it while a stage runs.
 #[must_use]
-pub fn duty(note: &Disarmed, ha: &Ha, moment: RearmContext<'_>) -> RearmAction {
+pub fn duty(note: &Disarmed, ha: Ha, moment: RearmContext<'_>) -> RearmAction {
     let RearmContext { now, grace, rank, able } = moment;
     if now.boot_id != note.since.boot_id {
         // The host has rebooted and its downtime is unknown. Restart the delay, because the others
@@ -87,7 +87,7 @@ mod tests {
     }
 
     fn duty_at(note: &Disarmed, ha: Ha, millis: u64, rank: u32, able: bool) -> RearmAction {
-        duty(note, &ha, RearmContext { now: &at(millis), grace: REARM_AFTER, rank, able })
+        duty(note, ha, RearmContext { now: &at(millis), grace: REARM_AFTER, rank, able })
     }
 
     #[test]
@@ -136,6 +136,6 @@ mod tests {
         let now = BootTime { boot_id: "next".to_owned(), millis: 7 };
         let moment = RearmContext { now: &now, grace: REARM_AFTER, rank: 0, able: true };
         let kept = RearmAction::Keep(Disarmed { since: now.clone(), ..note(false, true) });
-        assert_eq!(duty(&note(false, true), &disarmed, moment), kept);
+        assert_eq!(duty(&note(false, true), disarmed, moment), kept);
     }
 }
