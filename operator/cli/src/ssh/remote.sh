@@ -97,7 +97,7 @@ install_package() {
         apt-get update </dev/null >/dev/null 2>&1 || true
     output=$(apt_install --simulate "$@") || fail "$output"
     if printf '%s\n' "$output" | grep -qE '^Inst (corosync|pve-cluster) \['; then
-        fail 'apt would also upgrade corosync or pve-cluster, which restarts it; upgrade the host first'
+        fail 'apt would also upgrade and restart corosync or pve-cluster; upgrade the host first'
     fi
     output=$(apt_install "$@") || fail "$output"
 }
