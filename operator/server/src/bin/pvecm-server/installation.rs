@@ -15,7 +15,7 @@ pub const ADMIN_KUBECONFIG: &str = "/etc/pvecm-server/admin.kubeconfig";
 pub const STATE: &str = "/var/lib/pvecm-server";
 pub const PKI: &str = "/var/lib/pvecm-server/pki";
 pub const ETCD_DATA: &str = "/var/lib/pvecm-server/etcd";
-/// Exists while etcd holds only a part of a backup. No other service starts then.
+/// Exists while etcd holds only a part of a backup. No service starts by itself then.
 pub const RESTORING: &str = "/var/lib/pvecm-server/restoring";
 
 pub const BACKUPS: &str = "/var/backups/pvecm-server";

@@ -17,6 +17,8 @@ use crate::{backup, network, services, status};
 
 /// Holds the files that the last restore has replaced.
 const REPLACED: &str = "/var/lib/pvecm-server/replaced";
+/// Lets etcd start although the restore has not finished, but not after a reboot.
+const ALLOW_ETCD: &str = "/run/pvecm-server-restore";
 const READY_WITHIN: Duration = Duration::from_secs(120);
 
 pub fn run(file: &Path, confirmed: bool) -> Result<ExitCode> {
@@ -28,10 +30,13 @@ pub fn run(file: &Path, confirmed: bool) -> Result<ExitCode> {
     if !confirmed {
         confirm()?;
     }
-    // The present state may be broken, which is often the reason for the restore.
-    match backup::store() {
-        Ok(file) => eprintln!("The present state is saved in {}.", file.display()),
-        Err(error) => eprintln!("There is no backup of the present state: {error}."),
+    // An interrupted restore has already tried this.
+    if !Path::new(RESTORING).exists() {
+        // The present state may be broken, which is often the reason for the restore.
+        match backup::store() {
+            Ok(file) => eprintln!("The present state is saved in {}.", file.display()),
+            Err(error) => eprintln!("Continuing without a backup of the present state: {error}."),
+        }
     }
     replace(&archive, &config).context("the restore has not finished; run it again")?;
     services::systemctl("restart", &[services::SERVER])?;
@@ -86,7 +91,9 @@ fn replace(archive: &Archive, config: &Config) -> Result<()> {
     let pki = installation::pki();
     pki.import(&archive.identity)?;
     pki.issue(config, Timestamp::now())?;
+    installation::write(ALLOW_ETCD, b"", 0o644)?;
     services::systemctl("start", &[services::unit(Component::Etcd)])?;
+    installation::remove(ALLOW_ETCD)?;
     installation::with_etcd(async |client| write_all(client, &archive.entries).await)?;
     installation::remove(RESTORING)
 }
