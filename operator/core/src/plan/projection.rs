@@ -12,7 +12,7 @@ use crate::ha::HaState;
 use crate::ids::{Digest, Fingerprint, HostName, NodeId};
 use crate::inventory::InventoryState;
 use crate::observed::{FileView, HostView, KeyView, ObservedCluster};
-use crate::qdevice::{CertificateView, DeviceView, StagedCertificateView};
+use crate::qdevice::{Authority, CertificateView, DeviceView, SecretView, StagedCertificateView};
 
 /// Applies confirmed stages to the hosts' reports.
 pub(super) fn apply(observed: &mut ObservedCluster, stages: &[Stage]) {
@@ -53,13 +53,18 @@ fn apply_stage(observed: &mut ObservedCluster, stage: &Stage) {
         observed.left_datacenter.extend(write.lines.clone());
     }
     let member = observed.hosts.values().find(|view| view.connected && view.quorate).cloned();
+    let of_witness = observed.witness.as_ref().and_then(|witness| witness.authority.as_ref());
+    let of_secret = match &observed.secret {
+        Some(SecretView::Usable(authority)) => Some(authority),
+        Some(SecretView::Unusable(_)) | None => None,
+    };
     for (host, view) in &mut observed.hosts {
         if stage.group.values().chain(stage.joining.values()).any(|other| other == host) {
             confirm(view, host, stage);
         }
         for action in stage.actions.get(host).into_iter().flatten() {
             act(view, action, &stage.config, member.as_ref());
-            act_on_qdevice(&mut view.device, action);
+            act_on_qdevice(&mut view.device, action, of_witness.or(of_secret));
         }
     }
 }
@@ -161,14 +166,19 @@ fn act(view: &mut HostView, action: &Action, conf: &ConfText, member: Option<&Ho
     }
 }
 
-fn act_on_qdevice(device: &mut DeviceView, action: &Action) {
+/// `issuer` is the CA of the QDevice in the spec. Its fingerprint is a hash of the decoded
+/// certificate, so it cannot be computed from the PEM text in the action.
+fn act_on_qdevice(device: &mut DeviceView, action: &Action, issuer: Option<&Authority>) {
     match action {
         // A plan that requests a certificate also installs it.
         Action::RequestCertificate { authority, generation, .. }
         | Action::ImportCertificate { authority, generation, .. } => {
-            let authority = Digest::of(authority.as_bytes());
-            let certificate = CertificateView { authority, generation: *generation };
-            device.laid = Some(StagedCertificateView { certificate, request: None });
+            let issuer = issuer.filter(|issuer| issuer.certificate == *authority);
+            device.laid = issuer.map(|issuer| {
+                let (authority, generation) = (issuer.fingerprint, *generation);
+                let certificate = CertificateView { authority, generation };
+                StagedCertificateView { certificate, request: None }
+            });
         }
         Action::StartDevice {} => {
             if let Some(staged) = device.laid.take() {

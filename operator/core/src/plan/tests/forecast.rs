@@ -32,6 +32,14 @@ fn forecast_comes_true(mut world: World) -> usize {
 }
 
 #[test]
+fn a_new_qdevice_takes_one_change() {
+    let managed = World::running(2, &[0]).witnessed(AlgorithmWish::Auto);
+    for world in [managed.clone(), managed.lent()] {
+        assert_eq!(forecast_comes_true(world), 0);
+    }
+}
+
+#[test]
 fn a_mistyped_node_name_removes_no_member() {
     let mut world = World::running(3, &[0]);
     (world.node(3).name, world.node(3).host) = ("m3".parse().unwrap(), "m3".parse().unwrap());

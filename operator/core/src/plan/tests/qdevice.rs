@@ -19,9 +19,13 @@ pub(crate) fn device_votes(config: &Config) -> u64 {
     config.quorum.device.as_ref().map_or(0, |device| device.votes_of(of_nodes))
 }
 
+/// As on a real host, this differs from the digest of the PEM text.
+fn fingerprint(certificate: &str) -> Digest {
+    Digest::of(format!("decoded {certificate}").as_bytes())
+}
+
 fn authority(certificate: &str) -> Authority {
-    let fingerprint = Digest::of(certificate.as_bytes());
-    Authority { certificate: certificate.to_owned(), fingerprint }
+    Authority { certificate: certificate.to_owned(), fingerprint: fingerprint(certificate) }
 }
 
 impl World {
@@ -82,7 +86,7 @@ impl World {
             for action in actions {
                 match action {
                     Action::RequestCertificate { authority, generation, .. } => {
-                        let authority = Digest::of(authority.as_bytes());
+                        let authority = fingerprint(authority);
                         let certificate = CertificateView { authority, generation: *generation };
                         device.laid = Some(StagedCertificateView {
                             certificate,
@@ -91,7 +95,7 @@ impl World {
                     }
                     Action::TakeCertificate {} => device.laid.as_mut().unwrap().request = None,
                     Action::ImportCertificate { authority, generation, .. } => {
-                        let authority = Digest::of(authority.as_bytes());
+                        let authority = fingerprint(authority);
                         let certificate = CertificateView { authority, generation: *generation };
                         device.laid = Some(StagedCertificateView { certificate, request: None });
                     }
