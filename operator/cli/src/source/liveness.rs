@@ -86,10 +86,10 @@ fn warning(leases: &[Lease], cluster: Option<&PveCluster>, now: Timestamp) -> Op
         return None;
     }
     let ago = |time: Timestamp| age(now.duration_since(time).as_secs());
-    let last = leases.iter().filter_map(|lease| Some((renewed(lease)?, lease.namespace()?))).max();
+    let last = leases.iter().filter_map(renewed).max();
     Some(match (last, cluster.and_then(status_written)) {
-        (Some((renewed, namespace)), _) => format!(
-            "no operator is running (status {} old); see `kubectl get pods -n {namespace}`",
+        (Some(renewed), _) => format!(
+            "no operator is running (status {} old); run `kubectl pvecm check`",
             ago(renewed)
         ),
         (None, Some(written)) => format!(
@@ -146,7 +146,7 @@ mod tests {
         assert_eq!(at_noon(&[expired.clone(), held], None), None);
         assert_eq!(
             at_noon(&[expired], None).unwrap(),
-            "no operator is running (status 12m old); see `kubectl get pods -n pvecm-system`"
+            "no operator is running (status 12m old); run `kubectl pvecm check`"
         );
         assert!(at_noon(&[lease("", "11:59:59")], None).unwrap().contains("status 1s old"));
     }
