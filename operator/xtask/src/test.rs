@@ -3,8 +3,9 @@
 
 use std::path::PathBuf;
 use std::process::{ExitCode, Stdio};
+use std::thread;
 
-use anyhow::{Context as _, Result};
+use anyhow::{Context as _, Result, anyhow};
 
 use crate::check::{self, Missing};
 use crate::count::Count;
@@ -35,14 +36,14 @@ pub fn run(all: bool, use_cluster: bool, only: &[String]) -> Result<ExitCode> {
     packages::install(packages::FOR_BROWSER_TESTS)?;
     let mut count = Count::default();
     let more: &[&str] = if all { &["--include-ignored"] } else { &[] };
-    let before = if only.is_empty() { before_scenarios(more, &mut count)? } else { Ok(()) };
-    cargo::build_lab()?;
-    if only.is_empty() || all {
-        package::pack_server(package::Build::Debug)?;
-    }
     if only.is_empty() {
-        package::lint()?;
+        check::lints()?;
+        deny::check()?;
     }
+    cargo::build_lab()?;
+    package::pack_server(package::Build::Debug)?;
+    // A failure here is reported after the scenarios.
+    let before = if only.is_empty() { tests_without_lab(more, &mut count) } else { Ok(()) };
     if all {
         mutations::check()?;
         image::build(false)?;
@@ -74,15 +75,18 @@ pub fn run(all: bool, use_cluster: bool, only: &[String]) -> Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-/// Runs the steps that need no lab. A lint failure aborts at once. A test failure is returned in
-/// the inner result, and reported after the scenarios.
-fn before_scenarios(more: &[&str], count: &mut Count) -> Result<Result<()>> {
-    check::lints()?;
-    deny::check()?;
+/// Runs all tests that need no lab, and returns the first failure.
+fn tests_without_lab(more: &[&str], count: &mut Count) -> Result<()> {
     let units = check::unit_tests(Missing::Fail, more, count);
-    let as_root = [&["test", "--workspace"][..], &check::ROOT_TARGETS, &["--"], more].concat();
-    let as_root = step("tests that need root", || count.add(&mut cargo::command(&as_root)));
-    Ok(units.and(as_root).and(fuzz::run(None, FUZZ_SECONDS)))
+    thread::scope(|scope| {
+        // lintian uses one core for a minute, and the next two steps leave one idle.
+        let lint = scope.spawn(package::lint);
+        let as_root = [&["test", "--workspace"][..], &check::ROOT_TARGETS, &["--"], more].concat();
+        let as_root = step("tests that need root", || count.add(&mut cargo::command(&as_root)));
+        let fuzzed = fuzz::run(None, FUZZ_SECONDS);
+        let linted = lint.join().map_err(|_| anyhow!("linting the packages panicked"))?;
+        units.and(as_root).and(fuzzed).and(linted)
+    })
 }
 
 /// The path in KUBECONFIG, which must be a single file.
