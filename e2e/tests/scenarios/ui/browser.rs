@@ -1,6 +1,6 @@
 //! Drives headless Chromium in a lab's network, where it can reach nothing else.
 //!
-//! The DevTools protocol runs over two pipes, so it needs no port and no driver process.
+//! The `DevTools` protocol runs over two pipes, so it needs no port and no driver process.
 
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::process::{Child, ChildStdin, Stdio};

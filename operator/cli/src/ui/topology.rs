@@ -139,8 +139,8 @@ impl Topology {
         }
         for link in self.links.iter_mut().filter(|link| asked.cut.contains(&link.key())) {
             link.state = CUT;
-            let ports = self.nodes.iter_mut().filter_map(|node| node.ports.get_mut(&link.number));
-            ports.for_each(|(_, state)| *state = CUT);
+            let ends = self.nodes.iter_mut().filter_map(|node| node.ports.get_mut(&link.number));
+            ends.for_each(|(_, state)| *state = CUT);
         }
         if let Some(witness) = self.witness.as_mut().filter(|_| is_lost(WITNESS)) {
             witness.state = FAILED;

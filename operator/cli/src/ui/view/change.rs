@@ -188,14 +188,14 @@ fn host_progress<'a>(change: &'a PveChange, stage: i32, host: &str) -> (State, &
     {
         return (result_state(*result), message);
     }
-    let state = match (stage.cmp(&released(change)), change.outcome()) {
+    let shown = match (stage.cmp(&released(change)), change.outcome()) {
         (Ordering::Less, _) | (Ordering::Equal, Some(Outcome::Succeeded)) => CONFIRMED,
         (Ordering::Equal, None) => State::new(Tone::Busy, "No result yet"),
         (Ordering::Equal, Some(_)) => State::new(Tone::Unknown, "No result"),
         (Ordering::Greater, None) => State::new(Tone::Plain, "Waiting"),
         (Ordering::Greater, Some(_)) => State::new(Tone::Plain, "Not run"),
     };
-    (state, "")
+    (shown, "")
 }
 
 const fn result_state(result: StageResult) -> State {

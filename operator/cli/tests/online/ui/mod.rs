@@ -30,8 +30,8 @@ struct Setup {
 impl Setup {
     fn new(objects: Vec<Value>) -> Self {
         let objects = Arc::new(Mutex::new(objects));
-        let served = Arc::clone(&objects);
-        let server = Server::start(move |request| look_up(&request.path, &served.lock().unwrap()));
+        let shared = Arc::clone(&objects);
+        let server = Server::start(move |request| look_up(&request.path, &shared.lock().unwrap()));
         let plugin = Plugin::new(&server.url());
         Self { ui: Ui::start(plugin.command("ui --request-timeout 0")), plugin, server, objects }
     }
