@@ -27,7 +27,9 @@ fn a_disruptive_change_waits_for_idle_ha_or_disarms_and_rearms_it() -> Result<()
     // Make n2 the CRM master too. The master also has a watchdog, and the operator's refusal names
     // only one host.
     ha::make_master(&lab, "n2")?;
-    wait_ha(&lab, "n2", "Active")?;
+    for (host, state) in [("n1", "Idle"), ("n2", "Active"), ("n3", "Idle")] {
+        wait_ha(&lab, host, state)?;
+    }
     let (before, began) = (current_conf(&lab)?, now_ms());
 
     want_link_mode(&lab, "RoundRobin", "RequireIdle")?;
