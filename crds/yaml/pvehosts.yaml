@@ -588,6 +588,16 @@ spec:
                   type: object
                 maxItems: 16
                 type: array
+              features:
+                description: |-
+                  The optional parts of a plan that the agent supports. The operator uses one only if every
+                  host of the change lists it.
+                items:
+                  maxLength: 64
+                  minLength: 1
+                  type: string
+                maxItems: 64
+                type: array
               files:
                 description: The two copies of corosync.conf.
                 nullable: true

@@ -8,6 +8,7 @@ use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use pvecm_core::change::ConfText;
 use pvecm_core::drift::HostDrift;
+use pvecm_core::feature::Feature;
 use pvecm_core::ids::{ChangeNumber, ConfigVersion, LinkNumber, NodeId};
 use pvecm_core::inventory::InventoryState;
 use pvecm_core::join_requirements::{Fitness, StrayName};
@@ -161,6 +162,7 @@ fn fitness(status: &PveHostStatus) -> Result<Fitness, ConvertError> {
     let refuses_root = |c: &&Condition| c.type_ == kind::ROOT_LOGIN_ALLOWED && c.status == "False";
     Ok(Fitness {
         agent_version: status.agent_version.clone(),
+        features: status.features.iter().filter_map(|name| Feature::named(name)).collect(),
         corosync_version: status.corosync_version.clone(),
         pmxcfs_version: status.pmxcfs.as_ref().and_then(|pmxcfs| pmxcfs.version.clone()),
         name_addresses: name_addresses

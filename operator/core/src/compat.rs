@@ -76,6 +76,15 @@ pub type Electorate = crate::whatif::VoteModel;
 // A type alias would break `use InForce::*`, so this name has no deprecation warning.
 pub use crate::protocol::WhichConfig as InForce;
 
+impl crate::change::Action {
+    /// The first agent version that may support this action.
+    #[deprecated(note = "a version cannot tell two builds apart; use `Action::feature`")]
+    #[must_use]
+    pub const fn since(&self) -> crate::join_requirements::Release {
+        if self.feature().is_some() { [0, 1, 0] } else { [0, 0, 0] }
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use std::any::type_name;

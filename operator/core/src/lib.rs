@@ -10,7 +10,7 @@
 //!   [`datacenter`] (datacenter.cfg), [`qdevice`] (the QDevice), [`ha`], [`watchdog`], [`quorum`];
 //! - a change: [`plan`](mod@plan) creates it, [`change`] defines its types, [`guard`](mod@guard)
 //!   checks it, [`rollout`] decides when each stage starts, and the hosts agree on each stage with
-//!   [`protocol`];
+//!   [`protocol`]; [`feature`] lists the parts that older agents lack;
 //! - members that join and leave: [`join_requirements`], [`link_quality`], [`inventory`],
 //!   [`removed_nodes`], [`references`], [`node_settings`], [`root_keys`], [`guest_access`],
 //!   [`separation`];
@@ -27,6 +27,7 @@ pub mod datacenter;
 pub mod desired;
 pub mod drift;
 pub mod encoding;
+pub mod feature;
 pub mod freshness;
 pub mod guard;
 pub mod guest_access;

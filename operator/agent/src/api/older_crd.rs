@@ -13,6 +13,7 @@ pub(super) fn rejects_unknown_field(error: &anyhow::Error) -> bool {
 /// The status without the fields that were added since the previous release.
 pub(super) fn without_new_fields(mut status: PveHostStatus) -> PveHostStatus {
     tracing::warn!("the PveHost CRD is older than this agent, so some fields are not reported");
+    status.features.clear();
     status.root_key_digest = None;
     status.guests_unknown = false;
     status.node_settings.clear();

@@ -6,6 +6,7 @@ use std::net::{IpAddr, SocketAddr};
 use pvecm_core::change::{StageKind, StageResult};
 use pvecm_core::datacenter::DatacenterView;
 use pvecm_core::drift::HostDrift;
+use pvecm_core::feature::Feature;
 use pvecm_core::ha::knows_disarm;
 use pvecm_core::ids::HostName;
 use pvecm_core::join_requirements::{StrayName, stray_names};
@@ -43,6 +44,7 @@ pub(crate) fn status(seen: &HostState, identity: &Identity, known: Option<&str>)
         |(key, value): (&String, &String)| StartedWith { key: key.clone(), value: value.clone() };
     PveHostStatus {
         agent_version: Some(env!("CARGO_PKG_VERSION").to_owned()),
+        features: Feature::ALL.iter().map(|feature| feature.name().to_owned()).collect(),
         corosync_version: identity.installed.corosync.clone(),
         pmxcfs: Some(Pmxcfs {
             mounted: seen.mounted,

@@ -7,8 +7,8 @@ use serde::{Deserialize, Serialize};
 
 use super::tombstone::Tombstone;
 use crate::datacenter::DatacenterWrite;
+use crate::feature::Feature;
 use crate::ids::{ClusterName, HostName, NodeId, NodeName};
-use crate::join_requirements::Release;
 use crate::references::Reference;
 
 /// An action of one host in a stage. Every action is idempotent and detects that it is already
@@ -155,12 +155,11 @@ impl Action {
         matches!(self, Self::LeaveCluster {} | Self::Separate { .. })
     }
 
-    /// The first agent version that supports this action. An older agent cannot read a change that
-    /// contains it, even if the action is for another host.
+    /// The feature that an agent needs to read a change with this action.
     #[must_use]
-    pub const fn since(&self) -> Release {
+    pub const fn feature(&self) -> Option<Feature> {
         match self {
-            Self::ImportCertificate { .. } => [0, 1, 0],
+            Self::ImportCertificate { .. } => Some(Feature::CertificateImport),
             Self::FormCluster {}
             | Self::SealAuthkey { .. }
             | Self::MakeAuthkey { .. }
@@ -186,7 +185,7 @@ impl Action {
             | Self::TakeCertificate {}
             | Self::StartDevice {}
             | Self::StopDevice {}
-            | Self::PutDeviceAway {} => [0, 0, 0],
+            | Self::PutDeviceAway {} => None,
         }
     }
 

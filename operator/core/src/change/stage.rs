@@ -1,6 +1,6 @@
 //! One step of a plan in its stored form, and its result on a host.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
@@ -9,6 +9,7 @@ use super::probe::Probe;
 use super::tombstone::Tombstone;
 use crate::conf::Config;
 use crate::datacenter::DatacenterWrite;
+use crate::feature::Feature;
 use crate::ids::{ConfigVersion, Digest, HostName, LinkNumber, NodeId};
 use crate::link_quality::Limits;
 
@@ -125,6 +126,12 @@ impl Stage {
     #[must_use]
     pub fn concerns(&self, host: &HostName) -> bool {
         self.hosts().any(|h| h == host)
+    }
+
+    /// The features that every host of the change needs to read this stage.
+    #[must_use]
+    pub fn features(&self) -> BTreeSet<Feature> {
+        self.actions.values().flatten().filter_map(Action::feature).collect()
     }
 
     /// Whether any host has this action in the stage.

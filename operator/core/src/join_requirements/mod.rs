@@ -9,12 +9,16 @@ use std::net::IpAddr;
 pub use name_resolution::{StrayName, stray_names};
 pub use sshd::root_login_refusal;
 
+use crate::feature::Feature;
+
 /// The properties that a machine reports for the join checks, such as versions and name resolution.
 /// A missing value never blocks a join.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Fitness {
     /// Version of the agent.
     pub agent_version: Option<String>,
+    /// The features that the agent lists. [`Self::supports`] also covers agents without a list.
+    pub features: BTreeSet<Feature>,
     /// Version of the corosync package.
     pub corosync_version: Option<String>,
     /// Version of the pve-cluster package.
@@ -80,6 +84,14 @@ impl Fitness {
     pub fn reloads_apart_from(&self, other: &Self) -> bool {
         let both = self.corosync_version.as_deref().zip(other.corosync_version.as_deref());
         both.is_some_and(|(one, other)| upstream(one) != upstream(other))
+    }
+
+    /// Whether the agent supports a feature.
+    #[must_use]
+    pub fn supports(&self, feature: Feature) -> bool {
+        // This feature is older than the list.
+        let is_implied = feature == Feature::CertificateImport && !self.has_agent_before([0, 1, 0]);
+        is_implied || self.features.contains(&feature)
     }
 
     /// Whether the agent is known to be older than this version.

@@ -4,7 +4,7 @@
 use std::net::IpAddr;
 
 use super::name_resolution::foreign_address;
-use crate::change::{Action, Plan, Proposed, Stage};
+use crate::change::{Plan, Proposed, Stage};
 use crate::desired::DesiredCluster;
 use crate::ha::HaState;
 use crate::ids::{HostName, NodeId};
@@ -81,31 +81,33 @@ pub fn refuse_mixed(baseline: &Baseline<'_>, plan: &Plan<Proposed>) -> Result<()
     Obstacle::stop(Blocker::VersionsDiffer, message)
 }
 
-/// Refuses a plan with an action that an agent does not know. That agent could not parse the change
+/// Refuses a plan that needs a feature which an agent lacks. That agent could not parse the change
 /// at all.
 pub fn refuse_old_agents(
     observed: &ObservedCluster,
     plan: &Plan<Proposed>,
 ) -> Result<(), Obstacle> {
-    let actions = plan.stages.iter().flat_map(|stage| stage.actions.values().flatten());
-    let since = actions.map(Action::since).max().unwrap_or_default();
-    let old = observed.hosts.iter().filter(|(_, view)| view.fitness.has_agent_before(since));
-    let old: Vec<_> = old
-        .filter(|(host, _)| plan.concerns(host))
-        .map(|(host, view)| {
-            format!("{host} ({})", view.fitness.agent_version.as_deref().unwrap_or_default())
-        })
-        .collect();
-    if old.is_empty() {
-        return Ok(());
+    for feature in plan.stages.iter().flat_map(Stage::features) {
+        let old: Vec<_> = observed
+            .hosts
+            .iter()
+            .filter(|(host, view)| plan.concerns(host) && !view.fitness.supports(feature))
+            .map(|(host, view)| {
+                format!("{host} ({})", view.fitness.agent_version.as_deref().unwrap_or("unknown"))
+            })
+            .collect();
+        if !old.is_empty() {
+            let message = format!(
+                "{}: requires the agent feature {} on every host; upgrade the CRDs if they are \
+                 older than the operator, and pvecm-agent on {}",
+                plan.summary,
+                feature.name(),
+                old.join(", ")
+            );
+            return Obstacle::stop(Blocker::AgentTooOld, message);
+        }
     }
-    let [major, minor, patch] = since;
-    let message = format!(
-        "{}: requires pvecm-agent {major}.{minor}.{patch} or later on every host; upgrade it on {}",
-        plan.summary,
-        old.join(", ")
-    );
-    Obstacle::stop(Blocker::AgentTooOld, message)
+    Ok(())
 }
 
 /// Returns warnings about running members that fail the join requirements. They block nothing.

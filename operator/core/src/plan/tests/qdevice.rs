@@ -340,8 +340,8 @@ fn old_agents_only_block_changes_that_they_do_not_support() {
         world.host(number).fitness.agent_version = Some(version.to_owned());
     }
     let output = blocks(&world, Blocker::AgentTooOld);
-    let wanted = "requires pvecm-agent 0.1.0 or later on every host; upgrade it on n1 (0.0.1)";
-    assert!(output.ends_with(wanted), "{output}");
+    assert!(output.contains("requires the agent feature CertificateImport"), "{output}");
+    assert!(output.ends_with("pvecm-agent on n1 (0.0.1)"), "{output}");
     // A managed witness needs no action that an older agent lacks.
     proven(&world.witnessed(AlgorithmWish::Auto));
 }

@@ -1,0 +1,33 @@
+//! The parts of a plan that only some agents understand.
+//!
+//! An agent cannot read a change with an unknown action, probe or value, even if that part is for
+//! another host. Two builds can have the same version number, so each agent lists its features in
+//! the status of its `PveHost`. Under an older CRD it cannot publish the list and counts as an old
+//! agent. That is intended, because the older `PveChange` CRD could not store the plan either.
+
+/// Something that the first agents did not support.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub enum Feature {
+    /// Importing a QDevice certificate from a Secret.
+    CertificateImport,
+}
+
+impl Feature {
+    /// The features of this build.
+    pub const ALL: &[Self] = &[Self::CertificateImport];
+
+    /// The name in `status.features`. It never changes.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::CertificateImport => "CertificateImport",
+        }
+    }
+
+    /// The feature with this name. `None` for a feature of a newer agent.
+    #[must_use]
+    pub fn named(name: &str) -> Option<Self> {
+        Self::ALL.iter().copied().find(|feature| feature.name() == name)
+    }
+}
