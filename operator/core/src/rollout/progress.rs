@@ -44,7 +44,8 @@ pub(super) fn progress(
         match host_result(change, stage, host, hosts.get(host)) {
             HostResult::Seen => {}
             HostResult::Unseen(_) if past => {}
-            HostResult::Working(_) if is_left_behind(change, stage, host, hosts) => {}
+            HostResult::Unseen(_) | HostResult::Working(_)
+                if is_left_behind(change, stage, host, hosts) => {}
             HostResult::Unseen(why) | HostResult::Working(why) => {
                 running.get_or_insert(why);
             }

@@ -100,3 +100,19 @@ fn a_removal_that_meets_a_watchdog_after_the_stop_is_planned_again_with_disarmin
         Outcome::Superseded,
     );
 }
+
+/// n1 confirmed the stage and lost power, and a later change removed it. Its corosync never runs
+/// the stage's configuration again.
+#[test]
+fn a_restored_change_does_not_wait_for_the_state_of_a_host_that_the_others_have_left_behind() {
+    let confirmed = applied(1, StageResult::Confirmed);
+    let stopped =
+        HostView { quorate: false, running_version: None, ..view(5, Some(confirmed.clone())) };
+    let mut moved_on = hosts(16, AppliedStage { change: ChangeNumber(12), ..confirmed.clone() });
+    moved_on.insert(host("n1"), stopped.clone());
+    ends(&at(&change(1), &moved_on), Outcome::Superseded);
+
+    let mut current = hosts(5, confirmed);
+    current.insert(host("n1"), stopped);
+    waits_for(&at(&change(1), &current), "n1");
+}
