@@ -84,7 +84,9 @@ impl GroupRun {
         let Some(setup) = setup(&pending, name, &jobs.host) else { return Ok(None) };
         let me = setup.me;
         let (machine, effects) = Machine::new(setup, jobs.host.clock.now().millis);
-        let mut run = Self::with(pending, me, machine, jobs);
+        let recovers =
+            matches!(pending.stage.kind(), StageKind::Reload { recovers_quorum: true, .. });
+        let mut run = Self::with(pending, me, machine.recovering_quorum(recovers), jobs);
         run.execute(effects, ledger_file)?;
         Ok(Some(run))
     }

@@ -84,6 +84,10 @@
 //! declares those hosts dead, and the control plane ends the change. A host without quorum ends the
 //! stage as failed and uses the file in /etc/pve.
 //!
+//! A recovery from lost quorum has no configuration to go back to that gives quorum. If it loses
+//! quorum again, a host leaves its disk alone and fails the stage once the rollback is decided. The
+//! next change lowers the expected votes again.
+//!
 //! # Full restart
 //!
 //! Some settings cannot be reloaded and must match on all hosts, so an `Outage` stage restarts all

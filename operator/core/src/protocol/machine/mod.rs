@@ -62,6 +62,8 @@ pub struct Machine {
     given_up: Option<String>,
     /// Whether the cluster's file still has to be copied to the local disk after the outcome.
     to_take_file: bool,
+    /// Whether the stage removes dead nodes from a cluster that has lost quorum.
+    recovers_quorum: bool,
     /// Set in an authkey rotation.
     exchange: Option<Exchange>,
     /// Set in a full restart.
@@ -109,6 +111,7 @@ impl Machine {
             relayed: None,
             given_up: None,
             to_take_file: false,
+            recovers_quorum: false,
             exchange: setup.keys.map(Exchange::new),
             outage: stops.then(|| FullRestart::new(setup.runs, stopped)),
             out: Vec::new(),
@@ -123,6 +126,13 @@ impl Machine {
         let mut machine = Self::at_record(setup, now_ms);
         machine.release_daemon();
         machine
+    }
+
+    /// Marks the stage as a recovery from lost quorum. Its rollback configuration lists the dead
+    /// nodes, so it cannot bring quorum back.
+    #[must_use]
+    pub fn recovering_quorum(self, recovers_quorum: bool) -> Self {
+        Self { recovers_quorum, ..self }
     }
 
     /// Whether every host in the stage has reported an outcome.

@@ -45,6 +45,10 @@ impl Machine {
         if self.settled(over_parent) {
             let why = self.phase.as_ref().map(|p| p.sentence().to_owned()).unwrap_or_default();
             self.finish(&Phase::RolledBack { sentence: why });
+        } else if self.recovers_quorum && self.alone_too_long() {
+            let why = self.phase.as_ref().map(Phase::sentence).unwrap_or_default();
+            let sentence = format!("{why}; nothing can be rolled back without quorum");
+            self.finish(&Phase::Failed { sentence });
         } else if self.leads()
             && self.own_disk_is_back()
             && self.may_write_back()
@@ -56,9 +60,9 @@ impl Machine {
     }
 
     /// Whether an isolated host can roll back on its local disk. datacenter.cfg has no local copy,
-    /// and cannot cut a host off.
+    /// and cannot cut a host off. The file from before a quorum recovery gives no quorum.
     fn can_restore_locally(&self) -> bool {
-        self.setup.has_back && self.setup.course != Course::Datacenter
+        self.setup.has_back && self.setup.course != Course::Datacenter && !self.recovers_quorum
     }
 
     /// Fails the stage because a rollback would cost quorum. The next plan starts from the new

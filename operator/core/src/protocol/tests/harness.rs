@@ -94,6 +94,11 @@ impl Harness {
         harness
     }
 
+    /// Turns the stage into a recovery from lost quorum.
+    pub(super) fn recovering_quorum(self) -> Self {
+        Self { machine: self.machine.recovering_quorum(true), ..self }
+    }
+
     /// Starts host `me` and runs until the agents of all `hosts` have voted to start the stage.
     pub(super) fn started(me: u32, hosts: u32) -> Self {
         let mut harness = Self::start(setup(me, hosts));

@@ -220,3 +220,18 @@ fn joiner_restarted_after_the_deadline_only_rolls_back() {
     let late = joins(Some(0));
     assert!(!late.did(&Effect::Act) && late.did(&Effect::Undo));
 }
+
+/// A restart of corosync resets the lowered expected votes. /etc/pve then stays read-only until a
+/// new change lowers them again, and no change is planned while this one is open.
+#[test]
+fn a_quorum_recovery_that_loses_quorum_again_fails_once_the_rollback_is_decided() {
+    let mut harness = Harness::started(2, 3).recovering_quorum();
+    harness.on(Event::View(view([2], false)));
+    harness.tick_at(40_000);
+    harness.deliver_own();
+    assert_eq!(harness.outcome(), None, "the others may still commit");
+    harness.on(Event::View(view(1..=3, false)));
+    harness.deliver(1, undo());
+    assert!(matches!(harness.outcome(), Some(Outcome::Failed(_))), "{:?}", harness.done);
+    assert!(!harness.did(&Effect::RestoreOwnDisk));
+}
