@@ -10,9 +10,11 @@ use pvecm_e2e::wait::wait_until;
 use serde_json::json;
 
 use crate::full_restart::ask;
+use crate::networks::everywhere;
 use crate::removal::undisturbed_but_for;
 use crate::support::{
-    CLUSTER, HOSTS, apply, changes, condition, get, lab, now_ms, two_links, wait_ready, with_links,
+    CLUSTER, HOSTS, apply, changes, condition, formed, get, lab, now_ms, two_links, wait_ready,
+    wait_stalled, with_links,
 };
 
 const SOON: Duration = Duration::from_secs(60);
@@ -27,7 +29,7 @@ fn refuses_packet_loss_a_low_mtu_and_duplicate_addresses() -> Result<()> {
 
     let lossy = "INPUT -i net1 -m statistic --mode nth --every 20 --packet 0 -j DROP";
     n3.sh(&format!("iptables -A {lossy}"))?;
-    refused(&lab, &[" of 200), above the limit of 1%"])?;
+    refused(&lab, &["packet loss is ", "above the limit of 1%"])?;
     n3.sh(&format!("iptables -D {lossy}"))?;
 
     n3.switch_takes(1400, Network::Net1)?;
@@ -49,6 +51,63 @@ fn refuses_packet_loss_a_low_mtu_and_duplicate_addresses() -> Result<()> {
     ensure!(conf_on_n1(&lab)?.contains("ring1_addr"), "the link is still missing");
     let members = ["n1", "n2", "n3"];
     members.iter().try_for_each(|host| undisturbed_but_for(&lab, host, began, &[]))
+}
+
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn hosts_that_drop_ping_form_a_cluster_and_refuse_unfit_links() -> Result<()> {
+    let lab = lab("noping")?;
+    everywhere(
+        &lab,
+        "iptables -A INPUT -p icmp -j DROP; ip address add fd51::$i/64 dev net1 nodad
+        ip6tables -A INPUT -p icmpv6 --icmpv6-type echo-request -j DROP",
+    )?;
+    apply(&lab, &with_links(&json!([{"number": 0, "network": "10.50.0.0/24"}])))?;
+    wait_ready(&lab, 2 * SOON)?;
+    let (began, n3) = (now_ms(), lab.host("n3")?);
+
+    let passing = "1400 bytes get through";
+    for (network, iptables) in [("10.51.0.0/24", "iptables"), ("fd51::/64", "ip6tables")] {
+        let lossy = "INPUT -i net1 -p tcp -m statistic --mode nth --every 20 --packet 0 -j DROP";
+        n3.sh(&format!("{iptables} -A {lossy}"))?;
+        refused_in(&lab, network, &["above the limit of 1% (measured on TCP port 22"])?;
+        n3.sh(&format!("{iptables} -D {lossy}"))?;
+
+        n3.switch_takes(1400, Network::Net1)?;
+        refused_in(&lab, network, &[passing, "measured on TCP port 22"])?;
+        everywhere(&lab, &format!("{iptables} -A INPUT -i net1 -p tcp -j DROP"))?;
+        refused_in(&lab, network, &[passing])?;
+        n3.switch_takes(1500, Network::Net1)?;
+    }
+    n3.cut(Network::Net1)?;
+    refused(&lab, &["is unreachable"])?;
+    n3.heal(Network::Net1)?;
+    HOSTS.iter().try_for_each(|host| undisturbed_but_for(&lab, host, began, &[]))
+}
+
+/// A measurement on request has the same code and limits as the check before a change.
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn a_sound_link_passes_under_cpu_load_and_no_process_measures_it() -> Result<()> {
+    let lab = formed("busy")?;
+    everywhere(&lab, "systemd-run -p RuntimeMaxSec=300 sh -c 'while :; do :; done'")?;
+    // The page faults of the agent's children that have exited.
+    let children = || {
+        let stat = "cut -d' ' -f11 /proc/$(systemctl show -P MainPID pvecm-agent)/stat";
+        lab.hosts().iter().map(|host| host.sh(stat)).collect::<Result<Vec<_>>>()
+    };
+    let mut without_children = 0;
+    for _ in 0..20 {
+        let before = children()?;
+        let printed = ask(&lab, &["status", CLUSTER, "--links", "--measure"])?;
+        without_children += usize::from(children()? == before);
+        ensure!(printed.matches(" ms ").count() == 3 * 6, "not measured:\n{printed}");
+        ensure!(!printed.contains("Lossy") && !printed.contains("limit"), "unfit:\n{printed}");
+    }
+    // An agent also runs programs for other reasons, such as `sshd -T`.
+    println!("refused in 0 of 20 tries; no agent started a process in {without_children}");
+    ensure!(without_children >= 10, "the agents start processes to measure");
+    Ok(())
 }
 
 /// Covers both passive monitoring and measurements on request.
@@ -90,7 +149,7 @@ fn reports_a_lossy_link_and_missing_firewall_rules() -> Result<()> {
 
     n3.sh(&format!("iptables -D {lossy}"))?;
     let clock = Instant::now();
-    wait_until(6 * SOON, "link 1 to be good again", || {
+    wait_until(2 * SOON, "link 1 to be good again", || {
         let reported = faults(&lab)?;
         if reported.is_empty() { Ok(()) } else { Err(format!("{reported:?}")) }
     })?;
@@ -134,13 +193,24 @@ fn conf_on_n1(lab: &Lab) -> Result<String> {
     lab.host("n1")?.run(&["cat", "/etc/pve/corosync.conf"])
 }
 
-/// Adds link 1 to the spec, expects a refusal that contains `words`, and removes the link again.
 fn refused(lab: &Lab, words: &[&str]) -> Result<()> {
-    let (before, known) = (conf_on_n1(lab)?, changes(lab)?.len());
-    apply(lab, &two_links())?;
+    refused_in(lab, "10.51.0.0/24", words)
+}
+
+/// Adds link 1 to the spec, expects a refusal that contains `words`, and removes the link again.
+fn refused_in(lab: &Lab, network: &str, words: &[&str]) -> Result<()> {
+    let newest = || -> Result<i64> {
+        Ok(changes(lab)?.last().and_then(|last| last["spec"]["number"].as_i64()).unwrap_or(0))
+    };
+    let (before, known) = (conf_on_n1(lab)?, newest()?);
+    let link0 = json!({"number": 0, "network": "10.50.0.0/24"});
+    apply(lab, &with_links(&json!([link0, {"number": 1, "network": network}])))?;
     let ended = wait_until(SOON, "the change to end", || {
         let all = changes(lab).map_err(|error| format!("{error:#}"))?;
-        let last = all.into_iter().nth(known).unwrap_or_default();
+        let last = all
+            .into_iter()
+            .find(|change| change["spec"]["number"].as_i64() > Some(known))
+            .unwrap_or_default();
         let ended = !last["status"]["outcome"].is_null();
         if ended { Ok(last) } else { Err(last["status"].to_string()) }
     })?;
@@ -149,7 +219,12 @@ fn refused(lab: &Lab, words: &[&str]) -> Result<()> {
     for word in words {
         ensure!(message.contains(word), "`{word}` is not in: {message}");
     }
+    if message.contains("is unfit for corosync") {
+        let stalled = wait_stalled(lab, "RolledBack")?;
+        ensure!(stalled.contains(message), "the cluster's status lacks the figures: {stalled}");
+        ensure!(ended["spec"]["number"] == newest()?, "the change was tried again");
+    }
     ensure!(conf_on_n1(lab)? == before, "something was written");
-    apply(lab, &with_links(&json!([{"number": 0, "network": "10.50.0.0/24"}])))?;
+    apply(lab, &with_links(&json!([link0])))?;
     wait_ready(lab, SOON).map(drop)
 }

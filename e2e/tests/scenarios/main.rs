@@ -40,6 +40,7 @@ mod manual_removal;
 mod membership;
 mod migration_network;
 mod monitoring;
+mod networks;
 mod offline_validation;
 mod plugin_output;
 mod previous_release;

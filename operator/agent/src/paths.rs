@@ -1,14 +1,14 @@
 //! The network paths from this host to the other nodes of a configuration, and their interfaces.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, ToSocketAddrs as _};
 
 use ipnet::IpNet;
 use pvecm_core::conf::{Config, Node};
 use pvecm_core::ids::{LinkNumber, NodeId};
-use pvecm_core::link_quality::{Measured, Passage};
+use pvecm_core::link_quality::{Limits, Passage};
 
-use crate::ports::{Host, HostError, InterfaceAddress, NetworkPath};
+use crate::ports::{Host, HostError, InterfaceAddress, NetworkPath, Reach};
 
 /// A peer's address on a link, and the local address that it is reached from.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -56,7 +56,11 @@ pub enum PathError {
 
 impl PathRequest {
     /// Resolves the addresses and finds the local interface.
-    pub fn way<'a>(&self, nics: &'a [InterfaceAddress]) -> Result<NetworkPath<'a>, PathError> {
+    pub fn way<'a>(
+        &self,
+        nics: &'a [InterfaceAddress],
+        limits: &BTreeMap<LinkNumber, Limits>,
+    ) -> Result<NetworkPath<'a>, PathError> {
         let Self { link, own, name, address, .. } = self;
         let Some((from, nic)) = resolved(own).zip(self.nic(nics)) else {
             return Err(PathError::NoInterface { link: *link, own: own.clone() });
@@ -68,7 +72,8 @@ impl PathRequest {
                 address: address.clone(),
             });
         };
-        Ok(NetworkPath { nic: &nic.interface, from, address: peer })
+        let limits = limits.get(link).copied().unwrap_or_default();
+        Ok(NetworkPath { nic: &nic.interface, from, address: peer, limits })
     }
 
     fn nic<'a>(&self, nics: &'a [InterfaceAddress]) -> Option<&'a InterfaceAddress> {
@@ -128,7 +133,8 @@ pub fn own_new<'a>(
         let is_known = had.is_some_and(|had| had.addresses.values().any(|own| *own == ask.own));
         let found = resolved(&ask.own).zip(ask.nic(nics));
         if let Some((address, nic)) = found.filter(|(own, _)| !is_known && seen.insert(*own)) {
-            new.push((ask, NetworkPath { nic: &nic.interface, from: address, address }));
+            let (nic, limits) = (&nic.interface, Limits::default());
+            new.push((ask, NetworkPath { nic, from: address, address, limits }));
         }
     }
     new
@@ -140,10 +146,11 @@ pub fn measured(
     host: &Host,
     asks: &[PathRequest],
     nics: &[InterfaceAddress],
-) -> Vec<Result<Measured, PathError>> {
-    let ways: Vec<_> = asks.iter().map(|ask| ask.way(nics)).collect();
+    limits: &BTreeMap<LinkNumber, Limits>,
+) -> Vec<Result<Reach, PathError>> {
+    let ways: Vec<_> = asks.iter().map(|ask| ask.way(nics, limits)).collect();
     let known: Vec<NetworkPath<'_>> = ways.iter().flatten().copied().collect();
-    let mut found = host.network.survey(&known, &[]).ways.into_iter().map(|way| Ok(way?));
+    let mut found = host.network.survey(&known, &[]).ways.into_iter().map(|way| Ok(way?.reach));
     let unmeasured = || Err(PathError::NotMeasured);
     ways.into_iter().map(|way| way.and_then(|_| found.next().unwrap_or_else(unmeasured))).collect()
 }

@@ -32,8 +32,6 @@ const FOR_RUNNING: &[&str] = &[
     "fuse3",
     "iproute2",
     "iptables",
-    "iputils-arping",
-    "iputils-ping",
     "mmdebstrap",
     "openssl",
     "systemd-container",

@@ -333,8 +333,12 @@ impl Reader {
             let small = |name: &str| u32::try_from(number(&at, name)?).ok();
             let precision = values.get(&format!("totem.interface.{link}.knet_ping_precision"));
             let precision = precision.and_then(|text| text.parse().ok()).unwrap_or(PING_PRECISION);
+            // knet also counts attempts that its socket refused. All peers of a link share that
+            // socket, so an error about an unreachable one can fail a ping to another.
+            let unsent = ["tx_ping_errors", "tx_ping_retries"].map(|name| number(&at, name));
+            let unsent = unsent.into_iter().flatten().sum();
             let pings = Pings {
-                sent: number(&at, "tx_ping_packets")?,
+                sent: number(&at, "tx_ping_packets")?.saturating_sub(unsent),
                 answered: number(&at, "rx_pong_packets")?,
                 average_us: small("latency_ave")?,
                 samples: small("latency_samples")?.min(precision),

@@ -12,6 +12,7 @@ mod disk;
 mod guest_cleanup;
 mod ha;
 mod lock_directory;
+mod netlink;
 mod network;
 mod node_references;
 mod nss;

@@ -11,11 +11,12 @@ use std::time::{Duration, Instant, SystemTime};
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
-use nix::ifaddrs::{self, getifaddrs};
+use nix::ifaddrs::getifaddrs;
 use nix::net::if_::InterfaceFlags;
 use nix::sys::socket::SockaddrStorage;
 use nix::time::{ClockId, clock_gettime};
 
+use super::netlink::{self, Address};
 use super::resolver::Resolver;
 use super::sshd::RootLogin;
 use super::tcp_probe::TcpProbe;
@@ -39,8 +40,8 @@ pub struct RealSystemInfo {
 
 impl SystemInfo for RealSystemInfo {
     fn addresses(&self) -> Vec<InterfaceAddress> {
-        let Ok(found) = getifaddrs() else { return Vec::new() };
-        let mut addresses: Vec<_> = found.filter_map(|entry| interface_address(&entry)).collect();
+        let Ok(found) = netlink::addresses() else { return Vec::new() };
+        let mut addresses: Vec<_> = found.into_iter().filter_map(interface_address).collect();
         addresses.sort();
         addresses.dedup();
         addresses
@@ -144,21 +145,12 @@ pub fn hostname() -> String {
     full.split('.').next().unwrap_or_default().to_owned()
 }
 
-fn interface_address(entry: &ifaddrs::InterfaceAddress) -> Option<InterfaceAddress> {
-    let address = ip(entry.address.as_ref()?)?;
-    let useless = match address {
+fn interface_address(Address { interface, ip, prefix }: Address) -> Option<InterfaceAddress> {
+    let useless = match ip {
         IpAddr::V4(v4) => v4.is_loopback() || v4.is_link_local(),
         IpAddr::V6(v6) => v6.is_loopback() || v6.is_unicast_link_local(),
     };
-    if useless {
-        return None;
-    }
-    let prefix = match ip(entry.netmask.as_ref()?)? {
-        IpAddr::V4(mask) => mask.to_bits().count_ones(),
-        IpAddr::V6(mask) => mask.to_bits().count_ones(),
-    };
-    let interface = entry.interface_name.clone();
-    Some(InterfaceAddress { interface, cidr: format!("{address}/{prefix}") })
+    (!useless).then(|| InterfaceAddress { interface, cidr: format!("{ip}/{prefix}") })
 }
 
 fn ip(address: &SockaddrStorage) -> Option<IpAddr> {

@@ -307,20 +307,12 @@ fn programs(facts: &Facts) -> Vec<Line> {
     let missing = PROGRAMS.iter().filter(|(program, _)| facts.missing.contains(program));
     let line = |(program, package): &(&str, &str)| {
         let message = format!("{program} is missing; run `apt install {package}`");
-        match *program {
-            // corosync-qdevice is only needed with a QDevice, and ssh only for the boot check.
-            "corosync-qdevice" => {
-                Line::note("programs", format!("{message} before you add a QDevice"))
-            }
-            "ssh" => Line::note(
-                "programs",
-                format!("{message}, or the boot check cannot query other nodes"),
-            ),
-            _ => Line::wrong(
-                "programs",
-                format!("{message}, or new addresses cannot be tested before use"),
-            ),
-        }
+        // corosync-qdevice is only needed with a QDevice, and ssh only for the boot check.
+        let need = match *program {
+            "ssh" => ", or the boot check cannot query other nodes",
+            _qdevice => " before you add a QDevice",
+        };
+        Line::note("programs", format!("{message}{need}"))
     };
     let lines: Vec<_> = missing.map(line).collect();
     if lines.is_empty() {

@@ -28,13 +28,8 @@ use crate::{STATE_FOLDER, adapters::FileStore};
 const SOON: Duration = Duration::from_secs(5);
 
 /// Programs that the agent starts, and the package that has each.
-pub const PROGRAMS: [(&str, &str); 5] = [
-    ("ping", "iputils-ping"),
-    ("arping", "iputils-arping"),
-    ("ip", "iproute2"),
-    ("ssh", "openssh-client"),
-    ("corosync-qdevice", "corosync-qdevice"),
-];
+pub const PROGRAMS: [(&str, &str); 2] =
+    [("ssh", "openssh-client"), ("corosync-qdevice", "corosync-qdevice")];
 
 /// Packages that determine the host's role.
 pub const PACKAGES: [&str; 4] = ["corosync", "pve-cluster", "corosync-qdevice", "corosync-qnetd"];

@@ -204,8 +204,8 @@ fn names_the_package_of_a_missing_program() {
     one(Wrong, "packages: corosync is not installed", |facts| {
         facts.packages.remove("corosync");
     });
-    one(Wrong, "programs: arping is missing; run `apt install iputils-arping`", |facts| {
-        facts.missing.insert("arping");
+    one(Note, "programs: ssh is missing; run `apt install openssh-client`", |facts| {
+        facts.missing.insert("ssh");
     });
     one(Note, "programs: corosync-qdevice is missing", |facts| {
         facts.missing.insert("corosync-qdevice");

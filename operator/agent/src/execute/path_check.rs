@@ -3,20 +3,19 @@
 //! corosync silently accepts an unreachable address. A link that never connects is rolled back only
 //! at the stage's deadline, and an unreachable node has cost votes by then
 //! (facts/corosync.md 5.2, 9.1). A lossy or slow path connects, but stalls the cluster under load.
-//! Measuring the paths before the write takes one second.
 
 use std::fmt;
 
 use pvecm_core::change::Stage;
 use pvecm_core::conf::{Config, Document};
 use pvecm_core::ids::{LinkNumber, NodeId};
-use pvecm_core::link_quality::{Limits, Measured};
+use pvecm_core::link_quality::UNFIT;
 use pvecm_core::node::excluded_nodes;
 use pvecm_core::node::failure::CheckFailure;
 use pvecm_core::node::state::HostState;
 
 use crate::paths::{PathError, PathRequest, asks, own_new};
-use crate::ports::{Host, HostError, NetworkPath, PathSurvey};
+use crate::ports::{Host, HostError, NetworkPath, PathReport, PathSurvey, Reach};
 
 /// Why a new network path is unusable.
 #[derive(Debug, thiserror::Error)]
@@ -25,7 +24,10 @@ pub enum PathFault {
     #[error(transparent)]
     Unmeasurable(#[from] PathError),
     /// Traffic to this host's new address would reach either machine at random.
-    #[error("link {link}: this host's address {own} is also used by another machine (MAC {mac})")]
+    #[error(
+        "link {link}: this host's address {own} {UNFIT}: it is also used by another machine (MAC \
+         {mac})"
+    )]
     Duplicate {
         /// The link.
         link: LinkNumber,
@@ -45,31 +47,29 @@ pub enum PathFault {
         source: Box<HostError>,
     },
     /// Nothing could be sent.
-    #[error("link {}: cannot ping {peer}: {source}", peer.link)]
-    Ping {
+    #[error("link {}: cannot measure the path to {peer}: {source}", peer.link)]
+    Unsent {
         /// The other end.
         peer: Box<Peer>,
         /// The cause.
         source: HostError,
     },
-    /// The peer does not reply.
+    /// The peer does not reply. Unlike an unfit path, this often ends by itself.
     #[error(
-        "link {}: {peer} is unreachable, none of {sent} pings was answered; if the Proxmox VE \
-         firewall is on there, add the rule `IN Ping(ACCEPT)`",
+        "link {}: {peer} is unreachable, it answers neither ping nor address resolution; check \
+         the cable, the VLAN and the address",
         peer.link
     )]
     Silent {
         /// The other end.
         peer: Box<Peer>,
-        /// The number of pings.
-        sent: u32,
     },
     /// The path is too lossy or too slow, or drops large packets.
-    #[error("link {}: the path to {peer} exceeds the limits: {excess}", peer.link)]
+    #[error("link {}: the path to {peer} {UNFIT}: {excess}", peer.link)]
     ExceedsLimits {
         /// The other end.
         peer: Box<Peer>,
-        /// The result of [`Measured::unfit`].
+        /// The measurements that exceed a limit.
         excess: String,
     },
 }
@@ -113,7 +113,7 @@ pub fn check_new_paths(
     }
     let interfaces = host.machine.addresses();
     let paths: Result<Vec<_>, PathError> =
-        asks.iter().map(|request| request.way(&interfaces)).collect();
+        asks.iter().map(|request| request.way(&interfaces, &stage.limits)).collect();
     let paths = paths?;
     let had = old.as_ref().and_then(|old| old.node(me));
     let own = own_new(&asks, &interfaces, had);
@@ -132,34 +132,40 @@ pub fn check_new_paths(
         }
     }
     let mut results = asks.iter().zip(&paths).zip(measured);
-    results.try_for_each(|((request, path), measured)| {
-        let limits = stage.limits.get(&request.link).copied().unwrap_or_default();
-        check_path(request, path, measured, limits)
-    })
+    results.try_for_each(|((request, path), report)| check_path(request, path, report))
 }
 
 fn check_path(
     request: &PathRequest,
     path: &NetworkPath<'_>,
-    measured: Result<Measured, HostError>,
-    limits: Limits,
+    report: Result<PathReport, HostError>,
 ) -> Result<(), PathFault> {
     let PathRequest { link, name, address, .. } = request.clone();
-    let peer = Box::new(Peer { link, name, address, interface: path.nic.to_owned() });
-    match measured {
-        Err(source) => Err(PathFault::Ping { peer, source }),
-        Ok(measured) if measured.is_silent() => {
-            Err(PathFault::Silent { peer, sent: measured.sent })
+    let interface = report.as_ref().map_or(path.nic, |report| &report.interface).to_owned();
+    let peer = Box::new(Peer { link, name, address, interface });
+    let excess = match report.map(|report| report.reach) {
+        Err(source) => return Err(PathFault::Unsent { peer, source }),
+        Ok(Reach::Absent) => return Err(PathFault::Silent { peer }),
+        Ok(Reach::Ping(measured)) => measured.unfit(path.limits),
+        Ok(Reach::Tcp(measured)) => measured
+            .unfit(path.limits)
+            .map(|excess| format!("{excess} (measured on TCP port 22, because ping is dropped)")),
+        Ok(Reach::Neighbour(large)) => {
+            tracing::warn!(%peer, "the peer drops ping and SSH, so loss and latency are unknown");
+            large.fault()
         }
-        Ok(measured) => match measured.unfit(limits) {
-            Some(excess) => Err(PathFault::ExceedsLimits { peer, excess }),
-            None => Ok(()),
-        },
-    }
+        // The stage is rolled back unless knet connects the link, and knet sends no traffic over a
+        // link before that (ADR 14).
+        Ok(Reach::Unknown) => {
+            tracing::warn!(%peer, "the peer answers no probe, so only knet verifies the link");
+            None
+        }
+    };
+    excess.map_or(Ok(()), |excess| Err(PathFault::ExceedsLimits { peer, excess }))
 }
 
 /// Formats a failed check after a stage. For a disconnected link it adds the rule that a firewall
-/// needs. A firewall is the likely cause, because ping worked before the stage began.
+/// needs. A firewall is the likely cause, because a dead path is usually refused earlier.
 #[must_use]
 pub fn with_firewall_hint(failure: &CheckFailure, me: NodeId, observed: &HostState) -> String {
     let hint = || {
@@ -168,7 +174,7 @@ pub fn with_firewall_hint(failure: &CheckFailure, me: NodeId, observed: &HostSta
         let mut requests = asks(config, None, me).into_iter();
         let request = requests.find(|request| request.link == link && request.node == node)?;
         let passage = request.passage(config, &observed.addresses);
-        Some(format!("; if {} answers ping at {}, {passage}", request.name, request.address))
+        Some(format!("; if {} is reachable at {}, {passage}", request.name, request.address))
     };
     format!("{failure}{}", hint().unwrap_or_default())
 }
@@ -180,6 +186,7 @@ mod tests {
 
     use pvecm_core::change::{ConfText, Course, Risk};
     use pvecm_core::ids::ConfigVersion;
+    use pvecm_core::link_quality::{Large, Limits, Measured};
 
     use super::*;
     use crate::ports::InterfaceAddress;
@@ -243,10 +250,24 @@ mod tests {
         let refused =
             check_new_paths(&fake.host(), &stage, Some(&old), me()).unwrap_err().to_string();
         let expected = "link 1: n3 (10.1.0.3 via net1) is unreachable";
-        assert!(
-            refused.starts_with(expected) && refused.contains("`IN Ping(ACCEPT)`"),
-            "{refused}"
-        );
+        assert!(refused.starts_with(expected) && !refused.contains(UNFIT), "{refused}");
+    }
+
+    #[test]
+    fn a_peer_that_drops_ping_is_refused_only_for_what_was_measured() {
+        let check = |reach| {
+            let fake = n1();
+            fake.world().measured.insert("10.1.0.3".parse().unwrap(), reach);
+            let (old, stage) = (text(1, &[(0, "10.0.0")]), stage(&[(0, "10.0.0"), (1, "10.1.0")]));
+            check_new_paths(&fake.host(), &stage, Some(&old), me()).map_err(|why| why.to_string())
+        };
+        let tcp = |answered| {
+            Reach::Tcp(Measured { sent: 200, round_trips_us: vec![100; answered], large: None })
+        };
+        let arp = |passes| Reach::Neighbour(Large { mtu: 1500, passes: Some(passes) });
+        assert_eq!([tcp(200), arp(1500), Reach::Unknown].map(check), [Ok(()), Ok(()), Ok(())]);
+        assert!(check(tcp(190)).unwrap_err().contains("of 1% (measured on TCP port 22"));
+        assert!(check(arp(1400)).unwrap_err().ends_with("1400 bytes get through"));
     }
 
     /// The administrator sees this message when the stage is rolled back.
@@ -258,7 +279,7 @@ mod tests {
             let (link, node) = (link.try_into().unwrap(), NodeId::try_from(2).unwrap());
             with_firewall_hint(&CheckFailure::LinkDown { link, node }, me(), &observed)
         };
-        let expected = "link 1 to node 2 is not connected; if n2 answers ping at 10.1.0.2, UDP \
+        let expected = "link 1 to node 2 is not connected; if n2 is reachable at 10.1.0.2, UDP \
                         port 5406 is blocked between 10.1.0.1 and 10.1.0.2;";
         assert!(message(1).starts_with(expected), "{}", message(1));
         assert_eq!(message(0), "link 0 to node 2 is not connected", "link 0 is not in the file");
@@ -321,15 +342,15 @@ mod tests {
     fn refuses_packet_loss_above_the_links_limit() {
         let fake = n1();
         let lossy = Measured { sent: 200, round_trips_us: vec![100; 190], large: None };
-        fake.world().measured.insert("10.1.0.3".parse().unwrap(), lossy);
+        fake.world().measured.insert("10.1.0.3".parse().unwrap(), Reach::Ping(lossy));
         let old = text(1, &[(0, "10.0.0")]);
         let mut stage = stage(&[(0, "10.0.0"), (1, "10.1.0")]);
         let refused =
             check_new_paths(&fake.host(), &stage, Some(&old), me()).unwrap_err().to_string();
         assert_eq!(
             refused,
-            "link 1: the path to n3 (10.1.0.3 via net1) exceeds the limits: packet loss is 5% \
-             (10 of 200), above the limit of 1%"
+            "link 1: the path to n3 (10.1.0.3 via net1) is unfit for corosync: packet loss is \
+             5% (10 of 200), above the limit of 1%"
         );
         let limits = Limits { loss_percent: 5, ..Limits::default() };
         stage.limits.insert(LinkNumber::try_from(1).unwrap(), limits);
@@ -345,14 +366,14 @@ mod tests {
         let stage = stage(&[(0, "10.0.0"), (1, "10.1.0")]);
         let refused =
             check_new_paths(&fake.host(), &stage, Some(&old), me()).unwrap_err().to_string();
-        let expected = "link 1: this host's address 10.1.0.1 is also used by another machine (MAC \
-                        02:00:00:00:00:07)";
+        let expected = "link 1: this host's address 10.1.0.1 is unfit for corosync: it is also \
+                        used by another machine (MAC 02:00:00:00:00:07)";
         assert_eq!(refused, expected);
-        found(Err("cannot run arping".to_owned()));
+        found(Err("Network is down".to_owned()));
         let refused =
             check_new_paths(&fake.host(), &stage, Some(&old), me()).unwrap_err().to_string();
         let expected = "link 1: this host's address 10.1.0.1 cannot be checked for duplicates: \
-                        cannot run arping";
+                        Network is down";
         assert_eq!(refused, expected, "a failed check must not count as a pass");
         found(Ok(None));
         check_new_paths(&fake.host(), &stage, Some(&old), me()).unwrap();

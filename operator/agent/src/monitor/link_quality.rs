@@ -1,8 +1,7 @@
 //! Reports the quality of the links in use.
 //!
-//! knet pings all links and counts the replies, so normally the agent sends nothing and starts no
-//! process. It pings a peer only if a link stays down. If the peer replies, a firewall lets ICMP
-//! through but blocks corosync.
+//! knet pings all links and counts the replies, so normally the agent sends nothing. It probes a
+//! peer only if a link stays down. If the peer replies, a firewall blocks corosync.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -19,6 +18,7 @@ use tokio::time::Instant;
 
 use crate::env::Env;
 use crate::paths::{asks, measured};
+use crate::ports::Reach;
 
 /// How often knet's counters are read. A link's quality rating (class) depends on several samples,
 /// so one late reply does not change it.
@@ -113,13 +113,13 @@ impl LinkMonitor {
         let (sender, answer) = channel();
         self.answer = Some(answer);
         let (host, nics) = (env.host.clone(), env.state.addresses.clone());
-        let members = corosync.members.clone();
+        let (members, limits) = (corosync.members.clone(), env.api.link_limits());
         let job = async move {
-            let found = measured(&host, &asks, &nics);
+            let found = measured(&host, &asks, &nics, &limits);
             let answers = asks
                 .iter()
                 .zip(found)
-                .filter(|(_, found)| found.as_ref().is_ok_and(|measured| !measured.is_silent()));
+                .filter(|(_, found)| found.as_ref().is_ok_and(Reach::is_answered));
             let why = answers.map(|(ask, _)| {
                 let passage = ask.passage(&config, &nics);
                 let hint = passage.blocked(&ask.name, members.contains(&ask.node));

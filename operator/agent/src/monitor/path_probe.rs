@@ -13,7 +13,7 @@ use tokio::sync::oneshot::{Receiver, channel};
 
 use crate::env::Env;
 use crate::paths::{PathError, PathRequest, asks, measured, own_new};
-use crate::ports::{CorosyncView, Host, InterfaceAddress};
+use crate::ports::{CorosyncView, Host, InterfaceAddress, Reach};
 
 /// The last measurement and the running one.
 #[derive(Debug, Default)]
@@ -77,7 +77,7 @@ impl PathProbe {
 
 impl Task {
     fn measure(self, host: &Host) -> HostMeasured {
-        let found = measured(host, &self.asks, &self.nics);
+        let found = measured(host, &self.asks, &self.nics, &self.limits);
         let own = own_new(&self.asks, &self.nics, None);
         let ways: Vec<_> = own.iter().map(|(_, way)| *way).collect();
         let claimed = host.network.survey(&[], &ways).claimed;
@@ -103,42 +103,68 @@ impl Task {
         }
     }
 
-    fn report(&self, ask: &PathRequest, found: Result<Measured, PathError>) -> MeasuredWay {
+    fn report(&self, ask: &PathRequest, found: Result<Reach, PathError>) -> MeasuredWay {
         let limits = self.limits.get(&ask.link).copied().unwrap_or_default();
-        let (link, node_id) = (i32::from(ask.link.get()), i64::from(ask.node.get()));
-        let at = MeasuredWay { link, node_id, ..MeasuredWay::default() };
-        let measured = match found {
-            Ok(measured) => measured,
-            Err(why) => return MeasuredWay { message: Some(limited(&why.to_string())), ..at },
+        let is_up = self.is_connected(ask) == Some(true);
+        let unmeasured = || {
+            let address = &ask.address;
+            format!("loss and latency are unknown: {address} answers neither ping nor TCP port 22")
         };
-        let blocked = self.blocked(ask, &measured);
-        let class = if blocked.is_some() { LinkClass::Broken } else { measured.class(limits) };
-        let saturate = |value: u32| i32::try_from(value).unwrap_or(i32::MAX);
-        let trips = measured.round_trips();
-        let message = match blocked {
-            None if measured.is_silent() => Some(format!("no reply from {}", ask.address)),
-            None => measured.unfit(limits),
-            blocked => blocked,
-        };
-        MeasuredWay {
+        let unanswered = |class: LinkClass, message| MeasuredWay {
             class: class.into(),
-            p50_micros: trips.map(|trips| saturate(trips.median_us)),
-            p99_micros: trips.map(|trips| saturate(trips.p99_us)),
-            worst_micros: trips.map(|trips| saturate(trips.worst_us)),
-            loss_per_mille: Some(saturate(measured.lost_per_mille())),
-            path_mtu_bytes: measured.large.and_then(|large| large.passes).map(saturate),
-            message: message.as_deref().map(limited),
-            ..at
+            message: Some(message),
+            ..MeasuredWay::default()
+        };
+        let mut way = match &found {
+            Ok(Reach::Ping(measured) | Reach::Tcp(measured)) => figures(measured, limits),
+            Ok(Reach::Neighbour(large)) => MeasuredWay {
+                path_mtu_bytes: large.passes.map(saturate),
+                ..match large.fault() {
+                    Some(fault) => unanswered(LinkClass::Lossy, fault),
+                    None => unanswered(LinkClass::Good, unmeasured()),
+                }
+            },
+            Ok(Reach::Unknown) if is_up => unanswered(LinkClass::Good, unmeasured()),
+            Ok(Reach::Absent | Reach::Unknown) => MeasuredWay {
+                loss_per_mille: Some(1000),
+                ..unanswered(LinkClass::Broken, format!("no reply from {}", ask.address))
+            },
+            Err(why) => MeasuredWay { message: Some(why.to_string()), ..MeasuredWay::default() },
+        };
+        if let Some(hint) = self.blocked(ask).filter(|_| found.is_ok_and(|r| r.is_answered())) {
+            (way.class, way.message) = (LinkClass::Broken.into(), Some(hint));
         }
+        let (link, node_id) = (i32::from(ask.link.get()), i64::from(ask.node.get()));
+        MeasuredWay { link, node_id, message: way.message.as_deref().map(limited), ..way }
     }
 
-    /// Returns a firewall hint if pings succeed but corosync's link is down.
-    fn blocked(&self, ask: &PathRequest, measured: &Measured) -> Option<String> {
-        let (corosync, config) = self.corosync.as_ref().zip(self.config.as_ref())?;
-        let is_down = corosync.links.get(&(ask.node, ask.link)) == Some(&false);
-        let is_blocked = is_down && corosync.has_links() && !measured.is_silent();
-        let passage = || ask.passage(config, &self.nics);
-        let is_member = corosync.members.contains(&ask.node);
-        is_blocked.then(|| passage().blocked(&ask.name, is_member))
+    fn is_connected(&self, ask: &PathRequest) -> Option<bool> {
+        self.corosync.as_ref()?.links.get(&(ask.node, ask.link)).copied()
     }
+
+    /// Returns the firewall hint for a reachable peer if corosync's link is down.
+    fn blocked(&self, ask: &PathRequest) -> Option<String> {
+        let (corosync, config) = self.corosync.as_ref().zip(self.config.as_ref())?;
+        let is_blocked = self.is_connected(ask) == Some(false) && corosync.has_links();
+        let is_member = corosync.members.contains(&ask.node);
+        is_blocked.then(|| ask.passage(config, &self.nics).blocked(&ask.name, is_member))
+    }
+}
+
+fn figures(measured: &Measured, limits: Limits) -> MeasuredWay {
+    let trips = measured.round_trips();
+    MeasuredWay {
+        class: measured.class(limits).into(),
+        p50_micros: trips.map(|trips| saturate(trips.median_us)),
+        p99_micros: trips.map(|trips| saturate(trips.p99_us)),
+        worst_micros: trips.map(|trips| saturate(trips.worst_us)),
+        loss_per_mille: Some(saturate(measured.lost_per_mille())),
+        path_mtu_bytes: measured.large.and_then(|large| large.passes).map(saturate),
+        message: measured.unfit(limits),
+        ..MeasuredWay::default()
+    }
+}
+
+fn saturate(value: u32) -> i32 {
+    i32::try_from(value).unwrap_or(i32::MAX)
 }

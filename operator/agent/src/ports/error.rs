@@ -40,14 +40,6 @@ pub enum HostError {
         /// The cause.
         source: CommandError,
     },
-    /// A program could not be started.
-    #[error("cannot run {program}: {source}")]
-    Spawn {
-        /// The program.
-        program: String,
-        /// The cause.
-        source: io::Error,
-    },
 
     // corosync, pmxcfs and HA
     /// `corosync -t` failed.
@@ -64,25 +56,17 @@ pub enum HostError {
     HaManagerMissing,
 
     // Network
-    /// `ping` could not send.
-    #[error("ping from {from} failed: {stderr}")]
-    Ping {
+    /// The kernel has no route to a peer.
+    #[error("there is no route from {from}: {source}")]
+    NoRoute {
         /// The local address.
         from: IpAddr,
-        /// The first line of its error output.
-        stderr: String,
+        /// The cause.
+        source: io::Error,
     },
-    /// `arping` could not send.
-    #[error("arping on {interface} failed: {stderr}")]
-    Arping {
-        /// The network interface.
-        interface: String,
-        /// The first line of its error output.
-        stderr: String,
-    },
-    /// The kernel does not list the interface with this name.
-    #[error("the MTU of {0} is unknown")]
-    UnknownMtu(String),
+    /// A socket for a measurement could not be set up.
+    #[error("cannot open a raw socket: {0}")]
+    RawSocket(#[source] io::Error),
 
     // QDevice
     /// A certificate or a request is invalid.

@@ -40,7 +40,7 @@ pub use ha::HighAvailability;
 pub use host::Host;
 pub use ledger_store::LedgerStore;
 pub use metrics_sink::MetricsSink;
-pub use network::{Network, NetworkPath, PathSurvey};
+pub use network::{Network, NetworkPath, PathReport, PathSurvey, Reach};
 pub use node_files::NodeFiles;
 pub use pmxcfs::{ConfLock, LogEntry, Pmxcfs};
 pub use qnetd::{QnetdClients, QnetdServer};

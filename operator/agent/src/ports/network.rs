@@ -3,7 +3,7 @@
 use std::net::{IpAddr, SocketAddr};
 
 use futures::future::BoxFuture;
-use pvecm_core::link_quality::Measured;
+use pvecm_core::link_quality::{Large, Limits, Measured};
 
 use super::error::HostError;
 
@@ -17,13 +17,50 @@ pub struct NetworkPath<'a> {
     pub from: IpAddr,
     /// The target address.
     pub address: IpAddr,
+    /// The limits, which decide how many packets a clear result needs.
+    pub limits: Limits,
+}
+
+/// What a peer answers to, and what could be measured that way (ADR 14).
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Reach {
+    /// It answers ping.
+    Ping(Measured),
+    /// It drops ping, but answers on TCP port 22.
+    Tcp(Measured),
+    /// It answers only ARP or IPv6 neighbour discovery. Loss and latency are unknown.
+    Neighbour(Large),
+    /// It should be on the same Ethernet segment, but answers nothing.
+    Absent,
+    /// It answers nothing, and is behind a router or a tunnel. A firewall looks the same.
+    Unknown,
+}
+
+impl Reach {
+    /// Whether the peer answered anything.
+    #[must_use]
+    pub const fn is_answered(&self) -> bool {
+        match self {
+            Self::Ping(_) | Self::Tcp(_) | Self::Neighbour(_) => true,
+            Self::Absent | Self::Unknown => false,
+        }
+    }
+}
+
+/// The measurement of one path.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct PathReport {
+    /// The interface of the route to the peer.
+    pub interface: String,
+    /// The result.
+    pub reach: Reach,
 }
 
 /// The measurements of the network paths to other hosts.
 #[derive(Debug)]
 pub struct PathSurvey {
     /// The measurement of each path, or why nothing could be sent.
-    pub ways: Vec<Result<Measured, HostError>>,
+    pub ways: Vec<Result<PathReport, HostError>>,
     /// For each local address, the MAC address of another machine that also uses it, or why that
     /// could not be checked.
     pub claimed: Vec<Result<Option<String>, HostError>>,
@@ -31,8 +68,8 @@ pub struct PathSurvey {
 
 /// The network paths to the other hosts.
 pub trait Network: Send + Sync {
-    /// Measures the paths and checks the `own` addresses for duplicates, in parallel. Takes one to
-    /// four seconds.
+    /// Measures the paths and checks the `own` addresses for duplicates, in parallel. Takes a
+    /// fraction of a second if all paths are sound, and a few seconds otherwise.
     fn survey(&self, ways: &[NetworkPath<'_>], own: &[NetworkPath<'_>]) -> PathSurvey;
     /// Checks that a TCP connection succeeds within three seconds.
     fn answers(&self, at: SocketAddr) -> BoxFuture<'_, Result<(), HostError>>;

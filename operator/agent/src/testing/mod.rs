@@ -26,8 +26,8 @@ use pvecm_core::root_keys::RootKey;
 
 use crate::ports::{
     Arrival, BootTime, Clock, Disk, DiskFile, Host, HostError, InterfaceAddress, LedgerStore,
-    LogEntry, Network, NetworkPath, PathSurvey, Services, SshTrust, SystemInfo, Unit, Votes,
-    Workers,
+    LogEntry, Network, NetworkPath, PathReport, PathSurvey, Reach, Services, SshTrust, SystemInfo,
+    Unit, Votes, Workers,
 };
 
 pub use fault::Fault;
@@ -130,7 +130,7 @@ pub struct World {
     /// Addresses that do not reply.
     pub silent: BTreeSet<IpAddr>,
     /// Measurements that override the lossless default.
-    pub measured: BTreeMap<IpAddr, Measured>,
+    pub measured: BTreeMap<IpAddr, Reach>,
     /// The results of duplicate-address checks. The default is no duplicate.
     pub claimed: BTreeMap<IpAddr, Result<Option<String>, String>>,
     /// The measured paths: interface and target address.
@@ -396,10 +396,11 @@ impl Network for FakeHost {
         let mut world = self.world();
         world.asked.extend(ways.iter().map(|way| (way.nic.to_owned(), way.address)));
         let measured = |way: &NetworkPath<'_>| {
-            let answers = if world.silent.contains(&way.address) { 0 } else { 100 };
-            let round_trips_us = vec![100; answers];
-            let usual = Measured { sent: 100, round_trips_us, large: None };
-            world.measured.get(&way.address).cloned().unwrap_or(usual)
+            let sound = Measured { sent: 100, round_trips_us: vec![100; 100], large: None };
+            let is_silent = world.silent.contains(&way.address);
+            let usual = if is_silent { Reach::Absent } else { Reach::Ping(sound) };
+            let reach = world.measured.get(&way.address).cloned().unwrap_or(usual);
+            PathReport { interface: way.nic.to_owned(), reach }
         };
         PathSurvey {
             ways: ways.iter().map(|way| Ok(measured(way))).collect(),

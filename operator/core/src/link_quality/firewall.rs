@@ -1,4 +1,4 @@
-//! Suggests firewall rules for a path on which ping works but corosync's packets are blocked.
+//! Suggests firewall rules for a path that works, but on which corosync's packets are blocked.
 
 use std::fmt;
 
@@ -36,15 +36,13 @@ impl Passage {
             .map(|(dir, end)| format!("{dir} ACCEPT -p udp -dport {ports} -{end} {others}"))
     }
 
-    /// Explains why a node that replies to ping is not connected. If it is not a member, its
+    /// Explains why a reachable node is not connected. If it is not a member, its
     /// corosync may simply not be running.
     #[must_use]
     pub fn blocked(&self, name: &str, is_member: bool) -> String {
         let other = &self.other;
         let or = if is_member { "" } else { "corosync is not running there, or " };
-        format!(
-            "{name} replies to ping at {other}, but corosync receives nothing from it: {or}{self}"
-        )
+        format!("{name} is reachable at {other}, but corosync receives nothing from it: {or}{self}")
     }
 }
 
@@ -76,7 +74,7 @@ mod tests {
                      firewall is enabled, add the rules `IN ACCEPT -p udp -dport 5405:5412 \
                      -source 10.1.0.0/24` and `OUT ACCEPT -p udp -dport 5405:5412 -dest \
                      10.1.0.0/24` on both hosts";
-        let answers = "n3 replies to ping at 10.1.0.3, but corosync receives nothing from it:";
+        let answers = "n3 is reachable at 10.1.0.3, but corosync receives nothing from it:";
         assert_eq!(path.blocked("n3", true), format!("{answers} {needs}"));
         let or = "corosync is not running there, or";
         assert_eq!(path.blocked("n3", false), format!("{answers} {or} {needs}"));

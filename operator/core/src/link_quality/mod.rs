@@ -3,10 +3,17 @@
 pub mod advice;
 mod class;
 mod firewall;
+mod limits;
+mod loss;
 mod path;
+mod refusal;
 mod watch;
 
 pub use class::LinkClass;
 pub use firewall::Passage;
-pub use path::{Large, Limits, Measured, RoundTrips};
+pub use limits::Limits;
+pub use loss::Loss;
+pub use path::{Large, Measured, RoundTrips};
+pub use refusal::UNFIT;
+pub(crate) use refusal::reports_unfit_path;
 pub use watch::{LinkWatch, Pings};

@@ -2,9 +2,9 @@
 //!
 //! The agent sends the pings. This module evaluates the results and formats the messages.
 
-use serde::{Deserialize, Serialize};
-
-use super::LinkClass;
+use super::class::LinkClass;
+use super::limits::Limits;
+use super::loss::Loss;
 
 /// The results of pinging one address from one interface.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -17,47 +17,27 @@ pub struct Measured {
     pub large: Option<Large>,
 }
 
-/// The result of pings that fill the interface's MTU.
+/// The result of pings that fill the route's MTU.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Large {
-    /// The interface's MTU in bytes.
+    /// The route's MTU in bytes.
     pub mtu: u32,
     /// The largest packet size in bytes that got a reply, or `None` if no tested size did.
     pub passes: Option<u32>,
 }
 
-/// The latency and loss limits for a path.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct Limits {
-    /// The maximum median round-trip time in milliseconds.
-    pub round_trip_millis: u32,
-    /// The maximum packet loss in percent.
-    pub loss_percent: u32,
-}
-
-impl Default for Limits {
-    /// Proxmox VE's documentation recommends less than 5 ms, and says that a cluster of more than
-    /// three nodes is hardly stable above 10 ms. corosync retransmits lost packets, and each
-    /// retransmit delays the token.
-    fn default() -> Self {
-        Self { round_trip_millis: 10, loss_percent: 1 }
-    }
-}
-
-impl Limits {
-    /// The round-trip time in microseconds above which a path is reported as slow: half the limit.
+impl Large {
+    /// Describes a path MTU below the route's MTU. Such a path stalls large messages, and looks
+    /// healthy in every other check.
     #[must_use]
-    pub fn slow_us(self) -> u64 {
-        u64::from(self.round_trip_millis) * 1000 / 2
-    }
-
-    /// Formats the message for a packet loss above the limit.
-    pub(super) fn lost(self, lost: u64, sent: u64) -> String {
-        let per_mille = lost.saturating_mul(1000).div_ceil(sent.max(1));
-        let percent = format!("{}.{}", per_mille / 10, per_mille % 10);
-        let (percent, limit) = (percent.trim_end_matches(".0"), self.loss_percent);
-        format!("packet loss is {percent}% ({lost} of {sent}), above the limit of {limit}%")
+    pub fn fault(self) -> Option<String> {
+        let Self { mtu, passes } = self;
+        let passing = match passes {
+            Some(passes) if passes >= mtu => return None,
+            Some(passes) => format!("{passes} bytes get through"),
+            None => "only small ones get through".to_owned(),
+        };
+        Some(format!("packets of {mtu} bytes (the route's MTU) are lost, and {passing}"))
     }
 }
 
@@ -95,6 +75,12 @@ impl Measured {
         self.sent.saturating_sub(answered)
     }
 
+    /// The count from which loss is judged.
+    #[must_use]
+    pub fn loss(&self) -> Loss {
+        Loss { lost: self.lost(), sent: self.sent }
+    }
+
     /// The packet loss in thousandths.
     #[must_use]
     pub fn lost_per_mille(&self) -> u32 {
@@ -126,9 +112,7 @@ impl Measured {
     }
 
     fn loses(&self, limits: Limits) -> Option<String> {
-        let lost = u64::from(self.lost());
-        let allowed = u64::from(self.sent) * u64::from(limits.loss_percent);
-        (lost * 100 > allowed).then(|| limits.lost(lost, self.sent.into()))
+        self.loss().exceeds(limits).then(|| limits.lost(self.lost().into(), self.sent.into()))
     }
 
     fn is_slow(&self, limits: Limits) -> Option<String> {
@@ -144,16 +128,8 @@ impl Measured {
         })
     }
 
-    /// Detects a path MTU below the interface's MTU. Such a path stalls large messages, and looks
-    /// healthy in every other check.
     fn mtu_fault(&self) -> Option<String> {
-        let Large { mtu, passes } = self.large?;
-        let passing = match passes {
-            Some(passes) if passes >= mtu => return None,
-            Some(passes) => format!("{passes} bytes get through"),
-            None => "only small ones get through".to_owned(),
-        };
-        Some(format!("packets of {mtu} bytes (the interface's MTU) are lost, and {passing}"))
+        self.large?.fault()
     }
 }
 
@@ -218,7 +194,7 @@ mod tests {
         let message = |passes| with(passes).unfit(Limits::default()).unwrap();
         assert!(!message(Some(9000)).contains("MTU"));
         let loss = "packet loss is 4.5% (9 of 200), above the limit of 1%; packets of 9000 bytes \
-                    (the interface's MTU) are lost, and";
+                    (the route's MTU) are lost, and";
         assert_eq!(message(Some(1500)), format!("{loss} 1500 bytes get through"));
         assert_eq!(message(None), format!("{loss} only small ones get through"));
     }

@@ -2,11 +2,15 @@
 //! with every packet.
 //!
 //! knet pings every link continuously and counts the replies. The caller passes these counters in.
-//! They are evaluated in windows, and the reported class changes only after several consecutive
-//! windows agree.
+//! knet pings about once a second, so loss is only proven by several minutes of samples. Its end
+//! shows sooner: a fault is reported only while the last few samples still have it.
+
+use std::collections::VecDeque;
 
 use super::class::LinkClass;
-use super::path::{Limits, millis};
+use super::limits::Limits;
+use super::loss::Loss;
+use super::path::millis;
 
 /// knet's counters for a link to one node, since corosync started.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -21,20 +25,30 @@ pub struct Pings {
     pub samples: u32,
 }
 
-/// Pings per window. This is enough to detect a loss of 5%.
-const WINDOW: u64 = 100;
-/// Consecutive windows that must be worse, or better, before the reported class changes.
-const WORSE_AFTER: u32 = 2;
-const BETTER_AFTER: u32 = 5;
+/// The number of samples from which loss is judged: five minutes at one sample in ten seconds.
+const HISTORY: usize = 30;
+/// The number of samples that show the present state.
+const RECENT: usize = 4;
+/// The number of samples that must have lost pings. A restart or a short freeze of either host
+/// affects at most two, and says nothing about the network.
+const SAMPLES_WITH_LOSS: usize = 3;
 
-/// Tracks the reported quality class of a link and the current window of pings.
+/// Tracks the reported quality class of a link and its last samples.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct LinkWatch {
     reported: Judged,
-    window: Option<Window>,
-    /// The pending new class, and the number of consecutive ping windows that differed from the
-    /// reported one.
-    differs: Option<(Judged, u32)>,
+    /// The counters at the last poll, unless the link has been down since.
+    counters: Option<Pings>,
+    /// The newest sample is first.
+    samples: VecDeque<Sample>,
+}
+
+/// The pings between two polls.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+struct Sample {
+    loss: Loss,
+    /// The mean round-trip time, if any ping got a reply.
+    round_trip_us: Option<u64>,
 }
 
 /// A link's quality class, and a message with the measurements behind it.
@@ -63,104 +77,85 @@ impl LinkWatch {
         self.reported.because.as_deref()
     }
 
-    /// Discards the current window. Pings that are lost while the link is down must not count
-    /// later.
+    /// Notes that the link is down. The pings that are lost meanwhile do not count, and neither
+    /// does the last sample, in which the outage may have begun. The earlier samples stay, because
+    /// heavy loss takes a link down now and then.
     pub fn interrupted(&mut self) {
-        (self.window, self.differs) = (None, None);
+        if self.counters.take().is_some() {
+            self.samples.pop_front();
+        }
     }
 
     /// Processes the current counters.
     pub fn look(&mut self, now: Pings, limits: Limits) {
-        let begun = self.window.take().filter(|window| window.is_continued_by(now));
-        let mut window = begun.unwrap_or_else(|| Window::beginning(now));
-        window.look(now);
-        if now.sent - window.begun.sent < WINDOW {
-            self.window = Some(window);
+        let Some(before) = self.counters.replace(now) else { return };
+        // The counters are reset when corosync restarts or the link is recreated.
+        let Some((sent, answered)) =
+            now.sent.checked_sub(before.sent).zip(now.answered.checked_sub(before.answered))
+        else {
+            self.samples.clear();
             return;
+        };
+        let [sent, answered] = [sent, answered].map(|n| u32::try_from(n).unwrap_or(u32::MAX));
+        // A reply that was still on its way at the last poll was counted as lost.
+        if let Some(last) = self.samples.front_mut() {
+            last.loss.lost = last.loss.lost.saturating_sub(answered.saturating_sub(sent));
         }
-        self.window = Some(Window::beginning(now));
-        self.record_window(window.judged(now, limits, self.reported.class));
-    }
-
-    fn record_window(&mut self, judged: Judged) {
-        if judged.class == self.reported.class {
-            self.differs = None;
-            return;
-        }
-        let is_worse = judged.class > self.reported.class;
-        // If consecutive windows are all worse, or all better, use the class closest to the
-        // reported one. Only that much is confirmed by all of them.
-        let (sure, times) = match self.differs.take() {
-            Some((before, times)) if (before.class > self.reported.class) == is_worse => {
-                let is_milder = (judged.class < before.class) == is_worse;
-                (if is_milder { judged } else { before }, times + 1)
+        self.samples.push_front(Sample {
+            loss: Loss { lost: sent.saturating_sub(answered), sent },
+            round_trip_us: (answered > 0).then(|| before.recent(now)),
+        });
+        self.samples.truncate(HISTORY);
+        if self.samples.len() >= RECENT {
+            let judged = self.lossy(limits).or_else(|| self.slow(limits)).unwrap_or_default();
+            if judged.class != self.reported.class {
+                self.reported = judged;
             }
-            Some(_) | None => (judged, 1),
+        }
+    }
+
+    fn lossy(&self, limits: Limits) -> Option<Judged> {
+        let totals = self.samples.iter().scan(Loss::default(), |total, sample| {
+            total.lost = total.lost.saturating_add(sample.loss.lost);
+            total.sent = total.sent.saturating_add(sample.loss.sent);
+            Some(*total)
+        });
+        let totals: Vec<Loss> = totals.collect();
+        let recent = *totals.get(RECENT - 1)?;
+        let allowed = u64::from(recent.sent) * u64::from(limits.loss_percent);
+        // To recover, the loss must fall clearly below the limit.
+        if u64::from(recent.lost) * 100 <= allowed * 3 / 4 {
+            return None;
+        }
+        if self.reported.class == LinkClass::Lossy {
+            return Some(self.reported.clone());
+        }
+        // A sample counts only with a share above the limit, so that stray losses within the limit
+        // do not confirm a burst.
+        let exceeds = |Loss { lost, sent }: Loss| {
+            u64::from(lost) * 100 > u64::from(sent) * u64::from(limits.loss_percent)
         };
-        let enough = if is_worse { WORSE_AFTER } else { BETTER_AFTER };
-        if times >= enough {
-            self.reported = sure;
-        } else {
-            self.differs = Some((sure, times));
-        }
-    }
-}
-
-/// The measurements of one window of pings.
-#[derive(Debug, Clone, PartialEq, Eq)]
-struct Window {
-    begun: Pings,
-    /// The counters at the last poll that found a new reply.
-    last_reply: Pings,
-    /// The mean round-trip time between each two such polls.
-    round_trips_us: Vec<u64>,
-}
-
-impl Window {
-    const fn beginning(now: Pings) -> Self {
-        Self { begun: now, last_reply: now, round_trips_us: Vec::new() }
+        let bad = self.samples.iter().enumerate().filter(|(_, sample)| exceeds(sample.loss));
+        let enough = bad.map(|(at, _)| at).nth(SAMPLES_WITH_LOSS - 1)?;
+        let total = totals[enough..].iter().find(|total| total.is_surely_above(limits))?;
+        let because = limits.lost(total.lost.into(), total.sent.into());
+        Some(Judged { class: LinkClass::Lossy, because: Some(because) })
     }
 
-    /// False if the counters were reset, because corosync restarted or the link was recreated.
-    const fn is_continued_by(&self, now: Pings) -> bool {
-        now.sent >= self.last_reply.sent && now.answered >= self.last_reply.answered
-    }
-
-    fn look(&mut self, now: Pings) {
-        if now.answered > self.last_reply.answered {
-            self.round_trips_us.push(self.last_reply.recent(now));
-            self.last_reply = now;
-        }
-    }
-
-    /// The median over the polls. A host that freezes for half a second sends one late reply, which
-    /// would raise the mean of 100 pings as much as a slow network does.
-    fn round_trip_us(&self) -> u64 {
-        let mut sorted = self.round_trips_us.clone();
+    /// Uses the lower median of the recent samples. A host that freezes for half a second sends one
+    /// late reply, which raises a mean as much as a slow network does.
+    fn slow(&self, limits: Limits) -> Option<Judged> {
+        let recent = self.samples.iter().take(RECENT);
+        let mut sorted: Vec<u64> = recent.filter_map(|sample| sample.round_trip_us).collect();
         sorted.sort_unstable();
-        sorted.get(sorted.len().saturating_sub(1) / 2).copied().unwrap_or_default()
-    }
-
-    /// Rates the link's quality in this window of pings. To improve on the reported class, a value
-    /// must fall clearly below its limit.
-    fn judged(&self, now: Pings, limits: Limits, reported: LinkClass) -> Judged {
-        let above = |class, value: u64, limit: u64| {
-            let eased = if class <= reported { limit * 3 / 4 } else { limit };
-            value > eased
-        };
-        let sent = now.sent - self.begun.sent;
-        let lost = sent.saturating_sub(now.answered - self.begun.answered);
-        let round_trip_us = self.round_trip_us();
-        if above(LinkClass::Lossy, lost * 100, sent * u64::from(limits.loss_percent)) {
-            let because = limits.lost(lost, sent);
-            Judged { class: LinkClass::Lossy, because: Some(because) }
-        } else if above(LinkClass::Slow, round_trip_us, limits.slow_us()) {
-            let (latency, limit) = (millis(round_trip_us), millis(limits.slow_us()));
+        let median = *sorted.get(sorted.len().checked_sub(1)? / 2)?;
+        let is_slow = self.reported.class == LinkClass::Slow;
+        let threshold = if is_slow { limits.slow_us() * 3 / 4 } else { limits.slow_us() };
+        (median > threshold).then(|| {
+            let (latency, limit) = (millis(median), millis(limits.slow_us()));
             let because = format!("latency is {latency}, above the warning threshold of {limit}");
             Judged { class: LinkClass::Slow, because: Some(because) }
-        } else {
-            Judged::default()
-        }
+        })
     }
 }
 
@@ -178,6 +173,8 @@ impl Pings {
 
 #[cfg(test)]
 mod tests {
+    use LinkClass::{Good, Lossy, Slow};
+
     use super::*;
 
     /// Simulates knet's counters for one link.
@@ -203,122 +200,90 @@ mod tests {
             self.now.average_us = u32::try_from(sum / u64::from(samples)).unwrap();
         }
 
-        fn window(&mut self, lost: u64, round_trip_us: u32) -> LinkClass {
-            self.now.sent += WINDOW;
-            (lost..WINDOW).for_each(|_| self.answers(round_trip_us));
+        /// Adds ten seconds of pings at about the default rate.
+        fn sample(&mut self, lost: u64, round_trip_us: u32) -> LinkClass {
+            self.now.sent += 12;
+            (lost..12).for_each(|_| self.answers(round_trip_us));
             self.watch.look(self.now, Limits::default());
             self.watch.told()
         }
 
-        fn windows(&mut self, times: u32, lost: u64, round_trip_us: u32) {
-            (0..times).for_each(|_| _ = self.window(lost, round_trip_us));
+        /// Adds samples with these numbers of lost pings, and returns the class after each.
+        fn losing<const N: usize>(&mut self, lost: [u64; N]) -> [LinkClass; N] {
+            lost.map(|lost| self.sample(lost, 100))
         }
     }
 
     #[test]
-    fn two_consecutive_bad_windows_change_the_class() {
+    fn steady_loss_is_reported_and_cleared_after_four_clean_samples() {
         let mut knet = Knet::new();
-        assert_eq!(knet.window(5, 100), LinkClass::Good);
-        assert_eq!(knet.window(0, 100), LinkClass::Good);
-        assert_eq!(knet.window(2, 100), LinkClass::Good);
-        assert_eq!(knet.window(1, 100), LinkClass::Good, "1% loss is allowed");
-        assert_eq!(knet.window(5, 100), LinkClass::Good);
-        assert_eq!(knet.window(2, 100), LinkClass::Lossy);
+        knet.losing([0; HISTORY]);
+        assert_eq!(knet.losing([1; 4]), [Good, Good, Good, Good]);
+        assert_eq!(knet.losing([1, 2, 0, 1]), [Lossy; 4]);
+        let because = "packet loss is 8.4% (5 of 60), above the limit of 1%";
+        assert_eq!(knet.watch.because(), Some(because), "it changes only with the class");
+        assert_eq!(knet.losing([0; 4]), [Lossy, Lossy, Lossy, Good]);
+        assert_eq!(knet.watch.because(), None);
     }
 
     #[test]
-    fn five_clearly_better_windows_restore_the_class() {
+    fn a_restart_or_a_freeze_of_a_host_is_no_loss() {
+        assert_eq!(Knet::new().losing([0, 0, 0, 0, 3, 4, 0, 0, 0]), [Good; 9]);
+        assert_eq!(Knet::new().losing([1, 0, 0, 1, 0, 0, 0, 0, 1]), [Good; 9]);
         let mut knet = Knet::new();
-        knet.windows(2, 5, 100);
-        (0..4).for_each(|_| assert_eq!(knet.window(0, 100), LinkClass::Lossy));
-        assert_eq!(
-            knet.window(1, 100),
-            LinkClass::Lossy,
-            "a loss at the limit is not clearly better"
-        );
-        (0..4).for_each(|_| assert_eq!(knet.window(0, 100), LinkClass::Lossy));
-        assert_eq!(knet.window(0, 100), LinkClass::Good);
+        for _ in 0..5 {
+            assert_eq!(knet.losing([0, 0, 3]), [Good; 3]);
+            knet.watch.interrupted();
+            knet.now.sent += 50;
+        }
+        knet.now = Pings { sent: 90, answered: 2, average_us: 100, samples: 2 };
+        assert_eq!(knet.losing([0; 6]), [Good; 6]);
+    }
+
+    #[test]
+    fn loss_is_reported_although_the_link_goes_down_now_and_then() {
+        let mut knet = Knet::new();
+        for _ in 0..3 {
+            knet.losing([1; 4]);
+            knet.watch.interrupted();
+        }
+        assert_eq!(knet.watch.told(), Lossy);
+    }
+
+    #[test]
+    fn a_reply_that_crosses_a_poll_is_not_lost() {
+        let mut knet = Knet::new();
+        for _ in 0..HISTORY {
+            assert_eq!(knet.sample(1, 100), Good);
+            knet.answers(100);
+            assert_eq!(knet.sample(0, 100), Good);
+        }
     }
 
     #[test]
     fn detects_high_latency_behind_an_old_average() {
         let mut knet = Knet::new();
-        (0..50).for_each(|_| assert_eq!(knet.window(0, 200), LinkClass::Good));
-        knet.windows(2, 0, 9_000);
+        (0..400).for_each(|_| assert_eq!(knet.sample(0, 200), Good));
+        assert_eq!([9_000; 3].map(|us| knet.sample(0, us)), [Good, Good, Slow]);
         assert!(knet.now.average_us < 1_000, "{:?}", knet.now);
-        assert_eq!(knet.watch.told(), LinkClass::Slow);
-        knet.windows(5, 0, 200);
-        assert_eq!(knet.watch.told(), LinkClass::Good);
-    }
-
-    #[test]
-    fn one_late_reply_does_not_keep_a_link_from_being_good() {
-        let mut knet = Knet::new();
-        knet.windows(2, 5, 200);
-        assert_eq!(knet.watch.told(), LinkClass::Lossy);
-        for _ in 0..5 {
-            knet.now.sent += WINDOW / 2;
-            (0..WINDOW / 2).for_each(|_| knet.answers(200));
-            knet.watch.look(knet.now, Limits::default());
-            knet.now.sent += WINDOW / 2;
-            (1..WINDOW / 2).for_each(|_| knet.answers(200));
-            knet.answers(800_000);
-            knet.watch.look(knet.now, Limits::default());
-        }
-        assert_eq!(knet.watch.told(), LinkClass::Good);
-    }
-
-    #[test]
-    fn the_message_changes_only_with_the_class() {
-        let mut knet = Knet::new();
-        knet.windows(2, 5, 100);
-        let lost = "packet loss is 5% (5 of 100), above the limit of 1%";
-        assert_eq!(knet.watch.because(), Some(lost));
-        knet.windows(2, 7, 100);
-        assert_eq!(knet.watch.because(), Some(lost));
-        knet.windows(5, 0, 9_000);
-        assert_eq!(knet.watch.told(), LinkClass::Slow);
         let slow = knet.watch.because().unwrap();
         assert!(slow.starts_with("latency is ") && slow.ends_with("threshold of 5.0 ms"), "{slow}");
-        knet.windows(5, 0, 100);
-        assert_eq!((knet.watch.told(), knet.watch.because()), (LinkClass::Good, None));
+        assert_eq!([200; 2].map(|us| knet.sample(0, us)), [Slow, Good]);
     }
 
     #[test]
-    fn reports_the_milder_of_two_worse_classes() {
+    fn late_replies_in_single_samples_are_not_latency() {
         let mut knet = Knet::new();
-        knet.windows(1, 5, 100);
-        assert_eq!(knet.window(0, 30_000), LinkClass::Slow);
-        knet.windows(1, 5, 100);
-        assert_eq!(knet.window(5, 100), LinkClass::Lossy);
+        knet.losing([0; 400]);
+        assert_eq!([80_000, 200, 80_000, 200].map(|us| knet.sample(0, us)), [Good; 4]);
     }
 
     #[test]
-    fn ignores_loss_during_an_outage_or_a_counter_reset() {
-        let mut knet = Knet::new();
-        (0..3).for_each(|_| {
-            knet.now.sent += 50;
-            knet.watch.interrupted();
-            knet.now.sent += 50;
-            assert_eq!(knet.window(0, 100), LinkClass::Good);
-        });
-        knet.now = Pings { sent: 90, answered: 2, average_us: 100, samples: 2 };
-        knet.watch.look(knet.now, Limits::default());
-        assert_eq!(knet.window(0, 100), LinkClass::Good);
-        assert_eq!(
-            knet.watch,
-            LinkWatch { window: Some(Window::beginning(knet.now)), ..LinkWatch::default() }
-        );
-    }
-
-    #[test]
-    fn an_incomplete_window_keeps_the_reported_class() {
-        let resumed = || LinkWatch::of(LinkClass::Lossy, Some("5 of 100 are lost".to_owned()));
-        let mut watch = resumed();
-        let pings = |sent| Pings { sent, answered: 0, average_us: 0, samples: 0 };
-        watch.look(pings(0), Limits::default());
-        watch.look(pings(WINDOW - 1), Limits::default());
-        assert_eq!(watch, LinkWatch { window: Some(Window::beginning(pings(0))), ..resumed() });
-        assert_eq!(watch.because(), Some("5 of 100 are lost"));
+    fn a_resumed_class_stays_until_there_are_enough_samples() {
+        let watch = LinkWatch::of(Lossy, Some("5 of 100 are lost".to_owned()));
+        let mut knet = Knet { watch, ..Knet::new() };
+        assert_eq!(knet.losing([0; 4]), [Lossy; 4]);
+        assert_eq!(knet.watch.because(), Some("5 of 100 are lost"));
+        assert_eq!(knet.sample(0, 100), Good);
     }
 }

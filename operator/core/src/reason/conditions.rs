@@ -137,8 +137,8 @@ reasons! {
         means: "The hosts rolled back the last change. The previous configuration is active \
                 again.",
         act: "Fix the failure that the condition's message reports for the host. The operator \
-              retries the change twice. After that, it retries when the spec changes or you \
-              delete the PveChange."
+              retries the change twice, unless a network path was measured as unfit. After that, \
+              it retries when the spec changes or you delete the PveChange."
     }
     Failed {
         means: "The last change is neither applied nor rolled back. Either the hosts found a \

@@ -8,6 +8,7 @@ use super::state::{ChangeRecord, ClusterState};
 use super::status::{StallReason, Status, WaitReason};
 use crate::change::{Plan, Proposed, Risk, Stage, Tombstone};
 use crate::ha::HaState;
+use crate::link_quality::reports_unfit_path;
 
 /// How long to wait after the first and the second failure of a spec generation. There is no retry
 /// after the third.
@@ -44,6 +45,10 @@ fn after_failures(state: &ClusterState, proposed: &Plan<Proposed>) -> Option<Del
     let stalled = |reason| Some(Delay { status: Status::Stalled(reason), remaining: None });
     if last.outcome == Some(Outcome::Failed) {
         return stalled(StallReason::Failed { change, error });
+    }
+    // The measurement is repeated until its result is clear, so another attempt would add nothing.
+    if reports_unfit_path(&error) {
+        return stalled(StallReason::UnfitPath { change, error });
     }
     let Some(&delay) = DELAYS.get(times - 1) else {
         return stalled(StallReason::RetriesExhausted { change, error, times });

@@ -197,6 +197,14 @@ pub enum StallReason {
         /// The number of attempts.
         times: usize,
     },
+    /// A host measured a network path of the last change and refused it.
+    #[error("{error}; to retry, change the spec, or fix the network and delete {change}")]
+    UnfitPath {
+        /// The name of that change.
+        change: String,
+        /// The message of its outcome.
+        error: String,
+    },
     /// A new member could not set up its SSH keys, with its agent's message.
     #[error("{0}")]
     KeySharingFailed(String),
@@ -218,7 +226,7 @@ impl StallReason {
             Self::Blocked(blocker, _) | Self::Stage(blocker, _) => Reason::Blocker(*blocker),
             Self::Refused(refusal) => Reason::from(&**refusal),
             Self::Failed { .. } => Reason::Failed,
-            Self::RetriesExhausted { .. } => Reason::RolledBack,
+            Self::RetriesExhausted { .. } | Self::UnfitPath { .. } => Reason::RolledBack,
             Self::KeySharingFailed(_) => Reason::KeySharingFailed,
             Self::ObjectUnreadable(_) => Reason::ObjectUnreadable,
             Self::InternalError(_) => Reason::InternalError,

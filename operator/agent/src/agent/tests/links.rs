@@ -48,27 +48,29 @@ fn fault(class: ApiLinkClass) -> HostLinkFault {
 }
 
 fn lossy() -> HostLinkFault {
-    let message = Some("packet loss is 5% (5 of 100), above the limit of 1%".to_owned());
+    let message = Some("packet loss is 5% (15 of 300), above the limit of 1%".to_owned());
     HostLinkFault { message, ..fault(ApiLinkClass::Lossy) }
 }
 
 #[tokio::test(start_paused = true)]
-async fn reports_packet_loss_after_two_samples_and_clears_it_slowly() {
+async fn reports_packet_loss_and_clears_it_within_a_minute() {
     let (fake, mut agent) = member(TEXT);
     ping(&fake, 0);
     assert_eq!(look(&mut agent, Duration::ZERO).await, []);
-    ping(&fake, 5);
-    assert_eq!(look(&mut agent, SAMPLE_INTERVAL).await, []);
+    for lost in [0, 5, 5] {
+        ping(&fake, lost);
+        assert_eq!(look(&mut agent, SAMPLE_INTERVAL).await, []);
+    }
     ping(&fake, 5);
     assert_eq!(look(&mut agent, SAMPLE_INTERVAL / 2).await, [], "the next sample is not due yet");
     assert_eq!(look(&mut agent, SAMPLE_INTERVAL).await, [lossy()]);
-    for _ in 0..4 {
+    for _ in 0..3 {
         ping(&fake, 0);
         assert_eq!(look(&mut agent, SAMPLE_INTERVAL).await, [lossy()]);
     }
     ping(&fake, 0);
     assert_eq!(look(&mut agent, SAMPLE_INTERVAL).await, []);
-    assert!(fake.world().asked.is_empty(), "no process is started while idle");
+    assert!(fake.world().asked.is_empty(), "nothing is sent while idle");
 }
 
 #[tokio::test(start_paused = true)]
@@ -97,7 +99,7 @@ async fn suggests_a_firewall_rule_while_a_link_to_a_reachable_peer_is_down() {
     let faults = look(&mut agent, PATIENCE).await;
     assert_eq!(faults[0].message, None, "the peer does not reply");
     let message = faults[1].message.clone().unwrap();
-    assert!(message.starts_with("n3 replies to ping at 10.1.0.3, but corosync"), "{message}");
+    assert!(message.starts_with("n3 is reachable at 10.1.0.3, but corosync"), "{message}");
     assert!(message.contains("UDP port 5406"), "{message}");
     assert!(!message.contains("not running"), "n3 is a member: {message}");
     assert_eq!(look(&mut agent, PATIENCE).await, faults);

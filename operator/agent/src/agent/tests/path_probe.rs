@@ -4,6 +4,7 @@ use pvecm_core::link_quality::Measured;
 use pvecm_crds::host::{HostCluster, HostMeasured, LinkClass as ApiLinkClass, MeasuredWay};
 
 use super::*;
+use crate::ports::Reach;
 
 /// Requests a measurement and waits for the result.
 fn asked(agent: &mut Agent, measure: i64, status: PveHostStatus) -> Option<HostMeasured> {
@@ -60,7 +61,7 @@ fn a_restarted_agent_keeps_the_published_measurement() {
 fn reports_class_metrics_and_message_for_each_path() {
     let (fake, mut agent) = member(TEXT);
     let lossy = Measured { sent: 200, round_trips_us: vec![100; 190], large: None };
-    fake.world().measured.insert("10.1.0.2".parse().unwrap(), lossy);
+    fake.world().measured.insert("10.1.0.2".parse().unwrap(), Reach::Ping(lossy));
     fake.world().silent.insert("10.1.0.3".parse().unwrap());
     let two = Ok(Some("02:00:00:00:00:07".to_owned()));
     fake.world().claimed.insert("10.0.0.1".parse().unwrap(), two);
@@ -83,6 +84,17 @@ fn reports_class_metrics_and_message_for_each_path() {
     let status = PveHostStatus { cluster, ..PveHostStatus::default() };
     let found = asked(&mut agent, 2, status).unwrap();
     assert_eq!(of(&found, 1, 2).class, ApiLinkClass::Good, "the limit is 5%");
+}
+
+#[test]
+fn a_connected_peer_that_answers_no_probe_is_not_broken() {
+    let (fake, mut agent) = member(TEXT);
+    fake.world().links.insert((node(3), link(1)), true);
+    fake.world().measured.insert("10.1.0.3".parse().unwrap(), Reach::Unknown);
+    let found = asked(&mut agent, 1, PveHostStatus::default()).unwrap();
+    let way = of(&found, 1, 3);
+    assert_eq!((way.class, way.loss_per_mille), (ApiLinkClass::Good, None));
+    assert!(way.message.as_ref().unwrap().starts_with("loss and latency are unknown"));
 }
 
 #[test]

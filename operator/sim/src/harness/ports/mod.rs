@@ -21,7 +21,7 @@ use futures::future::BoxFuture;
 use pvecm_agent::ports::{
     Arrival, BlockRecord, BootTime, Clock, Corosync, CorosyncError, CorosyncView, DeviceState,
     Disk, DiskFile, Host, HostError, InterfaceAddress, LedgerStore, Network, NetworkPath,
-    PathSurvey, SshTrust, SystemInfo, Workers,
+    PathReport, PathSurvey, Reach, SshTrust, SystemInfo, Workers,
 };
 use pvecm_core::ids::{Digest, LinkNumber, NodeId};
 use pvecm_core::link_quality::{Measured, Pings};
@@ -315,9 +315,10 @@ impl Network for Port {
                     world.hosts[other].up && world.network.connects(network, self.at, other)
                 })
             };
-            let measure = |path| {
-                let round_trips_us = vec![100; usize::from(reached(path))];
-                Ok(Measured { sent: 1, round_trips_us, large: None })
+            let measure = |path: &NetworkPath<'_>| {
+                let sound = || Measured { sent: 1, round_trips_us: vec![100], large: None };
+                let reach = if reached(path) { Reach::Ping(sound()) } else { Reach::Absent };
+                Ok(PathReport { interface: path.nic.to_owned(), reach })
             };
             PathSurvey {
                 ways: ways.iter().map(measure).collect(),
