@@ -132,8 +132,7 @@ impl Agent {
             inputs.beat.beat();
             self.step().context("cannot update the ledger")?;
             self.report(out, *inputs.token_expiry.borrow());
-            let is_busy = self.executor.is_busy() || self.repairs.awaits_a_result();
-            let pause = if is_busy { BUSY } else { REST };
+            let pause = if self.executor.is_busy() { BUSY } else { REST };
             let in_group = self.executor.runs_group_stage();
             // The order is fixed so that simulations are reproducible. No branch can starve the
             // others: the timer has its period, and jobs are few.
@@ -151,6 +150,7 @@ impl Agent {
                     self.on_api(update);
                     false
                 }
+                () = self.repairs.job_ended() => true,
                 () = links_changed(&self.env), if in_group => true,
             };
             if is_outdated {

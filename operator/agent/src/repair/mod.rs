@@ -69,9 +69,9 @@ impl Repairs {
         }
     }
 
-    /// Whether a job is running whose result only [`Self::run`] collects.
-    pub const fn awaits_a_result(&self) -> bool {
-        self.ssh_keys.is_running()
+    /// Completes when a job has ended whose result only [`Self::run`] collects.
+    pub async fn job_ended(&self) {
+        self.ssh_keys.ended().await;
     }
 
     /// Whether corosync lags its file. No event tells when it has caught up.

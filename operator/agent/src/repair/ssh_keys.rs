@@ -1,10 +1,12 @@
 //! Gives the cluster this node's SSH keys and gets its certificate. The error of the last attempt
 //! stays in the ledger, for the status and for `doctor`.
 
+use std::sync::Arc;
+
 use futures::FutureExt;
 use pvecm_core::node::ledger::Arrival;
-use tokio::sync::oneshot;
 use tokio::sync::oneshot::error::TryRecvError;
+use tokio::sync::{Notify, oneshot};
 
 use crate::backoff::Backoff;
 use crate::ledger_file::{LedgerError, LedgerFile};
@@ -12,11 +14,19 @@ use crate::ports::{Host, HostError, SshTrust};
 
 /// The running attempt, if any. It is a background job, because certificates take seconds.
 #[derive(Debug, Default)]
-pub(super) struct SshKeySetup(Option<oneshot::Receiver<Result<(), HostError>>>);
+pub(super) struct SshKeySetup {
+    result: Option<oneshot::Receiver<Result<(), HostError>>>,
+    ended: Arc<Notify>,
+}
 
 impl SshKeySetup {
     pub const fn is_running(&self) -> bool {
-        self.0.is_some()
+        self.result.is_some()
+    }
+
+    /// Completes once for each attempt, when its result can be collected.
+    pub async fn ended(&self) {
+        self.ended.notified().await;
     }
 
     /// Starts an attempt, unless it is too early.
@@ -27,9 +37,13 @@ impl SshKeySetup {
             return;
         }
         let (sender, result) = oneshot::channel();
-        self.0 = Some(result);
+        self.result = Some(result);
         let (trust, arrival) = (host.trust.clone(), arrival.filter(|_| !is_shared));
-        let job = async move { _ = sender.send(share(&*trust, arrival).await) };
+        let ended = self.ended.clone();
+        let job = async move {
+            let _ = sender.send(share(&*trust, arrival).await);
+            ended.notify_one();
+        };
         host.workers.spawn(job.boxed());
     }
 
@@ -39,12 +53,12 @@ impl SshKeySetup {
         backoff: &mut Backoff,
         ledger_file: &mut LedgerFile,
     ) -> Result<(), LedgerError> {
-        let error = match self.0.as_mut().map(oneshot::Receiver::try_recv) {
+        let error = match self.result.as_mut().map(oneshot::Receiver::try_recv) {
             None | Some(Err(TryRecvError::Empty)) => return Ok(()),
             Some(Ok(result)) => result.err().map(|error| error.to_string()),
             Some(Err(TryRecvError::Closed)) => Some("the job ended without a result".to_owned()),
         };
-        self.0 = None;
+        self.result = None;
         if error.is_some() {
             backoff.restart_pause();
         } else {

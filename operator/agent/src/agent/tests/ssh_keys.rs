@@ -1,5 +1,6 @@
 //! Sharing a new member's SSH keys.
 
+use futures::FutureExt as _;
 use pvecm_core::node::ledger::Arrival;
 use pvecm_crds::condition::reason;
 
@@ -15,7 +16,7 @@ fn joined(fake: &FakeHost) -> Agent {
 /// to be shared.
 fn settle(agent: &mut Agent) -> Option<Arrival> {
     step(agent);
-    if agent.repairs.awaits_a_result() {
+    if agent.repairs.job_ended().now_or_never().is_some() {
         step(agent);
     }
     agent.ledger_file.ledger().unshared
