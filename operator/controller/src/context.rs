@@ -36,8 +36,11 @@ pub struct Context {
     pub cluster_backoff: Backoff<ClusterKey>,
     /// Errors in a row per host.
     pub host_backoff: Backoff<HostKey>,
-    /// When this operator process first saw that a change had ended.
-    pub outcomes: Outcomes,
+    /// When this operator process first saw that a change had ended. The retry delay counts from
+    /// then, so a restart only makes it longer.
+    pub outcomes: FirstSeen,
+    /// When it first saw that a host had confirmed the current stage.
+    pub confirmations: FirstSeen,
     /// The cached quorum predictions.
     pub margins: Margins,
     /// Counters.
@@ -78,7 +81,8 @@ impl Context {
             clusters,
             cluster_backoff: Backoff::default(),
             host_backoff: Backoff::default(),
-            outcomes: Outcomes::default(),
+            outcomes: FirstSeen::default(),
+            confirmations: FirstSeen::default(),
             margins: Margins::default(),
             metrics: Arc::default(),
             stages: Mutex::default(),
@@ -99,20 +103,19 @@ impl Context {
     }
 }
 
-/// The time at which this process first saw a change's outcome. The retry delay counts from then,
-/// so a restart only makes it longer.
+/// The time at which this process first saw each cluster's latest event of some kind.
 #[derive(Debug, Default)]
-pub struct Outcomes(Mutex<HashMap<ClusterKey, (String, Instant)>>);
+pub struct FirstSeen(Mutex<HashMap<ClusterKey, (String, Instant)>>);
 
-impl Outcomes {
-    /// How long ago this process first saw this outcome.
-    pub fn age(&self, key: &ClusterKey, change: &str) -> Duration {
+impl FirstSeen {
+    /// How long ago this process first saw the event with this name.
+    pub fn age(&self, key: &ClusterKey, event: &str) -> Duration {
         let mut seen = self.0.lock();
         let now = Instant::now();
         match seen.get(key) {
-            Some((name, since)) if name == change => now.duration_since(*since),
+            Some((name, since)) if name == event => now.duration_since(*since),
             Some(_) | None => {
-                seen.insert(key.clone(), (change.to_owned(), now));
+                seen.insert(key.clone(), (event.to_owned(), now));
                 Duration::ZERO
             }
         }

@@ -23,6 +23,10 @@ use tokio::time::Instant;
 /// one reconcile can handle all their updates.
 pub const REST: Duration = Duration::from_millis(50);
 
+/// A reconcile that asks for the next one within this time expects to continue at any moment. No
+/// gap follows it.
+pub const IMMINENT: Duration = Duration::from_millis(300);
+
 /// The delay after a panic. An immediate retry would hit the same bug.
 const AFTER_PANIC: Duration = Duration::from_mins(1);
 
@@ -70,8 +74,8 @@ impl<K: Hash + Eq + Clone + Display + Send + Unpin + 'static> Queue<K> {
     }
 
     /// Runs up to `concurrency` reconciles at once until `stop` resolves, and then waits for the
-    /// running ones. Reconciles of one object are at least [`REST`] apart. `work` returns the delay
-    /// until the object's next resync.
+    /// running ones. `work` returns the delay until the object's next resync. Reconciles of one
+    /// object are at least [`REST`] apart, unless that delay is [`IMMINENT`].
     pub async fn run<W, F>(self, concurrency: usize, stop: impl Future<Output = ()>, work: W)
     where
         W: Fn(K) -> F,
@@ -98,7 +102,7 @@ impl<K: Hash + Eq + Clone + Display + Send + Unpin + 'static> Queue<K> {
                         if let Some(wait) = back {
                             triggers.at(key.clone(), Instant::now() + wait);
                         }
-                        line.rest(key);
+                        line.end(key, back);
                     }
                 }
             }
@@ -142,8 +146,13 @@ impl<K: Hash + Eq + Clone> Line<K> {
         Some(key)
     }
 
-    fn rest(&mut self, key: K) {
-        self.resting.push_back((Instant::now() + REST, key));
+    /// Records the end of a reconcile that returned this resync delay.
+    fn end(&mut self, key: K, delay: Option<Duration>) {
+        if delay.is_some_and(|delay| delay <= IMMINENT) {
+            self.busy.remove(&key);
+        } else {
+            self.resting.push_back((Instant::now() + REST, key));
+        }
     }
 
     async fn one_has_rested(&mut self) {
@@ -254,5 +263,21 @@ mod tests {
         let looks = looks.lock().unwrap().clone();
         assert_eq!(looks.len(), 2, "{looks:?}");
         assert!(looks[0] < REST && looks[1] >= looks[0] + REST, "{looks:?}");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn no_gap_follows_a_reconcile_that_expects_to_continue() {
+        let (queue, triggers) = Queue::new();
+        let (begun, looks) = (Instant::now(), Mutex::new(Vec::new()));
+        triggers.now("a".to_owned());
+        let report = tokio::time::sleep(REST / 5).map(|()| triggers.now("a".to_owned()));
+        let passes = queue.run(8, tokio::time::sleep(Duration::from_secs(1)), |_| {
+            let mut looks = looks.lock().unwrap();
+            looks.push(begun.elapsed());
+            std::future::ready((looks.len() == 1).then_some(IMMINENT))
+        });
+        tokio::join!(passes, report);
+        let looks = looks.into_inner().unwrap();
+        assert!(looks.len() == 2 && looks[1] < REST, "{looks:?}");
     }
 }

@@ -148,8 +148,8 @@ impl<K: Cacheable> CompressedCache<K> {
         missing.iter().filter_map(|place| rooms.take(place)).collect()
     }
 
-    /// Stores an object. Returns it if it has changed, along with any different object that had its
-    /// name.
+    /// Stores an object. Returns it if it has changed. Also returns its predecessor if that was a
+    /// different object or had a mark that is gone, because the former owner must be notified.
     pub fn put(&self, object: K) -> Vec<Arc<K>> {
         let place = place(&object);
         let version = object.resource_version().map(String::into_boxed_str);
@@ -170,6 +170,7 @@ impl<K: Cacheable> CompressedCache<K> {
         match before {
             Some(before) if before.meta().uid != object.meta().uid => vec![before, object],
             Some(before) if !object.is_news(&before) => Vec::new(),
+            Some(before) if !before.marks().is_subset(&object.marks()) => vec![before, object],
             Some(_) | None => vec![object],
         }
     }

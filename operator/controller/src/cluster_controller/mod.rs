@@ -6,6 +6,7 @@
 
 mod apply;
 mod events;
+mod pace;
 mod read;
 mod spans;
 mod status;
@@ -15,6 +16,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::FutureExt;
+use futures::future::OptionFuture;
 use pvecm_core::rollout::{Decision, StallReason, Status, WaitReason, decide};
 use tracing::field::Empty;
 use tracing::{Instrument as _, Span};
@@ -25,6 +27,7 @@ use crate::context::Context;
 use crate::metrics::ReconcileResult;
 use crate::object_key::ClusterKey;
 use apply::{Applied, ApplyError, apply};
+use pace::Pace;
 use read::{Observation, ReadError, ReadFrom, read};
 
 /// The resync period of an idle cluster. Watches trigger all other reconciles.
@@ -34,8 +37,6 @@ const WAITING: Duration = Duration::from_secs(30);
 /// The retry period while the API server loads an admission policy. No watch reports the end of
 /// that, and the backoff would delay a running change by minutes.
 const POLICY_RETRY: Duration = Duration::from_secs(2);
-/// The approximate time that hosts need to start a stage after the operator allows it.
-const BEGUN: Duration = Duration::from_millis(100);
 /// The number of consecutive failures from which the status reports the error.
 const REPORT_AFTER_FAILURES: u32 = 3;
 
@@ -102,28 +103,15 @@ async fn reconcile_once(key: &ClusterKey, context: &Context) -> Result<Duration,
     };
     spans::emit(&seen, &applied, context);
     events::of_effect(&seen, &applied, context).await;
-    write_status(&seen, &decision, &applied, context).await.map_err(Error::Status)?;
+    let Pace { writes_status, pause, next_within } = pace::of(&seen, &decision, &applied, context);
+    if writes_status {
+        status::update(&seen, &decision, context).await.map_err(Error::Status)?;
+    }
+    OptionFuture::from(pause.map(tokio::time::sleep)).await;
     context.cluster_backoff.reset(key);
     context.metrics.seen(key);
-    Ok(resync_delay(&seen, &decision, &applied, context))
-}
-
-async fn write_status(
-    seen: &Observation,
-    decision: &Decision,
-    applied: &Applied,
-    context: &Context,
-) -> Result<(), ApiError> {
-    match applied {
-        // The PveCluster is gone, so there is no status to write.
-        Applied::DeletionAllowed => Ok(()),
-        // The objects were read before the stage was released to the hosts. That write triggers
-        // another reconcile, which reports the new stage.
-        Applied::Released(..) => tokio::time::sleep(BEGUN).map(Ok).await,
-        Applied::Created(_) | Applied::Finished(..) | Applied::NoEvent | Applied::Nothing => {
-            status::update(seen, decision, context).await
-        }
-    }
+    let resync = resync_delay(&seen, &decision, &applied, context);
+    Ok(next_within.map_or(resync, |next| next.min(resync)))
 }
 
 /// Adds the open change and its stage to the log span.

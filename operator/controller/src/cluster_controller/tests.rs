@@ -32,6 +32,7 @@ mod freshness;
 mod handoff;
 mod isolation;
 mod links;
+mod pace;
 mod quorum;
 mod relay_outcome;
 mod secret;
@@ -571,10 +572,7 @@ fn left_out(uid: &str) -> Shared {
 async fn releases_a_host_that_left_the_spec_once_it_is_empty() {
     let release_claim = format!("PATCH {GROUP}/pvehosts/n1/status");
     let server = left_out("u-1");
-    let key = ClusterKey::new("pve", "prod");
-    let again = reconcile(key, context(&server, Leadership::always())).await.unwrap();
-    assert!(server.lock().unwrap().writes.contains(&release_claim));
-    assert!(again.as_secs() <= 1, "its updates no longer trigger a reconcile: {again:?}");
+    assert!(pass(&server).await.contains(&release_claim));
     let server = left_out("u-1");
     edit(&server, "pvehosts/n1", |host| {
         host["status"]["files"] = json!({"disk": {"version": 3, "digest": digest("")}});

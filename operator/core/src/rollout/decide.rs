@@ -25,10 +25,6 @@ use crate::plan::{Blocker, Class, Planned, Report, State};
 /// The number of changes to keep per cluster.
 const HISTORY_LIMIT: usize = 20;
 
-/// The delay until the next reconcile after the cluster stopped managing some hosts. Their updates
-/// no longer trigger one, and the status is outdated until then.
-const AFTER_RELEASE: Duration = Duration::from_secs(1);
-
 /// The result of a reconcile.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Decision {
@@ -73,9 +69,6 @@ pub fn decide(state: &ClusterState) -> Decision {
     }
     if decision.effect.is_none() {
         decision.effect = cleanup(state);
-    }
-    if matches!(decision.effect, Some(Effect::ReleaseHosts(_))) {
-        decision.requeue = Some(AFTER_RELEASE);
     }
     decision
 }

@@ -288,7 +288,8 @@ impl OpenChange {
     }
 
     /// One host's result for the current stage.
-    pub(super) fn result_on(&self, view: &HostView) -> Option<StageResult> {
+    #[must_use]
+    pub fn result_on(&self, view: &HostView) -> Option<StageResult> {
         let applied = view.applied.as_ref()?;
         (self.is_of(applied) && applied.stage == self.released).then_some(applied.result)
     }

@@ -68,6 +68,26 @@ async fn deleting_a_cluster_triggers_its_hosts() {
     }
 }
 
+/// Otherwise the cluster's status would keep showing a host that it has released.
+#[tokio::test(start_paused = true)]
+async fn releasing_a_host_triggers_its_former_cluster() {
+    let host = |status: serde_json::Value| {
+        let host = serde_json::json!({"apiVersion": "pvecm.io/v1alpha1", "kind": "PveHost",
+            "metadata": {"name": "n1", "namespace": "pve"}, "spec": {}, "status": status});
+        Event::Apply(serde_json::from_value(host).unwrap())
+    };
+    let (mut asked, clusters) = crate::queue::Queue::new();
+    let (_stores, mut intakes) = intakes(1, &Notifiers { clusters, ..nowhere() });
+    let (claimed, free) =
+        (serde_json::json!({"cluster": {"name": "prod", "uid": "u-1"}}), serde_json::json!({}));
+    for (status, triggers) in [(claimed, true), (free.clone(), true), (free, false)] {
+        intakes[0].hosts.take(host(status));
+        let next = tokio::time::timeout(Duration::from_secs(1), asked.asked()).await;
+        let next = next.ok().flatten().map(|(cluster, _)| cluster);
+        assert_eq!(next, triggers.then(|| ClusterKey::new("pve", "prod")));
+    }
+}
+
 fn nowhere() -> Notifiers {
     let (clusters, hosts) = (crate::queue::Queue::new().1, crate::queue::Queue::new().1);
     Notifiers { clusters, hosts, beats: Arc::new(Heartbeats::default()) }

@@ -35,6 +35,7 @@ pub async fn update(
     let Some(cluster) = &seen.cluster else {
         context.metrics.forget(&seen.key);
         context.outcomes.forget(&seen.key);
+        context.confirmations.forget(&seen.key);
         context.margins.forget(&seen.key);
         return Ok(());
     };

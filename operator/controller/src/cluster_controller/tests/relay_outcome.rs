@@ -15,7 +15,7 @@ fn applied(server: &Shared, host: &str, plan: &str, result: &str) {
 
 /// n2 has rolled back the stage in which n1 joins, and n1 is still working on it. Also returns the
 /// plan's digest.
-fn rolled_back(course: &str, result: &str) -> (Shared, String) {
+pub(super) fn rolled_back(course: &str, result: &str) -> (Shared, String) {
     let server = world();
     server.lock().unwrap().put("pvehosts", host("n2"));
     let text = json!({"version": 8, "digest": digest(""), "text": ""});
