@@ -20,8 +20,9 @@ use crate::previous_release::Previous;
 use crate::state::{self, StateDir};
 use crate::supervisor::{Life, Supervisor};
 
-/// The maximum number of hosts. With more, corosync misses its timeouts on two cores.
-const MAX_HOSTS: u8 = 16;
+/// The maximum number of hosts: a cluster of sixteen, and one that joins it. With many more,
+/// corosync misses its timeouts on two cores.
+const MAX_HOSTS: u8 = 17;
 
 /// How much of a lab to bring up.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

@@ -1,5 +1,8 @@
-//! `pvecm-fleet`, the binary behind `cargo xtask bench fleet`. It measures the memory and CPU use
-//! of the operator and the agent, with one cluster and with a thousand.
+//! `pvecm-fleet`, the binary behind `cargo xtask bench fleet` and `cargo xtask bench live`
+//! ([`live`]).
+//!
+//! `fleet` measures the memory and CPU use of the operator and the agent, with one cluster and with
+//! a thousand.
 //!
 //! The real operator runs against a real API server. The fleet's hosts exist only as the objects
 //! that their agents would write, copied from a simulation run of the production agents
@@ -7,6 +10,7 @@
 
 mod fleet;
 mod idle_load;
+mod live;
 mod objects;
 mod process;
 mod release_operator;
@@ -15,8 +19,18 @@ mod single_cluster;
 use anyhow::{Result, ensure};
 use clap::Parser;
 
-/// Measures the resource use of the operator and the agent.
-#[derive(Debug, Clone, Parser)]
+/// The benchmarks that run in the lab.
+#[derive(Debug, Parser)]
+#[command(bin_name = "cargo xtask bench")]
+enum Benchmark {
+    /// Measures the resource use of the operator and the agent.
+    Fleet(Args),
+    /// Times changes of a live cluster, beside a bare script and Proxmox's manual order.
+    Live(live::Args),
+}
+
+/// The options of `fleet`.
+#[derive(Debug, Clone, clap::Args)]
 pub struct Args {
     /// Number of clusters in the fleet, each in its own namespace.
     #[arg(long, default_value_t = 1000, value_parser = clap::value_parser!(u16).range(1..))]
@@ -40,14 +54,19 @@ pub struct Args {
 }
 
 fn main() -> Result<()> {
-    let args = Args::parse();
+    let benchmark = Benchmark::parse();
     let provider = rustls::crypto::ring::default_provider().install_default();
     ensure!(provider.is_ok(), "a TLS provider is already installed");
-    row("metric", "target", "measured");
-    if !args.fleet_only {
-        single_cluster::measure(&args)?;
+    match benchmark {
+        Benchmark::Fleet(args) => {
+            row("metric", "target", "measured");
+            if !args.fleet_only {
+                single_cluster::measure(&args)?;
+            }
+            fleet::measure(&args)
+        }
+        Benchmark::Live(args) => live::measure(&args),
     }
-    fleet::measure(&args)
 }
 
 /// Prints one row of the result table.

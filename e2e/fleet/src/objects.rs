@@ -164,10 +164,10 @@ impl Fleet {
 }
 
 /// Runs `work` in a lab's network, with a client for its API server.
-pub fn with_client<F: Future<Output = Result<()>>>(
+pub fn with_client<T: Send, F: Future<Output = Result<T>>>(
     lab: &Lab,
     work: impl FnOnce(Client) -> F + Send,
-) -> Result<()> {
+) -> Result<T> {
     let kubeconfig = lab.control_plane()?.kubeconfig();
     lab.supervisor().within_network(|| {
         tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(async {

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 
 use anyhow::{Context, Result};
 use nix::unistd::{SysconfVar, sysconf};
+use pvecm_e2e::Host;
 
 /// One process, by its directory in /proc.
 #[derive(Debug)]
@@ -26,6 +27,14 @@ impl Process {
     #[must_use]
     pub const fn new(directory: PathBuf) -> Self {
         Self(directory)
+    }
+
+    /// Finds a host's agent through that host's /proc.
+    pub fn agent(host: Host<'_>) -> Result<Self> {
+        let pid =
+            host.run(&["systemctl", "show", "--property=MainPID", "--value", "pvecm-agent"])?;
+        let pid: u32 = pid.trim().parse().context("systemctl returned no PID for the agent")?;
+        Ok(Self(PathBuf::from(format!("/proc/{}/root/proc/{pid}", host.leader()?))))
     }
 
     fn read(&self, file: &str) -> Result<String> {

@@ -1,11 +1,10 @@
 //! Measures one cluster of three lab hosts with real agents.
 
-use std::path::PathBuf;
 use std::time::Duration;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Result, ensure};
 use pvecm_crds::bootstrap::BOOTSTRAP_PATH;
-use pvecm_e2e::{Host, Lab, Options, wait_until};
+use pvecm_e2e::{Lab, Options, wait_until};
 
 use crate::process::Process;
 use crate::release_operator::ReleaseOperator;
@@ -36,7 +35,7 @@ pub fn measure(args: &Args) -> Result<()> {
         &["wait", "-f", &sample.display().to_string(), "--for=condition=Ready", "--timeout=120s"],
     )?;
     idle_load::wait(&lab, Duration::from_secs(120))?;
-    let agent = agent(lab.host("n1")?)?;
+    let agent = Process::agent(lab.host("n1")?)?;
     let operator = operator.process()?;
     let (loads, writes) =
         idle_load::watch(&lab, &[&agent, &operator], Duration::from_secs(args.rest))?;
@@ -51,13 +50,6 @@ pub fn measure(args: &Args) -> Result<()> {
     row("agent: written to disk when idle", "0 B", &format!("{} B", agent_load.written));
     row("1 cluster: API writes when idle, excluding Leases", "0", &writes.unexpected());
     Ok(())
-}
-
-/// Finds a host's agent process through that host's /proc.
-fn agent(host: Host<'_>) -> Result<Process> {
-    let unit = host.run(&["systemctl", "show", "--property=MainPID", "--value", "pvecm-agent"])?;
-    let pid: u32 = unit.trim().parse().context("systemctl returned no PID for the agent")?;
-    Ok(Process::new(PathBuf::from(format!("/proc/{}/root/proc/{pid}", host.leader()?))))
 }
 
 fn kubectl(lab: &Lab, arguments: &[&str]) -> Result<()> {

@@ -54,6 +54,7 @@ mod rollback;
 mod rolling_restart;
 mod separation;
 mod server;
+mod sixteen_hosts;
 mod ssh;
 mod stored_objects;
 mod support;

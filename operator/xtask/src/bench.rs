@@ -5,6 +5,7 @@
 //! - `plan` measures the planner and the guards by cluster size and kind of change.
 //! - `ui` measures the web pages beside the text commands.
 //! - `fleet` measures the operator and the agent in the lab.
+//! - `live` times changes of a cluster in the lab, beside a bare script and Proxmox's manual order.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -74,14 +75,18 @@ pub fn ui() -> Result<()> {
     cargo::run(&["bench", "--quiet", "--locked", "--package", "kubectl-pvecm", "--bench", "ui"])
 }
 
-/// Builds the release operator and agent, and measures them in the lab.
-pub fn fleet(arguments: &[String]) -> Result<ExitCode> {
+/// Runs `fleet` or `live` in the lab. Builds the release operator and agent first, unless the
+/// arguments ask for the help or for debug binaries.
+pub fn in_lab(benchmark: &str, arguments: &[String]) -> Result<ExitCode> {
+    packages::ensure()?;
     cargo::build_lab()?;
-    image::program(true)?;
-    package::build_shipped()?;
-    let program = cargo::target().join("debug/pvecm-fleet");
-    let done =
-        Command::new(program).args(arguments).status().context("cannot start pvecm-fleet")?;
+    if !arguments.iter().any(|argument| ["--debug", "--help", "-h"].contains(&argument.as_str())) {
+        image::program(true)?;
+        package::build_shipped()?;
+    }
+    let mut program = Command::new(cargo::target().join("debug/pvecm-fleet"));
+    let done = program.arg(benchmark).args(arguments).status();
+    let done = done.context("cannot start pvecm-fleet")?;
     Ok(if done.success() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 

@@ -118,6 +118,13 @@ enum Subject {
         #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
         arguments: Vec<String>,
     },
+    /// Time changes of a cluster in the lab, beside a bare script and Proxmox's manual order.
+    #[command(disable_help_flag = true)]
+    Live {
+        /// The options for sizes and operations. See `cargo xtask bench live --help`.
+        #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
+        arguments: Vec<String>,
+    },
 }
 
 fn main() -> Result<ExitCode> {
@@ -143,10 +150,8 @@ fn main() -> Result<ExitCode> {
         Command::Bench { what: Subject::Conf } => bench::conf().map(|()| ExitCode::SUCCESS),
         Command::Bench { what: Subject::Plan } => bench::plan().map(|()| ExitCode::SUCCESS),
         Command::Bench { what: Subject::Ui } => bench::ui().map(|()| ExitCode::SUCCESS),
-        Command::Bench { what: Subject::Fleet { arguments } } => {
-            packages::ensure()?;
-            bench::fleet(&arguments)
-        }
+        Command::Bench { what: Subject::Fleet { arguments } } => bench::in_lab("fleet", &arguments),
+        Command::Bench { what: Subject::Live { arguments } } => bench::in_lab("live", &arguments),
         Command::Sim { planted: true, arguments: _ } => {
             packages::ensure()?;
             mutations::run()
