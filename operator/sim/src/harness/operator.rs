@@ -16,7 +16,7 @@ use pvecm_operator::client::MANAGER;
 use pvecm_operator::context::Context;
 use pvecm_operator::heartbeat::Heartbeats;
 use pvecm_operator::leader::{Claim, LEASE, LeaseTimes};
-use pvecm_operator::queue::{Queue, REST};
+use pvecm_operator::queue::{IMMINENT, Queue, REST};
 use pvecm_operator::run::start_over;
 use pvecm_operator::{cluster_controller, host_controller};
 use serde::Deserialize;
@@ -165,7 +165,9 @@ where
                     due.remove(&key);
                     let wait = work(key.clone()).await;
                     shared.with(|world| world.note("pass", index, || format!("{key} {wait:?}")));
-                    rested.insert(key.clone(), Instant::now() + REST);
+                    if wait.is_none_or(|wait| wait > IMMINENT) {
+                        rested.insert(key.clone(), Instant::now() + REST);
+                    }
                     if let Some(wait) = wait {
                         let at = Instant::now() + wait;
                         due.entry(key).and_modify(|known| *known = at.min(*known)).or_insert(at);
