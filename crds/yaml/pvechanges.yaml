@@ -639,7 +639,6 @@ spec:
                                       type: object
                                   type: object
                                 maxItems: 64
-                                minItems: 1
                                 type: array
                               host:
                                 description: Name of the `PveHost`.

@@ -131,7 +131,8 @@ pub enum Course {
     Local,
     /// The group prepares, one member writes `config` through pmxcfs, and all members confirm.
     Write,
-    /// The joining hosts start corosync, and the members in `group` watch them join.
+    /// The joining hosts start corosync, and the members in `group` watch them join. In a new
+    /// cluster, `group` is the first node, which starts in this stage too.
     Start,
     /// The member in `joining` restarts corosync, and those in `group` watch it return.
     Restart,
@@ -181,8 +182,9 @@ pub struct HostActions {
     /// Name of the `PveHost`.
     #[schemars(length(min = 1, max = 63))]
     pub host: String,
-    /// The actions, in the order in which they run.
-    #[schemars(length(min = 1, max = 64))]
+    /// The actions, in the order in which they run. Empty if the host only checks that it can form
+    /// a new cluster.
+    #[schemars(length(max = 64))]
     pub actions: Vec<Action>,
 }
 

@@ -55,11 +55,13 @@ pub(super) fn read(text: &ConfigText) -> Option<ConfText> {
 }
 
 /// The last stage that the operator has released to the hosts, or the one `before` stages earlier.
+/// `None` for a stage that only prepares a new cluster, because its configuration is not active.
 pub(super) fn released(change: &PveChange, before: usize) -> Option<&Stage> {
     let stages = &change.spec.plan.stages;
     let released = change.status.as_ref().map_or(0, |status| status.released_stage);
     let released = usize::try_from(released).unwrap_or(0).min(stages.len());
-    stages.get(released.checked_sub(before + 1)?)
+    let index = released.checked_sub(before + 1)?;
+    stages.get(index).filter(|_| change.spec.plan.parent.is_some() || index + 1 == stages.len())
 }
 
 /// Every corosync.conf in these changes, including those prepared for a rollback, by digest.

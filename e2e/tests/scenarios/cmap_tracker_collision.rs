@@ -45,7 +45,7 @@ fn the_agent_handles_colliding_cmap_trackers() -> Result<()> {
         host.sh(&format!("grep -q {LIBRARY} /proc/$(cat /run/corosync.pid)/maps"))?;
     }
     let made = changes(&lab)?.len();
-    ensure!(made == 3, "three hosts needed {made} changes");
+    ensure!(made == 1, "three hosts needed {made} changes");
     Ok(())
 }
 

@@ -1,16 +1,24 @@
 //! A corosync cluster is created with a single `kubectl apply`.
 
+mod power_cuts;
+
 use std::time::Duration;
 
-use anyhow::{Result, ensure};
+use anyhow::{Context, Result, ensure};
+use pvecm_e2e::Host;
+use pvecm_e2e::lab::Lab;
 
+use crate::removal::authorizes;
 use crate::support::{
     HOSTS, apply_sample, changes, current_conf, get, kubectl, lab, now_ms, record, wait_ready,
 };
 
+const GUEST: &str = "/etc/pve/nodes/n1/qemu-server/100.conf";
+
 #[test]
 fn one_apply_forms_a_quorate_cluster() -> Result<()> {
     let lab = lab("forms")?;
+    create_guest(&lab)?;
     apply_sample(&lab, "three-nodes.yaml")?;
     let took = wait_ready(&lab, Duration::from_secs(60))?;
     println!("apply to Ready, three hosts: {:.1} s", took.as_secs_f64());
@@ -23,32 +31,37 @@ fn one_apply_forms_a_quorate_cluster() -> Result<()> {
         ensure!(votes.contains("Expected votes:   3"), "{host}: {votes}");
         ensure!(votes.contains("Total votes:      3"), "{host}: {votes}");
     }
-    assert_founder_never_waited(&lab)?;
+    let all = changes(&lab)?;
+    ensure!(all.len() == 1, "the cluster needed several changes: {all:?}");
+    for host in lab.hosts() {
+        assert_guest(&host)?;
+        assert_quorum_kept(&lab, host.name())?;
+    }
+    authorizes(&lab, "n1", &HOSTS)?;
     assert_second_apply_changes_nothing(&lab)
 }
 
-/// The first node has a temporary extra vote, so it keeps quorum while a listed node has not
-/// started yet.
-fn assert_founder_never_waited(lab: &pvecm_e2e::lab::Lab) -> Result<()> {
-    let founder = record(lab, "n1")?;
-    let until = now_ms();
-    let Some(quorate) = founder.first_quorate_after(0) else {
-        anyhow::bail!("n1's recorder never saw it quorate");
-    };
-    let lost = founder.quorum_gaps(quorate, until);
-    ensure!(lost.is_empty(), "n1 lost quorum after its start: {lost:?}");
-    // pmxcfs restarts once to switch from local to cluster mode. It stays writable afterwards.
-    let Some(writable) = founder.first_writable_after(quorate) else {
-        anyhow::bail!("n1's /etc/pve never became writable");
-    };
-    let settled = founder.read_only_gaps(quorate, until).into_iter().map(|gap| gap.to_ms).max();
-    let writable = settled.unwrap_or(writable).max(writable);
-    let second = record(lab, "n2")?.first_quorate_after(0).unwrap_or(until);
-    ensure!(writable < second, "n1's /etc/pve was read-only while n2 joined");
+fn create_guest(lab: &Lab) -> Result<()> {
+    let script = format!("mkdir -p $(dirname {GUEST}) && echo 'memory: 512' >{GUEST}");
+    lab.host("n1")?.sh(&script).map(drop)
+}
+
+/// Checks that a host has the first node's guest.
+fn assert_guest(host: &Host<'_>) -> Result<()> {
+    let found = host.run(&["cat", GUEST])?;
+    ensure!(found.trim() == "memory: 512", "{GUEST} on {} is `{found}`", host.name());
     Ok(())
 }
 
-fn assert_second_apply_changes_nothing(lab: &pvecm_e2e::lab::Lab) -> Result<()> {
+fn assert_quorum_kept(lab: &Lab, host: &str) -> Result<()> {
+    let record = record(lab, host)?;
+    let quorate = record.first_quorate_after(0).context("the recorder never saw quorum")?;
+    let lost = record.quorum_gaps(quorate, now_ms());
+    ensure!(lost.is_empty(), "{host} lost quorum after its start: {lost:?}");
+    Ok(())
+}
+
+fn assert_second_apply_changes_nothing(lab: &Lab) -> Result<()> {
     let before = get(lab, &["pvecluster", "three-nodes"])?["metadata"]["resourceVersion"].take();
     let count = changes(lab)?.len();
     let output = apply_sample(lab, "three-nodes.yaml")?;

@@ -64,6 +64,8 @@ fn each_finished_change_is_one_line_in_the_cluster_log() -> Result<()> {
     for host in lab.hosts() {
         host.write_file("/usr/share/perl5/PVE/Cluster.pm", LOG_MODULE.as_bytes(), 0o644)?;
     }
+    apply(&lab, &of(&["n1", "n2"]))?;
+    wait_ready(&lab, LONG)?;
     apply(&lab, &of(&["n1", "n2", "n3"]))?;
     wait_ready(&lab, LONG)?;
     let finished = changes(&lab)?.len();

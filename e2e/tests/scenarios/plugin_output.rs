@@ -29,8 +29,7 @@ fn watch_follows_a_change_and_the_report_has_no_secrets() -> Result<()> {
     ensure!(names.stdout == expected, "{names:?}");
     println!("{}", ask(&["hosts", "-o", "wide"])?.stdout);
     let names = ask(&["history", CLUSTER, "-o", "name"])?;
-    let expected = [3, 2, 1].map(|number| format!("pvechange.pvecm.io/{CLUSTER}-{number}\n"));
-    ensure!(names.stdout == expected.concat(), "{names:?}");
+    ensure!(names.stdout == format!("pvechange.pvecm.io/{CLUSTER}-1\n"), "{names:?}");
 
     follows(&lab)?;
     reported(&lab)?;

@@ -10,6 +10,7 @@ use pvecm_e2e::operator::repository;
 use serde_json::{Value, json};
 
 use crate::approval::{plugin, wait_approval_request};
+use crate::removal::of;
 use crate::support::{CLUSTER, apply, cluster_of, formed_of, get, kubectl, wait_ready};
 use crate::threat_model::{Account, change, eventually, stage, succeeded};
 
@@ -20,12 +21,13 @@ const STATE: &str = "/var/lib/pvecm-agent";
 #[ignore = "runs with cargo xtask test --all"]
 fn plan_shows_the_fingerprint_that_the_joining_host_prints() -> Result<()> {
     let lab = Lab::up(Options { hosts: 2, ..Options::scenario("fingerprint") }, &mut |_| ())?;
+    apply(&lab, &of(&["n1"]))?;
+    wait_ready(&lab, Duration::from_secs(60))?;
     let mut cluster = cluster_of(&lab, &json!([{"number": 0, "network": "10.50.0.0/24"}]));
     cluster["spec"]["rollout"]["approval"] = json!("Manual");
     apply(&lab, &cluster)?;
     let admin = lab.control_plane()?.kubeconfig();
     wait_approval_request(&lab)?;
-    succeeded(&plugin(&lab, &admin, &["approve", CLUSTER])?)?;
 
     let doctor = lab.host("n2")?.exec(&["pvecm-agent", "doctor"])?.stdout;
     let key = doctor.lines().find_map(|line| Some(line.split_once("sealing key")?.1.trim()));

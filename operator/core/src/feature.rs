@@ -11,17 +11,20 @@
 pub enum Feature {
     /// Importing a QDevice certificate from a Secret.
     CertificateImport,
+    /// Forming a cluster of several nodes in one change.
+    JointFormation,
 }
 
 impl Feature {
     /// The features of this build.
-    pub const ALL: &[Self] = &[Self::CertificateImport];
+    pub const ALL: &[Self] = &[Self::CertificateImport, Self::JointFormation];
 
     /// The name in `status.features`. It never changes.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
             Self::CertificateImport => "CertificateImport",
+            Self::JointFormation => "JointFormation",
         }
     }
 

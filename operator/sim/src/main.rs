@@ -39,8 +39,8 @@ struct Args {
     /// The scenario to run in addition to spec edits and faults. By default the seed chooses.
     #[arg(long, value_enum)]
     tale: Option<Scenario>,
-    /// The optional features: none, or some of ha,qdevice,guests,restarts,typos,delnode. By default
-    /// the seed chooses.
+    /// The optional features: none, or some of ha, qdevice, guests, restarts, typos, delnode,
+    /// formation and old-agents, separated by commas. By default the seed chooses.
     #[arg(long, value_parser = Features::named)]
     features: Option<Features>,
     /// Stop at the first seed that violates an invariant.

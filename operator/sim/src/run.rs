@@ -15,7 +15,7 @@ use crate::setup::hosts;
 use crate::trace::Trace;
 use crate::workload::absence::{self, Scenario};
 use crate::workload::faults::Rates;
-use crate::workload::features::Features;
+use crate::workload::features::{Feature, Features};
 use crate::workload::manual_edits;
 use crate::workload::spec_edits::{DesiredSpec, JOIN};
 
@@ -100,7 +100,10 @@ async fn play(seed: u64, options: Options) -> Report {
     if adopted {
         shared.with(|world| world.checks.in_steady_state = true);
     }
-    pause(&shared, 20_000).await;
+    // The spec may be edited while the cluster forms.
+    let forms = !adopted && shared.with(|world| world.features.has(Feature::Formation));
+    let early = if forms { shared.with(|world| world.feature_rng.below(20_000)) } else { 0 };
+    pause(&shared, 20_000 - early).await;
     shared.with(|world| world.checks.in_steady_state = false);
     if shared.with(|world| world.witness().is_some()) {
         shared.with(|world| world.edit_device(&mut desired));
@@ -140,13 +143,16 @@ fn begin(world: &mut World, options: Options) -> (DesiredSpec, Rates) {
     let count = options.hosts.unwrap_or_else(|| world.node_count(world.scenario.hosts(drawn)));
     let drawn = Rates::drawn(&mut world.rng);
     let rates = options.rates.unwrap_or(drawn);
-    let fresh = world.rng.chance(150);
+    let fresh = world.rng.chance(150) || world.features.has(Feature::Formation);
     let absent = matches!(world.scenario, Scenario::Dead | Scenario::Away | Scenario::Recovery);
     let formed = match (absent, fresh) {
         (true, _) => count,
         (false, true) => 0,
         (false, false) => count - world.rng.index(2),
     };
+    if formed == 0 && options.features.is_none() {
+        world.choose_formation();
+    }
     world.has_shared_storage = world.scenario.separates() && world.rng.chance(300);
     let operators = if rates.rivals > 0 { 2 } else { 1 };
     world.operators = (0..operators).map(|_| None).collect();
@@ -156,6 +162,9 @@ fn begin(world: &mut World, options: Options) -> (DesiredSpec, Rates) {
         format!("{count} hosts, {formed} formed, {scenario:?}, {features:?}, {rates:?}")
     });
     world.set_up_features(&mut desired);
+    if formed == 0 && features.has(Feature::Formation) {
+        world.begin_formation(&mut desired, rates);
+    }
     (desired, rates)
 }
 
@@ -168,6 +177,7 @@ pub(crate) async fn pause(shared: &Shared, millis: u64) {
         shared.with(|world| {
             world.watch_isolated_rollback();
             world.watch_removed_nodes();
+            world.write_to_empty_databases();
             world.check_guests();
             world.check_status();
         });

@@ -72,6 +72,17 @@ fn a_host_with_guests_is_to_join() {
 }
 
 #[test]
+fn a_cluster_forms_under_faults() {
+    let options = Options { rates: Rates::named("hosts").ok(), ..with_features("formation", 3) };
+    assert_events(options, &["fault while forming"]);
+}
+
+#[test]
+fn a_cluster_with_an_old_agent_forms_by_single_joins() {
+    assert_events(with_features("old-agents", 3), &["old agent"]);
+}
+
+#[test]
 fn a_node_name_is_mistyped() {
     assert_events(with_features("typos", 4), &["node name mistyped"]);
 }

@@ -86,9 +86,11 @@ impl Disk for RealDisk {
     }
 
     fn remove(&self, file: DiskFile) -> io::Result<()> {
-        match fs::remove_file(Self::path(file).0) {
-            Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
-            Ok(()) | Err(_) => Ok(()),
+        let (path, _) = Self::path(file);
+        match fs::remove_file(path) {
+            Ok(()) => path.parent().map_or(Ok(()), |directory| File::open(directory)?.sync_all()),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+            Err(error) => Err(error),
         }
     }
 

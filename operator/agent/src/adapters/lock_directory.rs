@@ -51,7 +51,7 @@ pub(super) fn take(root: &Path, name: &str, timeout_ms: u64) -> io::Result<Box<d
             let held = format!("another program holds Proxmox VE's lock {}", path.display());
             return Err(io::Error::new(io::ErrorKind::TimedOut, held));
         }
-        std::thread::sleep(Duration::from_millis(200));
+        std::thread::sleep(Duration::from_millis(50));
     }
 }
 

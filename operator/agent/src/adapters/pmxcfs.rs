@@ -129,6 +129,19 @@ impl Pmxcfs for RealPmxcfs {
         async move { self.replace(text) }.boxed()
     }
 
+    fn has_node_directory(&self, node: &str) -> bool {
+        self.root.join("nodes").join(node).is_dir()
+    }
+
+    fn create_node_directory(&self, node: &str) -> io::Result<()> {
+        // pmxcfs cannot start on a mount point that is not empty.
+        if !self.mounted() {
+            return Err(with_path(&self.root, &io::ErrorKind::NotConnected.into()));
+        }
+        let path = self.root.join("nodes").join(node);
+        fs::create_dir_all(&path).map_err(|error| with_path(&path, &error))
+    }
+
     fn stamp(&self) -> Option<String> {
         let all = self.generated(".version")?;
         // The other counters (tasks, statistics) change constantly and are irrelevant here.

@@ -17,11 +17,17 @@ use pvecm_core::root_keys::{Revocation, RootKey, key_data, key_digest};
 use super::atomic_file::read_optional;
 use super::boot_query::asks_only;
 use super::command::{in_own_unit, run, run_within};
+use super::lock_directory::take;
 use super::pmxcfs::RealPmxcfs;
 use crate::ports::{Arrival, FileOperation, HostError, SshTrust};
 
 /// The timeout for `pvecm updatecerts`, which gives up by itself after 80 s (facts/pve.md 1.10).
 const UPDATE_TIMEOUT: Duration = Duration::from_secs(90);
+
+/// The cluster-wide lock under which a node adds its keys. The nodes of a new cluster all do that at
+/// once, and `pvecm updatecerts` rewrites the shared `authorized_keys` without a lock.
+const LOCK: &str = "pvecm-ssh-keys";
+const LOCK_TIMEOUT_MS: u64 = 60_000;
 
 /// Implements [`SshTrust`]: manages root's key, the host key and the cluster's key files.
 #[derive(Debug, Clone)]
@@ -89,9 +95,8 @@ impl NodeTrust {
         )
     }
 
-    /// Sets up the keys on a host without `pvecm`. Certificates are skipped, because the daemons
-    /// that need them are missing too.
-    fn without_pvecm(&self) -> Result<(), HostError> {
+    /// Generates root's key on a host without `pvecm`. That takes seconds, and needs no lock.
+    fn ensure_root_key(&self) -> Result<(), HostError> {
         let key = self.ssh.join("id_rsa");
         let public = self.ssh.join("id_rsa.pub");
         fs::create_dir_all(&self.ssh)?;
@@ -102,6 +107,13 @@ impl NodeTrust {
             keygen.arg(key);
             run(keygen).map_err(|error| error.of("ssh-keygen"))?;
         }
+        Ok(())
+    }
+
+    /// Sets up the keys on a host without `pvecm`. Certificates are skipped, because the daemons
+    /// that need them are missing too.
+    fn without_pvecm(&self) -> Result<(), HostError> {
+        let public = self.ssh.join("id_rsa.pub");
         let mut keys = text(read_optional(&self.authorized())?)?;
         let linked = fs::read_link(self.own()).is_ok_and(|target| target == self.authorized());
         if !linked {
@@ -166,6 +178,10 @@ impl SshTrust for NodeTrust {
 
     fn share(&self, arrival: Arrival) -> BoxFuture<'_, Result<(), HostError>> {
         async move {
+            if !self.tool.exists() {
+                self.ensure_root_key()?;
+            }
+            let _lock = take(self.cluster.root(), LOCK, LOCK_TIMEOUT_MS)?;
             self.lift_restriction()?;
             if self.tool.exists() { self.with_pvecm(arrival) } else { self.without_pvecm() }?;
             if self.check()? { Ok(()) } else { Err(HostError::KeysStillMissing) }

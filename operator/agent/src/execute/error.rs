@@ -31,6 +31,12 @@ pub enum ActionError {
 }
 
 impl ActionError {
+    /// The failure without its class.
+    pub(super) fn into_cause(self) -> StageError {
+        let (Self::NotStarted(cause) | Self::RolledBack(cause) | Self::Failed(cause)) = self;
+        cause
+    }
+
     /// Classifies a failure by the result of the `step` that was to roll the action back.
     pub(super) fn after(
         cause: StageError,

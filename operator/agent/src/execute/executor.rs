@@ -67,7 +67,7 @@ impl Executor {
             early: EarlyMessages::default(),
             must_select: true,
             refusal: None,
-            jobs: Jobs { host, key: Arc::new(key), answers },
+            jobs: Jobs { host, key: Arc::new(key), sealed: None, answers },
             group_results,
             local_sender,
             local_results,
@@ -123,7 +123,8 @@ impl Executor {
         let Some(pending) = ledger_file.ledger().pending.clone() else { return Ok(()) };
         let _log = stage_span(&env.api, pending.attempt).entered();
         let stage = &pending.stage;
-        if stage.receives_secret(&env.name) || stage.receives_certificate(&env.name) {
+        let receives = stage.receives_secret(&env.name) || stage.receives_certificate(&env.name);
+        if receives && pending.record.is_none() {
             // The secret or certificate comes from the PveChange's status. The stage cannot have
             // done anything without it.
             ledger_file.change(|ledger| ledger.pending = None)
@@ -131,7 +132,7 @@ impl Executor {
             self.begin_local(env, ledger_file.ledger(), pending, None, None);
             Ok(())
         } else {
-            self.begin_group(env, ledger_file, pending)
+            self.begin_group(env, ledger_file, pending, None)
         }
     }
 
@@ -203,7 +204,7 @@ impl Executor {
             self.begin_local(env, ledger_file.ledger(), pending, sealed, certificate);
             return Ok(());
         }
-        Ok(self.begin_group(env, ledger_file, pending)?)
+        Ok(self.begin_group(env, ledger_file, pending, sealed)?)
     }
 
     fn begin_group(
@@ -211,9 +212,10 @@ impl Executor {
         env: &Env,
         ledger_file: &mut LedgerFile,
         pending: Pending,
+        sealed: Option<String>,
     ) -> Result<(), LedgerError> {
-        let attempt = pending.attempt;
-        self.group = GroupRun::start(pending, &env.name, self.jobs.clone(), ledger_file)?;
+        let (attempt, jobs) = (pending.attempt, Jobs { sealed, ..self.jobs.clone() });
+        self.group = GroupRun::start(pending, &env.name, jobs, ledger_file)?;
         self.feed_state(env, ledger_file)?;
         for message in self.early.take(attempt) {
             self.route(env, ledger_file, message)?;
@@ -354,13 +356,13 @@ impl Executor {
     }
 }
 
-/// Whether the secret and the certificate that a single-host stage needs have arrived.
+/// Whether the secret and the certificate that a stage needs have arrived.
 fn has_its_inputs(env: &Env, released: &Released) -> bool {
     let Released { stage, sealed, certificate, .. } = released;
     let lacks_secret = sealed.is_none() && stage.receives_secret(&env.name);
     let has_certificate = certificate.is_some() || env.state.certificates.is_taken();
     let lacks_certificate = !has_certificate && stage.receives_certificate(&env.name);
-    stage.kind() != StageKind::Local || !(lacks_secret || lacks_certificate)
+    !(lacks_secret || lacks_certificate)
 }
 
 /// Records a stage's result in the ledger.

@@ -68,6 +68,8 @@ pub struct Jobs {
     pub host: Host,
     /// This host's key for decrypting secrets.
     pub key: Arc<SealingKey>,
+    /// The secret that was encrypted for this host in the running stage.
+    pub sealed: Option<String>,
     /// The channel for job results.
     pub answers: UnboundedSender<JobEvent>,
 }
@@ -83,7 +85,8 @@ impl GroupRun {
     ) -> Result<Option<Self>, LedgerError> {
         let Some(setup) = setup(&pending, name, &jobs.host) else { return Ok(None) };
         let me = setup.me;
-        let (machine, effects) = Machine::new(setup, jobs.host.clock.now().millis);
+        let new = if pending.stage.kind().forms() { Machine::forming } else { Machine::new };
+        let (machine, effects) = new(setup, jobs.host.clock.now().millis);
         let recovers =
             matches!(pending.stage.kind(), StageKind::Reload { recovers_quorum: true, .. });
         let mut run = Self::with(pending, me, machine.recovering_quorum(recovers), jobs);
@@ -216,6 +219,7 @@ impl GroupRun {
                 | Effect::TryKey(_)
                 | Effect::Write
                 | Effect::Act
+                | Effect::FetchDatabase
                 | Effect::WriteBack { .. }
                 | Effect::RestoreOwnDisk
                 | Effect::TakeClusterFile
@@ -258,11 +262,15 @@ impl GroupRun {
     }
 
     fn spawn(&self, effect: Effect) {
-        let Jobs { host, key, answers } = self.jobs.clone();
-        let daemons = matches!(effect, Effect::Act | Effect::Undo | Effect::StartWith(_));
+        let Jobs { host, key, sealed, answers } = self.jobs.clone();
+        let daemons = matches!(
+            effect,
+            Effect::Act | Effect::FetchDatabase | Effect::Undo | Effect::StartWith(_)
+        );
         let job = Job {
             host,
             key,
+            sealed,
             pending: self.pending.clone(),
             me: self.me,
             exchange: self.exchange.clone(),

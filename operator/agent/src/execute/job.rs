@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use futures::future::OptionFuture;
 use pvecm_core::change::{Stage, StageKind};
-use pvecm_core::ids::NodeId;
+use pvecm_core::ids::{HostName, NodeId};
 use pvecm_core::node::ledger::Pending;
 use pvecm_core::node::precheck::check_member;
 use pvecm_core::node::removal::check_removed_nodes_stopped;
@@ -17,11 +17,12 @@ use pvecm_core::protocol::{Effect, Event, WhichConfig};
 
 use super::actions::authkey::Exchange;
 use super::actions::config::{restore_own_disk, take_cluster_file, write, write_back};
+use super::actions::create::roll_back_form;
 use super::actions::ha::check_watchdog;
 use super::actions::join::{join, may_join, roll_back_join};
 use super::actions::leave::check_removed_nodes_not_needed;
 use super::actions::restart::{restart, start_with};
-use super::actions::{authkey, datacenter};
+use super::actions::{authkey, datacenter, formation};
 use super::daemon_lock::DaemonTicket;
 use super::error::StageError;
 use super::path_check::check_new_paths;
@@ -37,6 +38,8 @@ const LOCK_TIMEOUT_MS: u64 = 5_000;
 pub(super) struct Job {
     pub host: Host,
     pub key: Arc<SealingKey>,
+    /// The authkey that was encrypted for a joiner of a new cluster.
+    pub sealed: Option<String>,
     pub pending: Pending,
     pub me: NodeId,
     pub exchange: Exchange,
@@ -74,6 +77,9 @@ impl Job {
             Effect::Lay(key) => Event::Laid(exchange.lay(host, keys, key).map_err(message)),
             Effect::TryKey(key) => Event::Laid(exchange.try_key(host, keys, key).map_err(message)),
             Effect::Act => Event::Acted(self.act().await.map_err(message)),
+            Effect::FetchDatabase => {
+                Event::Acted(formation::fetch_database(host, &self.task()).await.map_err(message))
+            }
             Effect::Undo => Event::Undone(self.roll_back().await.map_err(message)),
             Effect::StartWith(text) => {
                 Event::Started(start_with(host, stage, parent, text).await.map_err(message))
@@ -98,8 +104,11 @@ impl Job {
         let (host, pending, me) = (&self.host, &self.pending, self.me);
         let stage = &pending.stage;
         check_watchdog(host, stage)?;
-        if stage.kind().joins(me) {
-            return may_join(host, stage);
+        match (stage.kind().forms(), stage.kind().joins(me)) {
+            (true, true) => return formation::check_joiner(host, &self.task()),
+            (true, false) => return formation::check_first_node(host, stage),
+            (false, true) => return may_join(host, stage),
+            (false, false) => {}
         }
         let observed = observe(host);
         check_member(pending, me, &observed)?;
@@ -119,7 +128,10 @@ impl Job {
             }
             StageKind::Datacenter => Ok(pvecm_core::node::datacenter::checks(pending, &observed)?),
             StageKind::RestartAll => starts_with_both(host, stage),
-            StageKind::Join { .. } | StageKind::RestartOne { .. } | StageKind::Local => Ok(()),
+            StageKind::Join { .. }
+            | StageKind::Form { .. }
+            | StageKind::RestartOne { .. }
+            | StageKind::Local => Ok(()),
         }
     }
 
@@ -147,29 +159,43 @@ impl Job {
         Event::WrittenBack(written.map_err(|error| error.to_string()))
     }
 
-    /// Restarts or joins on a host that the stage lists in `joining`.
-    async fn act(&self) -> Result<(), StageError> {
-        let Self { host, key, pending, .. } = self;
+    /// The inputs of an action that begins now.
+    fn task(&self) -> Task<'_> {
+        static NO_PINS: BTreeMap<HostName, String> = BTreeMap::new();
+        let Self { host, key, sealed, pending, turn, .. } = self;
         let timeout_ms = u64::from(pending.stage.confirm_timeout_secs) * 1000;
-        let deadline_ms = host.clock.now().millis + timeout_ms;
-        let (pinned, turn) = (&BTreeMap::new(), self.turn.as_ref());
-        let task =
-            Task { pending, key, sealed: None, certificate: None, pinned, deadline_ms, turn };
-        if self.restarts_one() { restart(host, &task).await } else { join(host, &task).await }
+        Task {
+            pending,
+            key,
+            sealed: sealed.as_deref(),
+            certificate: None,
+            pinned: &NO_PINS,
+            deadline_ms: host.clock.now().millis + timeout_ms,
+            turn: turn.as_ref(),
+        }
+    }
+
+    /// Starts the daemons on a host that joins, restarts or forms a cluster.
+    async fn act(&self) -> Result<(), StageError> {
+        let (host, task, kind) = (&self.host, &self.task(), self.pending.stage.kind());
+        match (kind.forms(), kind.joins(self.me)) {
+            (true, true) => formation::start_joiner(host, task).await,
+            (true, false) => formation::start_first_node(host, task).await,
+            (false, true) => join(host, task).await,
+            (false, false) => restart(host, task).await,
+        }
     }
 
     /// Rolls back [`Self::act`].
     async fn roll_back(&self) -> Result<(), StageError> {
-        let Self { host, pending, .. } = self;
-        if self.restarts_one() {
-            start_with(host, &pending.stage, pending.parent.as_deref(), WhichConfig::Back).await
-        } else {
-            roll_back_join(host, pending.attempt).await
+        let Self { host, pending, me, .. } = self;
+        let Pending { stage, parent, attempt, .. } = pending;
+        match (stage.kind().forms(), stage.kind().joins(*me)) {
+            (true, true) => formation::roll_back_joiner(host, *attempt).await,
+            (true, false) => roll_back_form(host, pending).await,
+            (false, true) => roll_back_join(host, *attempt).await,
+            (false, false) => start_with(host, stage, parent.as_deref(), WhichConfig::Back).await,
         }
-    }
-
-    fn restarts_one(&self) -> bool {
-        matches!(self.pending.stage.kind(), StageKind::RestartOne { .. })
     }
 }
 

@@ -9,7 +9,7 @@ use super::actions::join::join;
 use super::actions::qdevice::CertificateSubject;
 use super::actions::refresh::{refresh_stale_config, reload};
 use super::actions::restart::restart;
-use super::actions::{cleanup, expected_votes, ha, leave, qdevice, separate};
+use super::actions::{cleanup, expected_votes, formation, ha, leave, qdevice, separate};
 use super::error::{ActionError, StageError, not_started};
 use super::task::{EncryptedSecrets, Task};
 use crate::ports::Host;
@@ -21,6 +21,9 @@ pub async fn run(
     task: &Task<'_>,
     actions: &[Action],
 ) -> Result<EncryptedSecrets, ActionError> {
+    if task.pending.stage.prepares_formation() {
+        return formation::prepare(host, &task.pending.stage, actions).map_err(not_started);
+    }
     let mut sealed = EncryptedSecrets::new();
     for action in actions {
         match action {

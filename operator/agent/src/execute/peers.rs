@@ -4,12 +4,12 @@
 
 use std::collections::VecDeque;
 
-use pvecm_core::change::StageResult;
+use pvecm_core::change::{Stage, StageResult};
 use pvecm_core::ids::{Digest, HostName, NodeId};
 use pvecm_core::node::ledger::{Ledger, Pending};
 use pvecm_core::protocol::{Attempt, Event, Message};
 use pvecm_crds::PveChange;
-use pvecm_crds::change::StageResult::Failed;
+use pvecm_crds::change::StageResult::{Failed, Refused, RolledBack};
 use pvecm_crds::change::{Action, HostProgress};
 
 use super::group::say;
@@ -96,11 +96,27 @@ fn outcome(change: &PveChange, pending: &Pending, me: &HostName) -> Option<Event
     if let Some(own) = own.filter(|own| is_over && own.result == Failed) {
         return Some(Event::GivenUp(own.message.clone()));
     }
+    if stage.kind().forms() {
+        return formation_outcome(status.hosts.iter().filter(is_this), stage);
+    }
     let rolled_back = status.hosts.iter().filter(is_this).find(|host| {
         let is_member = stage.group.values().any(|member| member.as_str() == host.host);
         is_member && StageResult::from(host.result).is_against()
     });
     rolled_back.map(|member| Event::Told(member.message.clone()))
+}
+
+/// In a new cluster, any host's rollback decides for all. `Failed` does not, because the operator
+/// also records it for a dead host, which may have committed.
+fn formation_outcome<'a>(
+    mut results: impl Iterator<Item = &'a HostProgress> + Clone,
+    stage: &Stage,
+) -> Option<Event> {
+    let rolled_back = results.clone().find(|host| matches!(host.result, RolledBack | Refused));
+    let is_first = |host: &HostProgress| stage.group.values().any(|own| own.as_str() == host.host);
+    let failed = results.find(|host| host.result == Failed && is_first(host));
+    let told = rolled_back.map(|host| Event::Told(host.message.clone()));
+    told.or_else(|| failed.map(|host| Event::GivenUp(host.message.clone())))
 }
 
 #[cfg(test)]

@@ -133,7 +133,7 @@ impl SingleMemberGroup {
         let pending = ledger_file.ledger().pending.clone().unwrap_or_else(fresh);
         let (sender, answers) = mpsc::unbounded_channel();
         let key = Arc::new(SealingKey::open(&MemoryStore::default()).unwrap());
-        let jobs = Jobs { host: fake.host(), key, answers: sender };
+        let jobs = Jobs { host: fake.host(), key, sealed: None, answers: sender };
         let run = GroupRun::start(pending, &"n1".parse().unwrap(), jobs, &mut ledger_file);
         let run = run.unwrap().unwrap();
         Self { fake, store, ledger_file, run, answers }

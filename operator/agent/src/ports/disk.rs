@@ -25,7 +25,7 @@ pub trait Disk: Send + Sync {
     fn read(&self, file: DiskFile) -> io::Result<Option<Vec<u8>>>;
     /// Replaces the file, synced, by a temporary file and a rename.
     fn replace(&self, file: DiskFile, bytes: &[u8]) -> io::Result<()>;
-    /// Removes the file; fine when it is not there.
+    /// Removes the file, synced; fine when it is not there.
     fn remove(&self, file: DiskFile) -> io::Result<()>;
     /// Renames old backups whose names collide with those of the stage attempt that is just
     /// starting. Change numbers restart when the agent is purged and reinstalled.

@@ -60,6 +60,7 @@ pub struct World {
     pub disk: BTreeMap<DiskFile, Vec<u8>>,
     pub pmxcfs_conf: Option<Vec<u8>>,
     pub pmxcfs_runs: bool,
+    pub node_directories: BTreeSet<String>,
     pub database_aside: Option<Attempt>,
     /// A backup of the database, reduced to its corosync.conf.
     pub database_copy: Option<(Attempt, Option<Vec<u8>>)>,

@@ -50,6 +50,13 @@ impl Pmxcfs for FakeHost {
         }
         ready(Ok(())).boxed()
     }
+    fn has_node_directory(&self, node: &str) -> bool {
+        self.world().node_directories.contains(node)
+    }
+    fn create_node_directory(&self, node: &str) -> io::Result<()> {
+        self.world().node_directories.insert(node.to_owned());
+        Ok(())
+    }
     fn stamp(&self) -> Option<String> {
         None
     }

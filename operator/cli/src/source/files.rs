@@ -14,9 +14,11 @@ use pvecm_core::change::ConfText;
 use pvecm_core::conf::{Config, Document, Node};
 use pvecm_core::datacenter::DatacenterView;
 use pvecm_core::desired::{DesiredCluster, DesiredNode};
+use pvecm_core::feature::Feature;
 use pvecm_core::ha::HaState;
 use pvecm_core::ids::{Fingerprint, HostName, NodeId};
 use pvecm_core::inventory::InventoryState;
+use pvecm_core::join_requirements::Fitness;
 use pvecm_core::observed::{Claim, FileView, HostView, KeyView, ObservedCluster};
 use pvecm_core::plan::Blocker;
 use pvecm_core::qdevice::WitnessView;
@@ -215,6 +217,11 @@ fn unnamed(desired: &DesiredCluster, config: &Config) -> impl Iterator<Item = De
         .filter_map(|node| Some(unmanaged(node, node.name.as_str().to_lowercase().parse().ok()?)))
 }
 
+/// A host without a report is assumed to run an agent as new as this plugin.
+fn current_agent() -> Fitness {
+    Fitness { features: Feature::ALL.iter().copied().collect(), ..Fitness::default() }
+}
+
 /// A healthy host. Its details come from its report, or else from the spec and corosync.conf.
 fn view(
     node: &DesiredNode,
@@ -270,7 +277,7 @@ fn view(
         can_disarm: facts.is_some_and(|facts| facts.can_disarm),
         tombstones: facts.map(|facts| facts.tombstones.clone()).unwrap_or_default(),
         applied: None,
-        fitness: facts.map(|facts| facts.fitness.clone()).unwrap_or_default(),
+        fitness: facts.map_or_else(current_agent, |facts| facts.fitness.clone()),
     }
 }
 

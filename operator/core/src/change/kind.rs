@@ -6,6 +6,7 @@
 
 use std::collections::BTreeMap;
 
+use super::action::Action;
 use super::stage::{Course, Risk, Stage};
 use crate::ids::{HostName, NodeId};
 
@@ -24,6 +25,12 @@ pub enum StageKind<'a> {
     /// Hosts in the nodelist start corosync for the first time, and the members verify that.
     Join {
         /// The hosts that join.
+        joiners: &'a BTreeMap<NodeId, HostName>,
+    },
+    /// All hosts of a new cluster start together. The only host in the stage's group is the first
+    /// node, which keeps its database.
+    Form {
+        /// The other hosts.
         joiners: &'a BTreeMap<NodeId, HostName>,
     },
     /// One member restarts corosync while the others keep quorum.
@@ -47,6 +54,9 @@ impl Stage {
                 rotates_authkey: self.exchanges_authkey(),
                 recovers_quorum: self.risk == Risk::Recovery,
             },
+            Course::Start if self.has_action(&Action::FormCluster {}) => {
+                StageKind::Form { joiners: &self.joining }
+            }
             Course::Start => StageKind::Join { joiners: &self.joining },
             Course::Restart => StageKind::RestartOne { restarting: &self.joining },
             Course::Outage => StageKind::RestartAll,
@@ -62,10 +72,16 @@ impl StageKind<'_> {
         matches!(self, Self::Reload { recovers_quorum: false, .. })
     }
 
+    /// Whether all hosts of a new cluster start in the stage.
+    #[must_use]
+    pub const fn forms(self) -> bool {
+        matches!(self, Self::Form { .. })
+    }
+
     /// Whether this node joins the cluster in the stage.
     #[must_use]
     pub fn joins(self, node: NodeId) -> bool {
-        matches!(self, Self::Join { joiners } if joiners.contains_key(&node))
+        matches!(self, Self::Join { joiners } | Self::Form { joiners } if joiners.contains_key(&node))
     }
 
     /// Whether this node restarts corosync while the others keep running.

@@ -72,7 +72,7 @@ pub enum Course {
     /// result.
     Write,
     /// The hosts in `joining` start corosync while the running members check that they join. Only a
-    /// rollback writes a configuration.
+    /// rollback writes a configuration. In a new cluster, the only member starts in this stage too.
     Start,
     /// The member in `joining` restarts corosync once the other members are prepared for its
     /// absence. Only a rollback writes a configuration.
@@ -131,7 +131,18 @@ impl Stage {
     /// The features that every host of the change needs to read this stage.
     #[must_use]
     pub fn features(&self) -> BTreeSet<Feature> {
-        self.actions.values().flatten().filter_map(Action::feature).collect()
+        let of_actions = self.actions.values().flatten().filter_map(Action::feature);
+        of_actions.chain(self.prepares_formation().then_some(Feature::JointFormation)).collect()
+    }
+
+    /// Whether the hosts of a new cluster only check that they can form it, while the first node
+    /// sends the authkey. The others have no action, which distinguishes this stage.
+    ///
+    /// Neither stage of a formation has a type or an action of its own. An older operator or agent
+    /// could not read the cluster's history then.
+    #[must_use]
+    pub fn prepares_formation(&self) -> bool {
+        self.course == Course::Local && self.actions.values().any(Vec::is_empty)
     }
 
     /// Whether any host has this action in the stage.
@@ -149,7 +160,7 @@ impl Stage {
     /// a stage.
     #[must_use]
     pub fn restores_votes(&self) -> bool {
-        self.course == Course::Start
+        self.course == Course::Start && !self.has_action(&Action::FormCluster {})
             || self.risk == Risk::Recovery
             || self.has_action(&Action::StartDevice {})
             || self.removals().next().is_some()

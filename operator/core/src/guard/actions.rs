@@ -16,6 +16,10 @@ use crate::removed_nodes::{is_listed, was_removed_by_operator};
 /// stage.
 /// For example, creating or joining a cluster replaces the host's configuration database.
 pub(super) fn check_actions_allowed(case: &GuardInput<'_>) -> Result<(), Refusal> {
+    // The guard `formation` prescribes every action of such a plan.
+    if case.forms_jointly() {
+        return Ok(());
+    }
     for step in &case.steps {
         for (host, actions) in &step.stage.actions {
             if !actions.iter().all(|action| is_allowed(case, step, host, action)) {
@@ -156,7 +160,8 @@ pub(super) fn check_changes_probed(case: &GuardInput<'_>) -> Result<(), Refusal>
         if let Some(link) = unproven_link(step) {
             return unproven(link);
         }
-        let joining = step.stage.joining.keys().copied();
+        let first_node = step.stage.group.keys().filter(|_| step.forms());
+        let joining = step.stage.joining.keys().chain(first_node).copied();
         let members: BTreeSet<NodeId> = step.running.iter().copied().chain(joining).collect();
         let membership = Probe::Membership { nodes: members.into_iter().collect() };
         if step.stage.course != Course::Local && !step.stage.probes.contains(&membership) {

@@ -46,7 +46,7 @@ pub(super) fn check_cluster_name(case: &GuardInput<'_>) -> Result<(), Refusal> {
 pub(super) fn check_versions_increase(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let mut highest = case.observed.highest_version();
     let mut listed_here = false;
-    for step in &case.steps {
+    for step in case.steps.iter().filter(|step| !step.stage.prepares_formation()) {
         let carried = keeps_current_config(step)?;
         listed_here |= step.writes();
         let known = match step.stage.course {
@@ -96,6 +96,8 @@ pub(super) fn check_rollback_configs(case: &GuardInput<'_>) -> Result<(), Refusa
         match step.stage.course {
             // datacenter.cfg is rolled back to its previous content, which every host has.
             Course::Local | Course::Datacenter => continue,
+            // The rollback of a new cluster leaves no configuration.
+            Course::Start if step.forms() => continue,
             Course::Restart => {
                 check_restart_rollback(case, step)?;
                 continue;

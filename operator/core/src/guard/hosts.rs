@@ -25,6 +25,8 @@ pub(super) fn check_host_states(case: &GuardInput<'_>) -> Result<(), Refusal> {
                 .map(|listed| listed.id)
         });
         let takes_part = case.steps.iter().any(|step| step.stage.concerns(&node.host));
+        let joins = takes_part && case.parent.is_some()
+            || case.steps.iter().any(|step| step.stage.joining.values().any(|h| *h == node.host));
         let needed = listed.is_some() || takes_part || case.parent.is_none();
         let fault = match (case.view(node), listed, &case.parent) {
             (None, ..) => Some("has no PveHost"),
@@ -35,8 +37,9 @@ pub(super) fn check_host_states(case: &GuardInput<'_>) -> Result<(), Refusal> {
                     .or((rings.len() != 1).then_some("is in a different corosync membership"))
             }
             (Some(view), None, Some(_)) if case.goes(&node.host) => stopped_fault(view),
-            (Some(view), ..) => standalone_fault(view, takes_part && case.parent.is_some())
-                .or_else(|| join_requirement_fault(case, view)),
+            (Some(view), ..) => {
+                standalone_fault(view, joins).or_else(|| join_requirement_fault(case, view))
+            }
         };
         if let Some(why) = fault.filter(|_| needed) {
             return Err(Refusal::ViewNotSound { host: node.host.clone(), why });
@@ -165,7 +168,8 @@ pub(super) fn check_node_names(case: &GuardInput<'_>) -> Result<(), Refusal> {
 pub(super) fn check_stage_groups(case: &GuardInput<'_>) -> Result<(), Refusal> {
     // Only one node may be in the nodelist before it runs. Dead nodes do not count towards that.
     let dead = if case.recovers() { case.stopped.clone() } else { case.dead_awaiting_removal() };
-    for step in &case.steps {
+    // The guard `formation` checks the hosts that start a new cluster.
+    for step in case.steps.iter().filter(|step| !step.forms()) {
         let (stage, listed) = (step.number, step.config.ids());
         let wrong = match step.stage.course {
             Course::Local => !step.stage.group.is_empty() || !step.stage.joining.is_empty(),

@@ -137,7 +137,7 @@ impl<'a> GuardInput<'a> {
                 running: members,
                 stops: going,
             });
-            before = Some(after);
+            before = Some(after).filter(|_| !stage.prepares_formation());
         }
         Ok(case)
     }
@@ -186,6 +186,11 @@ impl<'a> GuardInput<'a> {
     /// Returns the spec's nodes and the leaving nodes.
     pub fn nodes(&self) -> impl Iterator<Item = &'a DesiredNode> {
         self.desired.nodes.iter().chain(self.leaving)
+    }
+
+    /// Whether the plan forms a cluster of several nodes at once, or has a part of that.
+    pub fn forms_jointly(&self) -> bool {
+        self.steps.iter().any(|step| step.stage.prepares_formation() || step.forms())
     }
 
     /// Whether the plan recovers lost quorum by lowering the expected votes.
@@ -288,6 +293,11 @@ impl Step<'_> {
         }
     }
 
+    /// Whether all hosts of a new cluster start in this stage.
+    pub fn forms(&self) -> bool {
+        self.stage.kind().forms()
+    }
+
     /// Returns the actions that lower the expected votes, with their hosts.
     pub fn lowers(&self) -> impl Iterator<Item = (&HostName, &Action)> {
         let all =
@@ -308,10 +318,11 @@ impl Step<'_> {
         staying
     }
 
-    /// Returns the nodes that are up during the stage. The first node of a new cluster counts as up.
+    /// Returns the nodes that are up during the stage. The nodes that create a cluster count as up.
     pub fn up(&self, text: &ParsedConfig) -> BTreeSet<NodeId> {
         match self.before {
             Some(_) => self.staying(),
+            None if self.forms() || self.stage.prepares_formation() => text.ids(),
             None if text.config.nodes.len() == 1 => text.ids(),
             None => BTreeSet::new(),
         }

@@ -12,6 +12,7 @@ mod authkey;
 mod away_nodes;
 mod config;
 mod datacenter;
+mod formation;
 mod ha;
 mod hosts;
 mod input;
@@ -57,6 +58,7 @@ fn run_guards(case: &GuardInput<'_>) -> Result<(), Refusal> {
         config::check_rollback_configs,
         hosts::check_host_states,
         hosts::check_node_names,
+        formation::check_formation,
         removal::check_only_leaving_nodes_removed,
         removal::check_single_removal,
         removal::check_dead_nodes_offline,

@@ -114,6 +114,12 @@ pub enum Refusal {
         /// The stage.
         stage: usize,
     },
+    /// A plan that forms a cluster of several nodes deviates from the safe procedure.
+    #[error("it cannot form the cluster safely, because {why}")]
+    FormationUnsafe {
+        /// The deviation.
+        why: &'static str,
+    },
     /// A running node would be unlisted, or a listed node would not be started in time.
     #[error(
         "stage {stage}: node {node} would be listed but not running, or running but not listed"

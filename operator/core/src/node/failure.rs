@@ -183,6 +183,9 @@ pub enum CheckFailure {
     /// The host belongs to another cluster.
     #[error("this host already has a different corosync.conf")]
     HasOtherConfig,
+    /// A joiner of a new cluster still has its empty database.
+    #[error("pmxcfs has not received the first node's database")]
+    DatabaseNotReceived,
     /// A corosync from an earlier cluster is still running.
     #[error("corosync is already running on this host, without a corosync.conf")]
     RunsWithoutConfig,

@@ -155,6 +155,15 @@ pub fn may_form(observed: &HostState, text: &[u8]) -> Result<(), CheckFailure> {
     Ok(())
 }
 
+/// Like [`may_form`], but accepts no corosync.conf at all. The rollback of a formation would
+/// dissolve a running cluster that happens to have the stage's file.
+pub fn check_standalone(observed: &HostState) -> Result<(), CheckFailure> {
+    if observed.pmxcfs_conf.is_some() || observed.disk_conf.is_some() {
+        return Err(CheckFailure::HasOtherConfig);
+    }
+    may_form(observed, &[])
+}
+
 /// Whether the host may be in the nodelist. A node's name can differ from its PveHost's, so any
 /// offline node could be this host.
 #[must_use]

@@ -98,6 +98,7 @@ fn risk_of_steps(stage: &Stage) -> Risk {
         StageKind::Local
         | StageKind::Reload { .. }
         | StageKind::Join { .. }
+        | StageKind::Form { .. }
         | StageKind::Datacenter => Risk::Live,
     };
     stage.actions.values().flatten().map(of_action).fold(of_kind, Risk::max)

@@ -42,8 +42,7 @@ pub(super) fn decide(
     let next = match baseline::establish(desired, &leaving, observed)? {
         StartingState::Empty(_) if desired.dissolves => None,
         StartingState::Empty(nodes) => {
-            let plan = create::plan(desired, observed, &nodes)?;
-            let later = desired.nodes.iter().skip(1).map(join::summary).collect();
+            let (plan, later) = create::plan(desired, observed, &nodes)?;
             Some(Next::new(plan, Motive::Spec, later))
         }
         StartingState::Cluster(baseline) => {

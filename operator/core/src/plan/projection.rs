@@ -52,7 +52,15 @@ fn apply_stage(observed: &mut ObservedCluster, stage: &Stage) {
     if let Some(write) = stage.datacenter_write() {
         observed.left_datacenter.extend(write.lines.clone());
     }
-    let member = observed.hosts.values().find(|view| view.connected && view.quorate).cloned();
+    let member = if stage.kind().forms() {
+        let first = stage.group.values().next().and_then(|host| observed.hosts.get_mut(host));
+        first.map(|first| {
+            first.authkey = Some(authkey(0));
+            first.clone()
+        })
+    } else {
+        observed.hosts.values().find(|view| view.connected && view.quorate).cloned()
+    };
     let of_witness = observed.witness.as_ref().and_then(|witness| witness.authority.as_ref());
     let of_secret = match &observed.secret {
         Some(SecretView::Usable(authority)) => Some(authority),
@@ -118,7 +126,8 @@ fn authkey(generation: u32) -> KeyView {
     KeyView { fingerprint: Fingerprint::of(&generation.to_be_bytes()), generation }
 }
 
-/// `member` is a quorate member, from which a joining host gets what all members share.
+/// `member` is a quorate member or the first node of a new cluster. A joining host gets from it what
+/// all members share.
 fn act(view: &mut HostView, action: &Action, conf: &ConfText, member: Option<&HostView>) {
     match action {
         Action::FormCluster {} => {

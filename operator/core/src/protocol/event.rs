@@ -39,7 +39,7 @@ pub enum Event {
     Probes(Result<(), String>),
     /// /etc/pve/corosync.conf changed and now has this content.
     InForce(WhichConfig),
-    /// [`Effect::Act`] finished.
+    /// [`Effect::Act`] or [`Effect::FetchDatabase`] finished.
     Acted(Result<(), String>),
     /// [`Effect::WriteBack`] finished with this content in the file. After an error it is retried.
     WrittenBack(Result<WhichConfig, String>),
@@ -82,8 +82,12 @@ pub enum Effect {
     /// Check repeatedly that the stage took effect (its probes), until the outcome is known.
     /// Answers: [`Event::Probes`].
     StartProbing,
-    /// Run the actions of a joining or restarting host. Answer: [`Event::Acted`].
+    /// Run the actions of a joining or restarting host, or of the first node of a new cluster.
+    /// Answer: [`Event::Acted`].
     Act,
+    /// On a joiner of a new cluster, start pmxcfs and wait for the first node's database. Answer:
+    /// [`Event::Acted`].
+    FetchDatabase,
     /// Under the locks, replace the stage's configuration with the rollback configuration. Any
     /// other content stays, except with `over_parent`. Answer: [`Event::WrittenBack`] or
     /// [`Event::MustStay`].
@@ -99,7 +103,7 @@ pub enum Effect {
     /// back alone and the others committed. It is also needed if corosync has yet to read the old
     /// authkey, because the last write preceded the key's installation.
     TakeClusterFile,
-    /// Roll back the actions of a joining or restarting host. Answer: [`Event::Undone`].
+    /// Roll back [`Effect::Act`] and [`Effect::FetchDatabase`]. Answer: [`Event::Undone`].
     Undo,
     /// Acquire the locks and keep them. Answer: [`Event::Locked`].
     Lock,

@@ -72,6 +72,13 @@
 //! so the control plane relays the outcome. The joiner then rolls back, but only if it has no
 //! quorum ten seconds after the deadline. With quorum, it learns the outcome from the members.
 //!
+//! # Forming a cluster
+//!
+//! The hosts of a new cluster start in one `Start` stage. The first node is its only voter, and
+//! acts too. There is no process group before that, so no host waits for a vote to start. The first
+//! node's `Holds` tells the joiners to start pmxcfs. A rollback leaves no cluster, so one host's
+//! rollback decides for all.
+//!
 //! # Without quorum
 //!
 //! Ten seconds after the deadline, a host without quorum votes to roll back and writes the rollback

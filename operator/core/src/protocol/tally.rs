@@ -112,6 +112,11 @@ impl Tally {
         joiners.map(|(_, s)| &s.phase).find(|phase| is_against(phase)).map(Phase::sentence)
     }
 
+    /// Whether a host has reported that it rolls back or has rolled back.
+    pub(super) fn has_turned_back(&self, id: NodeId) -> bool {
+        self.peers.get(&id).is_some_and(|peer| is_against(&peer.phase))
+    }
+
     /// Whether every host has reported an outcome.
     pub(super) fn all_know(&self) -> bool {
         let knows = |id| self.peers.get(id).is_some_and(|peer| peer.phase.is_outcome());

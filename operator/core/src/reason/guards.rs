@@ -103,6 +103,14 @@ pages! { Refusal:
             off.",
         act: "This is a bug in the operator. Please report it."
     }
+    FormationUnsafe {
+        means: "A plan that creates a cluster on several hosts at once omits a check or a host, or \
+            does not keep the configuration database of the spec's first node.",
+        prevents: "The first node's guests could be lost, or the cluster could start with a node \
+            that the others cannot reach.",
+        act: "If the message names versions or clocks, make them equal on all hosts. Otherwise \
+            report a bug."
+    }
     MembersMove {
         means: "A planned stage removes a running node from the nodelist, or adds nodes to it that \
             the plan does not start in time.",

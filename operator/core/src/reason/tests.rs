@@ -17,6 +17,7 @@ fn every_blocker_and_guard_is_triggered_by_a_test() {
     let guards = [
         include_str!("../guard/tests/mod.rs"),
         include_str!("../guard/tests/reloads.rs"),
+        include_str!("../guard/tests/formation.rs"),
         include_str!("../guard/tests/ha.rs"),
         include_str!("../plan/tests/ha_removal.rs"),
         include_str!("../plan/tests/watchdog.rs"),

@@ -114,7 +114,8 @@ fn at_boundary(change: &OpenChange, context: AdvanceContext<'_>) -> Next {
     let Some(next) = change.next_stage() else {
         return Next::Finish(Ending::Succeeded);
     };
-    let active = change.current_stage().map(|stage| stage.config.digest);
+    // A new cluster has no configuration until its last stage.
+    let active = change.parent.and(change.current_stage()).map(|stage| stage.config.digest);
     let then = step(change, context, active);
     let goes_on = matches!(then, Next::Release(_)) && restores_votes(change, next);
     let is_deleted = change.is_deleted || context.generation.is_none();

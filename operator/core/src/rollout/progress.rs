@@ -126,19 +126,28 @@ pub fn given_up<'a>(
 
 /// Whether a joining host still works on a stage that a member has rolled back, and the `PveChange`
 /// does not show that yet. The host cannot reach the members, because they have removed it from the
-/// nodelist again. One member's result is enough, because all members reach the same outcome.
+/// nodelist again. One member's result is enough, because all members reach the same outcome. In a
+/// new cluster, any host's result decides for all others.
 pub(super) fn joiner_misses_rollback(
     change: &OpenChange,
     hosts: &BTreeMap<HostName, HostView>,
 ) -> bool {
     let Some(stage) = change.current_stage() else { return false };
-    let StageKind::Join { joiners } = stage.kind() else { return false };
     let result = |host: &HostName| change.result_on(hosts.get(host)?);
     let works = |host| matches!(result(host), Some(StageResult::Prepared | StageResult::Acting));
     let is_rolled_back = |host| result(host).is_some_and(StageResult::is_against);
-    !change.shows_rollback
-        && joiners.values().any(works)
-        && stage.group.values().any(is_rolled_back)
+    let is_missed = match stage.kind() {
+        StageKind::Join { joiners } => {
+            joiners.values().any(works) && stage.group.values().any(is_rolled_back)
+        }
+        StageKind::Form { .. } => stage.hosts().any(works) && stage.hosts().any(is_rolled_back),
+        StageKind::Local
+        | StageKind::Reload { .. }
+        | StageKind::RestartOne { .. }
+        | StageKind::RestartAll
+        | StageKind::Datacenter => false,
+    };
+    is_missed && !change.shows_rollback
 }
 
 /// One host's state in the current stage.
@@ -223,6 +232,7 @@ fn unseen(host: &HostName, stage: &Stage, view: &HostView) -> Option<HostWait> {
         // follow at once.
         StageKind::Reload { .. }
         | StageKind::Join { .. }
+        | StageKind::Form { .. }
         | StageKind::RestartOne { .. }
         | StageKind::RestartAll
         | StageKind::Datacenter => {}

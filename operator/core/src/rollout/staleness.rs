@@ -31,6 +31,7 @@ pub(super) fn outdated(
     };
     match parent {
         Some(parent) if replaced(stage, hosts, parent) => Some(SupersededBy::ConfigReplaced),
+        Some(_) if has_no_cluster(stage, hosts) => Some(SupersededBy::ConfigReplaced),
         // The edited file is repaired by a new change, which is planned only once this one has
         // ended.
         Some(parent) => (change.released == 0 && has_drifted_member(stage, hosts, parent))
@@ -88,6 +89,14 @@ pub(super) fn replaced(
         Some(Some(digest)) => found.len() == 1 && *digest != parent,
         Some(None) | None => false,
     }
+}
+
+/// Whether all members of a stage are standalone. After a restore of the API server, a change can
+/// be planned for a new cluster whose hosts then roll back.
+fn has_no_cluster(stage: &Stage, hosts: &BTreeMap<HostName, HostView>) -> bool {
+    let is_standalone =
+        |host| hosts.get(host).is_some_and(|view| view.connected && view.is_empty());
+    !stage.group.is_empty() && stage.group.values().all(is_standalone)
 }
 
 /// Whether a member's local corosync.conf has differed from /etc/pve for some time.

@@ -101,6 +101,8 @@ pub struct Host {
     pub renames: bool,
     /// The running agent.
     pub agent: Option<AgentProcess>,
+    /// Whether the operator sees its agent as one without features.
+    pub has_old_agent: bool,
     /// Whether the agent is cut off from the API server.
     pub api_cut: bool,
     /// The time of its last heartbeat.
@@ -153,6 +155,7 @@ impl Host {
             noted_lock: None,
             renames: false,
             agent: None,
+            has_old_agent: false,
             api_cut: false,
             last_heartbeat: 0,
             connected_since: 0,

@@ -1,7 +1,7 @@
 //! A model of pmxcfs: one database per host, replicated within a ring and copied to the disks
 //! (facts/pmxcfs.md 2 to 4).
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use pvecm_agent::ports::DiskFile;
@@ -24,6 +24,8 @@ pub struct Db {
     pub removed_nodes: BTreeMap<String, RemovedNodeAccess>,
     /// The guests, each with the index of the host whose directory contains its configuration.
     pub guests: BTreeMap<u32, usize>,
+    /// The directories in /etc/pve/nodes that the first node of a new cluster has created.
+    pub node_directories: BTreeSet<String>,
     /// The HA files. They are written every few seconds, and have a version of their own.
     pub ha: Arc<HaStore>,
 }
@@ -129,6 +131,7 @@ impl World {
             .copied()
             .max_by_key(|other| (self.hosts[*other].db.version, std::cmp::Reverse(*other)));
         let Some(newest) = newest else { return };
+        self.check_database_winner(at, newest);
         let mut db = self.hosts[newest].db.clone();
         let stores = cluster_members.iter().map(|other| &self.hosts[*other].db.ha);
         db.ha = stores.max_by_key(|store| store.version).cloned().unwrap_or_default();
@@ -177,6 +180,7 @@ impl World {
         for other in reached {
             // A host that has just joined the ring catches up before it applies the write.
             self.hosts[other].db.guests = self.hosts[at].db.guests.clone();
+            self.hosts[other].db.node_directories = self.hosts[at].db.node_directories.clone();
             if everywhere && other != at && self.hosts[other].lags {
                 self.arrive_late(other, version, conf.cloned());
             } else {

@@ -161,6 +161,7 @@ impl World {
     }
 
     /// Invariant: a host in the nodelist loses quorum only after a fault or other external event.
+    /// A new cluster has none to lose until its formation is committed.
     pub(super) fn quorum_lost(&mut self, at: usize) {
         let quiet = self.now() >= self.checks.disturbed_at + SETTLED_MS;
         let unlisted = self.hosts.iter().filter(|host| host.quorate()).any(|host| {
@@ -169,7 +170,7 @@ impl World {
         });
         let counts: BTreeMap<usize, bool> =
             (0..self.hosts.len()).map(|host| (host, self.hosts[host].quorate())).collect();
-        if quiet && !unlisted {
+        if quiet && !unlisted && !self.is_forming(at) {
             self.broken(format!("n{} lost quorum without an external cause: {counts:?}", at + 1));
         }
     }

@@ -60,6 +60,8 @@ impl World {
             }
             Effect::StartWith(text) => self.stop(at, text),
             Effect::Undo => self.job(at, delay, Work::Undo),
+            // Only the full simulation forms clusters.
+            Effect::FetchDatabase => {}
             Effect::Lock => self.job(at, delay, Work::Lock),
             Effect::Unlock => self.unlock(at),
             Effect::Lay(key) => self.job(at, delay, Work::Lay { key, reload: false }),

@@ -23,16 +23,23 @@ pub enum Feature {
     Typos,
     /// The administrator runs `pvecm delnode`. Implies [`Self::Guests`] and [`Self::Restarts`].
     Delnode,
+    /// The first spec names several hosts, which form the cluster while faults happen.
+    Formation,
+    /// One agent is too old to form a cluster in one change. Implies [`Self::Formation`].
+    OldAgents,
 }
 
-/// Each feature with its command-line name and its chance in a thousand.
-const ALL: [(Feature, &str, u64); 6] = [
+/// Each feature with its command-line name and its chance in a thousand. Those without a chance
+/// are drawn by [`World::choose_formation`].
+const ALL: [(Feature, &str, u64); 8] = [
     (Feature::Ha, "ha", 330),
     (Feature::Qdevice, "qdevice", 300),
     (Feature::Guests, "guests", 250),
     (Feature::Restarts, "restarts", 350),
     (Feature::Typos, "typos", 200),
     (Feature::Delnode, "delnode", 250),
+    (Feature::Formation, "formation", 0),
+    (Feature::OldAgents, "old-agents", 0),
 ];
 
 /// A set of features.
@@ -72,7 +79,7 @@ impl Features {
         if rng.chance(450) {
             return Self::NONE;
         }
-        let drawn = ALL.iter().filter(|(_, _, chance)| rng.chance(*chance));
+        let drawn = ALL.iter().filter(|(_, _, chance)| *chance > 0 && rng.chance(*chance));
         drawn.fold(Self::NONE, |set, (feature, ..)| set.with(*feature))
     }
 
@@ -88,6 +95,9 @@ impl Features {
         }
         if self.has(Feature::Ha) {
             self = self.with(Feature::Guests);
+        }
+        if self.has(Feature::OldAgents) {
+            self = self.with(Feature::Formation);
         }
         // These scenarios create and check their own guests.
         if scenario.separates() {
@@ -121,6 +131,16 @@ impl World {
                 if self.feature_rng.chance(700) { Scenario::Dead } else { Scenario::Recovery };
         }
         self.features = features.fitted(self.scenario);
+    }
+
+    /// In a run without a cluster, usually lets several hosts form one at the start.
+    pub fn choose_formation(&mut self) {
+        if self.feature_rng.chance(800) {
+            self.features = self.features.with(Feature::Formation);
+            if self.feature_rng.chance(200) {
+                self.features = self.features.with(Feature::OldAgents);
+            }
+        }
     }
 
     /// The number of nodes. Runs with HA or a QDevice take longer, so they have few nodes.

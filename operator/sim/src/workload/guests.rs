@@ -62,7 +62,9 @@ impl World {
             // /etc/pve has no guests.
             let is_orphan = self.checks.removed_as_dead.contains(&at) && !host.quorate();
             if host.db.conf.is_none() && host.db.guests.contains_key(&id) {
-                if staying.contains(&at) && target.is_some() {
+                // Without a cluster, the first node of the spec keeps its guests.
+                let joins = target.is_some() || desired.nodes.keys().next() != Some(&at);
+                if staying.contains(&at) && joins {
                     self.destroy_guest(id, at);
                 }
             } else if let Some(to) = target.filter(|_| is_orphan || !staying.contains(&at)) {

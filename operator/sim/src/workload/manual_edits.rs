@@ -37,7 +37,8 @@ async fn under_lock(shared: Shared, at: usize) {
     });
     if still && rename(shared.clone(), at, Some(text.clone()), false).await.is_ok() {
         shared.with(|world| {
-            if world.hosts[at].db.conf.as_ref() == Some(&text) {
+            // The rollback of a formation removes the whole file.
+            if world.hosts[at].db.conf.as_ref() == Some(&text) && !world.is_forming(at) {
                 world.marks.push(mark);
             }
         });

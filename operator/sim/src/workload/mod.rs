@@ -4,6 +4,7 @@ pub mod absence;
 pub mod administrator;
 pub mod faults;
 pub mod features;
+pub mod formation;
 pub mod guests;
 pub mod manual_edits;
 pub mod separation;

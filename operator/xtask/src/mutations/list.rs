@@ -45,6 +45,7 @@ const PLAN_BUILDER: &str = "operator/core/src/plan/builder.rs";
 const PLAN_ESTABLISH: &str = "operator/core/src/plan/baseline/establish.rs";
 const PLAN_JOIN: &str = "operator/core/src/plan/members/join.rs";
 const PLAN_REMOVE: &str = "operator/core/src/plan/members/remove.rs";
+const PROTOCOL_FORMATION: &str = "operator/core/src/protocol/machine/formation.rs";
 const PROTOCOL_FORWARD: &str = "operator/core/src/protocol/machine/forward.rs";
 const PROTOCOL_MACHINE: &str = "operator/core/src/protocol/machine/mod.rs";
 const PROTOCOL_ROLLBACK: &str = "operator/core/src/protocol/machine/rollback.rs";
@@ -458,5 +459,12 @@ pub const BUGS: &[Bug] = &[
     Bug {
         name: "a restarting LRM counts as idle",
         edits: &[(HA_STATUS, "self.has_services() || self.is_master()", "false")],
+    },
+    Bug {
+        name: "a joiner's database wins, because it starts without the first node",
+        edits: &[
+            (PROTOCOL_FORMATION, "self.tally.any(|phase| *phase == Phase::Holds)", "true"),
+            (PROTOCOL_FORMATION, "self.setup.group.is_subset(&self.view.members)", "true"),
+        ],
     },
 ];

@@ -1,5 +1,8 @@
-//! Creates a cluster with this host as its only member, and removes it again if that fails.
+//! Creates a cluster with this host as its only member, and removes a new cluster from its first
+//! node again.
 
+use pvecm_core::change::Stage;
+use pvecm_core::conf::{Config, Document, SectionPath};
 use pvecm_core::node::ledger::Pending;
 use pvecm_core::node::precheck::may_form;
 use pvecm_core::node::verify::check_applied;
@@ -36,7 +39,7 @@ pub async fn form(host: &Host, task: &Task<'_>) -> Result<(), ActionError> {
     Err(ActionError::after(why, "the rollback", roll_back_form(host, task.pending).await))
 }
 
-fn ensure_authkey(host: &Host) -> Result<(), StageError> {
+pub(super) fn ensure_authkey(host: &Host) -> Result<(), StageError> {
     if host.disk.read(DiskFile::Authkey)?.is_some() {
         return Ok(());
     }
@@ -59,7 +62,7 @@ async fn start_cluster(host: &Host, task: &Task<'_>) -> Result<(), StageError> {
 
 /// Writes /etc/pve/corosync.conf under the lock that `pvecm create` also takes. If both run at
 /// once, the slower one finds the other's file.
-async fn write_first_config(host: &Host, task: &Task<'_>) -> Result<(), StageError> {
+pub(super) async fn write_first_config(host: &Host, task: &Task<'_>) -> Result<(), StageError> {
     let bytes = task.pending.stage.config.text.as_bytes();
     let files = &host.pmxcfs;
     let left_ms = task.left_ms(host);
@@ -74,16 +77,16 @@ async fn write_first_config(host: &Host, task: &Task<'_>) -> Result<(), StageErr
 
 /// Removes the cluster and every file that this stage created. Keeps the database, which contains
 /// the guests' configurations, and any corosync.conf that is not the stage's.
-async fn roll_back_form(host: &Host, pending: &Pending) -> Result<(), StageError> {
+pub async fn roll_back_form(host: &Host, pending: &Pending) -> Result<(), StageError> {
     let removed = remove_cluster(host, pending).await;
     // The guests need /etc/pve, even if the rollback failed.
     start_pmxcfs(host).await.and(removed)
 }
 
 async fn remove_cluster(host: &Host, pending: &Pending) -> Result<(), StageError> {
-    let own = pending.stage.config.text.as_bytes();
+    let stage = &pending.stage;
     let refuse_foreign = |bytes: Option<&Vec<u8>>| match bytes {
-        Some(bytes) if bytes != own => Err(StageError::ForeignConf),
+        Some(bytes) if !is_own(stage, bytes) => Err(StageError::ForeignConf),
         Some(_) | None => Ok(()),
     };
     let files = &host.pmxcfs;
@@ -98,9 +101,15 @@ async fn remove_cluster(host: &Host, pending: &Pending) -> Result<(), StageError
         host.services.stop(Unit::PveCluster).await?;
         end_local_pmxcfs(host).await?;
         host.services.start_local_pmxcfs().await?;
+        if stage.kind().forms() && !files.has_node_directory(&host.machine.hostname()) {
+            tracing::warn!("the database lacks this node's directory; restoring its backup");
+            host.services.stop_local_pmxcfs().await?;
+            host.disk.bring_database_back(pending.attempt)?;
+            host.services.start_local_pmxcfs().await?;
+        }
         let found = files.read_conf().map_err(StageError::from);
         let removed = match found {
-            Ok(Some(bytes)) if bytes == own => {
+            Ok(Some(bytes)) if is_own(stage, &bytes) => {
                 files.replace_conf(None).await.map_err(StageError::from)
             }
             found => found.and_then(|bytes| refuse_foreign(bytes.as_ref())),
@@ -113,4 +122,20 @@ async fn remove_cluster(host: &Host, pending: &Pending) -> Result<(), StageError
         host.disk.remove(DiskFile::Authkey)?;
     }
     Ok(())
+}
+
+/// Whether a corosync.conf belongs to the cluster that this stage creates. If the other hosts roll
+/// back too, that includes an edited file, which would leave this host without quorum. It never
+/// includes a file with one node, as `pvecm create` writes it.
+fn is_own(stage: &Stage, bytes: &[u8]) -> bool {
+    let planned = stage.config.text.as_bytes();
+    let is_edited = || {
+        let (found, planned) = (Document::parse(bytes), Document::parse(planned));
+        let name = |file: &Document| {
+            file.value(&SectionPath::top("totem"), "cluster_name").map(|name| name.bytes.to_vec())
+        };
+        name(&found) == name(&planned)
+            && !Config::read(&found).is_ok_and(|config| config.nodes.len() == 1)
+    };
+    bytes == planned || stage.kind().forms() && is_edited()
 }

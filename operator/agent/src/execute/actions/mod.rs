@@ -9,6 +9,7 @@ mod daemons;
 mod database;
 pub mod datacenter;
 pub mod expected_votes;
+pub mod formation;
 pub mod ha;
 pub mod join;
 pub mod leave;

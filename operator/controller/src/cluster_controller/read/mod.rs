@@ -169,7 +169,10 @@ fn witness_object<'a>(name: &HostName, witness: &'a Witness) -> WitnessObject<'a
 /// differ from it by any amount.
 fn join_deadline(reader: Reader<'_>, change: &OpenChange) -> Option<Timestamp> {
     let stage = change.next_stage()?;
-    let StageKind::Join { joiners } = stage.kind() else { return None };
+    // The clocks of the hosts that form a cluster differ by a few seconds at most.
+    let (StageKind::Join { joiners } | StageKind::Form { joiners }) = stage.kind() else {
+        return None;
+    };
     let now = reader.context.beats.clock(&reader.host_key(joiners.values().next()?.as_str()))?;
     now.checked_add(Duration::from_secs(stage.confirm_timeout_secs.into())).ok()
 }

@@ -74,6 +74,7 @@ macro_rules! refuses {
 mod authkey;
 mod away_nodes;
 mod datacenter;
+mod formation;
 mod ha;
 mod qdevice;
 mod recovery;

@@ -14,7 +14,7 @@ use std::net::IpAddr;
 
 use serde::{Deserialize, Serialize};
 
-use crate::change::{Action, Course, Stage, StageResult, Tombstone};
+use crate::change::{Action, Course, StageResult, Tombstone};
 use crate::ids::{ChangeNumber, Digest, HostName, NodeId};
 use crate::protocol::{Attempt, Message, Phase};
 pub use entries::{
@@ -58,7 +58,8 @@ pub struct Ledger {
     pub key_generation: u32,
     /// The change for which a new authkey is staged next to the active one.
     pub laid: Option<ChangeNumber>,
-    /// The change for which this host received the authkey of the cluster that it is to join.
+    /// The change for which this host received or created the authkey of a cluster that it is not
+    /// a member of yet.
     pub received: Option<ChangeNumber>,
     /// How this host became a member, while the cluster does not have its SSH keys yet.
     pub unshared: Option<Arrival>,
@@ -189,7 +190,7 @@ impl Ledger {
         if disarmed {
             self.disarm_for(change, pending.recorded_at.clone());
         }
-        self.record_staged_key(me, change, &pending.stage);
+        self.record_staged_key(me, change, &pending);
         self.note_lowering(me, change, &pending);
         if pending.stage.course != Course::Local {
             self.archive_ended(me, all_know_last_outcome);
@@ -217,9 +218,11 @@ impl Ledger {
         self.disarmed = Some(Disarmed { change, since: now, seen, overdue: false });
     }
 
-    /// Records, before the stage starts, that it stages a new authkey or receives one for a join.
-    /// An unused key is then removed after the change, even if the agent crashes in between.
-    fn record_staged_key(&mut self, me: &HostName, change: ChangeNumber, stage: &Stage) {
+    /// Records, before the stage starts, that it stages a new authkey, receives one for a join or
+    /// creates one for a new cluster. An unused key is then removed after the change, even if the
+    /// agent crashes in between.
+    fn record_staged_key(&mut self, me: &HostName, change: ChangeNumber, pending: &Pending) {
+        let stage = &pending.stage;
         let stages_key =
             |action: &Action| matches!(action, Action::MakeAuthkey { .. } | Action::LayAuthkey {});
         let receives = |action: &Action| matches!(action, Action::ReceiveAuthkey { .. });
@@ -227,7 +230,9 @@ impl Ledger {
         if own.iter().any(stages_key) {
             self.laid = Some(change);
         }
-        if own.iter().any(receives) {
+        let keeps_own_key = pending.had_authkey && self.received.is_none();
+        let creates = stage.prepares_formation() && !own.is_empty() && !keeps_own_key;
+        if creates || own.iter().any(receives) {
             self.received = Some(change);
         }
     }
@@ -264,6 +269,8 @@ impl Ledger {
                 action
             {
                 self.key_generation = *generation;
+            } else if *action == (Action::FormCluster {}) && stage.kind().forms() {
+                self.key_generation = 0;
             }
         }
     }

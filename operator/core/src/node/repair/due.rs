@@ -192,6 +192,7 @@ impl Situation<'_> {
     fn controls_corosync(&self, pending: &Pending, lookup: &dyn Lookup) -> bool {
         let stage = &pending.stage;
         let restarts = matches!(stage.kind(), StageKind::Local | StageKind::RestartAll)
+            || stage.kind().forms()
             || stage.joining.values().any(|host| host == self.me);
         let record = pending.record_at(&lookup.now());
         restarts || record.is_none_or(|record| record.remaining_ms.is_some_and(|left| left > 0))

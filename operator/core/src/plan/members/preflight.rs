@@ -53,7 +53,7 @@ pub fn of_founders(founders: &[Member<'_>]) -> Vec<Obstacle> {
         is_idle(first),
     ];
     let own = own.into_iter().flatten();
-    let joiners = others.iter().flat_map(|other| of_joiner(other, [first].into_iter()));
+    let joiners = (1..).zip(others).flat_map(|(at, other)| of_joiner(other, founders[..at].iter()));
     own.chain(joiners).collect()
 }
 

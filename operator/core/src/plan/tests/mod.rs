@@ -6,6 +6,7 @@ pub(crate) mod datacenter;
 mod dead_nodes;
 mod drift;
 mod forecast;
+pub(crate) mod formation;
 mod goldens;
 mod ha;
 mod ha_removal;

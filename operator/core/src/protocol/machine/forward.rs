@@ -15,6 +15,7 @@ impl Machine {
             let before = self.phase.clone();
             if self.unfinished() {
                 match self.role {
+                    _ if self.formation.is_some() => self.step_formation(),
                     Role::Voter => self.step(),
                     Role::Joiner | Role::Restarter => self.step_joining(),
                 }
@@ -159,7 +160,7 @@ impl Machine {
         (lost || late).then(|| self.loss_or_deadline())
     }
 
-    fn loss_or_deadline(&self) -> String {
+    pub(super) fn loss_or_deadline(&self) -> String {
         let late = || match (&self.unheld, self.tally.unheld()) {
             (Some(why), _) => format!("{}: timed out: {why}", self.me()),
             (None, Some(id)) => match self.tally.missed_by(id) {

@@ -8,12 +8,13 @@ use crate::change::Course;
 use crate::ids::NodeId;
 
 mod authkey;
+mod formation;
 mod forward;
 mod full_restart;
 mod rollback;
 mod state;
 
-use state::{Exchange, Fault, ForwardWrite, FullRestart, RollbackWrite};
+use state::{Exchange, Fault, Formation, ForwardWrite, FullRestart, RollbackWrite};
 
 /// How long a prepared host waits for the others.
 const PREPARE_MS: u64 = 10_000;
@@ -68,6 +69,8 @@ pub struct Machine {
     exchange: Option<Exchange>,
     /// Set in a full restart.
     outage: Option<FullRestart>,
+    /// Set while a new cluster forms.
+    formation: Option<Formation>,
     out: Vec<Effect>,
 }
 
@@ -78,6 +81,17 @@ impl Machine {
     pub fn new(setup: Setup, now_ms: u64) -> (Self, Vec<Effect>) {
         let mut machine = Self::at_record(setup, now_ms);
         machine.resume();
+        machine.settle_all();
+        let effects = std::mem::take(&mut machine.out);
+        (machine, effects)
+    }
+
+    /// Like [`Self::new`], for the stage in which all hosts of a new cluster start.
+    #[must_use]
+    pub fn forming(setup: Setup, now_ms: u64) -> (Self, Vec<Effect>) {
+        let formation = Some(Formation::default());
+        let mut machine = Self { formation, ..Self::at_record(setup, now_ms) };
+        machine.resume_formation();
         machine.settle_all();
         let effects = std::mem::take(&mut machine.out);
         (machine, effects)
@@ -114,6 +128,7 @@ impl Machine {
             recovers_quorum: false,
             exchange: setup.keys.map(Exchange::new),
             outage: stops.then(|| FullRestart::new(setup.runs, stopped)),
+            formation: None,
             out: Vec::new(),
             setup,
         }
@@ -153,6 +168,9 @@ impl Machine {
             Event::Written(result) => self.on_written(result.err()),
             Event::Probes(result) => self.on_probes(result.err()),
             Event::InForce(what) => self.setup.in_force = what,
+            Event::Acted(result) if self.formation.is_some() => {
+                self.on_formation_step(result.err())
+            }
             Event::Acted(result) => self.on_acted(result.err()),
             Event::WrittenBack(result) => self.on_written_back(result.ok()),
             Event::MustStay => self.must_stay(),
@@ -211,7 +229,10 @@ impl Machine {
         let regrouped = view.agents != self.view.agents;
         let changed = view.writable != self.view.writable;
         let stays = self.role == Role::Voter && !self.is_outage();
-        if matches!(self.phase, Some(Phase::Going | Phase::Holds)) && stays {
+        // The first node of a new cluster has nothing to lose until it has verified the stage.
+        let is_member = self.phase == Some(Phase::Holds)
+            || self.phase == Some(Phase::Going) && self.formation.is_none();
+        if is_member && stays {
             self.notice_loss(&view);
         }
         self.view = view;
@@ -228,9 +249,11 @@ impl Machine {
         if self.view.writable && !view.writable {
             self.note_local_fault(format!("{} can no longer write to /etc/pve", self.me()));
         }
+        let joiners = self.setup.joining.iter().filter(|_| self.formation.is_some());
+        let gone = self.setup.group.iter().chain(joiners).find(|id| !view.members.contains(id));
         if !view.quorate {
             self.note_fault(format!("{} lost quorum", self.me()));
-        } else if let Some(gone) = self.setup.group.iter().find(|id| !view.members.contains(id)) {
+        } else if let Some(gone) = gone {
             self.note_fault(format!("{} left the membership", self.setup.name(*gone)));
         }
     }
@@ -269,7 +292,7 @@ impl Machine {
             (Some(_), _) => {}
             // A member that is to restart waits until the other agents vote to start the stage, so
             // that it stays up if they abort.
-            (None, None) if self.role != Role::Joiner => {
+            (None, None) if self.role != Role::Joiner && self.formation.is_none() => {
                 self.prepared_at = self.now;
                 self.enter(Phase::Prepared { writable: self.can_write() });
             }
@@ -317,7 +340,7 @@ impl Machine {
         self.record_probe_result(passed);
         let written = !self.is_outage() || self.setup.in_force == WhichConfig::New;
         let holds = passed && self.view.quorate && written;
-        if matches!(self.phase, Some(Phase::Going)) && holds {
+        if matches!(self.phase, Some(Phase::Going)) && holds && self.has_formed() {
             self.enter(Phase::Holds);
         }
     }
@@ -351,7 +374,7 @@ impl Machine {
     fn go(&mut self) {
         self.deadline = Some(self.now + self.setup.confirm_timeout_ms);
         self.enter(Phase::Going);
-        if self.role != Role::Voter {
+        if self.role != Role::Voter || self.formation.is_some() {
             self.out.push(Effect::Act);
         }
         self.out.push(Effect::StartProbing);

@@ -130,3 +130,24 @@ impl FullRestart {
         }
     }
 }
+
+/// This host's progress through its actions in a new cluster.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(super) enum FormationStep {
+    #[default]
+    Starting,
+    /// A joiner runs corosync, but not pmxcfs.
+    AwaitsFirstNode,
+    FetchesDatabase,
+    Done,
+}
+
+/// This host's state while a cluster forms.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Formation {
+    pub step: FormationStep,
+    /// On the first node: a joiner may have verified the stage, and then waits for the outcome.
+    pub joiners_may_wait: bool,
+    /// On the first node: until when it announces a rollback before it stops corosync.
+    pub announces_until: Option<u64>,
+}

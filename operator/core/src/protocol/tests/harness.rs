@@ -86,6 +86,12 @@ impl Harness {
         harness
     }
 
+    /// Starts a host of a new cluster, which does not run corosync yet.
+    pub(super) fn forming(setup: Setup) -> Self {
+        let (machine, done) = Machine::forming(setup, 0);
+        Self { machine, now: 0, done }
+    }
+
     /// Starts a host whose agent restarted after the outcome.
     pub(super) fn over(setup: Setup) -> Self {
         let present: Vec<u32> = setup.group.iter().map(|id| id.get()).collect();

@@ -1,4 +1,5 @@
 mod authkey_rotation;
+mod formation;
 mod full_restart;
 mod harness;
 mod isolated_joiner;

@@ -42,6 +42,17 @@ impl Pmxcfs for Port {
             done
         })
     }
+    fn has_node_directory(&self, node: &str) -> bool {
+        self.inspect(|world| {
+            let host = &world.hosts[self.at];
+            host.mode != Mode::Down && host.db.node_directories.contains(node)
+        })
+    }
+    fn create_node_directory(&self, node: &str) -> io::Result<()> {
+        self.effect(|world| {
+            world.edit_db(self.at, |db| _ = db.node_directories.insert(node.to_owned()))
+        })
+    }
     fn stamp(&self) -> Option<String> {
         self.inspect(|world| {
             let host = &world.hosts[self.at];
