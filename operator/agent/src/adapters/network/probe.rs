@@ -79,7 +79,7 @@ impl Probe {
 
     /// Opens a socket for the first packet of a TCP handshake.
     pub fn syn(from: IpAddr, to: IpAddr) -> io::Result<Self> {
-        let ports = [FIRST_PORT, u16::MAX].map(|port| u32::from(SSH) << 16 | u32::from(port));
+        let ports = [FIRST_PORT, u16::MAX].map(|port| (u32::from(SSH) << 16) | u32::from(port));
         Self::ip(Kind::Syn, from, to, Protocol::TCP, ports)
     }
 
@@ -199,7 +199,9 @@ impl Probe {
                 // An ICMP error about an earlier request, which counts as lost.
                 Err(_) => continue,
             };
-            replies.extend(self.parse(&packet[..length]).map(|reply| (reply, arrival(stamp))));
+            replies.extend(
+                self.parse(&packet[..length]).map(|reply| (reply, arrival(stamp.as_ref()))),
+            );
         }
         replies
     }
@@ -262,10 +264,10 @@ fn filter(peer: IpAddr, [lowest, highest]: [u32; 2]) -> [SockFilter; 6] {
 }
 
 /// Converts the kernel's timestamp, which is on the wall clock.
-fn arrival(stamp: Option<ControlMessageOwned>) -> Instant {
+fn arrival(stamp: Option<&ControlMessageOwned>) -> Instant {
     let now = Instant::now();
     let Some(ControlMessageOwned::ScmTimestampns(stamp)) = stamp else { return now };
-    let age = (SystemTime::UNIX_EPOCH + Duration::from(stamp)).elapsed().unwrap_or_default();
+    let age = (SystemTime::UNIX_EPOCH + Duration::from(*stamp)).elapsed().unwrap_or_default();
     now.checked_sub(age).unwrap_or(now)
 }
 
