@@ -87,9 +87,9 @@ const INTERFACES: [Kind; 10] = [
     Kind {
         name: "a bond on a bridge",
         needs: Some("bond"),
-        setup:
-            "ip link add test0 up type bridge; ip link add bond7 type bond mode active-backup
-            ip link set net2 down; ip link set net2 master bond7; ip link set bond7 master test0 up",
+        setup: "ip link add test0 up type bridge; ip link add bond7 type bond mode active-backup
+            ip link set net2 down; ip link set net2 master bond7
+            ip link set bond7 master test0 up",
         teardown: "ip link del bond7; ip link del test0; ip link set net2 up",
         ..VIRTUAL
     },
@@ -150,8 +150,12 @@ fn add_and_move(lab: &Lab, kind: &Kind, number: u8) -> Result<()> {
             (format!("10.{number}.{half}."), "0/24")
         };
         everywhere(lab, &format!("p={prefix}\n{}", kind.address))?;
-        let (clock, link1) =
-            (Instant::now(), json!({"number": 1, "network": prefix.clone() + network}));
+        let mut link1 = json!({"number": 1, "network": format!("{prefix}{network}")});
+        if kind.name == TUN {
+            // This test forwards the packets, which takes milliseconds on a busy machine.
+            link1["limits"] = json!({"roundTripMillis": 200});
+        }
+        let clock = Instant::now();
         apply(lab, &with_links(&json!([link0, link1])))?;
         wait_ready(lab, SOON)?;
         println!("{}: {action} in {:.1} s", kind.name, clock.elapsed().as_secs_f64());
