@@ -27,7 +27,8 @@ pub use status::{
     QuorumStatus, SpecMet,
 };
 pub use totem::{
-    Cipher, Compression, CompressionModel, Crypto, Hash, IpVersion, LinkMode, Totem, Transport,
+    Cipher, Compression, CompressionModel, Crypto, Hash, IpVersion, LinkMode, ObsoleteKeys, Totem,
+    Transport,
 };
 
 use crate::reference::HostRef;

@@ -22,9 +22,9 @@ pub use qdevice::{
 pub use removal::{NodeRootKey, NodeSetting, SettingKind};
 pub use status::{
     AppliedStage, DisarmObstacle, FileView, Files, HaState, HostAddress, HostAuthkey, HostCluster,
-    HostDatacenter, HostDrift, HostHa, HostQuorum, HostTransfer, Ledger, Membership, MissingNode,
-    ObeyedSpec, Pmxcfs, PveHostStatus, Running, SealedSecret, StartedWith, StorageServer,
-    StrayName,
+    HostDatacenter, HostDrift, HostHa, HostQuorum, HostTransfer, Ledger, LeftoverDirectory,
+    Membership, MissingNode, ObeyedSpec, Pmxcfs, PveHostStatus, Running, SealedSecret, StartedWith,
+    StorageServer, StrayName,
 };
 
 pub use crate::node_reference::{Reference, ReferenceKind};

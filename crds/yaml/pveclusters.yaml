@@ -685,6 +685,16 @@ spec:
                     minimum: 0.0
                     nullable: true
                     type: integer
+                  obsoleteKeys:
+                    description: |-
+                      What to do with the keys of corosync 2 that knet ignores, such as `bindnetaddr` and `rrp_mode`.
+                      `Keep` (default): they stay in the file. `Remove`: one reload removes them, and replaces
+                      `ringnumber` with `linknumber`.
+                    enum:
+                    - Keep
+                    - Remove
+                    nullable: true
+                    type: string
                   tokenCoefficientMillis:
                     description: |-
                       Milliseconds added to the token timeout for each node above two, 0 to 600000. Not managed if

@@ -741,6 +741,32 @@ spec:
                 - highestChange
                 type: object
                 x-kubernetes-map-type: atomic
+              leftoverDirectories:
+                description: Directories in /etc/pve/nodes of nodes that are not in the nodelist.
+                items:
+                  description: The directory of a former node in /etc/pve/nodes.
+                  properties:
+                    guestCount:
+                      description: The number of guest configurations in it.
+                      format: int32
+                      maximum: 2147483647.0
+                      minimum: 0.0
+                      type: integer
+                    name:
+                      description: The node's name.
+                      maxLength: 64
+                      minLength: 1
+                      type: string
+                  required:
+                  - guestCount
+                  - name
+                  type: object
+                  x-kubernetes-map-type: atomic
+                maxItems: 64
+                type: array
+                x-kubernetes-list-map-keys:
+                - name
+                x-kubernetes-list-type: map
               linkFaults:
                 description: Configured links to other members that are disconnected, slow or lossy.
                 items:
@@ -1032,6 +1058,16 @@ spec:
                   type: string
                 maxItems: 16
                 nullable: true
+                type: array
+              neverJoined:
+                description: |-
+                  Nodes in the nodelist that are offline, and have neither a certificate nor guests in
+                  /etc/pve/nodes.
+                items:
+                  maxLength: 64
+                  minLength: 1
+                  type: string
+                maxItems: 64
                 type: array
               nodeSettings:
                 description: SDN settings, resource mappings and jobs in vzdump.cron that name this machine's node.

@@ -59,6 +59,20 @@ pub struct Totem {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 2_147_483_647_i64))]
     pub key_generation: Option<i32>,
+    /// Keys of corosync 2. The CRD takes this field's description from [`ObsoleteKeys`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub obsolete_keys: Option<ObsoleteKeys>,
+}
+
+/// What to do with the keys of corosync 2 that knet ignores, such as `bindnetaddr` and `rrp_mode`.
+/// `Keep` (default): they stay in the file. `Remove`: one reload removes them, and replaces
+/// `ringnumber` with `linknumber`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub enum ObsoleteKeys {
+    /// Leave them in the file.
+    Keep,
+    /// Remove them.
+    Remove,
 }
 
 /// corosync's transport. `Knet`: up to eight links, with encryption. `Udp` (multicast) and `Udpu`

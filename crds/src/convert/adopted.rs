@@ -9,15 +9,16 @@ use kube::CustomResourceExt as _;
 use pvecm_core::conf::{self, LoggingOptions, TotemOptions};
 use pvecm_core::datacenter::Traffic;
 use pvecm_core::desired::{DesiredCluster, DesiredLink, DesiredNode};
+use pvecm_core::qdevice::{AlgorithmWish, DesiredDevice, DeviceWish, Voter};
 use serde_json::Value;
 
 use super::ConvertError;
 use crate::cluster::{
-    Cipher, Compression, CompressionModel, Crypto, DebugMessages, DeletionPolicy, Hash, IpVersion,
-    Link, LinkAddress, LinkMode, Logging, Node, PveCluster, PveClusterSpec, Rollout,
-    SyslogPriority, Totem, Transport,
+    Cipher, Compression, CompressionModel, Crypto, DebugMessages, DeletionPolicy, Device,
+    DeviceAlgorithm, DeviceType, Hash, IpVersion, Link, LinkAddress, LinkMode, Logging, Node,
+    PveCluster, PveClusterSpec, Quorum, Rollout, SyslogPriority, Totem, Transport,
 };
-use crate::reference::HostRef;
+use crate::reference::{HostRef, SecretRef};
 
 /// A number from corosync.conf that is outside the spec's bounds.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -48,7 +49,7 @@ pub fn adopted(
         links: desired.links.iter().map(link).collect(),
         totem: Some(totem(&desired.totem)).filter(|totem| *totem != Totem::default()),
         logging: Some(logging(desired.logging)).filter(|logging| *logging != Logging::default()),
-        quorum: None,
+        quorum: desired.device.as_ref().map(|wish| Quorum { device: Some(device(wish)) }),
         migration: transfer(Traffic::Migration),
         replication: transfer(Traffic::Replication),
         rollout: Rollout::default(),
@@ -129,6 +130,43 @@ fn link(link: &DesiredLink) -> Link {
     }
 }
 
+fn device(wish: &DeviceWish) -> Device {
+    let none = Device {
+        kind: DeviceType::None,
+        host_ref: None,
+        address: None,
+        certificates_secret_ref: None,
+        algorithm: None,
+        certificate_generation: None,
+    };
+    let DeviceWish::Present(DesiredDevice { voter, algorithm, generation }) = wish else {
+        return none;
+    };
+    let common = Device {
+        algorithm: Some(match algorithm {
+            AlgorithmWish::Auto => DeviceAlgorithm::Auto,
+            AlgorithmWish::FfSplit => DeviceAlgorithm::FFSplit,
+            AlgorithmWish::Lms => DeviceAlgorithm::LMS,
+        }),
+        certificate_generation: (*generation > 0).then(|| number(*generation)),
+        ..none
+    };
+    match voter {
+        Voter::Managed { witness, address } => Device {
+            kind: DeviceType::Managed,
+            host_ref: Some(HostRef { name: witness.to_string() }),
+            address: address.map(|address| address.to_string()),
+            ..common
+        },
+        Voter::External { address, secret } => Device {
+            kind: DeviceType::External,
+            address: Some(address.to_string()),
+            certificates_secret_ref: Some(SecretRef { name: secret.clone() }),
+            ..common
+        },
+    }
+}
+
 fn totem(options: &TotemOptions) -> Totem {
     let crypto = options.cipher.zip(options.hash);
     let crypto = crypto
@@ -148,6 +186,7 @@ fn totem(options: &TotemOptions) -> Totem {
             level: options.compression_level,
         }),
         key_generation: None,
+        obsolete_keys: None,
     }
 }
 

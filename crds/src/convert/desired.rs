@@ -36,6 +36,7 @@ pub fn desired(cluster: &PveCluster) -> Result<DesiredCluster, InvalidSpec> {
     addresses_fit_links(&nodes, &links)?;
     let totem = spec.totem.as_ref().map(totem::options).transpose()?.unwrap_or_default();
     let key_generation = spec.totem.as_ref().and_then(|totem| totem.key_generation);
+    let obsolete_keys = spec.totem.as_ref().and_then(|totem| totem.obsolete_keys);
     Ok(DesiredCluster {
         name: name
             .parse()
@@ -43,6 +44,7 @@ pub fn desired(cluster: &PveCluster) -> Result<DesiredCluster, InvalidSpec> {
         nodes,
         links,
         totem,
+        removes_obsolete_keys: obsolete_keys == Some(cluster::ObsoleteKeys::Remove),
         logging: spec.logging.map(logging::options).unwrap_or_default(),
         datacenter: migration::desired_lines(spec)?,
         device: spec

@@ -7,6 +7,7 @@ use ipnet::IpNet;
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use pvecm_core::change::ConfText;
+use pvecm_core::diagnosis::NodeDirectories;
 use pvecm_core::drift::HostDrift;
 use pvecm_core::feature::Feature;
 use pvecm_core::ids::{ChangeNumber, ConfigVersion, LinkNumber, NodeId};
@@ -72,6 +73,7 @@ pub fn host_view(
         guests: guests(status)?,
         references: status.references.iter().cloned().map(Into::into).collect(),
         node_settings: status.node_settings.iter().map(Into::into).collect(),
+        node_directories: node_directories(status),
         pmxcfs_file: file(files.pmxcfs)?,
         disk_file: file(files.disk)?,
         datacenter: status.datacenter.clone().map(view_to_core).transpose()?,
@@ -115,6 +117,15 @@ fn inventory_state(status: &PveHostStatus) -> InventoryState {
     } else {
         InventoryState::NotMounted
     }
+}
+
+/// Skips invalid entries. They only feed advice, so they must not make a host unreadable.
+fn node_directories(status: &PveHostStatus) -> NodeDirectories {
+    let leftover = status.leftover_directories.iter().filter_map(|directory| {
+        Some((directory.name.parse().ok()?, directory.guest_count.try_into().ok()?))
+    });
+    let never_joined = status.never_joined.iter().filter_map(|name| name.parse().ok());
+    NodeDirectories { leftover: leftover.collect(), never_joined: never_joined.collect() }
 }
 
 fn guests(status: &PveHostStatus) -> Result<BTreeSet<u32>, ConvertError> {

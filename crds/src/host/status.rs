@@ -136,6 +136,16 @@ pub struct PveHostStatus {
     #[schemars(length(max = 64))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["name".into()]))]
     pub missing: Vec<MissingNode>,
+    /// Directories in /etc/pve/nodes of nodes that are not in the nodelist.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 64))]
+    #[x_kube(merge_strategy = ListMerge::Map(vec!["name".into()]))]
+    pub leftover_directories: Vec<LeftoverDirectory>,
+    /// Nodes in the nodelist that are offline, and have neither a certificate nor guests in
+    /// /etc/pve/nodes.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 64), inner(length(min = 1, max = 64)))]
+    pub never_joined: Vec<String>,
     /// Storages of /etc/pve/storage.cfg that this machine and another node use.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64), inner(length(min = 1, max = 128)))]
@@ -292,6 +302,18 @@ pub struct MissingNode {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64))]
     pub references: Vec<Reference>,
+}
+
+/// The directory of a former node in /etc/pve/nodes.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct LeftoverDirectory {
+    /// The node's name.
+    #[schemars(length(min = 1, max = 64))]
+    pub name: String,
+    /// The number of guest configurations in it.
+    #[schemars(range(min = 0, max = 2_147_483_647_i64))]
+    pub guest_count: i32,
 }
 
 /// A storage that is reached over the network.

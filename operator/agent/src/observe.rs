@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
+use pvecm_core::diagnosis::NodeDirectories;
 use pvecm_core::ha::Ha;
-use pvecm_core::ids::Fingerprint;
+use pvecm_core::ids::{Fingerprint, NodeId, NodeName};
 use pvecm_core::node::conf_file::ConfFile;
 use pvecm_core::node::inventory::Inventory;
 use pvecm_core::node::state::HostState;
@@ -22,8 +23,11 @@ pub fn observe(host: &Host) -> HostState {
     let others = if mounted { others(host, &hostname) } else { BTreeMap::new() };
     let corosync = host.corosync.view();
     let pmxcfs_conf = if mounted { found(host.pmxcfs.read_conf()) } else { None };
+    let running = corosync.as_ref().filter(|_| mounted);
+    let node_directories = running.and_then(|corosync| node_directories(host, corosync));
     HostState {
         missing: offline_inventories(host, corosync.as_ref(), pmxcfs_conf.as_ref()),
+        node_directories: node_directories.unwrap_or_default(),
         corosync,
         mounted,
         writable: mounted && host.pmxcfs.writable(),
@@ -73,6 +77,29 @@ fn offline_inventories(
     let missing = nodes.filter(|node| !corosync.members.contains(&node.id));
     let read = |name: &str| Some((name.to_owned(), read_inventory(host, name).ok()?));
     missing.filter_map(|node| read(node.name.as_str())).collect()
+}
+
+/// Compares /etc/pve/nodes with the running nodelist. Returns `None` if that is not possible, or if
+/// there is nothing to find. A healthy cluster costs one directory listing.
+fn node_directories(host: &Host, corosync: &CorosyncView) -> Option<NodeDirectories> {
+    let node = |(key, name): (&String, &String)| {
+        let id = corosync.values.get(&format!("{}.nodeid", key.strip_suffix(".name")?))?;
+        let id = NodeId::try_from(id.parse::<u32>().ok()?).ok()?;
+        Some((name.parse().ok()?, corosync.members.contains(&id)))
+    };
+    let nodelist = corosync.values.range("nodelist.".to_owned().."nodelist/".to_owned());
+    let listed: BTreeMap<NodeName, bool> = nodelist.filter_map(node).collect();
+    let names = host.node_files.node_directories().ok()?;
+    let is_healthy =
+        listed.values().all(|online| *online) && names.iter().all(|name| listed.contains_key(name));
+    if listed.is_empty() || is_healthy {
+        return None;
+    }
+    let guests = host.node_files.guests().ok()?;
+    let count = |name: &NodeName| guests.values().filter(|owner| *owner == name.as_str()).count();
+    let directories = names.iter().map(|name| (name.clone(), count(name))).collect();
+    let has_certificate = |name: &NodeName| host.node_files.has_node_certificate(name);
+    Some(NodeDirectories::compare(&directories, &listed, has_certificate))
 }
 
 /// An unreadable file (pmxcfs just died) counts as missing until the next observation.

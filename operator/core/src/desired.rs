@@ -44,6 +44,8 @@ pub struct DesiredCluster {
     /// `token_coefficient` is always added for further nodes, even without link 0, where corosync
     /// itself would not add it.
     pub totem: TotemOptions,
+    /// Whether to remove the keys in `totem` that only corosync 2 used.
+    pub removes_obsolete_keys: bool,
     /// The desired `logging` keys.
     pub logging: LoggingOptions,
     /// The desired values of the managed lines in datacenter.cfg.

@@ -15,7 +15,8 @@
 //!   [`removed_nodes`], [`references`], [`node_settings`], [`root_keys`], [`guest_access`],
 //!   [`separation`];
 //! - the decisions of one host, before, during and between stages: [`node`];
-//! - reports for administrators: [`adopt`](mod@adopt), [`drift`], [`whatif`], [`reason`].
+//! - reports for administrators: [`adopt`](mod@adopt), [`diagnosis`], [`drift`], [`whatif`],
+//!   [`reason`].
 
 mod absence;
 pub mod adopt;
@@ -25,6 +26,7 @@ pub mod conf;
 pub mod counters;
 pub mod datacenter;
 pub mod desired;
+pub mod diagnosis;
 pub mod drift;
 pub mod encoding;
 pub mod feature;

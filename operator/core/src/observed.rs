@@ -7,7 +7,9 @@ use ipnet::IpNet;
 
 pub use crate::absence::Absence;
 use crate::change::{ConfText, StageResult, Tombstone};
+use crate::conf::WAIT_FOR_ALL;
 use crate::datacenter::{DatacenterView, Lines};
+use crate::diagnosis::NodeDirectories;
 use crate::ha::HaState;
 use crate::host_drift::HostDrift;
 use crate::ids::{ChangeNumber, ConfigVersion, Digest, Fingerprint, HostName, LinkNumber, NodeId};
@@ -99,6 +101,9 @@ pub struct HostView {
     pub references: BTreeSet<Reference>,
     /// SDN settings, resource mappings and cron jobs that name this machine's node.
     pub node_settings: BTreeSet<NodeSetting>,
+    /// The directories in /etc/pve/nodes that do not match the nodelist. An older agent reports
+    /// none.
+    pub node_directories: NodeDirectories,
     /// `/etc/pve/corosync.conf`.
     pub pmxcfs_file: Option<FileView>,
     /// `/etc/corosync/corosync.conf`.
@@ -110,7 +115,7 @@ pub struct HostView {
     /// Why corosync is not running, if the agent knows.
     pub idle: Option<String>,
     /// The values of [`values_at_start`](crate::conf::values_at_start) that the daemon was started
-    /// with. A missing key is unknown.
+    /// with, and [`WAIT_FOR_ALL`] if it was set. A missing key is unknown.
     pub started_with: BTreeMap<String, String>,
     /// /etc/pve is mounted and writable.
     pub pmxcfs_writable: bool,
@@ -256,6 +261,12 @@ impl HostView {
             .as_ref()
             .filter(|absence| !absence.is_dead)
             .map(|absence| absence.because.as_str())
+    }
+
+    /// Whether corosync is known to have started with `wait_for_all`, which no reload turns off.
+    #[must_use]
+    pub fn started_with_wait_for_all(&self) -> bool {
+        self.started_with.get(WAIT_FOR_ALL).is_some_and(|value| value != "0")
     }
 
     /// Whether the host has no corosync.conf and no running corosync.

@@ -21,6 +21,7 @@ pub(super) fn options(totem: &Totem) -> Result<TotemOptions, InvalidSpec> {
         crypto,
         compression,
         key_generation: _,
+        obsolete_keys: _,
     } = totem;
     let (model, threshold_bytes, level) = match compression {
         Some(Compression { model, threshold_bytes, level }) => {

@@ -42,6 +42,15 @@ impl NodeFiles for RealPmxcfs {
         nodes.into_iter().flatten().filter_map(address).collect()
     }
 
+    fn node_directories(&self) -> io::Result<BTreeSet<NodeName>> {
+        let all = entries(&self.root().join("nodes"))?.into_iter();
+        Ok(all.filter_map(|entry| entry.file_name().to_str()?.parse().ok()).collect())
+    }
+
+    fn has_node_certificate(&self, node: &NodeName) -> bool {
+        node_directory(self.root(), node).join("pve-ssl.pem").exists()
+    }
+
     fn read_references(&self, kind: ReferenceKind) -> io::Result<Option<Vec<u8>>> {
         read_optional(&self.root().join(kind.file()))
     }
@@ -194,9 +203,7 @@ fn archive_other_nodes(
             fs::rename(&path, free_name(&archive.join("ha").join(name)))?;
         }
     }
-    let directories = entries(&files.root().join("nodes"))?.into_iter();
-    let names = directories.filter_map(|entry| entry.file_name().to_str()?.parse().ok());
-    let mut all: BTreeSet<NodeName> = names.collect();
+    let mut all = files.node_directories()?;
     all.extend(peers.iter().cloned());
     for name in all.iter().filter(|name| name.as_str() != files.hostname()) {
         let revocation = Revocation::of_peer(name.as_str(), files.hostname(), keys);

@@ -15,6 +15,8 @@ pub(super) fn without_new_fields(mut status: PveHostStatus) -> PveHostStatus {
     tracing::warn!("the PveHost CRD is older than this agent, so some fields are not reported");
     status.features.clear();
     status.root_key_digest = None;
+    status.leftover_directories.clear();
+    status.never_joined.clear();
     status.guests_unknown = false;
     status.node_settings.clear();
     for node in &mut status.missing {

@@ -9,6 +9,7 @@ use pvecm_core::node::conf_file::ConfFile;
 use pvecm_crds::bootstrap::BOOTSTRAP_PATH;
 use pvecm_crds::host::Role;
 
+use super::cluster;
 use super::facts::{BootstrapFile, Facts, PROGRAMS, Units};
 use super::line::Line;
 use crate::STATE_FOLDER;
@@ -35,6 +36,7 @@ pub fn all(facts: &Facts) -> Vec<Line> {
         lines.extend(keys(facts));
         lines.extend([packages(facts), cluster_files(facts), corosync(facts)]);
         lines.extend(versions(facts));
+        lines.extend(cluster::problems(facts));
     }
     lines.extend(programs(facts));
     lines.extend(units(facts));

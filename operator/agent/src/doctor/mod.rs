@@ -4,6 +4,7 @@
 //! before enrolment.
 
 mod checks;
+mod cluster;
 mod facts;
 mod line;
 #[cfg(test)]

@@ -16,6 +16,9 @@ use super::{Facts, Grade, Line, checks};
 use crate::api::{ConnectivityError, ConnectivityInfo};
 use crate::ports::{Arrival, CorosyncView, InterfaceAddress};
 
+/// Three nodes, at version 7.
+const CONF: &str = include_str!("../../../core/src/adopt/tests/single.conf");
+
 fn host(extra: &serde_json::Value) -> PveHost {
     let mut host = json!({"apiVersion": "pvecm.io/v1alpha1", "kind": "PveHost",
         "metadata": {"name": "n1", "namespace": "pve"}, "spec": {},
@@ -27,7 +30,7 @@ fn host(extra: &serde_json::Value) -> PveHost {
 }
 
 fn conf(version: u64) -> ConfFile {
-    ConfFile::from(format!("totem {{\n  config_version: {version}\n}}\n").into_bytes())
+    ConfFile::from(CONF.replace(": 7", &format!(": {version}")).into_bytes())
 }
 
 /// A healthy, quorate member.
@@ -318,4 +321,48 @@ fn reports_the_state_of_the_ledger() {
         let tombstone: Tombstone = serde_json::from_value(tombstone).unwrap();
         facts.held.ledger = Ok(Ledger { tombstones: [tombstone].into(), ..Ledger::default() });
     });
+}
+
+/// Makes the host an unmanaged member that sees these nodes.
+fn sees(facts: &mut Facts, members: &[u32]) {
+    let ids = members.iter().map(|id| (*id).try_into().unwrap());
+    facts.seen.corosync.as_mut().unwrap().members = ids.collect();
+    facts.reach = None;
+}
+
+#[test]
+fn names_each_missing_node_with_its_repair() {
+    assert_eq!(findings(|facts| sees(facts, &[1, 2, 3])), []);
+    one(Note, "nodes: n3 is switched off or cut off", |facts| sees(facts, &[1, 2]));
+    one(Wrong, "nodes: n3 is in the nodelist but has not joined", |facts| {
+        sees(facts, &[1, 2]);
+        facts.seen.node_directories.never_joined.insert("n3".parse().unwrap());
+    });
+    let alone = findings(|facts| {
+        sees(facts, &[1]);
+        facts.seen.corosync.as_mut().unwrap().quorate = false;
+    });
+    assert!(alone.iter().any(|(_, line)| line.contains("`pvecm expected 1`")), "{alone:?}");
+}
+
+#[test]
+fn reports_a_leftover_directory_and_a_half_removed_qdevice() {
+    one(Note, "nodes: /etc/pve/nodes/old is left from a node", |facts| {
+        sees(facts, &[1, 2, 3]);
+        facts.seen.node_directories.leftover.insert("old".parse().unwrap(), 0);
+    });
+    one(Wrong, "qdevice: the QDevice is half removed: corosync.conf has none", |facts| {
+        sees(facts, &[1, 2, 3]);
+        facts.seen.device_enabled = true;
+    });
+}
+
+#[test]
+fn reports_a_file_that_cannot_be_parsed() {
+    let found = findings(|facts| {
+        let broken = ConfFile::from(CONF.replacen('}', "", 1).into_bytes());
+        (facts.seen.pmxcfs_conf, facts.seen.disk_conf) = (Some(broken.clone()), Some(broken));
+    });
+    let prefix = "conf: corosync.conf is not understood";
+    assert!(found.iter().any(|(_, line)| line.starts_with(prefix)), "{found:?}");
 }

@@ -20,6 +20,10 @@ pub trait NodeFiles: Send + Sync {
     fn guests(&self) -> io::Result<BTreeMap<u32, String>>;
     /// Returns the address that each node has published for its own name.
     fn node_addresses(&self) -> BTreeMap<String, IpAddr>;
+    /// Lists the directories in /etc/pve/nodes.
+    fn node_directories(&self) -> io::Result<BTreeSet<NodeName>>;
+    /// Whether a node's directory has its `pve-ssl.pem`.
+    fn has_node_certificate(&self, node: &NodeName) -> bool;
     /// Reads the file in /etc/pve with such references to nodes, such as storage.cfg; `None` if it
     /// does not exist.
     fn read_references(&self, kind: ReferenceKind) -> io::Result<Option<Vec<u8>>>;

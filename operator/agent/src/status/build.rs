@@ -5,10 +5,11 @@ use std::net::{IpAddr, SocketAddr};
 
 use pvecm_core::change::{StageKind, StageResult};
 use pvecm_core::datacenter::DatacenterView;
+use pvecm_core::diagnosis::NodeDirectories;
 use pvecm_core::drift::HostDrift;
 use pvecm_core::feature::Feature;
 use pvecm_core::ha::knows_disarm;
-use pvecm_core::ids::HostName;
+use pvecm_core::ids::{HostName, NodeName};
 use pvecm_core::join_requirements::{StrayName, stray_names};
 use pvecm_core::node::conf_file::ConfFile;
 use pvecm_core::node::inventory::Inventory;
@@ -17,8 +18,8 @@ use pvecm_core::node::repair::ChangeState;
 use pvecm_core::node::state::{CorosyncView, HostState, InterfaceAddress, StoredCertificate};
 use pvecm_crds::host::{
     AppliedStage, FileView, Files, HostAddress, HostAuthkey, HostCertificate, HostDevice,
-    HostDrift as HostDriftStatus, HostHa, HostQuorum, Ledger as LedgerStatus, Membership,
-    MissingNode, ObeyedSpec, Pmxcfs, PveHostStatus, Running, SealedSecret, StartedWith,
+    HostDrift as HostDriftStatus, HostHa, HostQuorum, Ledger as LedgerStatus, LeftoverDirectory,
+    Membership, MissingNode, ObeyedSpec, Pmxcfs, PveHostStatus, Running, SealedSecret, StartedWith,
     StorageServer, StrayName as StrayNameStatus,
 };
 
@@ -36,6 +37,7 @@ pub(crate) fn status(seen: &HostState, identity: &Identity, known: Option<&str>)
     let corosync = seen.corosync.as_ref();
     let Inventory { guests, references, node_settings, shared_storages, storage_servers } =
         seen.inventory.clone().unwrap_or_default();
+    let NodeDirectories { leftover, never_joined } = &seen.node_directories;
     let storage_server = |(address, name): (&IpAddr, &String)| StorageServer {
         address: address.to_string(),
         name: limited(name),
@@ -84,6 +86,8 @@ pub(crate) fn status(seen: &HostState, identity: &Identity, known: Option<&str>)
         node_settings: node_settings.iter().take(64).map(Into::into).collect(),
         root_key_digest: seen.root_key.as_ref().map(ToString::to_string),
         missing: missing_nodes(&seen.missing),
+        leftover_directories: leftover.iter().take(64).map(leftover_directory).collect(),
+        never_joined: never_joined.iter().take(64).map(ToString::to_string).collect(),
         shared_storages: shared_storages.iter().take(64).map(|name| limited(name)).collect(),
         storage_servers: storage_servers.iter().take(64).map(storage_server).collect(),
         ha: Some(HostHa {
@@ -94,6 +98,11 @@ pub(crate) fn status(seen: &HostState, identity: &Identity, known: Option<&str>)
         ledger: Some(LedgerStatus::default()),
         ..PveHostStatus::default()
     }
+}
+
+fn leftover_directory((node, guests): (&NodeName, &usize)) -> LeftoverDirectory {
+    let guest_count = i32::try_from(*guests).unwrap_or(i32::MAX);
+    LeftoverDirectory { name: node.to_string(), guest_count }
 }
 
 /// Converts the inventories to their API form.
@@ -265,6 +274,24 @@ mod tests {
                         1\n}\nnodelist {\n  node {\n    name: n1\n    nodeid: 1\n    ring0_addr: \
                         10.0.0.1\n  }\n  node {\n    name: n2\n    nodeid: 2\n    ring0_addr: \
                         10.0.0.2\n  }\n}\nquorum {\n  provider: corosync_votequorum\n}\n";
+
+    #[test]
+    fn reports_leftover_directories_and_nodes_that_never_joined() {
+        let fake = FakeHost::member(TEXT);
+        let nodes = [("0.name", "n1"), ("0.nodeid", "1"), ("1.name", "n2"), ("1.nodeid", "2")];
+        let nodes = nodes.map(|(key, value)| (format!("nodelist.node.{key}"), value.to_owned()));
+        fake.world().cmap.extend(nodes);
+        let directories = [("n1", true), ("n2", false), ("old", true)];
+        fake.world().node_directories =
+            directories.map(|(name, certified)| (name.parse().unwrap(), certified)).into();
+        fake.world().other_guests.insert(100, "old".to_owned());
+        let found = status(&observe(&fake.host()), &Identity::default(), None);
+        let old = LeftoverDirectory { name: "old".to_owned(), guest_count: 1 };
+        assert_eq!(
+            (found.leftover_directories, found.never_joined),
+            (vec![old], vec!["n2".into()])
+        );
+    }
 
     #[test]
     fn a_quorate_host_reports_the_inventory_of_an_offline_member() {

@@ -117,6 +117,8 @@ pub struct World {
     /// The operations on root's keys of a leaving host.
     pub root_keys: Vec<&'static str>,
     pub nics: Vec<InterfaceAddress>,
+    /// The directories in /etc/pve/nodes, and whether each has a certificate.
+    pub node_directories: BTreeMap<NodeName, bool>,
     /// The address that each node has for its own name, and what names resolve to here.
     pub node_addresses: BTreeMap<String, IpAddr>,
     pub resolved: BTreeMap<String, BTreeSet<IpAddr>>,

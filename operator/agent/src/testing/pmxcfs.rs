@@ -116,6 +116,12 @@ impl NodeFiles for FakeHost {
     fn node_addresses(&self) -> BTreeMap<String, IpAddr> {
         self.world().node_addresses.clone()
     }
+    fn node_directories(&self) -> io::Result<BTreeSet<NodeName>> {
+        Ok(self.world().node_directories.keys().cloned().collect())
+    }
+    fn has_node_certificate(&self, node: &NodeName) -> bool {
+        self.world().node_directories.get(node) == Some(&true)
+    }
     fn read_references(&self, kind: ReferenceKind) -> io::Result<Option<Vec<u8>>> {
         match self.world().naming.get(&kind) {
             None => Ok(None),

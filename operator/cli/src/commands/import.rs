@@ -374,6 +374,18 @@ mod tests {
     }
 
     #[test]
+    fn takes_over_a_qdevice_that_pvecm_set_up() {
+        let device = "device {\n model: net\n votes: 1\n net {\n algorithm: ffsplit\n host: \
+                      192.0.2.9\n tls: on\n }\n }";
+        let conf = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(conf.path(), ALL[0].1.replace("two_node: 1", device)).unwrap();
+        let object = of_file("pair", &Input::File(conf.path().into()), None).unwrap().object;
+        let expected = json!({"type": "External", "address": "192.0.2.9", "algorithm": "Auto",
+            "certificatesSecretRef": {"name": "qnetd-pair"}});
+        assert_eq!(object.unwrap()["spec"]["quorum"]["device"], expected);
+    }
+
+    #[test]
     fn sets_host_ref_when_the_host_name_differs() {
         let mut hosts = views(GROWN, 1..=3);
         let view = hosts.remove(&"n2".parse().unwrap()).unwrap();

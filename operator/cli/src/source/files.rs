@@ -16,12 +16,12 @@ use pvecm_core::datacenter::DatacenterView;
 use pvecm_core::desired::{DesiredCluster, DesiredNode};
 use pvecm_core::feature::Feature;
 use pvecm_core::ha::HaState;
-use pvecm_core::ids::{Fingerprint, HostName, NodeId};
+use pvecm_core::ids::{Digest, Fingerprint, HostName, NodeId};
 use pvecm_core::inventory::InventoryState;
 use pvecm_core::join_requirements::Fitness;
 use pvecm_core::observed::{Claim, FileView, HostView, KeyView, ObservedCluster};
 use pvecm_core::plan::Blocker;
-use pvecm_core::qdevice::WitnessView;
+use pvecm_core::qdevice::{CertificateView, DeviceView, WitnessView};
 use pvecm_crds::convert::Holder;
 use pvecm_crds::host::ServedCluster;
 use pvecm_crds::{PveCluster, PveHost, convert};
@@ -256,7 +256,8 @@ fn view(
         references: facts.map(|facts| facts.references.clone()).unwrap_or_default(),
         node_settings: facts.map(|facts| facts.node_settings.clone()).unwrap_or_default(),
         shared_storages: facts.map(|facts| facts.shared_storages.clone()).unwrap_or_default(),
-        device: facts.map(|facts| facts.device.clone()).unwrap_or_default(),
+        node_directories: facts.map(|facts| facts.node_directories.clone()).unwrap_or_default(),
+        device: facts.map_or_else(|| assumed_device(member), |facts| facts.device.clone()),
         lives_alone: facts.is_some_and(|facts| facts.lives_alone),
         may_share: facts.map(|facts| facts.may_share.clone()).unwrap_or_default(),
         pmxcfs_file: file.clone(),
@@ -279,6 +280,13 @@ fn view(
         applied: None,
         fitness: facts.map_or_else(current_agent, |facts| facts.fitness.clone()),
     }
+}
+
+/// A member without a report is assumed to have the vote of the QDevice in corosync.conf.
+fn assumed_device(member: Option<&CurrentConfig<'_>>) -> DeviceView {
+    let votes = member.is_some_and(|current| current.config.quorum.device.is_some());
+    let certificate = votes.then(|| CertificateView { authority: Digest::of(b""), generation: 0 });
+    DeviceView { enabled: votes, alive: votes, casts: votes, certificate, ..DeviceView::default() }
 }
 
 fn listed<'a>(config: &'a Config, node: &DesiredNode) -> Option<&'a Node> {
@@ -455,7 +463,7 @@ quorum {
             "metadata": {"name": "w1"}, "spec": {"role": "Witness"},
             "status": {"addresses": [{"interface": "eth0", "cidr": "10.9.0.1/24"}],
                 "witness": {"serves": true, "authority": "w1's own",
-                            "fingerprint": pvecm_core::ids::Digest::of(b"").to_string()},
+                            "fingerprint": Digest::of(b"").to_string()},
                 "clusters": [{"clusterName": "prod", "name": "prod", "uid": "u-1"}]}});
         let found = witness(&object, &[serde_json::from_value(w1).unwrap()], &hosts()).unwrap();
         let wanted = spec(even(managed));

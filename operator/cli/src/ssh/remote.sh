@@ -34,6 +34,15 @@ installed_version() {
         sed -n 's/^installed //p'
 }
 
+# Prints one word per directory in /etc/pve/nodes: its name, and 1 if it has a certificate.
+node_directories() {
+    timeout 10 find /etc/pve/nodes -mindepth 1 -maxdepth 1 -printf '%f\n' 2>/dev/null |
+        while read -r node; do
+            if [ -e "/etc/pve/nodes/$node/pve-ssl.pem" ]; then certified=1; else certified=0; fi
+            printf '%s:%s ' "$node" "$certified"
+        done
+}
+
 facts() {
     reply uid "$(id -u)"
     reply hostname "$(uname -n)"
@@ -44,6 +53,11 @@ facts() {
     reply qnetd "$(installed_version corosync-qnetd)"
     reply conf "$(encoded /etc/pve/corosync.conf)"
     reply members "$(encoded /etc/pve/.members)"
+    reply guests "$(encoded /etc/pve/.vmlist)"
+    reply directories "$(node_directories)"
+    reply qdevice-enabled "$(systemctl is-enabled corosync-qdevice 2>/dev/null)"
+    reply qdevice-state "$(systemctl is-active corosync-qdevice 2>/dev/null)"
+    reply qdevice-certificate "$(ls /etc/corosync/qdevice/net/nssdb/cert9.db 2>/dev/null)"
     # The token stays on the host.
     reply enrolment "$(grep -sE '^(server|namespace|host):' /etc/pvecm-agent/bootstrap.yaml |
         base64 --wrap=0)"

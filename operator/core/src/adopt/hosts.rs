@@ -1,20 +1,15 @@
 //! Checks that the hosts are exactly the cluster that corosync.conf describes.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use super::finding::{Findings, Kind};
+use super::health::Health;
+use super::member::Member;
 use crate::change::ConfText;
 use crate::conf::{Config, Node};
+use crate::diagnosis::Problem;
 use crate::ids::{HostName, NodeId};
 use crate::observed::{Claim, FileView, HostView};
-
-/// A nodelist entry and its host.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct Member<'a> {
-    pub node: &'a Node,
-    pub host: &'a HostName,
-    pub view: &'a HostView,
-}
 
 /// Returns the nodes whose hosts are known, in file order. Reports everything that keeps them from
 /// being one healthy cluster.
@@ -35,26 +30,58 @@ pub(super) fn check<'a>(
     let unlisted = hosts.iter().filter(|(_, view)| !config.nodes.iter().any(|node| is(node, view)));
     let renamed: Vec<_> =
         unlisted.filter_map(|(host, view)| not_listed(host, view, &missing, found)).collect();
+    let health = Health::of(config, &members);
     for node in missing.iter().filter(|node| !renamed.contains(&node.id)) {
-        let name = &node.name;
-        let message = format!(
-            "no PveHost reports the host name of node {name}; enrol it with `kubectl pvecm host \
-             enrol {}` and start its agent",
-            name.as_str().to_lowercase()
-        );
-        found.add(Kind::Refusal, message);
+        found.add(Kind::Refusal, not_enrolled(node, &health));
     }
-    let all: BTreeSet<NodeId> = config.nodes.iter().map(|node| node.id).collect();
     refuse_unreadable(hosts, found);
-    let readable = members.iter().copied().filter(|member| member.view.unreadable.is_none());
-    let readable: Vec<_> = readable.collect();
-    for member in &readable {
+    for member in members.iter().filter(|member| member.view.unreadable.is_none()) {
         check_manageable(member, found);
-        check_config(member, conf, found);
-        is_healthy(member, &all, found);
+        if member.is_current() {
+            check_config(member, conf, found);
+        } else {
+            check_disconnected(member, &health, found);
+        }
     }
-    compare_hosts(&readable, config, found);
+    health.check(found);
+    compare_authkeys(&members, config, found);
     members
+}
+
+fn not_enrolled(node: &Node, health: &Health<'_>) -> String {
+    let name = &node.name;
+    let enrol =
+        format!("enrol it with `kubectl pvecm host enrol {}`", name.as_str().to_lowercase());
+    match health.absence(node) {
+        Some(problem @ Problem::Offline(_)) => format!("{problem}; once it is back, {enrol}"),
+        Some(problem) => problem.to_string(),
+        None => {
+            format!("no PveHost reports the host name of node {name}; {enrol} and start its agent")
+        }
+    }
+}
+
+/// Reports a member whose agent is not connected. Its last report is history, and is not checked.
+fn check_disconnected(member: &Member<'_>, health: &Health<'_>, found: &mut Findings) {
+    let Member { node, host, view } = member;
+    match (health.absence(node), view.declared_away()) {
+        (Some(Problem::Offline(_)), Some(because)) => {
+            let message = format!(
+                "{host} is declared away ({because}): changes of members and votes wait for it"
+            );
+            found.add(Kind::Risk, message);
+        }
+        (Some(problem @ Problem::Offline(_)), None) => {
+            let away = format!("`kubectl pvecm host away {host} --because REASON`");
+            found.add(Kind::Refusal, format!("{problem}; to adopt while it is off, run {away}"));
+        }
+        (Some(problem), _) => found.add(Kind::Refusal, problem.to_string()),
+        (None, _) => {
+            let message =
+                format!("the agent on {host} is not connected; run `pvecm-agent doctor` there");
+            found.add(Kind::Refusal, message);
+        }
+    }
 }
 
 /// Names the hosts with an invalid status. Nothing else is known about them.
@@ -108,18 +135,17 @@ fn has(view: &HostView, ip: std::net::IpAddr) -> bool {
     view.addresses.iter().any(|net| net.addr() == ip)
 }
 
-/// Checks that no other PveCluster manages the host, and that its agent is connected.
+/// Checks that no other PveCluster manages the host, and that it may be a member.
 fn check_manageable(Member { host, view, .. }: &Member<'_>, found: &mut Findings) {
     if let Claim::Other(owner) = &view.claim {
-        let message = format!("{host} is already managed by the PveCluster {owner}");
+        let message = format!(
+            "{host} is already managed by the PveCluster {owner}; remove it from that spec"
+        );
         found.add(Kind::Refusal, message);
     }
     if view.witness {
         let message = format!("{host} is enrolled as a witness: its PveHost needs `role: Member`");
         found.add(Kind::Refusal, message);
-    }
-    if !view.connected {
-        found.add(Kind::Refusal, format!("the agent on {host} is not connected"));
     }
     if view.paused {
         found.add(Kind::Risk, format!("{host} is paused and takes part in no change"));
@@ -128,9 +154,13 @@ fn check_manageable(Member { host, view, .. }: &Member<'_>, found: &mut Findings
 
 /// Checks that /etc/pve, /etc/corosync and the running daemon all have the corosync.conf that is
 /// being adopted.
-fn check_config(Member { host, view, .. }: &Member<'_>, conf: &ConfText, found: &mut Findings) {
-    let places = [("/etc/pve", &view.pmxcfs_file), ("/etc/corosync", &view.disk_file)];
-    for (place, file) in places {
+fn check_config(Member { node, host, view }: &Member<'_>, conf: &ConfText, found: &mut Findings) {
+    if view.is_empty() {
+        found.add(Kind::Refusal, Problem::NeverJoined(node.name.clone()).to_string());
+        return;
+    }
+    let places = [("/etc/pve", &view.pmxcfs_file, SYNC), ("/etc/corosync", &view.disk_file, COPY)];
+    for (place, file, repair) in places {
         let message = match file {
             None => format!("{host} has no corosync.conf in {place}"),
             Some(file) if file.digest != conf.digest => format!(
@@ -140,21 +170,34 @@ fn check_config(Member { host, view, .. }: &Member<'_>, conf: &ConfText, found: 
             ),
             Some(_) => continue,
         };
-        found.add(Kind::Difference, message);
+        found.add(Kind::Difference, format!("{message}; {repair}"));
     }
     match view.running_version {
-        None => found.add(Kind::Refusal, format!("corosync is not running on {host}")),
+        None => {
+            let why = view.idle.as_ref().map(|why| format!(" ({why})")).unwrap_or_default();
+            let message = format!(
+                "corosync is not running on {host}{why}; run `systemctl start corosync` there, \
+                 and `pvecm-agent doctor` if that fails"
+            );
+            found.add(Kind::Refusal, message);
+        }
         Some(running) if running != conf.version => {
             let version = conf.version;
             let message = format!("{host} runs version {running}, the file has version {version}");
-            found.add(Kind::Difference, message);
+            found.add(Kind::Difference, format!("{message}; {RELOAD}"));
         }
         Some(_) => {}
     }
     for drift in &view.drift {
-        found.add(Kind::Difference, format!("{host}: {drift}"));
+        let repair = if drift.is_running() { RELOAD } else { COPY };
+        found.add(Kind::Difference, format!("{host}: {drift}; {repair}"));
     }
 }
+
+const SYNC: &str = "it catches up once pve-cluster runs there and the host has quorum";
+const COPY: &str = "copy /etc/pve/corosync.conf of a quorate node to /etc/corosync there";
+const RELOAD: &str = "run `corosync-cfgtool -R` there; if corosync refuses the file, undo the \
+                      last edit of /etc/pve/corosync.conf and raise `config_version`";
 
 /// Describes the configuration that a host has in /etc/pve, in /etc/corosync and in the running
 /// daemon.
@@ -162,6 +205,9 @@ fn check_config(Member { host, view, .. }: &Member<'_>, conf: &ConfText, found: 
 pub fn places(view: &HostView) -> String {
     if view.unreadable.is_some() {
         return "unknown, because its status cannot be read".to_owned();
+    }
+    if !view.connected {
+        return "unknown, because its agent is not connected".to_owned();
     }
     let file = |file: &Option<FileView>| file.as_ref().map_or("none".to_owned(), named);
     let running = view.running_version.map_or("nothing".to_owned(), |v| format!("version {v}"));
@@ -176,57 +222,17 @@ fn named(file: &FileView) -> String {
     format!("{version}, {digest}")
 }
 
-fn is_healthy(member: &Member<'_>, all: &BTreeSet<NodeId>, found: &mut Findings) {
-    let Member { host, view, .. } = member;
-    if view.running_version.is_none() {
-        return;
-    }
-    if !view.quorate {
-        found.add(Kind::Refusal, format!("{host} is not quorate"));
-    }
-    if view.members != *all {
-        let ids = |ids: &BTreeSet<NodeId>| {
-            ids.iter().map(NodeId::to_string).collect::<Vec<_>>().join(", ")
-        };
-        let (sees, lists) = (ids(&view.members), ids(all));
-        let message = format!("{host} sees the nodes {sees}, corosync.conf lists {lists}");
-        found.add(Kind::Refusal, message);
-    }
-    if !view.pmxcfs_writable {
-        found.add(Kind::Refusal, format!("/etc/pve is read-only on {host}"));
-    }
-}
-
-/// Compares the hosts with each other, and reports links that are down.
-fn compare_hosts(members: &[Member<'_>], config: &Config, found: &mut Findings) {
-    let Some(first) = members.first() else { return };
-    for member in &members[1..] {
-        if member.view.running_version.is_some() && member.view.ring != first.view.ring {
-            let message =
-                format!("{} and {} are in different memberships", first.host, member.host);
-            found.add(Kind::Refusal, message);
-        }
-        let keys = (first.view.authkey, member.view.authkey);
-        if let (Some(one), Some(other)) = keys
-            && one.fingerprint != other.fingerprint
-            && !config.key_elsewhere
-        {
-            let message = format!(
-                "{} has a different authkey than {}: with encryption, the next reload would drop \
-                 one of them from the cluster; copy /etc/corosync/authkey from a host that \
-                 matches the others",
-                member.host, first.host
-            );
-            found.add(Kind::Difference, message);
-        }
-    }
-    for member in members.iter().filter(|member| files(member.view).next().is_some()) {
-        for (link, to) in &member.view.link_faults {
-            let name =
-                config.node(*to).map_or_else(|| to.to_string(), |node| node.name.to_string());
-            let message = format!("link {link} from {} to {name} is not connected", member.host);
-            found.add(Kind::Risk, message);
-        }
+fn compare_authkeys(members: &[Member<'_>], config: &Config, found: &mut Findings) {
+    let current = members.iter().filter(|member| member.is_current() && !config.key_elsewhere);
+    let mut keys = current.filter_map(|member| Some((member.host, member.view.authkey?)));
+    let Some((first, key)) = keys.next() else { return };
+    for (host, _) in keys.filter(|(_, other)| other.fingerprint != key.fingerprint) {
+        let message = format!(
+            "{host} has a different authkey than {first}: with encryption, the next reload would \
+             drop one of them from the cluster; copy /etc/corosync/authkey from a host that \
+             matches the others"
+        );
+        found.add(Kind::Difference, message);
     }
 }
 

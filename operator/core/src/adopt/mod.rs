@@ -5,13 +5,15 @@
 //! adoption is refused if the planner would act or is blocked. Settings that a spec cannot express
 //! stay in the file.
 //!
-//! `choose` selects the hosts, `hosts` compares them, `spec` derives the spec, and `risks` finds
-//! weak points.
+//! `choose` selects the hosts, `hosts` compares them, `health` diagnoses the running cluster,
+//! `spec` derives the spec, and `risks` finds weak points.
 
 mod choose;
 mod cluster_name;
 mod finding;
+mod health;
 mod hosts;
+mod member;
 mod risks;
 mod spec;
 
@@ -26,11 +28,13 @@ use std::collections::BTreeMap;
 
 use crate::change::ConfText;
 use crate::conf::lint::{Effect, Reader, lint};
-use crate::conf::{Config, Dialect, Document, objections};
+use crate::conf::{Config, Dialect, Document, objections, obsolete_keys};
 use crate::desired::DesiredCluster;
 use crate::ids::{Digest, HostName};
 use crate::observed::{HostView, ObservedCluster};
+use crate::plan::qdevice_takeover::{Takeover, advice};
 use crate::plan::{State, plan};
+use crate::qdevice::DeviceWish;
 use finding::Findings;
 use hosts::files;
 
@@ -70,9 +74,11 @@ pub fn adopt(hosts: &BTreeMap<HostName, HostView>) -> Adoption {
     let conf = ConfText::new(config.version, text.to_owned());
     let members = hosts::check(hosts, &config, &conf, &mut found);
     risks::check(&config, &members, &mut found);
-    let desired = spec::describe(&config, &members, &mut found);
-    if let Some(desired) = desired.as_ref().filter(|_| !found.refuses()) {
-        check_nothing_changes(desired, hosts, &mut found);
+    let mut desired = spec::describe(&config, &members, &mut found);
+    if let Some(desired) = desired.as_mut().filter(|_| !found.refuses()) {
+        let observed = ObservedCluster { hosts: hosts.clone(), ..ObservedCluster::default() };
+        check_nothing_changes(desired, &observed, &mut found);
+        take_over_qdevice(desired, &config, &observed, &mut found);
     }
     Adoption { desired, findings: found.sorted() }
 }
@@ -94,6 +100,8 @@ fn parse_and_lint(text: &str) -> (Document, Findings) {
     let has_other_objections = found.0.len() > usize::from(rename.is_some());
     if Dialect::of(&document) != Dialect::Knet && has_other_objections {
         found.add(Kind::Refusal, how_to_convert(&document));
+    } else if has_other_objections {
+        found.add(Kind::Refusal, HOW_TO_CORRECT);
     }
     if let Some(steps) = rename {
         found.add(Kind::Refusal, steps);
@@ -108,8 +116,19 @@ fn parse_and_lint(text: &str) -> (Document, Findings) {
         let kind = if stops_corosync && is_understood { Kind::Refusal } else { Kind::Trap };
         found.add(kind, message);
     }
+    let obsolete = Vec::from_iter(obsolete_keys(&document)).join(", ");
+    if is_understood && !obsolete.is_empty() {
+        let message = format!(
+            "keys of corosync 2 ({obsolete}); to remove them, set `totem.obsoleteKeys: Remove`"
+        );
+        found.add(Kind::Unmanaged, message);
+    }
     (document, found)
 }
+
+const HOW_TO_CORRECT: &str = "correct a copy of the file, raise its `config_version`, check it \
+                              with `kubectl pvecm conf lint FILE`, and copy it to \
+                              /etc/pve/corosync.conf; do not restart corosync before that";
 
 fn how_to_convert(document: &Document) -> String {
     let dialect = Dialect::of(document);
@@ -127,14 +146,14 @@ fn how_to_convert(document: &Document) -> String {
 }
 
 /// Returns the reference configuration that the hosts are compared with. Like the planner, it
-/// prefers that of a quorate host.
+/// prefers that of a connected, quorate host.
 fn reference(hosts: &BTreeMap<HostName, HostView>) -> Option<&str> {
     let all = || hosts.values().flat_map(files);
     let texts: BTreeMap<Digest, &str> =
         all().filter_map(|file| Some((file.digest, file.text.as_deref()?))).collect();
-    let quorate = hosts.values().filter(|view| view.quorate);
-    let rest = hosts.values().filter(|view| !view.quorate);
-    quorate.chain(rest).flat_map(files).find_map(|file| texts.get(&file.digest).copied())
+    let mut views: Vec<_> = hosts.values().collect();
+    views.sort_by_key(|view| (!view.connected, !view.quorate));
+    views.into_iter().flat_map(files).find_map(|file| texts.get(&file.digest).copied())
 }
 
 fn unknown(hosts: &BTreeMap<HostName, HostView>) -> String {
@@ -152,14 +171,43 @@ fn unknown(hosts: &BTreeMap<HostName, HostView>) -> String {
 /// refusal, so that no problem is reported twice.
 fn check_nothing_changes(
     desired: &DesiredCluster,
-    hosts: &BTreeMap<HostName, HostView>,
+    observed: &ObservedCluster,
     found: &mut Findings,
 ) {
-    let observed = ObservedCluster { hosts: hosts.clone(), ..ObservedCluster::default() };
-    let report = plan(desired, &observed).report;
+    let report = plan(desired, observed).report;
     if report.state != State::Settled {
         let message =
             format!("the operator would change this cluster or be blocked: {}", report.sentence);
         found.add(Kind::Refusal, message);
     }
+}
+
+/// Names the cluster's QDevice in the spec, if it votes and the planner then still has nothing to
+/// do. Otherwise it stays unmanaged.
+fn take_over_qdevice(
+    desired: &mut DesiredCluster,
+    config: &Config,
+    observed: &ObservedCluster,
+    found: &mut Findings,
+) {
+    if config.quorum.device.is_none() || found.refuses() {
+        return;
+    }
+    let all_vote = observed.hosts.values().all(|view| !view.connected || view.device.casts);
+    if let Some(takeover) = Takeover::of(config).filter(|_| all_vote) {
+        desired.device = Some(DeviceWish::Present(takeover.desired()));
+        if plan(desired, observed).report.state == State::Settled {
+            let message = format!(
+                "the QDevice's certificates: the spec takes the QDevice over, and needs the \
+                 Secret {} only for a node that has none (see the QDevice guide)",
+                takeover.secret
+            );
+            found.add(Kind::Unmanaged, message);
+            return;
+        }
+        desired.device = None;
+    }
+    let message =
+        format!("a QDevice, because managing it would start a change: {}", advice(config));
+    found.add(Kind::Unmanaged, message);
 }

@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 
 use super::finding::{Findings, Kind};
-use super::hosts::Member;
+use super::member::Member;
 use crate::conf::Config;
 use crate::ha::MAX_STALL_MILLIS;
 use crate::watchdog::stall_millis;
@@ -84,17 +84,11 @@ fn votes(config: &Config, found: &mut Findings) {
         found.add(
             Kind::Risk,
             "`two_node: 1`: a single node stays quorate, so guests may run twice if the nodes \
-             lose contact; members and votes cannot be changed while it is set",
+             lose contact; add a QDevice or a third node to the spec, which also removes the \
+             option",
         );
     }
-    if let Some(device) = &quorum.device {
-        let message = format!(
-            "a QDevice (`model: {}`) is configured: it stays unchanged, and members and votes \
-             cannot be changed while it is there",
-            device.model
-        );
-        found.add(Kind::Unmanaged, message);
-    } else if sum.is_multiple_of(2) && !quorum.two_node {
+    if quorum.device.is_none() && sum.is_multiple_of(2) && !quorum.two_node {
         let message = format!(
             "{sum} votes and no QDevice: a split into equal halves leaves no node quorate{}",
             if sum == 2 { ", and so does the loss of one node" } else { "" }
@@ -103,8 +97,8 @@ fn votes(config: &Config, found: &mut Findings) {
     }
     if let Some(expected) = quorum.expected_votes {
         let message = format!(
-            "`expected_votes: {expected}` overrides the nodelist's total of {sum}; members and \
-             votes cannot be changed while it is set"
+            "`expected_votes: {expected}` overrides the nodelist's total of {sum}; remove it \
+             from /etc/pve/corosync.conf, or add a node or a QDevice, which also removes it"
         );
         found.add(Kind::Risk, message);
     }

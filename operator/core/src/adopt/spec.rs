@@ -7,7 +7,7 @@ use std::net::IpAddr;
 use ipnet::IpNet;
 
 use super::finding::{Findings, Kind};
-use super::hosts::Member;
+use super::member::Member;
 use crate::conf::{
     Cipher, Config, Hash, IP_VERSION, LINK_MODE, LinkOptions, TRANSPORT, TotemOptions,
     token_growth_millis,
@@ -43,6 +43,7 @@ pub(super) fn describe(
         datacenter: datacenter(members, found),
         device: None,
         key_generation: 0,
+        removes_obsolete_keys: false,
         dissolves: false,
         rollout: rollout(),
         generation: 0,
@@ -162,7 +163,8 @@ fn compression(totem: &mut TotemOptions, found: &mut Findings) {
 /// network, the spec gets only its type.
 fn datacenter(members: &[Member<'_>], found: &mut Findings) -> BTreeMap<Traffic, TransferWish> {
     let mut settings = BTreeMap::new();
-    let Some(file) = members.iter().find_map(|member| member.view.datacenter.as_ref()) else {
+    let mut current = members.iter().filter(|member| member.is_current());
+    let Some(file) = current.find_map(|member| member.view.datacenter.as_ref()) else {
         return settings;
     };
     let outdated =

@@ -1,5 +1,7 @@
 //! Tests with clusters that were built by hand or with older releases.
 
+mod unhealthy;
+
 use std::fmt::Write as _;
 
 use super::finding::Kind;
@@ -259,9 +261,9 @@ fn each_difference_between_hosts_is_named_with_its_host() {
     });
     assert!(disk.starts_with("n2 has a corosync.conf in /etc/corosync (version 7, "), "{disk}");
     let none = refused(Kind::Difference, |world| world.host(3).disk_file = None);
-    assert_eq!(none, "n3 has no corosync.conf in /etc/corosync");
+    assert!(none.starts_with("n3 has no corosync.conf in /etc/corosync; copy "), "{none}");
     let runs = refused(Kind::Difference, |w| w.host(2).running_version = Some(ConfigVersion(6)));
-    assert_eq!(runs, "n2 runs version 6, the file has version 7");
+    assert!(runs.starts_with("n2 runs version 6, the file has version 7; run `"), "{runs}");
     let key = refused(Kind::Difference, |world| {
         let fingerprint = Fingerprint::of(b"other");
         world.host(3).authkey = Some(KeyView { fingerprint, generation: 0 });

@@ -47,7 +47,7 @@ mod values;
 mod tests;
 
 pub use config::{Config, Interface, Node, Quorum, QuorumDevice};
-pub use convert::{ConvertError, Converted, Step, convert, convert_running};
+pub use convert::{ConvertError, Converted, Step, convert, convert_running, obsolete_keys};
 pub use create::{Formation, NodeEntry, form};
 pub use defaults::{default_port, token_growth_millis};
 pub use derive_addresses::{CarryError, carried};
@@ -63,7 +63,7 @@ pub use options::{
 };
 pub use overview::Overview;
 pub use running::{
-    ChangedValues, IP_VERSION, LINK_MODE, TRANSPORT, changed_values, derived_pings,
+    ChangedValues, IP_VERSION, LINK_MODE, TRANSPORT, WAIT_FOR_ALL, changed_values, derived_pings,
     ping_timeout_millis, running_values, values_at_start,
 };
 pub use scan::{Problem, ProblemKind};

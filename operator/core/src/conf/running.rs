@@ -140,6 +140,9 @@ pub const IP_VERSION: &str = "totem.ip_version";
 /// and lacks the key if the file did not set it then.
 pub const TRANSPORT: &str = "totem.transport";
 
+/// The key of `wait_for_all` in cmap. A reload removes it from cmap, but the daemon keeps using it.
+pub const WAIT_FOR_ALL: &str = "quorum.wait_for_all";
+
 /// The cmap prefix of the values that the daemon uses, as opposed to those that it read.
 const EFFECTIVE: &str = "runtime.config.totem.";
 const EFFECTIVE_OF_LINK: &str = "runtime.config.totem.interface.";

@@ -81,6 +81,12 @@ impl ParsedConfig {
         device.map_or(0, |device| device.votes_of(expected(&self.votes())))
     }
 
+    /// Returns the keys and values that stand directly in the `quorum` section.
+    pub fn quorum_keys(&self) -> BTreeMap<&[u8], &[u8]> {
+        let Some(section) = self.document.top("quorum") else { return BTreeMap::new() };
+        section.keys().map(|(key, value)| (key, value.bytes)).collect()
+    }
+
     /// Whether the `quorum` section contains only `provider` and the `known` keys and subsections.
     pub fn has_only(&self, known: &[&[u8]]) -> bool {
         let section = self.document.top("quorum");

@@ -19,6 +19,7 @@ mod input;
 mod links;
 mod lint;
 mod qdevice;
+mod quorum_options;
 mod recovery;
 mod refusal;
 mod removal;
@@ -77,6 +78,7 @@ fn run_guards(case: &GuardInput<'_>) -> Result<(), Refusal> {
         hosts::check_addresses_exist,
         hosts::check_addresses_unique,
         votes::check_quorum_options,
+        quorum_options::check_option_removal,
         votes::check_quorum_kept,
         votes::check_majorities_overlap,
         qdevice::check_qdevice_can_start,

@@ -198,9 +198,13 @@ fn targets_desired_qdevice(case: &GuardInput<'_>, cluster: &ClusterName, at: IpA
 pub(super) fn is_removed_with_dead_nodes(case: &GuardInput<'_>, step: &Step<'_>) -> bool {
     let Some(before) = &step.before else { return false };
     let device = before.config.quorum.device.as_ref();
+    // The write loses quorum briefly. With `wait_for_all` it only returns if no node is missing.
+    let is_complete = step.staying() == step.config.ids();
     let casts = step.staying().iter().all(|id| {
         let node = before.config.node(*id).and_then(|node| case.node(&node.name));
-        node.and_then(|node| case.view(node)).is_some_and(|view| view.device.casts)
+        node.and_then(|node| case.view(node)).is_some_and(|view| {
+            view.device.casts && (is_complete || !view.started_with_wait_for_all())
+        })
     });
     // A node that is not known to be off counts as running. The removal is then unsafe, because two
     // partitions could both be quorate.

@@ -2,6 +2,7 @@
 
 use super::input::{GuardInput, ParsedConfig, Step};
 use super::qdevice::is_removed_with_dead_nodes;
+use super::quorum_options::only_removes_options;
 use super::refusal::Refusal;
 use crate::change::Course;
 use crate::quorum::{expected, is_quorate, majorities_meet};
@@ -13,7 +14,7 @@ pub(super) fn check_quorum_options(case: &GuardInput<'_>) -> Result<(), Refusal>
         let Some(before) = &step.before else { continue };
         let known = is_plain(before) && is_plain(&step.config);
         let moves = before.votes() != step.config.votes();
-        if drops_options_with_dead_nodes(case, step, before) {
+        if drops_options_with_dead_nodes(case, step, before) || only_removes_options(step) {
             continue;
         }
         let redefined = !is_same_but_device(before, &step.config);
@@ -69,10 +70,7 @@ pub(super) fn check_quorum_kept(case: &GuardInput<'_>) -> Result<(), Refusal> {
 /// Whether two configurations have the same quorum settings, apart from the QDevice. The QDevice
 /// may differ only if neither has other quorum options.
 fn is_same_but_device(before: &ParsedConfig, after: &ParsedConfig) -> bool {
-    let [old, new] = [before, after].map(|text| {
-        let mut quorum = text.config.quorum.clone();
-        (quorum.device.take(), quorum)
-    });
+    let [old, new] = [before, after].map(|text| (&text.config.quorum.device, text.quorum_keys()));
     let has_other_options = |text: &ParsedConfig| !text.has_only(&[b"device"]);
     old.1 == new.1 && (old.0 == new.0 || !has_other_options(before) && !has_other_options(after))
 }

@@ -6,7 +6,8 @@ use std::sync::Arc;
 
 use super::conf_file::ConfFile;
 use super::inventory::Inventory;
-use crate::conf::{TRANSPORT, Transport, values_at_start};
+use crate::conf::{TRANSPORT, Transport, WAIT_FOR_ALL, values_at_start};
+use crate::diagnosis::NodeDirectories;
 use crate::drift::{HostDrift, Places, of_host};
 use crate::ha::Ha;
 use crate::ids::{ConfigVersion, Digest, Fingerprint, LinkNumber, NodeId};
@@ -41,6 +42,8 @@ pub struct HostState {
     pub inventory: Option<Inventory>,
     /// The same for each member that is offline, as far as it is known.
     pub missing: BTreeMap<String, Inventory>,
+    /// The directories in /etc/pve/nodes that do not match the nodelist.
+    pub node_directories: NodeDirectories,
     /// Addresses of the network interfaces.
     pub addresses: Vec<InterfaceAddress>,
     /// The host name up to the first dot.
@@ -135,6 +138,9 @@ impl HostState {
         if let Some((transport, runs)) = started.get_mut(TRANSPORT).zip(runs) {
             *transport = runs;
         }
+        let cmap = self.corosync.as_ref().filter(|_| holds.is_some());
+        let waits = cmap.and_then(|corosync| corosync.values.get(WAIT_FOR_ALL));
+        started.extend(waits.map(|value| (WAIT_FOR_ALL.to_owned(), value.clone())));
         started
     }
 }
@@ -289,6 +295,17 @@ impl InterfaceAddress {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn records_that_corosync_started_with_wait_for_all() {
+        let text = include_str!("../adopt/tests/single.conf");
+        let values = [("totem.config_version", "7"), (WAIT_FOR_ALL, "1")];
+        let values = values.map(|(key, value)| (key.to_owned(), value.to_owned()));
+        let corosync = CorosyncView { values: Arc::new(values.into()), ..CorosyncView::default() };
+        let disk_conf = Some(ConfFile::from(text.as_bytes().to_vec()));
+        let state = HostState { corosync: Some(corosync), disk_conf, ..HostState::default() };
+        assert_eq!(state.started_with().get(WAIT_FOR_ALL).map(String::as_str), Some("1"));
+    }
 
     /// A reload does not change the transport. Trusting the file would skip the required restart.
     #[test]

@@ -148,6 +148,13 @@ impl<'a> PlanBuilder<'a> {
         Ok(())
     }
 
+    /// Adds a check to the last stage, unless it has that check already.
+    pub fn probe(&mut self, probe: Probe) {
+        if let Some(stage) = self.stages.last_mut().filter(|stage| !stage.probes.contains(&probe)) {
+            stage.probes.insert(0, probe);
+        }
+    }
+
     /// Adds a second reload if the token timeout has changed. corosync only recomputes the ping
     /// times that derive from it at the following reload (corosync.md 5.4).
     pub fn follow_token(

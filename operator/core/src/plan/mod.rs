@@ -7,7 +7,7 @@
 //!
 //! One plan changes one thing. The remaining work is listed in [`Report::waiting_for`]. Removals
 //! come first, because nothing else can be planned for a node that is not in the spec. Then follow
-//! links, totem options, logging options, the authkey, one join, votes, the QDevice,
+//! links, totem options, logging options, obsolete keys, the authkey, one join, votes, the QDevice,
 //! datacenter.cfg, rolling restarts and full restarts. Changes that may need approval come last.
 //!
 //! A plan is only proposed if the changes after it can be planned too.
@@ -36,6 +36,7 @@ mod next;
 mod pending;
 mod projection;
 mod qdevice;
+pub(crate) mod qdevice_takeover;
 mod quorum_options;
 mod refresh;
 mod report;
@@ -84,6 +85,7 @@ pub fn plan(desired: &DesiredCluster, observed: &ObservedCluster) -> Planned {
     planned.report.waiting_for.extend(away_nodes::remarks(desired, observed));
     planned.report.waiting_for.extend(datacenter::remarks(desired, observed));
     planned.report.waiting_for.extend(qdevice::remarks(desired));
+    planned.report.waiting_for.extend(quorum_options::remark(observed));
     planned.report.waiting_for.extend(preflight::remarks(desired, observed));
     planned.report.waiting_for.extend(shared_nic::remarks(desired, observed));
     if planned.report.state != State::Settled {

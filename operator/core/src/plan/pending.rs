@@ -9,7 +9,7 @@ use super::manual_edits::{is_only_edited, only_edited};
 use super::members::{join, remove, votes};
 use super::report::Obstacle;
 use super::settings::{
-    authkey, datacenter, full_restart, logging, rolling_restart, totem, transport,
+    authkey, datacenter, full_restart, logging, obsolete_keys, rolling_restart, totem, transport,
 };
 use super::{links, qdevice};
 use crate::change::{Plan, Proposed};
@@ -24,6 +24,7 @@ pub(super) enum PendingChange<'a> {
     Links(links::Goal),
     Totem(TotemOptions),
     Logging(LoggingOptions),
+    ObsoleteKeys,
     /// The generation of the authkey.
     Key(u32),
     Join(&'a DesiredNode),
@@ -72,6 +73,7 @@ pub(super) fn all(context: PlanContext<'_>) -> Result<Vec<PendingChange<'_>>, Ob
     all.extend((!links.is_empty()).then_some(PendingChange::Links(links)));
     all.extend((totem != TotemOptions::default()).then_some(PendingChange::Totem(totem)));
     all.extend((logging != LoggingOptions::default()).then_some(PendingChange::Logging(logging)));
+    all.extend(obsolete_keys::is_pending(desired, baseline).then_some(PendingChange::ObsoleteKeys));
     all.extend((crypto != TotemOptions::default()).then_some(PendingChange::Totem(crypto)));
     all.extend(authkey::goal(context).map(PendingChange::Key));
     all.extend(joiners.map(PendingChange::Join));
@@ -145,6 +147,7 @@ impl PendingChange<'_> {
             Self::Links(goal) => Some(goal.summary()),
             Self::Totem(goal) => totem::summary(goal),
             Self::Logging(goal) => Some(logging::summary(*goal)),
+            Self::ObsoleteKeys => Some(obsolete_keys::SUMMARY.to_owned()),
             Self::Key(_) => Some("Rotate the authkey".to_owned()),
             Self::Join(node) => Some(join::summary(node)),
             Self::Votes(_) => Some("Adjust the votes".to_owned()),
@@ -168,6 +171,7 @@ impl PendingChange<'_> {
             Self::Links(_)
             | Self::Totem(_)
             | Self::Logging(_)
+            | Self::ObsoleteKeys
             | Self::Join(_)
             | Self::Datacenter(_)
             | Self::Restarts(_)
@@ -181,7 +185,7 @@ impl PendingChange<'_> {
     /// communicate.
     pub const fn needs_all_members(&self) -> bool {
         match self {
-            Self::Links(_) | Self::Logging(_) | Self::Datacenter(_) => false,
+            Self::Links(_) | Self::Logging(_) | Self::ObsoleteKeys | Self::Datacenter(_) => false,
             Self::Totem(goal) => goal.cipher.is_some() || goal.hash.is_some(),
             Self::Key(_)
             | Self::Join(_)
@@ -198,8 +202,8 @@ impl PendingChange<'_> {
         let PlanContext { desired, observed, baseline } = context;
         match self {
             Self::Datacenter(goal) => is_only_edited(desired, observed, goal),
-            // The authkey is not part of corosync.conf.
-            Self::Key(_) => false,
+            // The authkey is not part of corosync.conf, and obsolete keys have no value to revert.
+            Self::Key(_) | Self::ObsoleteKeys => false,
             Self::Links(_)
             | Self::Totem(_)
             | Self::Logging(_)
@@ -221,6 +225,7 @@ impl PendingChange<'_> {
             }
             Self::Totem(goal) => totem::plan(context, goal),
             Self::Logging(goal) => logging::plan(context, goal),
+            Self::ObsoleteKeys => obsolete_keys::plan(context),
             Self::Key(generation) => authkey::plan(context, generation),
             Self::Join(node) => {
                 match context.baseline.gone.iter().find(|gone| gone.node.host == node.host) {

@@ -370,15 +370,16 @@ pages! { Blocker:
             minute later. Start both again afterwards."
     }
     QuorumOptionsNotSupported {
-        means: "The `quorum` section of corosync.conf has more options than `provider`, and the \
-            change touches votes or members.",
+        means: "The change touches votes or members, and the `quorum` section of corosync.conf has \
+            a QDevice that the spec does not name, or options that the plan cannot remove.",
         prevents: "`two_node`, a `device` or `expected_votes` change how many votes are a \
             majority. The operator's calculation would be wrong, and the cluster could lose \
             quorum.",
-        act: "Remove the option by hand if you do not need it, or leave members and votes as they \
-            are. Two cases work with the option in place: if one of two nodes is dead, it is \
-            removed together with `two_node`, and lost quorum can be recovered with `two_node` or \
-            a QDevice in the file."
+        act: "For a QDevice, add the setting from the message to the spec. Remove other options \
+            from /etc/pve/corosync.conf, and raise `config_version`. A plan that adds a node or a \
+            QDevice removes `two_node`, `wait_for_all` and `expected_votes` itself. If one of two \
+            nodes is dead, it is removed together with `two_node`, and lost quorum can be \
+            recovered with `two_node` or a QDevice in the file."
     }
     AuthkeysDiffer {
         means: "The file /etc/corosync/authkey is not the same on every member.",

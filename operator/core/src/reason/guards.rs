@@ -130,7 +130,8 @@ pages! { Refusal:
     }
     ArithmeticUnknown {
         means: "The change affects votes or members, or stops corosync on a host, while the \
-            `quorum` section of corosync.conf has options other than `provider`.",
+            `quorum` section of corosync.conf has options other than `provider`. Or it changes \
+            those options, other than by removing them before a node or a QDevice is added.",
         prevents: "`two_node`, `device` and `expected_votes` change how many votes are a majority. \
             The operator would miscount, and the cluster could lose quorum.",
         act: "Remove the option manually if you do not need it, or leave members and votes \

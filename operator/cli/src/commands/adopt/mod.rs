@@ -1,6 +1,7 @@
 //! `kubectl pvecm adopt`: enrols all nodes of a running cluster over SSH, then imports and applies
 //! its spec. It changes nothing about corosync, and approves no change.
 
+mod diagnosis;
 mod nodes;
 mod spec_file;
 

@@ -3,6 +3,8 @@
 use pvecm_core::adopt::read_alone;
 use pvecm_core::conf::{Config, Document, Node};
 
+use super::diagnosis;
+use crate::output::note;
 use crate::provision::{Failures, HostError, progress};
 use crate::ssh::{Destination, Facts, Session};
 
@@ -20,7 +22,7 @@ pub enum NodeError {
     Refused(String),
     #[error("it is not in the nodelist of the cluster {0}; name only nodes of one cluster")]
     NotListed(String),
-    #[error("it has no quorum; repair the cluster first")]
+    #[error("it has no quorum; restore its connection to the other nodes")]
     NotQuorate,
     #[error(
         "its corosync.conf differs from that of {0}; check that the login reaches the right \
@@ -51,15 +53,17 @@ impl Cluster {
     }
 
     /// Logs in to the nodes that have no session yet. Returns the sessions of the healthy nodes, in
-    /// the order of the nodelist.
+    /// the order of the nodelist. If a node fails, no agent will report, so it prints what the
+    /// logins show about the cluster.
     pub async fn log_in(&self, mut given: Vec<Session>, failures: &mut Failures) -> Vec<Session> {
-        let mut sessions = Vec::new();
+        let (mut sessions, mut reached) = (Vec::new(), Vec::new());
         for node in &self.config.nodes {
             let at = given.iter().position(|session| session.facts.hostname == node.name.as_str());
             let session = match at {
                 Some(at) => Ok(given.remove(at)),
                 None => self.open(node).await.map_err(NodeError::from),
             };
+            reached.extend(session.as_ref().ok().map(|session| session.facts.clone()));
             let checked = session.and_then(|session| self.check(&session.facts).map(|()| session));
             sessions.extend(failures.record(&node.name, checked));
             given.retain(|session| session.facts.hostname != node.name.as_str());
@@ -68,7 +72,19 @@ impl Cluster {
             let error = NodeError::NotListed(self.config.cluster_name.to_string());
             failures.record(&stranger.facts.hostname, Err::<(), _>(error));
         }
+        if sessions.len() < self.config.nodes.len() {
+            self.print_problems(&reached);
+        }
         sessions
+    }
+
+    fn print_problems(&self, reached: &[Facts]) {
+        let name = &self.config.cluster_name;
+        let is_ours = |host: &&Facts| host.members["cluster"]["name"] == name.as_str();
+        let hosts: Vec<_> = reached.iter().filter(is_ours).collect();
+        for problem in diagnosis::problems(&self.config, &hosts) {
+            note(format!("problem: {problem}"));
+        }
     }
 
     async fn open(&self, node: &Node) -> Result<Session, HostError> {

@@ -44,6 +44,24 @@ pub fn convert_running(document: &Document) -> Result<Converted, ConvertError> {
     convert_as(document, Dialect::of_corosync3(document))
 }
 
+/// Returns the names of the keys in `totem` that only corosync 2 or the udp transports use, and
+/// that [`convert_running`] removes or renames. Returns none unless the transport is knet.
+#[must_use]
+pub fn obsolete_keys(document: &Document) -> BTreeSet<String> {
+    let mut found = BTreeSet::new();
+    if Dialect::of_corosync3(document) != Dialect::Knet {
+        return found;
+    }
+    for totem in document.root().sections("totem") {
+        found.extend(steps::obsolete_in("totem", &totem));
+        for interface in totem.sections("interface") {
+            found.extend(steps::obsolete_in("totem.interface", &interface));
+            found.extend(interface.sections("member").map(|_| "member".to_owned()));
+        }
+    }
+    found
+}
+
 fn convert_as(document: &Document, dialect: Dialect) -> Result<Converted, ConvertError> {
     if let Some(problem) = document.problems().first() {
         return Err(problem.clone().into());

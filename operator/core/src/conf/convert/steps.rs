@@ -187,6 +187,11 @@ fn is_ambiguous_secauth(name: &str, value: &str) -> bool {
     name == "secauth" && value != "on" && value != "off"
 }
 
+/// Returns the keys of the section at `path` that knet ignores.
+pub(super) fn obsolete_in(path: &str, section: &SectionView<'_>) -> Vec<String> {
+    section.keys().map(|(name, _)| text(name)).filter(|name| is_obsolete(path, name)).collect()
+}
+
 /// Returns whether knet ignores the key.
 fn is_obsolete(section: &str, name: &str) -> bool {
     let standing = find(section, name).map(|key| key.standing);

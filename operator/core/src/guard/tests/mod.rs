@@ -77,6 +77,7 @@ mod datacenter;
 mod formation;
 mod ha;
 mod qdevice;
+mod quorum_options;
 mod recovery;
 mod removal;
 mod separation;

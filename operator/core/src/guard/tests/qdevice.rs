@@ -269,19 +269,13 @@ fn imports_only_the_secrets_certificate_encrypted_for_each_host() {
 
 #[test]
 fn refuses_a_qdevice_together_with_two_node() {
-    let mut world = coming();
     let quorum = SectionPath::top("quorum");
     let two_node = |text: &Document| set(text, &quorum, "two_node", "1").unwrap();
-    let with = |text: &str| {
-        String::from_utf8(two_node(&Document::parse(text.as_bytes())).to_bytes()).unwrap()
-    };
     refuses!(coming(), Refusal::ArithmeticUnknown { stage: 3 }, |stages| {
         for stage in &mut stages[2..] {
             edited(&mut stage.config, two_node);
         }
     });
-    world.rewrite(with);
-    assert!(plan(&world.desired, &world.observed).plan.is_none());
 }
 
 /// corosync reads `wait_for_all`, although the typed configuration does not model it.

@@ -27,13 +27,14 @@ pub fn plan(context: PlanContext<'_>, node: &DesiredNode) -> Result<Plan<Propose
     let entry = entry(context, joiner)?;
     let recipient = sealing_key(&joiner.node.host, Some(joiner.view))?;
     baseline.refuse_link_faults(&baseline.config.links())?;
-    quorum_options::refuse(context)?;
+    quorum_options::refuse_unremovable(context)?;
 
     let mut builder = PlanBuilder::new(context)?;
     let (name, host, id) = (entry.name.clone(), node.host.clone(), entry.id);
     qdevice::suspend(&mut builder)?;
     sweep(&mut builder, baseline, node);
     send_authkey(&mut builder, baseline, joiner, recipient);
+    quorum_options::remove(&mut builder)?;
     let lent = lend(&mut builder, &entry)?;
     let connected = baseline.config.links();
     let summary = format!("Add {name} to the nodelist as node {id}");
@@ -62,8 +63,9 @@ pub fn resume(
     ))?;
     let recipient = sealing_key(&joiner.node.host, Some(joiner.view))?;
     baseline.refuse_link_faults(&baseline.config.links())?;
-    quorum_options::refuse(context)?;
+    quorum_options::refuse_unremovable(context)?;
     let mut builder = PlanBuilder::new(context)?;
+    quorum_options::remove(&mut builder)?;
     qdevice::suspend(&mut builder)?;
     // A rollback removes the node from the nodelist, and only one vote may change at a time.
     vote_steps::lower_to_one(&mut builder, id)?;

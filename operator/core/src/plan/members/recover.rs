@@ -85,7 +85,7 @@ fn summary(baseline: &Baseline<'_>) -> String {
 fn refuse(baseline: &Baseline<'_>) -> Result<(), Obstacle> {
     let is_pair = baseline.config.nodes.len() == 2;
     let is_removed = |name: &[u8]| name == b"device" || name == b"two_node" && is_pair;
-    if let Some(option) = quorum_options::first_unknown(baseline, is_removed) {
+    if let Some(option) = quorum_options::unknown(baseline, is_removed).first() {
         let message = format!(
             "quorum is lost, and `quorum.{option}` in corosync.conf changes how votes are \
              counted; recover by hand (`pvecm expected`) and remove the option"

@@ -110,7 +110,10 @@ pub(super) fn differing_keys(context: PlanContext<'_>) -> ManagedKeys {
 
 /// Plans the change.
 pub(super) fn plan(context: PlanContext<'_>, goal: &Goal<'_>) -> Result<Plan<Proposed>, Obstacle> {
-    quorum_options::refuse(context)?;
+    match goal {
+        Goal::Off => quorum_options::refuse(context)?,
+        Goal::On(_) | Goal::Unclear(_) => quorum_options::refuse_unremovable(context)?,
+    }
     let mut builder = PlanBuilder::new(context)?;
     match goal {
         Goal::Off => {
@@ -135,6 +138,7 @@ pub(super) fn suspend(builder: &mut PlanBuilder<'_>) -> Result<(), Obstacle> {
                        reinstalled node, power it off and run `kubectl pvecm host replace`)";
         return Obstacle::stop(Blocker::NotQuorate, message);
     }
+    quorum_options::remove(builder)?;
     tear_down(builder)
 }
 
@@ -166,6 +170,14 @@ pub(super) fn is_removed_with_dead_nodes(
         let message = format!(
             "the running members only have quorum with the QDevice's votes; without it and {dead} \
              they would have {running} of {left} votes; bring a dead node back first"
+        );
+        return Obstacle::stop(Blocker::NotQuorate, message);
+    }
+    let mut up = builder.context().baseline.up();
+    if running < left && up.any(|(_, member)| member.view.started_with_wait_for_all()) {
+        let message = format!(
+            "corosync still uses `wait_for_all`, so quorum would not return after {dead} and the \
+             QDevice are removed; restart corosync on the running members first"
         );
         return Obstacle::stop(Blocker::NotQuorate, message);
     }
@@ -292,13 +304,14 @@ enum CertificateProgress {
 
 impl DesiredQdevice<'_> {
     /// Checks that the QDevice will vote once it is configured. A Secret is not needed if all nodes
-    /// already use its certificate, so it may be deleted afterwards.
+    /// already have a certificate, unless QNetd moves. So it may be deleted afterwards, and a
+    /// QDevice that was taken over returns without one.
     fn check_ready(&self, builder: &PlanBuilder<'_>) -> Result<Option<&Authority>, Obstacle> {
         let is_same = |before: &QuorumDevice| before.host == self.entry.host;
         let has_one =
             |device: &DeviceView| self.certificate_of(device) == CertificateProgress::InUse;
         let goes_on = matches!(self.source, Source::Secret { .. })
-            && builder.device_before().is_some_and(is_same)
+            && builder.device_before().is_none_or(is_same)
             && members(builder).iter().all(|(_, device)| has_one(device));
         match self.source.is_ready() {
             Ok(authority) => Ok(Some(authority)),
@@ -351,6 +364,7 @@ fn set_up(builder: &mut PlanBuilder<'_>, wanted: &DesiredQdevice<'_>) -> Result<
         let starts = |host: &&HostName| laid.contains(host) || off.clone().any(|off| off == *host);
         members.iter().map(|(host, _)| host).filter(starts).cloned().collect()
     } else {
+        quorum_options::remove(builder)?;
         stop(builder);
         let links = builder.links().clone();
         let summary =

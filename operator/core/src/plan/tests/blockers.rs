@@ -237,12 +237,12 @@ fn a_joiner_of_another_cluster_blocks() {
 }
 
 #[test]
-fn quorum_options_block_a_join_but_not_a_link() {
+fn last_man_standing_blocks_a_join_but_not_a_link() {
     let mut world = joining();
-    replace_in_config(&mut world, "corosync_votequorum\n", "corosync_votequorum\n  two_node: 1\n");
-    blocks(&world, Blocker::QuorumOptionsNotSupported, "two_node");
+    replace_in_config(&mut world, "votequorum\n", "votequorum\n  last_man_standing: 1\n");
+    blocks(&world, Blocker::QuorumOptionsNotSupported, "last_man_standing");
     world.desired.links.push(wanted_link(1, None));
-    blocks(&world, Blocker::QuorumOptionsNotSupported, "two_node");
+    blocks(&world, Blocker::QuorumOptionsNotSupported, "last_man_standing");
     world.desired.nodes.pop();
     assert_eq!(plan(&world.desired, &world.observed).report.state, State::Proposing);
 }

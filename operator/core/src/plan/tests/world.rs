@@ -63,6 +63,7 @@ impl World {
             datacenter: BTreeMap::new(),
             device: None,
             key_generation: 0,
+            removes_obsolete_keys: false,
             dissolves: false,
             rollout: Rollout {
                 approval: Approval::Automatic,
@@ -478,6 +479,7 @@ fn empty_host(number: u32) -> HostView {
         guests: BTreeSet::new(),
         absence: None,
         references: BTreeSet::new(),
+        node_directories: crate::diagnosis::NodeDirectories::default(),
         node_settings: BTreeSet::new(),
         shared_storages: BTreeSet::new(),
         device: DeviceView::default(),

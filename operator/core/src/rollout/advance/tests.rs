@@ -80,6 +80,7 @@ pub fn view(version: u64, applied: Option<AppliedStage>) -> HostView {
         guests: BTreeSet::new(),
         absence: None,
         references: BTreeSet::new(),
+        node_directories: crate::diagnosis::NodeDirectories::default(),
         node_settings: BTreeSet::new(),
         shared_storages: BTreeSet::new(),
         device: DeviceView::default(),

@@ -96,6 +96,12 @@ impl NodeFiles for Port {
     fn node_addresses(&self) -> BTreeMap<String, IpAddr> {
         BTreeMap::new()
     }
+    fn node_directories(&self) -> io::Result<BTreeSet<NodeName>> {
+        Ok(BTreeSet::new())
+    }
+    fn has_node_certificate(&self, _node: &NodeName) -> bool {
+        false
+    }
     fn read_references(&self, kind: ReferenceKind) -> io::Result<Option<Vec<u8>>> {
         self.inspect(|world| {
             let resources = || world.hosts[self.at].db.ha.resources_cfg();
