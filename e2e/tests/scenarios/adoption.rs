@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
+use pvecm_core::conf::{Document, edit};
 use pvecm_e2e::lab::{Lab, Options};
 use pvecm_e2e::wait::wait_until;
 use serde_json::{Value, json};
@@ -227,11 +228,69 @@ fn reported(lab: &Lab, hosts: u8) -> Result<()> {
 }
 
 /// Runs `import`. Returns whether it succeeded, and its output.
-fn import(lab: &Lab) -> Result<(bool, String)> {
+pub fn import(lab: &Lab) -> Result<(bool, String)> {
     let admin = lab.control_plane()?.kubeconfig();
     let output = plugin(lab, &admin, &["import", CLUSTER, "--namespace", "pve"])?;
     ensure!(output.stderr.is_empty(), "{output:?}");
     Ok((output.success(), output.stdout))
+}
+
+/// Waits until `import` succeeds and prints `phrase`. Applies the spec, and checks that this
+/// changes nothing on these nodes.
+pub fn adopt_nodes(lab: &Lab, nodes: &[&str], phrase: &str) -> Result<Value> {
+    let text = wait_until(SOON, &format!("an import with `{phrase}`"), || match import(lab) {
+        Ok((true, text)) if text.contains(phrase) => Ok(text),
+        other => Err(format!("{other:?}")),
+    })?;
+    println!("{text}");
+    let before = footprint(lab, nodes)?;
+    let object: Value = pvecm_crds::yaml::read(&text).context("no object is printed")?;
+    apply(lab, &object)?;
+    wait_ready(lab, SOON)?;
+    ensure!(changes(lab)?.is_empty(), "a change was made: {:?}", changes(lab)?);
+    ensure!(footprint(lab, nodes)? == before, "a file of corosync has changed");
+    Ok(object)
+}
+
+/// Edits /etc/pve/corosync.conf on n1 as an administrator would, and raises its version.
+pub fn edit_by_hand(lab: &Lab, change: impl FnOnce(&str) -> String) -> Result<()> {
+    let n1 = lab.host("n1")?;
+    let text = change(&n1.run(&["cat", "/etc/pve/corosync.conf"])?);
+    let document = Document::parse(text.as_bytes());
+    let version = document.version().context("corosync.conf has no version")?.next();
+    n1.write_file("/root/edited.conf", &edit::set_version(&document, version)?.to_bytes(), 0o640)?;
+    n1.sh("cd /etc/pve && cat /root/edited.conf > corosync.conf.new && mv corosync.conf.new \
+           corosync.conf")?;
+    wait_until(SOON, "the edit to be reloaded", || match cmap(lab, "n1", "totem.config_version") {
+        Ok(running) if running == version.to_string() => Ok(()),
+        other => Err(format!("{other:?}")),
+    })
+}
+
+/// Restarts corosync on each node in turn. It must come back, and the others must keep quorum.
+/// `is_settled` waits for anything else that the next restart needs.
+pub fn each_survives_a_restart(
+    lab: &Lab,
+    nodes: &[&str],
+    is_settled: impl Fn() -> Result<()>,
+) -> Result<()> {
+    let joined = format!(
+        "corosync-quorumtool -s | grep '^Nodes: *{}$' && mkdir /etc/pve/up && rmdir /etc/pve/up",
+        nodes.len()
+    );
+    for node in nodes {
+        let (host, began) = (lab.host(node)?, now_ms());
+        host.run(&["systemctl", "restart", "corosync"])?;
+        wait_until(SOON, &format!("{node} to rejoin"), || {
+            host.sh(&joined).map_err(|error| format!("{error:#}"))
+        })?;
+        is_settled()?;
+        for other in nodes.iter().filter(|other| *other != node) {
+            let gaps = record(lab, other)?.quorum_gaps(began, now_ms());
+            ensure!(gaps.is_empty(), "{other} lost quorum while {node} restarted: {gaps:?}");
+        }
+    }
+    Ok(())
 }
 
 /// Imports and applies the spec, and checks that no file changed on any host.

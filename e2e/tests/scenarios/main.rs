@@ -45,6 +45,7 @@ mod offline_validation;
 mod plugin_output;
 mod previous_release;
 mod qdevice;
+mod quorum_options;
 mod rbac;
 mod recovery;
 mod refusals;

@@ -4,6 +4,7 @@
 mod dead_nodes;
 mod external;
 mod lost_quorum;
+mod takeover;
 
 use std::time::{Duration, Instant};
 
@@ -121,7 +122,7 @@ fn certificate(host: &Host<'_>) -> Result<String> {
     host.run(&["certutil", "-L", "-d", store, "-n", "Cluster Cert", "-a"])
 }
 
-fn kept_quorum(lab: &Lab, nodes: &[&str], from: u64) -> Result<()> {
+pub(crate) fn kept_quorum(lab: &Lab, nodes: &[&str], from: u64) -> Result<()> {
     for node in nodes {
         let gaps = record(lab, node)?.quorum_gaps(from, now_ms());
         ensure!(gaps.is_empty(), "{node} lost quorum: {gaps:?}");

@@ -15,7 +15,7 @@ use crate::support::{apply, changes, now_ms, wait_ready};
 
 /// Sets up `QNetd` with a key and certificate for a cluster, as its administrator would, without an
 /// agent.
-fn set_up_by_hand(host: &Host<'_>, cluster: &str) -> Result<()> {
+pub(super) fn set_up_by_hand(host: &Host<'_>, cluster: &str) -> Result<()> {
     let (of_qnetd, of_node) = ("/etc/corosync/qnetd/nssdb", "/etc/corosync/qdevice/net/nssdb");
     let [authority, request] =
         [format!("{of_qnetd}/qnetd-cacert.crt"), format!("{of_node}/qdevice-net-node.crq")];
@@ -35,7 +35,7 @@ fn set_up_by_hand(host: &Host<'_>, cluster: &str) -> Result<()> {
 }
 
 /// Returns a Secret with the CA certificate and the cluster's key.
-fn secret_of(host: &Host<'_>) -> Result<Value> {
+pub(super) fn secret_of(host: &Host<'_>) -> Result<Value> {
     let file =
         |path: &str| host.run(&["base64", "--wrap=0", path]).map(|output| output.trim().to_owned());
     let data = json!({
@@ -47,7 +47,7 @@ fn secret_of(host: &Host<'_>) -> Result<Value> {
 }
 
 /// Returns the Role and binding that let the operator read the Secret.
-fn role() -> [Value; 2] {
+pub(super) fn role() -> [Value; 2] {
     let group = "rbac.authorization.k8s.io";
     let metadata = json!({"name": "pvecm-operator-qnetd", "namespace": "pve"});
     [
