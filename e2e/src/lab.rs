@@ -116,6 +116,10 @@ impl Lab {
         let state = StateDir::of(&options.name)?;
         // Check the prerequisites first, so that a missing one gives a clear error and leaves
         // nothing behind.
+        // Some sandboxes hide the limit.
+        if let Ok(limit) = fs::read_to_string("/proc/sys/fs/inotify/max_user_instances") {
+            check_inotify_limit(options.hosts, limit.trim().parse()?)?;
+        }
         let programs = (options.level >= Level::Hosts).then(Programs::find).transpose()?;
         let overlay = Overlay::from_environment()?;
         if options.level >= Level::Bare {
@@ -342,4 +346,29 @@ pub(crate) fn start_supervisor(state: &StateDir, life: Life) -> Result<Superviso
     fs::create_dir_all(state.join("logs"))
         .with_context(|| format!("could not create {}", state.path().display()))?;
     Supervisor::spawn(state, life)
+}
+
+/// All hosts share root's limit of inotify instances, and their systemd cannot boot without one. A
+/// host uses seven. The rest is for the control plane and for the machine itself.
+fn check_inotify_limit(hosts: u8, limit: u32) -> Result<()> {
+    let needed = 8 * u32::from(hosts) + 32;
+    ensure!(
+        limit >= needed,
+        "a lab of {hosts} hosts needs {needed} inotify instances, but the limit is {limit}; run \
+         `sysctl fs.inotify.max_user_instances=1024`"
+    );
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_kernels_default_inotify_limit_is_too_low_only_for_a_large_lab() {
+        check_inotify_limit(8, 128).unwrap();
+        check_inotify_limit(MAX_HOSTS, 1024).unwrap();
+        let error = check_inotify_limit(16, 128).unwrap_err().to_string();
+        assert!(error.starts_with("a lab of 16 hosts needs 160 inotify instances"), "{error}");
+    }
 }

@@ -14,7 +14,8 @@ use super::hosts::{Conf, Hosts, PREPARE_JOIN, WRITE, in_parallel, run};
 use super::step::Step;
 
 /// Starts the first node with corosync.conf `$1`. It keeps its database.
-const START_FIRST: &str = r#"printf %s "$1" | tee /etc/pve/corosync.conf >/etc/corosync/corosync.conf
+const START_FIRST: &str = r#"
+    printf %s "$1" | tee /etc/pve/corosync.conf >/etc/corosync/corosync.conf
     systemctl start corosync
     systemctl restart pve-cluster"#;
 

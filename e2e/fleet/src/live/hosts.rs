@@ -12,7 +12,7 @@ use pvecm_e2e::{Host, Lab};
 use super::recorder::{Recorder, State, TIMEOUT};
 use super::step::Step;
 
-/// Replaces /etc/pve/corosync.conf with `$1`. The rename returns after pmxcfs has reloaded corosync.
+/// Replaces /etc/pve/corosync.conf with `$1`. pmxcfs reloads corosync before the rename returns.
 pub const WRITE: &str = r#"printf %s "$1" >/etc/pve/corosync.conf.new
     mv /etc/pve/corosync.conf.new /etc/pve/corosync.conf"#;
 
