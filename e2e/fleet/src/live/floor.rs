@@ -70,7 +70,8 @@ impl<'a> Script<'a> {
         // The empty databases must not form a cluster of their own before the first node's is up.
         in_parallel(&nodes[1..], |host| run(host, "systemctl start pve-cluster", &[]))?;
         self.hosts.wait_applied(conf)?;
-        in_parallel(&nodes[1..], |host| run(host, FINISH_JOIN, &[]))
+        // Concurrent runs would overwrite each other's SSH keys in /etc/pve.
+        nodes[1..].iter().try_for_each(|host| run(host, FINISH_JOIN, &[]))
     }
 
     fn change(&self, current: &Conf, next: &Conf) -> Result<()> {
