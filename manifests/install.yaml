@@ -147,8 +147,9 @@ spec:
                             description: The actions of one host in a stage.
                             properties:
                               actions:
-                                description: The actions, in the order in which they
-                                  run.
+                                description: |-
+                                  The actions, in the order in which they run. Empty if the host only checks that it can form
+                                  a new cluster.
                                 items:
                                   description: One action of one host. Exactly one
                                     field is set.
@@ -713,7 +714,6 @@ spec:
                                       type: object
                                   type: object
                                 maxItems: 64
-                                minItems: 1
                                 type: array
                               host:
                                 description: Name of the `PveHost`.
@@ -3026,6 +3026,16 @@ spec:
                   - key
                   type: object
                 maxItems: 16
+                type: array
+              features:
+                description: |-
+                  The optional parts of a plan that the agent supports. The operator uses one only if every
+                  host of the change lists it.
+                items:
+                  maxLength: 64
+                  minLength: 1
+                  type: string
+                maxItems: 64
                 type: array
               files:
                 description: The two copies of corosync.conf.

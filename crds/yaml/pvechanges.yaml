@@ -134,7 +134,9 @@ spec:
                             description: The actions of one host in a stage.
                             properties:
                               actions:
-                                description: The actions, in the order in which they run.
+                                description: |-
+                                  The actions, in the order in which they run. Empty if the host only checks that it can form
+                                  a new cluster.
                                 items:
                                   description: One action of one host. Exactly one field is set.
                                   oneOf:
