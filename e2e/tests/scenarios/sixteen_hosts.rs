@@ -44,6 +44,10 @@ fn sixteen_hosts_form_and_move_without_losing_quorum() -> Result<()> {
     let formed = now_ms();
     println!("16 hosts moved to another subnet: {:.1} s", use_network(&lab, Network::Net2)?);
 
+    // This comes first, because a rolled-back formation also shows as a loss of quorum.
+    for change in changes(&lab)? {
+        ensure!(change["status"]["outcome"] == "Succeeded", "a change ended: {}", change["status"]);
+    }
     assert_undisturbed(&lab, formed)?;
     let conf = current_conf(&lab)?;
     ensure!(conf.matches("_addr: ").count() == 16, "not one address per node in\n{conf}");
@@ -52,9 +56,6 @@ fn sixteen_hosts_form_and_move_without_losing_quorum() -> Result<()> {
         ensure!(conf.contains(&expected), "no {expected} in\n{conf}");
         assert_quorate_since_its_start(&lab, host.name())?;
         assert_no_network_tool_was_started(&host)?;
-    }
-    for change in changes(&lab)? {
-        ensure!(change["status"]["outcome"] == "Succeeded", "a change ended: {}", change["status"]);
     }
     Ok(())
 }
