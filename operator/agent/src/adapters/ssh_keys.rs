@@ -24,8 +24,8 @@ use crate::ports::{Arrival, FileOperation, HostError, SshTrust};
 /// The timeout for `pvecm updatecerts`, which gives up by itself after 80 s (facts/pve.md 1.10).
 const UPDATE_TIMEOUT: Duration = Duration::from_secs(90);
 
-/// The cluster-wide lock under which a node adds its keys. The nodes of a new cluster all do that at
-/// once, and `pvecm updatecerts` rewrites the shared `authorized_keys` without a lock.
+/// The cluster-wide lock under which a node adds its keys. The nodes of a new cluster all do that
+/// at once, and `pvecm updatecerts` rewrites the shared `authorized_keys` without a lock.
 const LOCK: &str = "pvecm-ssh-keys";
 const LOCK_TIMEOUT_MS: u64 = 60_000;
 

@@ -81,7 +81,8 @@ impl StageKind<'_> {
     /// Whether this node joins the cluster in the stage.
     #[must_use]
     pub fn joins(self, node: NodeId) -> bool {
-        matches!(self, Self::Join { joiners } | Self::Form { joiners } if joiners.contains_key(&node))
+        let (Self::Join { joiners } | Self::Form { joiners }) = self else { return false };
+        joiners.contains_key(&node)
     }
 
     /// Whether this node restarts corosync while the others keep running.

@@ -126,8 +126,8 @@ fn authkey(generation: u32) -> KeyView {
     KeyView { fingerprint: Fingerprint::of(&generation.to_be_bytes()), generation }
 }
 
-/// `member` is a quorate member or the first node of a new cluster. A joining host gets from it what
-/// all members share.
+/// `member` is a quorate member or the first node of a new cluster. A joining host gets from it
+/// what all members share.
 fn act(view: &mut HostView, action: &Action, conf: &ConfText, member: Option<&HostView>) {
     match action {
         Action::FormCluster {} => {

@@ -75,8 +75,8 @@ impl World {
         }
     }
 
-    /// Whether a host is in the stage that starts a new cluster. Until that is committed, a rollback
-    /// may dissolve the cluster.
+    /// Whether a host is in the stage that starts a new cluster. Until that is committed, a
+    /// rollback may dissolve the cluster.
     #[must_use]
     pub fn is_forming(&self, at: usize) -> bool {
         let ledger = self.hosts[at].ledger.as_ref();

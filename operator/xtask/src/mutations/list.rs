@@ -202,7 +202,7 @@ pub const BUGS: &[Bug] = &[
         name: "a restarted agent forgets the stage in progress",
         edits: &[(
             AGENT_EXECUTOR,
-            "} else {\n            «self.begin_group(env, ledger_file, pending)»",
+            "} else {\n            «self.begin_group(env, ledger_file, pending, None)»",
             "Ok(())",
         )],
     },

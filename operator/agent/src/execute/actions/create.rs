@@ -101,12 +101,7 @@ async fn remove_cluster(host: &Host, pending: &Pending) -> Result<(), StageError
         host.services.stop(Unit::PveCluster).await?;
         end_local_pmxcfs(host).await?;
         host.services.start_local_pmxcfs().await?;
-        if stage.kind().forms() && !files.has_node_directory(&host.machine.hostname()) {
-            tracing::warn!("the database lacks this node's directory; restoring its backup");
-            host.services.stop_local_pmxcfs().await?;
-            host.disk.bring_database_back(pending.attempt)?;
-            host.services.start_local_pmxcfs().await?;
-        }
+        restore_replaced_database(host, pending).await?;
         let found = files.read_conf().map_err(StageError::from);
         let removed = match found {
             Ok(Some(bytes)) if is_own(stage, &bytes) => {
@@ -122,6 +117,18 @@ async fn remove_cluster(host: &Host, pending: &Pending) -> Result<(), StageError
         host.disk.remove(DiskFile::Authkey)?;
     }
     Ok(())
+}
+
+/// Restores the first node's backup if a joiner's database has replaced its own. pmxcfs runs in
+/// local mode before and after.
+async fn restore_replaced_database(host: &Host, pending: &Pending) -> Result<(), StageError> {
+    if !pending.stage.kind().forms() || host.pmxcfs.has_node_directory(&host.machine.hostname()) {
+        return Ok(());
+    }
+    tracing::warn!("the database lacks this node's directory; restoring its backup");
+    host.services.stop_local_pmxcfs().await?;
+    host.disk.bring_database_back(pending.attempt)?;
+    Ok(host.services.start_local_pmxcfs().await?)
 }
 
 /// Whether a corosync.conf belongs to the cluster that this stage creates. If the other hosts roll
