@@ -1,6 +1,8 @@
 //! Tests of creating a cluster.
 
 use super::*;
+use crate::execute::actions::create::roll_back_form;
+use crate::execute::actions::formation::prepare;
 
 #[test]
 fn creating_a_cluster_is_idempotent() {
@@ -77,4 +79,30 @@ fn refuses_to_create_a_cluster_on_a_member() {
     let fake = FakeHost::member(&text(9));
     assert!(matches!(form(&fake), Err(ActionError::NotStarted(_))));
     assert_eq!(fake.world().pmxcfs_conf.as_deref(), Some(text(9).as_bytes()));
+}
+
+#[test]
+fn the_first_node_restores_its_backup_only_if_another_database_has_won() {
+    for has_won in [false, true] {
+        let fake = FakeHost::fresh();
+        let actions = BTreeMap::from([("n1".parse().unwrap(), vec![Action::FormCluster {}])]);
+        let pending = pending(&fake, Stage { actions, back: None, ..stage(Course::Start) }, None);
+        fake.world().pmxcfs_conf = Some(text(2).into());
+        fake.world().database_copy = Some((pending.attempt, Some(text(2).into())));
+        if !has_won {
+            fake.create_node_directory("n1").unwrap();
+        }
+        block_on(roll_back_form(&fake.host(), &pending)).unwrap();
+        let world = fake.world();
+        assert_eq!(world.database_copy.is_none(), has_won);
+        assert!(world.pmxcfs_conf.is_none() && world.pmxcfs_runs && !world.local_runs);
+    }
+}
+
+#[test]
+fn a_member_does_not_send_its_authkey_for_a_new_cluster() {
+    let fake = FakeHost::member(&text(1));
+    let seal = [Action::SealAuthkey { to: "n2".parse().unwrap(), recipient: String::new() }];
+    let refused = prepare(&fake.host(), &stage(Course::Local), &seal).unwrap_err();
+    assert_eq!(refused.to_string(), "this host already has a different corosync.conf");
 }
