@@ -11,6 +11,8 @@ pub enum Fault {
     CorosyncExits,
     /// corosync's unit fails to stop.
     CorosyncDoesNotStop,
+    /// An administrator starts both daemons right after corosync's next stop.
+    DaemonsStartedOnce,
     /// `corosync -t` rejects every file.
     ConfigRejected,
     /// A reload succeeds without an effect.

@@ -60,7 +60,6 @@ pub struct World {
     pub disk: BTreeMap<DiskFile, Vec<u8>>,
     pub pmxcfs_conf: Option<Vec<u8>>,
     pub pmxcfs_runs: bool,
-    pub node_directories: BTreeSet<String>,
     pub database_aside: Option<Attempt>,
     /// A backup of the database, reduced to its corosync.conf.
     pub database_copy: Option<(Attempt, Option<Vec<u8>>)>,
@@ -318,7 +317,9 @@ impl Services for FakeHost {
             }
             Unit::Corosync => {
                 let mut world = self.world();
-                world.corosync_runs = false;
+                world.corosync_runs = world.has(Fault::DaemonsStartedOnce);
+                world.pmxcfs_runs |= world.corosync_runs;
+                world.clear(Fault::DaemonsStartedOnce);
                 world.device.stop(Unit::Qdevice);
             }
             Unit::PveCluster => self.world().pmxcfs_runs = false,

@@ -51,10 +51,11 @@ impl Pmxcfs for FakeHost {
         ready(Ok(())).boxed()
     }
     fn has_node_directory(&self, node: &str) -> bool {
-        self.world().node_directories.contains(node)
+        self.world().node_directories.keys().any(|name| name.as_str() == node)
     }
     fn create_node_directory(&self, node: &str) -> io::Result<()> {
-        self.world().node_directories.insert(node.to_owned());
+        let node = node.parse().map_err(io::Error::other)?;
+        self.world().node_directories.entry(node).or_default();
         Ok(())
     }
     fn stamp(&self) -> Option<String> {

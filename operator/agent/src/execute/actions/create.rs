@@ -113,6 +113,8 @@ async fn remove_cluster(host: &Host, pending: &Pending) -> Result<(), StageError
         removed?;
     }
     host.disk.remove(DiskFile::Conf)?;
+    // corosync could be started again as long as it had its file.
+    host.services.stop(Unit::Corosync).await?;
     if !pending.had_authkey {
         host.disk.remove(DiskFile::Authkey)?;
     }

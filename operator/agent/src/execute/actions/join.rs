@@ -3,6 +3,7 @@
 use pvecm_core::change::Stage;
 use pvecm_core::node::failure::CheckFailure;
 use pvecm_core::node::precheck::may_form;
+use pvecm_core::node::removal::check_daemons_stopped;
 use pvecm_core::node::verify::check_applied;
 use pvecm_core::protocol::Attempt;
 
@@ -76,6 +77,8 @@ async fn restore_standalone(host: &Host, attempt: Attempt) -> Result<(), StageEr
     host.services.stop(Unit::Corosync).await?;
     host.disk.remove(DiskFile::Conf)?;
     host.disk.remove(DiskFile::Authkey)?;
+    // An administrator may have started a daemon again while the other one stopped.
+    check_daemons_stopped(&observe(host))?;
     host.disk.bring_database_back(attempt)?;
     host.services.start(Unit::PveCluster).await?;
     qdevice::decommission(host, attempt).await

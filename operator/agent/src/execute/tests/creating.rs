@@ -106,3 +106,13 @@ fn a_member_does_not_send_its_authkey_for_a_new_cluster() {
     let refused = prepare(&fake.host(), &stage(Course::Local), &seal).unwrap_err();
     assert_eq!(refused.to_string(), "this host already has a different corosync.conf");
 }
+
+/// A corosync without a corosync.conf would block the next attempt.
+#[test]
+fn the_rollback_stops_a_corosync_that_was_started_in_between() {
+    let fake = FakeHost::fresh();
+    let pending = pending(&fake, stage(Course::Local), None);
+    fake.world().inject(Fault::DaemonsStartedOnce);
+    block_on(roll_back_form(&fake.host(), &pending)).unwrap();
+    assert!(!fake.world().corosync_runs);
+}

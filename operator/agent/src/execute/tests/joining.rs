@@ -78,3 +78,13 @@ fn join_stops_waiting_for_quorum_when_the_rollback_begins() {
     });
     assert!(!fake.world().pmxcfs_runs, "pmxcfs would sync the cluster's database");
 }
+
+/// A running pmxcfs would keep the cluster's database open, and /etc/pve would stay read-only.
+#[test]
+fn join_rollback_stops_daemons_that_were_started_in_between() {
+    let fake = FakeHost::fresh();
+    let attempt = pending(&fake, stage(Course::Start), None).attempt;
+    fake.world().inject(Fault::DaemonsStartedOnce);
+    block_on(roll_back_join(&fake.host(), attempt)).unwrap();
+    assert!(!fake.world().corosync_runs && fake.world().pmxcfs_runs);
+}

@@ -226,6 +226,7 @@ fn joiner_restarted_after_the_deadline_only_rolls_back() {
 #[test]
 fn a_quorum_recovery_that_loses_quorum_again_fails_once_the_rollback_is_decided() {
     let mut harness = Harness::started(2, 3).recovering_quorum();
+    harness.on(Event::InForce(WhichConfig::New));
     harness.on(Event::View(view([2], false)));
     harness.tick_at(40_000);
     harness.deliver_own();
