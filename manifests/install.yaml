@@ -1875,6 +1875,16 @@ spec:
                     minimum: 0
                     nullable: true
                     type: integer
+                  obsoleteKeys:
+                    description: |-
+                      What to do with the keys of corosync 2 that knet ignores, such as `bindnetaddr` and `rrp_mode`.
+                      `Keep` (default): they stay in the file. `Remove`: one reload removes them, and replaces
+                      `ringnumber` with `linknumber`.
+                    enum:
+                    - Keep
+                    - Remove
+                    nullable: true
+                    type: string
                   tokenCoefficientMillis:
                     description: |-
                       Milliseconds added to the token timeout for each node above two, 0 to 600000. Not managed if
@@ -3191,6 +3201,33 @@ spec:
                 - highestChange
                 type: object
                 x-kubernetes-map-type: atomic
+              leftoverDirectories:
+                description: Directories in /etc/pve/nodes of nodes that are not in
+                  the nodelist.
+                items:
+                  description: The directory of a former node in /etc/pve/nodes.
+                  properties:
+                    guestCount:
+                      description: The number of guest configurations in it.
+                      format: int32
+                      maximum: 2147483647
+                      minimum: 0
+                      type: integer
+                    name:
+                      description: The node's name.
+                      maxLength: 64
+                      minLength: 1
+                      type: string
+                  required:
+                  - guestCount
+                  - name
+                  type: object
+                  x-kubernetes-map-type: atomic
+                maxItems: 64
+                type: array
+                x-kubernetes-list-map-keys:
+                - name
+                x-kubernetes-list-type: map
               linkFaults:
                 description: Configured links to other members that are disconnected,
                   slow or lossy.
@@ -3500,6 +3537,16 @@ spec:
                   type: string
                 maxItems: 16
                 nullable: true
+                type: array
+              neverJoined:
+                description: |-
+                  Nodes in the nodelist that are offline, and have neither a certificate nor guests in
+                  /etc/pve/nodes.
+                items:
+                  maxLength: 64
+                  minLength: 1
+                  type: string
+                maxItems: 64
                 type: array
               nodeSettings:
                 description: SDN settings, resource mappings and jobs in vzdump.cron
