@@ -171,6 +171,12 @@ spec:
                                   - required:
                                     - refreshStaleConfig
                                   - required:
+                                    - restoreLocalConfig
+                                  - required:
+                                    - restoreClusterConfig
+                                  - required:
+                                    - rejoinCluster
+                                  - required:
                                     - reload
                                   - required:
                                     - disarmHa
@@ -476,6 +482,21 @@ spec:
                                       description: Overwrite the local corosync.conf
                                         with the cluster's (`config`).
                                       type: object
+                                    rejoinCluster:
+                                      description: |-
+                                        On a member without quorum: back up the local corosync.conf, replace it with `config`, and
+                                        restart corosync.
+                                      properties:
+                                        generation:
+                                          description: Also install the authkey that
+                                            was sent to this host, which has this
+                                            generation.
+                                          format: int32
+                                          maximum: 2147483647
+                                          minimum: 0
+                                          nullable: true
+                                          type: integer
+                                      type: object
                                     reload:
                                       description: Reload corosync on all members
                                         until this host's daemon matches its file.
@@ -518,6 +539,36 @@ spec:
                                     restartCorosync:
                                       description: Restart corosync with the configuration
                                         on the local disk.
+                                      type: object
+                                    restoreClusterConfig:
+                                      description: Replace a corosync.conf in /etc/pve
+                                        that corosync has not loaded with `config`.
+                                      properties:
+                                        rejected:
+                                          description: SHA-256 of the file in /etc/pve.
+                                            Absent if it was deleted.
+                                          maxLength: 64
+                                          minLength: 64
+                                          nullable: true
+                                          type: string
+                                      type: object
+                                    restoreLocalConfig:
+                                      description: |-
+                                        Back up a corosync.conf in /etc/pve that corosync has not loaded, and write `config` to the
+                                        local disk. `config` is the running configuration under a higher version.
+                                      properties:
+                                        rejected:
+                                          description: SHA-256 of the file in /etc/pve.
+                                            Absent if it was deleted.
+                                          maxLength: 64
+                                          minLength: 64
+                                          nullable: true
+                                          type: string
+                                        unmanaged:
+                                          description: |-
+                                            The file may have edits of something that the spec does not manage, so the change needs
+                                            approval.
+                                          type: boolean
                                       type: object
                                     sealAuthkey:
                                       description: Encrypt the authkey with a joining
@@ -3081,6 +3132,35 @@ spec:
                     type: object
                   pmxcfs:
                     description: /etc/pve/corosync.conf; absent when there is none.
+                    nullable: true
+                    properties:
+                      digest:
+                        description: SHA-256 of the file, 64 lower-case hexadecimal
+                          digits.
+                        maxLength: 64
+                        minLength: 64
+                        type: string
+                      text:
+                        description: The file's contents. Only present if its digest
+                          differs from `cluster.configDigest`.
+                        maxLength: 196608
+                        nullable: true
+                        type: string
+                      version:
+                        description: '`config_version` as corosync reads it. Absent
+                          if it is missing or not a number.'
+                        format: int64
+                        maximum: 9007199254740991
+                        minimum: 0
+                        nullable: true
+                        type: integer
+                    required:
+                    - digest
+                    type: object
+                  running:
+                    description: |-
+                      The file that corosync runs. Only present if /etc/pve has had another file, or none, for
+                      five seconds.
                     nullable: true
                     properties:
                       digest:

@@ -157,6 +157,12 @@ spec:
                                   - required:
                                     - refreshStaleConfig
                                   - required:
+                                    - restoreLocalConfig
+                                  - required:
+                                    - restoreClusterConfig
+                                  - required:
+                                    - rejoinCluster
+                                  - required:
                                     - reload
                                   - required:
                                     - disarmHa
@@ -431,6 +437,19 @@ spec:
                                     refreshStaleConfig:
                                       description: Overwrite the local corosync.conf with the cluster's (`config`).
                                       type: object
+                                    rejoinCluster:
+                                      description: |-
+                                        On a member without quorum: back up the local corosync.conf, replace it with `config`, and
+                                        restart corosync.
+                                      properties:
+                                        generation:
+                                          description: Also install the authkey that was sent to this host, which has this generation.
+                                          format: int32
+                                          maximum: 2147483647.0
+                                          minimum: 0.0
+                                          nullable: true
+                                          type: integer
+                                      type: object
                                     reload:
                                       description: Reload corosync on all members until this host's daemon matches its file.
                                       type: object
@@ -468,6 +487,33 @@ spec:
                                       type: object
                                     restartCorosync:
                                       description: Restart corosync with the configuration on the local disk.
+                                      type: object
+                                    restoreClusterConfig:
+                                      description: Replace a corosync.conf in /etc/pve that corosync has not loaded with `config`.
+                                      properties:
+                                        rejected:
+                                          description: SHA-256 of the file in /etc/pve. Absent if it was deleted.
+                                          maxLength: 64
+                                          minLength: 64
+                                          nullable: true
+                                          type: string
+                                      type: object
+                                    restoreLocalConfig:
+                                      description: |-
+                                        Back up a corosync.conf in /etc/pve that corosync has not loaded, and write `config` to the
+                                        local disk. `config` is the running configuration under a higher version.
+                                      properties:
+                                        rejected:
+                                          description: SHA-256 of the file in /etc/pve. Absent if it was deleted.
+                                          maxLength: 64
+                                          minLength: 64
+                                          nullable: true
+                                          type: string
+                                        unmanaged:
+                                          description: |-
+                                            The file may have edits of something that the spec does not manage, so the change needs
+                                            approval.
+                                          type: boolean
                                       type: object
                                     sealAuthkey:
                                       description: Encrypt the authkey with a joining host's public key and publish the result.

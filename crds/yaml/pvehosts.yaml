@@ -650,6 +650,32 @@ spec:
                     required:
                     - digest
                     type: object
+                  running:
+                    description: |-
+                      The file that corosync runs. Only present if /etc/pve has had another file, or none, for
+                      five seconds.
+                    nullable: true
+                    properties:
+                      digest:
+                        description: SHA-256 of the file, 64 lower-case hexadecimal digits.
+                        maxLength: 64
+                        minLength: 64
+                        type: string
+                      text:
+                        description: The file's contents. Only present if its digest differs from `cluster.configDigest`.
+                        maxLength: 196608
+                        nullable: true
+                        type: string
+                      version:
+                        description: '`config_version` as corosync reads it. Absent if it is missing or not a number.'
+                        format: int64
+                        maximum: 9007199254740991.0
+                        minimum: 0.0
+                        nullable: true
+                        type: integer
+                    required:
+                    - digest
+                    type: object
                 type: object
                 x-kubernetes-map-type: atomic
               guests:

@@ -236,6 +236,33 @@ pub enum Action {
     },
     /// Overwrite the local corosync.conf with the cluster's (`config`).
     RefreshStaleConfig {},
+    /// Back up a corosync.conf in /etc/pve that corosync has not loaded, and write `config` to the
+    /// local disk. `config` is the running configuration under a higher version.
+    RestoreLocalConfig {
+        /// SHA-256 of the file in /etc/pve. Absent if it was deleted.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        #[schemars(length(min = 64, max = 64))]
+        rejected: Option<String>,
+        /// The file may have edits of something that the spec does not manage, so the change needs
+        /// approval.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        unmanaged: bool,
+    },
+    /// Replace a corosync.conf in /etc/pve that corosync has not loaded with `config`.
+    RestoreClusterConfig {
+        /// SHA-256 of the file in /etc/pve. Absent if it was deleted.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        #[schemars(length(min = 64, max = 64))]
+        rejected: Option<String>,
+    },
+    /// On a member without quorum: back up the local corosync.conf, replace it with `config`, and
+    /// restart corosync.
+    RejoinCluster {
+        /// Also install the authkey that was sent to this host, which has this generation.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        #[schemars(range(min = 0, max = 2_147_483_647_i64))]
+        generation: Option<i32>,
+    },
     /// Reload corosync on all members until this host's daemon matches its file.
     Reload {},
     /// Disarm HA, which releases the watchdogs in the whole cluster, and record that it must be

@@ -76,6 +76,7 @@ pub fn host_view(
         node_directories: node_directories(status),
         pmxcfs_file: file(files.pmxcfs)?,
         disk_file: file(files.disk)?,
+        running_file: file(files.running)?,
         datacenter: status.datacenter.clone().map(view_to_core).transpose()?,
         running_version: running.transpose()?.map(ConfigVersion),
         idle,

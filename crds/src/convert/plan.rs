@@ -159,6 +159,11 @@ fn text_to_core(field: &'static str, conf: &ConfigText) -> Result<core::ConfText
     }
 }
 
+fn rejected_to_core(digest: Option<&str>) -> Result<Option<Digest>, ConvertError> {
+    digest.map(|digest| id("rejected", digest)).transpose()
+}
+
+#[expect(clippy::too_many_lines, reason = "a flat list: one arm for each action")]
 fn action_to_core(action: &Action) -> Result<core::Action, ConvertError> {
     Ok(match action {
         Action::FormCluster {} => core::Action::FormCluster {},
@@ -183,6 +188,16 @@ fn action_to_core(action: &Action) -> Result<core::Action, ConvertError> {
                 .collect::<Result<_, _>>()?,
         },
         Action::RefreshStaleConfig {} => core::Action::RefreshStaleConfig {},
+        Action::RestoreLocalConfig { rejected, unmanaged } => core::Action::RestoreLocalConfig {
+            rejected: rejected_to_core(rejected.as_deref())?,
+            unmanaged: *unmanaged,
+        },
+        Action::RestoreClusterConfig { rejected } => {
+            core::Action::RestoreClusterConfig { rejected: rejected_to_core(rejected.as_deref())? }
+        }
+        Action::RejoinCluster { generation } => core::Action::RejoinCluster {
+            generation: generation.map(|it| number("rejoinCluster.generation", it)).transpose()?,
+        },
         Action::Reload {} => core::Action::Reload {},
         Action::DisarmHa {} => core::Action::DisarmHa {},
         Action::ArmHa {} => core::Action::ArmHa {},
@@ -291,6 +306,7 @@ pub(super) fn generation(generation: u32) -> i32 {
 }
 
 impl From<&core::Action> for Action {
+    #[expect(clippy::too_many_lines, reason = "a flat list: one arm for each action")]
     fn from(action: &core::Action) -> Self {
         match action {
             core::Action::FormCluster {} => Self::FormCluster {},
@@ -311,6 +327,16 @@ impl From<&core::Action> for Action {
                 Self::Join { tombstones: tombstones.iter().map(Tombstone::from).collect() }
             }
             core::Action::RefreshStaleConfig {} => Self::RefreshStaleConfig {},
+            core::Action::RestoreLocalConfig { rejected, unmanaged } => Self::RestoreLocalConfig {
+                rejected: rejected.as_ref().map(Digest::to_string),
+                unmanaged: *unmanaged,
+            },
+            core::Action::RestoreClusterConfig { rejected } => {
+                Self::RestoreClusterConfig { rejected: rejected.as_ref().map(Digest::to_string) }
+            }
+            core::Action::RejoinCluster { generation: of } => {
+                Self::RejoinCluster { generation: of.map(generation) }
+            }
             core::Action::Reload {} => Self::Reload {},
             core::Action::DisarmHa {} => Self::DisarmHa {},
             core::Action::ArmHa {} => Self::ArmHa {},

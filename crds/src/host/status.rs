@@ -340,7 +340,7 @@ pub struct HostAuthkey {
     pub generation: i32,
 }
 
-/// The two copies of corosync.conf.
+/// The copies of corosync.conf.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Files {
@@ -350,6 +350,10 @@ pub struct Files {
     /// /etc/corosync/corosync.conf; absent when there is none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub disk: Option<FileView>,
+    /// The file that corosync runs. Only present if /etc/pve has had another file, or none, for
+    /// five seconds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub running: Option<FileView>,
 }
 
 /// One copy of a file.

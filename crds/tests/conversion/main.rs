@@ -102,6 +102,9 @@ fn of_joiner() -> Vec<Action> {
             witness: "10.9.0.1".parse().expect("an address"),
             generation: 3,
         },
+        Action::RestoreLocalConfig { rejected: Some(Digest::of(b"edited")), unmanaged: true },
+        Action::RestoreClusterConfig { rejected: None },
+        Action::RejoinCluster { generation: Some(0) },
         Action::TakeCertificate {},
         Action::ImportCertificate {
             cluster: "prod".parse().expect("a name"),

@@ -6,6 +6,7 @@ mod apply;
 mod approval;
 mod authkey_rotation;
 mod away_nodes;
+mod bad_edits;
 mod boot_check;
 mod chart;
 mod cmap_tracker_collision;

@@ -33,6 +33,7 @@ pub fn observe(host: &Host) -> HostState {
         writable: mounted && host.pmxcfs.writable(),
         pmxcfs_conf,
         disk_conf: found(host.disk.read(DiskFile::Conf)),
+        running_conf: None,
         datacenter: if mounted { host.datacenter.read_datacenter().ok() } else { None },
         authkey: fingerprint(host, DiskFile::Authkey),
         ha: if mounted { Ha::read(&host.ha.files()) } else { Ha::default() },

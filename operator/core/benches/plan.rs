@@ -186,6 +186,7 @@ fn machine(n: u32) -> HostView {
         pmxcfs_file: None,
         disk_file: None,
         datacenter: None,
+        running_file: None,
         idle: None,
         running_version: None,
         pmxcfs_writable: true,

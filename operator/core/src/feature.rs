@@ -13,11 +13,16 @@ pub enum Feature {
     CertificateImport,
     /// Forming a cluster of several nodes in one change.
     JointFormation,
+    /// Restoring the running configuration after a manual edit that corosync did not load.
+    ConfigRestore,
+    /// Bringing back a member that its own corosync.conf or authkey locks out.
+    MemberRejoin,
 }
 
 impl Feature {
     /// The features of this build.
-    pub const ALL: &[Self] = &[Self::CertificateImport, Self::JointFormation];
+    pub const ALL: &[Self] =
+        &[Self::CertificateImport, Self::JointFormation, Self::ConfigRestore, Self::MemberRejoin];
 
     /// The name in `status.features`. It never changes.
     #[must_use]
@@ -25,6 +30,8 @@ impl Feature {
         match self {
             Self::CertificateImport => "CertificateImport",
             Self::JointFormation => "JointFormation",
+            Self::ConfigRestore => "ConfigRestore",
+            Self::MemberRejoin => "MemberRejoin",
         }
     }
 

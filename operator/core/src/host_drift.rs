@@ -98,6 +98,35 @@ pub fn of_host(places: &Places<'_>) -> Vec<HostDrift> {
     found
 }
 
+/// How a file compares with a daemon's cmap.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum CmapMatch {
+    /// cmap has a value that the file does not have.
+    Differs,
+    /// cmap only lacks keys. corosync deletes the keys that a new file lacks before it decides
+    /// whether to accept that file.
+    LacksKeys,
+    /// Both have the same values.
+    Equal,
+}
+
+/// Compares the keys whose active value cmap shows, except the version. The logging keys are left
+/// out too, because administrators change them at run time.
+pub fn compare_with_cmap(file: &[u8], cmap: &BTreeMap<String, String>) -> CmapMatch {
+    let (written, running) = (flat(&Document::parse(file)), flat_cmap(cmap));
+    let differs = |key: &&String| {
+        !key.starts_with("runtime.")
+            && !key.starts_with("logging.")
+            && *key != "totem.config_version"
+            && !same(written.get(*key), running.get(*key))
+            && is_applied(key)
+    };
+    let kind = |key: &String| {
+        if running.contains_key(key) { CmapMatch::Differs } else { CmapMatch::LacksKeys }
+    };
+    written.keys().chain(running.keys()).filter(differs).map(kind).min().unwrap_or(CmapMatch::Equal)
+}
+
 /// Returns whether cmap shows the active value of this key.
 fn is_applied(key: &str) -> bool {
     let Some((section, name)) = section_and_name(key) else { return false };

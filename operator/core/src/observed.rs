@@ -7,7 +7,7 @@ use ipnet::IpNet;
 
 pub use crate::absence::Absence;
 use crate::change::{ConfText, StageResult, Tombstone};
-use crate::conf::WAIT_FOR_ALL;
+use crate::conf::{WAIT_FOR_ALL, first_version_for_pmxcfs};
 use crate::datacenter::{DatacenterView, Lines};
 use crate::diagnosis::NodeDirectories;
 use crate::ha::HaState;
@@ -108,6 +108,9 @@ pub struct HostView {
     pub pmxcfs_file: Option<FileView>,
     /// `/etc/corosync/corosync.conf`.
     pub disk_file: Option<FileView>,
+    /// The file that corosync runs. Only set if /etc/pve has had another file, or none, for some
+    /// time.
+    pub running_file: Option<FileView>,
     /// `/etc/pve/datacenter.cfg`, if known.
     pub datacenter: Option<DatacenterView>,
     /// `totem.config_version` of the running daemon, or `None` if corosync is not running.
@@ -223,7 +226,12 @@ impl ObservedCluster {
         let of_host = |host: &HostView| {
             let files =
                 host.pmxcfs_file.iter().chain(&host.disk_file).filter_map(|file| file.version);
-            files.chain(host.running_version).max()
+            // pmxcfs also finds a version in a file that corosync cannot parse.
+            let rejected = host.pmxcfs_file.iter().chain(&host.disk_file);
+            let rejected = rejected
+                .filter(|_| host.running_file.is_some())
+                .filter_map(|file| first_version_for_pmxcfs(file.text.as_deref()?.as_bytes()));
+            files.chain(rejected).chain(host.running_version).max()
         };
         let seen = self.hosts.values().filter_map(of_host).max().unwrap_or_default();
         seen.max(self.reserved_version)
@@ -276,6 +284,13 @@ impl HostView {
             && self.pmxcfs_file.is_none()
             && self.disk_file.is_none()
             && self.running_version.is_none()
+    }
+
+    /// The file that corosync runs, if it is known.
+    #[must_use]
+    pub fn loaded_file(&self) -> Option<&FileView> {
+        let file = self.running_file.as_ref().or(self.pmxcfs_file.as_ref())?;
+        (file.version.is_some() && file.version == self.running_version).then_some(file)
     }
 
     /// An address that the host's own name resolves to and that none of its interfaces has.

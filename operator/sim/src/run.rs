@@ -16,8 +16,8 @@ use crate::trace::Trace;
 use crate::workload::absence::{self, Scenario};
 use crate::workload::faults::Rates;
 use crate::workload::features::{Feature, Features};
-use crate::workload::manual_edits;
 use crate::workload::spec_edits::{DesiredSpec, JOIN};
+use crate::workload::{bad_edits, manual_edits};
 
 /// The options of a run.
 #[derive(Debug, Clone, Copy, Default)]
@@ -328,6 +328,7 @@ async fn settle(shared: &Shared, desired: &mut DesiredSpec) {
             });
         }
     }
+    bad_edits::play(shared, desired).await;
     check_steady_state(shared).await;
 }
 

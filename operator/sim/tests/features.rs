@@ -88,6 +88,12 @@ fn a_node_name_is_mistyped() {
 }
 
 #[test]
+fn bad_manual_edits_are_repaired() {
+    let events = ["address edited in place", "locked out by its authkey", "rejected file kept"];
+    assert_events(with_features("edits", 3), &events);
+}
+
+#[test]
 fn an_unknown_feature_is_rejected_with_the_known_ones() {
     assert_eq!(Features::named("none"), Ok(Features::NONE));
     assert!(Features::named("ha,ceph").is_err_and(|error| error.contains("qdevice")));

@@ -8,7 +8,7 @@ use std::path::Path;
 use pvecm_core::protocol::Attempt;
 
 use super::atomic_file::{read_optional, replace_file};
-use crate::ports::{Disk, DiskFile};
+use crate::ports::{Disk, DiskFile, Rejected};
 
 const DATABASE: &str = "/var/lib/pve-cluster/config.db";
 const BACKUPS: &str = "/var/lib/pve-cluster/backup";
@@ -92,6 +92,16 @@ impl Disk for RealDisk {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
             Err(error) => Err(error),
         }
+    }
+
+    fn keep_rejected(&self, attempt: Attempt, file: Rejected, bytes: &[u8]) -> io::Result<()> {
+        let name = match file {
+            Rejected::ClusterConf => "rejected-pve-corosync.conf",
+            Rejected::LocalConf => "rejected-local-corosync.conf",
+            Rejected::Authkey => "rejected-authkey",
+        };
+        make_backups()?;
+        replace_file(Path::new(&format!("{}.{name}", prefix(attempt))), bytes, 0o400)
     }
 
     fn set_database_aside(&self, attempt: Attempt) -> io::Result<()> {

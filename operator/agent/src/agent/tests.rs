@@ -18,6 +18,7 @@ mod qdevice;
 mod qnetd;
 mod rejoin;
 mod relayed_outcome;
+mod running_config;
 mod ssh_keys;
 mod status;
 

@@ -23,6 +23,9 @@ pub(super) fn without_new_fields(mut status: PveHostStatus) -> PveHostStatus {
         node.shared_storages.clear();
         node.node_settings.clear();
     }
+    if let Some(files) = &mut status.files {
+        files.running = None;
+    }
     if let Some(ha) = &mut status.ha {
         ha.disarm_obstacle = None;
     }

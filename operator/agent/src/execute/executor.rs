@@ -178,7 +178,8 @@ impl Executor {
         let _log = stage_span(&env.api, attempt).entered();
         tracing::info!(stage.summary, "stage started");
         host.disk.keep_older_apart(attempt)?;
-        let parent = state.pmxcfs_conf.as_ref();
+        let parent = if stage.restores_config() { &state.running_conf } else { &state.pmxcfs_conf };
+        let parent = parent.as_ref();
         let pending = Pending {
             attempt,
             expects,

@@ -8,7 +8,9 @@ use super::actions::create::form;
 use super::actions::join::join;
 use super::actions::qdevice::CertificateSubject;
 use super::actions::refresh::{refresh_stale_config, reload};
+use super::actions::rejoin::rejoin;
 use super::actions::restart::restart;
+use super::actions::restore::{restore_cluster_config, restore_local_config};
 use super::actions::{cleanup, expected_votes, formation, ha, leave, qdevice, separate};
 use super::error::{ActionError, StageError, not_started};
 use super::task::{EncryptedSecrets, Task};
@@ -41,6 +43,15 @@ pub async fn run(
             }
             Action::Join { .. } => join(host, task).await.map_err(ActionError::Failed)?,
             Action::RefreshStaleConfig {} => refresh_stale_config(host, task).await?,
+            Action::RestoreLocalConfig { rejected, .. } => {
+                restore_local_config(host, task, *rejected)?;
+            }
+            Action::RestoreClusterConfig { rejected } => {
+                restore_cluster_config(host, task, *rejected).await?;
+            }
+            Action::RejoinCluster { generation } => {
+                rejoin(host, task, generation.is_some()).await?
+            }
             Action::Reload {} => reload(host, task).await?,
             Action::DisarmHa {} => ha::disarm(host, task.deadline_ms).await?,
             Action::ArmHa {} => ha::arm(host, task.deadline_ms).await?,

@@ -39,6 +39,7 @@ mod leaving;
 mod node_cleanup;
 mod outdated_stage;
 mod qdevice;
+mod repairs;
 mod separating;
 
 fn text(version: u64) -> String {

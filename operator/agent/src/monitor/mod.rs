@@ -6,8 +6,10 @@ mod exit_reason;
 mod link_quality;
 mod path_probe;
 mod poll;
+mod running_config;
 
 use pvecm_core::drift::HostDrift;
+use pvecm_core::node::conf_file::ConfFile;
 use pvecm_core::node::ledger::Started;
 use pvecm_core::node::state::HostState;
 use pvecm_crds::host::{HostLinkFault, HostMeasured};
@@ -23,12 +25,14 @@ pub(crate) use link_quality::broken_links;
 use path_probe::PathProbe;
 use poll::Poller;
 pub(crate) use poll::links_changed;
+use running_config::RunningConfig;
 
 /// The state of all monitors.
 #[derive(Debug, Default)]
 pub(crate) struct Monitors {
     poller: Poller,
     drift: DriftDebouncer,
+    running_config: RunningConfig,
     exit_reason: ExitReasonSearch,
     /// `None` while corosync does not run.
     links: Option<LinkMonitor>,
@@ -50,6 +54,7 @@ impl Monitors {
         } else if self.drift.is_due(!state.has_places_of(&env.state)) {
             self.drift.look(state.drift());
         }
+        self.running_config.update(&mut state, &env.state, ledger_file, in_stage)?;
         state.idle = self.exit_reason.find(env, &state, ledger_file.ledger());
         add_start_values(&mut state, &*env.host.clock, ledger_file)?;
         Ok(state)
@@ -57,7 +62,7 @@ impl Monitors {
 
     /// Polls the sources that send no events. Returns whether the last observation is outdated.
     pub fn needs_observation(&mut self, env: &Env) -> bool {
-        self.poller.has_changed(env) || self.drift.is_due(false)
+        self.poller.has_changed(env) || self.drift.is_due(false) || self.running_config.is_waiting()
     }
 
     /// Rates the links, and measures the network paths if that is requested. Call between stages.
@@ -76,6 +81,11 @@ impl Monitors {
     /// The drift that has persisted.
     pub fn drift(&self) -> &[HostDrift] {
         self.drift.shown()
+    }
+
+    /// The file that corosync runs, if /etc/pve has had another one or none for some time.
+    pub fn replaced_config<'s>(&self, state: &'s HostState) -> Option<&'s ConfFile> {
+        state.running_conf.as_ref().filter(|_| self.running_config.is_replaced())
     }
 
     /// The links that are down or degraded.

@@ -19,6 +19,17 @@ pub enum DiskFile {
     OldAuthkey,
 }
 
+/// A file that a repair replaces.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Rejected {
+    /// /etc/pve/corosync.conf.
+    ClusterConf,
+    /// /etc/corosync/corosync.conf.
+    LocalConf,
+    /// /etc/corosync/authkey.
+    Authkey,
+}
+
 /// The host's own disk.
 pub trait Disk: Send + Sync {
     /// The bytes; `None`: there is no such file.
@@ -30,6 +41,8 @@ pub trait Disk: Send + Sync {
     /// Renames old backups whose names collide with those of the stage attempt that is just
     /// starting. Change numbers restart when the agent is purged and reinstalled.
     fn keep_older_apart(&self, attempt: Attempt) -> io::Result<()>;
+    /// Stores the contents of a file in the backup directory, before a repair replaces it.
+    fn keep_rejected(&self, attempt: Attempt, file: Rejected, bytes: &[u8]) -> io::Result<()>;
     /// Moves the database of the stopped pmxcfs to its backup directory, if it exists. An earlier
     /// backup of this attempt is not overwritten.
     fn set_database_aside(&self, attempt: Attempt) -> io::Result<()>;

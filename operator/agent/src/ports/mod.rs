@@ -34,7 +34,7 @@ pub use certificates::{Certificates, RequestFor};
 pub use clock::Clock;
 pub use corosync::{Corosync, CorosyncError, CorosyncEvent};
 pub use datacenter_file::DatacenterFile;
-pub use disk::{Disk, DiskFile};
+pub use disk::{Disk, DiskFile, Rejected};
 pub use error::{CommandError, FileOperation, HostError};
 pub use ha::HighAvailability;
 pub use host::Host;

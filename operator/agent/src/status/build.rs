@@ -71,6 +71,7 @@ pub(crate) fn status(seen: &HostState, identity: &Identity, known: Option<&str>)
         files: Some(Files {
             pmxcfs: seen.pmxcfs_conf.as_ref().map(|file| file_view(file, known)),
             disk: seen.disk_conf.as_ref().map(|file| file_view(file, known)),
+            running: None,
         }),
         datacenter: seen.datacenter.as_deref().map(|bytes| (&DatacenterView::of(bytes)).into()),
         running: seen.running_version().map(|version| Running {
@@ -136,7 +137,7 @@ fn address(nic: &InterfaceAddress) -> HostAddress {
     HostAddress { interface: nic.interface.clone(), cidr: nic.cidr.clone() }
 }
 
-fn file_view(file: &ConfFile, known: Option<&str>) -> FileView {
+pub(super) fn file_view(file: &ConfFile, known: Option<&str>) -> FileView {
     let digest = file.digest().to_string();
     let text =
         if known == Some(digest.as_str()) { None } else { String::from_utf8(file.to_vec()).ok() };

@@ -86,6 +86,11 @@ impl StatusPublisher {
         };
         all.extend(conditions::keys_shared(ledger));
         all.push(conditions::applied(applied.as_ref(), executor.refusal()));
+        let mut observed = build::status(&env.state, &env.identity, known);
+        if let Some(files) = &mut observed.files {
+            let running = monitors.replaced_config(&env.state);
+            files.running = running.map(|file| build::file_view(file, None));
+        }
         PveHostStatus {
             observed_generation: generation,
             conditions: self.conditions.update(all, generation, &now),
@@ -100,7 +105,7 @@ impl StatusPublisher {
             tombstones: ledger.tombstones.iter().take(256).map(Into::into).collect(),
             sealed: build::sealed(ledger, &env.api),
             token_expiry: token_expiry.map(Time),
-            ..build::status(&env.state, &env.identity, known)
+            ..observed
         }
     }
 

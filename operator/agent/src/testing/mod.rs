@@ -26,8 +26,8 @@ use pvecm_core::root_keys::RootKey;
 
 use crate::ports::{
     Arrival, BootTime, Clock, Disk, DiskFile, Host, HostError, InterfaceAddress, LedgerStore,
-    LogEntry, Network, NetworkPath, PathReport, PathSurvey, Reach, Services, SshTrust, SystemInfo,
-    Unit, Votes, Workers,
+    LogEntry, Network, NetworkPath, PathReport, PathSurvey, Reach, Rejected, Services, SshTrust,
+    SystemInfo, Unit, Votes, Workers,
 };
 
 pub use fault::Fault;
@@ -68,6 +68,8 @@ pub struct World {
     /// The nodes whose directories and keys were archived.
     pub archive: Option<BTreeSet<NodeName>>,
     pub set_aside: BTreeMap<DiskFile, Vec<u8>>,
+    /// The backups of files that a repair replaced.
+    pub rejected: BTreeMap<Rejected, Vec<u8>>,
     /// The other members.
     pub others: BTreeSet<NodeId>,
     pub guests: BTreeSet<u32>,
@@ -229,6 +231,14 @@ impl Disk for FakeHost {
         let mut world = self.world();
         world.database_aside.take_if(|known| *known == attempt);
         world.database_copy.take_if(|(known, _)| *known == attempt);
+        Ok(())
+    }
+    fn keep_rejected(&self, _: Attempt, file: Rejected, bytes: &[u8]) -> io::Result<()> {
+        let mut world = self.world();
+        if world.has(Fault::BackupsFull) {
+            return Err(io::Error::other("no space left"));
+        }
+        world.rejected.insert(file, bytes.to_vec());
         Ok(())
     }
     fn set_database_aside(&self, attempt: Attempt) -> io::Result<()> {

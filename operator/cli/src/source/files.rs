@@ -263,6 +263,7 @@ fn view(
         pmxcfs_file: file.clone(),
         disk_file: file,
         datacenter: current.and_then(|current| current.datacenter.clone()),
+        running_file: None,
         idle: None,
         running_version: member.map(|current| current.conf.version),
         started_with: facts.map(|facts| facts.started_with.clone()).unwrap_or_default(),

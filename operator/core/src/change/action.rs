@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::tombstone::Tombstone;
 use crate::datacenter::DatacenterWrite;
 use crate::feature::Feature;
-use crate::ids::{ClusterName, HostName, NodeId, NodeName};
+use crate::ids::{ClusterName, Digest, HostName, NodeId, NodeName};
 use crate::references::Reference;
 
 /// An action of one host in a stage. Every action is idempotent and detects that it is already
@@ -56,6 +56,29 @@ pub enum Action {
     /// Overwrite the local corosync.conf with the cluster's (`config`), under the lock that all its
     /// writers use.
     RefreshStaleConfig {},
+    /// Back up a corosync.conf in /etc/pve that corosync has not loaded, and write `config` to the
+    /// local disk. `config` is the running configuration under a higher version.
+    RestoreLocalConfig {
+        /// Digest of the file in /etc/pve, or `None` if it was deleted.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        rejected: Option<Digest>,
+        /// The file may have edits of something that the spec does not manage.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        unmanaged: bool,
+    },
+    /// Replace that file in /etc/pve with `config`.
+    RestoreClusterConfig {
+        /// Digest of the file in /etc/pve, or `None` if it was deleted.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        rejected: Option<Digest>,
+    },
+    /// On a member without quorum: back up the local corosync.conf, replace it with `config`, and
+    /// restart corosync.
+    RejoinCluster {
+        /// Also install the authkey that was sent to this host, which has this generation.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        generation: Option<u32>,
+    },
     /// Reload corosync on all members until this host's daemon matches its file.
     Reload {},
     /// Disarm HA, which releases the watchdogs in the whole cluster, and record that it must be
@@ -160,6 +183,10 @@ impl Action {
     pub const fn feature(&self) -> Option<Feature> {
         match self {
             Self::ImportCertificate { .. } => Some(Feature::CertificateImport),
+            Self::RestoreLocalConfig { .. } | Self::RestoreClusterConfig { .. } => {
+                Some(Feature::ConfigRestore)
+            }
+            Self::RejoinCluster { .. } => Some(Feature::MemberRejoin),
             Self::FormCluster {}
             | Self::SealAuthkey { .. }
             | Self::MakeAuthkey { .. }
@@ -216,6 +243,9 @@ impl Action {
             | Self::RequestCertificate { .. }
             | Self::TakeCertificate {}
             | Self::ImportCertificate { .. }
+            | Self::RestoreLocalConfig { .. }
+            | Self::RestoreClusterConfig { .. }
+            | Self::RejoinCluster { .. }
             | Self::StartDevice {}
             | Self::StopDevice {}
             | Self::PutDeviceAway {} => (None, None),

@@ -181,6 +181,23 @@ impl Stage {
         self.actions.values().flatten().any(exchanges)
     }
 
+    /// Whether this stage replaces a corosync.conf that corosync has not loaded.
+    #[must_use]
+    pub fn restores_config(&self) -> bool {
+        self.actions.values().flatten().any(|action| {
+            matches!(
+                action,
+                Action::RestoreLocalConfig { .. } | Action::RestoreClusterConfig { .. }
+            )
+        })
+    }
+
+    /// Whether this stage brings back a member that is locked out.
+    #[must_use]
+    pub fn rejoins(&self) -> bool {
+        self.actions.values().flatten().any(|action| matches!(action, Action::RejoinCluster { .. }))
+    }
+
     /// The edit of datacenter.cfg in this stage, if any.
     #[must_use]
     pub fn datacenter_write(&self) -> Option<&DatacenterWrite> {
@@ -200,6 +217,7 @@ impl Stage {
                 Action::ReceiveAuthkey { .. }
                     | Action::LayAuthkey {}
                     | Action::ImportCertificate { .. }
+                    | Action::RejoinCluster { generation: Some(_) }
             )
         };
         self.actions.get(host).is_some_and(|actions| actions.iter().any(receives))

@@ -347,8 +347,10 @@ fn read_parent(
     let Some(parent) = plan.parent else {
         return Ok(None);
     };
-    let mut files =
-        observed.hosts.values().flat_map(|host| host.pmxcfs_file.iter().chain(&host.disk_file));
+    let mut files = observed
+        .hosts
+        .values()
+        .flat_map(|host| host.pmxcfs_file.iter().chain(&host.disk_file).chain(&host.running_file));
     let content =
         files.find_map(|file| file.text.as_ref().filter(|_| file.digest == parent.digest));
     let content = content.ok_or(Refusal::ParentUnknown)?;

@@ -23,6 +23,7 @@ mod quorum_options;
 mod recovery;
 mod refusal;
 mod removal;
+mod repairs;
 mod separation;
 mod totem;
 mod transport;
@@ -33,7 +34,7 @@ mod tests;
 
 pub use refusal::Refusal;
 
-use crate::change::{Plan, Proposed, Proven};
+use crate::change::{Plan, Proposed, Proven, Stage};
 use crate::desired::DesiredCluster;
 use crate::observed::ObservedCluster;
 use crate::removed_nodes::{in_effect, leaving};
@@ -47,7 +48,14 @@ pub fn guard(
 ) -> Result<Plan<Proven>, Refusal> {
     let desired = &*in_effect(desired, observed);
     let leaving = leaving(desired, observed);
-    run_guards(&GuardInput::read(&plan, desired, &leaving, observed)?)?;
+    let case = GuardInput::read(&plan, desired, &leaving, observed)?;
+    if plan.stages.iter().any(Stage::restores_config) {
+        repairs::check_restore(&case)?;
+    } else if plan.stages.iter().any(Stage::rejoins) {
+        repairs::check_rejoin(&case)?;
+    } else {
+        run_guards(&case)?;
+    }
     Ok(plan.proven())
 }
 

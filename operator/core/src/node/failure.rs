@@ -83,6 +83,15 @@ pub enum CheckFailure {
     /// The local corosync.conf is from an administrator or from after the stage.
     #[error("/etc/corosync/corosync.conf is none of the stage's configurations")]
     UnknownLocalFile,
+    /// A stage that is to restore the running configuration would change something.
+    #[error("the stage's corosync.conf is not the running configuration under a higher version")]
+    NotRunningConfig,
+    /// A host that is to rejoin has quorum, or its pmxcfs runs in local mode.
+    #[error("this host is not locked out: it has quorum, or its pmxcfs is not in cluster mode")]
+    NotLockedOut,
+    /// corosync would not find its own node, or would run alone (facts/corosync.md 9.1).
+    #[error("the stage's corosync.conf does not list this host with addresses that it has")]
+    NotListedAsItself,
 
     // The running corosync
     /// corosync is down.

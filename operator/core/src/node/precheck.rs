@@ -8,6 +8,7 @@ use super::excluded_nodes::check_excluded_nodes_offline;
 use super::failure::{CheckFailure, ManagedFile};
 use super::ledger::Pending;
 use super::removal::check_removed_nodes_stopped;
+use super::running_config::check_addresses_loaded;
 use super::stage_check::{CurrentState, check};
 use super::state::{CorosyncView, HostState};
 use super::verify::{runs, which};
@@ -26,6 +27,7 @@ pub fn check_member(
 ) -> Result<(), CheckFailure> {
     let (stage, expects) = (&pending.stage, pending.expects.as_ref());
     parent_is_active(expects, observed)?;
+    check_addresses_loaded(observed)?;
     links_are_connected(stage, observed.corosync.as_ref())?;
     check_excluded_nodes_offline(stage, pending.parent.as_deref(), observed.corosync.as_ref())?;
     let found = pending.parent.as_ref().map(|text| Digest::of(text.as_bytes()));
@@ -42,7 +44,8 @@ pub fn verify_stage(
     host: &HostName,
     observed: &HostState,
 ) -> Result<(), CheckFailure> {
-    let conf = observed.pmxcfs_conf.as_deref().or(observed.disk_conf.as_deref());
+    let conf = if stage.restores_config() { &observed.running_conf } else { &observed.pmxcfs_conf };
+    let conf = conf.as_deref().or(observed.disk_conf.as_deref());
     let quorate = observed.corosync.as_ref().filter(|corosync| corosync.quorate);
     let quorate_members = quorate.map_or(0, |corosync| corosync.members.len());
     Ok(check(stage, CurrentState { host, conf, quorate_members })?)

@@ -67,9 +67,9 @@ pub fn check(stage: &Stage, local: CurrentState<'_>) -> Result<(), Violation> {
         if own.iter().any(Action::leaves_for_good) && is_active(&current, local) {
             actual = actual.max(Risk::NodeRestart);
         }
-        // A stage in which each host acts alone never overwrites an existing corosync.conf with its
-        // own.
-        if !is_local {
+        // Apart from the repairs, a stage in which each host acts alone never overwrites an
+        // existing corosync.conf with its own.
+        if !is_local || stage.restores_config() || stage.rejoins() {
             let rollback = stage.back.as_ref().map(|back| Document::parse(back.text.as_bytes()));
             for written in rollback.iter().chain([&planned]) {
                 check_cluster_name(&current, written)?;
@@ -88,7 +88,9 @@ pub fn check(stage: &Stage, local: CurrentState<'_>) -> Result<(), Violation> {
 fn risk_of_steps(stage: &Stage) -> Risk {
     let of_action = |action: &Action| match action {
         Action::SetExpectedVotes { .. } => Risk::Recovery,
-        Action::RestartCorosync {} | Action::ExchangeAuthkey { .. } => Risk::NodeRestart,
+        Action::RestartCorosync {}
+        | Action::ExchangeAuthkey { .. }
+        | Action::RejoinCluster { .. } => Risk::NodeRestart,
         action if action.stops_for_good() => Risk::NodeRestart,
         _other => Risk::Live,
     };

@@ -30,6 +30,8 @@ pub struct HostState {
     pub pmxcfs_conf: Option<ConfFile>,
     /// /etc/corosync/corosync.conf.
     pub disk_conf: Option<ConfFile>,
+    /// The file that corosync runs, if it is known. One observation alone cannot tell.
+    pub running_conf: Option<ConfFile>,
     /// /etc/pve/datacenter.cfg; empty where it is missing, `None` where it cannot be read.
     pub datacenter: Option<Vec<u8>>,
     /// The fingerprint of /etc/corosync/authkey.

@@ -454,7 +454,7 @@ fn items(references: &BTreeSet<Reference>) -> Vec<String> {
 }
 
 /// Serialises an edited document. Edits are ASCII, so invalid UTF-8 comes from the original.
-fn conf_text(version: ConfigVersion, document: &Document) -> Result<ConfText, Obstacle> {
+pub(super) fn conf_text(version: ConfigVersion, document: &Document) -> Result<ConfText, Obstacle> {
     let text = String::from_utf8(document.to_bytes()).map_err(|error| {
         let message = format!("the current corosync.conf is not valid UTF-8: {error}");
         Obstacle::new(Blocker::ConfigNotUnderstood, message)
@@ -462,7 +462,7 @@ fn conf_text(version: ConfigVersion, document: &Document) -> Result<ConfText, Ob
     Ok(ConfText::new(version, text))
 }
 
-fn not_editable(error: &EditError) -> Obstacle {
+pub(super) fn not_editable(error: &EditError) -> Obstacle {
     let message = format!("the current corosync.conf cannot be edited: {error}");
     Obstacle::new(Blocker::ConfigNotUnderstood, message)
 }

@@ -4,6 +4,7 @@ use super::baseline::{self, MemberState, StartingState, away_nodes};
 use super::context::PlanContext;
 use super::members::{create, join, preflight, recover, remove};
 use super::pending::{self, Motive};
+use super::repairs::{rejoin, restore};
 use super::report::{Blocker, Obstacle};
 use super::settings::{authkey, transport};
 use super::{ha, refresh};
@@ -38,6 +39,33 @@ pub(super) fn decide(
     desired: &DesiredCluster,
     observed: &ObservedCluster,
 ) -> Result<Option<Next>, Obstacle> {
+    let next = match repair(desired, observed)? {
+        Some(repair) => Some(repair),
+        None => from_baseline(desired, observed)?,
+    };
+    if let Some(next) = &next {
+        refuse_paused(observed, &next.plan)?;
+        preflight::refuse_old_agents(observed, &next.plan)?;
+    }
+    Ok(next)
+}
+
+/// Plans a repair after which there is a consistent baseline again. A member that is locked out
+/// comes first, because restoring /etc/pve needs all members.
+fn repair(desired: &DesiredCluster, observed: &ObservedCluster) -> Result<Option<Next>, Obstacle> {
+    // With `Report`, the baseline names the missing member, and the cluster counts as stalled.
+    let corrects = desired.rollout.drift == Drift::Correct;
+    let plan = match corrects.then(|| rejoin::plan(desired, observed)).flatten() {
+        Some(plan) => Some(plan),
+        None => restore::plan(desired, observed)?,
+    };
+    Ok(plan.map(|plan| Next { reverts_drift: true, ..Next::new(plan, Motive::Repair, Vec::new()) }))
+}
+
+fn from_baseline(
+    desired: &DesiredCluster,
+    observed: &ObservedCluster,
+) -> Result<Option<Next>, Obstacle> {
     let leaving = leaving(desired, observed);
     let next = match baseline::establish(desired, &leaving, observed)? {
         StartingState::Empty(_) if desired.dissolves => None,
@@ -53,10 +81,6 @@ pub(super) fn decide(
             next
         }
     };
-    if let Some(next) = &next {
-        refuse_paused(observed, &next.plan)?;
-        preflight::refuse_old_agents(observed, &next.plan)?;
-    }
     Ok(next)
 }
 

@@ -93,7 +93,18 @@ fn confirm(view: &mut HostView, host: &HostName, stage: &Stage) {
 fn install(view: &mut HostView, conf: &ConfText) {
     view.disk_file = Some(FileView::from(conf));
     view.pmxcfs_file = Some(FileView::from(conf));
-    view.running_version = Some(conf.version);
+    (view.running_version, view.running_file) = (Some(conf.version), None);
+}
+
+/// The host gets /etc/pve from the members, even if they have not loaded its corosync.conf.
+fn rejoin(view: &mut HostView, conf: &ConfText, member: Option<&HostView>) {
+    start(view, conf);
+    view.drift.clear();
+    if let Some(member) = member {
+        view.authkey = member.authkey;
+        view.pmxcfs_file.clone_from(&member.pmxcfs_file);
+        view.running_file.clone_from(&member.running_file);
+    }
 }
 
 fn start(view: &mut HostView, conf: &ConfText) {
@@ -140,10 +151,14 @@ fn act(view: &mut HostView, action: &Action, conf: &ConfText, member: Option<&Ho
             view.datacenter = member.and_then(|member| member.datacenter.clone());
         }
         Action::ExchangeAuthkey { generation } => view.authkey = Some(authkey(*generation)),
-        Action::RefreshStaleConfig {} | Action::Reload {} => {
+        Action::RefreshStaleConfig {}
+        | Action::Reload {}
+        | Action::RestoreLocalConfig { .. }
+        | Action::RestoreClusterConfig { .. } => {
             install(view, conf);
             view.drift.clear();
         }
+        Action::RejoinCluster { .. } => rejoin(view, conf, member),
         Action::StopCorosync {} | Action::StopToSeparate { .. } => stop(view),
         Action::LeaveCluster {} => {
             leave(view);

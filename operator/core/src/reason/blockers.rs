@@ -174,11 +174,12 @@ pages! { Blocker:
             the running corosync.",
         prevents: "At a reload, every member reads the file on its own disk. With different files, \
             the reload could split a working cluster.",
-        act: "Compare the files on the host that is named. If the member only missed an update, it \
-            recovers by itself once /etc/pve is writable there. An edit on its disk is replaced by \
-            what /etc/pve has, unless `rollout.drift` is Report. A member that is not listed in \
-            its own file cannot come back by itself: copy /etc/corosync/corosync.conf to it from a \
-            quorate member, and restart corosync there."
+        act: "Wait ten seconds. A member that missed an update recovers by itself once /etc/pve is \
+            writable there. Unless `rollout.drift` is Report, an edit on one disk is replaced by \
+            what /etc/pve has, and a file in /etc/pve that no member has loaded is replaced by the \
+            running configuration. That needs quorum and current agents. If the reason stays, \
+            write the last working file to /etc/pve/corosync.conf with a higher config_version. \
+            On a member without quorum, copy it to /etc/corosync/corosync.conf and restart corosync."
     }
     ConfigUnknown {
         means: "No host has reported the content of the current corosync.conf yet.",
@@ -191,8 +192,10 @@ pages! { Blocker:
             interpret it differently.",
         prevents: "Each of them would act on a different configuration. A config_version that is \
             not a number even makes corosync exit on every member at once.",
-        act: "In /etc/pve/corosync.conf, correct the line that the condition's message names, and \
-            raise config_version by one."
+        act: "If corosync has refused the file, the operator restores the running configuration \
+            after about ten seconds. That needs quorum, and an agent that saw the file before the \
+            edit. Otherwise correct the line that the condition's message names in \
+            /etc/pve/corosync.conf, and raise config_version by one."
     }
     NotQuorate {
         means: "A member is outside the quorate membership: it is powered off, cut off from the \

@@ -200,7 +200,8 @@ fn may_reset(
 ) -> Option<Unready> {
     // A quorum recovery is exempt, because it would lose quorum again without its next stage. The
     // plan's safety checks (guards) decide for it.
-    let recovers = stage.risk == Risk::Recovery;
+    // A member that is locked out is fenced unless it gets quorum back.
+    let recovers = stage.risk == Risk::Recovery || stage.rejoins();
     let exposed = change.released > 0 && stage.risk > Risk::Live && !recovers;
     let resets = |host: &&HostName| hosts.get(*host).is_some_and(|view| view.ha.may_reset());
     let host = stage.hosts().filter(|_| exposed).find(resets)?;

@@ -38,6 +38,8 @@ pub enum Need {
     /// A member that is declared temporarily off (away) misses the change. Its return with the old
     /// corosync.conf could get the cluster fenced.
     AwayMember,
+    /// The change reverts a manual edit of something that the spec does not manage.
+    UnmanagedEdit,
 }
 
 /// Returns why a plan with this risk needs approval, or `None` if it starts automatically.
@@ -66,7 +68,14 @@ pub fn need_of_stages(stages: &[Stage], rollout: &Rollout) -> Option<Need> {
     if stages.iter().any(|stage| stage.risk == Risk::NodeRestart && cleans(stage)) {
         return Some(Need::RemovedManually);
     }
-    need(Stage::worst(stages), rollout)
+    let of_repair = |action: &Action| match action {
+        Action::RestoreLocalConfig { unmanaged: true, .. } => Some(Need::UnmanagedEdit),
+        // The host's own report is the only evidence that it is the member that it claims to be.
+        Action::RejoinCluster { generation: Some(_) } => Some(Need::Always),
+        _other => None,
+    };
+    let mut actions = stages.iter().flat_map(|stage| stage.actions.values().flatten());
+    actions.find_map(of_repair).or_else(|| need(Stage::worst(stages), rollout))
 }
 
 /// Requires approval if the spec is older than one that the hosts have already applied. The API
@@ -127,6 +136,9 @@ impl fmt::Display for Need {
             Self::Above(max) => write!(f, "`rollout.maxRisk` is {max:?}"),
             Self::Always => f.write_str("this kind of change never starts automatically"),
             Self::RemovedManually => f.write_str("the operator did not remove this node"),
+            Self::UnmanagedEdit => {
+                f.write_str("the rejected corosync.conf has edits that the spec may not manage")
+            }
             Self::AwayMember => f.write_str(
                 "a member is away and will boot with an outdated corosync.conf, which before \
                  corosync 3.1.10-pve3 can hang /etc/pve on all nodes until the HA watchdog resets \
@@ -174,7 +186,9 @@ impl Interruption {
             reset_hosts: reset.map(|(host, _)| host.clone()).collect(),
             risk: Stage::worst(stages),
             hosts: stopping().flat_map(stopped).cloned().collect(),
-            restarts: stopping().any(|stage| matches!(stage.kind(), StageKind::RestartOne { .. })),
+            restarts: stopping().any(|stage| {
+                stage.rejoins() || matches!(stage.kind(), StageKind::RestartOne { .. })
+            }),
             removes: stopping().any(|stage| stage.actions.values().flatten().any(ends)),
             most_secs: stopping().map(|stage| stage.confirm_timeout_secs).max().unwrap_or(0),
         }

@@ -17,6 +17,9 @@ pub(super) fn outdated(
     parent: Option<Digest>,
 ) -> Option<SupersededBy> {
     let stage = change.next_stage()?;
+    if change.stages.iter().any(|stage| stage.restores_config() || stage.rejoins()) {
+        return has_fault_changed(change, hosts).then_some(SupersededBy::FaultChanged);
+    }
     // If a node that was declared dead is seen running, drop its removal. Otherwise an earlier
     // approval would start it when the node goes offline again.
     let mut rest = change.remaining().iter();
@@ -30,7 +33,9 @@ pub(super) fn outdated(
         view.connected && (view.pmxcfs_file.is_some() || view.disk_file.is_some())
     };
     match parent {
-        Some(parent) if replaced(stage, hosts, parent) => Some(SupersededBy::ConfigReplaced),
+        Some(parent) if replaced(stage, hosts, parent) || is_rejected(hosts, parent) => {
+            Some(SupersededBy::ConfigReplaced)
+        }
         Some(_) if has_no_cluster(stage, hosts) => Some(SupersededBy::ConfigReplaced),
         // The edited file is repaired by a new change, which is planned only once this one has
         // ended.
@@ -42,6 +47,30 @@ pub(super) fn outdated(
             .any(occupied)
             .then_some(SupersededBy::HostNotEmpty),
     }
+}
+
+/// Whether the remaining stages of a repair no longer apply.
+fn has_fault_changed(change: &OpenChange, hosts: &BTreeMap<HostName, HostView>) -> bool {
+    let is_reported = hosts.values().any(|view| view.running_file.is_some());
+    let has_changed = |view: &HostView, action: &Action| match action {
+        Action::RestoreLocalConfig { .. } if !is_reported => true,
+        Action::RestoreLocalConfig { rejected, .. } | Action::RestoreClusterConfig { rejected } => {
+            view.pmxcfs_writable && view.pmxcfs_file.as_ref().map(|file| file.digest) != *rejected
+        }
+        Action::RejoinCluster { .. } => view.quorate || view.pmxcfs_writable,
+        _other => false,
+    };
+    change.remaining().iter().flat_map(|stage| &stage.actions).any(|(host, actions)| {
+        let view = hosts.get(host).filter(|view| view.connected);
+        view.is_some_and(|view| actions.iter().any(|action| has_changed(view, action)))
+    })
+}
+
+/// Whether a manual edit that corosync has not loaded has replaced `parent` in /etc/pve. Its repair
+/// is planned only once this change has ended.
+fn is_rejected(hosts: &BTreeMap<HostName, HostView>, parent: Digest) -> bool {
+    let mut members = hosts.values().filter(|view| view.connected && view.quorate);
+    members.any(|view| view.running_file.as_ref().is_some_and(|file| file.digest == parent))
 }
 
 /// Returns why a node that this stage removes as dead no longer counts as dead. The plan's safety
@@ -82,7 +111,9 @@ pub(super) fn replaced(
 ) -> bool {
     let active = |host: &HostName| -> Option<Digest> {
         let view = hosts.get(host).filter(|view| view.connected)?;
-        Some(view.pmxcfs_file.as_ref()?.digest)
+        // A host reports the running file only if /etc/pve is mounted, so the file was deleted.
+        let deleted = || view.running_file.as_ref().map(|_| Digest::of(b""));
+        view.pmxcfs_file.as_ref().map(|file| file.digest).or_else(deleted)
     };
     let found: BTreeSet<_> = stage.group.values().map(active).collect();
     match found.first() {

@@ -31,6 +31,8 @@ pub struct KnownStage {
     pub version: u64,
     /// Whether it writes its configuration to /etc/pve.
     pub writes: bool,
+    /// The index of the host that restores its configuration in /etc/pve.
+    restorer: Option<usize>,
     /// The digest of its configuration.
     pub digest: Option<Digest>,
     /// The digest of its rollback configuration.
@@ -86,6 +88,8 @@ impl KnownStage {
             actions.filter_map(|action| removed_node(&action["bury"])).collect();
         removes.dedup();
         let link = |probe: &Value| u8::try_from(probe["linkConnected"]["link"].as_u64()?).ok();
+        let restores = |host: &&Value| host["actions"][0]["restoreClusterConfig"].is_object();
+        let restorer = stage["actions"].as_array().into_iter().flatten().find(restores);
         let group = places(&stage["group"]);
         Self {
             votes: Votes::new(group.len()),
@@ -93,6 +97,7 @@ impl KnownStage {
             joining: places(&stage["joining"]),
             version: stage["config"]["version"].as_u64().unwrap_or(0),
             writes: stage["course"] == "Write",
+            restorer: restorer.and_then(place),
             digest: digest_of(&stage["config"]),
             back: digest_of(&stage["back"]),
             risk: Risk::deserialize(&stage["risk"]).ok(),
@@ -150,6 +155,11 @@ impl Stages {
             if writer != at {
                 return Err(format!("stage {key:?} has two writers"));
             }
+            return Ok(());
+        }
+        // After an etcd restore, a repair can have the bytes of a lost stage's unused rollback.
+        if self.all().any(|(_, s)| s.released && s.restorer == Some(at) && s.digest == Some(digest))
+        {
             return Ok(());
         }
         let reverted: Vec<_> = self.all().filter(|(_, s)| s.back == Some(digest)).collect();

@@ -27,11 +27,13 @@ pub enum Feature {
     Formation,
     /// One agent is too old to form a cluster in one change. Implies [`Self::Formation`].
     OldAgents,
+    /// After convergence, the administrator damages corosync.conf or locks a node out.
+    BadEdits,
 }
 
 /// Each feature with its command-line name and its chance in a thousand. Those without a chance
-/// are drawn by [`World::choose_formation`].
-const ALL: [(Feature, &str, u64); 8] = [
+/// are drawn by [`World::choose_features`] and [`World::choose_formation`].
+const ALL: [(Feature, &str, u64); 9] = [
     (Feature::Ha, "ha", 330),
     (Feature::Qdevice, "qdevice", 300),
     (Feature::Guests, "guests", 250),
@@ -40,11 +42,12 @@ const ALL: [(Feature, &str, u64); 8] = [
     (Feature::Delnode, "delnode", 250),
     (Feature::Formation, "formation", 0),
     (Feature::OldAgents, "old-agents", 0),
+    (Feature::BadEdits, "edits", 0),
 ];
 
 /// A set of features.
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
-pub struct Features(u8);
+pub struct Features(u16);
 
 impl Features {
     /// The empty set.
@@ -120,7 +123,9 @@ impl World {
     /// node dies.
     pub fn choose_features(&mut self, given: Option<Features>, keep_scenario: bool) {
         let drawn = Features::drawn(&mut self.feature_rng);
-        let features = given.unwrap_or(drawn);
+        // The edits follow the rest of the run, so a copy of the generator leaves that unchanged.
+        let edits = self.feature_rng.clone().below(7) == 0;
+        let features = given.unwrap_or(if edits { drawn.with(Feature::BadEdits) } else { drawn });
         let fails_over = features.has(Feature::Ha) || features.has(Feature::Qdevice);
         if fails_over
             && !keep_scenario

@@ -2,6 +2,7 @@
 
 pub mod absence;
 pub mod administrator;
+pub mod bad_edits;
 pub mod faults;
 pub mod features;
 pub mod formation;

@@ -15,5 +15,7 @@ pub mod join;
 pub mod leave;
 pub mod qdevice;
 pub mod refresh;
+pub mod rejoin;
 pub mod restart;
+pub mod restore;
 pub mod separate;

@@ -11,7 +11,19 @@ use pvecm_core::node::verify::{check_contents, check_reloaded, has_pings};
 use crate::execute::error::{ActionError, StageError, not_started};
 use crate::execute::task::{Task, wait};
 use crate::observe::observe;
-use crate::ports::{DiskFile, FileOperation, Host};
+use crate::ports::{DiskFile, FileOperation, Host, Rejected};
+
+/// Backs up a file for the administrator, if it exists, before a repair replaces it.
+pub(super) fn keep(
+    host: &Host,
+    task: &Task<'_>,
+    file: Rejected,
+    bytes: Option<&[u8]>,
+) -> Result<(), ActionError> {
+    let Some(bytes) = bytes else { return Ok(()) };
+    let kept = host.disk.keep_rejected(task.pending.attempt, file, bytes);
+    kept.map_err(FileOperation::Write.of("a backup of the rejected file")).map_err(not_started)
+}
 
 /// Writes the stage's configuration to the local disk. /etc/pve must already contain it.
 pub async fn refresh_stale_config(host: &Host, task: &Task<'_>) -> Result<(), ActionError> {
@@ -29,11 +41,8 @@ pub async fn refresh_stale_config(host: &Host, task: &Task<'_>) -> Result<(), Ac
     if !lock.is_own() {
         return Err(not_started(StageError::LostLock("corosync.conf")));
     }
-    // Log the old contents, because they are about to be overwritten.
-    tracing::warn!(
-        replaced = %String::from_utf8_lossy(&on_disk.unwrap_or_default()),
-        "restoring /etc/corosync/corosync.conf from /etc/pve"
-    );
+    tracing::warn!("restoring /etc/corosync/corosync.conf from /etc/pve");
+    keep(host, task, Rejected::LocalConf, on_disk.as_deref())?;
     host.disk.replace(DiskFile::Conf, config.text.as_bytes()).map_err(not_started)
 }
 

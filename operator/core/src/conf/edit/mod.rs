@@ -100,6 +100,14 @@ pub fn set_version(document: &Document, version: ConfigVersion) -> Result<Docume
     Ok(edited)
 }
 
+/// Whether two files differ in nothing but `totem.config_version`.
+#[must_use]
+pub fn same_apart_from_version(one: &[u8], other: &[u8]) -> bool {
+    let renumbered = |bytes| set_version(&Document::parse(bytes), ConfigVersion(1)).ok();
+    let both = renumbered(one).zip(renumbered(other));
+    both.is_some_and(|(one, other)| one.as_bytes() == other.as_bytes())
+}
+
 /// Increments `totem.config_version`. Fails as [`set_version`] does, and also if pmxcfs already
 /// reads a different version, or if the value is not a plain number or would overflow.
 pub fn bump(document: &Document) -> Result<Document, EditError> {

@@ -54,6 +54,10 @@ pub struct Ledger {
     pub pinned: BTreeMap<HostName, String>,
     /// The corosync process that was observed last.
     pub started: Option<Started>,
+    /// The corosync.conf that corosync ran when the disk last had another one. A bad manual edit
+    /// can replace every other copy of it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub running_config: Option<String>,
     /// The generation of the authkey that a change gave this host last.
     pub key_generation: u32,
     /// The change for which a new authkey is staged next to the active one.
@@ -265,8 +269,9 @@ impl Ledger {
         }
         let own = stage.actions.get(me).filter(|_| result == StageResult::Confirmed);
         for action in own.into_iter().flatten() {
-            if let Action::ReceiveAuthkey { generation } | Action::ExchangeAuthkey { generation } =
-                action
+            if let Action::ReceiveAuthkey { generation }
+            | Action::ExchangeAuthkey { generation }
+            | Action::RejoinCluster { generation: Some(generation) } = action
             {
                 self.key_generation = *generation;
             } else if *action == (Action::FormCluster {}) && stage.kind().forms() {
@@ -288,6 +293,7 @@ impl Ledger {
                 Action::LeaveCluster {} | Action::Separate { .. } => {
                     (self.unshared, self.sharing_error) = (None, None);
                     self.node_addresses.clear();
+                    self.running_config = None;
                 }
                 _other => {}
             }

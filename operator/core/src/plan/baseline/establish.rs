@@ -13,8 +13,8 @@ use super::{away_nodes, membership};
 use crate::conf::Config;
 use crate::desired::{DesiredCluster, DesiredNode};
 use crate::host_drift::HostDrift;
-use crate::ids::{HostName, NodeId, NodeName};
-use crate::observed::ObservedCluster;
+use crate::ids::{Digest, HostName, NodeId, NodeName};
+use crate::observed::{HostView, ObservedCluster};
 use crate::plan::managed_keys::is_managed;
 use crate::plan::report::{Blocker, Obstacle};
 use crate::qdevice::WitnessView;
@@ -49,6 +49,7 @@ pub fn establish<'a>(
         configs
             .foreign_or_invalid(&desired.name, member)
             .filter(|_| counts(desired, &config, member))
+            .filter(|why| !is_damaged_disk(why, member.view, conf.digest))
     };
     if let Some(why) = known.iter().find_map(foreign_or_invalid) {
         return Err(why);
@@ -68,6 +69,15 @@ pub fn establish<'a>(
     baseline.drifted = drifted_members(desired, &baseline);
     check_healthy(&baseline)?;
     Ok(StartingState::Cluster(Box::new(baseline)))
+}
+
+/// Whether only the file on a running member's disk is invalid. That is drift like any other edit
+/// of it.
+fn is_damaged_disk(why: &Obstacle, view: &HostView, current: Digest) -> bool {
+    why.blocker == Blocker::ConfigNotUnderstood
+        && view.quorate
+        && !view.drift.is_empty()
+        && view.pmxcfs_file.as_ref().is_some_and(|file| file.digest == current)
 }
 
 /// Returns the desired and leaving nodes whose hosts have a report.

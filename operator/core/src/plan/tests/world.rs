@@ -488,6 +488,7 @@ fn empty_host(number: u32) -> HostView {
         pmxcfs_file: None,
         disk_file: None,
         datacenter: Some(DatacenterView::of(b"")),
+        running_file: None,
         idle: None,
         running_version: None,
         started_with: BTreeMap::new(),

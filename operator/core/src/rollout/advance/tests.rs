@@ -10,6 +10,7 @@ use crate::qdevice::DeviceView;
 use crate::rollout::{Outcome, given_up};
 
 mod between_stages;
+mod repairs;
 
 pub fn host(name: &str) -> HostName {
     name.parse().unwrap()
@@ -89,6 +90,7 @@ pub fn view(version: u64, applied: Option<AppliedStage>) -> HostView {
         pmxcfs_file: Some(FileView::from(&conf(version))),
         disk_file: Some(FileView::from(&conf(version))),
         datacenter: None,
+        running_file: None,
         idle: None,
         running_version: Some(ConfigVersion(version)),
         started_with: BTreeMap::new(),

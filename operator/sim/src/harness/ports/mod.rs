@@ -21,7 +21,7 @@ use futures::future::BoxFuture;
 use pvecm_agent::ports::{
     Arrival, BlockRecord, BootTime, Clock, Corosync, CorosyncError, CorosyncView, DeviceState,
     Disk, DiskFile, Host, HostError, InterfaceAddress, LedgerStore, Network, NetworkPath,
-    PathReport, PathSurvey, Reach, SshTrust, SystemInfo, Workers,
+    PathReport, PathSurvey, Reach, Rejected, SshTrust, SystemInfo, Workers,
 };
 use pvecm_core::ids::{Digest, LinkNumber, NodeId};
 use pvecm_core::link_quality::{Measured, Pings};
@@ -183,6 +183,10 @@ impl Disk for Port {
     }
     fn keep_older_apart(&self, attempt: Attempt) -> io::Result<()> {
         self.effect(|world| world.hosts[self.at].aside.take_if(|(known, _)| *known == attempt));
+        Ok(())
+    }
+    fn keep_rejected(&self, _: Attempt, _: Rejected, _: &[u8]) -> io::Result<()> {
+        self.effect(|world| world.record("rejected file kept", self.at));
         Ok(())
     }
     fn set_database_aside(&self, attempt: Attempt) -> io::Result<()> {

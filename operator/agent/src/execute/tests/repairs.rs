@@ -1,0 +1,130 @@
+//! Restoring the running configuration, and rejoining the cluster.
+
+use pvecm_core::ids::Digest;
+use pvecm_core::node::boot_check::Held;
+
+use super::*;
+use crate::ports::{InterfaceAddress, Rejected};
+
+const BROKEN: &str = "totem {\n  config_version: 2\n";
+
+fn run(fake: &FakeHost, config: ConfText, action: Action) -> Result<(), ActionError> {
+    let stage = Stage { config, back: None, ..stage(Course::Local) };
+    let pending = Pending { parent: Some(text(1)), ..pending(fake, stage, Some(parent())) };
+    with_task(fake, &pending, |task| block_on(run_actions(&fake.host(), task, &[action])).map(drop))
+}
+
+/// corosync runs version 1, and both files are broken.
+fn broken() -> FakeHost {
+    let fake = FakeHost::member(BROKEN);
+    fake.world().running = Some(text(1));
+    fake
+}
+
+fn restores() -> [Action; 2] {
+    let rejected = Some(Digest::of(BROKEN.as_bytes()));
+    [
+        Action::RestoreLocalConfig { rejected, unmanaged: false },
+        Action::RestoreClusterConfig { rejected },
+    ]
+}
+
+#[test]
+fn restores_both_files_and_keeps_the_rejected_one() {
+    let fake = broken();
+    for action in restores() {
+        run(&fake, conf(3), action.clone()).unwrap();
+        run(&fake, conf(3), action).unwrap();
+        assert_eq!(on_disk(&fake), text(3));
+    }
+    assert_eq!(fake.world().pmxcfs_conf, Some(text(3).into()));
+    assert_eq!(fake.world().rejected, [(Rejected::ClusterConf, BROKEN.into())].into());
+}
+
+#[test]
+fn refuses_other_values_and_does_not_overwrite_a_later_edit() {
+    let other = text(3).replace("version: 2\n}", "version: 2\n  token: 9000\n}");
+    for action in restores() {
+        let corrected = broken();
+        corrected.world().pmxcfs_conf = Some(text(2).into());
+        let other = ConfText::new(ConfigVersion(3), other.clone());
+        for (fake, config) in [(broken(), other), (corrected, conf(3))] {
+            let ended = run(&fake, config, action.clone());
+            assert!(matches!(ended, Err(ActionError::NotStarted(_))), "{ended:?}");
+            assert_eq!(on_disk(&fake), BROKEN);
+        }
+    }
+}
+
+#[test]
+fn replaces_nothing_without_a_backup() {
+    let ([local, _], fake) = (restores(), broken());
+    fake.world().inject(Fault::BackupsFull);
+    assert!(matches!(run(&fake, conf(3), local), Err(ActionError::NotStarted(_))));
+    assert_eq!(on_disk(&fake), BROKEN);
+}
+
+#[test]
+fn a_refresh_keeps_the_edited_local_file() {
+    let fake = drifted(&text(900), &text(2));
+    repair(&fake, Action::RefreshStaleConfig {}).unwrap();
+    assert_eq!(fake.world().rejected[&Rejected::LocalConf], text(900).as_bytes());
+}
+
+const CLUSTER: &str = "nodelist {\n node {\n name: n1\n nodeid: 1\n ring0_addr: 10.0.0.1\n }\n}\n\
+    quorum {\n provider: corosync_votequorum\n}\n\
+    totem {\n cluster_name: prod\n config_version: 1\n version: 2\n}\n";
+
+/// corosync did not start with the broken file on the disk.
+fn locked_out() -> FakeHost {
+    let fake = FakeHost::member(CLUSTER);
+    let (interface, cidr) = ("net0".to_owned(), "10.0.0.1/24".to_owned());
+    fake.world().nics = vec![InterfaceAddress { interface, cidr }];
+    fake.world().disk.insert(DiskFile::Conf, BROKEN.into());
+    fake.world().disk.insert(DiskFile::Authkey, b"wrong".to_vec());
+    fake.world().corosync_runs = false;
+    fake
+}
+
+fn rejoin(fake: &FakeHost) -> Result<(), ActionError> {
+    let config = ConfText::new(ConfigVersion(1), CLUSTER.to_owned());
+    run(fake, config, Action::RejoinCluster { generation: Some(0) })
+}
+
+#[test]
+fn rejoins_with_the_clusters_file_and_key() {
+    let fake = locked_out();
+    rejoin(&fake).unwrap();
+    let world = fake.world();
+    assert!(world.corosync_runs && world.running.as_deref() == Some(CLUSTER));
+    assert_eq!(world.disk[&DiskFile::Authkey], b"secret");
+    let kept = [(Rejected::LocalConf, BROKEN.into()), (Rejected::Authkey, b"wrong".to_vec())];
+    assert_eq!(world.rejected, kept.into());
+}
+
+#[test]
+fn a_host_that_gets_no_quorum_does_not_keep_the_clusters_key() {
+    let fake = locked_out();
+    fake.world().votes = Some(Votes { expected: 3, total: 1, needed: 2 });
+    assert!(matches!(rejoin(&fake), Err(ActionError::RolledBack(_))));
+    assert_eq!(on_disk(&fake), CLUSTER);
+    assert_eq!(fake.world().disk[&DiskFile::Authkey], b"wrong");
+}
+
+#[test]
+fn a_blocked_separating_or_renumbered_host_does_not_rejoin() {
+    let cases: [fn(&mut World); 3] = [
+        |world| {
+            world.idle =
+                Some(Idle::Held(Held { version: ConfigVersion(2), because: String::new() }))
+        },
+        |world| world.local_runs = true,
+        |world| world.nics.clear(),
+    ];
+    for alter in cases {
+        let fake = locked_out();
+        alter(&mut fake.world());
+        assert!(matches!(rejoin(&fake), Err(ActionError::NotStarted(_))));
+        assert_eq!(on_disk(&fake), BROKEN);
+    }
+}

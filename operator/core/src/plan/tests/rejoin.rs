@@ -1,0 +1,136 @@
+//! Plans and guards for a member that is locked out.
+
+use std::collections::BTreeSet;
+
+use super::goldens::{proven, settles};
+use super::restore::{ADDRESS, BRACE, bumped, cluster, edited, file, refusal};
+use super::world::{World, host, id};
+use crate::change::{Action, Risk, Tombstone};
+use crate::desired::{Drift, MaxRisk};
+use crate::ids::{ConfigVersion, Fingerprint};
+use crate::plan::{State, plan, projection};
+use crate::rollout::approval::{Need, need_of_stages};
+
+/// n3 runs alone, while n1 and n2 have quorum.
+fn apart(mut world: World) -> World {
+    for view in world.observed.hosts.values_mut() {
+        view.members.remove(&id(3));
+        view.ring = Some("1.9".to_owned());
+    }
+    let view = world.host(3);
+    (view.quorate, view.pmxcfs_writable, view.running_file) = (false, false, None);
+    (view.members, view.ring) = (BTreeSet::from([id(3)]), Some("3.9".to_owned()));
+    world
+}
+
+/// n3 was restarted after an edit of its disk.
+fn with_disk(edit: fn(&str) -> Option<String>) -> World {
+    let mut world = apart(cluster());
+    let view = world.host(3);
+    let text = view.disk_file.take().unwrap().text.unwrap();
+    view.disk_file = edit(&text).as_deref().map(file);
+    view.running_version = view.disk_file.as_ref().and_then(|file| file.version);
+    world
+}
+
+fn with_other_key() -> World {
+    let mut world = apart(cluster());
+    world.host(3).authkey.as_mut().unwrap().fingerprint = Fingerprint::of(b"other");
+    world
+}
+
+fn is_blocked(world: &World) -> bool {
+    matches!(plan(&world.desired, &world.observed).report.state, State::Blocked(_))
+}
+
+fn tombstone() -> Tombstone {
+    serde_json::from_str(r#"{"name": "n3", "nodeId": 3}"#).unwrap()
+}
+
+#[test]
+fn a_member_with_a_wrong_file_gets_the_clusters() {
+    for edit in [ADDRESS, BRACE, |_| Some(String::new()), |_| None] {
+        let mut world = with_disk(edit);
+        let plan = proven(&world);
+        let [stage] = plan.stages.as_slice() else { panic!("{plan:?}") };
+        let rejoin = vec![Action::RejoinCluster { generation: None }];
+        assert_eq!(stage.actions, [(host(3), rejoin)].into());
+        assert_eq!((stage.risk, stage.config.version), (Risk::NodeRestart, ConfigVersion(7)));
+        projection::apply(&mut world.observed, &plan.stages);
+        settles(&world);
+    }
+}
+
+#[test]
+fn the_authkey_is_sent_encrypted_and_only_with_approval() {
+    let mut missing = apart(cluster());
+    missing.host(3).authkey = None;
+    for mut world in [with_other_key(), missing] {
+        world.desired.rollout.max_risk = MaxRisk::Outage;
+        let plan = proven(&world);
+        let seal = Action::SealAuthkey { to: host(3), recipient: "age1n3".to_owned() };
+        assert_eq!(plan.stages[0].actions, [(host(1), vec![seal])].into());
+        assert!(plan.stages[1].receives_secret(&host(3)));
+        assert_eq!(need_of_stages(&plan.stages, &world.desired.rollout), Some(Need::Always));
+        projection::apply(&mut world.observed, &plan.stages);
+        settles(&world);
+    }
+}
+
+#[test]
+fn a_member_that_restarted_with_a_rejected_file_returns_before_that_is_restored() {
+    for (edit, running) in [(ADDRESS, Some(ConfigVersion(8))), (BRACE, None)] {
+        let mut world = apart(edited(edit));
+        world.host(3).running_version = running;
+        let rejoin = proven(&world);
+        assert!(rejoin.stages[0].rejoins());
+        projection::apply(&mut world.observed, &rejoin.stages);
+        assert!(proven(&world).stages[0].restores_config());
+    }
+}
+
+#[test]
+fn nothing_is_planned_unless_the_host_is_this_member_and_can_return() {
+    let cases: [fn(&mut World); 10] = [
+        |world| world.host(1).tombstones.extend([tombstone()]),
+        |world| drop(world.desired.nodes.pop()),
+        |world| world.host(3).idle = Some("the boot check blocks corosync".to_owned()),
+        |world| world.host(3).pmxcfs_writable = true,
+        |world| world.host(3).addresses.clear(),
+        |world| world.host(3).fitness.features.clear(),
+        |world| world.desired.rollout.drift = Drift::Report,
+        |world| (world.host(1).quorate, world.host(2).quorate) = (false, false),
+        |world| edit_own_etc_pve(world, |text| text.replace("nodeid: 3", "nodeid: 9")),
+        |world| edit_own_etc_pve(world, bumped),
+    ];
+    for (number, alter) in cases.into_iter().enumerate() {
+        for mut world in [with_disk(ADDRESS), with_other_key()] {
+            alter(&mut world);
+            assert!(is_blocked(&world), "case {number}");
+        }
+    }
+}
+
+fn edit_own_etc_pve(world: &mut World, edit: fn(&str) -> String) {
+    let text = world.host(3).pmxcfs_file.take().unwrap().text.unwrap();
+    world.host(3).pmxcfs_file = Some(file(&edit(&text)));
+}
+
+#[test]
+fn a_member_that_is_only_cut_off_or_outdated_is_not_restarted() {
+    assert!(is_blocked(&apart(cluster())));
+    assert!(is_blocked(&with_disk(|text| Some(text.replace("version: 7", "version: 6")))));
+}
+
+#[test]
+fn the_guards_refuse_a_removed_node_a_quorate_member_and_another_recipient() {
+    let world = with_other_key();
+    let plan = proven(&world);
+    let reason = |alter| refusal(&world, &plan, alter).reason();
+    assert_eq!(reason(|world, _| world.host(1).tombstones.extend([tombstone()])), "ViewNotSound");
+    assert_eq!(reason(|world, _| drop(world.desired.nodes.pop())), "ViewNotSound");
+    assert_eq!(reason(|world, _| world.host(3).quorate = true), "ViewNotSound");
+    assert_eq!(reason(|world, _| world.host(3).sealing_key = None), "WrongRecipient");
+    assert_eq!(reason(|_, stages| stages[1].risk = Risk::Live), "RiskHidden");
+    assert_eq!(reason(|_, stages| drop(stages.remove(0))), "ActionMisplaced");
+}
