@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use pvecm_core::change::ConfText;
 use pvecm_core::ids::ConfigVersion;
 
-use crate::change::{ConfigText, Outcome, PveChange, Stage, StageResult};
+use crate::change::{ConfigText, Course, Outcome, PveChange, Stage, StageResult};
 
 /// The configuration that the newest finished change of this `PveCluster` left. `changes` must be
 /// ordered by number. A rollback configuration has the previous contents with a higher version.
@@ -61,7 +61,8 @@ pub(super) fn released(change: &PveChange, before: usize) -> Option<&Stage> {
     let released = change.status.as_ref().map_or(0, |status| status.released_stage);
     let released = usize::try_from(released).unwrap_or(0).min(stages.len());
     let index = released.checked_sub(before + 1)?;
-    stages.get(index).filter(|_| change.spec.plan.parent.is_some() || index + 1 == stages.len())
+    let precedes_formation = change.spec.plan.parent.is_none() && index + 1 < stages.len();
+    stages.get(index).filter(|stage| !(precedes_formation && stage.course == Course::Local))
 }
 
 /// Every corosync.conf in these changes, including those prepared for a rollback, by digest.
