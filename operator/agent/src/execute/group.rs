@@ -87,9 +87,8 @@ impl GroupRun {
         let me = setup.me;
         let new = if pending.stage.kind().forms() { Machine::forming } else { Machine::new };
         let (machine, effects) = new(setup, jobs.host.clock.now().millis);
-        let recovers =
-            matches!(pending.stage.kind(), StageKind::Reload { recovers_quorum: true, .. });
-        let mut run = Self::with(pending, me, machine.recovering_quorum(recovers), jobs);
+        let machine = machine.with_risk(pending.stage.risk);
+        let mut run = Self::with(pending, me, machine, jobs);
         run.execute(effects, ledger_file)?;
         Ok(Some(run))
     }

@@ -17,7 +17,6 @@ use super::task::{EncryptedSecrets, Task};
 use crate::ports::Host;
 
 /// Runs this host's actions in order.
-#[expect(clippy::cognitive_complexity, reason = "a flat list: one line for each action")]
 pub async fn run(
     host: &Host,
     task: &Task<'_>,
@@ -28,68 +27,80 @@ pub async fn run(
     }
     let mut sealed = EncryptedSecrets::new();
     for action in actions {
-        match action {
-            Action::FormCluster {} => form(host, task).await?,
-            Action::SealAuthkey { to, recipient } => {
-                sealed.insert(to.clone(), seal_authkey(host, task, to, recipient)?);
-            }
-            Action::ReceiveAuthkey { generation: _ } => receive_authkey(host, task)?,
-            Action::MakeAuthkey { receivers } => {
-                sealed.extend(make_authkey(host, task, receivers)?);
-            }
-            Action::LayAuthkey {} => stage_authkey(host, task)?,
-            Action::ExchangeAuthkey { .. } => {
-                return Err(not_started(StageError::NeedsGroupStage("rotating the authkey")));
-            }
-            Action::Join { .. } => join(host, task).await.map_err(ActionError::Failed)?,
-            Action::RefreshStaleConfig {} => refresh_stale_config(host, task).await?,
-            Action::RestoreLocalConfig { rejected, .. } => {
-                restore_local_config(host, task, *rejected)?;
-            }
-            Action::RestoreClusterConfig { rejected } => {
-                restore_cluster_config(host, task, *rejected).await?;
-            }
-            Action::RejoinCluster { generation } => {
-                rejoin(host, task, generation.is_some()).await?
-            }
-            Action::Reload {} => reload(host, task).await?,
-            Action::DisarmHa {} => ha::disarm(host, task.deadline_ms).await?,
-            Action::ArmHa {} => ha::arm(host, task.deadline_ms).await?,
-            Action::RestartCorosync {} => restart(host, task).await.map_err(ActionError::Failed)?,
-            Action::StopCorosync {} => leave::stop(host, task, None).await?,
-            Action::LeaveCluster {} => leave::archive(host, task).await?,
-            Action::StopToSeparate { shared_storages } => {
-                leave::stop(host, task, Some(shared_storages)).await?;
-            }
-            Action::Separate { shared_storages } => {
-                separate::separate(host, task, shared_storages).await?;
-            }
-            Action::SetExpectedVotes { votes, dead } => {
-                expected_votes::lower(host, task, *votes, dead).await?;
-            }
-            Action::Sweep(gone) => cleanup::sweep(host, task, gone).await?,
-            Action::CleanReferences { node, references } => {
-                cleanup::clean(host, task, node, references).await?;
-            }
-            Action::WriteDatacenterConfig(_) => {
-                return Err(not_started(StageError::NeedsGroupStage("changing datacenter.cfg")));
-            }
-            Action::RequestCertificate { cluster, authority, witness, generation } => {
-                let subject = CertificateSubject::new(cluster, authority, *witness, *generation);
-                qdevice::request(host, task, subject).await?;
-            }
-            Action::TakeCertificate {} => qdevice::take(host, task).await?,
-            Action::ImportCertificate { cluster, authority, witness, generation, .. } => {
-                let subject = CertificateSubject::new(cluster, authority, *witness, *generation);
-                qdevice::import(host, task, subject).await?;
-            }
-            Action::StartDevice {} => qdevice::start(host, task).await?,
-            Action::StopDevice {} => qdevice::stop(host, task).await?,
-            Action::PutDeviceAway {} => qdevice::archive(host, task).await?,
-            Action::Bury(_) => {
-                return Err(not_started(StageError::NeedsGroupStage("recording a node's removal")));
-            }
-        }
+        run_action(host, task, action, &mut sealed).await?;
     }
     Ok(sealed)
+}
+
+/// Runs one action, and adds the secrets that it encrypts to `sealed`.
+#[expect(clippy::cognitive_complexity, reason = "a flat list: one line for each action")]
+async fn run_action(
+    host: &Host,
+    task: &Task<'_>,
+    action: &Action,
+    sealed: &mut EncryptedSecrets,
+) -> Result<(), ActionError> {
+    match action {
+        Action::FormCluster {} => form(host, task).await?,
+        Action::SealAuthkey { to, recipient } => {
+            sealed.insert(to.clone(), seal_authkey(host, task, to, recipient)?);
+        }
+        Action::ReceiveAuthkey { generation: _ } => receive_authkey(host, task)?,
+        Action::MakeAuthkey { receivers } => {
+            sealed.extend(make_authkey(host, task, receivers)?);
+        }
+        Action::LayAuthkey {} => stage_authkey(host, task)?,
+        Action::ExchangeAuthkey { .. } => {
+            return Err(not_started(StageError::NeedsGroupStage("rotating the authkey")));
+        }
+        Action::Join { .. } => join(host, task).await.map_err(ActionError::Failed)?,
+        Action::RefreshStaleConfig {} => refresh_stale_config(host, task).await?,
+        Action::RestoreLocalConfig { rejected, .. } => {
+            restore_local_config(host, task, *rejected)?;
+        }
+        Action::RestoreClusterConfig { rejected } => {
+            restore_cluster_config(host, task, *rejected).await?;
+        }
+        Action::RejoinCluster { generation } => {
+            rejoin(host, task, generation.is_some()).await?;
+        }
+        Action::Reload {} => reload(host, task).await?,
+        Action::DisarmHa {} => ha::disarm(host, task.deadline_ms).await?,
+        Action::ArmHa {} => ha::arm(host, task.deadline_ms).await?,
+        Action::RestartCorosync {} => restart(host, task).await.map_err(ActionError::Failed)?,
+        Action::StopCorosync {} => leave::stop(host, task, None).await?,
+        Action::LeaveCluster {} => leave::archive(host, task).await?,
+        Action::StopToSeparate { shared_storages } => {
+            leave::stop(host, task, Some(shared_storages)).await?;
+        }
+        Action::Separate { shared_storages } => {
+            separate::separate(host, task, shared_storages).await?;
+        }
+        Action::SetExpectedVotes { votes, dead } => {
+            expected_votes::lower(host, task, *votes, dead).await?;
+        }
+        Action::Sweep(gone) => cleanup::sweep(host, task, gone).await?,
+        Action::CleanReferences { node, references } => {
+            cleanup::clean(host, task, node, references).await?;
+        }
+        Action::WriteDatacenterConfig(_) => {
+            return Err(not_started(StageError::NeedsGroupStage("changing datacenter.cfg")));
+        }
+        Action::RequestCertificate { cluster, authority, witness, generation } => {
+            let subject = CertificateSubject::new(cluster, authority, *witness, *generation);
+            qdevice::request(host, task, subject).await?;
+        }
+        Action::TakeCertificate {} => qdevice::take(host, task).await?,
+        Action::ImportCertificate { cluster, authority, witness, generation, .. } => {
+            let subject = CertificateSubject::new(cluster, authority, *witness, *generation);
+            qdevice::import(host, task, subject).await?;
+        }
+        Action::StartDevice {} => qdevice::start(host, task).await?,
+        Action::StopDevice {} => qdevice::stop(host, task).await?,
+        Action::PutDeviceAway {} => qdevice::archive(host, task).await?,
+        Action::Bury(_) => {
+            return Err(not_started(StageError::NeedsGroupStage("recording a node's removal")));
+        }
+    }
+    Ok(())
 }

@@ -151,17 +151,21 @@ fn check_path(
             .unfit(path.limits)
             .map(|excess| format!("{excess} (measured on TCP port 22, because ping is dropped)")),
         Ok(Reach::Neighbour(large)) => {
-            tracing::warn!(%peer, "the peer drops ping and SSH, so loss and latency are unknown");
+            warn_unmeasured(&peer, "the peer drops ping and SSH, so loss and latency are unknown");
             large.fault()
         }
         // The stage is rolled back unless knet connects the link, and knet sends no traffic over a
         // link before that (ADR 14).
         Ok(Reach::Unknown) => {
-            tracing::warn!(%peer, "the peer answers no probe, so only knet verifies the link");
+            warn_unmeasured(&peer, "the peer answers no probe, so only knet verifies the link");
             None
         }
     };
     excess.map_or(Ok(()), |excess| Err(PathFault::ExceedsLimits { peer, excess }))
+}
+
+fn warn_unmeasured(peer: &Peer, cause: &str) {
+    tracing::warn!(%peer, "{cause}");
 }
 
 /// Formats a failed check after a stage. For a disconnected link it adds the rule that a firewall

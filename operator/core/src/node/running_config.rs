@@ -1,7 +1,7 @@
 //! Identifies the corosync.conf that the daemon runs.
 //!
 //! corosync keeps no copy of its file, and pmxcfs overwrites the one on the disk even with a file
-//! that corosync refuses (facts/pmxcfs.md 2). So the agent remembers the file, and cmap confirms it.
+//! that corosync refuses (facts/pmxcfs.md 2). The agent remembers the file, and cmap confirms it.
 
 use std::collections::BTreeMap;
 

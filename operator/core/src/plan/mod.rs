@@ -18,7 +18,7 @@
 //! - the starting point: `baseline` (whether anything can be planned, and the state of each
 //!   member), `context` (the input of every planner);
 //! - the planners: `members`, `links`, `settings`, `qdevice` (removed while members or votes
-//!   change), `refresh` (a host differs from /etc/pve), `repairs` (there is no consistent baseline);
+//!   change), `refresh` (a host differs from /etc/pve), `repairs` (no consistent baseline exists);
 //! - stages: `builder` (version numbers), `vote_steps` (temporary votes), `ha` (disarms HA around
 //!   stages that may stall the cluster).
 

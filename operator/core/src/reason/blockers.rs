@@ -179,7 +179,8 @@ pages! { Blocker:
             what /etc/pve has, and a file in /etc/pve that no member has loaded is replaced by the \
             running configuration. That needs quorum and current agents. If the reason stays, \
             write the last working file to /etc/pve/corosync.conf with a higher config_version. \
-            On a member without quorum, copy it to /etc/corosync/corosync.conf and restart corosync."
+            On a member without quorum, copy it to /etc/corosync/corosync.conf and restart \
+            corosync."
     }
     ConfigUnknown {
         means: "No host has reported the content of the current corosync.conf yet.",

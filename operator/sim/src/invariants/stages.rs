@@ -88,8 +88,8 @@ impl KnownStage {
             actions.filter_map(|action| removed_node(&action["bury"])).collect();
         removes.dedup();
         let link = |probe: &Value| u8::try_from(probe["linkConnected"]["link"].as_u64()?).ok();
-        let restores = |host: &&Value| host["actions"][0]["restoreClusterConfig"].is_object();
-        let restorer = stage["actions"].as_array().into_iter().flatten().find(restores);
+        let writes_file = |host: &&Value| host["actions"][0]["restoreClusterConfig"].is_object();
+        let restorer = stage["actions"].as_array().into_iter().flatten().find(writes_file);
         let group = places(&stage["group"]);
         Self {
             votes: Votes::new(group.len()),

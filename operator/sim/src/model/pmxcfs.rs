@@ -180,7 +180,8 @@ impl World {
         for other in reached {
             // A host that has just joined the ring catches up before it applies the write.
             self.hosts[other].db.guests = self.hosts[at].db.guests.clone();
-            self.hosts[other].db.node_directories = self.hosts[at].db.node_directories.clone();
+            let directories = self.hosts[at].db.node_directories.clone();
+            self.hosts[other].db.node_directories = directories;
             if everywhere && other != at && self.hosts[other].lags {
                 self.arrive_late(other, version, conf.cloned());
             } else {

@@ -85,32 +85,14 @@ pub async fn roll_back_form(host: &Host, pending: &Pending) -> Result<(), StageE
 
 async fn remove_cluster(host: &Host, pending: &Pending) -> Result<(), StageError> {
     let stage = &pending.stage;
-    let refuse_foreign = |bytes: Option<&Vec<u8>>| match bytes {
-        Some(bytes) if !is_own(stage, bytes) => Err(StageError::ForeignConf),
-        Some(_) | None => Ok(()),
-    };
     let files = &host.pmxcfs;
     let in_cluster = files.read_conf()?;
-    refuse_foreign(in_cluster.as_ref())?;
-    refuse_foreign(host.disk.read(DiskFile::Conf)?.as_ref())?;
+    refuse_foreign(stage, in_cluster.as_ref())?;
+    refuse_foreign(stage, host.disk.read(DiskFile::Conf)?.as_ref())?;
     host.services.stop(Unit::Corosync).await?;
     // If /etc/pve is not mounted, the database may still contain the file.
     if in_cluster.is_some() || !files.mounted() {
-        // Without quorum, pmxcfs is writable only in local mode. No other node can write in that
-        // mode, so no lock is needed.
-        host.services.stop(Unit::PveCluster).await?;
-        end_local_pmxcfs(host).await?;
-        host.services.start_local_pmxcfs().await?;
-        restore_replaced_database(host, pending).await?;
-        let found = files.read_conf().map_err(StageError::from);
-        let removed = match found {
-            Ok(Some(bytes)) if is_own(stage, &bytes) => {
-                files.replace_conf(None).await.map_err(StageError::from)
-            }
-            found => found.and_then(|bytes| refuse_foreign(bytes.as_ref())),
-        };
-        host.services.stop_local_pmxcfs().await?;
-        removed?;
+        remove_from_database(host, pending).await?;
     }
     host.disk.remove(DiskFile::Conf)?;
     // corosync could be started again as long as it had its file.
@@ -119,6 +101,33 @@ async fn remove_cluster(host: &Host, pending: &Pending) -> Result<(), StageError
         host.disk.remove(DiskFile::Authkey)?;
     }
     Ok(())
+}
+
+fn refuse_foreign(stage: &Stage, bytes: Option<&Vec<u8>>) -> Result<(), StageError> {
+    match bytes {
+        Some(bytes) if !is_own(stage, bytes) => Err(StageError::ForeignConf),
+        Some(_) | None => Ok(()),
+    }
+}
+
+/// Removes the stage's corosync.conf from the database, and leaves pmxcfs stopped.
+async fn remove_from_database(host: &Host, pending: &Pending) -> Result<(), StageError> {
+    let (stage, files) = (&pending.stage, &host.pmxcfs);
+    // Without quorum, pmxcfs is writable only in local mode. No other node can write in that
+    // mode, so no lock is needed.
+    host.services.stop(Unit::PveCluster).await?;
+    end_local_pmxcfs(host).await?;
+    host.services.start_local_pmxcfs().await?;
+    restore_replaced_database(host, pending).await?;
+    let found = files.read_conf().map_err(StageError::from);
+    let removed = match found {
+        Ok(Some(bytes)) if is_own(stage, &bytes) => {
+            files.replace_conf(None).await.map_err(StageError::from)
+        }
+        found => found.and_then(|bytes| refuse_foreign(stage, bytes.as_ref())),
+    };
+    host.services.stop_local_pmxcfs().await?;
+    removed
 }
 
 /// Restores the first node's backup if a joiner's database has replaced its own. pmxcfs runs in

@@ -116,7 +116,7 @@ fn a_blocked_separating_or_renumbered_host_does_not_rejoin() {
     let cases: [fn(&mut World); 3] = [
         |world| {
             world.idle =
-                Some(Idle::Held(Held { version: ConfigVersion(2), because: String::new() }))
+                Some(Idle::Held(Held { version: ConfigVersion(2), because: String::new() }));
         },
         |world| world.local_runs = true,
         |world| world.nics.clear(),

@@ -208,7 +208,9 @@ fn the_guards_allow_nothing_but_a_higher_version_on_all_members() {
     assert_eq!(reason(|_, stages| rewrite(stages, 8, "n: 9", "n: 8")), "VersionNotAbove");
     assert_eq!(reason(|_, stages| stages.swap(0, 1)), "WrongGroup");
     let without_n3 = reason(|_, stages| {
-        stages.iter_mut().for_each(|stage| drop(stage.actions.remove(&host(3))));
+        for stage in stages.iter_mut() {
+            stage.actions.remove(&host(3));
+        }
     });
     assert_eq!(without_n3, "ViewNotSound");
     assert_eq!(reason(|world, _| world.host(2).pmxcfs_file = None), "ViewNotSound");

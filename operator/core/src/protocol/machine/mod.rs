@@ -4,7 +4,7 @@ use super::event::{Effect, Event, Outcome, View};
 use super::message::{Message, Phase, Record};
 use super::setup::{Role, Setup, WhichConfig};
 use super::tally::{Tally, has_gone};
-use crate::change::Course;
+use crate::change::{Course, Risk};
 use crate::ids::NodeId;
 
 mod authkey;
@@ -63,8 +63,8 @@ pub struct Machine {
     given_up: Option<String>,
     /// Whether the cluster's file still has to be copied to the local disk after the outcome.
     to_take_file: bool,
-    /// Whether the stage removes dead nodes from a cluster that has lost quorum.
-    recovers_quorum: bool,
+    /// The stage's declared risk.
+    risk: Risk,
     /// Set in an authkey rotation.
     exchange: Option<Exchange>,
     /// Set in a full restart.
@@ -125,7 +125,7 @@ impl Machine {
             relayed: None,
             given_up: None,
             to_take_file: false,
-            recovers_quorum: false,
+            risk: Risk::Live,
             exchange: setup.keys.map(Exchange::new),
             outage: stops.then(|| FullRestart::new(setup.runs, stopped)),
             formation: None,
@@ -143,11 +143,11 @@ impl Machine {
         machine
     }
 
-    /// Marks the stage as a recovery from lost quorum. Its rollback configuration lists the dead
+    /// Sets the stage's risk. The rollback configuration of a [`Risk::Recovery`] lists the dead
     /// nodes, so it cannot bring quorum back.
     #[must_use]
-    pub fn recovering_quorum(self, recovers_quorum: bool) -> Self {
-        Self { recovers_quorum, ..self }
+    pub fn with_risk(self, risk: Risk) -> Self {
+        Self { risk, ..self }
     }
 
     /// Whether every host in the stage has reported an outcome.
@@ -169,7 +169,7 @@ impl Machine {
             Event::Probes(result) => self.on_probes(result.err()),
             Event::InForce(what) => self.setup.in_force = what,
             Event::Acted(result) if self.formation.is_some() => {
-                self.on_formation_step(result.err())
+                self.on_formation_step(result.err());
             }
             Event::Acted(result) => self.on_acted(result.err()),
             Event::WrittenBack(result) => self.on_written_back(result.ok()),

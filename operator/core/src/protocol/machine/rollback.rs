@@ -2,7 +2,7 @@
 
 use super::state::RollbackWrite;
 use super::{ALONE_MS, LEADER_SILENT_MS, Machine};
-use crate::change::Course;
+use crate::change::{Course, Risk};
 use crate::protocol::event::Effect;
 use crate::protocol::message::Phase;
 use crate::protocol::setup::{Role, WhichConfig};
@@ -45,7 +45,7 @@ impl Machine {
         if self.settled(over_parent) {
             let why = self.phase.as_ref().map(|p| p.sentence().to_owned()).unwrap_or_default();
             self.finish(&Phase::RolledBack { sentence: why });
-        } else if self.recovers_quorum && self.alone_too_long() {
+        } else if self.risk == Risk::Recovery && self.alone_too_long() {
             let why = self.phase.as_ref().map(Phase::sentence).unwrap_or_default();
             let sentence = format!("{why}; nothing can be rolled back without quorum");
             self.finish(&Phase::Failed { sentence });
@@ -62,7 +62,9 @@ impl Machine {
     /// Whether an isolated host can roll back on its local disk. datacenter.cfg has no local copy,
     /// and cannot cut a host off. The file from before a quorum recovery gives no quorum.
     fn can_restore_locally(&self) -> bool {
-        self.setup.has_back && self.setup.course != Course::Datacenter && !self.recovers_quorum
+        self.setup.has_back
+            && self.setup.course != Course::Datacenter
+            && self.risk != Risk::Recovery
     }
 
     /// Fails the stage because a rollback would cost quorum. The next plan starts from the new

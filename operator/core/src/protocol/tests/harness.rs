@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::change::Course;
+use crate::change::{Course, Risk};
 use crate::ids::{ChangeNumber, Fingerprint, NodeId};
 use crate::protocol::{
     Attempt, AuthkeyState, Effect, Event, Key, Keys, Machine, Message, WhichConfig,
@@ -102,7 +102,7 @@ impl Harness {
 
     /// Turns the stage into a recovery from lost quorum.
     pub(super) fn recovering_quorum(self) -> Self {
-        Self { machine: self.machine.recovering_quorum(true), ..self }
+        Self { machine: self.machine.with_risk(Risk::Recovery), ..self }
     }
 
     /// Starts host `me` and runs until the agents of all `hosts` have voted to start the stage.
