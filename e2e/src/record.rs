@@ -245,7 +245,9 @@ fn quorate(event: &Event) -> State {
             State::Bad(Cause::NotQuorate)
         }
         Event::Quorum { quorate: true, .. } => State::Good,
-        Event::Membership { .. } | Event::Cmap { .. } | Event::Writable { .. } => State::Same,
+        Event::Alive | Event::Membership { .. } | Event::Cmap { .. } | Event::Writable { .. } => {
+            State::Same
+        }
     }
 }
 
@@ -254,7 +256,8 @@ fn watched(event: &Event) -> State {
     match event {
         Event::Started | Event::CorosyncLost => State::Bad(Cause::CorosyncDown),
         Event::CorosyncConnected => State::Good,
-        Event::Quorum { .. }
+        Event::Alive
+        | Event::Quorum { .. }
         | Event::Membership { .. }
         | Event::Cmap { .. }
         | Event::Writable { .. } => State::Same,
@@ -268,7 +271,8 @@ fn writable(event: &Event) -> State {
         Event::Started => State::Bad(Cause::NotRecorded),
         Event::Writable { writable: true } => State::Good,
         Event::Writable { writable: false } => State::Bad(Cause::ReadOnly),
-        Event::CorosyncConnected
+        Event::Alive
+        | Event::CorosyncConnected
         | Event::CorosyncLost
         | Event::Quorum { .. }
         | Event::Membership { .. }

@@ -24,6 +24,8 @@ pub struct Line {
 pub enum Event {
     /// The recorder started. The state between the previous line and this one is unknown.
     Started,
+    /// The recorder still runs. Written once a second, also while /etc/pve hangs.
+    Alive,
     /// The recorder connected to corosync's quorum service.
     CorosyncConnected,
     /// The connection was lost, because corosync stopped, was killed or disconnected the recorder.

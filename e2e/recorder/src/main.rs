@@ -4,7 +4,8 @@
 //! ```text
 //! quorum thread ──┐
 //! cmap thread   ──┼─ Sink (channel of stamped lines) ─> main thread: one write per line
-//! sampler thread ─┘
+//! sampler thread ─┤
+//! timer thread  ──┘
 //! ```
 //!
 //! The recorder only observes. It requests callbacks and values from corosync, and writes only its
@@ -45,9 +46,18 @@ fn main() -> anyhow::Result<()> {
     let arguments = Arguments::parse();
     let (sink, lines) = Sink::new();
     sink.record(Event::Started);
-    let (quorum_sink, cmap_sink) = (sink.clone(), sink.clone());
+    let (quorum_sink, cmap_sink, timer_sink) = (sink.clone(), sink.clone(), sink.clone());
+    thread::spawn(move || report_alive(&timer_sink));
     thread::spawn(move || quorum::watch(&quorum_sink));
     thread::spawn(move || cmap::watch(&cmap_sink));
     thread::spawn(move || writable::watch(Path::new(PVE_ENTRY), &sink));
     sink::append(&arguments.output, &lines)
+}
+
+/// Shows that quorum is still being recorded while the sampler waits for a pmxcfs that hangs.
+fn report_alive(sink: &Sink) -> ! {
+    loop {
+        thread::sleep(Duration::from_secs(1));
+        sink.record(Event::Alive);
+    }
 }

@@ -224,3 +224,11 @@ fn lines_round_trip_through_json() {
         assert_eq!(serde_json::to_string(&parsed).unwrap(), line);
     }
 }
+
+#[test]
+fn a_hanging_etc_pve_is_no_loss_of_quorum() {
+    let alive = r#""alive""#;
+    let lines = [(0, CONNECTED), (1, QUORATE), (2, WRITABLE), (4000, alive), (8000, alive)];
+    assert_eq!(record(&lines).quorum_gaps(1, 9000), []);
+    assert_eq!(record(&lines).read_only_gaps(2, 9000), [gap(2, 9000, Cause::NotRecorded)]);
+}

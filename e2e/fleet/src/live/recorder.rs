@@ -43,7 +43,10 @@ impl State {
             {
                 self.version = Some(version);
             }
-            Event::CorosyncConnected | Event::Membership { .. } | Event::Cmap { .. } => {}
+            Event::Alive
+            | Event::CorosyncConnected
+            | Event::Membership { .. }
+            | Event::Cmap { .. } => {}
         }
     }
 }
