@@ -20,7 +20,9 @@ const START_FIRST: &str = r#"
     systemctl restart pve-cluster"#;
 
 /// Creates a new member's certificate and shares its SSH keys, which the operator also waits for.
-const FINISH_JOIN: &str = "pvecm updatecerts --force --silent
+/// Proxmox's pmxcfs shows /etc/pve as writable before it has received the database.
+const FINISH_JOIN: &str = "until test -d /etc/pve/nodes/n1; do sleep 0.02; done
+    pvecm updatecerts --force --silent
     systemctl --no-block reload-or-restart pvedaemon pveproxy";
 
 /// Removes the cluster's files from a node that has left.
