@@ -21,6 +21,7 @@ pub mod execute;
 pub mod identity;
 pub mod inventory;
 pub mod ledger_file;
+mod memory;
 mod monitor;
 pub mod observe;
 mod operations;

@@ -14,7 +14,7 @@ use pvecm_crds::condition::kind;
 use pvecm_crds::host::PveHostStatus;
 use tokio::sync::watch;
 
-use crate::systemd;
+use crate::{memory, systemd};
 
 /// The check interval. systemd's timeout is 45 s (`WatchdogSec` in the unit).
 const EVERY: Duration = Duration::from_secs(5);
@@ -47,12 +47,13 @@ impl LoopHeartbeat {
     }
 }
 
-/// Feeds systemd's watchdog and reports a hung loop. Never returns.
+/// Feeds systemd's watchdog, reports a hung loop, and releases free memory. Never returns.
 pub async fn supervise(beat: LoopHeartbeat, status: watch::Sender<Option<PveHostStatus>>) {
     let mut hangs = false;
     loop {
         systemd::notify("WATCHDOG=1");
         tokio::time::sleep(EVERY).await;
+        memory::release_free_pages();
         let hung = std::mem::replace(&mut hangs, beat.age() > HANGS);
         if hangs && !hung {
             tracing::warn!("the agent's loop is blocked: /etc/pve or corosync hangs");

@@ -122,6 +122,8 @@ fn applied_configs(change: &PveChange) -> Result<Vec<Conf>> {
 
 /// Returns the highest resident memory of any agent.
 pub fn agent_memory(lab: &Lab) -> Result<Memory> {
+    // An agent releases its free memory every five seconds.
+    std::thread::sleep(Duration::from_secs(6));
     lab.hosts().into_iter().try_fold(Memory::default(), |most, host| {
         let (now, peak) = Process::agent(host)?.memory()?;
         Ok(Memory { now: most.now.max(now), peak: most.peak.max(peak) })
