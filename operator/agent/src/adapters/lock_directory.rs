@@ -41,11 +41,17 @@ pub(super) fn with_path(path: &Path, error: &io::Error) -> io::Error {
 pub(super) fn take(root: &Path, name: &str, timeout_ms: u64) -> io::Result<Box<dyn ConfLock>> {
     let end = Instant::now() + Duration::from_millis(timeout_ms);
     let path = lock_directory(root)?.join(name);
+    let mut next_request = Instant::now();
     loop {
         match fs::create_dir(&path) {
             Ok(()) => return Ok(Box::new(DirectoryLock(path))),
-            Err(error) if error.kind() == io::ErrorKind::AlreadyExists => ask_for(&path),
+            Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {}
             Err(error) => return Err(with_path(&path, &error)),
+        }
+        // Unlike the attempt above, this request is a message to every node.
+        if Instant::now() >= next_request {
+            ask_for(&path);
+            next_request = Instant::now() + Duration::from_secs(1);
         }
         if Instant::now() >= end {
             let held = format!("another program holds Proxmox VE's lock {}", path.display());
