@@ -20,7 +20,7 @@ const LOADED_WITHIN: Duration = Duration::from_secs(5);
 /// Tracks whether corosync follows /etc/pve.
 #[derive(Debug, Default)]
 pub(super) struct RunningConfig {
-    /// Whether the last observation identified the running file anew.
+    /// Whether the last observation identified the running file again.
     is_current: bool,
     unloaded: Option<Unloaded>,
 }
