@@ -33,7 +33,8 @@ fn refuses_packet_loss_a_low_mtu_and_duplicate_addresses() -> Result<()> {
     n3.sh(&format!("iptables -D {lossy}"))?;
 
     n3.switch_takes(1400, Network::Net1)?;
-    refused(&lab, &["packets of 1500 bytes", "10.51.0.3", "1400 bytes get through"])?;
+    // Both ends of a path measure it, so n3 is either the reporting host or the peer.
+    refused(&lab, &["packets of 1500 bytes", "n3", "via net1", "1400 bytes get through"])?;
     n3.switch_takes(1500, Network::Net1)?;
 
     // The agent is stopped, so that no status reveals the duplicate address.
