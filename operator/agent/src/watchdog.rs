@@ -64,7 +64,7 @@ pub async fn supervise(beat: LoopHeartbeat, status: watch::Sender<Option<PveHost
 
 /// Sets `Ready` to false, because the last observation is stale. Returns whether the status
 /// changed.
-fn not_ready(status: &mut PveHostStatus) -> bool {
+pub(crate) fn not_ready(status: &mut PveHostStatus) -> bool {
     let ready = status.conditions.iter_mut().find(|condition| condition.type_ == kind::READY);
     let Some(ready) = ready.filter(|ready| ready.status == "True") else { return false };
     "False".clone_into(&mut ready.status);

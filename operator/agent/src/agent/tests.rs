@@ -1,5 +1,6 @@
 //! Tests that call the loop's steps directly, on an in-memory host.
 
+mod advice;
 mod authkeys;
 mod begin;
 mod cluster_log;

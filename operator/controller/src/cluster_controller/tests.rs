@@ -23,6 +23,7 @@ use crate::leader::Leadership;
 use crate::object_key::HostKey;
 use crate::queue::Queue;
 
+mod advice;
 mod api_errors;
 mod certificates;
 mod claims;

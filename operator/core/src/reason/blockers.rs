@@ -10,7 +10,7 @@ pages! { Blocker:
         prevents: "An unobserved host may already run the cluster. A second cluster could be \
             created next to it, or a missing vote could be counted.",
         act: "Enrol it with `kubectl pvecm host enrol NAME` and start the agent there, or correct \
-            the node's name or hostRef in the spec."
+            the node's name or hostRef in the spec. For the witness of a QDevice, add `--witness`."
     }
     HostNotConnected {
         means: "A host's agent has sent no heartbeat for a while.",
@@ -18,8 +18,10 @@ pages! { Blocker:
             cut off. Or its vote would be missing at the next failure.",
         act: "Check that the host is up, that `systemctl status pvecm-agent` shows the agent \
             running, and that it reaches the API server. The operator continues when the heartbeat \
-            returns. If the machine is off for repair, declare it away: `kubectl pvecm host away \
-            NAME`."
+            returns. If a member that stays in the spec is off for repair, declare it away: \
+            `kubectl pvecm host away NAME`. If a member is permanently lost, declare it dead: \
+            `kubectl pvecm host dead NAME`. A host that has not joined yet can be removed from the \
+            spec."
     }
     HostUnreadable {
         means: "A PveHost has an invalid value, so the state of that host is unknown. A change \
@@ -40,8 +42,9 @@ pages! { Blocker:
         means: "The host belongs to another PveCluster.",
         prevents: "Two PveClusters would overwrite each other's corosync.conf on one machine, and \
             both clusters would lose that member.",
-        act: "Remove the host from one of the two specs. The PveCluster that took the host first \
-            keeps it until it releases the host."
+        act: "Remove the host from this spec. To move it here instead, remove it from the spec of \
+            the PveCluster that the message names. That removes the node from its cluster, and \
+            then releases the host."
     }
     HostPaused {
         means: "The change needs a host that is paused: `spec.paused` of its PveHost is true.",
@@ -54,7 +57,8 @@ pages! { Blocker:
             outside the cluster that runs corosync-qnetd.",
         prevents: "The machine would vote twice, as a member and through the QDevice. After a \
             network split, the wrong partition could have quorum.",
-        act: "Remove the host from `spec.nodes`, or enrol another machine."
+        act: "If the host is a member already, set `spec.role` of its PveHost back to Member. \
+            Otherwise remove it from `spec.nodes`."
     }
     NameMismatch {
         means: "The machine's host name is not the name that the spec gives the node.",
@@ -76,8 +80,9 @@ pages! { Blocker:
         means: "A host that is to join already has a corosync.conf, or corosync runs there.",
         prevents: "Joining replaces the host's configuration database. Its configuration of \
             another cluster and of that cluster's guests would be lost.",
-        act: "If this is left over from an earlier cluster, separate the host from that cluster \
-            first. Otherwise remove the host from the spec."
+        act: "Remove the host from the spec. If it was a member of this cluster, as after `pvecm \
+            delnode`, the operator then proposes to archive its cluster files. Approve that only \
+            if the files are no longer needed, and add the host to the spec again."
     }
     GuestsOnJoiner {
         means: "A host that is to join has guests. Guests in any directory below /etc/pve/nodes \
@@ -130,11 +135,13 @@ pages! { Blocker:
             cluster, and only during an upgrade."
     }
     AgentTooOld {
-        means: "The agent on a host is too old for something that the change does.",
+        means: "The agent on a host is too old for something that the change does, or the CRDs are \
+            too old for it to report its features.",
         prevents: "An agent that cannot read a change takes no part in it, nor in any later one. \
             The change would be rolled back on all hosts at every attempt.",
-        act: "On each host that is named, one after the other, install the agent's package in the \
-            operator's version. This restarts only the agent."
+        act: "Upgrade the CRDs if they are older than the operator. On each host that is named, \
+            one after the other, install the agent's package in the operator's version. This \
+            restarts only the agent."
     }
     SshMissing {
         means: "Nothing accepts connections on port 22 of a host that is to join.",
@@ -174,13 +181,15 @@ pages! { Blocker:
             the running corosync.",
         prevents: "At a reload, every member reads the file on its own disk. With different files, \
             the reload could split a working cluster.",
-        act: "Wait ten seconds. A member that missed an update recovers by itself once /etc/pve is \
-            writable there. Unless `rollout.drift` is Report, an edit on one disk is replaced by \
-            what /etc/pve has, and a file in /etc/pve that no member has loaded is replaced by the \
-            running configuration. That needs quorum and current agents. If the reason stays, \
-            write the last working file to /etc/pve/corosync.conf with a higher config_version. \
-            On a member without quorum, copy it to /etc/corosync/corosync.conf and restart \
-            corosync."
+        act: "If /etc/pve is empty on a member, start pve-cluster there. If several members were \
+            reinstalled, power them off and run `kubectl pvecm host replace NAME` for each. \
+            Otherwise wait ten seconds. A member that missed an update recovers by itself once \
+            /etc/pve is writable there. Unless `rollout.drift` is Report, an edit on one disk is \
+            replaced by what /etc/pve has, and a file in /etc/pve that no member has loaded is \
+            replaced by the running configuration. That needs quorum and current agents. If the \
+            reason stays, write the last working file to /etc/pve/corosync.conf with a higher \
+            config_version. On a member without quorum, copy it to /etc/corosync/corosync.conf and \
+            restart corosync."
     }
     ConfigUnknown {
         means: "No host has reported the content of the current corosync.conf yet.",
@@ -196,18 +205,25 @@ pages! { Blocker:
         act: "If corosync has refused the file, the operator restores the running configuration \
             after about ten seconds. That needs quorum, and an agent that saw the file before the \
             edit. Otherwise correct the line that the condition's message names in \
-            /etc/pve/corosync.conf, and raise config_version by one."
+            /etc/pve/corosync.conf, and raise config_version by one. If the message names a host \
+            that is to join, delete the leftover corosync.conf there. If it names \
+            `spec.totem.obsoleteKeys`, you can unset that field instead."
     }
     NotQuorate {
         means: "A member is outside the quorate membership: it is powered off, cut off from the \
             others, or does not run corosync. The other members may still have quorum: see the \
-            `Quorate` condition. A split brain also has this reason.",
+            `Quorate` condition. A split brain also has this reason. On a PveHost that has not \
+            joined a cluster yet, this reason is normal.",
         prevents: "If one more member stopped, or a member's votes changed, the rest could lose \
             quorum.",
         act: "Bring back the member that the message names: check `systemctl status corosync \
-            pve-cluster` there, then its network. If the machine is permanently lost, declare it \
-            dead: `kubectl pvecm host dead NAME`. If quorum is lost because the other machines are \
-            permanently lost, run `kubectl pvecm recover CLUSTER`."
+            pve-cluster` there, then its network. If its own corosync.conf or authkey locks it \
+            out, set `rollout.drift` to Correct and approve the repair. If the machine is off for \
+            repair, declare it away: `kubectl pvecm host away NAME`. If it is permanently lost, \
+            declare it dead: `kubectl pvecm host dead NAME`. If quorum is lost because the other \
+            machines are permanently lost, run `kubectl pvecm recover CLUSTER`. If the survivors \
+            only lack the QDevice's vote, restore their connection to QNetd. For a split brain, \
+            see the reason `SplitBrain`."
     }
     ReadOnly {
         means: "/etc/pve is not writable on a quorate member, or on a host that is to join.",
@@ -228,13 +244,17 @@ pages! { Blocker:
     LastLink {
         means: "After the change some pair of members would have no working link.",
         prevents: "The members would be isolated and lose quorum within seconds.",
-        act: "Repair the remaining links first, or add another link."
+        act: "Repair the remaining link, or put the removed link back into the spec. To replace a \
+            link that stays down, remove it from the spec too, and add one on a working network."
     }
     AddressMissing {
-        means: "A node has no address for a link.",
+        means: "A node has no address for a link, the spec of a new cluster has no link, or the \
+            witness has no address.",
         prevents: "corosync rejects, on every member, a nodelist in which one node lacks a link \
             that the others have.",
-        act: "Give the host an address in the link's network, or set one in the node's `addresses`."
+        act: "Give the host an address in the link's network, or set one in the node's \
+            `addresses`. A new cluster needs at least one entry in `links`. A witness needs an \
+            address that the nodes can reach."
     }
     AddressAmbiguous {
         means: "A host has more than one address in a link's network.",
@@ -251,7 +271,8 @@ pages! { Blocker:
     AddressTaken {
         means: "Two nodes would have the same address.",
         prevents: "corosync accepts it and silently loses one of the two.",
-        act: "Correct the address in the spec or on the host."
+        act: "Correct the address in the spec or on the host. To give a node the address that \
+            another one still has in corosync.conf, move that other node first."
     }
     NodeIdTaken {
         means: "The spec gives a node an ID that another node has, or that belonged to a node that \
@@ -262,15 +283,19 @@ pages! { Blocker:
             another ID."
     }
     NoVotes {
-        means: "No node would have a vote.",
+        means: "No node would have a vote, or quorum is lost and all nodes with a vote are \
+            declared dead.",
         prevents: "Without votes there is no quorum, and every /etc/pve is read-only.",
-        act: "Give at least one node a vote."
+        act: "Give at least one node a vote in the spec. The spec cannot change votes without \
+            quorum, so in that case start a node that has a vote and run `kubectl pvecm host back \
+            NAME`."
     }
     VersionExhausted {
         means: "A host has a config_version that is too high to increment.",
         prevents: "Every member ignores a version that wraps around, so both the change and its \
             rollback would be lost.",
-        act: "Find the host with that version and correct its file by hand."
+        act: "Find the host with that version and correct its file by hand. If only a finished \
+            PveChange has it, delete that PveChange."
     }
     MemberNotManaged {
         means: "The cluster has a member that this PveCluster has never managed: it joined by \
@@ -332,8 +357,8 @@ pages! { Blocker:
             more failure would cost quorum. Without the new key or transport, the absent member \
             could not reconnect when it returns.",
         act: "Wait: the operator continues when the machine is back, however long that takes. If \
-            it will never come back, declare it dead: `kubectl pvecm host dead NAME`. To withdraw \
-            the declaration, run `kubectl pvecm host back NAME`."
+            it will never come back, declare it dead: `kubectl pvecm host dead NAME`. After its \
+            return, withdraw the declaration with `kubectl pvecm host back NAME`."
     }
     HaNotIdle {
         means: "The HA watchdog is active on a member while a member is to leave, or on a host \
@@ -352,8 +377,8 @@ pages! { Blocker:
             all members.",
         prevents: "corosync cannot change the address of a link that is in use. Without a second \
             link, every member would be isolated during the move.",
-        act: "Repair another link, or remove one from the spec first to free its number for the \
-            move."
+        act: "Repair another link, or remove all links that are down from the spec. That frees \
+            their numbers for the move."
     }
     NodeIdChangeNotSupported {
         means: "The spec asks for another node ID for a member.",
@@ -368,14 +393,16 @@ pages! { Blocker:
         prevents: "Disarming freezes all HA guests first. If it does not finish, no guest is \
             recovered for two minutes and the change is rolled back.",
         act: "The message names the host and the cause. Start the stopped daemon, or wait for the \
-            resource. Disarming needs pve-ha-manager 5.1.3, which belongs to Proxmox VE 9. On \
-            Proxmox VE 8, run `systemctl stop pve-ha-lrm` on all nodes and then `systemctl stop \
-            pve-ha-crm` on all nodes. The guests keep running, and the change continues about a \
-            minute later. Start both again afterwards."
+            resource. If the HA status cannot be read, `ha-manager status` on that host shows why. \
+            Disarming needs pve-ha-manager 5.1.3, which belongs to Proxmox VE 9. On Proxmox VE 8, \
+            run `systemctl stop pve-ha-lrm` on all nodes and then `systemctl stop pve-ha-crm` on \
+            all nodes. The guests keep running, and the change continues about a minute later. \
+            Start both again afterwards."
     }
     QuorumOptionsNotSupported {
-        means: "The change touches votes or members, and the `quorum` section of corosync.conf has \
-            a QDevice that the spec does not name, or options that the plan cannot remove.",
+        means: "The change touches votes or members, or restarts corosync, and the `quorum` \
+            section of corosync.conf has a QDevice that the spec does not name, or options that \
+            the plan cannot remove.",
         prevents: "`two_node`, a `device` or `expected_votes` change how many votes are a \
             majority. The operator's calculation would be wrong, and the cluster could lose \
             quorum.",
@@ -383,7 +410,9 @@ pages! { Blocker:
             from /etc/pve/corosync.conf, and raise `config_version`. A plan that adds a node or a \
             QDevice removes `two_node`, `wait_for_all` and `expected_votes` itself. If one of two \
             nodes is dead, it is removed together with `two_node`, and lost quorum can be \
-            recovered with `two_node` or a QDevice in the file."
+            recovered with `two_node` or a QDevice in the file. With other options, make sure that \
+            the lost machines are off, and remove them yourself: run `pvecm expected` before each \
+            `pvecm delnode`."
     }
     AuthkeysDiffer {
         means: "The file /etc/corosync/authkey is not the same on every member.",
@@ -398,8 +427,9 @@ pages! { Blocker:
             switches to knet with encryption. A member has no authkey, or has not reported it \
             yet.",
         prevents: "A member with a different key, or with none, would be isolated afterwards.",
-        act: "Wait a few seconds. If it persists, check on that host that /etc/corosync/authkey \
-            exists and that the agent has the operator's version."
+        act: "Wait a few seconds. If it persists, check that the agent on that host has the \
+            operator's version. If /etc/corosync/authkey is missing there, copy it from another \
+            member, mode 0400. If no member has one, first create it with `corosync-keygen`."
     }
     AuthkeyElsewhere {
         means: "The authkey is to be rotated, but corosync.conf names another key: `totem.key`, or \
@@ -415,8 +445,10 @@ pages! { Blocker:
             udpu. A host that starts with a different transport from the others is isolated.",
         act: "Set `totem.transport: Knet`. Once you approve the change, corosync stops on all \
             members and starts again on knet. Everything else that the spec asks for comes after \
-            that. To move to udp or udpu, list link 0 alone, and set cipher and hash in `crypto` \
-            to None."
+            that. The switch needs all members, so remove a lost one with `pvecm delnode`. If \
+            quorum is lost, make sure that the lost machines are off, and run `pvecm expected` \
+            before each removal. To move to udp or udpu, list link 0 alone, and set cipher and \
+            hash in `crypto` to None."
     }
     DatacenterUnknown {
         means: "The members have not all reported the same /etc/pve/datacenter.cfg: one has not \
@@ -486,7 +518,7 @@ pages! { Blocker:
             `lms`, no node may fail then.",
         act: "The condition's message says what is wrong: the Secret is missing, the operator has \
             no Role to read it, a key is missing in it, or a certificate is for another cluster \
-            name. The operator checks again every two minutes."
+            name. Correct the Secret or the Role. The operator checks again every two minutes."
     }
     DeviceUnfit {
         means: "The QDevice that the spec asks for does not work with these nodes: ffsplit needs \
@@ -495,8 +527,9 @@ pages! { Blocker:
             corosync still expects the QDevice's votes. The next node failure then costs quorum. \
             With an odd number of nodes, ffsplit adds a vote, but the cluster survives no more \
             failures than without it.",
-        act: "Give every node one vote. Set `algorithm: Auto` to have a QDevice only while the \
-            number of nodes is even. LMS also works with an odd number, but no node may fail while \
-            the witness is unreachable."
+        act: "Set `votes: 1` on every node that has another number. Omitting the field keeps the \
+            current votes. Set `algorithm: Auto` to have a QDevice only while the number of nodes \
+            is even. LMS also works with an odd number, but no node may fail while the witness is \
+            unreachable."
     }
 }

@@ -96,14 +96,18 @@ reasons! {
         means: "A change waits for approval. No host has started it.",
         act: "Review it with `kubectl pvecm plan CLUSTER --diff`, which also shows its name. \
               Approve it with `kubectl pvecm approve CHANGE`. If it waits only because of \
-              `rollout.maxRisk`, you can raise that instead. To drop the change, revert the \
-              spec."
+              `rollout.maxRisk`, you can raise that instead. To drop a change that the spec asks \
+              for, revert the spec. A repair is proposed for as long as its fault exists."
     }
     WaitingForHost {
-        means: "A stage has started, and a host has not confirmed it yet.",
-        act: "Wait until `rollout.confirmTimeoutSeconds` have passed. If the stage fails, the \
-              hosts roll it back automatically. After that time, read the agent's log on the \
-              host that the message names."
+        means: "A host has not confirmed the current stage yet, or the next stage cannot start \
+                yet.",
+        act: "If the message says that a stage waits, no timeout applies. Remove the cause that it \
+              names, such as a pause, an active HA watchdog or an unfinished upgrade. Or delete \
+              the PveChange, and the operator plans again from the current state. Otherwise wait \
+              until `rollout.confirmTimeoutSeconds` have passed. If the stage fails, the hosts \
+              roll it back automatically. After that time, read the agent's log on the host that \
+              the message names."
     }
     InvalidSpec {
         means: "The spec breaks a rule that the API server cannot check.",
@@ -112,8 +116,9 @@ reasons! {
     NameTaken {
         means: "An older PveCluster in this namespace has the same cluster name. The operator \
                 ignores this one.",
-        act: "Recreate this PveCluster with another `spec.clusterName`, or in another \
-              namespace. To use this one instead, delete the older one."
+        act: "Recreate this PveCluster with another `spec.clusterName`, or in another namespace. \
+              To use this one instead, delete the older one. Before you delete either, check that \
+              its `deletionPolicy` is Orphan."
     }
     ApiError {
         means: "A request from the operator to the API server failed or was denied.",
@@ -138,18 +143,21 @@ reasons! {
                 again.",
         act: "Fix the failure that the condition's message reports for the host. The operator \
               retries the change twice, unless a network path was measured as unfit. After that, \
-              it retries when the spec changes or you delete the PveChange."
+              it retries when the spec changes or you delete the PveChange. A PveHost keeps this \
+              reason until its next stage."
     }
     Failed {
         means: "The last change is neither applied nor rolled back. Either the hosts found a \
                 different configuration than they wrote, or hosts or links that the rollback \
                 needs were lost.",
-        act: "Compare corosync.conf on the hosts with `kubectl pvecm plan CLUSTER --diff`, \
-              correct what differs, and then delete that PveChange."
+        act: "Fix the failure that the condition's message reports, and bring back lost hosts and \
+              links. `kubectl pvecm status CLUSTER` shows where the hosts differ, and `kubectl \
+              pvecm plan CLUSTER --diff` shows the next change. The operator starts it only when \
+              the spec changes or you delete the failed PveChange. A PveHost keeps this reason \
+              until its next stage."
     }
     Paused {
-        means: "No new change starts, because the cluster's `rollout.paused` or the host's \
-                `spec.paused` is true.",
+        means: "No new change starts, because the cluster's `rollout.paused` is true.",
         act: "Run `kubectl pvecm resume CLUSTER`, or set the field to false where the spec is \
               kept, for example in Git."
     }
@@ -164,22 +172,25 @@ reasons! {
     HeartbeatStale {
         means: "An agent's heartbeat has expired.",
         act: "Check that the host is up, that `systemctl status pvecm-agent` shows the agent \
-              running, and that the host can reach the API server."
+              running, and that the host can reach the API server. If the machine is off, declare \
+              that with `kubectl pvecm host away NAME` or `kubectl pvecm host dead NAME`, so that \
+              changes can continue."
     }
     NeverSeen {
-        means: "The agent has never sent a heartbeat.",
+        means: "The agent has never sent a heartbeat, or no host of the cluster has a PveHost yet.",
         act: "Enrol the hosts with `kubectl pvecm host enrol NAME` and start their agents."
     }
     Unknown {
         means: "The state is not known yet.",
-        act: "Wait for a minute after the operator starts. Then check the agents."
+        act: "Wait for a minute after the operator starts. Then check the agents. If the operator \
+              cannot observe the cluster, the reason of `Ready` says why."
     }
     NodeUnhealthy {
         means: "The spec is applied, but a node has a problem: its agent is disconnected, \
                 corosync is not running, it has no quorum, or /etc/pve is not writable. A node \
                 that is declared dead but still in the spec also has this reason.",
         act: "Check `systemctl status pvecm-agent corosync pve-cluster` on the node that the \
-              message names. Remove a dead node from `spec.nodes`."
+              message names, and start what is not running. Remove a dead node from `spec.nodes`."
     }
     LinksDegraded {
         means: "A link is connected, but has high latency or packet loss. corosync retransmits \
@@ -201,25 +212,26 @@ reasons! {
     Held {
         means: "The boot check blocks corosync on this host. While the host was off, the \
                 cluster switched to a corosync.conf that no longer lists it.",
-        act: "Nothing if the node was removed: the host archives its cluster files once it is \
-              in contact with the operator. If the cluster lists the node again, run \
-              `pvecm-agent gate` on the host to repeat the boot check, and then `systemctl \
-              start corosync`."
+        act: "If the operator removed the node, the host archives its cluster files once it is in \
+              contact with the operator. After `pvecm delnode`, remove the node from the spec and \
+              approve the change. If the cluster lists the node again, run `pvecm-agent gate` on \
+              the host to repeat the boot check, and then `systemctl start corosync`."
     }
     Outrun {
         means: "corosync exited because its `config_version` is lower than that of the other \
                 members. It exits with code 0 and logs only one line about it.",
-        act: "Nothing: the agent fetches corosync.conf from the other members and starts \
-              corosync with it, retrying every minute. If the problem persists, no member is \
-              reachable. Check the network, and run `pvecm-agent gate` on the host to see the \
-              details."
+        act: "Wait: the agent fetches corosync.conf from the other members and starts corosync \
+              with it, retrying every minute. If the problem persists, check that the host is not \
+              paused, that pvecm-agent-gate.service is not masked, and that a member is reachable. \
+              Run `pvecm-agent gate` on the host to see the details."
     }
     NotReady {
         means: "On a member, /etc/pve is not mounted or not writable, or corosync has no \
                 quorum. On a witness, corosync-qnetd is not running or a certificate could \
                 not be issued. The message says which.",
-        act: "On a member, check `systemctl status pve-cluster corosync` and `pvecm status`. \
-              On a witness, check `systemctl status corosync-qnetd` and the agent's log."
+        act: "On a member, check `systemctl status pve-cluster corosync` and `pvecm status`. On a \
+              witness, check `systemctl status corosync-qnetd` and the agent's log. Start what is \
+              not running."
     }
     DoesNotAnswer {
         means: "The agent has waited more than 10 seconds for /etc/pve or corosync to \
@@ -237,18 +249,21 @@ reasons! {
     ChangeRefused {
         means: "The agent does not accept a PveChange, for example because it cannot read or \
                 verify the plan. The stage has not started on this host.",
-        act: "The condition's message gives the cause. Run `pvecm-agent doctor` on that host, \
-              and upgrade the agent if it is older than the operator."
+        act: "The condition's message gives the cause. Run `pvecm-agent doctor` on that host, and \
+              upgrade the agent if it is older than the operator. If it cannot read the PveHost, \
+              correct the field that the message names. A join that missed its deadline is planned \
+              again automatically."
     }
     Refused {
         means: "A check before the last stage failed, so the stage did not start and changed \
                 nothing on this host.",
-        act: "Fix the cause that the condition's message names. `kubectl pvecm explain \
-              CLUSTER` shows whether the operator retries the change."
+        act: "Fix the cause that the condition's message names. `kubectl pvecm explain CLUSTER` \
+              shows whether the operator retries the change. The PveHost keeps this reason until \
+              its next stage."
     }
     NotFormed {
         means: "There is no cluster yet.",
-        act: "Nothing, unless the cluster is also stalled. Then the reason of `Stalled` says \
+        act: "Nothing while the cluster is being created. Otherwise the reason of `Ready` says \
               what is missing."
     }
     Quorate {
@@ -267,16 +282,18 @@ reasons! {
                 outside the operator. `kubectl pvecm status CLUSTER` shows each affected \
                 setting with its value in the spec, in /etc/pve, on the disk and in the \
                 daemon.",
-        act: "Nothing, unless `rollout.drift` is Report. The operator reverts managed settings \
-              with a normal change, and syncs a host's disk and daemon with /etc/pve. Settings \
-              that the spec does not manage keep their values in /etc/pve. To keep an edit, \
-              add it to the spec."
+        act: "Wait, unless the reason of `Ready` asks for something, such as an approval. The \
+              operator reverts managed settings with a normal change, and syncs a host's disk and \
+              daemon with /etc/pve. It does not while `rollout.drift` is Report or the cluster is \
+              paused. Settings that the spec does not manage keep their values in /etc/pve. To \
+              keep an edit, add it to the spec."
     }
     DriftReported {
         means: "A managed setting, or one host's corosync.conf or running daemon, was changed \
                 outside the operator. `rollout.drift` is Report, so the operator shows the \
                 difference and does not revert it.",
         act: "Review the difference with `kubectl pvecm status CLUSTER`. Then revert the edit \
-              manually, add it to the spec, or set `rollout.drift` to Correct."
+              manually, or set `rollout.drift` to Correct. To keep an edit of /etc/pve that \
+              corosync has loaded, add it to the spec."
     }
 }

@@ -60,7 +60,7 @@ pages! { Refusal:
             rollback.",
         prevents: "If a version is reused or decreases, members can end up with different files \
             that each considers current.",
-        act: "If the refusal persists, report it as a bug in the operator."
+        act: "If the refusal persists, report a bug. Otherwise the plan was only outdated."
     }
     OtherText {
         means: "A planned stage that does not write corosync.conf contains a copy of it that \
@@ -126,7 +126,7 @@ pages! { Refusal:
     AddressTwice {
         means: "A planned stage gives two nodes the same address.",
         prevents: "corosync accepts this, and one of the two nodes is silently cut off.",
-        act: "Remove the address from one of the hosts, or change the spec."
+        act: "This is a bug in the operator. Report it with the condition's message."
     }
     ArithmeticUnknown {
         means: "The change affects votes or members, or stops corosync on a host, while the \
@@ -134,15 +134,18 @@ pages! { Refusal:
             those options, other than by removing them before a node or a QDevice is added.",
         prevents: "`two_node`, `device` and `expected_votes` change how many votes are a majority. \
             The operator would miscount, and the cluster could lose quorum.",
-        act: "Remove the option manually if you do not need it, or leave members and votes \
-            unchanged."
+        act: "This is a bug in the operator. Report it with the condition's message. To continue, \
+            follow the advice for `QuorumOptionsNotSupported`."
     }
     NotQuorate {
         means: "At some point in the plan, the running members would not have a majority of the \
-            votes.",
+            votes. Quorum that was forced with `pvecm expected` does not count, because a reload \
+            ends it.",
         prevents: "Every member would lose quorum. /etc/pve would be read-only, so the rollback \
             configuration could not be written.",
-        act: "Start the missing members, or change the votes first."
+        act: "Start the missing members. If they are permanently lost and you ran `pvecm \
+            expected`, stop high availability and run `corosync-cfgtool -R` on a survivor. Quorum \
+            is then lost again, and `kubectl pvecm recover CLUSTER` restores it for good."
     }
     VotesMoveTooFar {
         means: "A planned stage changes more than one quorum vote at once.",
@@ -213,7 +216,9 @@ pages! { Refusal:
             not the receiving host's, or send it to a host that is neither a member nor joining.",
         prevents: "Another machine could read the key. It could then impersonate a member on the \
             cluster network, or the cluster at QNetd.",
-        act: "If the host was reinstalled, enrol it again. Otherwise find out who changed its key."
+        act: "The operator makes a new plan for the key that the host publishes now. If the host \
+            was not reinstalled, find out who changed its key, and pause the cluster until you \
+            know."
     }
     AuthkeysDiffer {
         means: "A member's authkey differs from the others, or the change needs its key and it has \
@@ -301,15 +306,16 @@ pages! { Refusal:
         means: "A plan removes a node from the nodelist, although the node is still in the spec or \
             was never in it.",
         prevents: "A working node would be cut off from its cluster, together with its guests.",
-        act: "If the spec has just changed, wait for the new plan. Otherwise report a bug."
+        act: "If the node was just added to the spec again, or is no longer declared dead, wait \
+            for the new plan. Otherwise report a bug."
     }
     SeveralMove {
         means: "The plan removes more than one node, or removes one and adds another. This also \
             applies if a second leaving member has already stopped.",
         prevents: "Two votes would be missing instead of one. The rest would lose quorum, and the \
             rollback configuration could not be written to the read-only /etc/pve.",
-        act: "Start corosync on all but one of the leaving members, because they leave one at a \
-            time. If that does not help, report a bug."
+        act: "Wait for the new plan, which removes a stopped member first. If the refusal \
+            persists, report a bug."
     }
     LeavesReferenced {
         means: "The plan removes a host that still has guests, or that jobs, rules or storages \
@@ -431,7 +437,8 @@ pages! { Refusal:
         means: "A plan changes more than the transport of a cluster that runs on udp or udpu.",
         prevents: "With a second link or a cipher in the file, corosync does not start on these \
             transports. The effect of a reload there is untested.",
-        act: "If the refusal persists, report a bug. Otherwise the plan was only outdated."
+        act: "Set `totem.transport: Knet`, so that the cluster moves to knet first. If the refusal \
+            persists, report a bug."
     }
     TransportUnwanted {
         means: "A planned stage changes to a transport that the spec does not request.",

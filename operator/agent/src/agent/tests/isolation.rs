@@ -80,8 +80,10 @@ fn a_stage_starts_when_the_host_is_readable_again() {
     bad[0]["status"]["tokenExpiry"] = json!(LAST_DAY);
     receive(&mut agent, &bad);
     assert_eq!(agent.ledger_file.ledger().pending, None);
+    assert_eq!(condition(&mut agent, kind::APPLIED).unwrap().reason, "ChangeRefused");
     receive(&mut agent, &objects());
     assert!(agent.ledger_file.ledger().pending.is_some());
+    assert_eq!(condition(&mut agent, kind::APPLIED).unwrap().reason, "ChangeInProgress");
 }
 
 #[test]

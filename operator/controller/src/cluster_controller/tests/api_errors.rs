@@ -9,7 +9,7 @@ const NOT_LOADED: &str = "ValidatingAdmissionPolicy 'pvecm-operator-rollout' den
                           paramKind: 'pvecm.io/v1alpha1, Kind=PveCluster'";
 
 /// Handles twelve consecutive denials with this message, and returns the retry delays.
-async fn delays_after_denials(server: &Shared, message: &str) -> Vec<Option<Duration>> {
+pub(super) async fn delays_after_denials(server: &Shared, message: &str) -> Vec<Option<Duration>> {
     let (key, context) = (ClusterKey::new("pve", "prod"), context(server, Leadership::always()));
     let source = kube::Error::Api(serde_json::from_value(status(422, message)).unwrap()).into();
     let error = Error::Apply(ApplyError::Access { doing: "release a stage", source });

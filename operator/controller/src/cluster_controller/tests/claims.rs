@@ -3,7 +3,7 @@
 use super::*;
 
 /// A second cluster of the namespace, made after the first.
-fn second(name: &str, spec: &Value) -> Value {
+pub(super) fn second(name: &str, spec: &Value) -> Value {
     json!({"apiVersion": "pvecm.io/v1alpha1", "kind": "PveCluster",
            "metadata": {"name": name, "namespace": "pve", "uid": "u-2", "generation": 1,
                         "resourceVersion": "6", "creationTimestamp": "2026-01-02T00:00:00Z"},

@@ -7,7 +7,7 @@ use super::quorum::text;
 use super::*;
 
 /// Three healthy nodes in ring 1.f, with the status written.
-async fn healthy() -> Shared {
+pub(super) async fn healthy() -> Shared {
     let server = world();
     edit(&server, "pveclusters/prod", |cluster| {
         cluster["spec"]["nodes"] = json!([{"name": "n1"}, {"name": "n2"}, {"name": "n3"}]);
@@ -29,7 +29,7 @@ async fn healthy() -> Shared {
 }
 
 /// Has each member report a new ring, as its agent does.
-fn form_ring(server: &Shared, ring: &str, members: &[u32]) {
+pub(super) fn form_ring(server: &Shared, ring: &str, members: &[u32]) {
     let quorate = members.len() >= 2;
     let missing = (1..=3).filter(|n| !members.contains(n));
     let faults: Vec<_> = missing.map(|n| json!({"link": 0, "nodeId": n})).collect();
@@ -45,14 +45,14 @@ fn form_ring(server: &Shared, ring: &str, members: &[u32]) {
     }
 }
 
-fn operator(server: &Shared, just_started: bool) -> Arc<Context> {
+pub(super) fn operator(server: &Shared, just_started: bool) -> Arc<Context> {
     let context = hearing(server, Leadership::always(), just_started);
     context.beats.saw(&HostKey::new("pve", "n3"), &lease(), just_started);
     context
 }
 
 /// Reconciles once and returns the status.
-async fn reconciled_by(server: &Shared, context: Arc<Context>) -> PveClusterStatus {
+pub(super) async fn reconciled_by(server: &Shared, context: Arc<Context>) -> PveClusterStatus {
     server.lock().unwrap().writes.clear();
     let read = || object::<PveCluster>(server, "pveclusters/prod").unwrap().status;
     // Server-side apply removes omitted fields. The mock only merges.
@@ -64,12 +64,15 @@ async fn reconciled_by(server: &Shared, context: Arc<Context>) -> PveClusterStat
     status
 }
 
-async fn reconciled(server: &Shared) -> PveClusterStatus {
+pub(super) async fn reconciled(server: &Shared) -> PveClusterStatus {
     reconciled_by(server, operator(server, false)).await
 }
 
 /// The status, reason and message of a condition.
-fn condition<'a>(status: &'a PveClusterStatus, kind: &str) -> (&'a str, &'a str, &'a str) {
+pub(super) fn condition<'a>(
+    status: &'a PveClusterStatus,
+    kind: &str,
+) -> (&'a str, &'a str, &'a str) {
     let found = status.conditions.iter().find(|condition| condition.type_ == kind).unwrap();
     (&found.status, &found.reason, &found.message)
 }
@@ -199,16 +202,19 @@ async fn an_unreadable_witness_is_named_and_the_members_are_still_reported() {
     assert!(!server.lock().unwrap().writes.iter().any(|write| write.contains("pvehosts/w1")));
 }
 
+pub(super) fn change_with_invalid_digest() -> Value {
+    let stage = json!({"summary": "", "risk": "Live", "course": "Local", "confirmTimeoutSeconds": 5,
+                       "config": {"version": 4, "digest": "nonsense", "text": ""}});
+    json!({"apiVersion": "pvecm.io/v1alpha1", "kind": "PveChange",
+        "metadata": {"name": "prod-42", "namespace": "pve", "labels": {"pvecm.io/cluster": "prod"}},
+        "spec": {"clusterRef": {"name": "prod", "uid": "u-1"}, "number": 42,
+                 "plan": {"generation": 1, "summary": "", "risk": "Live", "stages": [stage]}}})
+}
+
 #[tokio::test]
 async fn a_cluster_that_cannot_be_observed_does_not_stay_ready() {
     let server = healthy().await;
-    let stage = json!({"summary": "", "risk": "Live", "course": "Local", "confirmTimeoutSeconds": 5,
-                       "config": {"version": 4, "digest": "nonsense", "text": ""}});
-    let change = json!({"apiVersion": "pvecm.io/v1alpha1", "kind": "PveChange",
-        "metadata": {"name": "prod-42", "namespace": "pve", "labels": {"pvecm.io/cluster": "prod"}},
-        "spec": {"clusterRef": {"name": "prod", "uid": "u-1"}, "number": 42,
-                 "plan": {"generation": 1, "summary": "", "risk": "Live", "stages": [stage]}}});
-    server.lock().unwrap().put("pvechanges", change);
+    server.lock().unwrap().put("pvechanges", change_with_invalid_digest());
     let context = operator(&server, false);
     for _ in 1..REPORT_AFTER_FAILURES {
         reconciled_by(&server, context.clone()).await;

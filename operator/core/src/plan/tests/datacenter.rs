@@ -28,13 +28,13 @@ fn wanting(text: &str, setting: TransferWish) -> World {
     world
 }
 
-fn set_file(world: &mut World, text: &str) {
+pub(super) fn set_file(world: &mut World, text: &str) {
     for view in world.observed.hosts.values_mut() {
         view.datacenter = Some(DatacenterView::of(text.as_bytes()));
     }
 }
 
-fn on_lan(text: &str) -> World {
+pub(super) fn on_lan(text: &str) -> World {
     wanting(text, TransferWish::Line(secure(Some(LAN))))
 }
 

@@ -111,7 +111,7 @@ fn does_not_restore_a_config_that_no_member_runs() {
 }
 
 /// n1, n2 and n3 as the last change left them, with a coefficient that the spec manages.
-fn managed() -> World {
+pub(super) fn managed() -> World {
     let mut world = World::running(3, &[0]);
     world.desired.totem.token_coefficient_millis = Some(125);
     world.observed.left = Some(world.rewrite(str::to_owned));

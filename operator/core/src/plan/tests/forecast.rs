@@ -115,7 +115,7 @@ fn repairs_go_ahead_although_the_spec_cannot_be_reached() {
 }
 
 /// Two nodes with `ip_version: ipv4`. The spec adds an IPv6 link.
-fn ipv6_link() -> World {
+pub(super) fn ipv6_link() -> World {
     let mut world = World::running(2, &[0]);
     world.desired.totem.ip_version = Some(IpVersion::Ipv4);
     round(&mut world);
@@ -169,7 +169,7 @@ fn the_forecast_lists_the_changes_that_really_follow() {
     assert_eq!(forecast_comes_true(World::new(4).witnessed(AlgorithmWish::Auto)), 3);
 }
 
-fn with_corosync(world: &mut World, versions: &[&str]) {
+pub(super) fn with_corosync(world: &mut World, versions: &[&str]) {
     for (n, version) in (1..).zip(versions) {
         world.host(n).fitness.corosync_version = Some((*version).to_owned());
     }

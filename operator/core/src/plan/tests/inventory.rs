@@ -31,7 +31,7 @@ fn removed_by_operator() -> World {
 }
 
 /// `pvecm delnode n4` leaves no record of the removal (tombstone), and pmxcfs keeps running on n4.
-fn removed_manually() -> World {
+pub(super) fn removed_manually() -> World {
     let mut world = removed_by_operator();
     world.observed.hosts.values_mut().for_each(|view| view.tombstones.clear());
     let n4 = world.host(4);

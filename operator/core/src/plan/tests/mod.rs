@@ -1,5 +1,6 @@
 //! The planner against a simulated cluster.
 
+mod advice;
 mod away_nodes;
 mod blockers;
 pub(crate) mod datacenter;

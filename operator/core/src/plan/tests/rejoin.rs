@@ -12,7 +12,7 @@ use crate::plan::{State, plan, projection};
 use crate::rollout::approval::{Need, need_of_stages};
 
 /// n3 runs alone, while n1 and n2 have quorum.
-fn apart(mut world: World) -> World {
+pub(super) fn apart(mut world: World) -> World {
     for view in world.observed.hosts.values_mut() {
         view.members.remove(&id(3));
         view.ring = Some("1.9".to_owned());
@@ -33,7 +33,7 @@ fn with_disk(edit: fn(&str) -> Option<String>) -> World {
     world
 }
 
-fn with_other_key() -> World {
+pub(super) fn with_other_key() -> World {
     let mut world = apart(cluster());
     world.host(3).authkey.as_mut().unwrap().fingerprint = Fingerprint::of(b"other");
     world
@@ -43,7 +43,7 @@ fn is_blocked(world: &World) -> bool {
     matches!(plan(&world.desired, &world.observed).report.state, State::Blocked(_))
 }
 
-fn tombstone() -> Tombstone {
+pub(super) fn tombstone() -> Tombstone {
     serde_json::from_str(r#"{"name": "n3", "nodeId": 3}"#).unwrap()
 }
 

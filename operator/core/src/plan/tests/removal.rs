@@ -16,7 +16,7 @@ use crate::references::{Reference, ReferenceKind};
 use crate::removed_nodes::is_listed;
 
 /// A cluster of `from` nodes whose spec keeps the first `to`.
-fn shrinking(from: u32, to: usize) -> World {
+pub(super) fn shrinking(from: u32, to: usize) -> World {
     let mut world = World::running(from, &[0]);
     world.desired.nodes.truncate(to);
     world
@@ -413,7 +413,7 @@ fn reference(kind: ReferenceKind, name: &str, names_others: bool) -> Reference {
 }
 
 /// n4 of four leaves with `CleanReferences`. Two storages and an HA rule name it and other nodes.
-fn referred_to() -> World {
+pub(super) fn referred_to() -> World {
     let mut world = shrinking(4, 3);
     world.desired.rollout.removal = Removal::CleanReferences;
     world.host(4).references = [

@@ -13,7 +13,7 @@ use crate::references::{Reference, ReferenceKind};
 use crate::rollout::approval::need;
 
 /// n4 of four becomes standalone, with two guests and two shared storages.
-fn separating() -> World {
+pub(super) fn separating() -> World {
     let mut world = World::running(4, &[0]);
     world.desired.nodes.truncate(3);
     world.host(4).guests = [100, 101].into();

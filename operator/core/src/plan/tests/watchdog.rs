@@ -8,7 +8,7 @@ use crate::plan::plan;
 use crate::rollout::approval::{Need, need_of_away};
 
 /// Three nodes whose token timeout changes, with this HA state on n2.
-fn setting_token(millis: u32, ha: HaState) -> World {
+pub(super) fn setting_token(millis: u32, ha: HaState) -> World {
     let mut world = World::running(3, &[0]);
     world.desired.totem.token_millis = Some(millis);
     world.host(2).ha = ha;

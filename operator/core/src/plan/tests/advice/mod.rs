@@ -1,0 +1,107 @@
+//! Shows that the advice in the help text of each reason ends the state that has this reason.
+//!
+//! A [`Case`] builds a state with one blocker or guard. Each of its fixes quotes the help text, and
+//! does to the spec or to the hosts' reports what the quoted words say. The cluster must then reach
+//! its spec. Where the advice is to act on a host, the fix assumes that the action succeeds.
+//!
+//! The other reasons are listed with their tests in `docs/failure-tests.md`.
+
+mod case;
+mod conditions;
+mod guards;
+mod joins;
+mod members;
+mod removals;
+mod settings;
+
+use crate::guard::Refusal;
+use crate::plan::Blocker;
+use crate::reason::{Page, Reason};
+use case::Case;
+
+/// The guards that stall a cluster only if the planner has a bug. No spec and no state of the hosts
+/// is known to trigger them on a new plan, so the only advice is to report it.
+const PLANNER_BUGS: &[&str] = &[
+    "ActionMisplaced",
+    "AddressMoves",
+    "AddressTwice",
+    "ArithmeticUnknown",
+    "CryptoMoves",
+    "DatacenterHalf",
+    "DatacenterUnwanted",
+    "DeviceWrong",
+    "DisarmHalf",
+    "EmptyPlan",
+    "ExchangeHalf",
+    "ExchangeUnwanted",
+    "MembersMove",
+    "NoWayBack",
+    "OtherCluster",
+    "OtherText",
+    "OutageNotNeeded",
+    "PingsLate",
+    "PortMoves",
+    "RecoveryNotWhole",
+    "RestartMissing",
+    "RiskHidden",
+    "StaysDisarmed",
+    "StopMissing",
+    "SweepsMember",
+    "TextNotUnderstood",
+    "TokenShrinks",
+    "TransportUnwanted",
+    "Unproven",
+    "VotesMoveTooFar",
+    "WrongDigest",
+    "WrongGroup",
+    "WrongName",
+    "WrongVersion",
+    "WrongWayBack",
+];
+
+/// The reasons that report no problem.
+const NO_PROBLEM: &[Reason] = &[
+    Reason::AsWanted,
+    Reason::ChangeInProgress,
+    Reason::HeartbeatFresh,
+    Reason::NotFormed,
+    Reason::NotPaused,
+    Reason::Quorate,
+];
+
+fn cases() -> Vec<Case> {
+    let modules = [members::cases, joins::cases, removals::cases, settings::cases, guards::cases];
+    modules.iter().flat_map(|cases| cases()).collect()
+}
+
+#[test]
+fn the_advice_of_blockers_and_guards_leads_to_the_spec() {
+    let faults: Vec<_> = cases().iter().flat_map(Case::faults).collect();
+    assert!(faults.is_empty(), "{}", faults.join("\n"));
+}
+
+#[test]
+fn every_blocker_and_guard_has_a_case_or_is_a_planner_bug() {
+    let cases = cases();
+    let has_case = |page: &Page| cases.iter().any(|case| case.covers(page));
+    for page in Blocker::PAGES {
+        assert!(has_case(page), "add a case for the blocker {}", page.reason);
+    }
+    for page @ Page { reason, act, .. } in Refusal::PAGES {
+        let is_bug = PLANNER_BUGS.contains(reason);
+        assert_ne!(has_case(page), is_bug, "the guard {reason} needs a case or PLANNER_BUGS");
+        assert_eq!(act.starts_with("This is a bug"), is_bug, "{reason}: {act}");
+    }
+}
+
+/// `cargo xtask docs` checks that the tests in these rows exist.
+#[test]
+fn every_other_reason_has_a_row_with_its_tests_or_reports_no_problem() {
+    let table = include_str!("../../../../../docs/failure-tests.md");
+    for page @ Page { reason, act, .. } in Reason::PAGES {
+        let is_fine = NO_PROBLEM.iter().any(|fine| fine.page() == page);
+        let has_row = table.lines().any(|row| row.starts_with(&format!("| `{reason}` |")));
+        assert_ne!(has_row, is_fine, "{reason} needs a row in failure-tests.md or NO_PROBLEM");
+        assert_eq!(act.starts_with("Nothing"), is_fine, "{reason}: {act}");
+    }
+}
