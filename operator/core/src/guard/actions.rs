@@ -269,8 +269,9 @@ pub(super) fn check_declared_risks(case: &GuardInput<'_>) -> Result<(), Refusal>
         step.lowers().next().is_some() || case.recovers() && !step.dropped().is_empty()
     };
     let minimum_risk = |step: &Step<'_>| match (step.stage.course, &step.before) {
-        _ if dissolves(step) => Risk::Dissolution,
+        // A recovery stops no host, even if the cluster is dissolved afterwards.
         _ if recovers(step) => Risk::Recovery,
+        _ if dissolves(step) => Risk::Dissolution,
         (Course::Restart, _) => Risk::NodeRestart,
         (Course::Outage, _) => Risk::Outage,
         (Course::Local, _) if !step.stops.is_empty() => Risk::NodeRestart,

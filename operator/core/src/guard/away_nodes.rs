@@ -3,7 +3,7 @@
 
 use super::input::{GuardInput, ParsedConfig, Step};
 use super::refusal::Refusal;
-use crate::change::{Action, Course};
+use crate::change::Course;
 
 /// Refuses changes that need all members while one is away. A second missing vote could cost
 /// quorum. After a new key or transport, the returning node could reach no member and never get the
@@ -21,8 +21,7 @@ pub(super) fn check_away_nodes_not_needed(case: &GuardInput<'_>) -> Result<(), R
 fn can_run_while_away(step: &Step<'_>) -> bool {
     let mut actions = step.stage.actions.values().flatten();
     match step.stage.course {
-        Course::Local => actions
-            .all(|action| matches!(action, Action::RefreshStaleConfig {} | Action::Reload {})),
+        Course::Local => step.only_refreshes(),
         Course::Write => {
             let kept = step.before.as_ref().is_some_and(|before| keeps(before, &step.config));
             kept && actions.next().is_none()

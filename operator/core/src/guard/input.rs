@@ -211,11 +211,16 @@ impl<'a> GuardInput<'a> {
 
     /// Returns all dead nodes if the plan removes one of them from the nodelist. The others are
     /// removed by later plans, and their votes are already missing.
+    ///
+    /// Returns all stopped nodes if the plan only reverts drift, because their removal has to wait
+    /// for that.
     pub fn dead_awaiting_removal(&self) -> BTreeSet<NodeId> {
         let are_dead = self.stopped.iter().all(|id| self.is_dead(*id));
         let mut dropped = self.steps.iter().flat_map(Step::dropped);
         let drops_stopped = dropped.any(|id| self.stopped.contains(&id));
-        if drops_stopped && are_dead { self.stopped.clone() } else { BTreeSet::new() }
+        let only_refreshes = self.steps.iter().all(Step::only_refreshes);
+        let is_pending = drops_stopped && are_dead || only_refreshes;
+        if is_pending { self.stopped.clone() } else { BTreeSet::new() }
     }
 
     /// Whether a listed node was declared dead.
@@ -291,6 +296,13 @@ impl<'a> GuardInput<'a> {
 }
 
 impl Step<'_> {
+    /// Whether the stage only brings disks or daemons in line with /etc/pve.
+    pub fn only_refreshes(&self) -> bool {
+        let mut actions = self.stage.actions.values().flatten();
+        self.stage.course == Course::Local
+            && actions.all(|it| matches!(it, Action::RefreshStaleConfig {} | Action::Reload {}))
+    }
+
     /// Whether this stage writes a new corosync.conf.
     pub fn writes(&self) -> bool {
         match self.stage.course {

@@ -88,6 +88,7 @@ fn run_guards(case: &GuardInput<'_>) -> Result<(), Refusal> {
         votes::check_quorum_options,
         quorum_options::check_option_removal,
         votes::check_quorum_kept,
+        votes::check_quorum_after_reload,
         votes::check_majorities_overlap,
         qdevice::check_qdevice_can_start,
         qdevice::check_qdevice_matches_spec,

@@ -1,11 +1,12 @@
 //! Guards on quorum: the remaining members keep it, and two partitions never both have it.
 
+use super::authkey::members;
 use super::input::{GuardInput, ParsedConfig, Step};
 use super::qdevice::is_removed_with_dead_nodes;
 use super::quorum_options::only_removes_options;
 use super::refusal::Refusal;
-use crate::change::Course;
-use crate::quorum::{expected, is_quorate, majorities_meet};
+use crate::change::{Action, Course};
+use crate::quorum::{expected, is_quorate, majorities_meet, needed_by};
 
 /// Prevents a read-only cluster caused by miscounted votes. A QDevice, `two_node` or
 /// `expected_votes` changes the majority, so counting the nodelist is not enough.
@@ -63,6 +64,24 @@ pub(super) fn check_quorum_kept(case: &GuardInput<'_>) -> Result<(), Refusal> {
                 return Err(Refusal::NotQuorate { stage: step.number, present, expected });
             }
         }
+    }
+    Ok(())
+}
+
+/// Prevents the loss of a quorum that was forced with `pvecm expected` while nodes wait for their
+/// removal. A reload resets the expected votes to those of the file (corosync.md 9.2). Unlike
+/// [`check_quorum_kept`], this also covers files with quorum options.
+pub(super) fn check_quorum_after_reload(case: &GuardInput<'_>) -> Result<(), Refusal> {
+    let reload = case.steps.iter().find(|step| step.stage.has_action(&Action::Reload {}));
+    let Some(step) = reload.filter(|_| !case.stopped.is_empty()) else { return Ok(()) };
+    let (mut votes, of_device) = (step.config.votes(), step.config.device_votes());
+    let quorum = &step.config.config.quorum;
+    let all = (expected(&votes) + of_device).max(quorum.expected_votes.map_or(0, u64::from));
+    votes.retain(|id, _| case.members.contains(id));
+    let casts = members(case).values().all(|view| view.device.casts);
+    let present = expected(&votes) + if casts { of_device } else { 0 };
+    if present < needed_by(votes.len(), all, quorum.two_node) {
+        return Err(Refusal::NotQuorate { stage: step.number, present, expected: all });
     }
     Ok(())
 }

@@ -1,6 +1,7 @@
 //! Plans for out-of-band edits.
 
 use super::goldens::proven;
+use super::qdevice::widowed;
 use super::world::{World, host};
 use crate::change::{Action, Course, Plan, Proposed};
 use crate::conf::Debugging;
@@ -9,7 +10,8 @@ use crate::drift::HostDrift;
 use crate::guard::{Refusal, guard};
 use crate::ids::{ConfigVersion, Digest};
 use crate::observed::LastSynced;
-use crate::plan::{Blocker, State, plan};
+use crate::plan::{Blocker, State, plan, projection};
+use crate::qdevice::AlgorithmWish;
 
 fn drift(key: &str, values: [&str; 3]) -> HostDrift {
     let [pmxcfs, disk, running] = values.map(|value| Some(value.to_owned()));
@@ -54,6 +56,30 @@ fn restores_an_edited_disk_on_that_host_only() {
     assert_eq!(acts(&plan), [vec![("n3".to_owned(), Action::RefreshStaleConfig {})]]);
     let parent = plan.parent.unwrap();
     assert_eq!((parent.version, parent.digest), (ConfigVersion(7), plan.stages[0].config.digest));
+}
+
+/// The removal needs members that agree, so neither change may wait for the other.
+#[test]
+fn drift_is_reverted_before_a_dead_node_is_removed() {
+    let mut with_qdevice = widowed(2, &[2], AlgorithmWish::Auto);
+    with_qdevice.host(1).drift = edited_daemon(1).host(1).drift.clone();
+    for mut world in [edited_disk(1).without(&[3]), edited_daemon(1).without(&[3]), with_qdevice] {
+        let refresh = proven(&world);
+        assert!(refresh.summary.starts_with("Restore the configuration"), "{}", refresh.summary);
+        projection::apply(&mut world.observed, &refresh.stages);
+        assert!(proven(&world).summary.ends_with("(declared dead)"));
+    }
+}
+
+#[test]
+fn a_reload_does_not_end_a_forced_quorum() {
+    for options in ["", "wait_for_all: 1"] {
+        let mut world = edited_daemon(1).with_options(options).without(&[2, 3]);
+        (world.host(1).quorate, world.host(1).pmxcfs_writable) = (true, true);
+        let reload = plan(&world.desired, &world.observed).plan.unwrap();
+        let verdict = guard(reload, &world.desired, &world.observed).map(drop);
+        assert_eq!(verdict, Err(Refusal::NotQuorate { stage: 1, present: 1, expected: 3 }));
+    }
 }
 
 #[test]

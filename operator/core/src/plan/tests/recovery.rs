@@ -37,6 +37,14 @@ fn the_survivor_of_three_removes_both_dead_nodes_at_once() {
     settles(&world);
 }
 
+#[test]
+fn a_cluster_that_is_being_dissolved_recovers_first() {
+    let mut world = lost();
+    world.desired.dissolves = true;
+    assert!(round(&mut world).contains("Recover quorum on n1"));
+    assert!(round(&mut world).contains("Dissolve the cluster"));
+}
+
 /// A removal that was requested before the failure must not block the recovery.
 #[test]
 fn a_leaving_member_takes_part_in_the_recovery() {

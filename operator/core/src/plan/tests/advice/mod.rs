@@ -11,6 +11,7 @@ mod conditions;
 mod guards;
 mod joins;
 mod members;
+mod planner_bugs;
 mod removals;
 mod settings;
 
@@ -20,7 +21,8 @@ use crate::reason::{Page, Reason};
 use case::Case;
 
 /// The guards that stall a cluster only if the planner has a bug. No spec and no state of the hosts
-/// is known to trigger them on a new plan, so the only advice is to report it.
+/// is known to trigger them on a new plan, so the only advice is to report it. [`planner_bugs`]
+/// searches for one.
 const PLANNER_BUGS: &[&str] = &[
     "ActionMisplaced",
     "AddressMoves",
