@@ -37,6 +37,27 @@ pub(super) fn first_free(observed: &ObservedCluster) -> Result<ConfigVersion, Ob
     Ok(highest.next())
 }
 
+/// Returns a local stage without hosts, from which all others are built.
+pub(super) const fn empty_stage(
+    desired: &DesiredCluster,
+    summary: String,
+    config: ConfText,
+) -> Stage {
+    Stage {
+        summary,
+        risk: Risk::Live,
+        course: Course::Local,
+        group: BTreeMap::new(),
+        joining: BTreeMap::new(),
+        config,
+        back: None,
+        actions: BTreeMap::new(),
+        probes: Vec::new(),
+        limits: BTreeMap::new(),
+        confirm_timeout_secs: desired.rollout.confirm_timeout_secs,
+    }
+}
+
 /// A plan under construction, with the configuration that its stages produce so far.
 #[derive(Debug)]
 pub(super) struct PlanBuilder<'a> {
@@ -427,19 +448,8 @@ impl<'a> PlanBuilder<'a> {
     }
 
     fn stage(&self, summary: String, course: Course) -> Stage {
-        Stage {
-            summary,
-            risk: Risk::Live,
-            course,
-            group: self.group.clone(),
-            joining: BTreeMap::new(),
-            config: self.conf.clone(),
-            back: None,
-            actions: BTreeMap::new(),
-            probes: Vec::new(),
-            limits: BTreeMap::new(),
-            confirm_timeout_secs: self.context.desired.rollout.confirm_timeout_secs,
-        }
+        let stage = empty_stage(self.context.desired, summary, self.conf.clone());
+        Stage { course, group: self.group.clone(), ..stage }
     }
 }
 

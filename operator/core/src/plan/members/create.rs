@@ -10,14 +10,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::join::{self, node_id};
 use super::preflight;
-use crate::change::{Action, ConfText, Course, Plan, Probe, Proposed, Risk, Stage};
+use crate::change::{Action, ConfText, Course, Plan, Probe, Proposed, Stage};
 use crate::conf::{ConfError, Formation, LinkOptions, NodeEntry, form};
 use crate::desired::DesiredCluster;
 use crate::feature::Feature;
 use crate::ids::{ConfigVersion, LinkNumber, NodeId};
 use crate::observed::ObservedCluster;
 use crate::plan::baseline::{Member, host_list, sealing_key};
-use crate::plan::builder::first_free;
+use crate::plan::builder::{empty_stage, first_free};
 use crate::plan::links::addresses::{self, Owners};
 use crate::plan::report::{Blocker, Obstacle};
 use crate::plan::settings::transport;
@@ -121,7 +121,7 @@ impl Creation<'_> {
         let stage = Stage {
             actions: BTreeMap::from([(host, vec![Action::FormCluster {}])]),
             probes: vec![Probe::Membership { nodes: vec![id] }],
-            ..self.stage(format!("{summary} (votes: {votes})"), config)
+            ..empty_stage(self.desired, format!("{summary} (votes: {votes})"), config)
         };
         Ok(Plan::proposed(None, self.desired.generation, summary, vec![stage]))
     }
@@ -159,7 +159,7 @@ impl Creation<'_> {
         Ok(Stage {
             actions: nodes.iter().map(|member| member.node.host.clone()).zip(actions).collect(),
             limits: limits.collect(),
-            ..self.stage(summary.to_owned(), config)
+            ..empty_stage(self.desired, summary.to_owned(), config)
         })
     }
 
@@ -177,7 +177,7 @@ impl Creation<'_> {
         let first = host_list(nodes.iter().take(1).map(|member| member.node));
         let summary =
             format!("Start corosync and pmxcfs on all hosts, with the database of {first}");
-        let stage = self.stage(summary, config);
+        let stage = empty_stage(self.desired, summary, config);
         // Do not roll back a start that is merely slow: 32 nodes need 38 s to form a membership
         // (corosync.md 3).
         let needed_secs = 10 + 2 * u32::try_from(nodes.len()).unwrap_or(0);
@@ -207,23 +207,6 @@ impl Creation<'_> {
         };
         let text = form(&formation).map_err(|error| not_formable(&error))?;
         Ok(ConfText::new(version, String::from_utf8_lossy(&text).into_owned()))
-    }
-
-    /// A stage without hosts.
-    const fn stage(&self, summary: String, config: ConfText) -> Stage {
-        Stage {
-            summary,
-            risk: Risk::Live,
-            course: Course::Local,
-            group: BTreeMap::new(),
-            joining: BTreeMap::new(),
-            config,
-            back: None,
-            actions: BTreeMap::new(),
-            probes: Vec::new(),
-            limits: BTreeMap::new(),
-            confirm_timeout_secs: self.desired.rollout.confirm_timeout_secs,
-        }
     }
 }
 

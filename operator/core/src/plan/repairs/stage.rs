@@ -1,10 +1,9 @@
 //! The stages of a repair. Each host acts alone in them, and confirms through the API server.
 
-use std::collections::BTreeMap;
-
-use crate::change::{Action, ConfText, Course, Risk, Stage};
+use crate::change::{Action, ConfText, Stage};
 use crate::desired::DesiredCluster;
 use crate::ids::HostName;
+use crate::plan::builder::empty_stage;
 
 /// A stage in which each of these hosts runs one action.
 pub(super) fn local<'a>(
@@ -15,16 +14,7 @@ pub(super) fn local<'a>(
     action: &Action,
 ) -> Stage {
     Stage {
-        summary,
-        risk: Risk::Live,
-        course: Course::Local,
-        group: BTreeMap::new(),
-        joining: BTreeMap::new(),
-        config: config.clone(),
-        back: None,
         actions: hosts.into_iter().map(|host| (host.clone(), vec![action.clone()])).collect(),
-        probes: Vec::new(),
-        limits: BTreeMap::new(),
-        confirm_timeout_secs: desired.rollout.confirm_timeout_secs,
+        ..empty_stage(desired, summary, config.clone())
     }
 }
