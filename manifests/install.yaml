@@ -126,8 +126,8 @@ spec:
                     description: |-
                       The highest risk of all stages. `Live`: nothing stops. `NodeRestart`: corosync stops or
                       restarts on one host at a time. `Outage`: the whole cluster temporarily loses quorum.
-                      `Recovery`: quorum is lost, and nodes that were declared dead lose their votes.
-                      `Dissolution`: the cluster is dissolved into standalone hosts.
+                      `Recovery`: nodes that were declared dead lose their votes, or a rescue link is added while
+                      the ring fails. `Dissolution`: the cluster is dissolved into standalone hosts.
                     enum:
                     - Live
                     - NodeRestart
@@ -177,6 +177,10 @@ spec:
                                   - required:
                                     - rejoinCluster
                                   - required:
+                                    - checkRescueLink
+                                  - required:
+                                    - addRescueLink
+                                  - required:
                                     - reload
                                   - required:
                                     - disarmHa
@@ -215,6 +219,11 @@ spec:
                                   - required:
                                     - putDeviceAway
                                   properties:
+                                    addRescueLink:
+                                      description: |-
+                                        Write `config` to the local disk and reload corosync, with or without quorum. Write it to
+                                        /etc/pve once the probes pass.
+                                      type: object
                                     armHa:
                                       description: Re-arm HA.
                                       type: object
@@ -257,6 +266,11 @@ spec:
                                       required:
                                       - name
                                       - nodeId
+                                      type: object
+                                    checkRescueLink:
+                                      description: |-
+                                        Check that `config` only adds links to this host's corosync.conf, and measure the network
+                                        paths of the links that the stage probes. Nothing is changed.
                                       type: object
                                     cleanReferences:
                                       description: Remove a leaving node from these

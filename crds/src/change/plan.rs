@@ -23,8 +23,8 @@ pub struct Plan {
     pub summary: String,
     /// The highest risk of all stages. `Live`: nothing stops. `NodeRestart`: corosync stops or
     /// restarts on one host at a time. `Outage`: the whole cluster temporarily loses quorum.
-    /// `Recovery`: quorum is lost, and nodes that were declared dead lose their votes.
-    /// `Dissolution`: the cluster is dissolved into standalone hosts.
+    /// `Recovery`: nodes that were declared dead lose their votes, or a rescue link is added while
+    /// the ring fails. `Dissolution`: the cluster is dissolved into standalone hosts.
     pub risk: Risk,
     /// The stages in order. Each is confirmed on every host before the next one starts.
     #[schemars(length(min = 1, max = 64))]
@@ -36,6 +36,13 @@ impl Plan {
     #[must_use]
     pub fn digest(&self) -> Digest {
         Digest::of(&serde_json::to_vec(self).expect("a plan has only numbers, strings and lists"))
+    }
+
+    /// Whether the plan adds a link while the existing ones fail.
+    #[must_use]
+    pub fn adds_rescue_link(&self) -> bool {
+        let hosts = self.stages.iter().flat_map(|stage| &stage.actions);
+        hosts.flat_map(|host| &host.actions).any(|action| *action == Action::AddRescueLink {})
     }
 }
 
@@ -60,7 +67,7 @@ pub enum Risk {
     NodeRestart,
     /// The whole cluster temporarily loses quorum.
     Outage,
-    /// Quorum is lost, and nodes that were declared dead lose their votes.
+    /// Nodes that were declared dead lose their votes, or a rescue link is added.
     Recovery,
     /// The cluster is dissolved into standalone hosts.
     Dissolution,
@@ -263,6 +270,12 @@ pub enum Action {
         #[schemars(range(min = 0, max = 2_147_483_647_i64))]
         generation: Option<i32>,
     },
+    /// Check that `config` only adds links to this host's corosync.conf, and measure the network
+    /// paths of the links that the stage probes. Nothing is changed.
+    CheckRescueLink {},
+    /// Write `config` to the local disk and reload corosync, with or without quorum. Write it to
+    /// /etc/pve once the probes pass.
+    AddRescueLink {},
     /// Reload corosync on all members until this host's daemon matches its file.
     Reload {},
     /// Disarm HA, which releases the watchdogs in the whole cluster, and record that it must be

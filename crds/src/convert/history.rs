@@ -55,14 +55,16 @@ pub(super) fn read(text: &ConfigText) -> Option<ConfText> {
 }
 
 /// The last stage that the operator has released to the hosts, or the one `before` stages earlier.
-/// `None` for a stage that only prepares a new cluster, because its configuration is not active.
+/// `None` for a stage that only prepares a new cluster or a rescue link, because its configuration
+/// is not active.
 pub(super) fn released(change: &PveChange, before: usize) -> Option<&Stage> {
-    let stages = &change.spec.plan.stages;
+    let plan = &change.spec.plan;
+    let stages = &plan.stages;
     let released = change.status.as_ref().map_or(0, |status| status.released_stage);
     let released = usize::try_from(released).unwrap_or(0).min(stages.len());
     let index = released.checked_sub(before + 1)?;
-    let precedes_formation = change.spec.plan.parent.is_none() && index + 1 < stages.len();
-    stages.get(index).filter(|stage| !(precedes_formation && stage.course == Course::Local))
+    let prepares = (plan.parent.is_none() || plan.adds_rescue_link()) && index + 1 < stages.len();
+    stages.get(index).filter(|stage| !(prepares && stage.course == Course::Local))
 }
 
 /// Every corosync.conf in these changes, including those prepared for a rollback, by digest.

@@ -88,7 +88,8 @@ pub fn host_view(
             .iter()
             .map(|node| id_number("status.membership.members", *node))
             .collect::<Result<_, _>>()?,
-        link_faults: broken(&status.link_faults)?,
+        link_faults: links_of_class(&status.link_faults, LinkClass::Broken)?,
+        lossy_links: links_of_class(&status.link_faults, LinkClass::Lossy)?,
         drift: status.drift.iter().cloned().map(drift).collect(),
         ha: status.ha.as_ref().map(|ha| ha.state.into()).unwrap_or_default(),
         can_disarm: status.ha.as_ref().is_some_and(|ha| ha.can_disarm),
@@ -133,14 +134,16 @@ fn guests(status: &PveHostStatus) -> Result<BTreeSet<u32>, ConvertError> {
     status.guests.iter().map(|guest| number("status.guests", *guest)).collect()
 }
 
-/// Returns the disconnected links. A slow or lossy link still carries traffic.
-fn broken(faults: &[HostLinkFault]) -> Result<BTreeSet<(LinkNumber, NodeId)>, ConvertError> {
-    let broken = faults.iter().filter(|fault| fault.class == LinkClass::Broken);
+/// Returns the links of one class, each with its peer.
+fn links_of_class(
+    faults: &[HostLinkFault],
+    class: LinkClass,
+) -> Result<BTreeSet<(LinkNumber, NodeId)>, ConvertError> {
     let at = |fault: &HostLinkFault| {
         let link = id_number("status.linkFaults.link", fault.link.into())?;
         Ok((link, id_number("status.linkFaults.nodeId", fault.node_id)?))
     };
-    broken.map(at).collect()
+    faults.iter().filter(|fault| fault.class == class).map(at).collect()
 }
 
 /// Groups the addresses by network interface.

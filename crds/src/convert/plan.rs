@@ -198,6 +198,8 @@ fn action_to_core(action: &Action) -> Result<core::Action, ConvertError> {
         Action::RejoinCluster { generation } => core::Action::RejoinCluster {
             generation: generation.map(|it| number("rejoinCluster.generation", it)).transpose()?,
         },
+        Action::CheckRescueLink {} => core::Action::CheckRescueLink {},
+        Action::AddRescueLink {} => core::Action::AddRescueLink {},
         Action::Reload {} => core::Action::Reload {},
         Action::DisarmHa {} => core::Action::DisarmHa {},
         Action::ArmHa {} => core::Action::ArmHa {},
@@ -337,6 +339,8 @@ impl From<&core::Action> for Action {
             core::Action::RejoinCluster { generation: of } => {
                 Self::RejoinCluster { generation: of.map(generation) }
             }
+            core::Action::CheckRescueLink {} => Self::CheckRescueLink {},
+            core::Action::AddRescueLink {} => Self::AddRescueLink {},
             core::Action::Reload {} => Self::Reload {},
             core::Action::DisarmHa {} => Self::DisarmHa {},
             core::Action::ArmHa {} => Self::ArmHa {},

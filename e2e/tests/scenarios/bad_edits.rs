@@ -144,7 +144,7 @@ fn repaired(lab: &Lab, what: &str, script: &str, approves: bool) -> Result<Optio
 }
 
 /// Waits until a change asks for approval, and approves it.
-fn approve(lab: &Lab) -> Result<()> {
+pub fn approve(lab: &Lab) -> Result<()> {
     wait_reason(lab, "Ready", "WaitingForApproval")?;
     println!("{}", condition(lab, "Ready")?.2);
     let change = changes(lab)?.pop().unwrap_or_default();
@@ -163,7 +163,8 @@ fn settings(lab: &Lab) -> Result<Vec<String>> {
     Ok(text.lines().filter(|line| !line.contains("config_version")).map(str::to_owned).collect())
 }
 
-fn restart_each(lab: &Lab) -> Result<()> {
+/// Restarts corosync on one host after the other, and waits for its return.
+pub fn restart_each(lab: &Lab) -> Result<()> {
     for host in HOSTS {
         lab.host(host)?.run(&["systemctl", "restart", "corosync"])?;
         wait_until(SOON, &format!("{host} to be back"), || {

@@ -52,6 +52,7 @@ mod recovery;
 mod refusals;
 mod reloads;
 mod removal;
+mod rescue_link;
 mod rollback;
 mod rolling_restart;
 mod separation;

@@ -194,6 +194,7 @@ fn machine(n: u32) -> HostView {
         ring: None,
         members: BTreeSet::new(),
         link_faults: BTreeSet::new(),
+        lossy_links: BTreeSet::new(),
         cards: BTreeMap::new(),
         storage_servers: BTreeMap::new(),
         drift: Vec::new(),

@@ -17,12 +17,19 @@ pub enum Feature {
     ConfigRestore,
     /// Bringing back a member that its own corosync.conf or authkey locks out.
     MemberRejoin,
+    /// Adding a link while the existing ones are down or lossy.
+    RescueLink,
 }
 
 impl Feature {
     /// The features of this build.
-    pub const ALL: &[Self] =
-        &[Self::CertificateImport, Self::JointFormation, Self::ConfigRestore, Self::MemberRejoin];
+    pub const ALL: &[Self] = &[
+        Self::CertificateImport,
+        Self::JointFormation,
+        Self::ConfigRestore,
+        Self::MemberRejoin,
+        Self::RescueLink,
+    ];
 
     /// The name in `status.features`. It never changes.
     #[must_use]
@@ -32,6 +39,7 @@ impl Feature {
             Self::JointFormation => "JointFormation",
             Self::ConfigRestore => "ConfigRestore",
             Self::MemberRejoin => "MemberRejoin",
+            Self::RescueLink => "RescueLink",
         }
     }
 

@@ -130,6 +130,8 @@ pub struct HostView {
     pub members: BTreeSet<NodeId>,
     /// The links to other members that are configured and not connected, as this host sees them.
     pub link_faults: BTreeSet<(LinkNumber, NodeId)>,
+    /// The links to other members that are connected, but lose more packets than their limit.
+    pub lossy_links: BTreeSet<(LinkNumber, NodeId)>,
     /// Keys that have differed for some time between /etc/pve, the local disk and the daemon.
     pub drift: Vec<HostDrift>,
     /// The host's HA state.

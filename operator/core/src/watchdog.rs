@@ -28,9 +28,12 @@ pub fn endangers_return(stages: &[Stage], observed: &ObservedCluster) -> bool {
     let is_running = |view: &&HostView| view.connected && view.running_version.is_some();
     let is_affected = |view: &HostView| !has_join_fix(view.fitness.corosync_version.as_deref());
     let hosts = || observed.hosts.values();
-    stages
-        .iter()
-        .any(|stage| stage.restores_config() || matches!(stage.kind(), StageKind::Reload { .. }))
+    let writes = |stage: &Stage| {
+        stage.restores_config()
+            || stage.rescues()
+            || matches!(stage.kind(), StageKind::Reload { .. })
+    };
+    stages.iter().any(writes)
         && hosts().any(|view| is_away(&view))
         && hosts().filter(is_running).any(|view| view.ha.is_in_use())
         && hosts().filter(|view| is_away(view) || is_running(view)).any(is_affected)

@@ -17,7 +17,7 @@ use crate::workload::absence::{self, Scenario};
 use crate::workload::faults::Rates;
 use crate::workload::features::{Feature, Features};
 use crate::workload::spec_edits::{DesiredSpec, JOIN};
-use crate::workload::{bad_edits, manual_edits};
+use crate::workload::{bad_edits, manual_edits, rescue};
 
 /// The options of a run.
 #[derive(Debug, Clone, Copy, Default)]
@@ -269,9 +269,18 @@ fn edit_spec(world: &mut World, desired: &mut DesiredSpec) {
     }
 }
 
-/// Waits for convergence after the faults, and then checks the steady state. The administrator
-/// retries a change that was rolled back too often.
+/// Waits for convergence after the faults, injects those that need a repair, and then checks the
+/// steady state.
 async fn settle(shared: &Shared, desired: &mut DesiredSpec) {
+    converge(shared, desired).await;
+    bad_edits::play(shared, desired).await;
+    rescue::play(shared, desired).await;
+    check_steady_state(shared).await;
+}
+
+/// Waits until the cluster matches its spec. The administrator retries a change that was rolled
+/// back too often.
+pub(crate) async fn converge(shared: &Shared, desired: &mut DesiredSpec) {
     const BOUND_MS: u64 = 900_000;
     let begun = shared.with(|world| world.now());
     let (mut stalled, mut round) = (0, 0);
@@ -328,8 +337,6 @@ async fn settle(shared: &Shared, desired: &mut DesiredSpec) {
             });
         }
     }
-    bad_edits::play(shared, desired).await;
-    check_steady_state(shared).await;
 }
 
 /// The `Stalled` reasons that any edit of the spec clears.

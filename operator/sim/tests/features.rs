@@ -94,6 +94,12 @@ fn bad_manual_edits_are_repaired() {
 }
 
 #[test]
+fn a_rescue_link_replaces_links_that_have_failed() {
+    let events = ["every link cut", "rescue link approved", "fault during a rescue"];
+    assert_events(with_features("rescue", 3), &events);
+}
+
+#[test]
 fn an_unknown_feature_is_rejected_with_the_known_ones() {
     assert_eq!(Features::named("none"), Ok(Features::NONE));
     assert!(Features::named("ha,ceph").is_err_and(|error| error.contains("qdevice")));

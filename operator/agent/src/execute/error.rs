@@ -116,6 +116,12 @@ pub enum StageError {
     /// corosync ended while the stage waited for it.
     #[error("corosync exited after it was started")]
     CorosyncExited,
+    /// A rescue link did not connect. The message has the rule that a firewall needs.
+    #[error("{0}")]
+    RescueLinkDown(String),
+    /// A rescue did not succeed for this reason, and was not rolled back.
+    #[error("{0}; the new link stays, because it connects other members")]
+    RescueLinkStays(#[source] Box<Self>),
     /// corosync did not accept the survivors' votes.
     #[error("cannot lower the expected votes: {0}")]
     VotesNotLowered(#[source] CorosyncError),

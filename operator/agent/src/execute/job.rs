@@ -16,7 +16,9 @@ use pvecm_core::node::verify::must_stay;
 use pvecm_core::protocol::{Effect, Event, WhichConfig};
 
 use super::actions::authkey::Exchange;
-use super::actions::config::{restore_own_disk, take_cluster_file, write, write_back};
+use super::actions::config::{
+    check_disk_writable, restore_own_disk, take_cluster_file, write, write_back,
+};
 use super::actions::create::roll_back_form;
 use super::actions::ha::check_watchdog;
 use super::actions::join::{join, may_join, roll_back_join};
@@ -29,7 +31,7 @@ use super::path_check::check_new_paths;
 use super::task::Task;
 use crate::encryption::SealingKey;
 use crate::observe::observe;
-use crate::ports::{DiskFile, FileOperation, Host};
+use crate::ports::Host;
 
 /// The lock timeout before an authkey rotation. It is short because the other hosts wait too.
 const LOCK_TIMEOUT_MS: u64 = 5_000;
@@ -213,7 +215,5 @@ fn logged(result: Result<(), StageError>) -> Option<Event> {
 fn starts_with_both(host: &Host, stage: &Stage) -> Result<(), StageError> {
     let configs = [Some(&stage.config), stage.back.as_ref()];
     configs.into_iter().flatten().try_for_each(|text| host.corosync.check(&text.text))?;
-    let tried = host.disk.replace(DiskFile::TrialConf, stage.config.text.as_bytes());
-    let tried = tried.and_then(|()| host.disk.remove(DiskFile::TrialConf));
-    Ok(tried.map_err(FileOperation::Write.of("corosync.conf to the local disk"))?)
+    check_disk_writable(host, stage)
 }

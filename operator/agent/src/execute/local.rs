@@ -9,6 +9,7 @@ use super::actions::join::join;
 use super::actions::qdevice::CertificateSubject;
 use super::actions::refresh::{refresh_stale_config, reload};
 use super::actions::rejoin::rejoin;
+use super::actions::rescue::{add_rescue_link, check_rescue_link};
 use super::actions::restart::restart;
 use super::actions::restore::{restore_cluster_config, restore_local_config};
 use super::actions::{cleanup, expected_votes, formation, ha, leave, qdevice, separate};
@@ -64,6 +65,8 @@ async fn run_action(
         Action::RejoinCluster { generation } => {
             rejoin(host, task, generation.is_some()).await?;
         }
+        Action::CheckRescueLink {} => check_rescue_link(host, task).map_err(not_started)?,
+        Action::AddRescueLink {} => add_rescue_link(host, task).await?,
         Action::Reload {} => reload(host, task).await?,
         Action::DisarmHa {} => ha::disarm(host, task.deadline_ms).await?,
         Action::ArmHa {} => ha::arm(host, task.deadline_ms).await?,

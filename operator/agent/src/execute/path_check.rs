@@ -7,7 +7,7 @@
 use std::fmt;
 
 use pvecm_core::change::Stage;
-use pvecm_core::conf::{Config, Document};
+use pvecm_core::conf::{Config, Document, Node};
 use pvecm_core::ids::{LinkNumber, NodeId};
 use pvecm_core::link_quality::UNFIT;
 use pvecm_core::node::excluded_nodes;
@@ -91,9 +91,6 @@ impl fmt::Display for Peer {
 
 /// Measures every network path, on any link, that is in the stage's configuration but not in the
 /// previous one.
-///
-/// Returns the first error. Paths that cannot be measured come first, then duplicates of this
-/// host's addresses, then quality problems in the order of links and nodes.
 pub fn check_new_paths(
     host: &Host,
     stage: &Stage,
@@ -108,6 +105,19 @@ pub fn check_new_paths(
     let left_out = excluded_nodes::left_out(stage, parent);
     let mut asks = asks(&new, old.as_ref(), me);
     asks.retain(|request| !left_out.contains(&request.node));
+    check_paths(host, stage, &asks, old.as_ref().and_then(|old| old.node(me)))
+}
+
+/// Measures these paths. `had` is this host's node before the stage.
+///
+/// Returns the first error. Paths that cannot be measured come first, then duplicates of this
+/// host's addresses, then quality problems in the order of links and nodes.
+pub fn check_paths(
+    host: &Host,
+    stage: &Stage,
+    asks: &[PathRequest],
+    had: Option<&Node>,
+) -> Result<(), PathFault> {
     if asks.is_empty() {
         return Ok(());
     }
@@ -115,8 +125,7 @@ pub fn check_new_paths(
     let paths: Result<Vec<_>, PathError> =
         asks.iter().map(|request| request.way(&interfaces, &stage.limits)).collect();
     let paths = paths?;
-    let had = old.as_ref().and_then(|old| old.node(me));
-    let own = own_new(&asks, &interfaces, had);
+    let own = own_new(asks, &interfaces, had);
     let PathSurvey { ways: measured, claimed } =
         host.network.survey(&paths, &own.iter().map(|(_, path)| *path).collect::<Vec<_>>());
     for ((PathRequest { link, own, .. }, _), other) in own.iter().zip(claimed) {

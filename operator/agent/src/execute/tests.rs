@@ -40,6 +40,7 @@ mod node_cleanup;
 mod outdated_stage;
 mod qdevice;
 mod repairs;
+mod rescue;
 mod separating;
 
 fn text(version: u64) -> String {

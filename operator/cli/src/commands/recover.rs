@@ -13,9 +13,10 @@ use kube::{Client, ResourceExt as _};
 use pvecm_core::conf::{Config, Document, Quorum};
 use pvecm_core::desired::DesiredCluster;
 use pvecm_core::quorum::is_quorate;
+use pvecm_crds::change::{Plan, Risk};
 use pvecm_crds::condition::kind;
 use pvecm_crds::host::AbsenceKind;
-use pvecm_crds::{PveChange, PveHost, change::Risk, convert};
+use pvecm_crds::{PveChange, PveHost, convert};
 use tokio::time::{Instant, sleep};
 
 use super::approve;
@@ -308,7 +309,8 @@ async fn proposed(
 }
 
 fn offered(snapshot: &ClusterSnapshot) -> Option<&PveChange> {
-    snapshot.open().filter(|change| change.spec.plan.risk == Risk::Recovery)
+    let recovers = |plan: &Plan| plan.risk == Risk::Recovery && !plan.adds_rescue_link();
+    snapshot.open().filter(|change| recovers(&change.spec.plan))
 }
 
 #[cfg(test)]

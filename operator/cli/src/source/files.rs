@@ -272,6 +272,7 @@ fn view(
         ring: member.map(|_| "assumed".to_owned()),
         members: member.map(|current| current.members.clone()).unwrap_or_default(),
         link_faults: BTreeSet::new(),
+        lossy_links: BTreeSet::new(),
         cards: BTreeMap::new(),
         storage_servers: BTreeMap::new(),
         drift: Vec::new(),

@@ -79,6 +79,12 @@ pub enum Action {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         generation: Option<u32>,
     },
+    /// Check that `config` only adds links to this host's corosync.conf, and measure the network
+    /// paths of the links that the stage probes. Nothing is changed.
+    CheckRescueLink {},
+    /// Write `config` to the local disk and reload corosync, with or without quorum. Write it to
+    /// /etc/pve once the probes pass.
+    AddRescueLink {},
     /// Reload corosync on all members until this host's daemon matches its file.
     Reload {},
     /// Disarm HA, which releases the watchdogs in the whole cluster, and record that it must be
@@ -187,6 +193,7 @@ impl Action {
                 Some(Feature::ConfigRestore)
             }
             Self::RejoinCluster { .. } => Some(Feature::MemberRejoin),
+            Self::CheckRescueLink {} | Self::AddRescueLink {} => Some(Feature::RescueLink),
             Self::FormCluster {}
             | Self::SealAuthkey { .. }
             | Self::MakeAuthkey { .. }
@@ -246,6 +253,8 @@ impl Action {
             | Self::RestoreLocalConfig { .. }
             | Self::RestoreClusterConfig { .. }
             | Self::RejoinCluster { .. }
+            | Self::CheckRescueLink {}
+            | Self::AddRescueLink {}
             | Self::StartDevice {}
             | Self::StopDevice {}
             | Self::PutDeviceAway {} => (None, None),

@@ -42,7 +42,7 @@ pub enum Risk {
     NodeRestart,
     /// The whole cluster temporarily loses quorum.
     Outage,
-    /// Quorum is lost, and nodes that were declared dead lose their votes.
+    /// Nodes that were declared dead lose their votes, or a rescue link is added.
     Recovery,
     /// The cluster is dissolved into standalone hosts.
     Dissolution,
@@ -161,7 +161,7 @@ impl Stage {
     #[must_use]
     pub fn restores_votes(&self) -> bool {
         self.course == Course::Start && !self.has_action(&Action::FormCluster {})
-            || self.risk == Risk::Recovery
+            || self.risk == Risk::Recovery && !self.rescues()
             || self.has_action(&Action::StartDevice {})
             || self.removals().next().is_some()
     }
@@ -196,6 +196,18 @@ impl Stage {
     #[must_use]
     pub fn rejoins(&self) -> bool {
         self.actions.values().flatten().any(|action| matches!(action, Action::RejoinCluster { .. }))
+    }
+
+    /// Whether this stage checks or adds a link while the existing ones fail.
+    #[must_use]
+    pub fn rescues(&self) -> bool {
+        self.has_action(&Action::CheckRescueLink {}) || self.has_action(&Action::AddRescueLink {})
+    }
+
+    /// Whether this stage belongs to a repair that starts without a consistent cluster.
+    #[must_use]
+    pub fn repairs(&self) -> bool {
+        self.restores_config() || self.rejoins() || self.rescues()
     }
 
     /// The edit of datacenter.cfg in this stage, if any.

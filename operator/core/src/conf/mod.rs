@@ -30,6 +30,7 @@ pub mod edit;
 mod effective;
 mod flat;
 pub mod keys;
+mod link_additions;
 pub mod lint;
 mod logging;
 mod old_transports;
@@ -57,6 +58,7 @@ pub use document::{Document, SectionPath, SectionView, Value};
 pub use edit::EditError;
 pub use effective::{Encryption, Timers, Valued, Votes};
 pub use flat::{Flat, flat, flat_cmap, section_and_name};
+pub use link_additions::only_adds_links;
 pub use logging::{Debugging, LoggingOptions, Priority, Switch};
 pub use options::{
     Cipher, Compression, Crypto, Hash, IpVersion, LinkMode, LinkOptions, TotemOptions, Transport,

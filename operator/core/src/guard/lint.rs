@@ -1,6 +1,6 @@
 //! The guard that lints every planned corosync.conf.
 
-use super::input::{GuardInput, ParsedConfig};
+use super::input::{GuardInput, ParsedConfig, Step};
 use super::refusal::Refusal;
 use crate::conf::lint::{Effect, Finding, Reader, lint};
 
@@ -9,7 +9,8 @@ use crate::conf::lint::{Effect, Finding, Reader, lint};
 /// because they would block every change, including a recovery.
 pub(super) fn check_no_new_lint_errors(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let mut existing = None;
-    for step in case.steps.iter().filter(|step| step.writes() || step.before.is_none()) {
+    let is_new = |step: &&Step<'_>| step.writes() || step.stage.rescues() || step.before.is_none();
+    for step in case.steps.iter().filter(is_new) {
         for error in errors(&step.config) {
             let existing: &Vec<Finding> =
                 existing.get_or_insert_with(|| case.parent.iter().flat_map(errors).collect());

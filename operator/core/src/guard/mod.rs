@@ -24,6 +24,7 @@ mod recovery;
 mod refusal;
 mod removal;
 mod repairs;
+mod rescue;
 mod separation;
 mod totem;
 mod transport;
@@ -53,6 +54,8 @@ pub fn guard(
         repairs::check_restore(&case)?;
     } else if plan.stages.iter().any(Stage::rejoins) {
         repairs::check_rejoin(&case)?;
+    } else if plan.stages.iter().any(Stage::rescues) {
+        rescue::check_rescue(&case)?;
     } else {
         run_guards(&case)?;
     }

@@ -345,6 +345,15 @@ pub enum Refusal {
         /// The host.
         host: HostName,
     },
+    /// A rescue link would be added to a healthy cluster.
+    #[error("a rescue link is not needed: no host reports a fault on one of the links")]
+    RescueNotNeeded,
+    /// The file of a rescue link has other changes too.
+    #[error("stage {stage} adds a rescue link, but changes more than links")]
+    RescueChangesMore {
+        /// The stage.
+        stage: usize,
+    },
     /// A recovery would run although the survivors are quorate, or could be.
     #[error("quorum recovery is not needed: {host} is quorate, or the survivors have enough votes")]
     RecoveryNotNeeded {

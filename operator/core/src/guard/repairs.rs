@@ -158,17 +158,19 @@ fn runs(view: &HostView, parent: &ParsedConfig) -> bool {
 fn check_common<'c>(case: &'c GuardInput<'_>) -> Result<&'c ParsedConfig, Refusal> {
     config::check_digests(case)?;
     config::check_cluster_name(case)?;
-    let is_local = |Step { stage, .. }: &&Step<'_>| {
-        stage.course == Course::Local && stage.group.is_empty() && stage.joining.is_empty()
-    };
     if let Some(step) = case.steps.iter().find(|step| !is_local(step) || step.back.is_some()) {
         return Err(Refusal::WrongGroup { stage: step.number });
     }
     case.parent.as_ref().ok_or(Refusal::ParentUnknown)
 }
 
+/// Whether each host acts alone in a stage.
+pub(super) fn is_local(Step { stage, .. }: &Step<'_>) -> bool {
+    stage.course == Course::Local && stage.group.is_empty() && stage.joining.is_empty()
+}
+
 /// Returns the nodelist entry and the report of a host that can act for this cluster.
-fn listed<'c>(
+pub(super) fn listed<'c>(
     case: &'c GuardInput<'_>,
     parent: &'c ParsedConfig,
     host: &HostName,
@@ -185,7 +187,7 @@ fn listed<'c>(
     Ok((node.ok_or_else(|| refuse("is not in the nodelist"))?, view))
 }
 
-fn first_fault(host: &HostName, faults: &[(bool, &'static str)]) -> Result<(), Refusal> {
+pub(super) fn first_fault(host: &HostName, faults: &[(bool, &'static str)]) -> Result<(), Refusal> {
     match faults.iter().find(|(is_so, _)| *is_so) {
         Some(&(_, why)) => Err(Refusal::ViewNotSound { host: host.clone(), why }),
         None => Ok(()),
@@ -202,7 +204,10 @@ fn only_action<'s>(step: &Step<'s>) -> Result<(&'s HostName, &'s Action), Refusa
 }
 
 /// Checks that every host of a stage has exactly one action, which `is_right` accepts.
-fn check_all(step: &Step<'_>, is_right: impl Fn(&Action) -> bool) -> Result<(), Refusal> {
+pub(super) fn check_all(
+    step: &Step<'_>,
+    is_right: impl Fn(&Action) -> bool,
+) -> Result<(), Refusal> {
     let is_wrong = |own: &[Action]| !matches!(own, [action] if is_right(action));
     match step.stage.actions.iter().find(|(_, own)| is_wrong(own)) {
         Some((host, _)) => Err(Refusal::ActionMisplaced { stage: step.number, host: host.clone() }),

@@ -92,6 +92,15 @@ pub enum CheckFailure {
     /// corosync would not find its own node, or would run alone (facts/corosync.md 9.1).
     #[error("the stage's corosync.conf does not list this host with addresses that it has")]
     NotListedAsItself,
+    /// A rescue link would replace a newer file, or change other settings.
+    #[error("{0} is missing, is newer than the stage's file, or differs in more than its links")]
+    NotOnlyNewLinks(ManagedFile),
+    /// The rollback of a rescue link would change other settings.
+    #[error("the stage's rollback configuration differs from its file in more than its links")]
+    OtherRollbackConfig,
+    /// The rollback configuration is on this host's disk already.
+    #[error("the rescue link was rolled back, because it did not connect all hosts")]
+    RescueRolledBack,
 
     // The running corosync
     /// corosync is down.

@@ -3,7 +3,7 @@
 //! - Whether to run a stage: [`select`], [`precheck`], [`stage_check`], [`excluded_nodes`].
 //! - Whether it has taken effect, and whether a rollback is safe: [`verify`].
 //! - The checks of particular stages: [`removal`], [`recovery`], [`datacenter`], [`qdevice`],
-//!   [`rejoin`], [`running_config`].
+//!   [`rejoin`], [`rescue`], [`running_config`].
 //! - The result of any failed check: [`failure::CheckFailure`].
 //! - Outside of stages: [`repair`], [`boot_check`].
 
@@ -20,6 +20,7 @@ pub mod recovery;
 pub mod rejoin;
 pub mod removal;
 pub mod repair;
+pub mod rescue;
 pub mod running_config;
 pub mod select;
 pub mod stage_check;

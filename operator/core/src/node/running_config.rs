@@ -7,10 +7,10 @@ use std::collections::BTreeMap;
 
 use super::conf_file::ConfFile;
 use super::failure::CheckFailure;
-use super::state::HostState;
+use super::state::{CorosyncView, HostState};
 use crate::change::ConfText;
 use crate::conf::lint::{Effect, Reader, lint};
-use crate::conf::{Document, Node, edit, flat_cmap, running_values};
+use crate::conf::{Config, Document, Node, edit, flat_cmap, running_values};
 use crate::host_drift::{CmapMatch, compare_with_cmap};
 use crate::ids::ConfigVersion;
 
@@ -67,7 +67,15 @@ fn with_running_addresses(
 /// loaded by its version alone, and a stage that built on it could remove the last working link.
 pub fn check_addresses_loaded(state: &HostState) -> Result<(), CheckFailure> {
     let config = state.pmxcfs_conf.as_ref().and_then(ConfFile::config);
-    let Some((config, corosync)) = config.zip(state.corosync.as_ref()) else { return Ok(()) };
+    let both = config.zip(state.corosync.as_ref());
+    both.map_or(Ok(()), |(config, corosync)| check_addresses(config, corosync))
+}
+
+/// Checks that a configuration has the daemon's address wherever both have one.
+pub(super) fn check_addresses(
+    config: &Config,
+    corosync: &CorosyncView,
+) -> Result<(), CheckFailure> {
     let differs = |(key, value): &(String, String)| {
         key.ends_with("_addr") && corosync.values.get(key).is_some_and(|running| running != value)
     };
@@ -104,7 +112,6 @@ mod tests {
     use std::sync::Arc;
 
     use super::*;
-    use crate::node::state::CorosyncView;
 
     const GOOD: &str = "nodelist {\n  node {\n    name: n1\n    nodeid: 1\n    ring0_addr: \
         10.0.0.1\n  }\n}\nquorum {\n  provider: corosync_votequorum\n}\ntotem {\n  cluster_name: \

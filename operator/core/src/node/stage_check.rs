@@ -69,7 +69,7 @@ pub fn check(stage: &Stage, local: CurrentState<'_>) -> Result<(), Violation> {
         }
         // Apart from the repairs, a stage in which each host acts alone never overwrites an
         // existing corosync.conf with its own.
-        if !is_local || stage.restores_config() || stage.rejoins() {
+        if !is_local || stage.repairs() {
             let rollback = stage.back.as_ref().map(|back| Document::parse(back.text.as_bytes()));
             for written in rollback.iter().chain([&planned]) {
                 check_cluster_name(&current, written)?;
@@ -87,7 +87,7 @@ pub fn check(stage: &Stage, local: CurrentState<'_>) -> Result<(), Violation> {
 /// The lowest risk that the type and the actions of a stage allow.
 fn risk_of_steps(stage: &Stage) -> Risk {
     let of_action = |action: &Action| match action {
-        Action::SetExpectedVotes { .. } => Risk::Recovery,
+        Action::SetExpectedVotes { .. } | Action::AddRescueLink {} => Risk::Recovery,
         Action::RestartCorosync {}
         | Action::ExchangeAuthkey { .. }
         | Action::RejoinCluster { .. } => Risk::NodeRestart,

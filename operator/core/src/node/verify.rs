@@ -64,7 +64,7 @@ pub fn check_applied(config: &ConfText, observed: &HostState) -> Result<(), Chec
 }
 
 /// Like [`check_applied`], but ignores the file in /etc/pve.
-fn runs_everywhere(config: &ConfText, observed: &HostState) -> Result<(), CheckFailure> {
+pub(super) fn runs_everywhere(config: &ConfText, observed: &HostState) -> Result<(), CheckFailure> {
     let Some(corosync) = &observed.corosync else {
         return Err(CheckFailure::CorosyncNotRunning);
     };
@@ -303,7 +303,7 @@ pub fn must_stay(stage: &Stage, corosync: Option<&CorosyncView>) -> bool {
 }
 
 /// Whether a member is connected only over links that the configuration lacks.
-fn is_cut_off(view: &CorosyncView, by: &Config) -> bool {
+pub(super) fn is_cut_off(view: &CorosyncView, by: &Config) -> bool {
     let kept = by.links();
     view.members.iter().any(|member| {
         let up = || view.links.iter().filter(|((node, _), up)| node == member && **up);

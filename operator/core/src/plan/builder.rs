@@ -37,6 +37,12 @@ pub(super) fn first_free(observed: &ObservedCluster) -> Result<ConfigVersion, Ob
     Ok(highest.next())
 }
 
+/// The shortest timeout of a stage in which isolated members form a ring again. It must not be
+/// rolled back for being slow: 32 nodes need 38 s to form a membership (corosync.md 3).
+pub(super) fn formation_secs(nodes: usize) -> u32 {
+    30 + 2 * u32::try_from(nodes).unwrap_or(u32::MAX / 4)
+}
+
 /// Returns a local stage without hosts, from which all others are built.
 pub(super) const fn empty_stage(
     desired: &DesiredCluster,
@@ -232,9 +238,7 @@ impl<'a> PlanBuilder<'a> {
         self.write(summary, &links, change)?;
         let started = values_at_start(&self.config).into_iter();
         let started = started.map(|(key, value)| Probe::StartedWith { key, value });
-        // Do not roll back a start that is merely slow: 32 nodes need 38 s to form a membership
-        // (corosync.md 3).
-        let needs = 30 + 2 * u32::try_from(self.group.len()).unwrap_or(u32::MAX / 4);
+        let needs = formation_secs(self.group.len());
         if let Some(stage) = self.stages.last_mut() {
             (stage.course, stage.risk) = (Course::Outage, Risk::Outage);
             stage.probes.splice(0..0, started);
@@ -479,7 +483,7 @@ pub(super) fn not_editable(error: &EditError) -> Obstacle {
 
 /// Returns the quality limits that the spec sets for each link. A temporary link gets the limits of
 /// the link whose network it is in.
-fn limits(desired: &DesiredCluster, config: &Config) -> BTreeMap<LinkNumber, Limits> {
+pub(super) fn limits(desired: &DesiredCluster, config: &Config) -> BTreeMap<LinkNumber, Limits> {
     let stated = || desired.links.iter().filter_map(|link| Some((link, link.limits?)));
     let is_in = |link: LinkNumber, wanted: &DesiredLink| {
         let mut addresses = config.nodes.iter().filter_map(|node| node.addresses.get(&link));

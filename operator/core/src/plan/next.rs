@@ -4,7 +4,7 @@ use super::baseline::{self, MemberState, StartingState, away_nodes};
 use super::context::PlanContext;
 use super::members::{create, join, preflight, recover, remove};
 use super::pending::{self, Motive};
-use super::repairs::{rejoin, restore};
+use super::repairs::{rejoin, rescue, restore};
 use super::report::{Blocker, Obstacle};
 use super::settings::{authkey, transport};
 use super::{ha, refresh};
@@ -51,15 +51,19 @@ pub(super) fn decide(
 }
 
 /// Plans a repair after which there is a consistent baseline again. A member that is locked out
-/// comes first, because restoring /etc/pve needs all members.
+/// comes first, and then failing links, because restoring /etc/pve needs all members.
 fn repair(desired: &DesiredCluster, observed: &ObservedCluster) -> Result<Option<Next>, Obstacle> {
     // With `Report`, the baseline names the missing member, and the cluster counts as stalled.
     let corrects = desired.rollout.drift == Drift::Correct;
-    let plan = match corrects.then(|| rejoin::plan(desired, observed)).flatten() {
-        Some(plan) => Some(plan),
-        None => restore::plan(desired, observed)?,
-    };
-    Ok(plan.map(|plan| Next { reverts_drift: true, ..Next::new(plan, Motive::Repair, Vec::new()) }))
+    let repair = |plan| Next::new(plan, Motive::Repair, Vec::new());
+    let of_drift = |plan| Next { reverts_drift: true, ..repair(plan) };
+    if let Some(plan) = corrects.then(|| rejoin::plan(desired, observed)).flatten() {
+        return Ok(Some(of_drift(plan)));
+    }
+    if let Some(plan) = rescue::plan(desired, observed)? {
+        return Ok(Some(repair(plan)));
+    }
+    Ok(restore::plan(desired, observed)?.map(of_drift))
 }
 
 fn from_baseline(

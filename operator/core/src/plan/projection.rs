@@ -153,6 +153,7 @@ fn act(view: &mut HostView, action: &Action, conf: &ConfText, member: Option<&Ho
         Action::ExchangeAuthkey { generation } => view.authkey = Some(authkey(*generation)),
         Action::RefreshStaleConfig {}
         | Action::Reload {}
+        | Action::AddRescueLink {}
         | Action::RestoreLocalConfig { .. }
         | Action::RestoreClusterConfig { .. } => {
             install(view, conf);
@@ -175,6 +176,7 @@ fn act(view: &mut HostView, action: &Action, conf: &ConfText, member: Option<&Ho
         | Action::ReceiveAuthkey { .. }
         | Action::MakeAuthkey { .. }
         | Action::LayAuthkey {}
+        | Action::CheckRescueLink {}
         | Action::DisarmHa {}
         | Action::ArmHa {}
         | Action::RestartCorosync {}

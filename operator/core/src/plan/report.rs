@@ -114,6 +114,8 @@ pub enum Blocker {
     /// A link has to move, but all link numbers are in use and no other link connects every pair of
     /// nodes.
     NoSpareLink,
+    /// A lossy link has a higher priority than the link that is to replace it.
+    LossyLinkPreferred,
     /// The spec asks for another ID for a member.
     NodeIdChangeNotSupported,
     /// HA has to be disarmed, but a host cannot do that.
@@ -204,6 +206,7 @@ impl Blocker {
             | Self::LinkNotConnected
             | Self::LastLink
             | Self::NoSpareLink
+            | Self::LossyLinkPreferred
             | Self::AddressMissing
             | Self::AddressAmbiguous
             | Self::AddressNotOnHost

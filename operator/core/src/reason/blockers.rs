@@ -217,10 +217,11 @@ pages! { Blocker:
         prevents: "If one more member stopped, or a member's votes changed, the rest could lose \
             quorum.",
         act: "Bring back the member that the message names: check `systemctl status corosync \
-            pve-cluster` there, then its network. If its own corosync.conf or authkey locks it \
-            out, set `rollout.drift` to Correct and approve the repair. If the machine is off for \
-            repair, declare it away: `kubectl pvecm host away NAME`. If it is permanently lost, \
-            declare it dead: `kubectl pvecm host dead NAME`. If quorum is lost because the other \
+            pve-cluster` there, then its network. If that stays down, add a link on another \
+            network to the spec and approve the change. If its own corosync.conf or authkey locks \
+            it out, set `rollout.drift` to Correct and approve the repair. If the machine is off \
+            for repair, declare it away: `kubectl pvecm host away NAME`. If it is permanently \
+            lost, declare it dead: `kubectl pvecm host dead NAME`. If quorum is lost because the other \
             machines are permanently lost, run `kubectl pvecm recover CLUSTER`. If the survivors \
             only lack the QDevice's vote, restore their connection to QNetd. For a split brain, \
             see the reason `SplitBrain`."
@@ -370,6 +371,12 @@ pages! { Blocker:
             stop pve-ha-crm` on all nodes. The guests keep running, and the change continues about \
             a minute later. Start both again afterwards. On a host that is to join, remove its HA \
             resources and wait about 15 minutes."
+    }
+    LossyLinkPreferred {
+        means: "The links lose packets and the spec adds another one, but its priorities prefer a \
+            lossy link.",
+        prevents: "corosync would keep sending over the lossy link, and /etc/pve would stay slow.",
+        act: "Give the new link a higher `priority` than the lossy one."
     }
     NoSpareLink {
         means: "A link has to move to other addresses, and no other link can carry the traffic \

@@ -198,7 +198,8 @@ reasons! {
         act: "Run `kubectl pvecm status CLUSTER --links --measure` to measure latency and loss \
               between all hosts. Check the cables, ports and switches between the affected \
               hosts, and other traffic on the same network interface. The limits are set in \
-              `links[].limits` of the spec."
+              `links[].limits` of the spec. If every link loses packets, add one on another \
+              network to the spec and approve the change."
     }
     DeviceNotVoting {
         means: "The spec is applied, but a member does not count the QDevice's votes. The \

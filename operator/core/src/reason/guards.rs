@@ -333,6 +333,17 @@ pages! { Refusal:
         act: "Power the machine off, or withdraw the declaration with `kubectl pvecm host back \
             NAME`. The operator then makes a new plan."
     }
+    RescueNotNeeded {
+        means: "The plan adds a rescue link, but the members have a link that works.",
+        prevents: "The hosts would change corosync.conf without agreeing on the result.",
+        act: "This is a bug in the operator. Please report it."
+    }
+    RescueChangesMore {
+        means: "The plan adds a rescue link, and also changes or removes other settings.",
+        prevents: "The hosts load the file at different times, and would run with different \
+            nodes, votes or ciphers.",
+        act: "This is a bug in the operator. Please report it."
+    }
     RecoveryNotNeeded {
         means: "The plan recovers lost quorum, but the remaining members are quorate or have \
             enough votes to be.",

@@ -31,6 +31,7 @@ fn every_blocker_and_guard_is_triggered_by_a_test() {
         include_str!("../guard/tests/qdevice.rs"),
         include_str!("../plan/tests/forecast.rs"),
         include_str!("../plan/tests/timing.rs"),
+        include_str!("../plan/tests/rescue.rs"),
     ]
     .concat();
     let blockers = [
@@ -41,6 +42,7 @@ fn every_blocker_and_guard_is_triggered_by_a_test() {
         include_str!("../plan/tests/join_requirements.rs"),
         include_str!("../plan/tests/recovery.rs"),
         include_str!("../plan/tests/removal.rs"),
+        include_str!("../plan/tests/rescue.rs"),
         include_str!("../plan/tests/separation.rs"),
         include_str!("../plan/tests/transport.rs"),
         include_str!("../plan/tests/away_nodes.rs"),

@@ -170,6 +170,9 @@ pub struct Interruption {
     /// The hosts that leave and continue with an empty configuration database.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub reset_hosts: BTreeSet<HostName>,
+    /// Whether the risk is that of a rescue link, which stops nothing.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub rescues: bool,
 }
 
 impl Interruption {
@@ -184,6 +187,7 @@ impl Interruption {
         let reset = actions.filter(|(_, actions)| actions.contains(&Action::LeaveCluster {}));
         Self {
             reset_hosts: reset.map(|(host, _)| host.clone()).collect(),
+            rescues: stages.iter().any(Stage::rescues),
             risk: Stage::worst(stages),
             hosts: stopping().flat_map(stopped).cloned().collect(),
             restarts: stopping().any(|stage| {
@@ -242,6 +246,11 @@ impl Interruption {
             Risk::Outage => write!(
                 f,
                 "{hosts} {are} without quorum for about {OUTAGE_SECS}; rollback after {most} s"
+            ),
+            Risk::Recovery if self.rescues => write!(
+                f,
+                "nothing stops; {hosts} each load the link without waiting for the others; \
+                 rollback after {most} s unless it connects them"
             ),
             Risk::Recovery => write!(
                 f,

@@ -149,12 +149,28 @@ fn open_change(state: &ClusterState, change: &OpenChange) -> Decision {
         certificates: missing_certificates.as_ref(),
     };
     match advance(change, context) {
+        Next::Release(1) | Next::Ask(_) if is_obsolete_rescue(state, change) => {
+            finish(Ending::Superseded(SupersededBy::FaultChanged))
+        }
         Next::Release(1) => begin(state, change),
         Next::Release(number) => release(change, number),
         Next::Finish(ending) => finish(ending),
         Next::Ask(need) => ask(state, change, need),
         Next::Wait(wait) => waiting(state, change, wait),
     }
+}
+
+/// Whether a rescue that has not started is no longer the planner's proposal, as after the old link
+/// has healed. That is unknown while a host is disconnected or the rollout is paused.
+fn is_obsolete_rescue(state: &ClusterState, change: &OpenChange) -> bool {
+    let is_connected = |host| state.observed.hosts.get(host).is_some_and(|view| view.connected);
+    let is_proposed = |desired| {
+        state.planned(desired).plan.as_ref().is_some_and(|plan| plan.stages == change.stages)
+    };
+    change.stages.iter().any(Stage::rescues)
+        && !is_paused(state)
+        && change.stages.iter().flat_map(Stage::hosts).all(is_connected)
+        && !state.desired().is_some_and(is_proposed)
 }
 
 fn ask(state: &ClusterState, change: &OpenChange, need: Need) -> Decision {

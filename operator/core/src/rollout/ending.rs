@@ -80,7 +80,7 @@ pub enum SupersededBy {
     /// One member's local corosync.conf has drifted.
     #[error("a host's local corosync.conf was edited and differs from /etc/pve")]
     LocalConfigEdited,
-    /// An administrator has changed the rejected file again, or the member has returned.
+    /// An administrator has changed the rejected file again, or the member or the link is back.
     #[error("the fault that it was to repair has changed or ended")]
     FaultChanged,
     /// The host on which the change creates a cluster is no longer empty.

@@ -60,11 +60,11 @@ fn after_failures(state: &ClusterState, proposed: &Plan<Proposed>) -> Option<Del
 ///
 /// Machines are declared dead outside the spec, so the generation stays the same. A plan that
 /// removes them is held back only by its own failures, which the stored summary identifies. The
-/// same holds for the repair of a manual edit, which may be what made the last change fail.
+/// same holds for the repair of a manual edit or a link, which may have made the last change fail.
 fn counts_against(change: &ChangeRecord, proposed: &Plan<Proposed>) -> bool {
     let mut removals = proposed.stages.iter().flat_map(Stage::removals);
     let is_dead = |removed: &Tombstone| removed.departure().is_dead();
-    let repairs = proposed.stages.iter().any(|stage| stage.restores_config() || stage.rejoins());
+    let repairs = proposed.stages.iter().any(Stage::repairs);
     change.summary == proposed.summary || !(repairs || removals.any(is_dead))
 }
 

@@ -17,7 +17,7 @@ pub(super) fn outdated(
     parent: Option<Digest>,
 ) -> Option<SupersededBy> {
     let stage = change.next_stage()?;
-    if change.stages.iter().any(|stage| stage.restores_config() || stage.rejoins()) {
+    if change.stages.iter().any(Stage::repairs) {
         return has_fault_changed(change, hosts).then_some(SupersededBy::FaultChanged);
     }
     // If a node that was declared dead is seen running, drop its removal. Otherwise an earlier

@@ -33,6 +33,8 @@ pub struct KnownStage {
     pub writes: bool,
     /// The index of the host that restores its configuration in /etc/pve.
     restorer: Option<usize>,
+    /// Whether any of its hosts may write its files to /etc/pve, as for a rescue link.
+    rescues: bool,
     /// The digest of its configuration.
     pub digest: Option<Digest>,
     /// The digest of its rollback configuration.
@@ -98,6 +100,7 @@ impl KnownStage {
             version: stage["config"]["version"].as_u64().unwrap_or(0),
             writes: stage["course"] == "Write",
             restorer: restorer.and_then(place),
+            rescues: stage["actions"][0]["actions"][0]["addRescueLink"].is_object(),
             digest: digest_of(&stage["config"]),
             back: digest_of(&stage["back"]),
             risk: Risk::deserialize(&stage["risk"]).ok(),
@@ -162,6 +165,9 @@ impl Stages {
         {
             return Ok(());
         }
+        if self.all().any(|(_, s)| s.released && s.rescues && s.back == Some(digest)) {
+            return Ok(());
+        }
         let reverted: Vec<_> = self.all().filter(|(_, s)| s.back == Some(digest)).collect();
         let fails = |p: &Phase| matches!(p, Phase::Failed { .. });
         let decided = |s: &KnownStage| s.votes.rolls_back() || s.phases.values().any(fails);
@@ -175,9 +181,8 @@ impl Stages {
     /// Whether this is the rollback configuration of a quorum recovery.
     #[must_use]
     pub fn ends_recovery(&self, digest: Digest) -> bool {
-        self.known
-            .values()
-            .any(|stage| stage.risk == Some(Risk::Recovery) && stage.back == Some(digest))
+        let mut stages = self.known.values().filter(|stage| !stage.rescues);
+        stages.any(|stage| stage.risk == Some(Risk::Recovery) && stage.back == Some(digest))
     }
 
     /// The nodes that this configuration removes from the nodelist.

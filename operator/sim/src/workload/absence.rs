@@ -359,7 +359,10 @@ impl World {
 
     fn open(&self, risk: &str, approved: bool) -> Option<String> {
         let is_it = |value: &Value| {
-            value["spec"]["plan"]["risk"] == risk
+            let plan = &value["spec"]["plan"];
+            let rescues =
+                plan["stages"][1]["actions"][0]["actions"][0]["addRescueLink"].is_object();
+            (if rescues { risk == "Rescue" } else { plan["risk"] == risk })
                 && (value["spec"]["approved"] == true) == approved
                 && value["status"]["outcome"].is_null()
         };
@@ -373,7 +376,8 @@ impl World {
         self.open("Recovery", true).is_some() || self.hosts.iter().any(lowered)
     }
 
-    /// Approves an unfinished change with this risk level. Returns whether one was waiting.
+    /// Approves an unfinished change with this risk level, which is `Rescue` for a rescue link.
+    /// Returns whether one was waiting.
     pub fn approve(&mut self, risk: &str) -> bool {
         let Some(name) = self.open(risk, false) else { return false };
         self.note("a person approves", 0, || name.clone());

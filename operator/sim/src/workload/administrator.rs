@@ -222,13 +222,14 @@ impl World {
         !desired.options.disarm && summary.contains("set `rollout.highAvailability: Disarm`")
     }
 
-    /// Approves a change that waits only because of its risk level. Quorum recoveries and cluster
-    /// dissolutions are approved by the scenarios that cause them.
+    /// Approves a change that waits only because of its risk level, or a rescue link. Quorum
+    /// recoveries and cluster dissolutions are approved by the scenarios that cause them.
     pub fn approve_waiting_change(&mut self) {
         if self.ready_summary().contains("WaitingForApproval") {
             for risk in ["Live", "NodeRestart", "Outage"] {
                 self.approve(risk);
             }
+            self.approve_rescue();
         }
     }
 

@@ -29,11 +29,13 @@ pub enum Feature {
     OldAgents,
     /// After convergence, the administrator damages corosync.conf or locks a node out.
     BadEdits,
+    /// After convergence, every link fails, and the administrator adds another one.
+    Rescue,
 }
 
 /// Each feature with its command-line name and its chance in a thousand. Those without a chance
 /// are drawn by [`World::choose_features`] and [`World::choose_formation`].
-const ALL: [(Feature, &str, u64); 9] = [
+const ALL: [(Feature, &str, u64); 10] = [
     (Feature::Ha, "ha", 330),
     (Feature::Qdevice, "qdevice", 300),
     (Feature::Guests, "guests", 250),
@@ -43,6 +45,7 @@ const ALL: [(Feature, &str, u64); 9] = [
     (Feature::Formation, "formation", 0),
     (Feature::OldAgents, "old-agents", 0),
     (Feature::BadEdits, "edits", 0),
+    (Feature::Rescue, "rescue", 0),
 ];
 
 /// A set of features.
@@ -123,9 +126,12 @@ impl World {
     /// node dies.
     pub fn choose_features(&mut self, given: Option<Features>, keep_scenario: bool) {
         let drawn = Features::drawn(&mut self.feature_rng);
-        // The edits follow the rest of the run, so a copy of the generator leaves that unchanged.
-        let edits = self.feature_rng.clone().below(7) == 0;
-        let features = given.unwrap_or(if edits { drawn.with(Feature::BadEdits) } else { drawn });
+        // The repairs follow the rest of the run, so a copy of the generator leaves that unchanged.
+        let features = given.unwrap_or(match self.feature_rng.clone().below(7) {
+            0 => drawn.with(Feature::BadEdits),
+            1 => drawn.with(Feature::Rescue),
+            _none => drawn,
+        });
         let fails_over = features.has(Feature::Ha) || features.has(Feature::Qdevice);
         if fails_over
             && !keep_scenario

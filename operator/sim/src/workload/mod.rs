@@ -8,6 +8,7 @@ pub mod features;
 pub mod formation;
 pub mod guests;
 pub mod manual_edits;
+pub mod rescue;
 pub mod separation;
 pub mod spec_edits;
 pub mod spec_options;

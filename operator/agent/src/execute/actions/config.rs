@@ -169,6 +169,13 @@ pub fn check_local_file(
     Ok(())
 }
 
+/// Checks that the stage's configuration can be written to the local disk.
+pub fn check_disk_writable(host: &Host, stage: &Stage) -> Result<(), StageError> {
+    let tried = host.disk.replace(DiskFile::TrialConf, stage.config.text.as_bytes());
+    let tried = tried.and_then(|()| host.disk.remove(DiskFile::TrialConf));
+    Ok(tried.map_err(FileOperation::Write.of("corosync.conf to the local disk"))?)
+}
+
 /// Copies /etc/pve/corosync.conf to the local disk. corosync then reloads it and the authkey.
 pub fn take_cluster_file(host: &Host, stage: &Stage) -> Result<(), StageError> {
     exit_reason(host)?;

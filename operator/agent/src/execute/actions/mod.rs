@@ -16,6 +16,7 @@ pub mod leave;
 pub mod qdevice;
 pub mod refresh;
 pub mod rejoin;
+pub mod rescue;
 pub mod restart;
 pub mod restore;
 pub mod separate;

@@ -10,7 +10,7 @@ use std::net::IpAddr;
 use super::addresses::{self, Owners};
 use super::migrate::{self, Fallback, Move};
 use crate::change::{Plan, Proposed};
-use crate::conf::{IpVersion, LinkOptions, Node, edit};
+use crate::conf::{Config, Document, EditError, IpVersion, LinkOptions, Node, edit};
 use crate::desired::DesiredCluster;
 use crate::ids::{LinkNumber, NodeId};
 use crate::plan::baseline::Baseline;
@@ -55,6 +55,21 @@ impl Goal {
             IpVersion::Ipv6 => address.is_ipv4(),
             IpVersion::Ipv4Then6 | IpVersion::Ipv6Then4 => false,
         })
+    }
+
+    /// Adds the new links to a file.
+    pub fn add_to(&self, document: &Document) -> Result<Document, EditError> {
+        let before = Config::read(document)?;
+        let document = self.add.iter().try_fold(document.clone(), |document, (link, new)| {
+            edit::add_link(&document, *link, &new.addresses, &new.options)
+        })?;
+        // With link 0, the token timeout grows with the number of nodes (corosync.md 6.2). Only
+        // compensate for that if the file sets `token`. A pinned default would become too short
+        // when nodes leave.
+        if before.totem.token_millis.is_none() {
+            return Ok(document);
+        }
+        edit::hold_token(&document, before.token_in_force_millis())
     }
 
     /// Returns the corosync.conf keys that it changes.
@@ -127,11 +142,26 @@ pub fn goal(desired: &DesiredCluster, baseline: &Baseline<'_>) -> Result<Goal, O
             goal.options.insert(*link, live);
         }
     }
-    for link in wanted.difference(&current) {
-        let addresses = new_addresses(desired, baseline, *link, &mut owners)?;
-        goal.add.insert(*link, NewLink { addresses, options: desired.link_options(*link) });
-    }
-    Ok(goal)
+    Ok(Goal { add: new_links(desired, baseline, &mut owners)?, ..goal })
+}
+
+/// Like [`goal`], but only with the links to add.
+pub fn additions(desired: &DesiredCluster, baseline: &Baseline<'_>) -> Result<Goal, Obstacle> {
+    let add = new_links(desired, baseline, &mut Owners::of(&baseline.config))?;
+    Ok(Goal { add, ..Goal::default() })
+}
+
+fn new_links(
+    desired: &DesiredCluster,
+    baseline: &Baseline<'_>,
+    owners: &mut Owners,
+) -> Result<BTreeMap<LinkNumber, NewLink>, Obstacle> {
+    let current = baseline.config.links();
+    let new = |link: &LinkNumber| {
+        let addresses = new_addresses(desired, baseline, *link, owners)?;
+        Ok((*link, NewLink { addresses, options: desired.link_options(*link) }))
+    };
+    wanted_links(desired, &current).difference(&current).map(new).collect()
 }
 
 /// Plans the next step towards the goal.
@@ -189,16 +219,7 @@ fn stages(
         connected.extend(add.keys());
         let summary = format!("Add {} on every node", list(add.keys()));
         let token = builder.config().token_in_force_millis();
-        // With link 0, the token timeout grows with the number of nodes (corosync.md 6.2). Only
-        // compensate for that if the file sets `token`. A pinned default would become too short
-        // when nodes leave.
-        let is_set = builder.config().totem.token_millis.is_some();
-        builder.write(summary, &connected, |document| {
-            let document = add.iter().try_fold(document.clone(), |document, (link, new)| {
-                edit::add_link(&document, *link, &new.addresses, &new.options)
-            })?;
-            if is_set { edit::hold_token(&document, token) } else { Ok(document) }
-        })?;
+        builder.write(summary, &connected, |document| goal.add_to(document))?;
         builder.follow_token(token, &connected)?;
     }
     if !options.is_empty() {
@@ -236,7 +257,10 @@ fn stages(
 
 /// Returns the desired links. A list of links in the spec is complete. Without one, node addresses
 /// can add a link but never remove one.
-fn wanted_links(desired: &DesiredCluster, current: &BTreeSet<LinkNumber>) -> BTreeSet<LinkNumber> {
+pub fn wanted_links(
+    desired: &DesiredCluster,
+    current: &BTreeSet<LinkNumber>,
+) -> BTreeSet<LinkNumber> {
     if !desired.links.is_empty() {
         return desired.links.iter().map(|link| link.number).collect();
     }
@@ -292,7 +316,8 @@ fn may_remove(goal: &Goal, baseline: &Baseline<'_>) -> Result<(), Obstacle> {
     baseline.refuse_link_faults(&rest)
 }
 
-fn list<'l>(links: impl Iterator<Item = &'l LinkNumber>) -> String {
+/// Names these links for a message.
+pub fn list<'l>(links: impl Iterator<Item = &'l LinkNumber>) -> String {
     let numbers: Vec<_> = links.map(LinkNumber::to_string).collect();
     let noun = if numbers.len() == 1 { "link" } else { "links" };
     format!("{noun} {}", numbers.join(", "))

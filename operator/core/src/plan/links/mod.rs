@@ -5,4 +5,4 @@ pub mod addresses;
 mod migrate;
 pub mod shared_nic;
 
-pub use add_remove::{Goal, Planned, goal, plan};
+pub use add_remove::{Goal, Planned, additions, goal, list, plan, wanted_links};

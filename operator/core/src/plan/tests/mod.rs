@@ -20,6 +20,7 @@ pub(crate) mod quorum_options;
 pub(crate) mod recovery;
 mod rejoin;
 mod removal;
+mod rescue;
 mod restore;
 mod separation;
 mod timing;

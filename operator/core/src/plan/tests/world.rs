@@ -497,6 +497,7 @@ fn empty_host(number: u32) -> HostView {
         ring: None,
         members: BTreeSet::new(),
         link_faults: BTreeSet::new(),
+        lossy_links: BTreeSet::new(),
         cards: BTreeMap::new(),
         storage_servers: BTreeMap::new(),
         drift: Vec::new(),

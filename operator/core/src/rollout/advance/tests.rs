@@ -99,6 +99,7 @@ pub fn view(version: u64, applied: Option<AppliedStage>) -> HostView {
         ring: Some("1.8".to_owned()),
         members: BTreeSet::new(),
         link_faults: BTreeSet::new(),
+        lossy_links: BTreeSet::new(),
         cards: BTreeMap::new(),
         storage_servers: BTreeMap::new(),
         drift: Vec::new(),

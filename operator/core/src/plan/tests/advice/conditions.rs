@@ -13,6 +13,7 @@ use crate::observed::AppliedStage;
 use crate::plan::projection;
 use crate::plan::tests::drift::{edit_disk, managed};
 use crate::plan::tests::goldens::proven;
+use crate::plan::tests::rescue;
 use crate::plan::tests::restore::{ADDRESS, cluster, edited};
 use crate::plan::tests::world::World;
 use crate::reason::Reason;
@@ -142,4 +143,16 @@ fn reported_drift_ends_when_it_is_reverted_corrected_or_added_to_the_spec() {
     loaded.desired.rollout.drift = Drift::Report;
     loaded.desired.totem.token_coefficient_millis = Some(300);
     assert_eq!(reason(&state(&loaded)), Reason::AsWanted);
+}
+
+#[test]
+fn a_rescue_waits_only_while_the_old_link_fails() {
+    let (failing, mut unknown) = (rescue::cut(rescue::adding()), rescue::adding());
+    unknown.host(3).connected = false;
+    let plan = proven(&failing);
+    for (world, ends) in [(failing, false), (unknown, false), (rescue::adding(), true)] {
+        let open = OpenChange { approved: false, ..open_change(&plan) };
+        let decision = decide(&ClusterState { open: Some(open), ..state(&world) });
+        assert_eq!(is_dropped(&decision), ends, "{decision:?}");
+    }
 }

@@ -44,6 +44,8 @@ const PLANNER_BUGS: &[&str] = &[
     "PingsLate",
     "PortMoves",
     "RecoveryNotWhole",
+    "RescueChangesMore",
+    "RescueNotNeeded",
     "RestartMissing",
     "RiskHidden",
     "StaysDisarmed",

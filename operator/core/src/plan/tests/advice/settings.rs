@@ -9,6 +9,7 @@ use crate::observed::KeyView;
 use crate::plan::Blocker;
 use crate::plan::tests::datacenter::{line, on_lan, set_file};
 use crate::plan::tests::quorum_options::growing;
+use crate::plan::tests::rescue;
 use crate::plan::tests::restore::cluster;
 use crate::plan::tests::transport::{on_udpu, to_knet};
 use crate::plan::tests::world::{World, id, link, moved, wanted_link};
@@ -47,6 +48,12 @@ fn links() -> Vec<Case> {
             .fix("Repair the remaining link", World::repair_links)
             .fix("put the removed link back", |w| set_links(w, &[0, 1]))
             .fix("remove it from the spec too, and add one", |w| set_links(w, &[2])),
+        blocked(Blocker::NotQuorate, rescue::cut(cluster()), |_| ())
+            .fix("add a link on another network", |w| set_links(w, &[0, 1])),
+        blocked(Blocker::LossyLinkPreferred, rescue::lossy(), |w| {
+            w.desired.links[1] = wanted_link(1, Some(1));
+        })
+        .fix("a higher `priority`", |w| w.desired.links[1] = wanted_link(1, Some(2))),
         blocked(Blocker::NoSpareLink, World::running(3, &[0, 1, 2, 3, 4, 5, 6, 7]), |w| {
             moved(&mut w.desired.links[0]);
             (1..8).for_each(|number| cut(w, number));

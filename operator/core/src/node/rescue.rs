@@ -1,0 +1,150 @@
+//! The decisions of a host that adds a rescue link on its own (ADR 0023).
+//!
+//! The hosts cannot vote, so /etc/pve decides once there is quorum: the first of the stage's two
+//! files that a host writes there stays, and all others follow it.
+
+use std::collections::BTreeSet;
+
+use super::failure::{CheckFailure, ManagedFile};
+use super::running_config::check_addresses;
+use super::state::{CorosyncView, HostState};
+use super::verify::{check_contents, is_cut_off, runs, runs_everywhere, which};
+use crate::change::{Probe, Stage};
+use crate::conf::{Config, Document, only_adds_links};
+use crate::ids::{LinkNumber, NodeId};
+use crate::protocol::WhichConfig;
+
+/// The links that have to connect all hosts of the stage.
+#[must_use]
+pub fn new_links(stage: &Stage) -> BTreeSet<LinkNumber> {
+    let link = |probe: &Probe| match probe {
+        Probe::LinkConnected { link } => Some(*link),
+        _other => None,
+    };
+    stage.probes.iter().filter_map(link).collect()
+}
+
+/// The nodes that take part in the stage.
+#[must_use]
+pub fn nodes(stage: &Stage) -> BTreeSet<NodeId> {
+    let listed = stage.probes.iter().filter_map(|probe| match probe {
+        Probe::Membership { nodes } => Some(nodes),
+        _other => None,
+    });
+    listed.flatten().copied().collect()
+}
+
+/// Checks that the stage's file takes nothing away from this host, and returns the host's node.
+/// /etc/pve and corosync need not run, because a host that has just booted must still follow the
+/// others.
+pub fn may_load(stage: &Stage, state: &HostState) -> Result<NodeId, CheckFailure> {
+    let text = stage.config.text.as_bytes();
+    let new = Document::parse(text);
+    let config =
+        Config::read(&new).map_err(|error| CheckFailure::InvalidConfig(Box::new(error)))?;
+    let precedes = |bytes: &[u8]| bytes == text || may_replace(stage, bytes);
+    if !state.disk_conf.as_deref().is_some_and(precedes) {
+        return Err(CheckFailure::NotOnlyNewLinks(ManagedFile::LocalConf));
+    }
+    if !state.pmxcfs_conf.as_deref().is_none_or(precedes) {
+        return Err(CheckFailure::NotOnlyNewLinks(ManagedFile::ClusterConf));
+    }
+    let mut back = stage.back.iter().map(|back| Document::parse(back.text.as_bytes()));
+    if !back.all(|back| only_adds_links(&back, &new)) {
+        return Err(CheckFailure::OtherRollbackConfig);
+    }
+    // A pmxcfs in local mode means that an administrator is separating the host.
+    if state.corosync.is_none() && state.writable {
+        return Err(CheckFailure::CorosyncNotRunning);
+    }
+    state.corosync.iter().try_for_each(|corosync| check_addresses(&config, corosync))?;
+    let own = config.nodes.iter().find(|node| node.name.as_str() == state.hostname);
+    own.map(|node| node.id).ok_or(CheckFailure::NotInStage)
+}
+
+/// What a host does next, once it has written the stage's file to its disk.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Step {
+    /// corosync has to load the file.
+    Load(CheckFailure),
+    /// The other hosts are not there yet.
+    Wait(CheckFailure),
+    /// The link works, and /etc/pve has to follow.
+    Commit,
+    /// Both files and all daemons have the configuration.
+    Done,
+    /// Another host has rolled the stage back, or an administrator has edited a file.
+    Overtaken(CheckFailure),
+}
+
+/// Decides the next step.
+#[must_use]
+pub fn next_step(stage: &Stage, state: &HostState) -> Step {
+    let config = &stage.config;
+    if is_rolled_back(stage, state.disk_conf.as_deref()) {
+        return Step::Overtaken(CheckFailure::RescueRolledBack);
+    }
+    if let Err(failure) = check_contents(ManagedFile::LocalConf, state.disk_conf.as_deref(), config)
+    {
+        return Step::Overtaken(failure);
+    }
+    let Some(corosync) = &state.corosync else {
+        return Step::Load(CheckFailure::CorosyncNotRunning);
+    };
+    if let Err(failure) = runs(state, config.version) {
+        return Step::Load(failure);
+    }
+    let nodes = nodes(stage);
+    let verified = check_connected(stage, corosync, &nodes).and_then(|()| {
+        let missing = nodes.difference(&corosync.members).next();
+        missing.map_or(Ok(()), |node| Err(CheckFailure::MemberNotJoined(*node)))?;
+        runs_everywhere(config, state)
+    });
+    match verified {
+        Err(failure) => Step::Wait(failure),
+        Ok(()) if state.pmxcfs_conf.as_deref() == Some(config.text.as_bytes()) => Step::Done,
+        Ok(()) => Step::Commit,
+    }
+}
+
+/// Whether these bytes are the stage's rollback configuration.
+#[must_use]
+pub fn is_rolled_back(stage: &Stage, bytes: Option<&[u8]>) -> bool {
+    which(stage, None, bytes) == WhichConfig::Back
+}
+
+fn check_connected(
+    stage: &Stage,
+    corosync: &CorosyncView,
+    nodes: &BTreeSet<NodeId>,
+) -> Result<(), CheckFailure> {
+    for link in new_links(stage) {
+        let mut peers = nodes.iter().copied().filter(|node| Some(*node) != corosync.local);
+        if let Some(node) = peers.find(|node| corosync.links.get(&(*node, link)) != Some(&true)) {
+            return Err(CheckFailure::LinkDown { link, node });
+        }
+    }
+    Ok(())
+}
+
+/// Whether the link stays although the stage has not succeeded in time. It does if it connects all
+/// hosts, or all members of a quorate partition, or if such a partition needs it.
+#[must_use]
+pub fn must_stay(stage: &Stage, state: &HostState) -> bool {
+    let loaded = state.corosync.as_ref().filter(|_| runs(state, stage.config.version).is_ok());
+    let Some(corosync) = loaded else { return false };
+    let connects = |nodes| check_connected(stage, corosync, nodes).is_ok();
+    let back = stage.back.as_ref().map(|back| Document::parse(back.text.as_bytes()));
+    let back = back.and_then(|back| Config::read(&back).ok());
+    let is_needed = back.is_some_and(|back| is_cut_off(corosync, &back));
+    let serves_members = corosync.members.len() > 1 && connects(&corosync.members);
+    connects(&nodes(stage)) || corosync.quorate && (serves_members || is_needed)
+}
+
+/// Whether the stage may replace a file with these contents. It may not once a host has written one
+/// of the stage's files there, or an administrator has made an edit.
+#[must_use]
+pub fn may_replace(stage: &Stage, bytes: &[u8]) -> bool {
+    let (old, new) = (Document::parse(bytes), Document::parse(stage.config.text.as_bytes()));
+    old.version() < Some(stage.config.version) && only_adds_links(&old, &new)
+}
