@@ -7,6 +7,7 @@ mod claim;
 mod cluster_state;
 mod counters;
 mod desired;
+mod guest_import;
 mod history;
 mod host;
 mod limits;

@@ -5,6 +5,7 @@
     reason = "each printer column is an attribute with the same keys"
 )]
 
+mod guest_import;
 mod link;
 mod qdevice;
 mod removal;
@@ -15,6 +16,7 @@ use kube::{CustomResource, KubeSchema};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+pub use guest_import::{HostStorage, PendingImport, StorageScope};
 pub use link::{DuplicateAddress, HostLinkFault, HostMeasured, LinkClass, MeasuredWay};
 pub use qdevice::{
     ConnectedNodes, HostCertificate, HostDevice, HostWitness, IssuedCertificate, ServedCluster,
@@ -99,6 +101,11 @@ pub struct PveHostSpec {
     /// and `kubectl pvecm host dead`, and withdrawn by `kubectl pvecm host back`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub absence: Option<Absence>,
+    /// If true, the machine keeps its guests, their firewall rules and its local storages when it
+    /// joins a cluster. That join always needs approval. If false, a machine with guests cannot
+    /// join.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub import_guests: bool,
     /// What the machine does after its removal from the cluster. `PutAway`: it archives the
     /// cluster's files and becomes an empty host. `LiveAlone`: it becomes standalone and keeps its
     /// own configuration and guests. Set this before you remove the node from the `PveCluster`.

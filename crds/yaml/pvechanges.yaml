@@ -155,6 +155,10 @@ spec:
                                   - required:
                                     - join
                                   - required:
+                                    - checkImport
+                                  - required:
+                                    - importGuests
+                                  - required:
                                     - refreshStaleConfig
                                   - required:
                                     - restoreLocalConfig
@@ -247,6 +251,31 @@ spec:
                                       required:
                                       - name
                                       - nodeId
+                                      type: object
+                                    checkImport:
+                                      description: |-
+                                        Check that a host can join with these guests and storages. The host itself checks that it
+                                        has exactly these, and a member that the guest IDs are free. Nothing is written.
+                                      properties:
+                                        guests:
+                                          description: The IDs of all guests in its database.
+                                          items:
+                                            format: int32
+                                            maximum: 2147483647.0
+                                            minimum: 1.0
+                                            type: integer
+                                          maxItems: 4096
+                                          type: array
+                                        storages:
+                                          description: The IDs of the storages that it uses.
+                                          items:
+                                            maxLength: 128
+                                            type: string
+                                          maxItems: 257
+                                          type: array
+                                      required:
+                                      - guests
+                                      - storages
                                       type: object
                                     checkRescueLink:
                                       description: |-
@@ -354,6 +383,31 @@ spec:
                                       - generation
                                       - recipient
                                       - witness
+                                      type: object
+                                    importGuests:
+                                      description: |-
+                                        Copy these guests and storages to the local disk before `join` replaces the database, and
+                                        write them into the cluster's /etc/pve once the join is committed.
+                                      properties:
+                                        guests:
+                                          description: The IDs of all guests in its database.
+                                          items:
+                                            format: int32
+                                            maximum: 2147483647.0
+                                            minimum: 1.0
+                                            type: integer
+                                          maxItems: 4096
+                                          type: array
+                                        storages:
+                                          description: The IDs of the storages that it uses.
+                                          items:
+                                            maxLength: 128
+                                            type: string
+                                          maxItems: 257
+                                          type: array
+                                      required:
+                                      - guests
+                                      - storages
                                       type: object
                                     join:
                                       description: |-

@@ -93,6 +93,12 @@ spec:
                 - PutAway
                 - LiveAlone
                 type: string
+              importGuests:
+                description: |-
+                  If true, the machine keeps its guests, their firewall rules and its local storages when it
+                  joins a cluster. That join always needs approval. If false, a machine with guests cannot
+                  join.
+                type: boolean
               measure:
                 default: 0
                 description: |-
@@ -1129,6 +1135,19 @@ spec:
                 minimum: 0.0
                 nullable: true
                 type: integer
+              pendingImport:
+                description: |-
+                  Present while guests or storages that this machine brought into its join are not in /etc/pve
+                  yet. `guests` includes those guests.
+                nullable: true
+                properties:
+                  error:
+                    description: Why the last attempt to write them failed.
+                    maxLength: 1024
+                    nullable: true
+                    type: string
+                type: object
+                x-kubernetes-map-type: atomic
               pmxcfs:
                 description: The cluster file system at /etc/pve.
                 nullable: true
@@ -1324,6 +1343,45 @@ spec:
                 x-kubernetes-list-map-keys:
                 - address
                 x-kubernetes-list-type: map
+              storages:
+                description: The entries of /etc/pve/storage.cfg. They are compared when a host joins with its guests.
+                items:
+                  description: An entry of /etc/pve/storage.cfg.
+                  properties:
+                    content:
+                      description: Its content types that a guest's configuration can refer to.
+                      items:
+                        maxLength: 32
+                        minLength: 1
+                        type: string
+                      maxItems: 16
+                      type: array
+                    digest:
+                      description: SHA-256 of its type and of the keys that locate its volumes.
+                      maxLength: 64
+                      minLength: 64
+                      type: string
+                    name:
+                      description: The storage ID.
+                      maxLength: 128
+                      type: string
+                    scope:
+                      description: Where it keeps its data.
+                      enum:
+                      - Local
+                      - Shared
+                      - Ceph
+                      type: string
+                    used:
+                      description: It is enabled, and available on this machine.
+                      type: boolean
+                  required:
+                  - digest
+                  - name
+                  - scope
+                  type: object
+                maxItems: 256
+                type: array
               strayNames:
                 description: Names of other nodes that this machine resolves to a different address than those nodes do.
                 items:

@@ -195,6 +195,18 @@ pub struct HostActions {
     pub actions: Vec<Action>,
 }
 
+/// What a joining host brings into the cluster.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct GuestImport {
+    /// The IDs of all guests in its database.
+    #[schemars(length(max = 4096), inner(range(min = 1, max = 2_147_483_647_i64)))]
+    pub guests: Vec<i32>,
+    /// The IDs of the storages that it uses.
+    #[schemars(length(max = 257), inner(length(max = 128)))]
+    pub storages: Vec<String>,
+}
+
 /// One action of one host. Exactly one field is set.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", rename_all_fields = "camelCase")]
@@ -241,6 +253,12 @@ pub enum Action {
         #[schemars(length(max = 256))]
         tombstones: Vec<Tombstone>,
     },
+    /// Check that a host can join with these guests and storages. The host itself checks that it
+    /// has exactly these, and a member that the guest IDs are free. Nothing is written.
+    CheckImport(GuestImport),
+    /// Copy these guests and storages to the local disk before `join` replaces the database, and
+    /// write them into the cluster's /etc/pve once the join is committed.
+    ImportGuests(GuestImport),
     /// Overwrite the local corosync.conf with the cluster's (`config`).
     RefreshStaleConfig {},
     /// Back up a corosync.conf in /etc/pve that corosync has not loaded, and write `config` to the

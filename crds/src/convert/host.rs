@@ -18,8 +18,9 @@ use pvecm_core::observed::{AppliedStage, Claim, FileView, HostView, KeyView};
 use pvecm_core::references::Reference;
 
 use super::absence::absence;
+use super::guest_import::import_view;
 use super::migration::view_to_core;
-use super::plan::tombstone_to_core;
+use super::plan::tombstones_to_core;
 use super::qdevice::device_view;
 use super::{ConvertError, id, id_number, number};
 use crate::condition::{kind, reason};
@@ -48,10 +49,6 @@ pub fn host_view(
     let interfaces = interfaces(&status.addresses)?;
     let files = status.files.clone().unwrap_or_default();
     let file = |view: Option<host::FileView>| view.map(|v| file_view(v, known)).transpose();
-    let (ring, members) = match &status.membership {
-        Some(now) => (Some(now.ring_id.clone()), now.members.as_slice()),
-        None => (None, &[][..]),
-    };
     let idle = status.conditions.iter().find(|c| has_exit_reason(c)).map(|c| c.message.clone());
     let started = status.running.iter().flat_map(|running| &running.started_with);
     let started_with = started.map(|one| (one.key.clone(), one.value.clone())).collect();
@@ -83,21 +80,14 @@ pub fn host_view(
         started_with,
         pmxcfs_writable: status.pmxcfs.as_ref().is_some_and(|p| p.mounted && p.writable),
         quorate: status.quorum.as_ref().is_some_and(|quorum| quorum.quorate),
-        ring,
-        members: members
-            .iter()
-            .map(|node| id_number("status.membership.members", *node))
-            .collect::<Result<_, _>>()?,
+        ring: status.membership.as_ref().map(|membership| membership.ring_id.clone()),
+        members: members(status)?,
         link_faults: links_of_class(&status.link_faults, LinkClass::Broken)?,
         lossy_links: links_of_class(&status.link_faults, LinkClass::Lossy)?,
         drift: status.drift.iter().cloned().map(drift).collect(),
         ha: status.ha.as_ref().map(|ha| ha.state.into()).unwrap_or_default(),
         can_disarm: status.ha.as_ref().is_some_and(|ha| ha.can_disarm),
-        tombstones: status
-            .tombstones
-            .iter()
-            .map(|one| tombstone_to_core("status.tombstones", one))
-            .collect::<Result<_, _>>()?,
+        tombstones: tombstones_to_core("status.tombstones", &status.tombstones)?,
         applied: status.applied.clone().map(applied).transpose()?,
         fitness,
         shared_storages: status.shared_storages.iter().cloned().collect(),
@@ -105,6 +95,7 @@ pub fn host_view(
         device: device_view(status.device.clone())?,
         lives_alone: host.spec.after_removal == AfterRemoval::LiveAlone,
         may_share: host.spec.shared_storages.iter().cloned().collect(),
+        import: import_view(&host.spec, status)?,
         absence: host.spec.absence.as_ref().and_then(|stated| absence(stated, now)),
     })
 }
@@ -128,6 +119,11 @@ fn node_directories(status: &PveHostStatus) -> NodeDirectories {
     });
     let never_joined = status.never_joined.iter().filter_map(|name| name.parse().ok());
     NodeDirectories { leftover: leftover.collect(), never_joined: never_joined.collect() }
+}
+
+fn members(status: &PveHostStatus) -> Result<BTreeSet<NodeId>, ConvertError> {
+    let members = status.membership.iter().flat_map(|membership| &membership.members);
+    members.map(|node| id_number("status.membership.members", *node)).collect()
 }
 
 fn guests(status: &PveHostStatus) -> Result<BTreeSet<u32>, ConvertError> {

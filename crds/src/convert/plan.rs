@@ -1,12 +1,14 @@
 //! Converts plans and stages. The maps of `pvecm-core` are lists of keyed entries in the API.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use pvecm_core::change as core;
-use pvecm_core::datacenter::Traffic;
-use pvecm_core::ids::{ClusterName, ConfigVersion, Digest, HostName, NodeId};
+use pvecm_core::datacenter::{DatacenterWrite, Traffic};
+use pvecm_core::ids::{ClusterName, ConfigVersion, Digest, HostName, NodeId, NodeName};
+use pvecm_core::references;
 
+use super::guest_import::import_to_core;
 use super::limits::{limits_from_core, limits_to_core};
 use super::migration::{write_from_core, write_to_core};
 use super::{ConvertError, counter, id, id_number, number};
@@ -14,7 +16,9 @@ use crate::change::{
     Action, ConfigText, Course, HostActions, Member, Parent, Plan, Probe, Receiver, Risk, Stage,
     StageResult, Tombstone,
 };
-use crate::host::{DisarmObstacle, HaState, LinkClass, ReferenceKind, SettingKind};
+use crate::host::{
+    DisarmObstacle, HaState, LinkClass, Reference, ReferenceKind, SettingKind, StorageScope,
+};
 
 /// Converts a plan to its API form, whether or not it has passed the safety checks (guards).
 pub fn plan_from_core<State>(plan: &core::Plan<State>) -> Result<Plan, ConvertError> {
@@ -163,30 +167,21 @@ fn rejected_to_core(digest: Option<&str>) -> Result<Option<Digest>, ConvertError
     digest.map(|digest| id("rejected", digest)).transpose()
 }
 
-#[expect(clippy::too_many_lines, reason = "a flat list: one arm for each action")]
 fn action_to_core(action: &Action) -> Result<core::Action, ConvertError> {
     Ok(match action {
         Action::FormCluster {} => core::Action::FormCluster {},
-        Action::SealAuthkey { to, recipient } => core::Action::SealAuthkey {
-            to: id("sealAuthkey.to", to)?,
-            recipient: recipient.clone(),
-        },
+        Action::SealAuthkey { to, recipient } => seal_to_core(to, recipient)?,
         Action::ReceiveAuthkey { generation } => core::Action::ReceiveAuthkey {
             generation: number("receiveAuthkey.generation", *generation)?,
         },
-        Action::MakeAuthkey { receivers } => {
-            core::Action::MakeAuthkey { receivers: receivers_to_core(receivers)? }
-        }
+        Action::MakeAuthkey { receivers } => make_authkey_to_core(receivers)?,
         Action::LayAuthkey {} => core::Action::LayAuthkey {},
         Action::ExchangeAuthkey { generation } => core::Action::ExchangeAuthkey {
             generation: number("exchangeAuthkey.generation", *generation)?,
         },
-        Action::Join { tombstones } => core::Action::Join {
-            tombstones: tombstones
-                .iter()
-                .map(|gone| tombstone_to_core("join.tombstones", gone))
-                .collect::<Result<_, _>>()?,
-        },
+        Action::Join { tombstones } => join_to_core(tombstones)?,
+        Action::CheckImport(import) => core::Action::CheckImport(import_to_core(import)?),
+        Action::ImportGuests(import) => core::Action::ImportGuests(import_to_core(import)?),
         Action::RefreshStaleConfig {} => core::Action::RefreshStaleConfig {},
         Action::RestoreLocalConfig { rejected, unmanaged } => core::Action::RestoreLocalConfig {
             rejected: rejected_to_core(rejected.as_deref())?,
@@ -206,25 +201,16 @@ fn action_to_core(action: &Action) -> Result<core::Action, ConvertError> {
         Action::RestartCorosync {} => core::Action::RestartCorosync {},
         Action::StopCorosync {} => core::Action::StopCorosync {},
         Action::LeaveCluster {} => core::Action::LeaveCluster {},
-        Action::StopToSeparate { shared_storages } => core::Action::StopToSeparate {
-            shared_storages: shared_storages.iter().cloned().collect(),
-        },
+        Action::StopToSeparate { shared_storages: shared } => {
+            core::Action::StopToSeparate { shared_storages: shared.iter().cloned().collect() }
+        }
         Action::Separate { shared_storages } => {
             core::Action::Separate { shared_storages: shared_storages.iter().cloned().collect() }
         }
-        Action::SetExpectedVotes { votes, dead } => core::Action::SetExpectedVotes {
-            votes: number("setExpectedVotes.votes", *votes)?,
-            dead: dead
-                .iter()
-                .map(|node| id_number("setExpectedVotes.dead", *node))
-                .collect::<Result<_, _>>()?,
-        },
+        Action::SetExpectedVotes { votes, dead } => expected_votes_to_core(*votes, dead)?,
         Action::Bury(gone) => core::Action::Bury(tombstone_to_core("bury", gone)?),
         Action::Sweep(gone) => core::Action::Sweep(tombstone_to_core("sweep", gone)?),
-        Action::CleanReferences { node, references } => core::Action::CleanReferences {
-            node: id("cleanReferences.node", node)?,
-            references: references.iter().cloned().map(Into::into).collect(),
-        },
+        Action::CleanReferences { node, references } => clean_to_core(node, references)?,
         Action::WriteDatacenterConfig { parent, migration, replication } => {
             let migration = (Traffic::Migration, migration.as_ref());
             let lines = [migration, (Traffic::Replication, replication.as_ref())];
@@ -247,6 +233,29 @@ fn action_to_core(action: &Action) -> Result<core::Action, ConvertError> {
     })
 }
 
+fn seal_to_core(to: &str, recipient: &str) -> Result<core::Action, ConvertError> {
+    Ok(core::Action::SealAuthkey { to: id("sealAuthkey.to", to)?, recipient: recipient.to_owned() })
+}
+
+fn join_to_core(tombstones: &[Tombstone]) -> Result<core::Action, ConvertError> {
+    Ok(core::Action::Join { tombstones: tombstones_to_core("join.tombstones", tombstones)? })
+}
+
+fn expected_votes_to_core(votes: i32, dead: &[i64]) -> Result<core::Action, ConvertError> {
+    let dead = dead.iter().map(|node| id_number("setExpectedVotes.dead", *node));
+    Ok(core::Action::SetExpectedVotes {
+        votes: number("setExpectedVotes.votes", votes)?,
+        dead: dead.collect::<Result<_, _>>()?,
+    })
+}
+
+fn clean_to_core(node: &str, references: &[Reference]) -> Result<core::Action, ConvertError> {
+    Ok(core::Action::CleanReferences {
+        node: id("cleanReferences.node", node)?,
+        references: references.iter().cloned().map(Into::into).collect(),
+    })
+}
+
 /// Parses the cluster name, the QNetd address and the generation of a certificate action.
 fn certificate(
     cluster: &str,
@@ -260,8 +269,15 @@ fn certificate(
     ))
 }
 
-/// Validates and converts a tombstone.
-pub(super) fn tombstone_to_core(
+/// Validates and converts a list of tombstones.
+pub(super) fn tombstones_to_core(
+    field: &'static str,
+    tombstones: &[Tombstone],
+) -> Result<BTreeSet<core::Tombstone>, ConvertError> {
+    tombstones.iter().map(|tombstone| tombstone_to_core(field, tombstone)).collect()
+}
+
+fn tombstone_to_core(
     field: &'static str,
     tombstone: &Tombstone,
 ) -> Result<core::Tombstone, ConvertError> {
@@ -288,14 +304,14 @@ impl From<&core::Tombstone> for Tombstone {
     }
 }
 
-fn receivers_to_core(receivers: &[Receiver]) -> Result<BTreeMap<HostName, String>, ConvertError> {
+fn make_authkey_to_core(receivers: &[Receiver]) -> Result<core::Action, ConvertError> {
     let mut found = BTreeMap::new();
     for Receiver { to, recipient } in receivers {
         if found.insert(id("makeAuthkey.receivers", to)?, recipient.clone()).is_some() {
             return Err(ConvertError::Twice("makeAuthkey.receivers", to.clone()));
         }
     }
-    Ok(found)
+    Ok(core::Action::MakeAuthkey { receivers: found })
 }
 
 fn receiver((to, recipient): (&HostName, &String)) -> Receiver {
@@ -308,13 +324,10 @@ pub(super) fn generation(generation: u32) -> i32 {
 }
 
 impl From<&core::Action> for Action {
-    #[expect(clippy::too_many_lines, reason = "a flat list: one arm for each action")]
     fn from(action: &core::Action) -> Self {
         match action {
             core::Action::FormCluster {} => Self::FormCluster {},
-            core::Action::SealAuthkey { to, recipient } => {
-                Self::SealAuthkey { to: to.to_string(), recipient: recipient.clone() }
-            }
+            core::Action::SealAuthkey { to, recipient } => seal_from_core(to, recipient),
             core::Action::ReceiveAuthkey { generation: of } => {
                 Self::ReceiveAuthkey { generation: generation(*of) }
             }
@@ -325,9 +338,9 @@ impl From<&core::Action> for Action {
             core::Action::ExchangeAuthkey { generation: of } => {
                 Self::ExchangeAuthkey { generation: generation(*of) }
             }
-            core::Action::Join { tombstones } => {
-                Self::Join { tombstones: tombstones.iter().map(Tombstone::from).collect() }
-            }
+            core::Action::Join { tombstones } => join_from_core(tombstones),
+            core::Action::CheckImport(import) => Self::CheckImport(import.into()),
+            core::Action::ImportGuests(import) => Self::ImportGuests(import.into()),
             core::Action::RefreshStaleConfig {} => Self::RefreshStaleConfig {},
             core::Action::RestoreLocalConfig { rejected, unmanaged } => Self::RestoreLocalConfig {
                 rejected: rejected.as_ref().map(Digest::to_string),
@@ -353,20 +366,13 @@ impl From<&core::Action> for Action {
             core::Action::Separate { shared_storages } => {
                 Self::Separate { shared_storages: shared_storages.iter().cloned().collect() }
             }
-            core::Action::SetExpectedVotes { votes, dead } => Self::SetExpectedVotes {
-                votes: i32::try_from(*votes).unwrap_or(i32::MAX),
-                dead: dead.iter().map(|id| id.get().into()).collect(),
-            },
+            core::Action::SetExpectedVotes { votes, dead } => {
+                expected_votes_from_core(*votes, dead)
+            }
             core::Action::Bury(gone) => Self::Bury(gone.into()),
             core::Action::Sweep(gone) => Self::Sweep(gone.into()),
-            core::Action::CleanReferences { node, references } => Self::CleanReferences {
-                node: node.to_string(),
-                references: references.iter().cloned().map(Into::into).collect(),
-            },
-            core::Action::WriteDatacenterConfig(write) => {
-                let (parent, migration, replication) = write_from_core(write);
-                Self::WriteDatacenterConfig { parent, migration, replication }
-            }
+            core::Action::CleanReferences { node, references } => clean_from_core(node, references),
+            core::Action::WriteDatacenterConfig(write) => datacenter_from_core(write),
             core::Action::RequestCertificate { cluster, authority, witness, generation: of } => {
                 let (cluster, witness) = (cluster.to_string(), witness.to_string());
                 let (authority, generation) = (authority.clone(), generation(*of));
@@ -379,16 +385,52 @@ impl From<&core::Action> for Action {
                 witness,
                 generation: of,
                 recipient,
-            } => {
-                let (cluster, witness) = (cluster.to_string(), witness.to_string());
-                let (authority, recipient) = (authority.clone(), recipient.clone());
-                let generation = generation(*of);
-                Self::ImportCertificate { cluster, authority, witness, generation, recipient }
-            }
+            } => import_certificate_from_core(cluster, authority, *witness, *of, recipient),
             core::Action::StartDevice {} => Self::StartDevice {},
             core::Action::StopDevice {} => Self::StopDevice {},
             core::Action::PutDeviceAway {} => Self::PutDeviceAway {},
         }
+    }
+}
+
+fn seal_from_core(to: &HostName, recipient: &str) -> Action {
+    Action::SealAuthkey { to: to.to_string(), recipient: recipient.to_owned() }
+}
+
+fn join_from_core(tombstones: &BTreeSet<core::Tombstone>) -> Action {
+    Action::Join { tombstones: tombstones.iter().map(Tombstone::from).collect() }
+}
+
+fn expected_votes_from_core(votes: u32, dead: &BTreeSet<NodeId>) -> Action {
+    Action::SetExpectedVotes {
+        votes: i32::try_from(votes).unwrap_or(i32::MAX),
+        dead: dead.iter().map(|id| id.get().into()).collect(),
+    }
+}
+
+fn clean_from_core(node: &NodeName, references: &BTreeSet<references::Reference>) -> Action {
+    let references = references.iter().cloned().map(Into::into).collect();
+    Action::CleanReferences { node: node.to_string(), references }
+}
+
+fn datacenter_from_core(write: &DatacenterWrite) -> Action {
+    let (parent, migration, replication) = write_from_core(write);
+    Action::WriteDatacenterConfig { parent, migration, replication }
+}
+
+fn import_certificate_from_core(
+    cluster: &ClusterName,
+    authority: &str,
+    witness: IpAddr,
+    of: u32,
+    recipient: &str,
+) -> Action {
+    Action::ImportCertificate {
+        cluster: cluster.to_string(),
+        authority: authority.to_owned(),
+        witness: witness.to_string(),
+        generation: generation(of),
+        recipient: recipient.to_owned(),
     }
 }
 
@@ -454,7 +496,7 @@ same_variants!(DisarmObstacle, pvecm_core::ha::DisarmObstacle:
 );
 same_variants!(HaState, pvecm_core::ha::HaState: Absent, Idle, Active, Disarmed, Unknown);
 same_variants!(
-    ReferenceKind, pvecm_core::references::ReferenceKind:
+    ReferenceKind, references::ReferenceKind:
     ReplicationJob, HaRule, HaGroup, Storage, BackupJob, HaResource, CephService
 );
 same_variants!(
@@ -462,6 +504,7 @@ same_variants!(
     SdnZone, SdnExitNode, SdnController, SdnFabric, PciMapping, UsbMapping, DirectoryMapping,
     CronBackupJob
 );
+same_variants!(StorageScope, pvecm_core::guest_import::storage::StorageScope: Local, Shared, Ceph);
 same_variants!(Course, core::Course: Local, Write, Start, Restart, Outage, Datacenter);
 same_variants!(
     StageResult, core::StageResult: Prepared, Acting, Confirmed, RolledBack, Refused, Failed

@@ -5,6 +5,7 @@ use kube::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::guest_import::{HostStorage, PendingImport};
 use super::link::{HostLinkFault, HostMeasured};
 use super::qdevice::{HostDevice, HostWitness, ServedCluster};
 use super::removal::{NodeRootKey, NodeSetting};
@@ -155,6 +156,14 @@ pub struct PveHostStatus {
     #[schemars(length(max = 64))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["address".into()]))]
     pub storage_servers: Vec<StorageServer>,
+    /// The entries of /etc/pve/storage.cfg. They are compared when a host joins with its guests.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 256))]
+    pub storages: Vec<HostStorage>,
+    /// Present while guests or storages that this machine brought into its join are not in /etc/pve
+    /// yet. `guests` includes those guests.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pending_import: Option<PendingImport>,
     /// Proxmox VE's high availability on this host.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ha: Option<HostHa>,

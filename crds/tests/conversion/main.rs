@@ -15,6 +15,7 @@ use pvecm_core::conf::{
     Transport,
 };
 use pvecm_core::datacenter::{DatacenterWrite, Traffic, Transfer, TransferType};
+use pvecm_core::guest_import::GuestImport;
 use pvecm_core::ids::{ConfigVersion, Digest, HostName, LinkNumber, NodeId};
 use pvecm_core::link_quality::Limits;
 use pvecm_core::observed::Claim;
@@ -105,6 +106,8 @@ fn of_joiner() -> Vec<Action> {
         Action::RestoreLocalConfig { rejected: Some(Digest::of(b"edited")), unmanaged: true },
         Action::RestoreClusterConfig { rejected: None },
         Action::RejoinCluster { generation: Some(0) },
+        Action::CheckImport(GuestImport::of([100, 101].into(), &[])),
+        Action::ImportGuests(GuestImport::of([100].into(), &[])),
         Action::TakeCertificate {},
         Action::ImportCertificate {
             cluster: "prod".parse().expect("a name"),

@@ -22,6 +22,7 @@ mod formation;
 mod freshness;
 mod full_restart;
 mod gitops;
+mod guest_import;
 mod guides;
 mod ha;
 mod ha_removal;

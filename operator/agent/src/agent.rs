@@ -183,9 +183,12 @@ impl Agent {
         out: &watch::Sender<Option<PveHostStatus>>,
         token_expiry: Option<jiff::Timestamp>,
     ) {
-        let Self { env, ledger_file, executor, monitors, qnetd, publisher, metrics, .. } = self;
+        let Self { env, ledger_file, executor, repairs, monitors, qnetd, publisher, metrics } =
+            self;
+        let import_error = repairs.import_error();
         let ledger = ledger_file.ledger();
-        let sources = Sources { env, ledger, executor, monitors, qnetd, token_expiry };
+        let sources =
+            Sources { env, ledger, executor, monitors, qnetd, import_error, token_expiry };
         publisher.publish(&sources, out);
         if let Some(metrics) = metrics {
             metrics.export(env, applied(ledger).map(|stage| stage.result));

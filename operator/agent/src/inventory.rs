@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
+use pvecm_core::guest_import::storage::storages;
 use pvecm_core::node::inventory::Inventory;
 use pvecm_core::node_settings::{NodeSetting, SettingKind, settings_of};
 use pvecm_core::references::{Reference, ReferenceKind, references};
@@ -39,29 +40,38 @@ pub fn read_inventory(host: &Host, node: &str) -> Result<Inventory, InventoryErr
 fn with_guests(host: &Host, node: &str, guests: BTreeSet<u32>) -> Inventory {
     let of_kind = |kind| references_of_kind(host, node, kind, &guests);
     let references = ReferenceKind::ALL.into_iter().flat_map(of_kind).collect();
-    let (shared_storages, storage_servers) =
+    let (shared_storages, storage_servers, storages) =
         match host.node_files.read_references(ReferenceKind::Storage) {
             Ok(bytes) => {
                 let text = String::from_utf8_lossy(bytes.as_deref().unwrap_or_default());
-                (shared_storages(&text, node), storage_servers(&text, node))
+                (shared_storages(&text, node), storage_servers(&text, node), storages(&text, node))
             }
-            Err(_) => (["(storage.cfg is not readable)".to_owned()].into(), BTreeMap::new()),
+            Err(_) => {
+                (["(storage.cfg is not readable)".to_owned()].into(), BTreeMap::new(), Vec::new())
+            }
         };
     let settings = SettingKind::ALL.iter().flat_map(|kind| settings_of_kind(host, node, *kind));
     let node_settings = settings.collect();
-    Inventory { guests, references, node_settings, shared_storages, storage_servers }
+    Inventory { guests, references, node_settings, shared_storages, storage_servers, storages }
 }
 
 /// A standalone host owns every guest in its database, also those in the directory of an earlier
 /// host name.
-/// `pvecm add` refuses to join for any of them.
+/// `pvecm add` refuses to join for any of them. A member also owns the guests that it has yet to
+/// import. They are listed first, because an import moves them to the other list.
 fn guests(host: &Host, node: &str) -> io::Result<BTreeSet<u32>> {
+    let is_own = node == host.machine.hostname();
+    let staged = if is_own { host.guest_files.staged()? } else { BTreeSet::new() };
     let mut all = host.node_files.guests()?;
     let has_others = all.values().any(|owner| owner != node);
-    if has_others && (node != host.machine.hostname() || host.pmxcfs.read_conf()?.is_some()) {
+    if has_others && (!is_own || host.pmxcfs.read_conf()?.is_some()) {
         all.retain(|_, owner| owner == node);
     }
-    Ok(all.into_keys().collect())
+    let mut guests: BTreeSet<u32> = all.into_keys().collect();
+    if !staged.is_empty() && host.pmxcfs.read_conf()?.is_some() {
+        guests.extend(staged.iter().filter_map(|file| file.guest()));
+    }
+    Ok(guests)
 }
 
 fn references_of_kind(

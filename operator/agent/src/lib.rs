@@ -18,6 +18,7 @@ pub mod encryption;
 mod enrol;
 mod env;
 pub mod execute;
+pub mod guest_import;
 pub mod identity;
 pub mod inventory;
 pub mod ledger_file;

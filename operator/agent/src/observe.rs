@@ -28,6 +28,8 @@ pub fn observe(host: &Host) -> HostState {
     HostState {
         missing: offline_inventories(host, corosync.as_ref(), pmxcfs_conf.as_ref()),
         node_directories: node_directories.unwrap_or_default(),
+        // If the list cannot be read, the import runs and reports the error.
+        has_staged_files: !host.guest_files.staged().is_ok_and(|files| files.is_empty()),
         corosync,
         mounted,
         writable: mounted && host.pmxcfs.writable(),

@@ -183,6 +183,7 @@ fn machine(n: u32) -> HostView {
         device: DeviceView::default(),
         lives_alone: false,
         may_share: BTreeSet::new(),
+        import: pvecm_core::guest_import::ImportView::default(),
         pmxcfs_file: None,
         disk_file: None,
         datacenter: None,

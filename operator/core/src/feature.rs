@@ -19,6 +19,8 @@ pub enum Feature {
     MemberRejoin,
     /// Adding a link while the existing ones are down or lossy.
     RescueLink,
+    /// Joining a host with its guests.
+    GuestImport,
 }
 
 impl Feature {
@@ -29,6 +31,7 @@ impl Feature {
         Self::ConfigRestore,
         Self::MemberRejoin,
         Self::RescueLink,
+        Self::GuestImport,
     ];
 
     /// The name in `status.features`. It never changes.
@@ -40,6 +43,7 @@ impl Feature {
             Self::ConfigRestore => "ConfigRestore",
             Self::MemberRejoin => "MemberRejoin",
             Self::RescueLink => "RescueLink",
+            Self::GuestImport => "GuestImport",
         }
     }
 

@@ -13,7 +13,7 @@
 //!   [`protocol`]; [`feature`] lists the parts that older agents lack;
 //! - members that join and leave: [`join_requirements`], [`link_quality`], [`inventory`],
 //!   [`removed_nodes`], [`references`], [`node_settings`], [`root_keys`], [`guest_access`],
-//!   [`separation`];
+//!   [`guest_import`], [`separation`];
 //! - the decisions of one host, before, during and between stages: [`node`];
 //! - reports for administrators: [`adopt`](mod@adopt), [`diagnosis`], [`drift`], [`whatif`],
 //!   [`reason`].
@@ -33,6 +33,7 @@ pub mod feature;
 pub mod freshness;
 pub mod guard;
 pub mod guest_access;
+pub mod guest_import;
 pub mod ha;
 mod host_drift;
 pub mod ids;
@@ -51,6 +52,7 @@ pub mod references;
 pub mod removed_nodes;
 pub mod rollout;
 pub mod root_keys;
+mod sections;
 pub mod separation;
 mod text;
 pub mod watchdog;

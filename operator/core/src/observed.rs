@@ -10,6 +10,7 @@ use crate::change::{ConfText, StageResult, Tombstone};
 use crate::conf::{WAIT_FOR_ALL, first_version_for_pmxcfs};
 use crate::datacenter::{DatacenterView, Lines};
 use crate::diagnosis::NodeDirectories;
+use crate::guest_import::ImportView;
 use crate::ha::HaState;
 use crate::host_drift::HostDrift;
 use crate::ids::{ChangeNumber, ConfigVersion, Digest, Fingerprint, HostName, LinkNumber, NodeId};
@@ -158,6 +159,8 @@ pub struct HostView {
     /// The storages that the administrator allows the host to keep sharing after it becomes
     /// standalone.
     pub may_share: BTreeSet<String>,
+    /// Whether the host is to join with its guests, and what that depends on.
+    pub import: ImportView,
 }
 
 /// The `PveCluster` that manages a host.

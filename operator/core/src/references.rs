@@ -153,6 +153,17 @@ pub fn remove_node(
     Ok(edited)
 }
 
+/// Adds a node to the list of a storage, and keeps every other byte. A storage without a list is
+/// available on all nodes already.
+pub(crate) fn add_storage_node(text: &str, storage: &str, node: &str) -> String {
+    let list = values(ReferenceKind::Storage, text).find(|(name, _)| *name == storage);
+    let Some((_, list)) = list.filter(|(_, list)| !list.names(node)) else {
+        return text.to_owned();
+    };
+    let (head, tail) = text.split_at(list.at + list.value.len());
+    format!("{head},{node}{tail}")
+}
+
 /// The value of a key that names nodes, and its byte offset in the file.
 #[derive(Debug, Clone, Copy)]
 struct Value<'a> {

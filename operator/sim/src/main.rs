@@ -40,7 +40,8 @@ struct Args {
     #[arg(long, value_enum)]
     tale: Option<Scenario>,
     /// The optional features: none, or some of ha, qdevice, guests, restarts, typos, delnode,
-    /// formation, old-agents, edits and rescue, separated by commas. By default the seed chooses.
+    /// formation, old-agents, edits, rescue and imports, separated by commas. By default the seed
+    /// chooses.
     #[arg(long, value_parser = Features::named)]
     features: Option<Features>,
     /// Stop at the first seed that violates an invariant.

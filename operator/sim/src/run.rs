@@ -111,6 +111,7 @@ async fn play(seed: u64, options: Options) -> Report {
         pause(&shared, shared.with(|world| world.feature_rng.below(20_000))).await;
     }
     shared.with(|world| world.rates = rates);
+    shared.with(|world| world.begin_imports(&mut desired));
     let scenario = tokio::spawn(absence::play(shared.clone(), shared.with(|world| world.scenario)));
     act(&shared, &mut desired).await;
     while !scenario.is_finished() && shared.with(|world| world.checks.broken.is_none()) {
@@ -148,6 +149,7 @@ fn begin(world: &mut World, options: Options) -> (DesiredSpec, Rates) {
     let formed = match (absent, fresh) {
         (true, _) => count,
         (false, true) => 0,
+        (false, false) if world.features.has(Feature::Imports) => count - 1,
         (false, false) => count - world.rng.index(2),
     };
     if formed == 0 && options.features.is_none() {

@@ -73,6 +73,9 @@ impl World {
         } else if self.scenario == Scenario::Separation {
             spec["afterRemoval"] = json!("LiveAlone");
         }
+        if qnetd.is_none() && self.features.has(Feature::Imports) {
+            spec["importGuests"] = json!(true);
+        }
         if *may_share {
             spec["sharedStorages"] = json!([STORAGE]);
         }

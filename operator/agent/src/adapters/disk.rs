@@ -54,6 +54,18 @@ pub(super) fn make_backups() -> io::Result<()> {
     fs::set_permissions(BACKUPS, Permissions::from_mode(0o700))
 }
 
+/// Syncs the database of the running pmxcfs, which leaves its latest writes in the page cache
+/// (facts/pve.md 3.4).
+pub(super) fn sync_database() -> io::Result<()> {
+    for suffix in ["-wal", ""] {
+        match File::open(format!("{DATABASE}{suffix}")) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+            file => file?.sync_all()?,
+        }
+    }
+    Ok(())
+}
+
 /// The files of corosync and pmxcfs.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct RealDisk;
@@ -119,6 +131,10 @@ impl Disk for RealDisk {
         };
         move_database(DATABASE, &to)?;
         File::open(BACKUPS)?.sync_all()
+    }
+
+    fn has_database_backup(&self, attempt: Attempt) -> io::Result<bool> {
+        Path::new(&backup_path(attempt)).try_exists()
     }
 
     fn bring_database_back(&self, attempt: Attempt) -> io::Result<()> {

@@ -23,7 +23,7 @@ pub(super) fn lock_directory(root: &Path) -> io::Result<PathBuf> {
     create_if_missing(&directory).map(|()| directory)
 }
 
-fn create_if_missing(directory: &Path) -> io::Result<()> {
+pub(super) fn create_if_missing(directory: &Path) -> io::Result<()> {
     match fs::create_dir(directory) {
         Err(error) if error.kind() != io::ErrorKind::AlreadyExists => {
             Err(with_path(directory, &error))

@@ -10,6 +10,7 @@ mod command;
 mod corosync;
 mod disk;
 mod guest_cleanup;
+mod guest_files;
 mod ha;
 mod lock_directory;
 mod netlink;
@@ -59,6 +60,7 @@ impl Host {
             pmxcfs: Arc::new(files.clone()),
             datacenter: Arc::new(files.clone()),
             node_files: Arc::new(files.clone()),
+            guest_files: Arc::new(guest_files::RealGuestFiles::new(files.clone())),
             ha: Arc::new(HaManager::new("/etc/pve", hostname)),
             disk: Arc::new(RealDisk),
             services: Arc::new(Systemd),

@@ -129,10 +129,6 @@ impl Pmxcfs for RealPmxcfs {
         async move { self.replace(text) }.boxed()
     }
 
-    fn has_node_directory(&self, node: &str) -> bool {
-        self.root.join("nodes").join(node).is_dir()
-    }
-
     fn create_node_directory(&self, node: &str) -> io::Result<()> {
         // pmxcfs cannot start on a mount point that is not empty.
         if !self.mounted() {

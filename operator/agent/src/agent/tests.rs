@@ -6,6 +6,7 @@ mod begin;
 mod cluster_log;
 mod exit_reason;
 mod expected_votes;
+mod guest_import;
 mod ha;
 mod housekeeping;
 mod isolation;

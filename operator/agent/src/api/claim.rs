@@ -1,5 +1,5 @@
-//! Reads what a stage needs from this host's PveHost: whether the host was removed as dead, and the
-//! hosts' root SSH keys.
+//! Reads what a stage needs from this host's PveHost: whether the host was removed as dead, the
+//! hosts' root SSH keys, and whether it may join with its guests.
 
 use pvecm_core::node::ledger::ClaimFacts;
 use pvecm_core::root_keys::RootKey;
@@ -20,5 +20,9 @@ pub fn facts_of(host: &PveHost) -> ClaimFacts {
     let parse = |NodeRootKey { node, machine_id, digest }| {
         Some(RootKey { node, machine_id, digest: digest.parse().ok()? })
     };
-    ClaimFacts { removed_as_dead, root_keys: keys.filter_map(parse).collect() }
+    ClaimFacts {
+        removed_as_dead,
+        root_keys: keys.filter_map(parse).collect(),
+        imports_guests: host.spec.import_guests,
+    }
 }

@@ -19,6 +19,8 @@ pub(super) fn without_new_fields(mut status: PveHostStatus) -> PveHostStatus {
     status.never_joined.clear();
     status.guests_unknown = false;
     status.node_settings.clear();
+    status.storages.clear();
+    status.pending_import = None;
     for node in &mut status.missing {
         node.shared_storages.clear();
         node.node_settings.clear();

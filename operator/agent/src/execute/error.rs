@@ -13,6 +13,7 @@ use pvecm_core::references::OnlyNode;
 
 use super::path_check::PathFault;
 use crate::encryption::SealError;
+use crate::guest_import::ImportError;
 use crate::inventory::InventoryError;
 use crate::ports::{CorosyncError, HostError};
 
@@ -74,6 +75,9 @@ pub enum StageError {
     /// The guests of a node are unknown.
     #[error(transparent)]
     Inventory(#[from] InventoryError),
+    /// The guests of a joining host cannot be imported.
+    #[error(transparent)]
+    Import(#[from] ImportError),
     /// A secret could not be encrypted or decrypted.
     #[error(transparent)]
     Seal(#[from] SealError),

@@ -26,6 +26,7 @@ use super::daemon_lock::DaemonLock;
 use super::job::Job;
 use super::path_check::with_firewall_hint;
 use crate::encryption::SealingKey;
+use crate::guest_import::{self, ImportError};
 use crate::ledger_file::{LedgerError, LedgerFile};
 use crate::observe::observe;
 use crate::ports::Host;
@@ -187,9 +188,20 @@ impl GroupRun {
             let now_ms = self.jobs.host.clock.now().millis;
             let result = self.proof.judge(&self.pending, observed, result, now_ms);
             let result = result.map_err(|failure| with_firewall_hint(&failure, self.me, observed));
+            let result = result.and_then(|()| self.check_import().map_err(|why| why.to_string()));
             self.on(Event::Probes(result), ledger_file)?;
         }
         Ok(())
+    }
+
+    /// The last probe of a host that joins with its guests. An ID may have been taken since the
+    /// change began, and the host does not let the join be committed then.
+    fn check_import(&self) -> Result<(), ImportError> {
+        let stage = &self.pending.stage;
+        if stage.guest_import().is_none() || !stage.kind().joins(self.me) {
+            return Ok(());
+        }
+        guest_import::check_staged(&self.jobs.host)
     }
 
     fn execute(

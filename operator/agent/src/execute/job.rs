@@ -21,7 +21,7 @@ use super::actions::config::{
 };
 use super::actions::create::roll_back_form;
 use super::actions::ha::check_watchdog;
-use super::actions::join::{join, may_join, roll_back_join};
+use super::actions::join::{check_import_requested, join, may_join, roll_back_join};
 use super::actions::leave::check_removed_nodes_not_needed;
 use super::actions::restart::{restart, start_with};
 use super::actions::{authkey, datacenter, formation};
@@ -109,7 +109,10 @@ impl Job {
         match (stage.kind().forms(), stage.kind().joins(me)) {
             (true, true) => return formation::check_joiner(host, &self.task()),
             (true, false) => return formation::check_first_node(host, stage),
-            (false, true) => return may_join(host, stage),
+            (false, true) => {
+                check_import_requested(pending)?;
+                return may_join(host, stage);
+            }
             (false, false) => {}
         }
         let observed = observe(host);

@@ -5,7 +5,7 @@ use pvecm_core::change::Action;
 
 use super::actions::authkey_handoff::{make_authkey, receive_authkey, seal_authkey, stage_authkey};
 use super::actions::create::form;
-use super::actions::join::join;
+use super::actions::join::{check_import, join};
 use super::actions::qdevice::CertificateSubject;
 use super::actions::refresh::{refresh_stale_config, reload};
 use super::actions::rejoin::rejoin;
@@ -51,10 +51,10 @@ async fn run_action(
             sealed.extend(make_authkey(host, task, receivers)?);
         }
         Action::LayAuthkey {} => stage_authkey(host, task)?,
-        Action::ExchangeAuthkey { .. } => {
-            return Err(not_started(StageError::NeedsGroupStage("rotating the authkey")));
-        }
+        Action::ExchangeAuthkey { .. } => return Err(needs_group("rotating the authkey")),
         Action::Join { .. } => join(host, task).await.map_err(ActionError::Failed)?,
+        Action::CheckImport(planned) => check_import(host, planned).map_err(not_started)?,
+        Action::ImportGuests(_) => return Err(needs_group("importing guests")),
         Action::RefreshStaleConfig {} => refresh_stale_config(host, task).await?,
         Action::RestoreLocalConfig { rejected, .. } => {
             restore_local_config(host, task, *rejected)?;
@@ -86,9 +86,7 @@ async fn run_action(
         Action::CleanReferences { node, references } => {
             cleanup::clean(host, task, node, references).await?;
         }
-        Action::WriteDatacenterConfig(_) => {
-            return Err(not_started(StageError::NeedsGroupStage("changing datacenter.cfg")));
-        }
+        Action::WriteDatacenterConfig(_) => return Err(needs_group("changing datacenter.cfg")),
         Action::RequestCertificate { cluster, authority, witness, generation } => {
             let subject = CertificateSubject::new(cluster, authority, *witness, *generation);
             qdevice::request(host, task, subject).await?;
@@ -101,9 +99,11 @@ async fn run_action(
         Action::StartDevice {} => qdevice::start(host, task).await?,
         Action::StopDevice {} => qdevice::stop(host, task).await?,
         Action::PutDeviceAway {} => qdevice::archive(host, task).await?,
-        Action::Bury(_) => {
-            return Err(not_started(StageError::NeedsGroupStage("recording a node's removal")));
-        }
+        Action::Bury(_) => return Err(needs_group("recording a node's removal")),
     }
     Ok(())
+}
+
+fn needs_group(what: &'static str) -> ActionError {
+    not_started(StageError::NeedsGroupStage(what))
 }

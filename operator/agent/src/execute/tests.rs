@@ -34,6 +34,7 @@ mod authkey_rotation;
 mod creating;
 mod database;
 mod datacenter;
+mod importing;
 mod joining;
 mod leaving;
 mod node_cleanup;

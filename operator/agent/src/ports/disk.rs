@@ -46,6 +46,8 @@ pub trait Disk: Send + Sync {
     /// Moves the database of the stopped pmxcfs to its backup directory, if it exists. An earlier
     /// backup of this attempt is not overwritten.
     fn set_database_aside(&self, attempt: Attempt) -> io::Result<()>;
+    /// Whether this attempt has a backup of the database.
+    fn has_database_backup(&self, attempt: Attempt) -> io::Result<bool>;
     /// Restores this attempt's database backup, if there is one.
     fn bring_database_back(&self, attempt: Attempt) -> io::Result<()>;
     /// Copies the database of the stopped pmxcfs to the backup directory. Does so once per attempt,

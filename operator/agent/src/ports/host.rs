@@ -7,6 +7,7 @@ use super::clock::Clock;
 use super::corosync::Corosync;
 use super::datacenter_file::DatacenterFile;
 use super::disk::Disk;
+use super::guest_files::GuestFiles;
 use super::ha::HighAvailability;
 use super::network::Network;
 use super::node_files::NodeFiles;
@@ -28,6 +29,8 @@ pub struct Host {
     pub datacenter: Arc<dyn DatacenterFile>,
     /// The files in /etc/pve that belong to a node or name one.
     pub node_files: Arc<dyn NodeFiles>,
+    /// The files that this host brings into its join.
+    pub guest_files: Arc<dyn GuestFiles>,
     /// High availability.
     pub ha: Arc<dyn HighAvailability>,
     /// The local disk.
@@ -64,12 +67,14 @@ impl Host {
     where
         P: Corosync + Pmxcfs + DatacenterFile + NodeFiles + HighAvailability + Disk + Services,
         P: Certificates + QnetdServer + SshTrust + SystemInfo + Network + Clock + Workers + 'static,
+        P: GuestFiles,
     {
         Self {
             corosync: own.clone(),
             pmxcfs: own.clone(),
             datacenter: own.clone(),
             node_files: own.clone(),
+            guest_files: own.clone(),
             ha: own.clone(),
             disk: own.clone(),
             services: own.clone(),

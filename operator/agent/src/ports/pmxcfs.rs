@@ -17,9 +17,7 @@ pub trait Pmxcfs: Send + Sync {
     /// Replaces corosync.conf by a temporary file of our own name and a rename. Blocks for more
     /// than a second where pmxcfs reloads corosync (facts/pmxcfs.md 2). `None` removes the file.
     fn replace_conf<'a>(&'a self, text: Option<&'a [u8]>) -> BoxFuture<'a, io::Result<()>>;
-    /// Whether /etc/pve/nodes has a directory for this node.
-    fn has_node_directory(&self, node: &str) -> bool;
-    /// Creates that directory, unless it exists.
+    /// Creates a node's directory in /etc/pve/nodes, unless it exists.
     fn create_node_directory(&self, node: &str) -> io::Result<()>;
     /// Returns a value that changes whenever the cluster's files may have changed.
     fn stamp(&self) -> Option<String>;

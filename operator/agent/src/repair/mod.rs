@@ -2,6 +2,7 @@
 //! module keeps their timers and starts them.
 
 mod actions;
+mod import;
 mod ssh_keys;
 
 use std::time::Duration;
@@ -12,6 +13,7 @@ use tokio::time::Instant;
 use crate::backoff::Backoff;
 use crate::env::Env;
 use crate::ledger_file::{LedgerError, LedgerFile};
+use import::ImportJob;
 use ssh_keys::SshKeySetup;
 
 /// The timers of one repair.
@@ -49,6 +51,7 @@ pub(crate) struct Repairs {
     /// Restarts of corosync to restore the expected votes. With `two_node` a reload is not enough.
     two_node_restarts: Backoff,
     ssh_keys: SshKeySetup,
+    import: ImportJob,
     /// How long after the last stage HA is re-armed.
     rearm_after: Duration,
 }
@@ -65,13 +68,23 @@ impl Repairs {
             timers: Repair::ALL.map(Timers::new),
             two_node_restarts: Backoff::new(Retry::USUAL),
             ssh_keys: SshKeySetup::default(),
+            import: ImportJob::default(),
             rearm_after,
         }
     }
 
     /// Completes when a job has ended whose result only [`Self::run`] collects.
     pub async fn job_ended(&self) {
-        self.ssh_keys.ended().await;
+        tokio::select! {
+            biased;
+            () = self.ssh_keys.ended() => {}
+            () = self.import.ended() => {}
+        }
+    }
+
+    /// Why the last attempt to import this host's guests failed.
+    pub fn import_error(&self) -> Option<&str> {
+        self.import.error()
     }
 
     /// Whether corosync lags its file. No event tells when it has caught up.
@@ -93,6 +106,7 @@ impl Repairs {
         ledger_file: &mut LedgerFile,
         in_stage: bool,
     ) -> Result<(), LedgerError> {
+        self.import.collect(env.state.has_staged_files);
         for (row, repair) in Repair::ALL.into_iter().enumerate() {
             if in_stage && !repair.policy().during_stage {
                 continue;
@@ -163,6 +177,7 @@ impl Repairs {
             Repair::RestartQdevice => {
                 backoff.restart_daemon(host, "corosync-qdevice", actions::restart_qdevice);
             }
+            Repair::ImportGuests => self.import.start(host, backoff),
             Repair::ShareSshKeys => self.ssh_keys.start(host, ledger.unshared, backoff),
             // The repairs above consult the backoff themselves.
             _ if !backoff.try_now() => {}

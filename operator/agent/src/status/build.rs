@@ -35,7 +35,7 @@ const QNETD_PORT: u16 = 5403;
 /// Builds the part of the status that follows from an observation alone.
 pub(crate) fn status(seen: &HostState, identity: &Identity, known: Option<&str>) -> PveHostStatus {
     let corosync = seen.corosync.as_ref();
-    let Inventory { guests, references, node_settings, shared_storages, storage_servers } =
+    let Inventory { guests, references, node_settings, shared_storages, storage_servers, storages } =
         seen.inventory.clone().unwrap_or_default();
     let NodeDirectories { leftover, never_joined } = &seen.node_directories;
     let storage_server = |(address, name): (&IpAddr, &String)| StorageServer {
@@ -91,6 +91,7 @@ pub(crate) fn status(seen: &HostState, identity: &Identity, known: Option<&str>)
         never_joined: never_joined.iter().take(64).map(ToString::to_string).collect(),
         shared_storages: shared_storages.iter().take(64).map(|name| limited(name)).collect(),
         storage_servers: storage_servers.iter().take(64).map(storage_server).collect(),
+        storages: storages.iter().take(256).map(Into::into).collect(),
         ha: Some(HostHa {
             state: seen.ha.state.into(),
             can_disarm: identity.installed.ha_manager.as_deref().is_some_and(knows_disarm),

@@ -8,7 +8,7 @@ use pvecm_core::change::StageResult;
 use pvecm_core::node::ledger::Ledger;
 use pvecm_crds::PveHost;
 use pvecm_crds::condition::kind;
-use pvecm_crds::host::PveHostStatus;
+use pvecm_crds::host::{PendingImport, PveHostStatus};
 use serde_json::Value;
 use tokio::sync::watch;
 use tokio::time::Instant;
@@ -33,6 +33,8 @@ pub(crate) struct Sources<'a> {
     pub executor: &'a Executor,
     pub monitors: &'a Monitors,
     pub qnetd: &'a Qnetd,
+    /// Why the last attempt to import this host's guests failed.
+    pub import_error: Option<&'a str>,
     pub token_expiry: Option<jiff::Timestamp>,
 }
 
@@ -74,7 +76,8 @@ impl StatusPublisher {
     }
 
     fn assemble(&mut self, sources: &Sources<'_>, generation: Option<i64>) -> PveHostStatus {
-        let &Sources { env, ledger, executor, monitors, qnetd, token_expiry } = sources;
+        let &Sources { env, ledger, executor, monitors, qnetd, import_error, token_expiry } =
+            sources;
         let now = Time(env.host.clock.time());
         let known = env.api.cluster().and_then(|cluster| cluster.config_digest.as_deref());
         let link_faults = monitors.link_faults(&env.state);
@@ -104,6 +107,10 @@ impl StatusPublisher {
             ledger: Some(build::ledger(ledger)),
             tombstones: ledger.tombstones.iter().take(256).map(Into::into).collect(),
             sealed: build::sealed(ledger, &env.api),
+            pending_import: env
+                .state
+                .has_staged_files
+                .then(|| PendingImport { error: import_error.map(pvecm_crds::limited) }),
             token_expiry: token_expiry.map(Time),
             ..observed
         }

@@ -3,6 +3,7 @@
 
 mod corosync;
 mod fault;
+mod guest_files;
 mod pmxcfs;
 mod qdevice;
 
@@ -15,6 +16,7 @@ use std::time::{Duration, Instant, SystemTime};
 use futures::FutureExt;
 use futures::future::{BoxFuture, ready};
 use pvecm_core::change::Tombstone;
+use pvecm_core::guest_import::files::ImportFiles;
 use pvecm_core::ha::HaFiles;
 use pvecm_core::ids::{Digest, LinkNumber, NodeId, NodeName};
 use pvecm_core::link_quality::{Measured, Pings};
@@ -73,6 +75,12 @@ pub struct World {
     /// The other members.
     pub others: BTreeSet<NodeId>,
     pub guests: BTreeSet<u32>,
+    /// Guest configurations and firewall rules in /etc/pve, in the database's backup, and staged.
+    pub guest_files: ImportFiles,
+    pub guest_files_aside: ImportFiles,
+    pub staged: ImportFiles,
+    /// How many more writes of an import succeed, if that is limited.
+    pub import_writes_left: Option<u32>,
     /// The files in /etc/pve that refer to nodes; `None` for one that cannot be read.
     pub naming: BTreeMap<ReferenceKind, Option<String>>,
     /// Which of them were locked, in order.
@@ -242,8 +250,15 @@ impl Disk for FakeHost {
         Ok(())
     }
     fn set_database_aside(&self, attempt: Attempt) -> io::Result<()> {
-        self.world().database_aside = Some(attempt);
+        let mut world = self.world();
+        let files = std::mem::take(&mut world.guest_files);
+        if world.database_aside.replace(attempt) != Some(attempt) {
+            world.guest_files_aside = files;
+        }
         Ok(())
+    }
+    fn has_database_backup(&self, attempt: Attempt) -> io::Result<bool> {
+        Ok(self.world().database_aside == Some(attempt))
     }
     fn copy_database_aside(&self, attempt: Attempt) -> io::Result<()> {
         let mut world = self.world();
@@ -266,6 +281,7 @@ impl Disk for FakeHost {
         let mut world = self.world();
         if world.database_aside == Some(attempt) {
             world.database_aside = None;
+            world.guest_files = std::mem::take(&mut world.guest_files_aside);
             world.pmxcfs_conf = None;
         }
         if let Some((_, conf)) = world.database_copy.take_if(|(known, _)| *known == attempt) {

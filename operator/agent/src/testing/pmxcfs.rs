@@ -50,9 +50,6 @@ impl Pmxcfs for FakeHost {
         }
         ready(Ok(())).boxed()
     }
-    fn has_node_directory(&self, node: &str) -> bool {
-        self.world().node_directories.keys().any(|name| name.as_str() == node)
-    }
     fn create_node_directory(&self, node: &str) -> io::Result<()> {
         let node = node.parse().map_err(io::Error::other)?;
         self.world().node_directories.entry(node).or_default();
@@ -111,7 +108,8 @@ impl NodeFiles for FakeHost {
             return Err(io::ErrorKind::NotConnected.into());
         }
         let world = self.world();
-        let own = world.guests.iter().map(|id| (*id, "n1".to_owned()));
+        let with_files = world.guest_files.keys().filter_map(|file| file.guest());
+        let own = world.guests.iter().copied().chain(with_files).map(|id| (id, "n1".to_owned()));
         Ok(own.chain(world.other_guests.clone()).collect())
     }
     fn node_addresses(&self) -> BTreeMap<String, IpAddr> {

@@ -260,6 +260,7 @@ fn view(
         device: facts.map_or_else(|| assumed_device(member), |facts| facts.device.clone()),
         lives_alone: facts.is_some_and(|facts| facts.lives_alone),
         may_share: facts.map(|facts| facts.may_share.clone()).unwrap_or_default(),
+        import: facts.map(|facts| facts.import.clone()).unwrap_or_default(),
         pmxcfs_file: file.clone(),
         disk_file: file,
         datacenter: current.and_then(|current| current.datacenter.clone()),

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::tombstone::Tombstone;
 use crate::datacenter::DatacenterWrite;
 use crate::feature::Feature;
+use crate::guest_import::GuestImport;
 use crate::ids::{ClusterName, Digest, HostName, NodeId, NodeName};
 use crate::references::Reference;
 
@@ -53,6 +54,12 @@ pub enum Action {
         #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
         tombstones: BTreeSet<Tombstone>,
     },
+    /// Check that a host can join with these guests and storages. The host itself checks that it
+    /// has exactly these, and a member that the guest IDs are free. Nothing is written.
+    CheckImport(GuestImport),
+    /// Stage these guests and storages before `Join` replaces the database, and write them into the
+    /// cluster's /etc/pve once the join is committed.
+    ImportGuests(GuestImport),
     /// Overwrite the local corosync.conf with the cluster's (`config`), under the lock that all its
     /// writers use.
     RefreshStaleConfig {},
@@ -194,6 +201,7 @@ impl Action {
             }
             Self::RejoinCluster { .. } => Some(Feature::MemberRejoin),
             Self::CheckRescueLink {} | Self::AddRescueLink {} => Some(Feature::RescueLink),
+            Self::CheckImport(_) | Self::ImportGuests(_) => Some(Feature::GuestImport),
             Self::FormCluster {}
             | Self::SealAuthkey { .. }
             | Self::MakeAuthkey { .. }
@@ -250,6 +258,8 @@ impl Action {
             | Self::RequestCertificate { .. }
             | Self::TakeCertificate {}
             | Self::ImportCertificate { .. }
+            | Self::CheckImport(_)
+            | Self::ImportGuests(_)
             | Self::RestoreLocalConfig { .. }
             | Self::RestoreClusterConfig { .. }
             | Self::RejoinCluster { .. }

@@ -10,6 +10,7 @@ use super::tombstone::Tombstone;
 use crate::conf::Config;
 use crate::datacenter::DatacenterWrite;
 use crate::feature::Feature;
+use crate::guest_import::GuestImport;
 use crate::ids::{ConfigVersion, Digest, HostName, LinkNumber, NodeId};
 use crate::link_quality::Limits;
 
@@ -208,6 +209,17 @@ impl Stage {
     #[must_use]
     pub fn repairs(&self) -> bool {
         self.restores_config() || self.rejoins() || self.rescues()
+    }
+
+    /// The host that joins with its guests in this stage, and what it brings along.
+    #[must_use]
+    pub fn guest_import(&self) -> Option<(&HostName, &GuestImport)> {
+        let mut all =
+            self.actions.iter().flat_map(|(host, own)| own.iter().map(move |a| (host, a)));
+        all.find_map(|(host, action)| match action {
+            Action::ImportGuests(import) => Some((host, import)),
+            _other => None,
+        })
     }
 
     /// The edit of datacenter.cfg in this stage, if any.

@@ -45,6 +45,7 @@ fn is_allowed(case: &GuardInput<'_>, step: &Step<'_>, host: &HostName, action: &
         | (Action::ExchangeAuthkey { .. } | Action::Bury(_), Course::Write)
         | (Action::WriteDatacenterConfig(_), Course::Datacenter) => is_member(case, host),
         (Action::ReceiveAuthkey { .. }, Course::Local) => joins && !is_member(case, host),
+        (Action::CheckImport(_), Course::Local) => joins || is_member(case, host),
         (
             Action::RequestCertificate { .. }
             | Action::TakeCertificate {}
@@ -71,7 +72,8 @@ fn is_allowed(case: &GuardInput<'_>, step: &Step<'_>, host: &HostName, action: &
             | Action::Separate { .. },
             Course::Local,
         ) => leaves_in_order(case, step, host, action),
-        (Action::Join { .. }, Course::Start) | (Action::RestartCorosync {}, Course::Restart) => {
+        (Action::Join { .. } | Action::ImportGuests(_), Course::Start)
+        | (Action::RestartCorosync {}, Course::Restart) => {
             step.stage.joining.values().any(|joiner| joiner == host)
         }
         (Action::DisarmHa {} | Action::ArmHa {}, Course::Local) => {

@@ -37,9 +37,8 @@ pub(super) fn check_host_states(case: &GuardInput<'_>) -> Result<(), Refusal> {
                     .or((rings.len() != 1).then_some("is in a different corosync membership"))
             }
             (Some(view), None, Some(_)) if case.goes(&node.host) => stopped_fault(view),
-            (Some(view), ..) => {
-                standalone_fault(view, joins).or_else(|| join_requirement_fault(case, view))
-            }
+            (Some(view), ..) => standalone_fault(view, joins, imports(case, &node.host))
+                .or_else(|| join_requirement_fault(case, view)),
         };
         if let Some(why) = fault.filter(|_| needed) {
             return Err(Refusal::ViewNotSound { host: node.host.clone(), why });
@@ -100,14 +99,21 @@ fn member_fault(
     common_fault(view).or(faults.into_iter().find_map(|(fault, why)| fault.then_some(why)))
 }
 
+/// Whether the plan imports this host's guests. The guard `guest_import` checks how.
+fn imports(case: &GuardInput<'_>, host: &HostName) -> bool {
+    let mut all = case.steps.iter().filter_map(|step| step.stage.guest_import());
+    all.any(|(importer, _)| importer == host)
+}
+
 /// Checks a host that is not in a cluster. Joining replaces its configuration database.
-fn standalone_fault(view: &HostView, joins: bool) -> Option<&'static str> {
+fn standalone_fault(view: &HostView, joins: bool, imports: bool) -> Option<&'static str> {
+    let has_guests = view.inventory().is_some_and(|known| !known.guests.is_empty());
     let file = view.pmxcfs_file.is_some() || view.disk_file.is_some();
     let faults = [
         (file, "already has a corosync.conf"),
         (view.running_version.is_some(), "already runs corosync"),
         (joins && view.paused, "is paused"),
-        (joins && view.inventory().is_some_and(|known| !known.guests.is_empty()), "has guests"),
+        (joins && has_guests && !imports, "has guests"),
         (
             joins && !view.pmxcfs_writable,
             "has a read-only /etc/pve, so its guest list may be incomplete",

@@ -13,6 +13,7 @@ mod away_nodes;
 mod config;
 mod datacenter;
 mod formation;
+mod guest_import;
 mod ha;
 mod hosts;
 mod input;
@@ -71,6 +72,7 @@ fn run_guards(case: &GuardInput<'_>) -> Result<(), Refusal> {
         hosts::check_host_states,
         hosts::check_node_names,
         formation::check_formation,
+        guest_import::check_guest_import,
         removal::check_only_leaving_nodes_removed,
         removal::check_single_removal,
         removal::check_dead_nodes_offline,

@@ -120,6 +120,14 @@ pub enum Refusal {
         /// The deviation.
         why: &'static str,
     },
+    /// A plan does not import exactly the guests and storages that a joining host has.
+    #[error("{host} cannot join with its guests, because {why}")]
+    ImportUnsafe {
+        /// The joining host.
+        host: HostName,
+        /// The deviation.
+        why: &'static str,
+    },
     /// A running node would be unlisted, or a listed node would not be started in time.
     #[error(
         "stage {stage}: node {node} would be listed but not running, or running but not listed"

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
+use crate::guest_import::storage::Storage;
 use crate::node_settings::NodeSetting;
 use crate::references::Reference;
 
@@ -21,4 +22,6 @@ pub struct Inventory {
     pub shared_storages: BTreeSet<String>,
     /// Storages that it reaches over the network, by the server's address. Only used for advice.
     pub storage_servers: BTreeMap<IpAddr, String>,
+    /// The entries of storage.cfg.
+    pub storages: Vec<Storage>,
 }

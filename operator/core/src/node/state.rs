@@ -46,6 +46,8 @@ pub struct HostState {
     pub missing: BTreeMap<String, Inventory>,
     /// The directories in /etc/pve/nodes that do not match the nodelist.
     pub node_directories: NodeDirectories,
+    /// Files that this host brought into its join are not in /etc/pve yet.
+    pub has_staged_files: bool,
     /// Addresses of the network interfaces.
     pub addresses: Vec<InterfaceAddress>,
     /// The host name up to the first dot.

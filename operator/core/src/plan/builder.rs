@@ -182,6 +182,14 @@ impl<'a> PlanBuilder<'a> {
         }
     }
 
+    /// Adds an action to the last stage, and its description to that stage's summary.
+    pub fn extend(&mut self, description: &str, host: &HostName, action: Action) {
+        if let Some(stage) = self.stages.last_mut() {
+            stage.summary.extend(["; ", description]);
+            stage.actions.entry(host.clone()).or_default().push(action);
+        }
+    }
+
     /// Adds a second reload if the token timeout has changed. corosync only recomputes the ping
     /// times that derive from it at the following reload (corosync.md 5.4).
     pub fn follow_token(

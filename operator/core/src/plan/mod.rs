@@ -59,7 +59,7 @@ use crate::observed::ObservedCluster;
 use crate::removed_nodes::in_effect;
 use baseline::{away_nodes, host_list};
 use links::shared_nic;
-use members::preflight;
+use members::{guest_import, preflight};
 use next::{Next, decide};
 use report::Obstacle;
 use settings::datacenter;
@@ -135,7 +135,8 @@ fn report_next(desired: &DesiredCluster, observed: &ObservedCluster) -> Planned 
     }
 }
 
-/// Returns the next change, unless a change that must follow it is impossible.
+/// Returns the next change, unless a change that must follow it is impossible. An unfinished import
+/// stops no change, but the cluster does not match its spec until it has ended.
 fn reachable(
     next: Option<Next>,
     desired: &DesiredCluster,
@@ -144,5 +145,8 @@ fn reachable(
     if let Some(next) = next.as_ref().filter(|next| !next.is_only_reported(desired)) {
         forecast::refuse_unreachable(desired, observed, next)?;
     }
-    Ok(next)
+    match guest_import::unfinished(desired, observed) {
+        Some(obstacle) if next.is_none() => Err(obstacle),
+        Some(_) | None => Ok(next),
+    }
 }

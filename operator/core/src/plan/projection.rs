@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use crate::change::{Action, ConfText, Probe, Stage, StageKind};
 use crate::conf::{Config, Document, values_at_start};
 use crate::datacenter::{DatacenterView, DatacenterWrite};
+use crate::guest_import::storage;
 use crate::ha::HaState;
 use crate::ids::{Digest, Fingerprint, HostName, NodeId};
 use crate::inventory::InventoryState;
@@ -52,6 +53,7 @@ fn apply_stage(observed: &mut ObservedCluster, stage: &Stage) {
     if let Some(write) = stage.datacenter_write() {
         observed.left_datacenter.extend(write.lines.clone());
     }
+    add_imported_storages(observed, stage);
     let member = if stage.kind().forms() {
         let first = stage.group.values().next().and_then(|host| observed.hosts.get_mut(host));
         first.map(|first| {
@@ -74,6 +76,17 @@ fn apply_stage(observed: &mut ObservedCluster, stage: &Stage) {
             act(view, action, &stage.config, member.as_ref());
             act_on_qdevice(&mut view.device, action, of_witness.or(of_secret));
         }
+    }
+}
+
+/// The members get the storages that a joining host brings along.
+fn add_imported_storages(observed: &mut ObservedCluster, stage: &Stage) {
+    let joiner = stage.guest_import().and_then(|(host, _)| observed.hosts.get(host));
+    let Some(own) = joiner.map(|view| view.import.storages.clone()) else { return };
+    for host in stage.group.values() {
+        let Some(member) = observed.hosts.get_mut(host) else { continue };
+        let added: Vec<_> = storage::added(&own, &member.import.storages).collect();
+        member.import.storages.extend(added);
     }
 }
 
@@ -149,6 +162,8 @@ fn act(view: &mut HostView, action: &Action, conf: &ConfText, member: Option<&Ho
             view.tombstones.clone_from(tombstones);
             view.authkey = member.and_then(|member| member.authkey);
             view.datacenter = member.and_then(|member| member.datacenter.clone());
+            view.import.storages =
+                member.map(|member| member.import.storages.clone()).unwrap_or_default();
         }
         Action::ExchangeAuthkey { generation } => view.authkey = Some(authkey(*generation)),
         Action::RefreshStaleConfig {}
@@ -174,6 +189,8 @@ fn act(view: &mut HostView, action: &Action, conf: &ConfText, member: Option<&Ho
         }
         Action::SealAuthkey { .. }
         | Action::ReceiveAuthkey { .. }
+        | Action::CheckImport(_)
+        | Action::ImportGuests(_)
         | Action::MakeAuthkey { .. }
         | Action::LayAuthkey {}
         | Action::CheckRescueLink {}

@@ -152,6 +152,12 @@ pub enum Blocker {
     LaterChangeRefused,
     /// The status of a `PveHost` is invalid.
     HostUnreadable,
+    /// A guest ID or a storage of a host that joins with its guests conflicts with the cluster's.
+    ImportConflict,
+    /// A host has joined, and is about to write its guests into /etc/pve.
+    ImportPending,
+    /// A host has joined, and cannot write all its guests or storages into /etc/pve.
+    ImportFailed,
 }
 
 impl fmt::Display for Blocker {
@@ -181,6 +187,7 @@ impl Blocker {
             | Self::SealingKeyMissing
             | Self::AuthkeyUnknown
             | Self::DatacenterUnknown
+            | Self::ImportPending
             | Self::WitnessNotReady => Class::Waiting,
             Self::HostMissing
             | Self::HostNotConnected
@@ -192,6 +199,8 @@ impl Blocker {
             | Self::HostNotEmpty
             | Self::GuestsOnJoiner
             | Self::GuestsUnknown
+            | Self::ImportConflict
+            | Self::ImportFailed
             | Self::NameNotResolved
             | Self::VersionsDiffer
             | Self::AgentTooOld

@@ -90,8 +90,36 @@ pages! { Blocker:
         prevents: "Joining replaces the host's /etc/pve with that of the cluster. The \
             configuration of its guests would be lost, or two guests would have the same ID and \
             the same disk.",
-        act: "Back up the guests, remove them, let the host join, and restore them. Or move them \
-            to another machine first."
+        act: "To keep the guests, set `spec.importGuests` of the host's PveHost to true, and approve \
+            the join. There are two other ways. Back up the guests, remove them, let the host \
+            join, and restore them. Or move them to another machine first."
+    }
+    ImportConflict {
+        means: "A host is to join with its guests, but one of its guest IDs is in use in the \
+            cluster, or one of its storages does not fit into the cluster's storage.cfg.",
+        prevents: "Two guests would have the same ID, or a guest would find other disks or none \
+            under the ID of its storage.",
+        act: "For a guest ID, back up one of the two guests, restore it under a free ID and remove \
+            the original. If a storage is defined differently, give it another ID on the host, in \
+            storage.cfg and in the guests' configurations. Add a missing shared storage or content \
+            type in the cluster. Disable a storage on the host if no guest needs it. A host with \
+            its own Ceph has to move its disks to another storage and remove its Ceph services."
+    }
+    ImportPending {
+        means: "A host has joined, and its agent is about to write its guests and storages into \
+            /etc/pve.",
+        prevents: "The cluster would be reported as ready while guests are missing from it.",
+        act: "Wait: the agent writes them as soon as /etc/pve is writable on that host."
+    }
+    ImportFailed {
+        means: "A host has joined, but its agent cannot write all its guests or storages into \
+            /etc/pve. Usually an ID was taken at the moment of the join. The remaining files are \
+            in /var/lib/pvecm-agent/import on that host.",
+        prevents: "The import would overwrite another guest's files, or start a guest on the \
+            wrong storage.",
+        act: "Remove the cause that the message names, and the agent imports the rest within 30 \
+            seconds. To handle a guest yourself, move its file out of that directory. Running \
+            guests keep running meanwhile, but a guest that is not imported cannot be managed."
     }
     GuestsUnknown {
         means: "A host is to join or leave, but its agent cannot read the list of guests. Either \

@@ -103,6 +103,14 @@ pages! { Refusal:
             off.",
         act: "This is a bug in the operator. Please report it."
     }
+    ImportUnsafe {
+        means: "A host is to join with its guests, but the plan does not import exactly what the \
+            host has, or that conflicts with the cluster. Guests, storages or `spec.importGuests` \
+            may have changed while the change waited for approval.",
+        prevents: "A guest's configuration would be lost, or two guests would have the same ID.",
+        act: "The operator drops the change and plans the join again. Approve the new change. If \
+            the refusal stays although nothing changes, report it as a bug."
+    }
     FormationUnsafe {
         means: "A plan that creates a cluster on several hosts at once omits a check or a host, or \
             does not keep the configuration database of the spec's first node.",

@@ -40,6 +40,8 @@ pub enum Need {
     AwayMember,
     /// The change reverts a manual edit of something that the spec does not manage.
     UnmanagedEdit,
+    /// A host joins with its guests, and loses the rest of its configuration.
+    GuestImport,
 }
 
 /// Returns why a plan with this risk needs approval, or `None` if it starts automatically.
@@ -68,14 +70,15 @@ pub fn need_of_stages(stages: &[Stage], rollout: &Rollout) -> Option<Need> {
     if stages.iter().any(|stage| stage.risk == Risk::NodeRestart && cleans(stage)) {
         return Some(Need::RemovedManually);
     }
-    let of_repair = |action: &Action| match action {
+    let of_action = |action: &Action| match action {
         Action::RestoreLocalConfig { unmanaged: true, .. } => Some(Need::UnmanagedEdit),
         // The host's own report is the only evidence that it is the member that it claims to be.
         Action::RejoinCluster { generation: Some(_) } => Some(Need::Always),
+        Action::ImportGuests(_) => Some(Need::GuestImport),
         _other => None,
     };
     let mut actions = stages.iter().flat_map(|stage| stage.actions.values().flatten());
-    actions.find_map(of_repair).or_else(|| need(Stage::worst(stages), rollout))
+    actions.find_map(of_action).or_else(|| need(Stage::worst(stages), rollout))
 }
 
 /// Requires approval if the spec is older than one that the hosts have already applied. The API
@@ -138,6 +141,9 @@ impl fmt::Display for Need {
             Self::RemovedManually => f.write_str("the operator did not remove this node"),
             Self::UnmanagedEdit => {
                 f.write_str("the rejected corosync.conf has edits that the spec may not manage")
+            }
+            Self::GuestImport => {
+                f.write_str("the host keeps only its guests and storages when it joins")
             }
             Self::AwayMember => f.write_str(
                 "a member is away and will boot with an outdated corosync.conf, which before \

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use pvecm_agent::ports::DiskFile;
+use pvecm_core::guest_import::files::ImportFiles;
 use pvecm_core::node::boot_check::{Held, Idle, Said};
 use pvecm_core::protocol::Attempt;
 
@@ -92,6 +93,8 @@ pub struct Host {
     pub may_share: bool,
     /// The backup of its pmxcfs database, and the attempt at a stage that made it.
     pub aside: Option<(Attempt, Db)>,
+    /// The files that its agent has staged for an import.
+    pub staged: ImportFiles,
     /// The process ID of the agent that holds /var/lock/pvecm.lock.
     pub local_lock: Option<u64>,
     /// The inode of the /etc/pve lock that its agent last took, as recorded on disk.
@@ -151,6 +154,7 @@ impl Host {
             keeps_guest: false,
             may_share: false,
             aside: None,
+            staged: ImportFiles::new(),
             local_lock: None,
             noted_lock: None,
             renames: false,

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use pvecm_agent::ports::DiskFile;
+use pvecm_core::guest_import::files::ImportFiles;
 
 use super::host::Mode;
 use super::{HaStore, World};
@@ -24,6 +25,8 @@ pub struct Db {
     pub removed_nodes: BTreeMap<String, RemovedNodeAccess>,
     /// The guests, each with the index of the host whose directory contains its configuration.
     pub guests: BTreeMap<u32, usize>,
+    /// The guests' firewall rules, and storage.cfg.
+    pub guest_files: ImportFiles,
     /// The directories in /etc/pve/nodes that the first node of a new cluster has created.
     pub node_directories: BTreeSet<String>,
     /// The HA files. They are written every few seconds, and have a version of their own.
@@ -180,6 +183,7 @@ impl World {
         for other in reached {
             // A host that has just joined the ring catches up before it applies the write.
             self.hosts[other].db.guests = self.hosts[at].db.guests.clone();
+            self.hosts[other].db.guest_files = self.hosts[at].db.guest_files.clone();
             let directories = self.hosts[at].db.node_directories.clone();
             self.hosts[other].db.node_directories = directories;
             if everywhere && other != at && self.hosts[other].lags {

@@ -31,11 +31,13 @@ pub enum Feature {
     BadEdits,
     /// After convergence, every link fails, and the administrator adds another one.
     Rescue,
+    /// Hosts join with their guests. Implies [`Self::Guests`].
+    Imports,
 }
 
 /// Each feature with its command-line name and its chance in a thousand. Those without a chance
 /// are drawn by [`World::choose_features`] and [`World::choose_formation`].
-const ALL: [(Feature, &str, u64); 10] = [
+const ALL: [(Feature, &str, u64); 11] = [
     (Feature::Ha, "ha", 330),
     (Feature::Qdevice, "qdevice", 300),
     (Feature::Guests, "guests", 250),
@@ -46,6 +48,7 @@ const ALL: [(Feature, &str, u64); 10] = [
     (Feature::OldAgents, "old-agents", 0),
     (Feature::BadEdits, "edits", 0),
     (Feature::Rescue, "rescue", 0),
+    (Feature::Imports, "imports", 0),
 ];
 
 /// A set of features.
@@ -99,7 +102,10 @@ impl Features {
         if self.has(Feature::Delnode) {
             self = self.with(Feature::Guests).with(Feature::Restarts);
         }
-        if self.has(Feature::Ha) {
+        if self.has(Feature::OldAgents) || scenario.separates() {
+            self = self.without(Feature::Imports);
+        }
+        if self.has(Feature::Ha) || self.has(Feature::Imports) {
             self = self.with(Feature::Guests);
         }
         if self.has(Feature::OldAgents) {
@@ -127,7 +133,11 @@ impl World {
     pub fn choose_features(&mut self, given: Option<Features>, keep_scenario: bool) {
         let drawn = Features::drawn(&mut self.feature_rng);
         // The repairs follow the rest of the run, so a copy of the generator leaves that unchanged.
-        let features = given.unwrap_or(match self.feature_rng.clone().below(7) {
+        let mut copy = self.feature_rng.clone();
+        let repair = copy.below(7);
+        let imports = drawn != Features::NONE && copy.chance(200);
+        let drawn = if imports { drawn.with(Feature::Imports) } else { drawn };
+        let features = given.unwrap_or(match repair {
             0 => drawn.with(Feature::BadEdits),
             1 => drawn.with(Feature::Rescue),
             _none => drawn,
@@ -148,7 +158,7 @@ impl World {
     pub fn choose_formation(&mut self) {
         if self.feature_rng.chance(800) {
             self.features = self.features.with(Feature::Formation);
-            if self.feature_rng.chance(200) {
+            if self.feature_rng.chance(200) && !self.features.has(Feature::Imports) {
                 self.features = self.features.with(Feature::OldAgents);
             }
         }

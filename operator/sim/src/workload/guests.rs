@@ -16,6 +16,13 @@ pub struct Guests {
     created: u32,
 }
 
+impl Guests {
+    /// Stops tracking a guest.
+    pub(crate) fn forget(&mut self, id: u32) {
+        self.hosts.remove(&id);
+    }
+}
+
 impl World {
     /// Creates a guest on a host, if its /etc/pve is writable. HA may manage it.
     pub fn create_guest(&mut self, at: usize) {
@@ -56,7 +63,14 @@ impl World {
         let staying: BTreeSet<usize> = (0..self.hosts.len()).filter(stays).collect();
         let is_target = |at: &usize| self.hosts[*at].quorate() && self.can_commit(*at);
         let target = staying.iter().copied().find(is_target);
+        if let Some(member) = target {
+            self.clean_up_for_imports(member, &staying);
+        }
         for (id, at) in self.guests.hosts.clone() {
+            let is_in_cluster = target.is_some_and(|to| self.hosts[to].db.guests.contains_key(&id));
+            if self.is_in_transit(id, at) && !is_in_cluster {
+                continue;
+            }
             let host = &self.hosts[at];
             // After a quorum recovery, a dead node can join again only when its directory in
             // /etc/pve has no guests.
@@ -65,7 +79,7 @@ impl World {
                 // Without a cluster, the first node of the spec keeps its guests.
                 let joins = target.is_some() || desired.nodes.keys().next() != Some(&at);
                 if staying.contains(&at) && joins {
-                    self.destroy_guest(id, at);
+                    self.prepare_for_join(id, at);
                 }
             } else if let Some(to) = target.filter(|_| is_orphan || !staying.contains(&at)) {
                 self.migrate_guest(id, at, to);
@@ -73,8 +87,13 @@ impl World {
         }
     }
 
-    fn destroy_guest(&mut self, id: u32, at: usize) {
-        if self.edit_db(at, |db| _ = db.guests.remove(&id)).is_ok() {
+    /// Moves a guest into its host's own directory if it is to be imported, and else destroys it.
+    fn prepare_for_join(&mut self, id: u32, at: usize) {
+        if self.features.has(Feature::Imports) {
+            if self.hosts[at].db.guests.get(&id) != Some(&at) {
+                self.move_guest(id, at);
+            }
+        } else if self.edit_db(at, |db| _ = db.guests.remove(&id)).is_ok() {
             self.guests.hosts.remove(&id);
             self.record("guest cleared from a joiner", at);
         }
@@ -85,6 +104,7 @@ impl World {
             return;
         }
         self.move_ha_service(id, to);
+        self.drop_staged_guest(id, from);
         // That node no longer receives the cluster's writes, so its copy is deleted separately.
         if self.deleted_node == Some(from) {
             let db = &mut self.hosts[from].db;
@@ -94,13 +114,15 @@ impl World {
         self.record("guest migrated", from);
     }
 
-    /// Invariant: the agent does not replace a pmxcfs database that holds a guest of this host. A
-    /// host that was removed as dead is exempt, because the cluster kept its guests.
+    /// Invariant: the agent does not replace a pmxcfs database that holds a guest of this host,
+    /// unless it has staged that guest. A host that was removed as dead is exempt, because the
+    /// cluster kept its guests.
     pub(crate) fn check_database_replacement(&mut self, at: usize) {
         let is_kept = |id: &u32| {
             let mut others = self.hosts.iter().enumerate().filter(|(other, _)| *other != at);
-            self.checks.removed_as_dead.contains(&at)
-                && others.any(|(_, host)| host.db.guests.contains_key(id))
+            self.is_staged(*id, at)
+                || self.checks.removed_as_dead.contains(&at)
+                    && others.any(|(_, host)| host.db.guests.contains_key(id))
         };
         let mut stored = self.hosts[at].db.guests.keys();
         let lost = stored.find(|id| self.guests.hosts.get(id) == Some(&at) && !is_kept(id));
@@ -110,10 +132,11 @@ impl World {
     }
 
     /// Invariant: each guest is in the pmxcfs database of its host, or of a member if its host
-    /// died.
+    /// died, or on its way into the cluster.
     pub fn check_guests(&mut self) {
         let is_stored = |(id, at): &(&u32, &usize)| {
             self.hosts[**at].db.guests.contains_key(id)
+                || self.is_in_transit(**id, **at)
                 || self.checks.removed_as_dead.contains(at)
                     && self.hosts.iter().any(|host| host.db.guests.contains_key(id))
         };

@@ -133,7 +133,10 @@ async fn remove_from_database(host: &Host, pending: &Pending) -> Result<(), Stag
 /// Restores the first node's backup if a joiner's database has replaced its own. pmxcfs runs in
 /// local mode before and after.
 async fn restore_replaced_database(host: &Host, pending: &Pending) -> Result<(), StageError> {
-    if !pending.stage.kind().forms() || host.pmxcfs.has_node_directory(&host.machine.hostname()) {
+    let own = host.machine.hostname();
+    if !pending.stage.kind().forms()
+        || host.node_files.node_directories()?.iter().any(|name| name.as_str() == own)
+    {
         return Ok(());
     }
     tracing::warn!("the database lacks this node's directory; restoring its backup");

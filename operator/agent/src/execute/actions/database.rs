@@ -1,12 +1,16 @@
 //! The last check before this host's configuration database is replaced: it must not contain
-//! guests.
+//! guests, unless they are staged for an import.
 //!
 //! The operator's information may be outdated, or missing because pmxcfs was down, so the agent
 //! checks the database itself.
 
 use std::collections::BTreeSet;
 
+use pvecm_core::guest_import::GuestImport;
+use pvecm_core::protocol::Attempt;
+
 use crate::execute::error::StageError;
+use crate::guest_import;
 use crate::inventory::read_inventory;
 use crate::ports::{Host, Unit};
 
@@ -20,14 +24,27 @@ struct Contents {
 
 /// Checks the database of a host that has left the cluster.
 pub(super) async fn check_before_leaving(host: &Host) -> Result<(), StageError> {
-    refuse_guests(host, &contents(host).await?.guests).await
+    refuse_guests(host, &with_database(host, read).await?.guests).await
 }
 
 /// Checks the database of a host that joins. After an interrupted join it may already be a copy of
 /// the cluster's, whose guests are safe on the other members.
 pub(super) async fn check_before_joining(host: &Host) -> Result<(), StageError> {
-    let Contents { guests, is_clustered } = contents(host).await?;
+    let Contents { guests, is_clustered } = with_database(host, read).await?;
     if is_clustered { Ok(()) } else { refuse_guests(host, &guests).await }
+}
+
+/// Stages the guests of a host that joins with them. If an interrupted join has set its own
+/// database aside already, they are staged, and the current database is another one.
+pub(super) async fn stage_before_joining(
+    host: &Host,
+    attempt: Attempt,
+    planned: &GuestImport,
+) -> Result<(), StageError> {
+    if host.disk.has_database_backup(attempt)? {
+        return check_before_joining(host).await;
+    }
+    with_database(host, |host| Ok(guest_import::stage(host, planned)?)).await
 }
 
 async fn refuse_guests(host: &Host, guests: &BTreeSet<u32>) -> Result<(), StageError> {
@@ -44,7 +61,10 @@ async fn refuse_guests(host: &Host, guests: &BTreeSet<u32>) -> Result<(), StageE
 
 /// If pmxcfs is down, it is started in local mode for the read. In that mode it does not contact
 /// corosync.
-async fn contents(host: &Host) -> Result<Contents, StageError> {
+async fn with_database<T>(
+    host: &Host,
+    read: impl FnOnce(&Host) -> Result<T, StageError>,
+) -> Result<T, StageError> {
     if host.pmxcfs.mounted() {
         return read(host);
     }

@@ -107,7 +107,7 @@ pub async fn fetch_database(host: &Host, task: &Task<'_>) -> Result<(), StageErr
     host.services.start(Unit::PveCluster).await?;
     wait(host, task, |observed| {
         check_applied(&stage.config, observed)?;
-        let has_arrived = host.pmxcfs.has_node_directory(first.as_str());
+        let has_arrived = host.node_files.node_directories().is_ok_and(|all| all.contains(&first));
         has_arrived.then_some(()).ok_or(CheckFailure::DatabaseNotReceived)
     })
     .await?;

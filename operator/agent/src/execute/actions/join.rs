@@ -1,7 +1,9 @@
 //! Joins a cluster, and rolls a join back.
 
 use pvecm_core::change::Stage;
+use pvecm_core::guest_import::GuestImport;
 use pvecm_core::node::failure::CheckFailure;
+use pvecm_core::node::ledger::Pending;
 use pvecm_core::node::precheck::may_form;
 use pvecm_core::node::removal::check_daemons_stopped;
 use pvecm_core::node::verify::check_applied;
@@ -11,6 +13,7 @@ use super::daemons::end_local_pmxcfs;
 use super::{authkey, database, qdevice};
 use crate::execute::error::StageError;
 use crate::execute::task::{Task, wait, wait_for_quorum};
+use crate::guest_import::{self, ImportError};
 use crate::inventory::read_inventory;
 use crate::observe::observe;
 use crate::ports::{DiskFile, Host, Unit};
@@ -28,11 +31,33 @@ pub fn may_join(host: &Host, stage: &Stage) -> Result<(), StageError> {
     may_form(&observed, stage.config.text.as_bytes())?;
     // The operator may have seen no guests only because pmxcfs was down.
     let inventory = read_inventory(host, &observed.hostname)?;
-    if let Some(guest) = inventory.guests.first() {
+    if let Some((_, planned)) = stage.guest_import() {
+        check_own_guests(host, planned)?;
+    } else if let Some(guest) = inventory.guests.first() {
         return Err(CheckFailure::GuestWouldBeLost(*guest).into());
     }
     authkey::read(host, DiskFile::Authkey)?.ok_or(StageError::AuthkeyNotReceived)?;
     Ok(host.corosync.check(&stage.config.text)?)
+}
+
+/// Checks that the administrator, and not only the operator, has asked for the stage's import.
+pub fn check_import_requested(pending: &Pending) -> Result<(), ImportError> {
+    let is_allowed = pending.stage.guest_import().is_none() || pending.claim.imports_guests;
+    is_allowed.then_some(()).ok_or(ImportError::NotRequested)
+}
+
+/// Checks an import before anything is written, on the joining host or on a member.
+pub fn check_import(host: &Host, planned: &GuestImport) -> Result<(), StageError> {
+    let is_member = host.pmxcfs.read_conf().map_err(StageError::DatabaseUnreadable)?.is_some();
+    let check = if is_member { guest_import::check_ids_free } else { check_own_guests };
+    Ok(check(host, planned)?)
+}
+
+fn check_own_guests(host: &Host, planned: &GuestImport) -> Result<(), ImportError> {
+    if !host.guest_files.staged()?.is_empty() {
+        return Err(ImportError::Unfinished);
+    }
+    guest_import::collect(host, planned).map(drop)
 }
 
 /// Joins the cluster. Writes the files, waits until corosync is quorate, and only then starts
@@ -44,7 +69,12 @@ pub async fn join(host: &Host, task: &Task<'_>) -> Result<(), StageError> {
     if check_applied(config, &observed).is_ok() {
         return Ok(());
     }
-    database::check_before_joining(host).await?;
+    match task.pending.stage.guest_import() {
+        Some((_, planned)) => {
+            database::stage_before_joining(host, task.pending.attempt, planned).await?;
+        }
+        None => database::check_before_joining(host).await?,
+    }
     host.disk.replace(DiskFile::Conf, config.text.as_bytes())?;
     // A database that contains corosync.conf was synced from the cluster before a crash.
     if observed.pmxcfs_conf.is_none() {
@@ -72,6 +102,8 @@ pub async fn roll_back_join(host: &Host, attempt: Attempt) -> Result<(), StageEr
 }
 
 async fn restore_standalone(host: &Host, attempt: Attempt) -> Result<(), StageError> {
+    // This comes first, so that a failed rollback imports nothing. The backup has the same files.
+    guest_import::discard(host)?;
     host.services.stop(Unit::PveCluster).await?;
     end_local_pmxcfs(host).await?;
     host.services.stop(Unit::Corosync).await?;

@@ -18,6 +18,7 @@ use super::qdevice::decommission;
 use super::{database, ha};
 use crate::execute::error::{ActionError, StageError, not_started};
 use crate::execute::task::Task;
+use crate::guest_import;
 use crate::inventory::read_inventory;
 use crate::observe::observe;
 use crate::ports::{Arrival, FileOperation, Host, Unit};
@@ -103,6 +104,9 @@ async fn move_all(host: &Host, task: &Task<'_>) -> Result<(), StageError> {
     keep_keys(host, task);
     stop_units(host).await?;
     let attempt = task.pending.attempt;
+    // Only a node that was removed as dead gets here with staged guests. They may run elsewhere by
+    // now, and the backup from its join has them.
+    guest_import::discard(host).map_err(&describe)?;
     host.disk.set_corosync_aside(attempt).map_err(&describe)?;
     host.disk.set_database_aside(attempt).map_err(&describe)?;
     host.trust.take_kept_keys().map_err(FileOperation::Restore.of("root's authorized SSH keys"))?;

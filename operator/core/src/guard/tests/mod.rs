@@ -75,6 +75,7 @@ mod authkey;
 mod away_nodes;
 mod datacenter;
 mod formation;
+mod guest_import;
 mod ha;
 mod qdevice;
 mod quorum_options;

@@ -167,6 +167,9 @@ pub struct ClaimFacts {
     pub removed_as_dead: bool,
     /// The known root keys of the cluster's hosts.
     pub root_keys: Vec<RootKey>,
+    /// `spec.importGuests`, which only the administrator can set.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub imports_guests: bool,
 }
 
 impl ClaimFacts {

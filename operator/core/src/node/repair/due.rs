@@ -158,6 +158,8 @@ impl Situation<'_> {
             Repair::ReceivedAuthkey => at_once(self.is_over(ledger.received, lookup)),
             Repair::RearmHa => self.rearm_ha(lookup),
             Repair::LrmStatus => at_once(!ledger.tombstones.is_empty() && self.can_write()),
+            Repair::ImportGuests if state.has_staged_files && !state.writable => Verdict::Wait,
+            Repair::ImportGuests => at_once(state.has_staged_files),
             Repair::ShareSshKeys => self.share_ssh_keys(),
             Repair::NodeAddresses => self.node_addresses(),
             Repair::RestoreExpectedVotes => self.restore_expected_votes(lookup),

@@ -42,6 +42,8 @@ pub enum Work {
     Other,
     /// Write only to the agent's own ledger.
     Bookkeeping,
+    /// Complete a join that has begun, by putting the host's guests back into /etc/pve.
+    FinishJoin,
 }
 
 impl Pause {
@@ -50,7 +52,7 @@ impl Pause {
     pub fn forbids(self, work: Work) -> bool {
         match (self, work) {
             (Self::Active, _)
-            | (_, Work::Bookkeeping)
+            | (_, Work::Bookkeeping | Work::FinishJoin)
             | (Self::Unreadable, Work::RestoreQuorum) => false,
             (Self::Paused, _) | (Self::Unreadable, Work::Other) => true,
             (Self::Unknown { was_paused, .. }, Work::Other) => was_paused,

@@ -35,6 +35,9 @@ pub enum Repair {
     RearmHa,
     /// Delete the `lrm_status` of removed nodes once the CRM has forgotten them.
     LrmStatus,
+    /// Write the guests and storages that this host brought into its join into /etc/pve (ADR 24).
+    /// During the join's stage a rollback is still possible, which must leave no file behind.
+    ImportGuests,
     /// Give the cluster this new member's SSH keys and get its certificate. corosync needs neither,
     /// so the node stays a member if this fails.
     ShareSshKeys,
@@ -96,7 +99,7 @@ impl Retry {
 
 impl Repair {
     /// All repairs, in the order in which the agent considers them.
-    pub const ALL: [Self; 12] = [
+    pub const ALL: [Self; 13] = [
         Self::MissedReload,
         Self::OutdatedConfig,
         Self::Rejoin,
@@ -105,6 +108,7 @@ impl Repair {
         Self::ReceivedAuthkey,
         Self::RearmHa,
         Self::LrmStatus,
+        Self::ImportGuests,
         Self::ShareSshKeys,
         Self::NodeAddresses,
         Self::RestoreExpectedVotes,
@@ -124,6 +128,8 @@ impl Repair {
             }
             // The CRM picks up a command within 10 s, and `ha-manager` needs a few more (pve.md 7).
             Self::RearmHa => (false, Work::Other, Retry::every(30)),
+            // The guests cannot be managed meanwhile.
+            Self::ImportGuests => (false, Work::FinishJoin, Retry::doubling(1, 30)),
             // The cluster is not Ready meanwhile, so the first retry comes soon. Each attempt may
             // create a certificate, so later ones are rare.
             Self::ShareSshKeys => (false, Work::Other, Retry::doubling(10, 4 * 3600)),

@@ -54,8 +54,10 @@ pub fn plan(
         return Obstacle::stop(Blocker::NoVotes, "the spec gives no node a vote");
     }
     let creation = Creation { desired, observed, links };
-    // Only a single join passes on the records of removed nodes, and avoids their IDs.
+    // Only a single join passes on the records of removed nodes, avoids their IDs, and imports
+    // guests.
     let is_joint = !more.is_empty()
+        && more.iter().all(|member| !member.view.import.is_requested)
         && nodes.iter().all(|member| member.view.fitness.supports(Feature::JointFormation))
         && observed.tombstones().next().is_none();
     if is_joint {

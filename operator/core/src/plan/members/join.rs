@@ -6,6 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::guest_import::Importer;
 use super::preflight;
 use crate::change::{Action, Plan, Proposed, Tombstone};
 use crate::conf::{NodeEntry, edit};
@@ -25,14 +26,19 @@ pub fn plan(context: PlanContext<'_>, node: &DesiredNode) -> Result<Plan<Propose
     let PlanContext { desired, observed, baseline } = context;
     let joiner = present(node, observed)?;
     let entry = entry(context, joiner)?;
+    let importer = Importer::of(joiner, baseline)?;
     let recipient = sealing_key(&joiner.node.host, Some(joiner.view))?;
     baseline.refuse_link_faults(&baseline.config.links())?;
     quorum_options::refuse_unremovable(context)?;
 
     let mut builder = PlanBuilder::new(context)?;
     let (name, host, id) = (entry.name.clone(), node.host.clone(), entry.id);
-    qdevice::suspend(&mut builder)?;
+    // The cleanup frees the guest IDs of a host that returns after its separation.
     sweep(&mut builder, baseline, node);
+    if let Some(importer) = &importer {
+        importer.check(&mut builder);
+    }
+    qdevice::suspend(&mut builder)?;
     send_authkey(&mut builder, baseline, joiner, recipient);
     quorum_options::remove(&mut builder)?;
     let lent = lend(&mut builder, &entry)?;
@@ -40,14 +46,22 @@ pub fn plan(context: PlanContext<'_>, node: &DesiredNode) -> Result<Plan<Propose
     let summary = format!("Add {name} to the nodelist as node {id}");
     builder.write(summary, &connected, |document| edit::add_node(document, &entry))?;
     builder.start(format!("Start corosync and pmxcfs on {host}"), id, host.clone());
+    if let Some(importer) = importer {
+        importer.import(&mut builder);
+    }
     take_back(&mut builder, baseline, lent)?;
     qdevice::restore(&mut builder)?;
-    Ok(builder.finish(format!("Join {host} to the cluster {}", desired.name)))
+    Ok(builder.finish(plan_summary(desired, joiner)))
 }
 
 /// Describes a pending join for the report. The plan's summary starts with the same words.
 pub fn summary(node: &DesiredNode) -> String {
     format!("Join {} to the cluster", node.host)
+}
+
+fn plan_summary(desired: &DesiredCluster, Member { node, view }: Member<'_>) -> String {
+    let guests = if view.import.is_requested { " with its guests" } else { "" };
+    format!("{} {}{guests}", summary(node), desired.name)
 }
 
 /// Plans the start of a node that is in the nodelist but has no cluster state yet.
@@ -61,10 +75,14 @@ pub fn resume(
         &joiner,
         baseline.members().map(|(_, member)| member),
     ))?;
+    let importer = Importer::of(joiner, baseline)?;
     let recipient = sealing_key(&joiner.node.host, Some(joiner.view))?;
     baseline.refuse_link_faults(&baseline.config.links())?;
     quorum_options::refuse_unremovable(context)?;
     let mut builder = PlanBuilder::new(context)?;
+    if let Some(importer) = &importer {
+        importer.check(&mut builder);
+    }
     quorum_options::remove(&mut builder)?;
     qdevice::suspend(&mut builder)?;
     // A rollback removes the node from the nodelist, and only one vote may change at a time.
@@ -73,10 +91,12 @@ pub fn resume(
     send_authkey(&mut builder, baseline, joiner, recipient);
     let summary = format!("Start corosync and pmxcfs on {host}, already listed as node {id}");
     builder.start_listed(summary, id, host.clone())?;
+    if let Some(importer) = importer {
+        importer.import(&mut builder);
+    }
     take_back(&mut builder, baseline, 0)?;
     qdevice::restore(&mut builder)?;
-    Ok(builder
-        .finish(format!("Join {host} to the cluster {} (already in the nodelist)", desired.name)))
+    Ok(builder.finish(format!("{} (already in the nodelist)", plan_summary(desired, joiner))))
 }
 
 /// Returns the node's ID: the one in the spec, or else the lowest that is neither used nor

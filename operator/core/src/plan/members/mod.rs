@@ -1,6 +1,7 @@
 //! Plans that change the members of a cluster or their votes.
 
 pub mod create;
+pub mod guest_import;
 pub mod join;
 pub mod name_resolution;
 pub mod preflight;

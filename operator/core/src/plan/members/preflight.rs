@@ -164,8 +164,8 @@ fn has_no_cluster(joiner: &Member<'_>) -> Option<Obstacle> {
     Some(Obstacle::new(Blocker::HostNotEmpty, message))
 }
 
-/// A joiner must have no guests, because its configuration database is replaced. This includes
-/// guests that are invisible while pmxcfs is down.
+/// A joiner must have no guests unless it imports them, because its configuration database is
+/// replaced. This includes guests that are invisible while pmxcfs is down.
 fn has_no_guests(Member { node, view }: &Member<'_>) -> Option<Obstacle> {
     if view.is_empty() && !view.pmxcfs_writable {
         let message = format!(
@@ -177,9 +177,16 @@ fn has_no_guests(Member { node, view }: &Member<'_>) -> Option<Obstacle> {
     }
     let Some(inventory) = view.inventory() else { return Some(guests_unknown(&node.host, view)) };
     let guests: Vec<_> = inventory.guests.iter().map(u32::to_string).collect();
-    let message =
-        || format!("{} cannot join while it has guests: {}", node.host, guests.join(", "));
-    (!guests.is_empty()).then(|| Obstacle::new(Blocker::GuestsOnJoiner, message()))
+    let message = || {
+        format!(
+            "{} cannot join while it has guests: {} (to keep them, set `spec.importGuests` of its \
+             PveHost)",
+            node.host,
+            guests.join(", ")
+        )
+    };
+    let loses_guests = !guests.is_empty() && !view.import.is_requested;
+    loses_guests.then(|| Obstacle::new(Blocker::GuestsOnJoiner, message()))
 }
 
 /// The obstacle for a host whose database would be replaced while its guests are unknown.

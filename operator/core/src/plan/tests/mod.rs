@@ -9,6 +9,7 @@ mod drift;
 mod forecast;
 pub(crate) mod formation;
 mod goldens;
+pub(crate) mod guest_import;
 mod ha;
 mod ha_removal;
 mod inventory;

@@ -313,7 +313,7 @@ impl World {
     /// (tombstones).
     fn connect(&mut self, stage: &Stage) {
         for (host, actions) in &stage.actions {
-            if let [Action::Join { tombstones }] = actions.as_slice() {
+            if let [Action::Join { tombstones }, ..] = actions.as_slice() {
                 self.observed.hosts.get_mut(host).unwrap().tombstones.clone_from(tombstones);
             }
         }
@@ -485,6 +485,7 @@ fn empty_host(number: u32) -> HostView {
         device: DeviceView::default(),
         lives_alone: false,
         may_share: BTreeSet::new(),
+        import: crate::guest_import::ImportView::default(),
         pmxcfs_file: None,
         disk_file: None,
         datacenter: Some(DatacenterView::of(b"")),

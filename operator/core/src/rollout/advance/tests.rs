@@ -87,6 +87,7 @@ pub fn view(version: u64, applied: Option<AppliedStage>) -> HostView {
         device: DeviceView::default(),
         lives_alone: false,
         may_share: BTreeSet::new(),
+        import: crate::guest_import::ImportView::default(),
         pmxcfs_file: Some(FileView::from(&conf(version))),
         disk_file: Some(FileView::from(&conf(version))),
         datacenter: None,

@@ -8,6 +8,7 @@ use futures::FutureExt;
 use futures::future::BoxFuture;
 use pvecm_agent::ports::{ConfLock, DatacenterFile, HostError, LogEntry, NodeFiles, Pmxcfs};
 use pvecm_core::change::{Departure, Tombstone};
+use pvecm_core::guest_import::files::ImportFile;
 use pvecm_core::ids::NodeName;
 use pvecm_core::node_settings::SettingKind;
 use pvecm_core::references::ReferenceKind;
@@ -40,12 +41,6 @@ impl Pmxcfs for Port {
                 }
             });
             done
-        })
-    }
-    fn has_node_directory(&self, node: &str) -> bool {
-        self.inspect(|world| {
-            let host = &world.hosts[self.at];
-            host.mode != Mode::Down && host.db.node_directories.contains(node)
         })
     }
     fn create_node_directory(&self, node: &str) -> io::Result<()> {
@@ -97,7 +92,11 @@ impl NodeFiles for Port {
         BTreeMap::new()
     }
     fn node_directories(&self) -> io::Result<BTreeSet<NodeName>> {
-        Ok(BTreeSet::new())
+        self.inspect(|world| {
+            let host = &world.hosts[self.at];
+            let names = host.db.node_directories.iter().filter(|_| host.mode != Mode::Down);
+            Ok(names.filter_map(|name| name.parse().ok()).collect())
+        })
     }
     fn has_node_certificate(&self, _node: &NodeName) -> bool {
         false
@@ -106,7 +105,9 @@ impl NodeFiles for Port {
         self.inspect(|world| {
             let resources = || world.hosts[self.at].db.ha.resources_cfg();
             Ok(match kind {
-                ReferenceKind::Storage => world.storages(),
+                ReferenceKind::Storage => {
+                    world.guest_file(self.at, ImportFile::Storages).or_else(|| world.storages())
+                }
                 ReferenceKind::HaResource => resources(),
                 _ => None,
             })

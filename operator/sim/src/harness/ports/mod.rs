@@ -5,6 +5,7 @@
 
 mod failure;
 mod files;
+mod guest_files;
 mod ha;
 mod qdevice;
 mod services;
@@ -200,6 +201,11 @@ impl Disk for Port {
             }
         });
         Ok(())
+    }
+    fn has_database_backup(&self, attempt: Attempt) -> io::Result<bool> {
+        self.inspect(|world| {
+            Ok(world.hosts[self.at].aside.as_ref().is_some_and(|(known, _)| *known == attempt))
+        })
     }
     fn copy_database_aside(&self, attempt: Attempt) -> io::Result<()> {
         self.effect(|world| {

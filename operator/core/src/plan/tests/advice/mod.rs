@@ -9,6 +9,7 @@
 mod case;
 mod conditions;
 mod guards;
+mod guest_import;
 mod joins;
 mod members;
 mod planner_bugs;
@@ -74,7 +75,14 @@ const NO_PROBLEM: &[Reason] = &[
 ];
 
 fn cases() -> Vec<Case> {
-    let modules = [members::cases, joins::cases, removals::cases, settings::cases, guards::cases];
+    let modules = [
+        members::cases,
+        joins::cases,
+        removals::cases,
+        settings::cases,
+        guards::cases,
+        guest_import::cases,
+    ];
     modules.iter().flat_map(|cases| cases()).collect()
 }
 

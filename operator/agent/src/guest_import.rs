@@ -1,0 +1,237 @@
+//! Carries a host's guests and storages through its join (ADR 24).
+//!
+//! The staged files are the only state. The join stages them before it replaces the database, and
+//! its rollback discards them. Files that are still staged when the stage has ended therefore
+//! belong into /etc/pve. Each is unstaged once it is verified there.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::string::FromUtf8Error;
+
+use pvecm_core::guest_import::files::{
+    GuestConflict, GuestContents, ImportFile, ImportFiles, Placement, has_running_task, placement,
+};
+use pvecm_core::guest_import::storage::{self, StorageConflict};
+use pvecm_core::guest_import::{GuestImport, listed};
+use pvecm_core::references::ReferenceKind;
+
+use crate::ports::Host;
+
+const LOCK_TIMEOUT_MS: u64 = 5_000;
+
+/// Why guests cannot be imported.
+#[derive(Debug, thiserror::Error)]
+pub enum ImportError {
+    /// A file could not be read or written.
+    #[error(transparent)]
+    Io(#[from] io::Error),
+    /// The operator asks for an import that the administrator has not.
+    #[error("`spec.importGuests` of this host's PveHost is not set")]
+    NotRequested,
+    /// The host has something else than the administrator approved.
+    #[error("the guests or storages of this host have changed since the join was planned")]
+    Changed,
+    /// Proxmox VE does not run this guest, and would after the import.
+    #[error(
+        "guest {0} is in /etc/pve/nodes/{1}, not in this host's directory; move its configuration \
+         there, or out of /etc/pve"
+    )]
+    OtherDirectory(u32, String),
+    /// The task would fail or leave its lock behind.
+    #[error("guest {0} is locked; wait for its task to end, or unlock it")]
+    Locked(u32),
+    /// Another join would replace the staged files.
+    #[error("an earlier import is unfinished; see /var/lib/pvecm-agent/import")]
+    Unfinished,
+    /// The cluster cannot take these guests.
+    #[error("{}", listed(.0))]
+    Guests(Vec<GuestConflict>),
+    /// The cluster cannot take these storages.
+    #[error("{}", listed(.0))]
+    Storages(Vec<StorageConflict>),
+    /// storage.cfg cannot be edited without damage.
+    #[error("storage.cfg is not valid UTF-8: {0}")]
+    NotUtf8(#[from] FromUtf8Error),
+    /// Another host took the lock.
+    #[error("lost the lock on /etc/pve/storage.cfg")]
+    LostLock,
+    /// A write did not last.
+    #[error("a file differs in /etc/pve after it was written")]
+    NotVerified,
+}
+
+/// Reads the files to import from the host's own database. They must be exactly the planned ones.
+pub fn collect(host: &Host, planned: &GuestImport) -> Result<ImportFiles, ImportError> {
+    let read = |file| host.guest_files.read_guest_file(file);
+    let owners = host.node_files.guests()?;
+    let storage_cfg = text(read(ImportFile::Storages)?)?;
+    let storages = storage::storages(&storage_cfg, &host.machine.hostname());
+    if GuestImport::of(owners.keys().copied().collect(), &storages) != *planned {
+        return Err(ImportError::Changed);
+    }
+    let mut files = ImportFiles::from([(ImportFile::Storages, storage_cfg.into_bytes())]);
+    for (id, owner) in owners {
+        let (vm, container) = (ImportFile::Vm(id), ImportFile::Container(id));
+        let (file, config) = match (read(vm)?, read(container)?) {
+            (Some(config), _) => (vm, config),
+            (None, Some(config)) => (container, config),
+            (None, None) => return Err(ImportError::OtherDirectory(id, owner)),
+        };
+        if has_running_task(&config) {
+            return Err(ImportError::Locked(id));
+        }
+        files.insert(file, config);
+        let rules = ImportFile::Firewall(id);
+        files.extend(read(rules)?.map(|bytes| (rules, bytes)));
+    }
+    Ok(files)
+}
+
+/// Copies the files to the local disk. That takes a while, so they are compared again afterwards.
+pub fn stage(host: &Host, planned: &GuestImport) -> Result<(), ImportError> {
+    let files = collect(host, planned)?;
+    host.guest_files.stage(&files)?;
+    if collect(host, planned)? == files { Ok(()) } else { Err(ImportError::Changed) }
+}
+
+/// Removes all staged files.
+pub fn discard(host: &Host) -> io::Result<()> {
+    host.guest_files.stage(&ImportFiles::new())
+}
+
+/// On a member, checks that nothing in /etc/pve belongs to these guest IDs.
+pub fn check_ids_free(host: &Host, planned: &GuestImport) -> Result<(), ImportError> {
+    let (owners, nothing) = (host.node_files.guests()?, GuestContents::default());
+    let mut conflicts = Vec::new();
+    for &id in &planned.guests {
+        let firewall = host.guest_files.read_guest_file(ImportFile::Firewall(id))?;
+        let found = GuestContents { config: None, firewall };
+        conflicts
+            .extend(placement(id, &nothing, &found, owners.get(&id).map(String::as_str)).err());
+    }
+    refuse(conflicts)
+}
+
+/// Checks the staged files against the cluster's /etc/pve, while the join can still be rolled back.
+pub fn check_staged(host: &Host) -> Result<(), ImportError> {
+    merged_storages(host)?;
+    let owners = host.node_files.guests()?;
+    let mut conflicts = Vec::new();
+    for guest in staged_guests(host)? {
+        conflicts.extend(guest.placement(host, &owners)?.err());
+    }
+    refuse(conflicts)
+}
+
+/// Writes the staged files into /etc/pve. A guest with a conflict stays staged, and does not hold
+/// up the others. A storage with a conflict holds up all guests, which might use it.
+pub async fn import(host: &Host) -> Result<(), ImportError> {
+    host.guest_files.flush()?;
+    merged_storages(host)?;
+    let conflicts = import_guests(host)?;
+    import_storages(host).await?;
+    refuse(conflicts)?;
+    Ok(discard(host)?)
+}
+
+fn refuse(conflicts: Vec<GuestConflict>) -> Result<(), ImportError> {
+    if conflicts.is_empty() { Ok(()) } else { Err(ImportError::Guests(conflicts)) }
+}
+
+fn import_guests(host: &Host) -> Result<Vec<GuestConflict>, ImportError> {
+    let owners = host.node_files.guests()?;
+    let (mut written, mut conflicts) = (Vec::new(), Vec::new());
+    for guest in staged_guests(host)? {
+        match guest.placement(host, &owners)? {
+            Ok(Placement::Free) => {
+                guest.write(host)?;
+                written.push(guest);
+            }
+            Ok(Placement::Imported) => written.push(guest),
+            Err(conflict) => conflicts.push(conflict),
+        }
+    }
+    host.guest_files.flush()?;
+    for guest in written {
+        if guest.placement(host, &owners)? != Ok(Placement::Imported) {
+            return Err(ImportError::NotVerified);
+        }
+        host.guest_files.unstage(guest.file)?;
+        host.guest_files.unstage(ImportFile::Firewall(guest.id))?;
+        tracing::info!(guest = guest.id, "imported a guest");
+    }
+    Ok(conflicts)
+}
+
+async fn import_storages(host: &Host) -> Result<(), ImportError> {
+    if merged_storages(host)?.is_some() {
+        let lock = host.node_files.lock_references(ReferenceKind::Storage, LOCK_TIMEOUT_MS).await?;
+        if let Some(merged) = merged_storages(host)? {
+            if !lock.is_own() {
+                return Err(ImportError::LostLock);
+            }
+            host.guest_files.write_guest_file(ImportFile::Storages, merged.as_bytes())?;
+        }
+    }
+    host.guest_files.flush()?;
+    if merged_storages(host)?.is_some() {
+        return Err(ImportError::NotVerified);
+    }
+    Ok(host.guest_files.unstage(ImportFile::Storages)?)
+}
+
+/// The cluster's storage.cfg with the staged storages, or `None` if it has them all.
+fn merged_storages(host: &Host) -> Result<Option<String>, ImportError> {
+    let Some(own) = host.guest_files.read_staged(ImportFile::Storages)? else { return Ok(None) };
+    let cluster = text(host.guest_files.read_guest_file(ImportFile::Storages)?)?;
+    let merged = storage::merge(&cluster, &String::from_utf8(own)?, &host.machine.hostname());
+    Ok(Some(merged.map_err(ImportError::Storages)?).filter(|merged| *merged != cluster))
+}
+
+fn text(file: Option<Vec<u8>>) -> Result<String, FromUtf8Error> {
+    String::from_utf8(file.unwrap_or_default())
+}
+
+/// A guest whose configuration is staged.
+struct StagedGuest {
+    id: u32,
+    file: ImportFile,
+    contents: GuestContents,
+}
+
+fn staged_guests(host: &Host) -> io::Result<Vec<StagedGuest>> {
+    let mut guests = Vec::new();
+    for file in host.guest_files.staged()? {
+        let Some(id) = file.guest() else { continue };
+        let config = host.guest_files.read_staged(file)?;
+        let firewall = host.guest_files.read_staged(ImportFile::Firewall(id))?;
+        guests.push(StagedGuest { id, file, contents: GuestContents { config, firewall } });
+    }
+    Ok(guests)
+}
+
+impl StagedGuest {
+    fn placement(
+        &self,
+        host: &Host,
+        owners: &BTreeMap<u32, String>,
+    ) -> io::Result<Result<Placement, GuestConflict>> {
+        let config = host.guest_files.read_guest_file(self.file)?;
+        let firewall = host.guest_files.read_guest_file(ImportFile::Firewall(self.id))?;
+        // `owners` may be older than the file that was just read.
+        let here = config.as_ref().map(|_| host.machine.hostname());
+        let owner = here.as_ref().or_else(|| owners.get(&self.id)).map(String::as_str);
+        Ok(placement(self.id, &self.contents, &GuestContents { config, firewall }, owner))
+    }
+
+    /// Writes the firewall rules first, so that the guest never exists without them.
+    fn write(&self, host: &Host) -> io::Result<()> {
+        let GuestContents { config, firewall } = &self.contents;
+        for (file, bytes) in [(ImportFile::Firewall(self.id), firewall), (self.file, config)] {
+            if let Some(bytes) = bytes {
+                host.guest_files.write_guest_file(file, bytes)?;
+            }
+        }
+        Ok(())
+    }
+}
