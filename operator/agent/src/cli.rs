@@ -23,7 +23,7 @@ use crate::observe::observe;
 use crate::ports::Host;
 use crate::status::build::status;
 use crate::watchdog::{LoopHeartbeat, supervise};
-use crate::{STATE_FOLDER, api, boot_check, doctor, systemd};
+use crate::{STATE_FOLDER, api, boot_check, doctor, memory, systemd};
 
 /// The agent of one Proxmox VE host.
 #[derive(Debug, Parser)]
@@ -82,6 +82,7 @@ struct Run {
 impl Cli {
     /// Runs the subcommand.
     pub fn run(self) -> anyhow::Result<ExitCode> {
+        memory::map_large_allocations();
         // Without a subcommand, the options of `run` come from the environment only.
         let command = self.command.unwrap_or_else(|| Command::Run(Run::parse_from(["run"])));
         let format = if self.json { Format::Json } else { Format::Text };
