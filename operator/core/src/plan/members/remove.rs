@@ -111,25 +111,29 @@ pub fn plan(context: PlanContext<'_>) -> Result<Option<Plan<Proposed>>, Obstacle
         vote_steps::take_back(&mut builder, lent)?;
     }
     qdevice::restore(&mut builder)?;
-    // The controller counts failures by summary. A different summary keeps failures from before the
-    // host was declared dead from delaying its removal.
-    let dead = if is_dead { " (declared dead)" } else { "" };
-    let separation_suffix = alone.as_ref().map(separation_suffix).unwrap_or_default();
-    let plan = builder.finish(format!(
-        "Remove {host} from the cluster {}{dead}{separation_suffix}",
-        desired.name
-    ));
+    let plan = builder.finish(summary(host, desired, is_dead, alone.as_ref()));
     ha::with_ha_stages(plan, desired, baseline).map(Some)
 }
 
-/// Describes, for the plan's summary, a node that leaves to run standalone, including the storages
-/// that stay shared.
-fn separation_suffix(shared_storages: &BTreeSet<String>) -> String {
-    let names: Vec<_> = shared_storages.iter().cloned().collect();
-    match names.as_slice() {
-        [] => " and make it standalone".to_owned(),
-        some => format!(" and make it standalone (shared storages: {})", truncated_list(some)),
-    }
+/// The plan's summary. A node that leaves to run standalone has `shared_storages`.
+fn summary(
+    host: &HostName,
+    desired: &DesiredCluster,
+    is_dead: bool,
+    shared_storages: Option<&BTreeSet<String>>,
+) -> String {
+    // The controller counts failures by summary. A different summary keeps failures from before the
+    // host was declared dead from delaying its removal.
+    let dead = if is_dead { " (declared dead)" } else { "" };
+    let names = shared_storages.map(|names| names.iter().cloned().collect::<Vec<_>>());
+    let standalone = match names.as_deref() {
+        None => String::new(),
+        Some([]) => " and make it standalone".to_owned(),
+        Some(some) => {
+            format!(" and make it standalone (shared storages: {})", truncated_list(some))
+        }
+    };
+    format!("Remove {host} from the cluster {}{dead}{standalone}", desired.name)
 }
 
 /// Plans the dissolution of a cluster with one member left. No other node can be affected.
