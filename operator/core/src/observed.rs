@@ -291,6 +291,13 @@ impl HostView {
             && self.running_version.is_none()
     }
 
+    /// Whether the reported guests and settings are those of a standalone database. A listed node
+    /// that never started has one, and its removal leaves that database alone.
+    #[must_use]
+    pub fn has_own_database(&self) -> bool {
+        self.is_empty() && self.declared_dead().is_none()
+    }
+
     /// The file that corosync runs, if it is known.
     #[must_use]
     pub fn loaded_file(&self) -> Option<&FileView> {

@@ -106,7 +106,10 @@ pub(super) fn check_leaving_nodes_unreferenced(case: &GuardInput<'_>) -> Result<
         };
         for host in step.stage.actions.keys().filter(|host| leaves(host)).chain(dropped) {
             refuse_unknown_guests(case, host)?;
-            if is_needed(host) || has_blocking_settings(case, host) {
+            // The members check their own /etc/pve for a node that never started.
+            let is_untouched = !step.stage.actions.contains_key(host)
+                && case.observed.hosts.get(host).is_some_and(HostView::has_own_database);
+            if !is_untouched && (is_needed(host) || has_blocking_settings(case, host)) {
                 return Err(Refusal::LeavesReferenced { stage: step.number, host: host.clone() });
             }
         }

@@ -59,8 +59,10 @@ pub fn plan(context: PlanContext<'_>) -> Result<Option<Plan<Proposed>>, Obstacle
     }
     let alone = separates(desired, node, observed);
     let cleaned = cleaned(desired, view);
-    refuse_references(&node.host, view, &cleaned, alone.is_some())?;
-    refuse_settings(&node.host, view, alone.is_some())?;
+    if !view.has_own_database() {
+        refuse_references(&node.host, view, &cleaned, alone.is_some())?;
+        refuse_settings(&node.host, view, alone.is_some())?;
+    }
     refuse_shared(&node.host, view, alone.as_ref())?;
 
     let mut builder = PlanBuilder::new(context)?;

@@ -7,6 +7,7 @@ use crate::feature::Feature;
 use crate::guard::guard;
 use crate::guest_import::ImportState;
 use crate::guest_import::storage::storages;
+use crate::observed::Claim;
 use crate::plan::{Blocker, State, forecast, plan};
 use crate::references::{Reference, ReferenceKind};
 use crate::rollout::approval::{Need, need_of_stages};
@@ -113,6 +114,17 @@ fn a_listed_node_that_has_not_started_imports_too() {
     bring(&mut world, 4, &[100], TANK);
     let plan = planned(&world);
     assert_eq!(plan.stages.last().unwrap().guest_import().unwrap().1.guests, [100].into());
+}
+
+#[test]
+fn a_listed_node_that_has_not_started_is_unlisted_and_keeps_its_guests() {
+    let mut world = with_defaults(World::running(4, &[0]).unstarted(4), 4);
+    bring(&mut world, 4, &[100], TANK);
+    world.host(4).claim = Claim::Ours;
+    world.desired.nodes.pop();
+    let plan = planned(&world);
+    assert_eq!(plan.summary, "Remove n4 from the cluster prod");
+    assert!(!plan.concerns(&host(4)));
 }
 
 #[test]
