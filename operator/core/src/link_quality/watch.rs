@@ -32,6 +32,13 @@ const RECENT: usize = 4;
 /// The number of samples that must have lost pings. A restart or a short freeze of either host
 /// affects at most two, and says nothing about the network.
 const SAMPLES_WITH_LOSS: usize = 3;
+/// Heavy loss takes a link down so often that no sample is complete (corosync.md 6.5). The link is
+/// lossy if this many of the polls in [`FLAPPING_POLLS`] followed an outage.
+const OUTAGES: u32 = 4;
+/// The last nine polls, as bits of [`LinkWatch::outages`].
+const FLAPPING_POLLS: u16 = 0x1ff;
+/// The last six polls. A lossy link does not recover while one of them followed an outage.
+const QUIET_POLLS: u16 = 0x3f;
 
 /// Tracks the reported quality class of a link and its last samples.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -41,6 +48,9 @@ pub struct LinkWatch {
     counters: Option<Pings>,
     /// The newest sample is first.
     samples: VecDeque<Sample>,
+    /// One bit for each poll, set if the link had been down since the poll before. The lowest bit
+    /// is for the next poll.
+    outages: u16,
 }
 
 /// The pings between two polls.
@@ -83,11 +93,13 @@ impl LinkWatch {
     pub fn interrupted(&mut self) {
         if self.counters.take().is_some() {
             self.samples.pop_front();
+            self.outages |= 1;
         }
     }
 
     /// Processes the current counters.
     pub fn look(&mut self, now: Pings, limits: Limits) {
+        let is_flapping = self.count_outages();
         let Some(before) = self.counters.replace(now) else { return };
         // The counters are reset when corosync restarts or the link is recreated.
         let Some((sent, answered)) =
@@ -106,12 +118,24 @@ impl LinkWatch {
             round_trip_us: (answered > 0).then(|| before.recent(now)),
         });
         self.samples.truncate(HISTORY);
-        if self.samples.len() >= RECENT {
+        if self.samples.len() >= RECENT && !is_flapping {
             let judged = self.lossy(limits).or_else(|| self.slow(limits)).unwrap_or_default();
             if judged.class != self.reported.class {
                 self.reported = judged;
             }
         }
+    }
+
+    /// Reports a link that keeps going down as lossy, and returns whether it has to stay so.
+    fn count_outages(&mut self) -> bool {
+        let outages = self.outages;
+        self.outages <<= 1;
+        let count = (outages & FLAPPING_POLLS).count_ones();
+        if count >= OUTAGES && self.reported.class != LinkClass::Lossy {
+            let because = Some(format!("the link keeps going down, {count} times so far"));
+            self.reported = Judged { class: LinkClass::Lossy, because };
+        }
+        self.reported.class == LinkClass::Lossy && outages & QUIET_POLLS != 0
     }
 
     fn lossy(&self, limits: Limits) -> Option<Judged> {
@@ -248,6 +272,17 @@ mod tests {
             knet.watch.interrupted();
         }
         assert_eq!(knet.watch.told(), Lossy);
+    }
+
+    #[test]
+    fn a_link_that_goes_down_before_any_sample_is_complete_is_lossy() {
+        let mut knet = Knet::new();
+        let flaps = [(); 4].map(|()| {
+            knet.watch.interrupted();
+            knet.sample(3, 100)
+        });
+        assert_eq!(flaps, [Good, Good, Good, Lossy]);
+        assert_eq!(knet.losing([0; 6]), [Lossy, Lossy, Lossy, Lossy, Lossy, Good]);
     }
 
     #[test]
