@@ -63,6 +63,30 @@ pub fn guard(
     Ok(plan.proven())
 }
 
+impl Refusal {
+    /// The prefix of every refusal message. It distinguishes a refused plan from a failure to plan
+    /// (blocker) with the same reason name.
+    pub const BEGINS: &str = "the plan is refused: ";
+
+    /// Returns the message, including the prefix.
+    #[must_use]
+    pub fn sentence(&self) -> String {
+        format!("{}{self}", Self::BEGINS)
+    }
+
+    /// Whether the cause may be temporary, so that waiting can be enough.
+    #[must_use]
+    pub const fn may_pass(&self) -> bool {
+        matches!(
+            self,
+            Self::ViewNotSound { .. }
+                | Self::NoVerifiedLink { .. }
+                | Self::HaActive { .. }
+                | Self::HaCannotDisarm { .. }
+        )
+    }
+}
+
 fn run_guards(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let guards = [
         config::check_digests,
