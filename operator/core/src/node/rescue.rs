@@ -37,16 +37,16 @@ pub fn nodes(stage: &Stage) -> BTreeSet<NodeId> {
 /// Checks that the stage's file takes nothing away from this host, and returns the host's node.
 /// /etc/pve and corosync need not run, because a host that has just booted must still follow the
 /// others.
-pub fn may_load(stage: &Stage, state: &HostState) -> Result<NodeId, CheckFailure> {
+pub fn may_load(stage: &Stage, observed: &HostState) -> Result<NodeId, CheckFailure> {
     let text = stage.config.text.as_bytes();
     let new = Document::parse(text);
     let config =
         Config::read(&new).map_err(|error| CheckFailure::InvalidConfig(Box::new(error)))?;
     let precedes = |bytes: &[u8]| bytes == text || may_replace(stage, bytes);
-    if !state.disk_conf.as_deref().is_some_and(precedes) {
+    if !observed.disk_conf.as_deref().is_some_and(precedes) {
         return Err(CheckFailure::NotOnlyNewLinks(ManagedFile::LocalConf));
     }
-    if !state.pmxcfs_conf.as_deref().is_none_or(precedes) {
+    if !observed.pmxcfs_conf.as_deref().is_none_or(precedes) {
         return Err(CheckFailure::NotOnlyNewLinks(ManagedFile::ClusterConf));
     }
     let mut back = stage.back.iter().map(|back| Document::parse(back.text.as_bytes()));
@@ -54,11 +54,11 @@ pub fn may_load(stage: &Stage, state: &HostState) -> Result<NodeId, CheckFailure
         return Err(CheckFailure::OtherRollbackConfig);
     }
     // A pmxcfs in local mode means that an administrator is separating the host.
-    if state.corosync.is_none() && state.writable {
+    if observed.corosync.is_none() && observed.writable {
         return Err(CheckFailure::CorosyncNotRunning);
     }
-    state.corosync.iter().try_for_each(|corosync| check_addresses(&config, corosync))?;
-    let own = config.nodes.iter().find(|node| node.name.as_str() == state.hostname);
+    observed.corosync.iter().try_for_each(|corosync| check_addresses(&config, corosync))?;
+    let own = config.nodes.iter().find(|node| node.name.as_str() == observed.hostname);
     own.map(|node| node.id).ok_or(CheckFailure::NotInStage)
 }
 
@@ -79,30 +79,31 @@ pub enum Step {
 
 /// Decides the next step.
 #[must_use]
-pub fn next_step(stage: &Stage, state: &HostState) -> Step {
+pub fn next_step(stage: &Stage, observed: &HostState) -> Step {
     let config = &stage.config;
-    if is_rolled_back(stage, state.disk_conf.as_deref()) {
+    if is_rolled_back(stage, observed.disk_conf.as_deref()) {
         return Step::Overtaken(CheckFailure::RescueRolledBack);
     }
-    if let Err(failure) = check_contents(ManagedFile::LocalConf, state.disk_conf.as_deref(), config)
+    if let Err(failure) =
+        check_contents(ManagedFile::LocalConf, observed.disk_conf.as_deref(), config)
     {
         return Step::Overtaken(failure);
     }
-    let Some(corosync) = &state.corosync else {
+    let Some(corosync) = &observed.corosync else {
         return Step::Load(CheckFailure::CorosyncNotRunning);
     };
-    if let Err(failure) = runs(state, config.version) {
+    if let Err(failure) = runs(observed, config.version) {
         return Step::Load(failure);
     }
     let nodes = nodes(stage);
     let verified = check_connected(stage, corosync, &nodes).and_then(|()| {
         let missing = nodes.difference(&corosync.members).next();
         missing.map_or(Ok(()), |node| Err(CheckFailure::MemberNotJoined(*node)))?;
-        runs_everywhere(config, state)
+        runs_everywhere(config, observed)
     });
     match verified {
         Err(failure) => Step::Wait(failure),
-        Ok(()) if state.pmxcfs_conf.as_deref() == Some(config.text.as_bytes()) => Step::Done,
+        Ok(()) if observed.pmxcfs_conf.as_deref() == Some(config.text.as_bytes()) => Step::Done,
         Ok(()) => Step::Commit,
     }
 }
@@ -130,8 +131,9 @@ fn check_connected(
 /// Whether the link stays although the stage has not succeeded in time. It does if it connects all
 /// hosts, or all members of a quorate partition, or if such a partition needs it.
 #[must_use]
-pub fn must_stay(stage: &Stage, state: &HostState) -> bool {
-    let loaded = state.corosync.as_ref().filter(|_| runs(state, stage.config.version).is_ok());
+pub fn must_stay(stage: &Stage, observed: &HostState) -> bool {
+    let loaded =
+        observed.corosync.as_ref().filter(|_| runs(observed, stage.config.version).is_ok());
     let Some(corosync) = loaded else { return false };
     let connects = |nodes| check_connected(stage, corosync, nodes).is_ok();
     let back = stage.back.as_ref().map(|back| Document::parse(back.text.as_bytes()));

@@ -71,7 +71,9 @@ impl World {
         let only = only.filter(|_| self.feature_rng.chance(300));
         for at in members.iter().filter(|at| only.is_none_or(|only| only == **at)) {
             for network in networks {
-                members.iter().for_each(|other| self.cut_pair(*network, *at, *other));
+                for other in &members {
+                    self.cut_pair(*network, *at, *other);
+                }
             }
         }
         self.disturb("links fail", 0);
@@ -130,7 +132,9 @@ impl World {
             3 => members.iter().for_each(|member| self.hosts[*member].api_cut = true),
             4 => self.reconnect(),
             _new_link => {
-                members.iter().for_each(|other| self.cut_pair(network, at, *other));
+                for other in members {
+                    self.cut_pair(network, at, *other);
+                }
                 self.disturb("rescue link cut", at);
                 self.settle();
             }

@@ -29,8 +29,8 @@ const ROLLBACK_MS: u64 = 60_000;
 
 /// Checks that this host can load the stage's file, and measures the paths of the new links.
 pub fn check_rescue_link(host: &Host, task: &Task<'_>) -> Result<(), StageError> {
-    let (stage, state) = (&task.pending.stage, observe(host));
-    let me = may_load(stage, &state)?;
+    let (stage, observed) = (&task.pending.stage, observe(host));
+    let me = may_load(stage, &observed)?;
     exit_reason(host)?;
     host.corosync.check(&stage.config.text)?;
     check_disk_writable(host, stage)?;
@@ -38,17 +38,17 @@ pub fn check_rescue_link(host: &Host, task: &Task<'_>) -> Result<(), StageError>
     let (links, nodes) = (new_links(stage), nodes(stage));
     let mut requests = asks(&config, None, me);
     requests.retain(|request| links.contains(&request.link) && nodes.contains(&request.node));
-    let had = state.disk_conf.as_ref().and_then(|file| file.config()?.node(me));
+    let had = observed.disk_conf.as_ref().and_then(|file| file.config()?.node(me));
     Ok(check_paths(host, stage, &requests, had)?)
 }
 
 /// Loads the stage's file, and writes it to /etc/pve once the link connects all hosts. Otherwise
 /// rolls back, unless the cluster is better off with the link.
 pub async fn add_rescue_link(host: &Host, task: &Task<'_>) -> Result<(), ActionError> {
-    let (stage, state) = (&task.pending.stage, observe(host));
-    let on_disk = state.disk_conf.as_deref();
+    let (stage, observed) = (&task.pending.stage, observe(host));
+    let on_disk = observed.disk_conf.as_deref();
     if on_disk != Some(stage.config.text.as_bytes()) && !is_rolled_back(stage, on_disk) {
-        may_load(stage, &state).map_err(not_started)?;
+        may_load(stage, &observed).map_err(not_started)?;
         // A new file would lift the boot check's block on a node that was removed.
         exit_reason(host).map_err(not_started)?;
         tracing::warn!("adding a rescue link in /etc/corosync/corosync.conf");
@@ -123,10 +123,10 @@ async fn write_cluster_file(
 }
 
 fn with_hint(host: &Host, cause: StageError) -> StageError {
-    let state = observe(host);
-    match (&cause, state.corosync.as_ref().and_then(|corosync| corosync.local)) {
+    let observed = observe(host);
+    match (&cause, observed.corosync.as_ref().and_then(|corosync| corosync.local)) {
         (StageError::Check(failure @ CheckFailure::LinkDown { .. }), Some(me)) => {
-            StageError::RescueLinkDown(with_firewall_hint(failure, me, &state))
+            StageError::RescueLinkDown(with_firewall_hint(failure, me, &observed))
         }
         _other => cause,
     }
@@ -138,22 +138,26 @@ async fn give_up(host: &Host, stage: &Stage, cause: StageError) -> ActionError {
     let Some(back) = &stage.back else { return ActionError::Failed(cause) };
     let is_new = |bytes: Option<&[u8]>| bytes == Some(stage.config.text.as_bytes());
     let before = observe(host);
-    let stays = must_stay(stage, &before);
+    let keeps_link = must_stay(stage, &before);
     if is_new(before.disk_conf.as_deref()) && before.quorate() && before.writable {
-        let chosen = if stays { &stage.config } else { back };
-        if let Err(error) = write_cluster_file(host, stage, chosen, LAST_LOCK_MS).await {
-            tracing::warn!(%error, "/etc/pve does not follow this host");
-        }
+        propose(host, stage, if keeps_link { &stage.config } else { back }).await;
     }
-    let state = observe(host);
-    let (on_disk, in_cluster) = (state.disk_conf.as_deref(), state.pmxcfs_conf.as_deref());
-    if is_new(on_disk) && (stays || is_new(in_cluster)) {
+    let observed = observe(host);
+    let (on_disk, in_cluster) = (observed.disk_conf.as_deref(), observed.pmxcfs_conf.as_deref());
+    if is_new(on_disk) && (keeps_link || is_new(in_cluster)) {
         return ActionError::Failed(StageError::RescueLinkStays(Box::new(cause)));
     }
     if !is_new(on_disk) && !is_rolled_back(stage, on_disk) {
         return ActionError::Failed(cause);
     }
     ActionError::after(cause, "the rollback", roll_back(host, back).await)
+}
+
+/// Writes this host's choice to /etc/pve, unless another host has written the other file.
+async fn propose(host: &Host, stage: &Stage, chosen: &ConfText) {
+    if let Err(error) = write_cluster_file(host, stage, chosen, LAST_LOCK_MS).await {
+        tracing::warn!(%error, "/etc/pve does not follow this host");
+    }
 }
 
 async fn roll_back(host: &Host, back: &ConfText) -> Result<(), StageError> {

@@ -143,7 +143,7 @@ fn edit_disk(world: &mut World, from: &str, to: &str) {
 #[test]
 fn nothing_is_planned_if_another_link_cannot_or_must_not_reunite_the_members() {
     let cases: [fn(&mut World); 7] = [
-        |world| drop(world.desired.links.pop()),
+        |world| _ = world.desired.links.pop(),
         |world| world.host(3).connected = false,
         |world| world.host(3).running_version = None,
         |world| world.host(3).addresses.clear(),

@@ -45,7 +45,7 @@ const EVENTS: &[(&str, Event)] = &[
         w.list(5);
     }),
     ("a moved link", |w| moved(&mut w.desired.links[0])),
-    ("no link 0", |w| drop(w.desired.links.remove(0))),
+    ("no link 0", |w| _ = w.desired.links.remove(0)),
     ("a shorter token", |w| w.desired.totem.token_millis = Some(1000)),
     ("a rolling restart", |w| w.desired.totem.link_mode = Some(LinkMode::Active)),
     ("a full restart", |w| w.desired.totem.ip_version = Some(IpVersion::Ipv4)),
