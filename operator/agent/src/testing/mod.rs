@@ -105,6 +105,8 @@ pub struct World {
     /// The file that the boot check installs.
     pub gate_finds: Option<Vec<u8>>,
     pub gate_asked: u32,
+    /// pmxcfs was started with a corosync.conf on the disk, and so is in cluster mode.
+    pub pmxcfs_in_cluster: bool,
     /// corosync fails to start with this configuration.
     pub starts_not_with: Option<String>,
     /// The votes that votequorum counts, and those that it expects after a reload. If `None`, the
@@ -315,6 +317,9 @@ impl Services for FakeHost {
                 return ready(Err(failure("another pmxcfs has the database"))).boxed();
             }
             Unit::PveCluster => {
+                if !world.pmxcfs_runs {
+                    world.pmxcfs_in_cluster = disk.is_some();
+                }
                 world.pmxcfs_runs = true;
                 if world.has(Fault::ConfReappears) && world.pmxcfs_conf.is_none() {
                     world.pmxcfs_conf = world.set_aside.get(&DiskFile::Conf).cloned();

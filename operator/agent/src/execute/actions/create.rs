@@ -22,12 +22,12 @@ pub async fn form(host: &Host, task: &Task<'_>) -> Result<(), ActionError> {
         start_pmxcfs(host).await.map_err(not_started)?;
     }
     let observed = observe(host);
-    if check_applied(config, &observed).is_ok() {
-        return Ok(());
-    }
     if task.pending.expects.is_some() {
-        return Err(not_started(StageError::ClusterExists));
+        return check_applied(config, &observed)
+            .map_err(|_| not_started(StageError::ClusterExists));
     }
+    // After a crash all steps are repeated. A pmxcfs that was not restarted looks the same, but is
+    // still in local mode.
     may_form(&observed, config.text.as_bytes()).map_err(not_started)?;
     // `corosync -t` reads the authkey before it validates the configuration.
     let checked = ensure_authkey(host).and_then(|()| Ok(host.corosync.check(&config.text)?));

@@ -15,6 +15,16 @@ fn creating_a_cluster_is_idempotent() {
     assert_eq!(fake.world().disk[&DiskFile::Authkey], key);
 }
 
+/// In local mode pmxcfs copies no file to the disk, so every later change would be rolled back.
+#[test]
+fn pmxcfs_leaves_local_mode_after_a_crash_that_followed_the_start_of_corosync() {
+    let fake = FakeHost::fresh();
+    form(&fake).unwrap();
+    fake.world().pmxcfs_in_cluster = false;
+    form(&fake).unwrap();
+    assert!(fake.world().pmxcfs_in_cluster);
+}
+
 #[test]
 fn failed_cluster_creation_is_rolled_back() {
     for fails in [
