@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::outcome::Outcome;
 use super::state::{ChangeRecord, ClusterState};
 use super::status::{StallReason, Status, WaitReason};
-use crate::change::{Plan, Proposed, Risk, Stage, Tombstone};
+use crate::change::{Action, Plan, Proposed, Risk, Stage, Tombstone};
 use crate::ha::HaState;
 use crate::link_quality::reports_unfit_path;
 
@@ -36,10 +36,12 @@ fn after_failures(state: &ClusterState, proposed: &Plan<Proposed>) -> Option<Del
     let newest_first = state.changes.iter().rev().filter(|change| {
         change.is_own && Some(change.generation) == generation && counts_against(change, proposed)
     });
-    let failures: Vec<&ChangeRecord> = newest_first
-        .filter(|change| change.outcome != Some(Outcome::Superseded))
-        .take_while(|change| change.outcome != Some(Outcome::Succeeded))
-        .collect();
+    let mut failures = until_success(newest_first.clone());
+    // A repair may succeed after each failure, which must not let the same plan fail forever.
+    let own = until_success(newest_first.filter(|change| change.summary == proposed.summary));
+    if failures.is_empty() && own.len() > DELAYS.len() {
+        failures = own;
+    }
     let (last, times) = (failures.first()?, failures.len());
     let (change, error) = (last.name.clone(), last.message.clone());
     let stalled = |reason| Some(Delay { status: Status::Stalled(reason), remaining: None });
@@ -56,6 +58,16 @@ fn after_failures(state: &ClusterState, proposed: &Plan<Proposed>) -> Option<Del
     wait(WaitReason::RetryBackoff { change, error, delay }, delay, state.outcome_age)
 }
 
+/// The failures since the last success.
+fn until_success<'a>(
+    newest_first: impl Iterator<Item = &'a ChangeRecord>,
+) -> Vec<&'a ChangeRecord> {
+    newest_first
+        .filter(|change| change.outcome != Some(Outcome::Superseded))
+        .take_while(|change| change.outcome != Some(Outcome::Succeeded))
+        .collect()
+}
+
 /// Whether the failure of a change counts against the proposed plan.
 ///
 /// Machines are declared dead outside the spec, so the generation stays the same. A plan that
@@ -64,7 +76,8 @@ fn after_failures(state: &ClusterState, proposed: &Plan<Proposed>) -> Option<Del
 fn counts_against(change: &ChangeRecord, proposed: &Plan<Proposed>) -> bool {
     let mut removals = proposed.stages.iter().flat_map(Stage::removals);
     let is_dead = |removed: &Tombstone| removed.departure().is_dead();
-    let repairs = proposed.stages.iter().any(Stage::repairs);
+    let refreshes = |stage: &Stage| stage.has_action(&Action::RefreshStaleConfig {});
+    let repairs = proposed.stages.iter().any(|stage| stage.repairs() || refreshes(stage));
     change.summary == proposed.summary || !(repairs || removals.any(is_dead))
 }
 
@@ -120,6 +133,13 @@ mod tests {
             assert!(counts_against(&failed("n4 leaves"), &plan));
             assert_eq!(counts_against(&failed("add link 1"), &plan), by_others);
         }
+    }
+
+    /// Otherwise a node's damaged file would stay, and its corosync would not start again.
+    #[test]
+    fn the_failure_of_another_change_does_not_delay_the_repair_of_a_disk() {
+        let failed = ChangeRecord { summary: "add link 1".into(), ..Default::default() };
+        assert!(!counts_against(&failed, &plan("Live", &json!([{"refreshStaleConfig": {}}]))));
     }
 
     /// Otherwise a retry after five seconds would restart corosync under a re-armed watchdog.

@@ -125,6 +125,26 @@ fn a_change_is_retried_after_its_deletion_or_an_edit_of_the_spec() {
 }
 
 #[test]
+fn a_repair_after_each_rollback_does_not_renew_the_retries() {
+    let world = adding_link();
+    let summary = proven(&world).summary;
+    let ended = |summary: &str, outcome| ChangeRecord {
+        is_own: true,
+        generation: 1,
+        summary: summary.to_owned(),
+        outcome: Some(outcome),
+        ..ChangeRecord::default()
+    };
+    let round = [ended(&summary, Outcome::RolledBack), ended("a repair", Outcome::Succeeded)];
+    let after = |rounds: usize| ClusterState {
+        changes: round.iter().cycle().take(2 * rounds).cloned().collect(),
+        ..state(&world)
+    };
+    assert!(matches!(decide(&after(2)).effect, Some(Effect::Create(_))));
+    assert_eq!(reason(&after(3)), Reason::RolledBack);
+}
+
+#[test]
 fn reported_drift_ends_when_it_is_reverted_corrected_or_added_to_the_spec() {
     let (mut loaded, mut on_disk) = (managed(), cluster());
     loaded.rewrite(|text| text.replace("token_coefficient: 125", "token_coefficient: 300"));
