@@ -51,11 +51,13 @@ fn read(file: Option<&FileView>) -> Option<Config> {
 impl<'a> Quorate<'a> {
     fn find(desired: &DesiredCluster, connected: &[Member<'a>]) -> Option<Self> {
         let members = || connected.iter().filter(|member| member.view.quorate);
-        let first = *members().next()?;
+        // An agent that restarted during the edit may know only the running version.
+        let first = *members().find(|member| member.view.loaded_file().is_some())?;
         let (file, authkey) = (first.view.loaded_file()?, first.view.authkey);
         let agrees = |Member { view, .. }: &Member<'_>| {
             view.ring == first.view.ring
-                && view.loaded_file().is_some_and(|other| other.digest == file.digest)
+                && view.running_version == file.version
+                && view.loaded_file().is_none_or(|other| other.digest == file.digest)
                 && view.authkey.map(|key| key.fingerprint) == authkey.map(|key| key.fingerprint)
         };
         let config = read(Some(file)).filter(|config| config.cluster_name == desired.name)?;

@@ -62,6 +62,16 @@ fn a_member_with_a_wrong_file_gets_the_clusters() {
 }
 
 #[test]
+fn one_member_that_knows_the_running_file_is_enough() {
+    for unaware in [1, 2] {
+        let mut world = apart(edited(BRACE));
+        world.host(3).running_version = None;
+        world.host(unaware).running_file = None;
+        assert!(proven(&world).summary.starts_with("Bring back n3"), "n{unaware}");
+    }
+}
+
+#[test]
 fn the_authkey_is_sent_encrypted_and_only_with_approval() {
     let mut missing = apart(cluster());
     missing.host(3).authkey = None;
