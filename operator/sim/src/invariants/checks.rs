@@ -78,7 +78,12 @@ impl Checks {
     /// Records the configurations of a new change.
     pub fn planned(&mut self, change: i64, digests: impl Iterator<Item = Digest>) {
         for digest in digests {
-            self.planned_by.entry(digest).or_insert(change);
+            // After a restore of the API server, a file that was never written can be planned again.
+            let is_written = self.numbers.values().any(|written| *written == digest);
+            let planner = self.planned_by.entry(digest).or_insert(change);
+            if !is_written {
+                *planner = change.max(*planner);
+            }
         }
     }
 

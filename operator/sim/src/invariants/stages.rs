@@ -141,9 +141,22 @@ impl Stages {
         self.known.iter_mut().rev().map(|(key, stage)| (*key, stage)).chain(lost)
     }
 
+    /// Whether this host writes this file for a repair. After an etcd restore, a repair can have the
+    /// bytes of a file that a lost stage never wrote.
+    #[must_use]
+    pub fn is_restore(&self, at: usize, digest: Digest) -> bool {
+        let mut all = self.known.values().chain(self.lost.iter().map(|(_, stage)| stage));
+        all.any(|stage| {
+            stage.released && stage.restorer == Some(at) && stage.digest == Some(digest)
+        })
+    }
+
     /// Checks an agent's write to /etc/pve. The agents must have agreed to it, and only one host
     /// may write for a stage.
     pub fn lands(&mut self, at: usize, digest: Digest) -> Result<(), String> {
+        if self.is_restore(at, digest) {
+            return Ok(());
+        }
         let wrote = |(_, s): &(StageKey, &mut KnownStage)| s.writes && s.digest == Some(digest);
         // A later change repeats a configuration if the first one wrote nothing, or if its rollback
         // was lost in an etcd restore. Prefer the stage that the writer is in, and otherwise the
@@ -158,11 +171,6 @@ impl Stages {
             if writer != at {
                 return Err(format!("stage {key:?} has two writers"));
             }
-            return Ok(());
-        }
-        // After an etcd restore, a repair can have the bytes of a lost stage's unused rollback.
-        if self.all().any(|(_, s)| s.released && s.restorer == Some(at) && s.digest == Some(digest))
-        {
             return Ok(());
         }
         if self.all().any(|(_, s)| s.released && s.rescues && s.back == Some(digest)) {

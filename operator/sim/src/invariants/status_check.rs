@@ -85,7 +85,18 @@ impl World {
 
     fn can_report_promptly(&self) -> bool {
         let reports = |host: &Host| !host.up || host.agent.is_some() && !host.api_cut;
-        self.hosts.iter().all(reports) && self.hosts.iter().any(Host::quorate)
+        self.hosts.iter().all(reports)
+            && self.hosts.iter().any(Host::quorate)
+            && !self.has_partition_without_evidence()
+    }
+
+    /// Whether the status warns of two quorate partitions. If one of them has lost power, no report
+    /// of the other can show that, because they share no ring. Only its Leases expire.
+    fn has_partition_without_evidence(&self) -> bool {
+        let Some(cluster) = self.api.get(Kind::Cluster, CLUSTER) else { return false };
+        let mut conditions = cluster.value["status"]["conditions"].as_array().into_iter().flatten();
+        conditions.any(|condition| condition["reason"] == "SplitBrain")
+            && self.hosts.iter().any(|host| !host.up)
     }
 
     fn false_claims(&self) -> Vec<Claim> {

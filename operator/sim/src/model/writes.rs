@@ -80,7 +80,8 @@ impl World {
     /// Returns a member whose disk differs from the configuration that the stage starts from.
     fn other_disk(&self, at: usize, bytes: &[u8]) -> Option<usize> {
         const JUST_NOW_MS: u64 = 5_000;
-        let stage = self.stages.writing(Digest::of(bytes))?;
+        let digest = Digest::of(bytes);
+        let stage = self.stages.writing(digest).filter(|_| !self.stages.is_restore(at, digest))?;
         if self.now() < self.checks.disturbed_at + JUST_NOW_MS {
             return None;
         }

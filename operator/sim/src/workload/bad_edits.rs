@@ -2,18 +2,22 @@
 //! the operator has to repair each edit. Agents and operators may crash meanwhile.
 
 use pvecm_agent::ports::DiskFile;
-use pvecm_core::conf::{Document, edit};
+use pvecm_core::conf::{Config, Document, edit};
 use pvecm_core::ids::ConfigVersion;
+use pvecm_core::node::ledger::Ledger;
 
 use super::faults::Rates;
 use super::features::Feature;
 use super::spec_edits::DesiredSpec;
 use crate::harness::ports::rename;
-use crate::model::{Shared, World};
+use crate::model::{Host, Shared, World};
 use crate::run::pause;
 
 /// The time for one repair, including the crashes.
 const REPAIRED_WITHIN_SECS: u64 = 400;
+/// The agents get five seconds to store the running file.
+const STORE_POLL_MS: u64 = 100;
+const STORE_POLLS: u32 = 50;
 
 /// What is done to the file.
 #[derive(Debug, Clone, Copy)]
@@ -177,7 +181,30 @@ impl World {
             let _refused = self.start_corosync(at);
         }
         if self.feature_rng.chance(500) {
+            self.crash_once_stored(at, STORE_POLLS);
+        }
+    }
+
+    /// Lets agents and operators crash, as soon as another host has the running file on its disk or
+    /// in its ledger. If all agents crash before that, only an administrator can repair the file.
+    fn crash_once_stored(&mut self, at: usize, polls_left: u32) {
+        let has_file = |host: &Host| {
+            let Some(daemon) = &host.daemon else { return false };
+            let version = ConfigVersion(daemon.version());
+            let is_running = |bytes: &[u8]| {
+                Config::read(&Document::parse(bytes)).is_ok_and(|config| config.version == version)
+            };
+            let ledger = host.ledger.as_ref();
+            let ledger = ledger.and_then(|bytes| serde_json::from_slice::<Ledger>(bytes).ok());
+            let stored = ledger.and_then(|ledger| ledger.running_config);
+            host.disk.get(&DiskFile::Conf).is_some_and(|bytes| is_running(bytes))
+                || stored.is_some_and(|text| is_running(text.as_bytes()))
+        };
+        let mut others = self.hosts.iter().enumerate().filter(|(other, _)| *other != at);
+        if polls_left == 0 || others.any(|(_, host)| has_file(host)) {
             self.rates = Rates { agent_crash: 40, operator_crash: 60, ..Rates::default() };
+        } else {
+            self.later(STORE_POLL_MS, move |world| world.crash_once_stored(at, polls_left - 1));
         }
     }
 

@@ -115,6 +115,11 @@ impl World {
         if files != *before {
             let _ = self.edit_db(member, |db| db.guest_files.clone_from(&files));
         }
+        // A node that was removed manually has its own copy of the file, like that of its guests.
+        let removed = self.deleted_node.filter(|at| !staying.contains(at));
+        if let Some(at) = removed.filter(|at| self.hosts[*at].db.conf.is_some()) {
+            self.hosts[at].db.guest_files.remove(&ImportFile::Storages);
+        }
     }
 
     /// Reads a file of an import in a host's /etc/pve.
