@@ -348,9 +348,14 @@ const RETRYABLE: [&str; 2] = ["RolledBack", "Failed"];
 async fn check_steady_state(shared: &Shared) {
     const QUIET_MS: u64 = 30_000;
     // Wait for the last status updates. After an etcd restore, agents take longer to notice that
-    // their stored status is outdated.
-    let restored = shared.with(|world| world.checks.restored_at.is_some());
-    pause(shared, if restored { 20_000 } else { 10_000 }).await;
+    // their stored status is outdated. The HA daemons need up to three of their 10 s rounds to
+    // follow a change of members.
+    let wait = shared.with(|world| match world.checks.restored_at {
+        _ if world.features.has(Feature::Ha) => 30_000,
+        Some(_) => 20_000,
+        None => 10_000,
+    });
+    pause(shared, wait).await;
     let before = shared.with(|world| {
         world.checks.in_steady_state = true;
         world.api.writes
