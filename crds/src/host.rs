@@ -6,6 +6,7 @@
 )]
 
 mod guest_import;
+mod ha;
 mod link;
 mod qdevice;
 mod removal;
@@ -17,16 +18,17 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 pub use guest_import::{HostStorage, PendingImport, StorageScope};
+pub use ha::{DisarmObstacle, HaState, HostHa};
 pub use link::{DuplicateAddress, HostLinkFault, HostMeasured, LinkClass, MeasuredWay};
 pub use qdevice::{
     ConnectedNodes, HostCertificate, HostDevice, HostWitness, IssuedCertificate, ServedCluster,
 };
 pub use removal::{NodeRootKey, NodeSetting, SettingKind};
 pub use status::{
-    AppliedStage, DisarmObstacle, FileView, Files, HaState, HostAddress, HostAuthkey, HostCluster,
-    HostDatacenter, HostDrift, HostHa, HostQuorum, HostTransfer, Ledger, LeftoverDirectory,
-    Membership, MissingNode, ObeyedSpec, Pmxcfs, PveHostStatus, Running, SealedSecret, StartedWith,
-    StorageServer, StrayName,
+    AppliedStage, FileView, Files, HostAddress, HostAuthkey, HostCluster, HostDatacenter,
+    HostDrift, HostQuorum, HostTransfer, Ledger, LeftoverDirectory, Membership, MissingNode,
+    ObeyedSpec, Pmxcfs, PveHostStatus, Running, SealedSecret, StartedWith, StorageServer,
+    StrayName,
 };
 
 pub use crate::node_reference::{Reference, ReferenceKind};

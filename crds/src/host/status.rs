@@ -2,10 +2,10 @@
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use kube::KubeSchema;
-use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::guest_import::{HostStorage, PendingImport};
+use super::ha::HostHa;
 use super::link::{HostLinkFault, HostMeasured};
 use super::qdevice::{HostDevice, HostWitness, ServedCluster};
 use super::removal::{NodeRootKey, NodeSetting};
@@ -496,51 +496,9 @@ pub struct HostQuorum {
     pub quorum_votes: i64,
 }
 
-/// Proxmox VE's high availability on one host.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
-#[serde(rename_all = "camelCase")]
-pub struct HostHa {
-    /// The HA state of this host. `Active` means that a watchdog is open or about to be opened.
-    pub state: HaState,
-    /// `ha-manager` is installed and supports `disarm-ha`.
-    #[serde(default)]
-    pub can_disarm: bool,
-    /// Why `disarm-ha` would not finish now. Absent if this host sees no obstacle.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub disarm_obstacle: Option<DisarmObstacle>,
-}
-
-/// Why high availability cannot be disarmed now.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub enum DisarmObstacle {
-    /// pve-ha-lrm does not run on this host.
-    LrmStopped,
-    /// There are HA resources, and no CRM master has been active for a minute.
-    CrmStopped,
-    /// An HA resource is being fenced, recovered or migrated.
-    ResourcesBusy,
-}
-
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde's signature")]
 fn is_false(flag: &bool) -> bool {
     !*flag
-}
-
-/// The HA state of a host.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub enum HaState {
-    /// No LRM has ever run on this host.
-    Absent,
-    /// No watchdog is open or about to be opened.
-    Idle,
-    /// The LRM or the CRM master has its watchdog open, or is about to open it. A stall of one
-    /// minute resets the host.
-    Active,
-    /// The cluster is disarmed, and this host's watchdog is released.
-    Disarmed,
-    /// The HA status files cannot be parsed.
-    #[default]
-    Unknown,
 }
 
 /// How far this host got with the last stage that it worked on.

@@ -5,13 +5,14 @@
 //! committed.
 
 pub mod files;
+mod listing;
 pub mod storage;
 
 use std::collections::BTreeSet;
-use std::fmt::Display;
 
 use serde::{Deserialize, Serialize};
 
+pub use listing::listed;
 use storage::Storage;
 
 /// What a host brings into the cluster. Its agent refuses to join if it finds anything else.
@@ -52,15 +53,4 @@ pub enum ImportState {
     Pending,
     /// The last attempt failed with this message. The agent keeps trying.
     Failed(String),
-}
-
-/// Lists guests or storages for a message. A long list is cut off, because messages are limited.
-pub fn listed<T: Display>(items: impl IntoIterator<Item = T>) -> String {
-    const SHOWN: usize = 16;
-    let mut items = items.into_iter();
-    let shown: Vec<_> = items.by_ref().take(SHOWN).map(|item| item.to_string()).collect();
-    match items.count() {
-        0 => shown.join(", "),
-        more => format!("{} and {more} more", shown.join(", ")),
-    }
 }

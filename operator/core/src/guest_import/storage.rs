@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use super::listed;
+use super::listing::listed;
 use crate::ids::Digest;
 use crate::references::add_storage_node;
 use crate::sections::{Section, sections};
