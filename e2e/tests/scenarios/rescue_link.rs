@@ -1,5 +1,5 @@
-//! A second link brings back a cluster whose only link is down or lossy. No host that has quorum
-//! loses it, and afterwards every node survives a restart of corosync.
+//! A second link brings back a cluster whose only link is down or lossy. No host that can write
+//! loses quorum, and afterwards every node survives a restart of corosync.
 
 use std::time::{Duration, Instant};
 
@@ -18,6 +18,11 @@ use crate::support::{
 
 /// From the approval until every host can write.
 const WRITABLE_WITHIN: Duration = Duration::from_secs(60);
+/// How long a host must have been unable to write before its agent restarts corosync.
+const BLOCKED_SECS: f64 = 10.0;
+/// Writes to /etc/pve every second for five minutes, and logs each success.
+const WRITER: &str = "systemd-run --quiet --unit=writer sh -c \
+    'for i in $(seq 300); do date >/etc/pve/writer-$(hostname) && echo written; sleep 1; done'";
 const SOON: Duration = Duration::from_secs(90);
 
 #[test]
@@ -44,7 +49,8 @@ fn the_only_link_is_cut() -> Result<()> {
         ensure!(address.is_empty(), "{host} still runs link 1");
         lab.host(host)?.heal(Network::Net1)?;
     }
-    rescue(&lab, Fault::Cut)
+    ensure!(rescue(&lab, Fault::Cut)?.is_empty(), "an agent restarted corosync");
+    Ok(())
 }
 
 #[test]
@@ -54,7 +60,28 @@ fn the_only_link_is_cut_for_one_host() -> Result<()> {
     lab.host("n3")?.cut(Network::Net0)?;
     wait_reason(&lab, "Ready", "NotQuorate")?;
     apply(&lab, &two_links())?;
-    rescue(&lab, Fault::Cut)
+    ensure!(rescue(&lab, Fault::Cut)?.is_empty(), "an agent restarted corosync");
+    Ok(())
+}
+
+/// A frozen process stands in for a corosync whose ring does not finish its synchronisation.
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn only_a_corosync_that_does_not_answer_is_restarted() -> Result<()> {
+    let lab = formed("rescuehung")?;
+    HOSTS.iter().try_for_each(|host| lab.host(host)?.cut(Network::Net0))?;
+    everywhere_soon(&lab, SOON, "quorum to be lost", "! corosync-quorumtool -s")?;
+    wait_reason(&lab, "Ready", "NotQuorate")?;
+    lab.host("n3")?.sh("systemctl kill --signal=SIGSTOP corosync")?;
+    wait_until(SOON, "the agent of n3 to be blocked", || {
+        let found =
+            lab.host("n3").and_then(|n3| n3.sh("journalctl -u pvecm-agent -g 'is blocked'"));
+        found.map_err(|error| format!("{error:#}"))
+    })?;
+    apply(&lab, &two_links())?;
+    let restarted = rescue(&lab, Fault::Cut)?;
+    ensure!(restarted == ["n3"], "the agents restarted corosync on {restarted:?}");
+    Ok(())
 }
 
 #[test]
@@ -71,7 +98,7 @@ fn the_only_link_loses_8_percent_of_its_packets() -> Result<()> {
         if faults.contains("Lossy") { Ok(()) } else { Err(faults) }
     })?;
     apply(&lab, &two_links())?;
-    rescue(&lab, Fault::Lossy)
+    rescue(&lab, Fault::Lossy).map(drop)
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -80,8 +107,9 @@ enum Fault {
     Lossy,
 }
 
-/// Approves the rescue and checks its result.
-fn rescue(lab: &Lab, fault: Fault) -> Result<()> {
+/// Approves the rescue and checks its result. Returns the hosts on which it restarted corosync.
+fn rescue(lab: &Lab, fault: Fault) -> Result<Vec<&'static str>> {
+    everywhere(lab, WRITER)?;
     approve(lab)?;
     let (approved, approved_ms) = (Instant::now(), now_ms());
     let writable = "grep -q ring1_addr /etc/pve/corosync.conf && timeout 2 touch /etc/pve/rescued";
@@ -114,7 +142,34 @@ fn rescue(lab: &Lab, fault: Fault) -> Result<()> {
         let gaps = gaps.iter().map(|gap| (gap.from_ms - approved_ms)..(gap.to_ms - approved_ms));
         println!("{fault:?}: {host} had no quorum at {:?} ms", gaps.collect::<Vec<_>>());
     }
-    restart_each(lab)
+    let restarted = restarted_by_agent(lab)?;
+    println!("{fault:?}: the agents restarted corosync on {restarted:?}");
+    restart_each(lab)?;
+    Ok(restarted)
+}
+
+/// Returns the hosts whose agent has killed corosync. Fails if one of them could still write.
+fn restarted_by_agent(lab: &Lab) -> Result<Vec<&'static str>> {
+    let mut restarted = Vec::new();
+    for host in HOSTS {
+        let times = |unit: &str, pattern: &str| -> Result<Vec<f64>> {
+            let journal = lab.host(host)?.sh(&format!("journalctl -u {unit} -o short-unix"))?;
+            let lines = journal.lines().filter(|line| line.contains(pattern));
+            lines.map(|line| Ok(line.split(' ').next().unwrap_or_default().parse()?)).collect()
+        };
+        let (kills, writes) = (times("corosync", "status=9/KILL")?, times("writer", ": written")?);
+        ensure!(!writes.is_empty(), "the writer on {host} has logged nothing");
+        for kill in &kills {
+            let is_recent = |write: &&f64| (kill - BLOCKED_SECS..*kill).contains(write);
+            let write = writes.iter().find(is_recent);
+            ensure!(
+                write.is_none(),
+                "{host} wrote at {write:?}, and corosync was killed at {kill}"
+            );
+        }
+        restarted.extend(kills.first().map(|_| host));
+    }
+    Ok(restarted)
 }
 
 /// Waits until a script succeeds on every host.

@@ -38,6 +38,17 @@ impl Services for Systemd {
         async move { systemctl("stop", unit) }.boxed()
     }
 
+    fn kill_corosync(&self) -> BoxFuture<'_, Result<(), HostError>> {
+        let mut kill = Command::new("systemctl");
+        kill.args(["--no-ask-password", "kill", "--signal=SIGKILL", name(Unit::Corosync)]);
+        async move {
+            run(kill).map_err(|error| error.of("systemctl kill corosync.service".to_owned()))?;
+            // Unlike `kill`, `stop` waits until the process has exited.
+            systemctl("stop", Unit::Corosync)
+        }
+        .boxed()
+    }
+
     fn enable(&self, unit: Unit) -> BoxFuture<'_, Result<(), HostError>> {
         async move { systemctl("enable", unit) }.boxed()
     }

@@ -158,7 +158,20 @@ fn released_stage(
     }))
 }
 
-/// Returns the newest change of the cluster that manages this host.
+/// Whether a change that adds a rescue link on this host has started and not ended.
+#[must_use]
+pub fn has_released_rescue(me: &HostName, changes: &BTreeMap<String, Arc<PveChange>>) -> bool {
+    changes.values().any(|change| {
+        let (plan, status) = (&change.spec.plan, change.status.as_ref());
+        let mut hosts = plan.stages.iter().flat_map(|stage| &stage.actions);
+        status.is_some_and(|status| status.released_stage > 0 && status.outcome.is_none())
+            && plan.adds_rescue_link()
+            && hosts.any(|actions| actions.host == me.as_str())
+    })
+}
+
+/// Returns the newest change of the cluster that manages this host, among those that have started.
+/// After the API server was restored from a backup, a newer one may wait behind it.
 #[must_use]
 pub fn newest(
     host: &PveHost,
@@ -167,7 +180,8 @@ pub fn newest(
     let cluster = host.status.as_ref()?.cluster.as_ref()?;
     let ours = changes.values().filter(|change| {
         let of = &change.spec.cluster_ref;
-        of.name == cluster.name && of.uid == cluster.uid
+        let has_started = change.status.as_ref().is_some_and(|status| status.released_stage > 0);
+        of.name == cluster.name && of.uid == cluster.uid && has_started
     });
     ours.max_by_key(|change| change.spec.number).cloned()
 }

@@ -4,6 +4,7 @@
 //! files that a host writes there stays, and all others follow it.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use super::failure::{CheckFailure, ManagedFile};
 use super::running_config::check_addresses;
@@ -106,6 +107,20 @@ pub fn next_step(stage: &Stage, observed: &HostState) -> Step {
         Ok(()) if observed.pmxcfs_conf.as_deref() == Some(config.text.as_bytes()) => Step::Done,
         Ok(()) => Step::Commit,
     }
+}
+
+/// How long corosync may leave a request unanswered before it is restarted. This is longer than a
+/// sound ring needs to form a new membership.
+#[must_use]
+pub fn restart_after(observed: &HostState) -> Duration {
+    const MARGIN_MS: u64 = 8_000;
+    const MIN_MS: u64 = 15_000;
+    let timeout = |name: &str| -> Option<u64> {
+        let values = &observed.corosync.as_ref()?.values;
+        values.get(&format!("runtime.config.totem.{name}"))?.parse().ok()
+    };
+    let formation_ms: u64 = ["token", "consensus"].into_iter().filter_map(timeout).sum();
+    Duration::from_millis((formation_ms + MARGIN_MS).max(MIN_MS))
 }
 
 /// Whether these bytes are the stage's rollback configuration.

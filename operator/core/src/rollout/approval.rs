@@ -255,8 +255,8 @@ impl Interruption {
             ),
             Risk::Recovery if self.rescues => write!(
                 f,
-                "nothing stops; {hosts} each load the link without waiting for the others; \
-                 rollback after {most} s unless it connects them"
+                "{hosts} each load the link without waiting for the others; corosync restarts \
+                 only where it no longer answers; rollback after {most} s unless it connects them"
             ),
             Risk::Recovery => write!(
                 f,

@@ -105,12 +105,17 @@ impl World {
         approved
     }
 
-    /// Schedules up to two faults during the rescue. Returns whether the administrator takes the
-    /// link out of the spec again.
+    /// Stalls some daemons without quorum, and schedules up to two faults during the rescue.
+    /// Returns whether the administrator takes the link out of the spec again.
     fn disturb_rescue(&mut self, desired: &DesiredSpec, network: u8) -> bool {
         let members: Vec<usize> = desired.nodes.keys().copied().collect();
         if self.feature_rng.chance(400) {
             self.rates = Rates { agent_crash: 40, operator_crash: 60, ..Rates::default() };
+        }
+        let now = self.now();
+        let daemons = self.hosts.iter_mut().filter_map(|host| host.daemon.as_mut());
+        for daemon in daemons.filter(|daemon| !daemon.quorate) {
+            daemon.stalled_since = self.feature_rng.chance(300).then_some(now);
         }
         for _ in 0..self.feature_rng.below(3) {
             let at = members[self.feature_rng.index(members.len())];
@@ -146,6 +151,7 @@ impl World {
         self.rates = Rates::default();
         for at in 0..self.hosts.len() {
             self.hosts[at].api_cut = false;
+            self.hosts[at].daemon.iter_mut().for_each(|daemon| daemon.stalled_since = None);
             (0..at).for_each(|other| self.network.set(network, at, other, true));
         }
         if reverts {
@@ -157,7 +163,7 @@ impl World {
 
     fn reconnect(&mut self) {
         self.network.reconnect_all();
-        self.disturb("network mended", 0);
+        self.disturb("network restored", 0);
         self.settle();
     }
 }

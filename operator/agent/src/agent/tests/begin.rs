@@ -1,5 +1,7 @@
 //! Beginning a stage.
 
+use pvecm_crds::PveChange;
+
 use super::*;
 
 /// After a purge and reinstallation, change numbers restart, so an old backup may have this
@@ -44,12 +46,17 @@ fn sees_its_join(now_secs: u64, join_deadline: Option<&str>) -> Agent {
         "group": [{"nodeId": 1, "host": "n1"}], "joining": [{"nodeId": 3, "host": "n3"}],
         "config": {"version": 4, "digest": Digest::of(b""), "text": ""},
     });
-    let change = serde_json::from_value(json!({
+    let change: PveChange = serde_json::from_value(json!({
         "apiVersion": "pvecm.io/v1alpha1", "kind": "PveChange", "metadata": {"name": "prod-2"},
         "spec": {"clusterRef": {"name": "prod", "uid": "1"}, "number": 2,
             "plan": {"generation": 1, "summary": "", "risk": "Live", "stages": [stage]}},
         "status": {"releasedStage": 1, "joinDeadline": join_deadline},
-    }));
+    }))
+    .unwrap();
+    // A newer change that has not started does not hide it.
+    let mut waiting = PveChange { status: None, ..change.clone() };
+    waiting.spec.number = 3;
+    let named = |change: PveChange| (format!("prod-{}", change.spec.number), Arc::new(change));
     let fake = FakeHost::fresh();
     fake.world().millis = now_secs * 1000;
     let mut agent = agent_on(&fake, "n3", empty_ledger());
@@ -57,7 +64,7 @@ fn sees_its_join(now_secs: u64, join_deadline: Option<&str>) -> Agent {
     let claim = json!({"cluster": {"name": "prod", "uid": "1"}});
     host.status = Some(serde_json::from_value(claim).unwrap());
     agent.on_api(ApiUpdate::Host(Box::new(host)));
-    agent.on_api(ApiUpdate::Changes([("prod-2".to_owned(), Arc::new(change.unwrap()))].into()));
+    agent.on_api(ApiUpdate::Changes([change, waiting].map(named).into()));
     agent.observe().unwrap();
     agent.step().unwrap();
     agent

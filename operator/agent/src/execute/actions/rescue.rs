@@ -1,11 +1,14 @@
 //! Adds a link while the ring fails. This host loads the file from its own disk, and /etc/pve
 //! follows once there is quorum.
 
+use std::time::Duration;
+
 use pvecm_core::change::{ConfText, Stage};
 use pvecm_core::conf::{Config, Document};
 use pvecm_core::node::failure::{CheckFailure, ManagedFile};
 use pvecm_core::node::rescue::{
     Step, is_rolled_back, may_load, may_replace, must_stay, new_links, next_step, nodes,
+    restart_after,
 };
 use pvecm_core::node::verify::check_contents;
 
@@ -15,7 +18,7 @@ use crate::execute::path_check::{check_paths, with_firewall_hint};
 use crate::execute::task::Task;
 use crate::observe::observe;
 use crate::paths::asks;
-use crate::ports::{DiskFile, FileOperation, Host, Unit};
+use crate::ports::{CorosyncError, DiskFile, FileOperation, Host, Unit};
 
 const POLL_MS: u64 = 200;
 /// A lossy ring delivers a reload late, and corosync refuses one while its membership changes.
@@ -66,12 +69,14 @@ async fn apply(host: &Host, stage: &Stage) -> Result<(), StageError> {
     let deadline_ms = host.clock.now().millis + u64::from(stage.confirm_timeout_secs) * 1000;
     let mut load_at_ms = 0;
     loop {
-        let failure = match next_step(stage, &observe(host)) {
+        let observed = observe(host);
+        let failure = match next_step(stage, &observed) {
             Step::Done => return Ok(()),
             Step::Overtaken(failure) => return Err(failure.into()),
             Step::Wait(failure) => failure.into(),
             Step::Load(failure) => {
-                load(host, &mut load_at_ms).await.err().unwrap_or(failure.into())
+                let loaded = load_or_restart(host, &mut load_at_ms, restart_after(&observed)).await;
+                loaded.err().unwrap_or(failure.into())
             }
             Step::Commit => match write_cluster_file(host, stage, &stage.config, LOCK_MS).await {
                 Ok(()) => return Ok(()),
@@ -93,11 +98,42 @@ async fn load(host: &Host, next_ms: &mut u64) -> Result<(), StageError> {
         return Ok(());
     }
     *next_ms = now + RELOAD_AGAIN_MS;
-    if host.corosync.view().is_some() {
-        return Ok(host.corosync.reload()?);
+    if host.corosync.view().is_none() {
+        exit_reason(host)?;
+        return Ok(host.services.start(Unit::Corosync).await?);
     }
-    exit_reason(host)?;
-    Ok(host.services.start(Unit::Corosync).await?)
+    let reloaded = host.corosync.reload();
+    if matches!(reloaded, Err(CorosyncError::NoAnswer(_))) {
+        // Do not miss a short time in which corosync answers.
+        *next_ms = now;
+    }
+    Ok(reloaded?)
+}
+
+/// Like [`load`], but restarts a corosync that has not answered for `limit`. pmxcfs depends on its
+/// answers too, so this host has been unable to write to /etc/pve for as long.
+async fn load_or_restart(
+    host: &Host,
+    next_ms: &mut u64,
+    limit: Duration,
+) -> Result<(), StageError> {
+    match load(host, next_ms).await {
+        Err(StageError::Corosync(error @ CorosyncError::NoAnswer(time))) if time >= limit => {
+            tracing::warn!(%error, "restarting corosync to load the rescue link");
+        }
+        other => return other,
+    }
+    *next_ms = host.clock.now().millis + RELOAD_AGAIN_MS;
+    kill_and_start(host).await
+}
+
+async fn kill_and_start(host: &Host) -> Result<(), StageError> {
+    host.services.kill_corosync().await?;
+    host.services.start(Unit::Corosync).await?;
+    if host.services.is_enabled(Unit::Qdevice) {
+        host.services.start(Unit::Qdevice).await?;
+    }
+    Ok(())
 }
 
 /// Writes one of the stage's files to /etc/pve, unless another host has decided first. Succeeds if
