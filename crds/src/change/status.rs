@@ -128,3 +128,13 @@ pub enum Outcome {
     /// The change is neither applied nor rolled back. An administrator must intervene.
     Failed,
 }
+
+impl PveChangeStatus {
+    /// Returns a host's reason, if it has voted to roll this stage back and has not finished.
+    #[must_use]
+    pub fn rollback_vote(&self, host: &str, stage: i32) -> Option<&str> {
+        let own = self.hosts.iter().find(|it| it.host == host && it.stage == stage)?;
+        let result = pvecm_core::change::StageResult::from(own.result);
+        result.is_rollback_vote(&own.message).then_some(&own.message)
+    }
+}

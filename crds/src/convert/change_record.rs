@@ -42,6 +42,12 @@ pub fn open_change(
     let (parent, stages) = plan_stages(&spec.plan).map_err(|cause| invalid(&cause))?;
     let is_newer = |other: &&PveChange| is_own(other, cluster) && other.spec.number > spec.number;
     let mut results = status.hosts.iter().filter(|host| host.stage == status.released_stage);
+    let index = usize::try_from(status.released_stage - 1).ok();
+    let is_voted_down = index.and_then(|index| stages.get(index)).is_some_and(|stage| {
+        stage.is_voted_down(|host| {
+            status.rollback_vote(host.as_str(), status.released_stage).is_some()
+        })
+    });
     Ok(Some(OpenChange {
         name: object.name_any(),
         number: ChangeNumber(u64::try_from(spec.number).map_err(|cause| invalid(&cause))?),
@@ -56,7 +62,8 @@ pub fn open_change(
         overtaken: changes.iter().any(is_newer),
         secrets: status.sealed.iter().cloned().map(Into::into).collect(),
         certificates: status.certificates.iter().cloned().map(Into::into).collect(),
-        shows_rollback: results.any(|host| StageResult::from(host.result).is_against()),
+        shows_rollback: is_voted_down
+            || results.any(|host| StageResult::from(host.result).is_against()),
     }))
 }
 

@@ -324,7 +324,8 @@ impl Executor {
         let ledger = ledger_file.ledger();
         let Some(pending) = &ledger.pending else { return Ok(false) };
         let attempt = pending.attempt;
-        if let Some(event) = peers::relayed_event(env, pending, ledger.digest) {
+        let votes = peers::relayed_votes(env, pending, ledger.digest);
+        for event in peers::relayed_event(env, pending, ledger.digest).into_iter().chain(votes) {
             self.deliver(attempt, event, ledger_file)?;
         }
         let run = self.group.as_ref().filter(|run| run.attempt() == attempt);

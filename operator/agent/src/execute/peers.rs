@@ -2,12 +2,12 @@
 //! the results that the operator relays through the PveChange for a host that corosync no longer
 //! connects to the others. `pvecm_core::protocol` decides what follows.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 
-use pvecm_core::change::{Stage, StageResult};
+use pvecm_core::change::{Stage, StageKind, StageResult};
 use pvecm_core::ids::{Digest, HostName, NodeId};
 use pvecm_core::node::ledger::{Ledger, Pending};
-use pvecm_core::protocol::{Attempt, Event, Message};
+use pvecm_core::protocol::{Attempt, Event, Message, Phase};
 use pvecm_crds::PveChange;
 use pvecm_crds::change::StageResult::{Failed, Refused, RolledBack};
 use pvecm_crds::change::{Action, HostProgress};
@@ -103,7 +103,39 @@ fn outcome(change: &PveChange, pending: &Pending, me: &HostName) -> Option<Event
         let is_member = stage.group.values().any(|member| member.as_str() == host.host);
         is_member && StageResult::from(host.result).is_against()
     });
-    rolled_back.map(|member| Event::Told(member.message.clone()))
+    let voted = || rollback_votes(change, pending).into_values().next();
+    rolled_back.map(|member| member.message.clone()).or_else(voted).map(Event::Told)
+}
+
+/// Returns the reasons of the members that have voted to roll the stage back, if they are enough to
+/// decide it.
+fn rollback_votes(change: &PveChange, pending: &Pending) -> BTreeMap<NodeId, String> {
+    let stage = i32::try_from(pending.attempt.stage).unwrap_or(i32::MAX);
+    let vote = |host: &HostName| change.status.as_ref()?.rollback_vote(host.as_str(), stage);
+    if !pending.stage.is_voted_down(|host| vote(host).is_some()) {
+        return BTreeMap::new();
+    }
+    let group = pending.stage.group.iter();
+    group.filter_map(|(id, host)| Some((*id, vote(host)?.to_owned()))).collect()
+}
+
+/// Returns the deciding votes that corosync cannot deliver, for a member that has voted to commit a
+/// join. It cannot withdraw that vote, and would otherwise wait forever.
+pub(crate) fn relayed_votes(env: &Env, pending: &Pending, digest: Option<Digest>) -> Vec<Event> {
+    let has_voted = pending.record.as_ref().is_some_and(|record| record.phase == Phase::Sealed);
+    if !has_voted || !matches!(pending.stage.kind(), StageKind::Join { .. }) {
+        return Vec::new();
+    }
+    let changes = env.api.numbered(pending.attempt.change, None);
+    changes
+        .filter(|change| digest == Some(change.spec.plan.digest()))
+        .flat_map(|change| rollback_votes(change, pending))
+        .filter(|(from, _)| !env.agents.contains(from))
+        .map(|(from, sentence)| {
+            Message::bare(pending.attempt, from, Phase::RollingBack { sentence })
+        })
+        .map(Event::Delivered)
+        .collect()
 }
 
 /// In a new cluster, any host's rollback decides for all. `Failed` does not, because the operator
@@ -122,7 +154,6 @@ fn formation_outcome<'a>(
 #[cfg(test)]
 mod tests {
     use pvecm_core::ids::ChangeNumber;
-    use pvecm_core::protocol::Phase;
 
     use super::*;
 

@@ -123,6 +123,13 @@ pub struct Stage {
 }
 
 impl Stage {
+    /// Whether so many members have voted to roll back that the stage can no longer be committed.
+    #[must_use]
+    pub fn is_voted_down(&self, has_voted: impl Fn(&HostName) -> bool) -> bool {
+        let votes = self.group.values().filter(|host| has_voted(host)).count();
+        votes > 0 && 2 * votes >= self.group.len()
+    }
+
     /// Whether a host takes part in this stage.
     #[must_use]
     pub fn concerns(&self, host: &HostName) -> bool {
@@ -306,6 +313,13 @@ pub enum StageResult {
 }
 
 impl StageResult {
+    /// Whether a host that reports this result and message has voted to roll the stage back, and
+    /// has not finished. An acting host has no other reason for a message.
+    #[must_use]
+    pub fn is_rollback_vote(self, message: &str) -> bool {
+        self == Self::Acting && !message.is_empty()
+    }
+
     /// Whether the stage has ended on the host without being confirmed.
     #[must_use]
     pub const fn is_against(self) -> bool {

@@ -128,6 +128,9 @@ pub fn given_up<'a>(
 /// does not show that yet. The host cannot reach the members, because they have removed it from the
 /// nodelist again. One member's result is enough, because all members reach the same outcome. In a
 /// new cluster, any host's result decides for all others.
+///
+/// The members' votes are relayed too. A member that has rolled back alone does not list the joining
+/// host, so it cannot meet the members that form a ring with that host.
 pub(super) fn joiner_misses_rollback(
     change: &OpenChange,
     hosts: &BTreeMap<HostName, HostView>,
@@ -136,9 +139,14 @@ pub(super) fn joiner_misses_rollback(
     let result = |host: &HostName| change.result_on(hosts.get(host)?);
     let works = |host| matches!(result(host), Some(StageResult::Prepared | StageResult::Acting));
     let is_rolled_back = |host| result(host).is_some_and(StageResult::is_against);
+    let has_voted = |host: &HostName| {
+        let applied = hosts.get(host).and_then(|view| view.applied.as_ref());
+        result(host).zip(applied).is_some_and(|(result, it)| result.is_rollback_vote(&it.message))
+    };
     let is_missed = match stage.kind() {
         StageKind::Join { joiners } => {
-            joiners.values().any(works) && stage.group.values().any(is_rolled_back)
+            joiners.values().any(works)
+                && (stage.group.values().any(is_rolled_back) || stage.is_voted_down(has_voted))
         }
         StageKind::Form { .. } => stage.hosts().any(works) && stage.hosts().any(is_rolled_back),
         StageKind::Local

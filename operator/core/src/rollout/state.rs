@@ -248,7 +248,8 @@ pub struct OpenChange {
     pub secrets: Vec<Relayed>,
     /// The certificates in its status.
     pub certificates: Vec<Relayed>,
-    /// Its status shows that a host has rolled back, refused or failed the current stage.
+    /// Its status shows that a host has rolled back, refused or failed the current stage, or that
+    /// the members have voted to roll it back.
     pub shows_rollback: bool,
 }
 

@@ -42,27 +42,33 @@ fn pending(fake: &FakeHost) -> Pending {
 /// Returns n3's phase in the stage after it has lost contact with the others and received this
 /// PveChange.
 fn phase_after(relayed: PveChange) -> Phase {
+    phase_of("n3", Phase::Holds, relayed)
+}
+
+fn phase_of(name: &str, before: Phase, relayed: PveChange) -> Phase {
     let fake = FakeHost::member(TEXT);
     let (expected, total, needed) = (3, 1, 2);
     fake.world().votes = Some(Votes { expected, total, needed });
     let mut ledger_file = empty_ledger();
     let digest = change(&json!([])).spec.plan.digest();
+    let mut unfinished = pending(&fake);
+    unfinished.record.as_mut().unwrap().phase = before;
     ledger_file
         .change(|ledger| {
             ledger.highest = ChangeNumber(7);
             ledger.digest = Some(digest);
-            ledger.pending = Some(pending(&fake));
+            ledger.pending = Some(unfinished);
         })
         .unwrap();
-    let mut agent = agent_on(&fake, "n3", ledger_file);
+    let mut agent = agent_on(&fake, name, ledger_file);
     agent.observe().unwrap();
     agent.executor.resume(&agent.env, &mut agent.ledger_file).unwrap();
     fake.world().millis += 11_000;
     agent.on_timer().unwrap();
     agent.on_api(ApiUpdate::Changes(BTreeMap::from([("prod-7".to_owned(), Arc::new(relayed))])));
     agent.step().unwrap();
-    let pending = agent.ledger_file.ledger().pending.clone();
-    pending.and_then(|pending| pending.record).unwrap().phase
+    let Ledger { pending, ended, .. } = agent.ledger_file.ledger().clone();
+    pending.or(ended).and_then(|pending| pending.record).unwrap().phase
 }
 
 /// The event that a host in the unfinished stage derives from this PveChange.
@@ -83,6 +89,17 @@ fn an_isolated_joiner_learns_of_the_rollback_from_the_change() {
     for result in ["RolledBack", "Refused", "Failed"] {
         let sentence = CAUSE.to_owned();
         assert_eq!(phase_after(change(&of_n2(3, result))), Phase::RollingBack { sentence });
+    }
+}
+
+/// n2 has rolled back alone and no longer lists n3, so it cannot join the ring of n1 and n3.
+#[test]
+fn the_deciding_vote_of_an_isolated_member_arrives_through_the_change() {
+    for (name, before) in [("n1", Phase::Sealed), ("n3", Phase::Holds)] {
+        let after = phase_of(name, before.clone(), change(&of_n2(3, "Acting")));
+        assert_eq!(after.sentence(), CAUSE, "{name}: {after:?}");
+        let undecided = change(&json!([{"host": "n2", "stage": 3, "result": "Acting"}]));
+        assert_eq!(phase_of(name, before.clone(), undecided), before, "{name}");
     }
 }
 
@@ -125,7 +142,7 @@ fn a_leaving_host_does_not_wait_for_an_earlier_stage() {
 fn a_joiner_ignores_results_of_other_stages_plans_and_non_members() {
     let mut own = of_n2(3, "RolledBack");
     own[0]["host"] = json!("n3");
-    for relayed in [of_n2(2, "RolledBack"), of_n2(3, "Acting"), of_n2(3, "Confirmed"), own] {
+    for relayed in [of_n2(2, "RolledBack"), of_n2(2, "Acting"), of_n2(3, "Confirmed"), own] {
         assert_eq!(phase_after(change(&relayed)), Phase::Holds, "{relayed}");
     }
     let mut rewritten = change(&of_n2(3, "RolledBack"));
