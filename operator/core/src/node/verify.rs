@@ -299,7 +299,7 @@ pub fn must_stay(stage: &Stage, corosync: Option<&CorosyncView>) -> bool {
     let (Some(new), Some(back), Some(view)) = (read(&stage.config), back, corosync) else {
         return false;
     };
-    (is_quorate(view, &new) && !is_quorate(view, &back)) || is_cut_off(view, &back)
+    (is_quorate(view, &[&new]) && !is_quorate(view, &[&new, &back])) || is_cut_off(view, &back)
 }
 
 /// Whether a member is connected only over links that the configuration lacks.
@@ -311,12 +311,15 @@ pub(super) fn is_cut_off(view: &CorosyncView, by: &Config) -> bool {
     })
 }
 
-/// Whether the current members would be quorate under this configuration.
-fn is_quorate(view: &CorosyncView, by: &Config) -> bool {
+/// Whether the current members would be quorate while each runs any of these configurations. The
+/// daemons reload one after another, and the highest expected votes apply to all.
+fn is_quorate(view: &CorosyncView, configs: &[&Config]) -> bool {
     let qdevice_votes = |counts: bool| if counts { u64::from(view.device.votes) } else { 0 };
     let votes = |node: &Node| u64::from(node.votes());
-    let present: u64 = view.members.iter().filter_map(|id| by.node(*id)).map(votes).sum();
-    let listed: u64 = by.nodes.iter().map(votes).sum();
+    let least = |id: &NodeId| configs.iter().map(|it| it.node(*id).map_or(0, votes)).min();
+    let present: u64 = view.members.iter().filter_map(least).sum();
+    let listed =
+        configs.iter().map(|it| it.nodes.iter().map(votes).sum::<u64>()).max().unwrap_or(0);
     quorum::is_quorate(
         present + qdevice_votes(view.device.casts),
         listed + qdevice_votes(view.device.registered),

@@ -146,8 +146,8 @@ async fn restore_replaced_database(host: &Host, pending: &Pending) -> Result<(),
 }
 
 /// Whether a corosync.conf belongs to the cluster that this stage creates. If the other hosts roll
-/// back too, that includes an edited file, which would leave this host without quorum. It never
-/// includes a file with one node, as `pvecm create` writes it.
+/// back too, that includes an edited or damaged file, which would leave this host without quorum.
+/// It never includes a file with one node, as `pvecm create` writes it.
 fn is_own(stage: &Stage, bytes: &[u8]) -> bool {
     let planned = stage.config.text.as_bytes();
     let is_edited = || {
@@ -155,8 +155,8 @@ fn is_own(stage: &Stage, bytes: &[u8]) -> bool {
         let name = |file: &Document| {
             file.value(&SectionPath::top("totem"), "cluster_name").map(|name| name.bytes.to_vec())
         };
-        name(&found) == name(&planned)
-            && !Config::read(&found).is_ok_and(|config| config.nodes.len() == 1)
+        let is_other = |config: Config| name(&found) != name(&planned) || config.nodes.len() == 1;
+        !Config::read(&found).is_ok_and(is_other)
     };
     bytes == planned || stage.kind().forms() && is_edited()
 }

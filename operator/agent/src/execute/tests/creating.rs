@@ -110,6 +110,17 @@ fn the_first_node_restores_its_backup_only_if_another_database_has_won() {
 }
 
 #[test]
+fn the_first_node_removes_a_damaged_file_of_the_new_cluster() {
+    let fake = FakeHost::fresh();
+    let actions = BTreeMap::from([("n1".parse().unwrap(), vec![Action::FormCluster {}])]);
+    let pending = pending(&fake, Stage { actions, back: None, ..stage(Course::Start) }, None);
+    fake.create_node_directory("n1").unwrap();
+    fake.world().disk.insert(DiskFile::Conf, b"totem {\n cluster_name: pr".to_vec());
+    block_on(roll_back_form(&fake.host(), &pending)).unwrap();
+    assert!(!fake.world().disk.contains_key(&DiskFile::Conf));
+}
+
+#[test]
 fn a_member_does_not_send_its_authkey_for_a_new_cluster() {
     let fake = FakeHost::member(&text(1));
     let seal = [Action::SealAuthkey { to: "n2".parse().unwrap(), recipient: String::new() }];

@@ -266,6 +266,20 @@ fn removal_is_not_rolled_back_at_the_cost_of_quorum() {
     assert_eq!(roll_back(&[2], Risk::Recovery).unwrap(), WhichConfig::Back);
 }
 
+/// n2 gets three votes, and n3 fails. If n2 reloaded the old file first, n1 would count two of five.
+#[test]
+fn votes_are_not_rolled_back_if_the_order_of_the_reloads_could_cost_quorum() {
+    for (others, left) in [(&[2][..], WhichConfig::New), (&[2, 3], WhichConfig::Back)] {
+        let text =
+            listing(2, &[1, 2, 3]).text.replace("nodeid: 2", "nodeid: 2\n    quorum_votes: 3");
+        let (config, back) = (ConfText::new(ConfigVersion(2), text), Some(listing(3, &[1, 2, 3])));
+        let fake = FakeHost::member(&config.text);
+        fake.world().others = others.iter().copied().map(node).collect();
+        let stage = Stage { config, back, ..stage(Course::Write) };
+        assert_eq!(block_on(write_back(&fake.host(), &stage, None, true, None)).unwrap(), left);
+    }
+}
+
 /// The old network fails while a link is added. A rollback would remove the only working link.
 #[test]
 fn new_link_is_kept_when_it_is_the_last_one_to_a_member() {
