@@ -71,7 +71,11 @@ impl World {
         if self.now() < self.checks.disturbed_at + SETTLED_MS {
             return;
         }
-        let found = self.lost_pair(&members, new).or_else(|| self.lost_majority(&members, new));
+        // A member that does not reach the witness may lack a majority under both configurations.
+        let had_majority =
+            daemon.config().is_none_or(|old| self.lost_majority(&members, old).is_none());
+        let lost_majority = self.lost_majority(&members, new).filter(|_| had_majority);
+        let found = self.lost_pair(&members, new).or(lost_majority);
         if let Some(why) = found {
             self.broken(why);
         }

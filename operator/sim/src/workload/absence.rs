@@ -406,7 +406,8 @@ impl World {
         let asks = &self.hosts[at];
         self.hosts.iter().enumerate().any(|(other, host)| {
             let reached = asks.addresses.keys().all(|net| self.network.connects(*net, at, other));
-            host.quorate() && reached && host.db.answers(&asks.name)
+            // sshd reads the cluster's keys from /etc/pve.
+            host.quorate() && host.writable() && reached && host.db.answers(&asks.name)
         })
     }
 }

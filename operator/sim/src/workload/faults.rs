@@ -79,7 +79,7 @@ impl World {
             1 => self.isolate(at),
             2 | 3 => {
                 self.network.reconnect_all();
-                self.disturb("network mended", at);
+                self.disturb("network restored", at);
                 self.settle();
             }
             4 => {

@@ -66,10 +66,14 @@ impl World {
             Some(_) => return Err("HA is not armed again".to_owned()),
         };
         let is_master = |at: usize| self.hosts[at].ha.crm.as_ref().is_some_and(|crm| crm.is_master);
+        let is_online = |at: usize| manager.nodes.get(&at) == Some(&NodeState::Online);
+        // The CRM has yet to recover a service that is assigned to an absent node.
+        let is_placed = manager.services.len() == store.resources.len()
+            && manager.services.values().all(|service| is_online(service.node));
         let is_managed = manager.master.is_some_and(is_master)
             && store.commands.is_empty()
-            && manager.nodes.get(&at) == Some(&NodeState::Online)
-            && (manager.disarm.is_some() || manager.services.len() == store.resources.len())
+            && is_online(at)
+            && (manager.disarm.is_some() || is_placed)
             && manager.services.values().all(|service| service.state == service_state);
         if !store.resources.is_empty() && !is_managed {
             return Err(format!("the CRM is not in a steady state: {manager:?}"));
