@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use anyhow::Context;
 use pvecm_core::ids::HostName;
+use pvecm_core::node::conf_file::ConfFile;
 use pvecm_crds::host::PveHostStatus;
 use tokio::sync::{mpsc, watch};
 use tokio::time::Instant;
@@ -22,7 +23,7 @@ use crate::env::Env;
 use crate::execute::executor::{Executor, JobResult};
 use crate::identity::Identity;
 use crate::ledger_file::{LedgerError, LedgerFile};
-use crate::monitor::{Monitors, cluster_log, links_changed};
+use crate::monitor::{Monitors, cluster_log, links_connected};
 use crate::ports::{CorosyncEvent, Host, MetricsSink};
 use crate::qnetd::Qnetd;
 use crate::repair::Repairs;
@@ -37,6 +38,9 @@ const REST: Duration = Duration::from_secs(2);
 /// corosync sends about twenty events within a millisecond of a reload. One observation covers them
 /// all.
 const SETTLE: Duration = Duration::from_millis(15);
+/// The cluster size up to which [`BUSY`] and [`SETTLE`] apply as they are. An observation makes
+/// several requests per node, and corosync serves them on the thread that forwards the token.
+const SMALL_CLUSTER: usize = 4;
 /// How long to collect the agents' votes on a stage before handling them. The votes of one round
 /// arrive within one or two token rotations, and a stage waits for four rounds.
 const ROUND: Duration = Duration::from_millis(4);
@@ -77,6 +81,7 @@ pub struct Agent {
     publisher: StatusPublisher,
     /// `None` if metrics are disabled.
     metrics: Option<MetricsExporter>,
+    observed_at: Instant,
 }
 
 impl std::fmt::Debug for Agent {
@@ -104,6 +109,7 @@ impl Agent {
             qnetd: Qnetd::default(),
             publisher: StatusPublisher::default(),
             metrics: None,
+            observed_at: Instant::now(),
         }
     }
 
@@ -151,7 +157,7 @@ impl Agent {
                     false
                 }
                 () = self.repairs.job_ended() => true,
-                () = links_changed(&self.env), if in_group => true,
+                () = links_connected(&self.env), if in_group => true,
             };
             if is_outdated {
                 self.observe()?;
@@ -183,8 +189,9 @@ impl Agent {
         out: &watch::Sender<Option<PveHostStatus>>,
         token_expiry: Option<jiff::Timestamp>,
     ) {
-        let Self { env, ledger_file, executor, repairs, monitors, qnetd, publisher, metrics } =
-            self;
+        let Self {
+            env, ledger_file, executor, repairs, monitors, qnetd, publisher, metrics, ..
+        } = self;
         let import_error = repairs.import_error();
         let ledger = ledger_file.ledger();
         let sources =
@@ -198,15 +205,24 @@ impl Agent {
     fn observe(&mut self) -> Result<(), LedgerError> {
         let in_stage = self.executor.is_in_stage(self.ledger_file.ledger());
         self.env.state = self.monitors.observe(&self.env, &mut self.ledger_file, in_stage)?;
+        self.observed_at = Instant::now();
         Ok(())
+    }
+
+    /// The factor by which observations are spaced out in a large cluster.
+    fn slowdown(&self) -> u32 {
+        let config = self.env.state.disk_conf.as_ref().and_then(ConfFile::config);
+        let factor = config.map_or(0, |config| config.nodes.len()) / SMALL_CLUSTER;
+        u32::try_from(factor).unwrap_or(u32::MAX).clamp(1, 4)
     }
 
     /// Handles a timer tick. Returns whether an observation is needed.
     fn on_timer(&mut self) -> Result<bool, LedgerError> {
         self.executor.tick(&mut self.ledger_file)?;
-        Ok(self.executor.is_busy()
-            || self.monitors.needs_observation(&self.env)
-            || self.repairs.needs_observation())
+        if self.executor.is_busy() {
+            return Ok(self.observed_at.elapsed() >= BUSY * (self.slowdown() - 1));
+        }
+        Ok(self.monitors.needs_observation(&self.env) || self.repairs.needs_observation())
     }
 
     /// Handles the result of a stage's job. Returns whether an observation is needed.
@@ -232,7 +248,7 @@ impl Agent {
         more: &mut mpsc::UnboundedReceiver<CorosyncEvent>,
     ) -> Result<bool, LedgerError> {
         let mut has_changed = self.on_corosync(event)?;
-        tokio::time::sleep(if has_changed { SETTLE } else { ROUND }).await;
+        tokio::time::sleep(if has_changed { SETTLE * self.slowdown() } else { ROUND }).await;
         while let Ok(event) = more.try_recv() {
             has_changed |= self.on_corosync(event)?;
         }

@@ -117,6 +117,14 @@ fn lock<T>(mutex: &Mutex<T>) -> std::sync::MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
+/// Opens a connection or adds a tracker, on one thread at a time. libqb allocates handles without a
+/// lock. Two threads can get the same slot, and one tracker then never fires.
+fn new_handle<T>(create: impl FnOnce() -> T) -> T {
+    static CREATING: Mutex<()> = Mutex::new(());
+    let _creating = lock(&CREATING);
+    create()
+}
+
 struct Connections {
     cmap: cmap::Handle,
     quorum: quorum::Handle,
@@ -125,7 +133,7 @@ struct Connections {
 
 impl Connections {
     fn open() -> cs::Result<Self> {
-        let cmap = cmap::initialize(cmap::Map::Icmap)?;
+        let cmap = new_handle(|| cmap::initialize(cmap::Map::Icmap))?;
         // The keys below `config.` signal the start and end of a reload.
         track(&cmap, &[&READ[..], &["config."]].concat(), Purpose::Wake)?;
         let model = quorum::ModelData::ModelV1(quorum::Model1Data {
@@ -133,7 +141,7 @@ impl Connections {
             quorum_notification_fn: Some(on_quorum),
             nodelist_notification_fn: Some(on_nodelist),
         });
-        let (quorum, _) = quorum::initialize(&model, 0)?;
+        let (quorum, _) = new_handle(|| quorum::initialize(&model, 0))?;
         quorum::trackstart(&quorum, TrackFlags::Current)?;
         quorum::trackstart(&quorum, TrackFlags::Changes)?;
         let model = cpg::ModelData::ModelV1(cpg::Model1Data {
@@ -142,7 +150,7 @@ impl Connections {
             confchg_fn: Some(on_group),
             totem_confchg_fn: Some(on_ring),
         });
-        let group = cpg::initialize(&model, 0)?;
+        let group = new_handle(|| cpg::initialize(&model, 0))?;
         cpg::join(&group, GROUP)?;
         *lock(&GROUP_HANDLE) = Some(group.clone());
         Ok(Self { cmap, quorum, group })
@@ -201,7 +209,7 @@ fn track(cmap: &cmap::Handle, prefixes: &[&str], purpose: Purpose) -> cs::Result
     };
     let notify = cmap::NotifyCallback { notify_fn: Some(on_value) };
     prefixes.iter().try_for_each(|prefix| {
-        cmap::track_add(cmap, prefix, every(), &notify, purpose as u64)?;
+        new_handle(|| cmap::track_add(cmap, prefix, every(), &notify, purpose as u64))?;
         Ok(())
     })
 }
@@ -280,17 +288,22 @@ impl Reader {
             quorum_notification_fn: None,
             nodelist_notification_fn: None,
         });
-        let icmap = cmap::initialize(cmap::Map::Icmap)?;
+        let icmap = new_handle(|| cmap::initialize(cmap::Map::Icmap))?;
         // Subscribe before reading, so that no change in between is missed.
         track(&icmap, &READ, Purpose::Copy)?;
         let values = read_all(&icmap)?;
         *lock(&CMAP) = Some(Arc::new(values));
         Ok(Self {
             icmap: Some(icmap),
-            stats: Some(RecycledConnection::open(|| cmap::initialize(cmap::Map::Stats))?),
-            quorum: Some(quorum::initialize(&model, 0)?.0),
-            cfg: Some(RecycledConnection::open(|| cfg::initialize(&NO_CALLBACKS))?),
-            votes: RecycledConnection::open(|| votequorum::initialize(&NO_VOTE_CALLBACKS)).ok(),
+            stats: Some(RecycledConnection::open(|| {
+                new_handle(|| cmap::initialize(cmap::Map::Stats))
+            })?),
+            quorum: Some(new_handle(|| quorum::initialize(&model, 0))?.0),
+            cfg: Some(RecycledConnection::open(|| new_handle(|| cfg::initialize(&NO_CALLBACKS)))?),
+            votes: RecycledConnection::open(|| {
+                new_handle(|| votequorum::initialize(&NO_VOTE_CALLBACKS))
+            })
+            .ok(),
         })
     }
 
@@ -304,20 +317,26 @@ impl Reader {
         lock(&CMAP).clone().filter(|values| values.contains_key("totem.version"))
     }
 
-    /// Returns the state of each link. Without knet there are no link statistics, so the single
-    /// link counts as connected to every member.
     fn links(&self, values: &BTreeMap<String, String>) -> BTreeMap<(NodeId, LinkNumber), bool> {
-        let Some(stats) = self.stats.as_ref() else { return BTreeMap::new() };
-        let (local, is_knet) = (self.local(), runs_on(values) == Transport::Knet.to_string());
-        let (_, members) = lock(&MEMBERSHIP).clone();
-        let connected = |(node, link): (NodeId, LinkNumber)| {
-            let key = format!("stats.knet.node{node}.link{link}.connected");
-            let connected =
-                || matches!(stats.ask(|stats| cmap::get(stats, &key)), Ok(cmap::Data::UInt8(1)));
-            ((node, link), if is_knet { connected() } else { members.contains(&node) })
-        };
+        let local = self.local();
         let others = configured_links(values).filter(|(node, _)| Some(*node) != local);
-        others.map(connected).collect()
+        others.map(|(node, link)| ((node, link), self.is_connected(values, node, link))).collect()
+    }
+
+    /// Without knet there are no link statistics, so the single link counts as connected to every
+    /// member.
+    fn is_connected(
+        &self,
+        values: &BTreeMap<String, String>,
+        node: NodeId,
+        link: LinkNumber,
+    ) -> bool {
+        if runs_on(values) != Transport::Knet.to_string() {
+            return lock(&MEMBERSHIP).1.contains(&node);
+        }
+        let key = format!("stats.knet.node{node}.link{link}.connected");
+        let value = self.stats.as_ref().map(|stats| stats.ask(|stats| cmap::get(stats, &key)));
+        matches!(value, Some(Ok(cmap::Data::UInt8(1))))
     }
 
     fn pings(&self, values: &BTreeMap<String, String>) -> Option<Counted> {
@@ -376,7 +395,7 @@ impl Reader {
 /// Sets the QDevice's votes to 0 until the next reload. corosync otherwise adds them to the
 /// expected votes, so the survivor of two nodes would still need two votes.
 fn clear_qdevice_votes() -> cs::Result<()> {
-    let icmap = cmap::initialize(cmap::Map::Icmap)?;
+    let icmap = new_handle(|| cmap::initialize(cmap::Map::Icmap))?;
     match cmap::get(&icmap, QDEVICE_MODEL) {
         Ok(_device) => cmap::set_u32(&icmap, "quorum.device.votes", 0),
         Err(_none) => Ok(()),
@@ -480,6 +499,10 @@ impl Corosync for RealCorosync {
         })
     }
 
+    fn is_connected(&self, node: NodeId, link: LinkNumber) -> bool {
+        self.read(|reader| Some(reader.is_connected(&*reader.values()?, node, link))) == Some(true)
+    }
+
     fn pings(&self) -> Counted {
         self.read(|reader| reader.pings(&*reader.values()?)).unwrap_or_default()
     }
@@ -495,13 +518,14 @@ impl Corosync for RealCorosync {
     }
 
     fn reload(&self) -> Result<(), CorosyncError> {
-        let handle = cfg::initialize(&NO_CALLBACKS).map_err(|_| CorosyncError::NotRunning)?;
+        let handle =
+            new_handle(|| cfg::initialize(&NO_CALLBACKS)).map_err(|_| CorosyncError::NotRunning)?;
         cfg::reload_cnfig(&handle).map_err(|error| CorosyncError::Refused(error.into()))
     }
 
     fn set_expected_votes(&self, votes: u32) -> Result<(), CorosyncError> {
         clear_qdevice_votes().map_err(|error| CorosyncError::Refused(error.into()))?;
-        let handle = votequorum::initialize(&NO_VOTE_CALLBACKS);
+        let handle = new_handle(|| votequorum::initialize(&NO_VOTE_CALLBACKS));
         let handle = handle.map_err(|_| CorosyncError::NotRunning)?;
         votequorum::set_expected(&handle, votes)
             .map_err(|error| CorosyncError::Refused(error.into()))

@@ -50,7 +50,7 @@ impl CorosyncTimeout {
         let (requests, received) = mpsc::channel::<Request>();
         let busy_since = Arc::new(Mutex::new(None));
         let (target, since) = (corosync.clone(), busy_since.clone());
-        std::thread::Builder::new().name("corosync".to_owned()).spawn(move || {
+        std::thread::Builder::new().name("queries".to_owned()).spawn(move || {
             for request in received {
                 *lock(&since) = Some(Instant::now());
                 request(&*target);
@@ -85,7 +85,10 @@ impl CorosyncTimeout {
 
     /// Makes a request. Returns `None` after a timeout of this request or of an earlier one that
     /// is still unanswered.
-    fn ask<T: Send + 'static>(&self, request: fn(&dyn Corosync) -> T) -> Option<T> {
+    fn ask<T: Send + 'static>(
+        &self,
+        request: impl FnOnce(&dyn Corosync) -> T + Send + 'static,
+    ) -> Option<T> {
         if self.has_timed_out() {
             return None;
         }
@@ -120,6 +123,10 @@ impl Corosync for CorosyncTimeout {
     fn links(&self) -> Option<BTreeMap<(NodeId, LinkNumber), bool>> {
         let last = || Some(lock(&self.last_view).as_ref()?.links.clone());
         self.ask(|corosync| corosync.links()).unwrap_or_else(last)
+    }
+
+    fn is_connected(&self, node: NodeId, link: LinkNumber) -> bool {
+        self.ask(move |corosync| corosync.is_connected(node, link)) == Some(true)
     }
 
     fn pings(&self) -> BTreeMap<(NodeId, LinkNumber), Pings> {

@@ -67,6 +67,18 @@ pub(super) async fn wait(
     task: &Task<'_>,
     condition: impl Fn(&HostState) -> Result<(), CheckFailure> + Sync,
 ) -> Result<(), StageError> {
+    wait_behind(host, task, || true, condition).await
+}
+
+/// Like [`wait`], for a condition that cannot be met until the cheap check `is_possible` passes.
+/// Until then, the host is observed only once per second.
+pub(super) async fn wait_behind(
+    host: &Host,
+    task: &Task<'_>,
+    is_possible: impl Fn() -> bool + Sync,
+    condition: impl Fn(&HostState) -> Result<(), CheckFailure> + Sync,
+) -> Result<(), StageError> {
+    const POLL_MS: u64 = 50;
     let mut last_ran_ms = host.clock.now().millis;
     loop {
         let observed = observe(host);
@@ -82,7 +94,13 @@ pub(super) async fn wait(
             Err(_) if now >= last_ran_ms + EXIT_TIMEOUT_MS => {
                 return Err(StageError::CorosyncExited);
             }
-            Err(_) => host.clock.sleep_ms(50).await,
+            Err(_) => {}
+        }
+        for _ in 0..1_000 / POLL_MS {
+            host.clock.sleep_ms(POLL_MS).await;
+            if is_possible() {
+                break;
+            }
         }
     }
 }

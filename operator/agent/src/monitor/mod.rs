@@ -24,7 +24,7 @@ use link_quality::LinkMonitor;
 pub(crate) use link_quality::broken_links;
 use path_probe::PathProbe;
 use poll::Poller;
-pub(crate) use poll::links_changed;
+pub(crate) use poll::links_connected;
 use running_config::RunningConfig;
 
 /// The state of all monitors.

@@ -4,7 +4,6 @@
 use std::time::Duration;
 
 use pvecm_core::ha::Ha;
-use pvecm_core::node::state::CorosyncView;
 
 use crate::env::Env;
 use crate::observe::fingerprint;
@@ -42,19 +41,20 @@ impl Poller {
     }
 }
 
-/// Completes when the link states differ from the last observation. Never completes unless a link
-/// to a member was down.
-pub(crate) async fn links_changed(Env { host, state, .. }: &Env) {
-    let lacks_one = |corosync: &&CorosyncView| {
-        corosync.links.iter().any(|((node, _), up)| !up && corosync.members.contains(node))
-    };
-    let Some(corosync) = state.corosync.as_ref().filter(lacks_one) else {
+/// Completes when all links to members that were down in the last observation are connected. Never
+/// completes if there were none.
+pub(crate) async fn links_connected(Env { host, state, .. }: &Env) {
+    let down = state.corosync.iter().flat_map(|corosync| {
+        corosync.links.iter().filter(|((node, _), up)| !**up && corosync.members.contains(node))
+    });
+    let down: Vec<_> = down.map(|(at, _)| *at).collect();
+    if down.is_empty() {
         return std::future::pending().await;
-    };
-    loop {
-        tokio::time::sleep(LINK_POLL).await;
-        if host.corosync.links().as_ref() != Some(&corosync.links) {
-            return;
+    }
+    tokio::time::sleep(LINK_POLL).await;
+    for (node, link) in down {
+        while !host.corosync.is_connected(node, link) {
+            tokio::time::sleep(LINK_POLL).await;
         }
     }
 }

@@ -48,6 +48,8 @@ pub trait Corosync: Send + Sync {
     fn view(&self) -> Option<CorosyncView>;
     /// Whether each configured link is connected: the cheap part of [`Corosync::view`].
     fn links(&self) -> Option<BTreeMap<(NodeId, LinkNumber), bool>>;
+    /// Whether one link to one node is connected. It costs a single request.
+    fn is_connected(&self, node: NodeId, link: LinkNumber) -> bool;
     /// What knet has counted on each link that it has.
     fn pings(&self) -> BTreeMap<(NodeId, LinkNumber), Pings>;
     /// Returns the QDevice's state. corosync sends no event when its vote comes or goes (measured).

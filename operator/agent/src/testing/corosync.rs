@@ -73,6 +73,9 @@ impl Corosync for FakeHost {
     fn links(&self) -> Option<BTreeMap<(NodeId, LinkNumber), bool>> {
         self.view().map(|view| view.links)
     }
+    fn is_connected(&self, node: NodeId, link: LinkNumber) -> bool {
+        self.links().is_some_and(|links| links.get(&(node, link)) == Some(&true))
+    }
     fn pings(&self) -> BTreeMap<(NodeId, LinkNumber), Pings> {
         self.world().pings.clone()
     }

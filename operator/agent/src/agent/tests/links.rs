@@ -25,7 +25,7 @@ async fn notices_a_link_coming_up_between_polls() {
     fake.world().links.insert(at, false);
     agent.observe().unwrap();
     agent.env.state.corosync.as_mut().unwrap().members.insert(node(3));
-    let is_noticed = async || tokio::time::timeout(BUSY, links_changed(&agent.env)).await.is_ok();
+    let is_noticed = async || tokio::time::timeout(BUSY, links_connected(&agent.env)).await.is_ok();
     assert!(!is_noticed().await);
     fake.world().links.insert(at, true);
     assert!(is_noticed().await);

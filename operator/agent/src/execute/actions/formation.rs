@@ -20,7 +20,7 @@ use super::{authkey, database};
 use crate::encryption::seal;
 use crate::execute::error::{ActionError, StageError};
 use crate::execute::path_check::check_new_paths;
-use crate::execute::task::{EncryptedSecrets, Task, wait};
+use crate::execute::task::{EncryptedSecrets, Task, wait_behind};
 use crate::inventory::read_inventory;
 use crate::observe::observe;
 use crate::ports::{DiskFile, FileOperation, Host, Unit};
@@ -105,10 +105,10 @@ pub async fn fetch_database(host: &Host, task: &Task<'_>) -> Result<(), StageErr
     let stage = &task.pending.stage;
     let first = first_node(stage)?;
     host.services.start(Unit::PveCluster).await?;
-    wait(host, task, |observed| {
+    let has_arrived = || host.node_files.node_directories().is_ok_and(|all| all.contains(&first));
+    wait_behind(host, task, has_arrived, |observed| {
         check_applied(&stage.config, observed)?;
-        let has_arrived = host.node_files.node_directories().is_ok_and(|all| all.contains(&first));
-        has_arrived.then_some(()).ok_or(CheckFailure::DatabaseNotReceived)
+        has_arrived().then_some(()).ok_or(CheckFailure::DatabaseNotReceived)
     })
     .await?;
     let key = task.secret().map_err(ActionError::into_cause)?;

@@ -135,6 +135,9 @@ impl Corosync for Port {
     fn links(&self) -> Option<BTreeMap<(NodeId, LinkNumber), bool>> {
         self.inspect(|world| world.connected(self.at))
     }
+    fn is_connected(&self, node: NodeId, link: LinkNumber) -> bool {
+        self.links().is_some_and(|links| links.get(&(node, link)) == Some(&true))
+    }
     fn pings(&self) -> BTreeMap<(NodeId, LinkNumber), Pings> {
         BTreeMap::new()
     }
