@@ -39,6 +39,7 @@ fn every_documented_command_works() -> Result<()> {
         loses_one,
         loses_two,
         replaces,
+        prepares_a_merge,
         trades_a_node_for_a_witness,
         creates_a_certificate_secret,
         loses_one_and_the_witness,
@@ -194,9 +195,25 @@ fn replaces(reader: &mut Reader<'_>) -> Result<()> {
     wait_three_members(lab)
 }
 
+/// `guest_import::` tests the merge itself.
+fn prepares_a_merge(reader: &mut Reader<'_>) -> Result<()> {
+    let steps = [
+        (r#"{"importGuests""#, "PutAway", true),
+        (r#"["nas"]"#, "LiveAlone", true),
+        ("PutAway", "PutAway", false),
+    ];
+    for (words, after_removal, imports) in steps {
+        reader.types(words)?;
+        let spec = get(reader.lab, &["pvehost", "n3"])?["spec"].take();
+        let after = spec["afterRemoval"].as_str().unwrap_or("PutAway");
+        ensure!(after == after_removal && (spec["importGuests"] == true) == imports, "{spec}");
+    }
+    Ok(())
+}
+
 fn trades_a_node_for_a_witness(reader: &mut Reader<'_>) -> Result<()> {
     let lab = reader.lab;
-    reader.types("LiveAlone")?;
+    reader.types(r#"["backup"]"#)?;
     reader.types_on("w1", "apt install corosync-qnetd")?;
     lab.host("w1")?.sh(&reader.types("host enrol w1")?)?;
     patch_spec(lab, &with_qdevice(lab, &["n1", "n2"], "w1", "Auto")?)?;

@@ -126,6 +126,7 @@ impl<'lab> Reader<'lab> {
             let newest = changes(self.lab)?.pop().context("there is no change")?;
             line = line.replace(CHANGE, newest["metadata"]["name"].as_str().unwrap_or_default());
         }
+        let line = line.replace("pvehost n4 ", "pvehost n3 ");
         Ok(line.replace("prod", CLUSTER).replace("CLUSTER", CLUSTER).replace("NAMESPACE", "pve"))
     }
 

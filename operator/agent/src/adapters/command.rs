@@ -50,12 +50,13 @@ fn stderr_cause(child: &mut Child) -> Option<String> {
 }
 
 /// The line of a program's error output that names the cause. Most programs print it last. corosync
-/// prints it as its first error, and ends with a line that only gives its exit status.
+/// prints it as its first error, and ends with a line that only gives its exit status. systemctl ends
+/// with a pointer to the journal.
 fn cause(output: &str) -> Option<&str> {
     let mut lines = output.lines().map(str::trim).filter(|line| !line.is_empty());
     let mut errors = lines.clone().filter_map(|line| line.split_once(" error   ["));
     let logged = errors.find_map(|(_time, rest)| Some(rest.split_once("] ")?.1));
-    logged.or_else(|| lines.next_back())
+    logged.or_else(|| lines.rfind(|line| !line.starts_with("See \"systemctl status")))
 }
 
 #[cfg(test)]
@@ -66,6 +67,12 @@ mod tests {
         let mut command = Command::new("sh");
         command.args(["-c", r#"printf %s "$0" >&2; exit 8"#, stderr]);
         run(command).unwrap_err().to_string()
+    }
+
+    #[test]
+    fn a_failure_of_systemctl_is_reported_with_the_result_of_its_job() {
+        let stderr = "Job for a.service failed.\nSee \"systemctl status a.service\" for details.\n";
+        assert_eq!(cause(stderr), Some("Job for a.service failed."));
     }
 
     #[test]

@@ -140,6 +140,7 @@ pub(super) fn is_enabled(name: &str) -> bool {
 /// Runs `systemctl` on the unit of this name.
 pub(super) fn systemctl_on(verb: &str, name: &str) -> Result<(), HostError> {
     let mut command = Command::new("systemctl");
-    command.args(["--quiet", "--no-ask-password", verb, name]);
+    // With `--quiet`, the error would not say whether the job failed or was cancelled.
+    command.args(["--no-ask-password", verb, name]);
     run(command).map_err(|error| error.of(format!("systemctl {verb} {name}")))
 }
