@@ -19,7 +19,7 @@ use crate::support::{
 /// From the approval until every host can write.
 const WRITABLE_WITHIN: Duration = Duration::from_secs(60);
 /// How long a host must have been unable to write before its agent restarts corosync.
-const BLOCKED_SECS: f64 = 10.0;
+const BLOCKED_SECS: f64 = 9.0;
 /// Writes to /etc/pve every second for five minutes, and logs each success.
 const WRITER: &str = "systemd-run --quiet --unit=writer sh -c \
     'for i in $(seq 300); do date >/etc/pve/writer-$(hostname) && echo written; sleep 1; done'";

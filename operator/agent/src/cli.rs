@@ -7,27 +7,23 @@ use std::time::Duration;
 
 use anyhow::Context;
 use clap::{Parser, Subcommand};
-use pvecm_core::ids::HostName;
 use pvecm_crds::bootstrap::BOOTSTRAP_PATH;
 use pvecm_crds::host::PveHostStatus;
 use pvecm_telemetry::{Format, traces};
 use tokio::sync::{mpsc, oneshot, watch};
 
-use crate::adapters::{
-    CorosyncTimeout, FileStore, PublicFile, remove_unfinished, watch as watch_corosync,
-};
+use crate::adapters::{FileStore, PublicFile, remove_unfinished, watch as watch_corosync};
 use crate::agent::{Agent, Inputs};
-use crate::api::{AgentChannels, ApiUpdate};
+use crate::api::AgentChannels;
 use crate::encryption::SealingKey;
 use crate::enrol::Enrol;
-use crate::execute::select::has_released_rescue;
 use crate::identity::{Identity, Installed};
 use crate::ledger_file::LedgerFile;
 use crate::observe::observe;
 use crate::ports::Host;
 use crate::status::build::status;
 use crate::watchdog::{LoopHeartbeat, supervise};
-use crate::{STATE_FOLDER, api, boot_check, doctor, memory, systemd};
+use crate::{STATE_FOLDER, api, boot_check, doctor, memory, stalled_ring, systemd};
 
 /// The agent of one Proxmox VE host.
 #[derive(Debug, Parser)]
@@ -158,16 +154,14 @@ async fn serve(run: Run) -> anyhow::Result<()> {
     let own = format!("{}/{}", bootstrap.namespace, bootstrap.host);
     traces::start(run.otlp_endpoint.as_deref(), "pvecm-agent", Some(own));
     remove_temporary_files(run.metrics_file.as_deref().and_then(Path::parent));
-    let mut host = Host::real()?;
-    let timeout = Arc::new(CorosyncTimeout::start(host.corosync)?);
-    host.corosync = timeout.clone();
+    let host = Host::real()?;
     let key = SealingKey::open(&state("sealing.key"))?;
     let ledger_file = LedgerFile::open(Arc::new(state("ledger.json")))?;
 
     let (corosync_in, corosync) = mpsc::unbounded_channel();
     let (wanted_in, updates) = mpsc::unbounded_channel();
     let (forwarded, wanted) = mpsc::unbounded_channel();
-    tokio::spawn(forward(updates, forwarded, bootstrap.host.clone(), timeout));
+    tokio::spawn(stalled_ring::forward(updates, forwarded, bootstrap.host.clone()));
     let (status_in, status) = watch::channel(None);
     watch_corosync(corosync_in);
     let (expiry_in, token_expiry) = watch::channel(None);
@@ -190,23 +184,6 @@ async fn serve(run: Run) -> anyhow::Result<()> {
     tokio::select! {
         ended = end => ended.context("the agent's loop stopped unexpectedly")?,
         ended = api::serve(bootstrap, bootstrap_path.to_owned(), outlets) => ended,
-    }
-}
-
-/// Passes the API server's updates to the loop. While a rescue link is being added, it also enables
-/// the timeout for corosync, because the loop may be waiting for corosync instead of for updates.
-async fn forward(
-    mut updates: mpsc::UnboundedReceiver<ApiUpdate>,
-    to_loop: mpsc::UnboundedSender<ApiUpdate>,
-    me: HostName,
-    timeout: Arc<CorosyncTimeout>,
-) {
-    while let Some(update) = updates.recv().await {
-        if let ApiUpdate::Changes(changes) = &update {
-            timeout.set_enabled(has_released_rescue(&me, changes));
-        }
-        // The receiver is gone only during shutdown.
-        let _ = to_loop.send(update);
     }
 }
 

@@ -30,6 +30,7 @@ pub mod paths;
 pub mod ports;
 mod qnetd;
 mod repair;
+mod stalled_ring;
 mod status;
 mod systemd;
 mod telemetry;

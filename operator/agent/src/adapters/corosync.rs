@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write;
 use std::os::fd::BorrowedFd;
 use std::process::Command;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
@@ -32,6 +33,7 @@ type Counted = BTreeMap<(NodeId, LinkNumber), Pings>;
 /// The default number of samples in knet's latency average.
 const PING_PRECISION: u32 = 2048;
 const GROUP: &str = "pvecm";
+const ECHO: &[u8] = b"echo";
 /// The cmap prefixes that the agent reads: corosync.conf's sections, the effective values, and the
 /// members.
 const READ: [&str; 6] =
@@ -46,6 +48,7 @@ const NO_VOTE_CALLBACKS: votequorum::Callbacks = votequorum::Callbacks {
     expectedvotes_notification_fn: None,
 };
 
+static ECHOES: AtomicU64 = AtomicU64::new(0);
 static EVENTS: OnceLock<UnboundedSender<CorosyncEvent>> = OnceLock::new();
 static MEMBERSHIP: Mutex<(String, BTreeSet<NodeId>)> = Mutex::new((String::new(), BTreeSet::new()));
 /// A copy of cmap, kept current by change notifications. cmap is iterated only once per connection.
@@ -98,6 +101,16 @@ pub fn watch(events: UnboundedSender<CorosyncEvent>) {
     if EVENTS.set(events).is_ok() {
         std::thread::spawn(listen);
     }
+}
+
+/// Sends a message that only shows whether the ring delivers any. Returns how many of them have
+/// arrived so far, or `None` if corosync does not run. It does not wait for corosync.
+#[must_use]
+pub fn send_echo() -> Option<u64> {
+    let group = lock(&GROUP_HANDLE).clone()?;
+    // A stalled corosync refuses the message or drops it.
+    let _ = cpg::mcast_joined(&group, cpg::Guarantee::TypeAgreed, ECHO);
+    Some(ECHOES.load(Ordering::Relaxed))
 }
 
 fn listen() -> ! {
@@ -253,7 +266,9 @@ fn on_nodelist(
 }
 
 fn on_message(_: &cpg::Handle, _: String, from: cs::NodeId, _: u32, bytes: &[u8], _: usize) {
-    if let Ok(from) = NodeId::try_from(u32::from(from)) {
+    if bytes == ECHO {
+        ECHOES.fetch_add(1, Ordering::Relaxed);
+    } else if let Ok(from) = NodeId::try_from(u32::from(from)) {
         notify_loop(CorosyncEvent::Message { from, bytes: bytes.to_vec() });
     }
 }

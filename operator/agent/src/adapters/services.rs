@@ -38,17 +38,6 @@ impl Services for Systemd {
         async move { systemctl("stop", unit) }.boxed()
     }
 
-    fn kill_corosync(&self) -> BoxFuture<'_, Result<(), HostError>> {
-        let mut kill = Command::new("systemctl");
-        kill.args(["--no-ask-password", "kill", "--signal=SIGKILL", name(Unit::Corosync)]);
-        async move {
-            run(kill).map_err(|error| error.of("systemctl kill corosync.service".to_owned()))?;
-            // Unlike `kill`, `stop` waits until the process has exited.
-            systemctl("stop", Unit::Corosync)
-        }
-        .boxed()
-    }
-
     fn enable(&self, unit: Unit) -> BoxFuture<'_, Result<(), HostError>> {
         async move { systemctl("enable", unit) }.boxed()
     }
@@ -83,6 +72,16 @@ impl Services for Systemd {
         let outrun = || outrun(&journal()).filter(with_this);
         StartBlock::here().reason(&disk).map(Idle::Held).or_else(outrun)
     }
+}
+
+/// Restarts a corosync that answers no requests, and so cannot be stopped in the usual way.
+pub fn kill_and_start_corosync() -> Result<(), HostError> {
+    let mut kill = Command::new("systemctl");
+    kill.args(["--no-ask-password", "kill", "--signal=SIGKILL", name(Unit::Corosync)]);
+    run(kill).map_err(|error| error.of("systemctl kill corosync.service"))?;
+    // This waits until the process has exited. The agent's stage may start corosync meanwhile.
+    systemctl("restart", Unit::Corosync)?;
+    if is_enabled(name(Unit::Qdevice)) { systemctl("start", Unit::Qdevice) } else { Ok(()) }
 }
 
 /// Returns the end of corosync's journal. It is the only source of the exit reason, because an

@@ -65,7 +65,7 @@ async fn run_action(
         Action::RejoinCluster { generation } => {
             rejoin(host, task, generation.is_some()).await?;
         }
-        Action::CheckRescueLink {} => check_rescue_link(host, task).map_err(not_started)?,
+        Action::CheckRescueLink {} => check_rescue_link(host, task).await.map_err(not_started)?,
         Action::AddRescueLink {} => add_rescue_link(host, task).await?,
         Action::Reload {} => reload(host, task).await?,
         Action::DisarmHa {} => ha::disarm(host, task.deadline_ms).await?,

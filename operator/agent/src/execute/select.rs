@@ -158,18 +158,6 @@ fn released_stage(
     }))
 }
 
-/// Whether a change that adds a rescue link on this host has started and not ended.
-#[must_use]
-pub fn has_released_rescue(me: &HostName, changes: &BTreeMap<String, Arc<PveChange>>) -> bool {
-    changes.values().any(|change| {
-        let (plan, status) = (&change.spec.plan, change.status.as_ref());
-        let mut hosts = plan.stages.iter().flat_map(|stage| &stage.actions);
-        status.is_some_and(|status| status.released_stage > 0 && status.outcome.is_none())
-            && plan.adds_rescue_link()
-            && hosts.any(|actions| actions.host == me.as_str())
-    })
-}
-
 /// Returns the newest change of the cluster that manages this host, among those that have started.
 /// After the API server was restored from a backup, a newer one may wait behind it.
 #[must_use]

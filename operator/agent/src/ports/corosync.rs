@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::error::Error;
-use std::time::Duration;
 
 use pvecm_core::ids::{LinkNumber, NodeId};
 use pvecm_core::link_quality::Pings;
@@ -16,9 +15,6 @@ pub enum CorosyncError {
     /// It does not run, or its connection broke.
     #[error("corosync does not run")]
     NotRunning,
-    /// It has left a request unanswered for this long. The request may still take effect.
-    #[error("corosync has not answered for {} s", .0.as_secs())]
-    NoAnswer(Duration),
     /// It answered with an error of its own.
     #[error("corosync refused: {0}")]
     Refused(#[source] Box<dyn Error + Send + Sync>),

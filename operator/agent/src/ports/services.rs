@@ -26,8 +26,6 @@ pub trait Services: Send + Sync {
     fn start(&self, unit: Unit) -> BoxFuture<'_, Result<(), HostError>>;
     /// Stops a unit; fine when it does not run.
     fn stop(&self, unit: Unit) -> BoxFuture<'_, Result<(), HostError>>;
-    /// Kills corosync, which cannot be stopped while it answers no requests.
-    fn kill_corosync(&self) -> BoxFuture<'_, Result<(), HostError>>;
     /// Enables a unit at boot.
     fn enable(&self, unit: Unit) -> BoxFuture<'_, Result<(), HostError>>;
     /// Disables a unit at boot.

@@ -1,7 +1,6 @@
 //! The fake host's corosync, including votequorum and reloads.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use pvecm_core::conf::{Document, flat};
 use pvecm_core::ids::{LinkNumber, NodeId};
@@ -90,9 +89,6 @@ impl Corosync for FakeHost {
     fn reload(&self) -> Result<(), CorosyncError> {
         let mut world = self.world();
         world.reloads += 1;
-        if world.has(Fault::ReloadUnanswered) {
-            return Err(CorosyncError::NoAnswer(Duration::from_millis(world.millis)));
-        }
         if world.has(Fault::ReloadIgnored) {
             return Ok(());
         }

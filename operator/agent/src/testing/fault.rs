@@ -15,8 +15,6 @@ pub enum Fault {
     DaemonsStartedOnce,
     /// `corosync -t` rejects every file.
     ConfigRejected,
-    /// corosync answers no reload from time 0 until it is killed.
-    ReloadUnanswered,
     /// A reload succeeds without an effect.
     ReloadIgnored,
     /// pmxcfs fails to start in local mode.

@@ -359,10 +359,6 @@ impl Services for FakeHost {
         }
         ready(Ok(())).boxed()
     }
-    fn kill_corosync(&self) -> BoxFuture<'_, Result<(), HostError>> {
-        self.world().clear(Fault::ReloadUnanswered);
-        self.stop(Unit::Corosync)
-    }
     fn enable(&self, unit: Unit) -> BoxFuture<'_, Result<(), HostError>> {
         self.world().device.enabled.insert(unit);
         ready(Ok(())).boxed()

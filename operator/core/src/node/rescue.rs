@@ -109,18 +109,12 @@ pub fn next_step(stage: &Stage, observed: &HostState) -> Step {
     }
 }
 
-/// How long corosync may leave a request unanswered before it is restarted. This is longer than a
-/// sound ring needs to form a new membership.
+/// How long the ring may deliver no message before corosync is restarted. This is longer than a
+/// sound ring needs for a new membership: the token timeout, and 1.2 times that for the consensus.
 #[must_use]
-pub fn restart_after(observed: &HostState) -> Duration {
-    const MARGIN_MS: u64 = 8_000;
-    const MIN_MS: u64 = 15_000;
-    let timeout = |name: &str| -> Option<u64> {
-        let values = &observed.corosync.as_ref()?.values;
-        values.get(&format!("runtime.config.totem.{name}"))?.parse().ok()
-    };
-    let formation_ms: u64 = ["token", "consensus"].into_iter().filter_map(timeout).sum();
-    Duration::from_millis((formation_ms + MARGIN_MS).max(MIN_MS))
+pub fn restart_after(config: &Config) -> Duration {
+    let formation = Duration::from_millis(u64::from(config.token_in_force_millis()) * 22 / 10);
+    (formation + Duration::from_secs(3)).max(Duration::from_secs(10))
 }
 
 /// Whether these bytes are the stage's rollback configuration.

@@ -256,7 +256,7 @@ impl Interruption {
             Risk::Recovery if self.rescues => write!(
                 f,
                 "{hosts} each load the link without waiting for the others; corosync restarts \
-                 only where it no longer answers; rollback after {most} s unless it connects them"
+                 only where its ring has stalled; rollback after {most} s unless it connects them"
             ),
             Risk::Recovery => write!(
                 f,

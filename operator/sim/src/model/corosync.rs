@@ -36,8 +36,6 @@ pub struct Daemon {
     pub members: BTreeSet<usize>,
     /// Whether it is in the quorate partition.
     pub quorate: bool,
-    /// Since when it answers no reload, as on a ring that does not finish its synchronisation.
-    pub stalled_since: Option<u64>,
     /// The expected votes that were set since the last reload, and the time at which they were set.
     pub lowered: Option<(u32, u64)>,
     /// A number that identifies this start of the daemon.
@@ -93,7 +91,6 @@ impl World {
         cmap.take(id, &parsed, parsed.token());
         cmap.record_version(id, parsed.version);
         let daemon = Daemon {
-            stalled_since: None,
             id,
             cmap,
             ports: parsed.ports(&BTreeMap::new()),

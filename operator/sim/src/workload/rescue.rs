@@ -105,17 +105,18 @@ impl World {
         approved
     }
 
-    /// Stalls some daemons without quorum, and schedules up to two faults during the rescue.
+    /// Schedules restarts of corosync and up to two other faults during the rescue.
     /// Returns whether the administrator takes the link out of the spec again.
     fn disturb_rescue(&mut self, desired: &DesiredSpec, network: u8) -> bool {
         let members: Vec<usize> = desired.nodes.keys().copied().collect();
         if self.feature_rng.chance(400) {
             self.rates = Rates { agent_crash: 40, operator_crash: 60, ..Rates::default() };
         }
-        let now = self.now();
-        let daemons = self.hosts.iter_mut().filter_map(|host| host.daemon.as_mut());
-        for daemon in daemons.filter(|daemon| !daemon.quorate) {
-            daemon.stalled_since = self.feature_rng.chance(300).then_some(now);
+        for at in members.iter().copied() {
+            if self.feature_rng.chance(200) {
+                let wait = self.feature_rng.below(600);
+                self.later(wait, move |world| world.restart_stalled_corosync(at));
+            }
         }
         for _ in 0..self.feature_rng.below(3) {
             let at = members[self.feature_rng.index(members.len())];
@@ -126,6 +127,23 @@ impl World {
             self.later(wait, move |world| world.rescue_fault(kind, at, network, &peers));
         }
         self.feature_rng.chance(150)
+    }
+
+    /// The agent does this outside its main loop. The model's rings never stall, so any daemon
+    /// without quorum stands in for a stalled one.
+    fn restart_stalled_corosync(&mut self, at: usize) {
+        if self.hosts[at].daemon.as_ref().is_none_or(|daemon| daemon.quorate) {
+            return;
+        }
+        self.record("stalled corosync restarted", at);
+        self.disturb("corosync killed", at);
+        self.end_corosync(at);
+        let (boot, wait) = (self.hosts[at].boot, self.feature_rng.between(300, 900));
+        self.later(wait, move |world| {
+            if world.hosts[at].up && world.hosts[at].boot == boot {
+                let _refused = world.start_corosync(at);
+            }
+        });
     }
 
     fn rescue_fault(&mut self, kind: u64, at: usize, network: u8, members: &[usize]) {
@@ -151,7 +169,6 @@ impl World {
         self.rates = Rates::default();
         for at in 0..self.hosts.len() {
             self.hosts[at].api_cut = false;
-            self.hosts[at].daemon.iter_mut().for_each(|daemon| daemon.stalled_since = None);
             (0..at).for_each(|other| self.network.set(network, at, other, true));
         }
         if reverts {

@@ -1,15 +1,13 @@
 //! Adds a link while the ring fails. This host loads the file from its own disk, and /etc/pve
 //! follows once there is quorum.
 
-use std::time::Duration;
-
 use pvecm_core::change::{ConfText, Stage};
 use pvecm_core::conf::{Config, Document};
 use pvecm_core::node::failure::{CheckFailure, ManagedFile};
 use pvecm_core::node::rescue::{
     Step, is_rolled_back, may_load, may_replace, must_stay, new_links, next_step, nodes,
-    restart_after,
 };
+use pvecm_core::node::state::HostState;
 use pvecm_core::node::verify::check_contents;
 
 use super::config::{check_disk_writable, exit_reason};
@@ -18,9 +16,11 @@ use crate::execute::path_check::{check_paths, with_firewall_hint};
 use crate::execute::task::Task;
 use crate::observe::observe;
 use crate::paths::asks;
-use crate::ports::{CorosyncError, DiskFile, FileOperation, Host, Unit};
+use crate::ports::{DiskFile, FileOperation, Host, Unit};
 
 const POLL_MS: u64 = 200;
+/// How long pmxcfs gets to notice that corosync has exited.
+const SETTLE_MS: u64 = 5_000;
 /// A lossy ring delivers a reload late, and corosync refuses one while its membership changes.
 const RELOAD_AGAIN_MS: u64 = 2_000;
 /// All hosts want the lock at once. Those that do not get it soon find the file written.
@@ -31,8 +31,8 @@ const LAST_LOCK_MS: u64 = 10_000;
 const ROLLBACK_MS: u64 = 60_000;
 
 /// Checks that this host can load the stage's file, and measures the paths of the new links.
-pub fn check_rescue_link(host: &Host, task: &Task<'_>) -> Result<(), StageError> {
-    let (stage, observed) = (&task.pending.stage, observe(host));
+pub async fn check_rescue_link(host: &Host, task: &Task<'_>) -> Result<(), StageError> {
+    let (stage, observed) = (&task.pending.stage, observe_settled(host).await);
     let me = may_load(stage, &observed)?;
     exit_reason(host)?;
     host.corosync.check(&stage.config.text)?;
@@ -48,7 +48,7 @@ pub fn check_rescue_link(host: &Host, task: &Task<'_>) -> Result<(), StageError>
 /// Loads the stage's file, and writes it to /etc/pve once the link connects all hosts. Otherwise
 /// rolls back, unless the cluster is better off with the link.
 pub async fn add_rescue_link(host: &Host, task: &Task<'_>) -> Result<(), ActionError> {
-    let (stage, observed) = (&task.pending.stage, observe(host));
+    let (stage, observed) = (&task.pending.stage, observe_settled(host).await);
     let on_disk = observed.disk_conf.as_deref();
     if on_disk != Some(stage.config.text.as_bytes()) && !is_rolled_back(stage, on_disk) {
         may_load(stage, &observed).map_err(not_started)?;
@@ -63,20 +63,31 @@ pub async fn add_rescue_link(host: &Host, task: &Task<'_>) -> Result<(), ActionE
     }
 }
 
+/// Observes the host. Right after corosync was killed, pmxcfs is still writable for a moment, which
+/// looks like local mode.
+async fn observe_settled(host: &Host) -> HostState {
+    for _ in 0..SETTLE_MS / POLL_MS {
+        let observed = observe(host);
+        if observed.corosync.is_some() || !observed.writable {
+            return observed;
+        }
+        host.clock.sleep_ms(POLL_MS).await;
+    }
+    observe(host)
+}
+
 /// The timeout starts again with the agent. Otherwise a host that rebooted would roll back before
 /// its links are up, while the others keep the link.
 async fn apply(host: &Host, stage: &Stage) -> Result<(), StageError> {
     let deadline_ms = host.clock.now().millis + u64::from(stage.confirm_timeout_secs) * 1000;
     let mut load_at_ms = 0;
     loop {
-        let observed = observe(host);
-        let failure = match next_step(stage, &observed) {
+        let failure = match next_step(stage, &observe(host)) {
             Step::Done => return Ok(()),
             Step::Overtaken(failure) => return Err(failure.into()),
             Step::Wait(failure) => failure.into(),
             Step::Load(failure) => {
-                let loaded = load_or_restart(host, &mut load_at_ms, restart_after(&observed)).await;
-                loaded.err().unwrap_or(failure.into())
+                load(host, &mut load_at_ms).await.err().unwrap_or(failure.into())
             }
             Step::Commit => match write_cluster_file(host, stage, &stage.config, LOCK_MS).await {
                 Ok(()) => return Ok(()),
@@ -98,42 +109,11 @@ async fn load(host: &Host, next_ms: &mut u64) -> Result<(), StageError> {
         return Ok(());
     }
     *next_ms = now + RELOAD_AGAIN_MS;
-    if host.corosync.view().is_none() {
-        exit_reason(host)?;
-        return Ok(host.services.start(Unit::Corosync).await?);
+    if host.corosync.view().is_some() {
+        return Ok(host.corosync.reload()?);
     }
-    let reloaded = host.corosync.reload();
-    if matches!(reloaded, Err(CorosyncError::NoAnswer(_))) {
-        // Do not miss a short time in which corosync answers.
-        *next_ms = now;
-    }
-    Ok(reloaded?)
-}
-
-/// Like [`load`], but restarts a corosync that has not answered for `limit`. pmxcfs depends on its
-/// answers too, so this host has been unable to write to /etc/pve for as long.
-async fn load_or_restart(
-    host: &Host,
-    next_ms: &mut u64,
-    limit: Duration,
-) -> Result<(), StageError> {
-    match load(host, next_ms).await {
-        Err(StageError::Corosync(error @ CorosyncError::NoAnswer(time))) if time >= limit => {
-            tracing::warn!(%error, "restarting corosync to load the rescue link");
-        }
-        other => return other,
-    }
-    *next_ms = host.clock.now().millis + RELOAD_AGAIN_MS;
-    kill_and_start(host).await
-}
-
-async fn kill_and_start(host: &Host) -> Result<(), StageError> {
-    host.services.kill_corosync().await?;
-    host.services.start(Unit::Corosync).await?;
-    if host.services.is_enabled(Unit::Qdevice) {
-        host.services.start(Unit::Qdevice).await?;
-    }
-    Ok(())
+    exit_reason(host)?;
+    Ok(host.services.start(Unit::Corosync).await?)
 }
 
 /// Writes one of the stage's files to /etc/pve, unless another host has decided first. Succeeds if

@@ -52,7 +52,7 @@ fn run(fake: &FakeHost, action: Action) -> Result<(), ActionError> {
     let probes = vec![Probe::LinkConnected { link: link(1) }, Probe::Membership { nodes }];
     let stage =
         Stage { config: file(2, 2), back: Some(file(3, 1)), probes, ..stage(Course::Local) };
-    let pending = pending(fake, Stage { confirm_timeout_secs: 126, ..stage }, None);
+    let pending = pending(fake, stage, None);
     with_task(fake, &pending, |task| block_on(run_actions(&fake.host(), task, &[action])).map(drop))
 }
 
@@ -79,21 +79,6 @@ fn etc_pve_follows_once_the_link_connects_all_hosts() {
     for _repeated_after_a_crash in 0..2 {
         run(&fake, Action::AddRescueLink {}).unwrap();
         assert_eq!(versions(&fake), [2, 2, 2]);
-    }
-}
-
-#[test]
-fn corosync_is_restarted_only_if_it_answers_no_reload() {
-    for is_unanswered in [false, true] {
-        let fake = reaching(&[], &[2, 3]);
-        if is_unanswered {
-            fake.world().inject(Fault::ReloadUnanswered);
-        }
-        let started = fake.world().started;
-        run(&fake, Action::AddRescueLink {}).unwrap();
-        assert_eq!(versions(&fake), [2, 2, 2]);
-        assert_eq!(fake.world().started != started, is_unanswered);
-        assert_eq!(fake.world().millis >= 15_000, is_unanswered);
     }
 }
 

@@ -63,11 +63,23 @@ async fn relays_a_rollback_to_the_joining_host_once() {
     }
 }
 
+/// An acting member with a message has voted to roll back.
+#[tokio::test]
+async fn relays_the_deciding_vote_of_a_member_once() {
+    let (server, _) = rolled_back("Start", "Acting");
+    let change = format!("PATCH {GROUP}/pvechanges/prod-42/status");
+    assert!(pass(&server).await.contains(&change));
+    let status = first(&server).status.unwrap();
+    assert_eq!(status.rollback_vote("n2", 1), Some("n1 left the membership"));
+    assert_eq!(pass(&server).await, Vec::<String>::new());
+}
+
 /// It is normal for a host to report later than the others. Only a joining host needs the operator
 /// to relay results.
 #[tokio::test]
 async fn relays_nothing_without_a_rollback_or_to_a_member() {
-    for (course, result) in [("Start", "Acting"), ("Start", "Confirmed"), ("Restart", "RolledBack")]
+    for (course, result) in
+        [("Restart", "Acting"), ("Start", "Confirmed"), ("Restart", "RolledBack")]
     {
         let (server, _) = rolled_back(course, result);
         pass(&server).await;

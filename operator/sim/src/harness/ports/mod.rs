@@ -154,12 +154,6 @@ impl Corosync for Port {
         })
     }
     fn reload(&self) -> Result<(), CorosyncError> {
-        let stalled_ms = self.inspect(|world| {
-            Some(world.now() - world.hosts[self.at].daemon.as_ref()?.stalled_since?)
-        });
-        if let Some(millis) = stalled_ms {
-            return Err(CorosyncError::NoAnswer(Duration::from_millis(millis)));
-        }
         self.effect(|world| world.reload(self.at)).map_err(|why| CorosyncError::Refused(why.into()))
     }
     fn set_expected_votes(&self, votes: u32) -> Result<(), CorosyncError> {

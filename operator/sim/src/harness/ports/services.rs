@@ -43,13 +43,6 @@ impl Services for Port {
             Ok(())
         })
     }
-    fn kill_corosync(&self) -> BoxFuture<'_, Result<(), HostError>> {
-        self.effect(|world| {
-            world.record("unresponsive corosync killed", self.at);
-            stop(world, self.at, Unit::Corosync);
-        });
-        async { Ok(()) }.boxed()
-    }
     fn enable(&self, unit: Unit) -> BoxFuture<'_, Result<(), HostError>> {
         self.set_enabled(unit, true)
     }
