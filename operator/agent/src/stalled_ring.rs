@@ -57,10 +57,8 @@ fn watch(limit: &Weak<Duration>) {
     let mut silence = Silence::default();
     while let Some(limit) = limit.upgrade().map(|limit| *limit) {
         if silence.measure(send_echo(), Instant::now()) >= limit {
-            tracing::warn!(?limit, "restarting corosync, because its ring delivers no messages");
-            if let Err(error) = kill_and_start_corosync() {
-                tracing::warn!(%error, "cannot restart corosync");
-            }
+            let error = kill_and_start_corosync().err().map(|error| error.to_string());
+            tracing::warn!(?limit, error, "restarted corosync, whose ring delivered no messages");
             silence = Silence::default();
         }
         std::thread::sleep(limit / ECHOES);

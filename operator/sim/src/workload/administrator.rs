@@ -209,6 +209,11 @@ impl World {
         if let Some(at) = member.filter(|at| is_done && self.is_ha_disarmed(*at)) {
             let _retried_next_round = self.queue_ha_command(at, HaCommand::Arm);
         }
+        let summary = self.ready_summary();
+        let is_named = |host: &Host| summary.contains(&format!("pve-cluster` on {}", host.name));
+        if let Some(at) = self.hosts.iter().position(is_named).filter(|_| self.is_idle()) {
+            self.start_pmxcfs(at);
+        }
         if let Some(at) = self.deleted_node {
             if self.is_idle() {
                 self.start_pmxcfs(at);

@@ -51,16 +51,20 @@ pub async fn add_rescue_link(host: &Host, task: &Task<'_>) -> Result<(), ActionE
     let (stage, observed) = (&task.pending.stage, observe_settled(host).await);
     let on_disk = observed.disk_conf.as_deref();
     if on_disk != Some(stage.config.text.as_bytes()) && !is_rolled_back(stage, on_disk) {
-        may_load(stage, &observed).map_err(not_started)?;
-        // A new file would lift the boot check's block on a node that was removed.
-        exit_reason(host).map_err(not_started)?;
-        tracing::warn!("adding a rescue link in /etc/corosync/corosync.conf");
-        host.disk.replace(DiskFile::Conf, stage.config.text.as_bytes()).map_err(not_started)?;
+        write_local_file(host, stage, &observed).map_err(not_started)?;
     }
     match apply(host, stage).await {
         Ok(()) => Ok(()),
         Err(cause) => Err(give_up(host, stage, with_hint(host, cause)).await),
     }
+}
+
+fn write_local_file(host: &Host, stage: &Stage, observed: &HostState) -> Result<(), StageError> {
+    may_load(stage, observed)?;
+    // A new file would lift the boot check's block on a node that was removed.
+    exit_reason(host)?;
+    tracing::warn!("adding a rescue link in /etc/corosync/corosync.conf");
+    Ok(host.disk.replace(DiskFile::Conf, stage.config.text.as_bytes())?)
 }
 
 /// Observes the host. Right after corosync was killed, pmxcfs is still writable for a moment, which
