@@ -38,9 +38,9 @@ const REST: Duration = Duration::from_secs(2);
 /// corosync sends about twenty events within a millisecond of a reload. One observation covers them
 /// all.
 const SETTLE: Duration = Duration::from_millis(15);
-/// The cluster size up to which [`BUSY`] and [`SETTLE`] apply as they are. An observation makes
-/// several requests per node, and corosync serves them on the thread that forwards the token.
-const SMALL_CLUSTER: usize = 4;
+/// [`BUSY`] and [`SETTLE`] apply once for each this many nodes. An observation makes several
+/// requests per node, and corosync serves them on the thread that forwards the token.
+const NODES_PER_PAUSE: usize = 4;
 /// How long to collect the agents' votes on a stage before handling them. The votes of one round
 /// arrive within one or two token rotations, and a stage waits for four rounds.
 const ROUND: Duration = Duration::from_millis(4);
@@ -212,7 +212,7 @@ impl Agent {
     /// The factor by which observations are spaced out in a large cluster.
     fn slowdown(&self) -> u32 {
         let config = self.env.state.disk_conf.as_ref().and_then(ConfFile::config);
-        let factor = config.map_or(0, |config| config.nodes.len()) / SMALL_CLUSTER;
+        let factor = config.map_or(0, |config| config.nodes.len()) / NODES_PER_PAUSE;
         u32::try_from(factor).unwrap_or(u32::MAX).clamp(1, 4)
     }
 

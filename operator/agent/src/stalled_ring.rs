@@ -5,7 +5,7 @@
 //! runs on its own thread. pmxcfs writes through the same ring, so the host cannot write anyway.
 
 use std::sync::{Arc, Weak};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use pvecm_core::conf::{Config, Document};
 use pvecm_core::ids::HostName;
@@ -56,7 +56,7 @@ fn start(limit: Duration) -> Arc<Duration> {
 fn watch(limit: &Weak<Duration>) {
     let mut silence = Silence::default();
     while let Some(limit) = limit.upgrade().map(|limit| *limit) {
-        if silence.measure(send_echo(), Instant::now()) >= limit {
+        if silence.count(send_echo()) >= ECHOES {
             let error = kill_and_start_corosync().err().map(|error| error.to_string());
             tracing::warn!(?limit, error, "restarted corosync, whose ring delivered no messages");
             silence = Silence::default();
@@ -65,17 +65,20 @@ fn watch(limit: &Weak<Duration>) {
     }
 }
 
-/// The number of delivered echoes, and since when it has not changed.
+/// Counts the echoes that were sent since one arrived. Unlike a timer, the count does not grow while
+/// the agent itself is stalled.
 #[derive(Debug, Default)]
-struct Silence(Option<(u64, Instant)>);
+struct Silence {
+    delivered: Option<u64>,
+    missed: u32,
+}
 
 impl Silence {
-    /// Returns how long no echo has arrived. `delivered` is `None` while corosync does not run,
-    /// which is no reason to restart it.
-    fn measure(&mut self, delivered: Option<u64>, now: Instant) -> Duration {
-        let unchanged = self.0.filter(|(known, _)| Some(*known) == delivered);
-        self.0 = unchanged.or(delivered.map(|count| (count, now)));
-        self.0.map(|(_, since)| now - since).unwrap_or_default()
+    /// `delivered` is `None` while corosync does not run, which is no reason to restart it.
+    fn count(&mut self, delivered: Option<u64>) -> u32 {
+        let is_silent = delivered.is_some() && delivered == self.delivered;
+        *self = Self { delivered, missed: if is_silent { self.missed + 1 } else { 0 } };
+        self.missed
     }
 }
 
@@ -92,12 +95,9 @@ mod tests {
 
     #[test]
     fn an_echo_or_a_stop_of_corosync_ends_the_silence() {
-        let (mut silence, start) = (Silence::default(), Instant::now());
+        let mut silence = Silence::default();
         let delivered = [Some(4), Some(4), Some(4), Some(5), Some(5), None, None, Some(5)];
-        let silent = (0..).zip(delivered).map(|(secs, delivered)| {
-            silence.measure(delivered, start + Duration::from_secs(secs)).as_secs()
-        });
-        assert_eq!(silent.collect::<Vec<_>>(), [0, 1, 2, 0, 1, 0, 0, 0]);
+        assert_eq!(delivered.map(|count| silence.count(count)), [0, 1, 2, 0, 1, 0, 0, 0]);
     }
 
     #[test]
