@@ -210,7 +210,9 @@ impl World {
             let _retried_next_round = self.queue_ha_command(at, HaCommand::Arm);
         }
         let summary = self.ready_summary();
-        let is_named = |host: &Host| summary.contains(&format!("pve-cluster` on {}", host.name));
+        let named = summary.split("pve-cluster` on ").nth(1);
+        let named = named.and_then(|rest| rest.split(|c: char| !c.is_alphanumeric()).next());
+        let is_named = |host: &Host| named == Some(host.name.as_str());
         if let Some(at) = self.hosts.iter().position(is_named).filter(|_| self.is_idle()) {
             self.start_pmxcfs(at);
         }
