@@ -5,9 +5,9 @@
 //! runs on its own thread. pmxcfs writes through the same ring, so the host cannot write anyway.
 
 use std::sync::{Arc, Weak};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-use pvecm_core::conf::{Config, Document};
+use pvecm_core::conf::Document;
 use pvecm_core::ids::HostName;
 use pvecm_core::node::rescue::restart_after;
 use pvecm_crds::PveChange;
@@ -16,8 +16,17 @@ use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender};
 use crate::adapters::{kill_and_start_corosync, send_echo};
 use crate::api::ApiUpdate;
 
-/// The number of echo messages within the limit. corosync's socket buffers several times as many.
+/// The number of echo messages within [`Limits::stall`]. corosync's socket buffers several times as many.
 const ECHOES: u32 = 40;
+
+/// The times of one rescue.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+struct Limits {
+    /// How long the ring may deliver nothing.
+    stall: Duration,
+    /// How long the rescue can take. Without the API server, the agent never learns of its end.
+    total: Duration,
+}
 
 /// Passes the API server's updates to the main loop, and watches the ring during a rescue.
 pub async fn forward(
@@ -25,43 +34,48 @@ pub async fn forward(
     to_loop: UnboundedSender<ApiUpdate>,
     me: HostName,
 ) {
-    // The thread ends when its limit is dropped.
-    let mut watched: Option<Arc<Duration>> = None;
+    // Dropping this ends the thread.
+    let mut watched: Option<Arc<Limits>> = None;
     while let Some(update) = updates.recv().await {
         if let ApiUpdate::Changes(changes) = &update {
-            let limit = changes.values().find_map(|change| limit(change, &me));
-            watched = limit.map(|limit| watched.take().unwrap_or_else(|| start(limit)));
+            let limits = changes.values().find_map(|change| limits(change, &me));
+            watched = limits.map(|limits| watched.take().unwrap_or_else(|| start(limits)));
         }
         // The receiver is gone only during shutdown.
         let _ = to_loop.send(update);
     }
 }
 
-/// How long the ring may stall, if this change has started to add a rescue link on this host.
-fn limit(change: &PveChange, me: &HostName) -> Option<Duration> {
+/// Returns `None` unless this change has started to add a rescue link on this host.
+fn limits(change: &PveChange, me: &HostName) -> Option<Limits> {
     let (plan, status) = (&change.spec.plan, change.status.as_ref()?);
     let is_running = status.released_stage > 0 && status.outcome.is_none();
     let stage = plan.stages.first().filter(|_| is_running && plan.adds_rescue_link())?;
     stage.actions.iter().find(|actions| actions.host == me.as_str())?;
-    Some(restart_after(&Config::read(&Document::parse(stage.config.text.as_bytes())).ok()?))
+    let timeouts = plan.stages.iter().flat_map(|it| u64::try_from(it.confirm_timeout_seconds));
+    Some(Limits {
+        stall: restart_after(&Document::parse(stage.config.text.as_bytes())),
+        total: Duration::from_secs(timeouts.sum()),
+    })
 }
 
-fn start(limit: Duration) -> Arc<Duration> {
-    let limit = Arc::new(limit);
-    let weak = Arc::downgrade(&limit);
+fn start(limits: Limits) -> Arc<Limits> {
+    let shared = Arc::new(limits);
+    let weak = Arc::downgrade(&shared);
     std::thread::spawn(move || watch(&weak));
-    limit
+    shared
 }
 
-fn watch(limit: &Weak<Duration>) {
-    let mut silence = Silence::default();
-    while let Some(limit) = limit.upgrade().map(|limit| *limit) {
+fn watch(limits: &Weak<Limits>) {
+    let (mut silence, begun) = (Silence::default(), Instant::now());
+    let current = || limits.upgrade().map(|it| *it).filter(|it| begun.elapsed() < it.total);
+    while let Some(Limits { stall, .. }) = current() {
         if silence.count(send_echo()) >= ECHOES {
             let error = kill_and_start_corosync().err().map(|error| error.to_string());
-            tracing::warn!(?limit, error, "restarted corosync, whose ring delivered no messages");
+            tracing::warn!(?stall, error, "restarted corosync, whose ring delivered no messages");
             silence = Silence::default();
         }
-        std::thread::sleep(limit / ECHOES);
+        std::thread::sleep(stall / ECHOES);
     }
 }
 
@@ -89,7 +103,7 @@ mod tests {
 
     use super::*;
 
-    const TEXT: &str = "totem {\n version: 2\n cluster_name: prod\n config_version: 2\n}\n\
+    const TEXT: &str = "totem {\n version: 2\n consensus: 20000\n config_version: 2\n}\n\
         quorum {\n provider: corosync_votequorum\n}\n\
         nodelist {\n node {\n name: n1\n nodeid: 1\n ring0_addr: 10.0.0.1\n }\n}\n";
 
@@ -102,7 +116,7 @@ mod tests {
 
     #[test]
     fn the_ring_is_watched_only_while_an_approved_rescue_runs_on_this_host() {
-        let limit_of = |host: &str, action: &str, status: Value| {
+        let limits_of = |host: &str, action: &str, status: Value| {
             let stage = json!({"summary": "", "risk": "Recovery", "course": "Local",
                 "config": {"version": 2, "digest": Digest::of(b""), "text": TEXT},
                 "confirmTimeoutSeconds": 30, "actions": [{"host": "n1", "actions": [{action: {}}]}]});
@@ -110,14 +124,16 @@ mod tests {
             let change = json!({"apiVersion": "pvecm.io/v1alpha1", "kind": "PveChange",
                 "metadata": {"name": "prod-2"}, "status": status,
                 "spec": {"clusterRef": {"name": "prod", "uid": "1"}, "number": 2, "plan": plan}});
-            limit(&serde_json::from_value(change).unwrap(), &host.parse().unwrap())
+            limits(&serde_json::from_value(change).unwrap(), &host.parse().unwrap())
         };
         let running = || json!({"releasedStage": 1});
-        assert_eq!(limit_of("n1", "addRescueLink", running()), Some(Duration::from_secs(10)));
-        assert_eq!(limit_of("n2", "addRescueLink", running()), None);
-        assert_eq!(limit_of("n1", "reload", running()), None);
-        assert_eq!(limit_of("n1", "addRescueLink", json!({"releasedStage": 0})), None);
+        // The token timeout is 3 s, and the file sets the consensus timeout.
+        let expected = Limits { stall: Duration::from_secs(26), total: Duration::from_secs(30) };
+        assert_eq!(limits_of("n1", "addRescueLink", running()), Some(expected));
+        assert_eq!(limits_of("n2", "addRescueLink", running()), None);
+        assert_eq!(limits_of("n1", "reload", running()), None);
+        assert_eq!(limits_of("n1", "addRescueLink", json!({"releasedStage": 0})), None);
         let ended = json!({"releasedStage": 1, "outcome": "Succeeded"});
-        assert_eq!(limit_of("n1", "addRescueLink", ended), None);
+        assert_eq!(limits_of("n1", "addRescueLink", ended), None);
     }
 }

@@ -11,7 +11,7 @@ use super::running_config::check_addresses;
 use super::state::{CorosyncView, HostState};
 use super::verify::{check_contents, is_cut_off, runs, runs_everywhere, which};
 use crate::change::{Probe, Stage};
-use crate::conf::{Config, Document, only_adds_links};
+use crate::conf::{Config, Document, Overview, only_adds_links};
 use crate::ids::{LinkNumber, NodeId};
 use crate::protocol::WhichConfig;
 
@@ -110,10 +110,12 @@ pub fn next_step(stage: &Stage, observed: &HostState) -> Step {
 }
 
 /// How long the ring may deliver no message before corosync is restarted. This is longer than a
-/// sound ring needs for a new membership: the token timeout, and 1.2 times that for the consensus.
+/// sound ring needs for a new membership: the token timeout plus the consensus timeout.
 #[must_use]
-pub fn restart_after(config: &Config) -> Duration {
-    let formation = Duration::from_millis(u64::from(config.token_in_force_millis()) * 22 / 10);
+pub fn restart_after(document: &Document) -> Duration {
+    let timers = Overview::of(document).totem.timers;
+    let formation = Duration::from_millis(timers.token_effective_millis)
+        + Duration::from_millis(timers.consensus_millis.value);
     (formation + Duration::from_secs(3)).max(Duration::from_secs(10))
 }
 

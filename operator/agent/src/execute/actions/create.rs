@@ -147,7 +147,7 @@ async fn restore_replaced_database(host: &Host, pending: &Pending) -> Result<(),
 
 /// Whether a corosync.conf belongs to the cluster that this stage creates. If the other hosts roll
 /// back too, that includes an edited or damaged file, which would leave this host without quorum.
-/// It never includes a file with one node, as `pvecm create` writes it.
+/// It never includes a file of another cluster, or one with a single node as `pvecm create` writes.
 fn is_own(stage: &Stage, bytes: &[u8]) -> bool {
     let planned = stage.config.text.as_bytes();
     let is_edited = || {
@@ -155,8 +155,9 @@ fn is_own(stage: &Stage, bytes: &[u8]) -> bool {
         let name = |file: &Document| {
             file.value(&SectionPath::top("totem"), "cluster_name").map(|name| name.bytes.to_vec())
         };
-        let is_other = |config: Config| name(&found) != name(&planned) || config.nodes.len() == 1;
-        !Config::read(&found).is_ok_and(is_other)
+        // A truncated file may have lost its name.
+        name(&found).is_none_or(|found| Some(found) == name(&planned))
+            && !Config::read(&found).is_ok_and(|config| config.nodes.len() == 1)
     };
     bytes == planned || stage.kind().forms() && is_edited()
 }

@@ -110,14 +110,18 @@ fn the_first_node_restores_its_backup_only_if_another_database_has_won() {
 }
 
 #[test]
-fn the_first_node_removes_a_damaged_file_of_the_new_cluster() {
-    let fake = FakeHost::fresh();
-    let actions = BTreeMap::from([("n1".parse().unwrap(), vec![Action::FormCluster {}])]);
-    let pending = pending(&fake, Stage { actions, back: None, ..stage(Course::Start) }, None);
-    fake.create_node_directory("n1").unwrap();
-    fake.world().disk.insert(DiskFile::Conf, b"totem {\n cluster_name: pr".to_vec());
-    block_on(roll_back_form(&fake.host(), &pending)).unwrap();
-    assert!(!fake.world().disk.contains_key(&DiskFile::Conf));
+fn the_first_node_removes_a_damaged_file_unless_it_names_another_cluster() {
+    for (file, is_kept) in
+        [("nodelist {\n node {", false), ("totem {\n cluster_name: other\n}\n", true)]
+    {
+        let fake = FakeHost::fresh();
+        let actions = BTreeMap::from([("n1".parse().unwrap(), vec![Action::FormCluster {}])]);
+        let pending = pending(&fake, Stage { actions, back: None, ..stage(Course::Start) }, None);
+        fake.create_node_directory("n1").unwrap();
+        fake.world().disk.insert(DiskFile::Conf, file.into());
+        assert_eq!(block_on(roll_back_form(&fake.host(), &pending)).is_err(), is_kept);
+        assert_eq!(fake.world().disk.contains_key(&DiskFile::Conf), is_kept);
+    }
 }
 
 #[test]
