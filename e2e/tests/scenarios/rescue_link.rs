@@ -1,5 +1,5 @@
-//! A second link brings back a cluster whose only link is down or lossy. No host that can write
-//! loses quorum, and afterwards every node survives a restart of corosync.
+//! A second link brings back a cluster whose only link is down or lossy. No corosync restarts, no
+//! host loses quorum by the rescue, and afterwards every node survives a restart of corosync.
 
 use std::time::{Duration, Instant};
 
@@ -12,17 +12,12 @@ use serde_json::json;
 use crate::bad_edits::{approve, restart_each};
 use crate::networks::everywhere;
 use crate::support::{
-    CLUSTER, HOSTS, apply, changes, cmap, current_conf, formed, get, knet, now_ms, record,
+    CLUSTER, HOSTS, apply, changes, cmap, current_conf, formed, get, knet, lab, now_ms, record,
     two_links, wait_ready, wait_reason, with_links,
 };
 
 /// From the approval until every host can write.
 const WRITABLE_WITHIN: Duration = Duration::from_secs(60);
-/// How long a host must have been unable to write before its agent restarts corosync.
-const BLOCKED_SECS: f64 = 9.0;
-/// Writes to /etc/pve every second for five minutes, and logs each success.
-const WRITER: &str = "systemd-run --quiet --unit=writer sh -c \
-    'for i in $(seq 300); do date >/etc/pve/writer-$(hostname) && echo written; sleep 1; done'";
 const SOON: Duration = Duration::from_secs(90);
 
 #[test]
@@ -49,8 +44,7 @@ fn the_only_link_is_cut() -> Result<()> {
         ensure!(address.is_empty(), "{host} still runs link 1");
         lab.host(host)?.heal(Network::Net1)?;
     }
-    ensure!(rescue(&lab, Fault::Cut)?.is_empty(), "an agent restarted corosync");
-    Ok(())
+    rescue(&lab, Fault::Cut, &IPV4)
 }
 
 #[test]
@@ -60,45 +54,68 @@ fn the_only_link_is_cut_for_one_host() -> Result<()> {
     lab.host("n3")?.cut(Network::Net0)?;
     wait_reason(&lab, "Ready", "NotQuorate")?;
     apply(&lab, &two_links())?;
-    ensure!(rescue(&lab, Fault::Cut)?.is_empty(), "an agent restarted corosync");
-    Ok(())
-}
-
-/// A frozen process stands in for a corosync whose ring does not finish its synchronisation.
-#[test]
-#[ignore = "runs with cargo xtask test --all"]
-fn only_a_corosync_that_does_not_answer_is_restarted() -> Result<()> {
-    let lab = formed("rescuehung")?;
-    HOSTS.iter().try_for_each(|host| lab.host(host)?.cut(Network::Net0))?;
-    everywhere_soon(&lab, SOON, "quorum to be lost", "! corosync-quorumtool -s")?;
-    wait_reason(&lab, "Ready", "NotQuorate")?;
-    lab.host("n3")?.sh("systemctl kill --signal=SIGSTOP corosync")?;
-    wait_until(SOON, "the agent of n3 to be blocked", || {
-        let found =
-            lab.host("n3").and_then(|n3| n3.sh("journalctl -u pvecm-agent -g 'is blocked'"));
-        found.map_err(|error| format!("{error:#}"))
-    })?;
-    apply(&lab, &two_links())?;
-    let restarted = rescue(&lab, Fault::Cut)?;
-    ensure!(restarted == ["n3"], "the agents restarted corosync on {restarted:?}");
-    Ok(())
+    rescue(&lab, Fault::Cut, &IPV4)
 }
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
 fn the_only_link_loses_8_percent_of_its_packets() -> Result<()> {
-    let lab = formed("rescueloss")?;
-    everywhere(
-        &lab,
-        "iptables -A INPUT -i net0 -m statistic --mode random --probability 0.08 -j DROP",
-    )?;
+    rescue(&lossy("rescueloss", &IPV4)?, Fault::Lossy, &IPV4)
+}
+
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn a_stalled_ring_loads_the_link_over_ipv4() -> Result<()> {
+    rescue_stalled_ring("rescuestall4", &IPV4)
+}
+
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn a_stalled_ring_loads_the_link_over_ipv6() -> Result<()> {
+    rescue_stalled_ring("rescuestall6", &IPV6)
+}
+
+/// Random loss stalls a ring only sometimes. Here the token passes, but one write never does.
+fn rescue_stalled_ring(name: &str, family: &Family) -> Result<()> {
+    let lab = lossy(name, family)?;
+    wait_until(SOON, "the rescue to be planned", || {
+        let change = changes(&lab).map_err(|error| format!("{error:#}"))?.pop().unwrap_or_default();
+        let risk = &change["spec"]["plan"]["risk"];
+        if risk == "Recovery" { Ok(()) } else { Err(risk.to_string()) }
+    })?;
+    let iptables = family.iptables;
+    everywhere(&lab, &format!("{iptables} -A INPUT -i net0 -m length --length 1000: -j DROP"))?;
+    let write = "head -c 20000 /dev/urandom >/etc/pve/large";
+    lab.host("n1")?.sh(&format!("systemd-run --quiet sh -c '{write}'"))?;
+    rescue(&lab, Fault::Lossy, family)?;
+    everywhere(&lab, "journalctl -u pvecm-agent -g 'ring is stalled; copying'")
+}
+
+/// The networks of link 0 and link 1.
+struct Family {
+    networks: [&'static str; 2],
+    iptables: &'static str,
+}
+
+const IPV4: Family = Family { networks: ["10.50.0.0/24", "10.51.0.0/24"], iptables: "iptables" };
+const IPV6: Family = Family { networks: ["fd50::/64", "fd51::/64"], iptables: "ip6tables" };
+
+/// Returns a cluster whose only link is reported as lossy, and whose spec has a second one.
+fn lossy(name: &str, family: &Family) -> Result<Lab> {
+    let lab = lab(name)?;
+    everywhere(&lab, "for n in 0 1; do ip address add fd5$n::$i/64 dev net$n nodad; done")?;
+    let [old, new] = [0, 1].map(|it| json!({"number": it, "network": family.networks[it]}));
+    apply(&lab, &with_links(&json!([old])))?;
+    wait_ready(&lab, SOON)?;
+    let loss = "-A INPUT -i net0 -m statistic --mode random --probability 0.08 -j DROP";
+    everywhere(&lab, &format!("{} {loss}", family.iptables))?;
     wait_until(3 * SOON, "link 0 to be reported as lossy", || {
         let cluster = get(&lab, &["pvecluster", CLUSTER]).map_err(|error| format!("{error:#}"))?;
         let faults = cluster["status"]["links"].to_string();
         if faults.contains("Lossy") { Ok(()) } else { Err(faults) }
     })?;
-    apply(&lab, &two_links())?;
-    rescue(&lab, Fault::Lossy).map(drop)
+    apply(&lab, &with_links(&json!([old, new])))?;
+    Ok(lab)
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -107,9 +124,9 @@ enum Fault {
     Lossy,
 }
 
-/// Approves the rescue and checks its result. Returns the hosts on which it restarted corosync.
-fn rescue(lab: &Lab, fault: Fault) -> Result<Vec<&'static str>> {
-    everywhere(lab, WRITER)?;
+/// Approves the rescue and checks its result.
+fn rescue(lab: &Lab, fault: Fault, family: &Family) -> Result<()> {
+    let daemons = corosync_processes(lab)?;
     approve(lab)?;
     let (approved, approved_ms) = (Instant::now(), now_ms());
     let writable = "grep -q ring1_addr /etc/pve/corosync.conf && timeout 2 touch /etc/pve/rescued";
@@ -130,7 +147,7 @@ fn rescue(lab: &Lab, fault: Fault) -> Result<Vec<&'static str>> {
     ensure!(knet(lab, "n1", 0, "tx_data_packets")? == before, "link 0 still carries traffic");
 
     // The cluster is not `Ready` while a link is down.
-    apply(lab, &with_links(&json!([{"number": 1, "network": "10.51.0.0/24"}])))?;
+    apply(lab, &with_links(&json!([{"number": 1, "network": family.networks[1]}])))?;
     wait_ready(lab, SOON)?;
 
     for host in HOSTS {
@@ -142,34 +159,13 @@ fn rescue(lab: &Lab, fault: Fault) -> Result<Vec<&'static str>> {
         let gaps = gaps.iter().map(|gap| (gap.from_ms - approved_ms)..(gap.to_ms - approved_ms));
         println!("{fault:?}: {host} had no quorum at {:?} ms", gaps.collect::<Vec<_>>());
     }
-    let restarted = restarted_by_agent(lab)?;
-    println!("{fault:?}: the agents restarted corosync on {restarted:?}");
-    restart_each(lab)?;
-    Ok(restarted)
+    ensure!(corosync_processes(lab)? == daemons, "the rescue restarted corosync");
+    restart_each(lab)
 }
 
-/// Returns the hosts whose agent has killed corosync. Fails if one of them could still write.
-fn restarted_by_agent(lab: &Lab) -> Result<Vec<&'static str>> {
-    let mut restarted = Vec::new();
-    for host in HOSTS {
-        let times = |unit: &str, pattern: &str| -> Result<Vec<f64>> {
-            let journal = lab.host(host)?.sh(&format!("journalctl -u {unit} -o short-unix"))?;
-            let lines = journal.lines().filter(|line| line.contains(pattern));
-            lines.map(|line| Ok(line.split(' ').next().unwrap_or_default().parse()?)).collect()
-        };
-        let (kills, writes) = (times("corosync", "status=9/KILL")?, times("writer", ": written")?);
-        ensure!(!writes.is_empty(), "the writer on {host} has logged nothing");
-        for kill in &kills {
-            let is_recent = |write: &&f64| (kill - BLOCKED_SECS..*kill).contains(write);
-            let write = writes.iter().find(is_recent);
-            ensure!(
-                write.is_none(),
-                "{host} wrote at {write:?}, and corosync was killed at {kill}"
-            );
-        }
-        restarted.extend(kills.first().map(|_| host));
-    }
-    Ok(restarted)
+fn corosync_processes(lab: &Lab) -> Result<Vec<String>> {
+    let of_host = |host: &&str| lab.host(host)?.sh("systemctl show --property=MainPID corosync");
+    HOSTS.iter().map(of_host).collect()
 }
 
 /// Waits until a script succeeds on every host.

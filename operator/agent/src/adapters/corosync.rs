@@ -104,13 +104,13 @@ pub fn watch(events: UnboundedSender<CorosyncEvent>) {
 }
 
 /// Sends a message that only shows whether the ring delivers any. Returns how many of them have
-/// arrived so far, or `None` if corosync does not run. It does not wait for corosync.
+/// arrived so far. It does not wait for corosync.
 #[must_use]
-pub fn send_echo() -> Option<u64> {
-    let group = lock(&GROUP_HANDLE).clone()?;
+pub fn send_echo() -> u64 {
+    let group = lock(&GROUP_HANDLE).clone();
     // A stalled corosync refuses the message or drops it.
-    let _ = cpg::mcast_joined(&group, cpg::Guarantee::TypeAgreed, ECHO);
-    Some(ECHOES.load(Ordering::Relaxed))
+    let _ = group.map(|group| cpg::mcast_joined(&group, cpg::Guarantee::TypeAgreed, ECHO));
+    ECHOES.load(Ordering::Relaxed)
 }
 
 fn listen() -> ! {

@@ -74,16 +74,6 @@ impl Services for Systemd {
     }
 }
 
-/// Restarts a corosync that answers no requests, and so cannot be stopped in the usual way.
-pub fn kill_and_start_corosync() -> Result<(), HostError> {
-    let mut kill = Command::new("systemctl");
-    kill.args(["--no-ask-password", "kill", "--signal=SIGKILL", name(Unit::Corosync)]);
-    run(kill).map_err(|error| error.of("systemctl kill corosync.service"))?;
-    // This waits until the process has exited. The agent's stage may start corosync meanwhile.
-    systemctl("restart", Unit::Corosync)?;
-    if is_enabled(name(Unit::Qdevice)) { systemctl("start", Unit::Qdevice) } else { Ok(()) }
-}
-
 /// Returns the end of corosync's journal. It is the only source of the exit reason, because an
 /// outdated corosync exits with status 0 (facts/corosync.md 9.2).
 ///

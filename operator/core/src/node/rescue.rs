@@ -4,14 +4,13 @@
 //! files that a host writes there stays, and all others follow it.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
 use super::failure::{CheckFailure, ManagedFile};
 use super::running_config::check_addresses;
 use super::state::{CorosyncView, HostState};
 use super::verify::{check_contents, is_cut_off, runs, runs_everywhere, which};
 use crate::change::{Probe, Stage};
-use crate::conf::{Config, Document, Overview, only_adds_links};
+use crate::conf::{Config, Document, only_adds_links};
 use crate::ids::{LinkNumber, NodeId};
 use crate::protocol::WhichConfig;
 
@@ -107,16 +106,6 @@ pub fn next_step(stage: &Stage, observed: &HostState) -> Step {
         Ok(()) if observed.pmxcfs_conf.as_deref() == Some(config.text.as_bytes()) => Step::Done,
         Ok(()) => Step::Commit,
     }
-}
-
-/// How long the ring may deliver no message before corosync is restarted. This is longer than a
-/// sound ring needs for a new membership: the token timeout plus the consensus timeout.
-#[must_use]
-pub fn restart_after(document: &Document) -> Duration {
-    let timers = Overview::of(document).totem.timers;
-    let formation = Duration::from_millis(timers.token_effective_millis)
-        + Duration::from_millis(timers.consensus_millis.value);
-    (formation + Duration::from_secs(3)).max(Duration::from_secs(10))
 }
 
 /// Whether these bytes are the stage's rollback configuration.

@@ -115,7 +115,7 @@ impl World {
         for at in members.iter().copied() {
             if self.feature_rng.chance(200) {
                 let wait = self.feature_rng.below(600);
-                self.later(wait, move |world| world.restart_stalled_corosync(at));
+                self.later(wait, move |world| world.kill_and_start_corosync(at));
             }
         }
         for _ in 0..self.feature_rng.below(3) {
@@ -129,13 +129,12 @@ impl World {
         self.feature_rng.chance(150)
     }
 
-    /// The agent does this outside its main loop. The model's rings never stall, so any daemon
-    /// without quorum stands in for a stalled one.
-    fn restart_stalled_corosync(&mut self, at: usize) {
+    /// An impatient administrator does this on a host without quorum.
+    fn kill_and_start_corosync(&mut self, at: usize) {
         if self.hosts[at].daemon.as_ref().is_none_or(|daemon| daemon.quorate) {
             return;
         }
-        self.record("stalled corosync restarted", at);
+        self.record("corosync restarted during a rescue", at);
         self.disturb("corosync killed", at);
         self.end_corosync(at);
         let (boot, wait) = (self.hosts[at].boot, self.feature_rng.between(300, 900));
