@@ -104,11 +104,24 @@ impl HostState {
     /// version. The old version may be why this host lacks quorum.
     #[must_use]
     pub fn missed_a_reload(&self) -> bool {
-        let same = self.pmxcfs_conf.is_some() && self.pmxcfs_conf == self.disk_conf;
-        let version = self.disk_conf.as_ref().and_then(ConfFile::version);
-        let behind = version.is_some() && self.running_version() < version;
-        let others_run = |version| self.corosync.as_ref().is_some_and(|c| c.others_run(version));
-        same && behind && (self.quorate() || version.is_some_and(others_run))
+        self.unloaded_version().is_some_and(|version| self.quorate() || self.others_run(version))
+    }
+
+    /// Whether no member of this partition has loaded the cluster's file. The node that was to
+    /// request the reload has failed after the write.
+    #[must_use]
+    pub fn all_missed_a_reload(&self) -> bool {
+        self.unloaded_version().and(self.running_version()).is_some_and(|it| self.others_run(it))
+    }
+
+    /// The version of the cluster's file, if it is on disk and corosync runs an older one.
+    fn unloaded_version(&self) -> Option<ConfigVersion> {
+        let file = self.disk_conf.as_ref().filter(|_| self.pmxcfs_conf == self.disk_conf)?;
+        file.version().filter(|version| self.running_version() < Some(*version))
+    }
+
+    fn others_run(&self, version: ConfigVersion) -> bool {
+        self.corosync.as_ref().is_some_and(|corosync| corosync.others_run(version))
     }
 
     /// `totem.config_version` of the running daemon.

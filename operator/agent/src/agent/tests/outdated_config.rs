@@ -40,8 +40,15 @@ fn repeats_a_missed_reload_unless_it_affects_other_inquorate_members() {
     assert!(seen.missed_a_reload(), "alone, perhaps because of its keys");
     lose(&mut seen, &[1, 2]);
     assert!(!seen.missed_a_reload());
-    let others = Arc::make_mut(&mut seen.corosync.as_mut().unwrap().values);
-    others.insert("runtime.members.2.config_version".to_owned(), "2".to_owned());
+    let other_runs = |seen: &mut HostState, version: &str| {
+        let values = Arc::make_mut(&mut seen.corosync.as_mut().unwrap().values);
+        values.insert("runtime.members.2.config_version".to_owned(), version.to_owned());
+    };
+    other_runs(&mut seen, "3");
+    assert!(!seen.missed_a_reload() && !seen.all_missed_a_reload());
+    other_runs(&mut seen, "1");
+    assert!(!seen.missed_a_reload() && seen.all_missed_a_reload());
+    other_runs(&mut seen, "2");
     assert!(seen.missed_a_reload(), "quorum may be lost by the old file alone");
     let edited = "totem {\n  config_version: 3\n}\n";
     fake.world().disk.insert(DiskFile::Conf, edited.into());

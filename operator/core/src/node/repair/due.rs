@@ -17,6 +17,8 @@ use crate::protocol::{Phase, Record};
 
 /// A corosync whose version lags its file for this long has missed the reload (facts/pmxcfs.md 2).
 const STALE: Duration = Duration::from_secs(3);
+/// The same for a partition without quorum. Its pmxcfs daemons first synchronise their files.
+const STALE_WITHOUT_QUORUM: Duration = Duration::from_secs(20);
 /// How long corosync may lack quorum before the boot check runs again. A starting corosync needs
 /// about two seconds to join. After ten seconds, a host that rebooted during a stage rolls that
 /// stage back, so the check must come earlier.
@@ -141,9 +143,7 @@ impl Situation<'_> {
         let Self { state, ledger, .. } = self;
         let at_once = |is_needed| due_if(is_needed, Duration::ZERO);
         match repair {
-            Repair::MissedReload => {
-                due_if(!self.rolls_back_an_authkey() && state.missed_a_reload(), STALE)
-            }
+            Repair::MissedReload => self.missed_reload(),
             Repair::OutdatedConfig => at_once(self.is_outrun()),
             Repair::Rejoin => {
                 let is_controlled = |pending| self.controls_corosync(pending, lookup);
@@ -170,6 +170,15 @@ impl Situation<'_> {
     /// /etc/pve is read-only without quorum.
     fn can_write(&self) -> bool {
         self.state.quorate() && self.state.writable
+    }
+
+    fn missed_reload(&self) -> Verdict {
+        let state = self.state;
+        if state.missed_a_reload() {
+            return due_if(!self.rolls_back_an_authkey(), STALE);
+        }
+        // An unfinished stage may have left different files on the other members' disks.
+        due_if(self.ledger.pending.is_none() && state.all_missed_a_reload(), STALE_WITHOUT_QUORUM)
     }
 
     /// A reload also rereads the authkeys, which may differ between nodes while a key exchange is

@@ -1,11 +1,12 @@
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::time::Duration;
 
 use super::*;
-use crate::ids::ChangeNumber;
+use crate::ids::{ChangeNumber, NodeId};
 use crate::node::boot_check::Idle;
 use crate::node::ledger::{BootTime, Ledger};
-use crate::node::state::HostState;
+use crate::node::state::{CorosyncView, HostState};
 
 /// A host that owes the lock, and whose changes all have this state.
 struct Known(ChangeState);
@@ -62,4 +63,30 @@ fn a_staged_authkey_stays_while_its_change_may_be_open() {
     let is_removed = |changes| due(Pause::Active, changes).contains(&Repair::StagedAuthkey);
     assert!(!is_removed(ChangeState::Open) && !is_removed(ChangeState::Unknown));
     assert!(is_removed(ChangeState::Ended) && is_removed(ChangeState::Missing));
+}
+
+/// Without the reload, no recovery could be planned, because no survivor runs the file in /etc/pve.
+#[test]
+fn survivors_without_quorum_load_a_file_that_none_of_them_runs() {
+    let file = Some(b"totem {\n config_version: 8\n}\n".to_vec().into());
+    let keys = ["totem.config_version", "runtime.members.2.config_version"];
+    let members = [1, 2].map(|id| NodeId::try_from(id).unwrap());
+    let corosync = Some(CorosyncView {
+        values: Arc::new(keys.map(|key| (key.to_owned(), "7".to_owned())).into()),
+        local: Some(members[0]),
+        members: members.into(),
+        ..CorosyncView::default()
+    });
+    let (pmxcfs_conf, disk_conf) = (file.clone(), file);
+    let situation = Situation {
+        me: &"n1".parse().unwrap(),
+        state: &HostState { corosync, pmxcfs_conf, disk_conf, ..HostState::default() },
+        ledger: &Ledger::default(),
+        pause: Pause::Active,
+        cluster_uid: None,
+        agents: &BTreeSet::new(),
+        rearm_after: REARM_AFTER,
+    };
+    let found = verdict(Repair::MissedReload, &situation, &Known(ChangeState::Ended));
+    assert_eq!(found, Verdict::Due { after: Duration::from_secs(20) });
 }
