@@ -22,8 +22,8 @@ use crate::execute::group::progress;
 use crate::monitor::Monitors;
 use crate::qnetd::Qnetd;
 
-/// The delay, after the last update from either side, before the agent checks that the API server
-/// still has the status that it published.
+/// The delay after an update from either side, before the agent checks that the API server still
+/// has the status that it published. Only the agent's own updates postpone a check that is pending.
 const VERIFY_AFTER: Duration = Duration::from_secs(15);
 
 /// Everything that the status is built from.
@@ -50,7 +50,7 @@ pub(crate) struct StatusPublisher {
 impl StatusPublisher {
     /// Call with each version of the PveHost that the API server has stored.
     pub fn on_stored(&mut self, host: &PveHost) {
-        self.unverified_since = Some(Instant::now());
+        self.unverified_since.get_or_insert_with(Instant::now);
         if let Some(status) = &host.status {
             self.conditions.seed(&status.conditions);
         }

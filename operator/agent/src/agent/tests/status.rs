@@ -37,10 +37,13 @@ async fn republishes_only_a_status_that_the_api_server_has_lost() {
 
     let older = PveHostStatus { hostname: Some("before".to_owned()), ..status };
     for lost in [None, Some(older)] {
-        deliver(&mut agent, lost);
+        deliver(&mut agent, lost.clone());
         agent.report(&out, None);
         assert!(!published.has_changed().unwrap(), "the watch may be late");
-        tokio::time::advance(VERIFY_AFTER).await;
+        // The operator's writes to the object do not postpone the check.
+        tokio::time::advance(VERIFY_AFTER / 2).await;
+        deliver(&mut agent, lost);
+        tokio::time::advance(VERIFY_AFTER / 2).await;
         agent.report(&out, None);
         assert!(published.has_changed().unwrap());
         published.mark_unchanged();
