@@ -103,5 +103,7 @@ fn regression_seeds_pass() {
             "cargo xtask sim --seed {seed} --features none"
         );
     }
-    assert_eq!(run(8_000_468, Options::default()).broken, None, "cargo xtask sim --seed 8000468");
+    for seed in [8_000_468, 31_002_569, 40_010_399, 40_012_937] {
+        assert_eq!(run(seed, Options::default()).broken, None, "cargo xtask sim --seed {seed}");
+    }
 }

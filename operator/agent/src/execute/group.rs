@@ -13,7 +13,9 @@ use pvecm_core::ids::{HostName, NodeId};
 use pvecm_core::node::ledger::Pending;
 use pvecm_core::node::precheck::check_still_prepared;
 use pvecm_core::node::state::HostState;
-use pvecm_core::node::verify::{AuthkeyProof, current_file, has_taken_effect, running_config};
+use pvecm_core::node::verify::{
+    AuthkeyProof, current_file, has_taken_effect, misses_rollback, running_config,
+};
 use pvecm_core::protocol::{
     Attempt, Effect, Event, Key, Machine, Message, Outcome, Phase, Record, Setup, View, WhichConfig,
 };
@@ -42,6 +44,9 @@ pub struct GroupRun {
     me: NodeId,
     machine: Machine,
     probing: bool,
+    /// Whether this host's join is still running. It may yet replace the database, so the stage must
+    /// not be committed, which would import guests into that database.
+    is_joining: bool,
     last_view: Option<View>,
     last_active: Option<WhichConfig>,
     last_runs: Option<WhichConfig>,
@@ -112,6 +117,7 @@ impl GroupRun {
             me,
             machine,
             probing: false,
+            is_joining: false,
             last_view: None,
             last_active: None,
             last_runs: None,
@@ -148,6 +154,7 @@ impl GroupRun {
             // Report the running configuration again, even if the restart did not change it.
             self.last_runs = None;
         }
+        self.is_joining &= !matches!(event, Event::Acted(_));
         let now = self.jobs.host.clock.now().millis;
         let effects = self.machine.on(event, now);
         self.execute(effects, ledger_file)
@@ -189,7 +196,9 @@ impl GroupRun {
             let result = self.proof.judge(&self.pending, observed, result, now_ms);
             let result = result.map_err(|failure| with_firewall_hint(&failure, self.me, observed));
             let result = result.and_then(|()| self.check_import().map_err(|why| why.to_string()));
-            self.on(Event::Probes(result), ledger_file)?;
+            if result.is_err() || !self.is_joining {
+                self.on(Event::Probes(result), ledger_file)?;
+            }
         }
         Ok(())
     }
@@ -215,9 +224,10 @@ impl GroupRun {
                 Effect::Persist(record) => self.persist(record, ledger_file)?,
                 Effect::Send(message) => say(&self.jobs.host, &message),
                 Effect::StartProbing => self.probing = true,
-                Effect::Done(outcome) => {
-                    self.probing = false;
-                    self.outcome = Some(result(outcome));
+                Effect::Done(outcome) => self.done(outcome),
+                Effect::Act => {
+                    self.is_joining = matches!(self.pending.stage.kind(), StageKind::Join { .. });
+                    self.spawn(effect);
                 }
                 Effect::KeepKey(key) => self.keep_key(key),
                 Effect::Lock => {
@@ -229,7 +239,6 @@ impl GroupRun {
                 | Effect::Lay(_)
                 | Effect::TryKey(_)
                 | Effect::Write
-                | Effect::Act
                 | Effect::FetchDatabase
                 | Effect::WriteBack { .. }
                 | Effect::RestoreOwnDisk
@@ -239,6 +248,15 @@ impl GroupRun {
             }
         }
         Ok(())
+    }
+
+    fn done(&mut self, outcome: Outcome) {
+        let is_rolled_back = matches!(outcome, Outcome::RolledBack(_));
+        if is_rolled_back && misses_rollback(&self.pending, &observe(&self.jobs.host)) {
+            self.spawn(Effect::RestoreOwnDisk);
+        }
+        self.probing = false;
+        self.outcome = Some(result(outcome));
     }
 
     /// Releases the lock in a job, because that writes to /etc/pve and may block.

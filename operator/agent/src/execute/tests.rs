@@ -11,7 +11,7 @@ use pvecm_core::node::boot_check::Idle;
 use pvecm_core::node::failure::CheckFailure;
 use pvecm_core::node::ledger::{ClaimFacts, Pending};
 use pvecm_core::node::verify::has_restarted;
-use pvecm_core::protocol::{Attempt, Event, Message, Phase, WhichConfig};
+use pvecm_core::protocol::{Attempt, Event, Message, Phase, Record, WhichConfig};
 use tokio::sync::mpsc::{self, UnboundedReceiver};
 
 use super::actions::authkey;
@@ -190,6 +190,21 @@ fn a_crash_after_the_write_is_recovered_to_the_same_outcome() {
     let mut again = SingleMemberGroup::start(fake, store);
     assert_eq!(again.result(), StageResult::Confirmed);
     assert_eq!(again.fake.world().pmxcfs_conf.as_deref(), Some(text(2).as_bytes()));
+}
+
+/// Otherwise the rollback's reload would leave this host alone with the new settings.
+#[test]
+fn a_member_whose_pmxcfs_is_down_writes_the_rollback_to_its_own_disk() {
+    let (fake, store) = (FakeHost::member(&text(1)), Arc::<MemoryStore>::default());
+    let phase = Phase::RolledBack { sentence: String::new() };
+    let record =
+        Record { phase, remaining_ms: None, writer: None, restored: false, stopped: false };
+    let ended = Pending { record: Some(record), ..pending(&fake, stage(Course::Write), None) };
+    LedgerFile::open(store.clone()).unwrap().change(|it| it.pending = Some(ended)).unwrap();
+    fake.world().disk.insert(DiskFile::Conf, text(2).into());
+    fake.world().pmxcfs_runs = false;
+    let mut single = SingleMemberGroup::start(fake, store);
+    single.until(|single| single.fake.world().disk[&DiskFile::Conf] == text(3).as_bytes());
 }
 
 #[test]

@@ -202,6 +202,16 @@ pub fn current_file(pending: &Pending, observed: &HostState) -> WhichConfig {
     datacenter::which(pending, observed.datacenter.as_deref()).unwrap_or_else(on_disk)
 }
 
+/// Whether the local disk keeps the stage's file after a rollback, because pmxcfs is down and does
+/// not deliver the rollback's. The next reload could then cut this host off from the others.
+#[must_use]
+pub fn misses_rollback(pending: &Pending, observed: &HostState) -> bool {
+    let Pending { stage, parent, .. } = pending;
+    matches!(stage.kind(), StageKind::Reload { .. })
+        && !observed.mounted
+        && which(stage, parent.as_deref(), observed.disk_conf.as_deref()) == WhichConfig::New
+}
+
 /// Checks that corosync was restarted, if the stage restarts it on this host. The stage's success
 /// checks (probes) alone do not prove it: they pass early if the host rebooted while the change
 /// waited for approval.

@@ -21,6 +21,33 @@ fn joins_with_the_received_authkey_and_rolls_back() {
     assert!(!fake.world().corosync_runs && fake.world().pmxcfs_runs);
 }
 
+/// After the commit, the host imports its guests into the database that the join may yet replace.
+#[test]
+fn a_join_is_not_reported_as_done_while_its_job_runs() {
+    let fake = FakeHost::fresh();
+    fake.world().disk.insert(DiskFile::Authkey, b"secret".to_vec());
+    let mut stage = stage(Course::Start);
+    std::mem::swap(&mut stage.group, &mut stage.joining);
+    stage.group.insert(NodeId::try_from(2).unwrap(), "n2".parse().unwrap());
+    let mut single = SingleMemberGroup::begin(fake, Arc::default(), stage);
+    let mut phase_after_next_event = |is_delivered: bool, held: &mut Option<Event>| {
+        let event = held.take().unwrap_or_else(|| single.answers.blocking_recv().unwrap().1);
+        if is_delivered {
+            single.run.on(event, &mut single.ledger_file).unwrap();
+        } else {
+            *held = Some(event);
+        }
+        let observed = observe(&single.fake.host());
+        single.run.look(&observed, &[].into(), &mut single.ledger_file).unwrap();
+        single.ledger_file.ledger().pending.clone().unwrap().record.unwrap().phase
+    };
+    let mut held = None;
+    assert_eq!(phase_after_next_event(true, &mut held), Phase::Going);
+    assert_eq!(phase_after_next_event(false, &mut held), Phase::Going);
+    assert!(matches!(held, Some(Event::Acted(Ok(())))), "{held:?}");
+    assert_ne!(phase_after_next_event(true, &mut held), Phase::Going);
+}
+
 /// The operator misses the guests if pmxcfs is down, and joining would discard them with the
 /// database.
 #[test]
