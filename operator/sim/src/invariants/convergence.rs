@@ -51,6 +51,10 @@ impl World {
         if cluster["status"]["observedGeneration"] != cluster["metadata"]["generation"] {
             return Err("the operator has not observed the newest generation".to_owned());
         }
+        // An operator that crashes after it has created a change leaves the old status behind.
+        if self.has_open_change() {
+            return Err("a change is open".to_owned());
+        }
         let ready = self.condition("Ready");
         if ready.0 == "True" { Ok(()) } else { Err(format!("Ready is {}", ready.0)) }
     }

@@ -105,16 +105,21 @@ async fn inject_and_wait(shared: &Shared, desired: &DesiredSpec, is_last: bool) 
     }
     shared.with(|world| world.after_bad_edit(at, restarts));
     pause(shared, 20_000).await;
-    wait_for_repair(shared, desired, event).await;
-    shared.with(|world| world.check_restored(at, &good, event));
+    wait_for_repair(shared, desired, event, |world| world.check_restored(at, &good)).await;
 }
 
-async fn wait_for_repair(shared: &Shared, desired: &DesiredSpec, event: &str) {
+async fn wait_for_repair(
+    shared: &Shared,
+    desired: &DesiredSpec,
+    event: &str,
+    check_restored: impl Fn(&World) -> Result<(), String>,
+) {
     shared.with(|world| world.rates = Rates::default());
     for second in 0..=REPAIRED_WITHIN_SECS {
         let is_over = shared.with(|world| {
             world.approve_waiting_change();
-            let Err(why) = world.check_converged(desired) else { return true };
+            let repaired = world.check_converged(desired).and_then(|()| check_restored(world));
+            let Err(why) = repaired else { return true };
             if second == REPAIRED_WITHIN_SECS {
                 let summary = world.ready_summary();
                 world.broken(format!("`{event}` was not repaired: {why}; {summary}"));
@@ -209,12 +214,11 @@ impl World {
     }
 
     /// Invariant: the repair restores what ran before the edit.
-    fn check_restored(&mut self, at: usize, good: &[u8], event: &str) {
+    fn check_restored(&self, at: usize, good: &[u8]) -> Result<(), String> {
         let now = self.hosts[at].db.conf.clone().unwrap_or_default();
         // An edit that corosync loads stays. It only appends an empty line.
         let trimmed = |bytes: &[u8]| [bytes.trim_ascii_end(), b"\n"].concat();
-        if !edit::same_apart_from_version(&trimmed(good), &trimmed(&now)) {
-            self.broken(format!("after `{event}`, the cluster runs another configuration"));
-        }
+        let is_restored = edit::same_apart_from_version(&trimmed(good), &trimmed(&now));
+        if is_restored { Ok(()) } else { Err("/etc/pve has another configuration".to_owned()) }
     }
 }
