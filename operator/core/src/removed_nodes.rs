@@ -78,9 +78,8 @@ pub fn leaving(desired: &DesiredCluster, observed: &ObservedCluster) -> Vec<Desi
 /// is outdated, because the cluster moved the node's guests and references before the removal.
 #[must_use]
 pub fn was_dead(view: &HostView, observed: &ObservedCluster) -> bool {
-    let own = own_ids(view);
     let mut dead = observed.tombstones().filter(|gone| gone.departure().is_dead());
-    dead.any(|gone| gone.name.as_str() == view.hostname && own.contains(&gone.node_id))
+    dead.any(|gone| gone.name.as_str() == view.hostname && own_ids(view).contains(&gone.node_id))
 }
 
 /// Whether the operator removed this host from the nodelist. The members then verified that it had
