@@ -21,6 +21,7 @@ const PRESENT: [&str; 2] = ["n1", "n2"];
 const FILE: &str = "/etc/corosync/corosync.conf";
 
 #[test]
+#[ignore = "runs with cargo xtask test --all"]
 fn moves_a_link_while_a_host_is_away_and_defers_vote_changes() -> Result<()> {
     let lab = formed("away")?;
     send_away(&lab)?;

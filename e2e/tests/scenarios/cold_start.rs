@@ -14,6 +14,7 @@ use crate::support::{
 const LONG: Duration = Duration::from_secs(90);
 
 #[test]
+#[ignore = "runs with cargo xtask test --all"]
 fn changes_wait_for_the_last_host_after_a_power_cut() -> Result<()> {
     let lab = formed("cold")?;
     let (file, known) = (current_conf(&lab)?, changes(&lab)?.len());

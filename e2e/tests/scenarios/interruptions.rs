@@ -124,6 +124,7 @@ fn kill_agent_when_pending(lab: &Lab, host: &str) -> Result<Child> {
 }
 
 #[test]
+#[ignore = "runs with cargo xtask test --all"]
 fn the_hosts_finish_a_stage_during_an_api_server_outage() -> Result<()> {
     let lab = formed("apioff")?;
     let began = now_ms();

@@ -179,6 +179,7 @@ pub(crate) fn replace_machine(lab: &Lab, name: &str) -> Result<()> {
 }
 
 #[test]
+#[ignore = "runs with cargo xtask test --all"]
 fn replaces_a_dead_machine_under_the_same_name() -> Result<()> {
     let lab = formed("replace")?;
     apply(&lab, &of(&HOSTS))?;
@@ -215,6 +216,7 @@ fn replaces_a_dead_machine_under_the_same_name() -> Result<()> {
 }
 
 #[test]
+#[ignore = "runs with cargo xtask test --all"]
 fn the_dissolve_policy_ends_a_deleted_cluster_host_by_host() -> Result<()> {
     let lab = formed("dissolve")?;
     add_guests_and_storage(&lab)?;
