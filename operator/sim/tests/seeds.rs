@@ -103,7 +103,7 @@ fn regression_seeds_pass() {
             "cargo xtask sim --seed {seed} --features none"
         );
     }
-    for seed in [8_000_468, 31_002_569, 40_010_399, 40_012_937] {
+    for seed in [8_000_468, 31_002_569, 40_010_399, 40_012_937, 41_007_704] {
         assert_eq!(run(seed, Options::default()).broken, None, "cargo xtask sim --seed {seed}");
     }
 }

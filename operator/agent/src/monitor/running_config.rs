@@ -6,9 +6,10 @@ use std::time::Duration;
 use pvecm_core::change::{ConfText, StageKind};
 use pvecm_core::ids::Digest;
 use pvecm_core::node::conf_file::ConfFile;
-use pvecm_core::node::ledger::Ledger;
+use pvecm_core::node::ledger::{Ledger, Pending};
 use pvecm_core::node::running_config::identify;
 use pvecm_core::node::state::HostState;
+use pvecm_core::protocol::Phase;
 use tokio::time::Instant;
 
 use crate::ledger_file::{LedgerError, LedgerFile};
@@ -92,8 +93,11 @@ impl RunningConfig {
 
 /// The files in the ledger that corosync may be running.
 fn stored(ledger: &Ledger) -> impl Iterator<Item = &str> {
-    let stage = ledger.ended.iter().map(|ended| &ended.stage);
-    let of_stage = stage.flat_map(|stage| stage.back.iter().chain([&stage.config]));
+    // A manual edit can take the version of a rollback that never happened.
+    let of_stage = ledger.ended.iter().flat_map(|Pending { stage, record, .. }| {
+        let is_confirmed = record.as_ref().is_some_and(|record| record.phase == Phase::Confirmed);
+        stage.back.iter().filter(move |_| !is_confirmed).chain([&stage.config])
+    });
     let of_stage = of_stage.map(|ConfText { text, .. }| text.as_str());
     ledger.running_config.as_deref().into_iter().chain(of_stage)
 }
