@@ -148,6 +148,30 @@ fn repairs_an_outdated_corosync_and_allows_a_cold_start() -> Result<()> {
     Ok(())
 }
 
+/// Follows the troubleshooting page for a blocked host that the cluster lists again.
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn a_repeated_check_unblocks_a_host_that_is_listed_again() -> Result<()> {
+    let lab = formed("relisted")?;
+    trust_each_other(&lab)?;
+    pause(&lab)?;
+    let (n1, n3) = (lab.host("n1")?, lab.host("n3")?);
+    let all = n1.run(&["cat", PVE])?;
+    n3.power_off()?;
+    wait_votes(&n1, (3, 2))?;
+    edit(&n1, |text| without(text, "n3"))?;
+    wait_votes(&n1, (2, 2))?;
+    assert_start_blocked(&[&n3], "removed")?;
+    wait_quorate_reason(&lab, "n3", "Held")?;
+
+    let [old, now] = [version(&all)?, version(&n1.run(&["cat", PVE])?)?];
+    let [old, now] = [old, now].map(|version| format!("config_version: {version}\n"));
+    edit(&n1, |_| all.replace(&old, &now))?;
+    wait_votes(&n1, (3, 2))?;
+    n3.sh("pvecm-agent gate && systemctl start corosync")?;
+    wait_votes(&n1, (3, 3))
+}
+
 fn pause(lab: &Lab) -> Result<()> {
     let paused = json!({"spec": {"rollout": {"paused": true}}}).to_string();
     kubectl(lab, &["patch", "pvecluster", CLUSTER, "--type=merge", "-p", &paused]).map(drop)

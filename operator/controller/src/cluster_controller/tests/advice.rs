@@ -1,5 +1,7 @@
 //! Follows the advice in the help texts of the reasons that only the controller raises.
 
+use std::sync::atomic::{AtomicBool, Ordering};
+
 use super::api_errors::delays_after_denials;
 use super::claims::second;
 use super::freshness::{
@@ -49,6 +51,26 @@ async fn an_api_error_ends_with_the_first_retry_that_succeeds() {
     delays_after_denials(&server, "forbidden").await;
     let status = object::<PveCluster>(&server, "pveclusters/prod").unwrap().status.unwrap();
     assert_eq!(condition(&status, "Ready").1, "ApiError");
+    assert_eq!(reason_of(&server, "Ready").await, "AsWanted");
+}
+
+/// A clock that panics once stands in for the bug.
+#[tokio::test]
+async fn an_internal_error_changes_nothing_and_ends_with_the_bug() {
+    let server = healthy().await;
+    let mut context = Arc::into_inner(operator(&server, false)).unwrap();
+    let has_panicked = AtomicBool::new(false);
+    context.time = Box::new(move || {
+        assert!(has_panicked.swap(true, Ordering::Relaxed), "a bug");
+        jiff::Timestamp::now()
+    });
+    let status = reconciled_by(&server, Arc::new(context)).await;
+    assert_eq!(condition(&status, "Stalled").1, "InternalError");
+    let writes = server.lock().unwrap().writes.clone();
+    assert!(
+        writes.iter().all(|it| it.contains("pveclusters") || it.contains("events")),
+        "{writes:?}"
+    );
     assert_eq!(reason_of(&server, "Ready").await, "AsWanted");
 }
 
