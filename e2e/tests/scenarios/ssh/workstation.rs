@@ -39,7 +39,10 @@ pub fn allow_login(lab: &Lab, names: &[&str]) -> Result<()> {
     let key = desk.run(&["cat", "/root/.ssh/id_rsa.pub"])?;
     for name in names {
         let host = lab.host(name)?;
-        host.sh(&format!("echo '{}' >> /root/.ssh/authorized_keys", key.trim()))?;
+        // The file may be a link into /etc/pve. `>>` would write at the size that the kernel has
+        // cached, over the keys that other nodes have just added.
+        let file = "/root/.ssh/authorized_keys";
+        host.sh(&format!("printf '%s\\n' \"$(cat {file})\" '{}' > {file}", key.trim()))?;
         learn_host_key(&desk, &host)?;
     }
     Ok(())
