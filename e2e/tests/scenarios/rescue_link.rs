@@ -7,7 +7,7 @@ use anyhow::{Context, Result, ensure};
 use pvecm_e2e::lab::Lab;
 use pvecm_e2e::network::Network;
 use pvecm_e2e::wait::wait_until;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::bad_edits::{approve, restart_each};
 use crate::networks::everywhere;
@@ -57,6 +57,24 @@ fn the_only_link_is_cut_for_one_host() -> Result<()> {
     rescue(&lab, Fault::Cut, &IPV4)
 }
 
+/// A frozen process stands in for a pmxcfs that does not finish its synchronisation.
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn only_a_pmxcfs_that_hangs_is_restarted() -> Result<()> {
+    let lab = formed("rescuehung")?;
+    HOSTS.iter().try_for_each(|host| lab.host(host)?.cut(Network::Net0))?;
+    everywhere_soon(&lab, SOON, "quorum to be lost", "! corosync-quorumtool -s")?;
+    wait_reason(&lab, "Ready", "NotQuorate")?;
+    apply(&lab, &two_links())?;
+    wait_reason(&lab, "Ready", "WaitingForApproval")?;
+    let before = processes(&lab, "pve-cluster")?;
+    lab.host("n3")?.sh("systemctl kill --signal=SIGSTOP pve-cluster")?;
+    rescue(&lab, Fault::Cut, &IPV4)?;
+    let after = processes(&lab, "pve-cluster")?;
+    ensure!(after[..2] == before[..2] && after[2] != before[2], "{before:?}, then {after:?}");
+    Ok(())
+}
+
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
 fn the_only_link_loses_8_percent_of_its_packets() -> Result<()> {
@@ -66,29 +84,28 @@ fn the_only_link_loses_8_percent_of_its_packets() -> Result<()> {
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
 fn a_stalled_ring_loads_the_link_over_ipv4() -> Result<()> {
-    rescue_stalled_ring("rescuestall4", &IPV4)
+    rescue_stalled_ring(&lossy("rescuestall4", &IPV4)?, &IPV4)
 }
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
 fn a_stalled_ring_loads_the_link_over_ipv6() -> Result<()> {
-    rescue_stalled_ring("rescuestall6", &IPV6)
+    rescue_stalled_ring(&lossy("rescuestall6", &IPV6)?, &IPV6)
 }
 
 /// Random loss stalls a ring only sometimes. Here the token passes, but one write never does.
-fn rescue_stalled_ring(name: &str, family: &Family) -> Result<()> {
-    let lab = lossy(name, family)?;
+fn rescue_stalled_ring(lab: &Lab, family: &Family) -> Result<()> {
     wait_until(SOON, "the rescue to be planned", || {
-        let change = changes(&lab).map_err(|error| format!("{error:#}"))?.pop().unwrap_or_default();
+        let change = changes(lab).map_err(|error| format!("{error:#}"))?.pop().unwrap_or_default();
         let risk = &change["spec"]["plan"]["risk"];
         if risk == "Recovery" { Ok(()) } else { Err(risk.to_string()) }
     })?;
     let iptables = family.iptables;
-    everywhere(&lab, &format!("{iptables} -A INPUT -i net0 -m length --length 1000: -j DROP"))?;
+    everywhere(lab, &format!("{iptables} -A INPUT -i net0 -m length --length 1000: -j DROP"))?;
     let write = "head -c 20000 /dev/urandom >/etc/pve/large";
     lab.host("n1")?.sh(&format!("systemd-run --quiet sh -c '{write}'"))?;
-    rescue(&lab, Fault::Lossy, family)?;
-    everywhere(&lab, "journalctl -u pvecm-agent -g 'ring is stalled; copying'")
+    rescue(lab, Fault::Lossy, family)?;
+    everywhere(lab, "journalctl -u pvecm-agent -g 'ring is stalled; copying'")
 }
 
 /// The networks of link 0 and link 1.
@@ -126,11 +143,15 @@ enum Fault {
 
 /// Approves the rescue and checks its result.
 fn rescue(lab: &Lab, fault: Fault, family: &Family) -> Result<()> {
-    let daemons = corosync_processes(lab)?;
+    let daemons = processes(lab, "corosync")?;
     approve(lab)?;
     let (approved, approved_ms) = (Instant::now(), now_ms());
     let writable = "grep -q ring1_addr /etc/pve/corosync.conf && timeout 2 touch /etc/pve/rescued";
-    everywhere_soon(lab, WRITABLE_WITHIN, "/etc/pve to have link 1 and be writable", writable)?;
+    everywhere_soon(lab, WRITABLE_WITHIN, "/etc/pve to have link 1 and be writable", writable)
+        .with_context(|| {
+            let statuses = changes(lab).unwrap_or_default().into_iter();
+            format!("the changes: {}", Value::from_iter(statuses.map(|it| it["status"].clone())))
+        })?;
     println!("{fault:?}: writable {:.1} s after the approval", approved.elapsed().as_secs_f64());
     // A lossy ring loses members by itself for as long as it carries the traffic.
     let stable_ms = if fault == Fault::Lossy { now_ms() } else { approved_ms };
@@ -159,12 +180,13 @@ fn rescue(lab: &Lab, fault: Fault, family: &Family) -> Result<()> {
         let gaps = gaps.iter().map(|gap| (gap.from_ms - approved_ms)..(gap.to_ms - approved_ms));
         println!("{fault:?}: {host} had no quorum at {:?} ms", gaps.collect::<Vec<_>>());
     }
-    ensure!(corosync_processes(lab)? == daemons, "the rescue restarted corosync");
+    ensure!(processes(lab, "corosync")? == daemons, "the rescue restarted corosync");
     restart_each(lab)
 }
 
-fn corosync_processes(lab: &Lab) -> Result<Vec<String>> {
-    let of_host = |host: &&str| lab.host(host)?.sh("systemctl show --property=MainPID corosync");
+fn processes(lab: &Lab, unit: &str) -> Result<Vec<String>> {
+    let of_host =
+        |host: &&str| lab.host(host)?.run(&["systemctl", "show", "--property=MainPID", unit]);
     HOSTS.iter().map(of_host).collect()
 }
 

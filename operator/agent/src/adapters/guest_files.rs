@@ -78,10 +78,7 @@ impl GuestFiles for RealGuestFiles {
     }
 
     fn flush(&self) -> io::Result<()> {
-        self.pmxcfs.create_node_directory(self.pmxcfs.hostname())?;
-        let marker = self.node_directory().join("pvecm-flush");
-        create_if_missing(&marker)?;
-        fs::remove_dir(&marker).map_err(|error| with_path(&marker, &error))?;
+        self.pmxcfs.write_through()?;
         sync_database()
     }
 

@@ -45,7 +45,7 @@ pub use network::{CopyPath, Interfaces, PacketCopier};
 pub use pmxcfs::RealPmxcfs;
 pub use qnetd::Qnetd;
 pub use resolver::resolve;
-pub use services::Systemd;
+pub use services::{Systemd, restart_pmxcfs};
 pub use ssh_keys::NodeTrust;
 pub use start_block::StartBlock;
 pub use system_info::{RealClock, RealSystemInfo, Threads, hostname};

@@ -15,7 +15,9 @@ use pvecm_core::references::ReferenceKind;
 use serde_json::Value;
 
 use super::atomic_file::read_optional;
-use super::lock_directory::{ask_for, keep, lock_directory, take, unix_time, with_path};
+use super::lock_directory::{
+    ask_for, create_if_missing, keep, lock_directory, take, unix_time, with_path,
+};
 use crate::STATE_FOLDER;
 use crate::ports::{ConfLock, DatacenterFile, HostError, LogEntry, Pmxcfs};
 
@@ -40,6 +42,14 @@ impl RealPmxcfs {
     #[must_use]
     pub fn new(root: impl Into<PathBuf>, hostname: String) -> Self {
         Self { root: root.into(), hostname, note: Path::new(STATE_FOLDER).join(LOCK_NOTE) }
+    }
+
+    /// Creates and removes a directory. That succeeds only if the cluster commits writes.
+    pub fn write_through(&self) -> io::Result<()> {
+        self.create_node_directory(&self.hostname)?;
+        let marker = self.root.join("nodes").join(&self.hostname).join("pvecm-flush");
+        create_if_missing(&marker)?;
+        fs::remove_dir(&marker).map_err(|error| with_path(&marker, &error))
     }
 
     fn conf(&self) -> PathBuf {

@@ -74,6 +74,11 @@ impl Services for Systemd {
     }
 }
 
+/// Restarts pve-cluster. systemd kills a pmxcfs that does not stop within 10 s.
+pub fn restart_pmxcfs() -> Result<(), HostError> {
+    systemctl("restart", Unit::PveCluster)
+}
+
 /// Returns the end of corosync's journal. It is the only source of the exit reason, because an
 /// outdated corosync exits with status 0 (facts/corosync.md 9.2).
 ///

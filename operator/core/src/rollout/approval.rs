@@ -255,8 +255,8 @@ impl Interruption {
             ),
             Risk::Recovery if self.rescues => write!(
                 f,
-                "{hosts} each load the link without waiting for the others; nothing \
-                 restarts; rollback after {most} s unless it connects them"
+                "{hosts} each load the link without waiting for the others; corosync does \
+                 not restart; rollback after {most} s unless it connects them"
             ),
             Risk::Recovery => write!(
                 f,

@@ -116,8 +116,8 @@ impl PacketCopier {
     }
 }
 
-/// Returns the destination of a UDP packet and its copy. The headers are built anew, because the
-/// checksum of an outgoing packet is usually left to the network card.
+/// Returns the destination of a UDP packet and its copy. The headers are rebuilt, because the
+/// network card usually computes the checksum of an outgoing packet.
 fn copy_of(packet: &[u8]) -> Option<(SocketAddr, Vec<u8>)> {
     let packet = SlicedPacket::from_ip(packet).ok()?;
     let TransportSlice::Udp(udp) = packet.transport? else { return None };
