@@ -150,9 +150,11 @@ fn rescue(lab: &Lab, fault: Fault, family: &Family) -> Result<()> {
     everywhere_soon(lab, WRITABLE_WITHIN, "/etc/pve to have link 1 and be writable", writable)
         .with_context(|| {
             let statuses = changes(lab).unwrap_or_default().into_iter();
-            format!("the changes: {}", Value::from_iter(statuses.map(|it| it["status"].clone())))
+            format!("the changes: {}", statuses.map(|it| it["status"].clone()).collect::<Value>())
         })?;
     println!("{fault:?}: writable {:.1} s after the approval", approved.elapsed().as_secs_f64());
+    // A blocked /etc/pve holds up the last attempt beyond the deadline.
+    ensure!(approved.elapsed() <= WRITABLE_WITHIN, "/etc/pve became writable too late");
     // A lossy ring loses members by itself for as long as it carries the traffic.
     let stable_ms = if fault == Fault::Lossy { now_ms() } else { approved_ms };
     let change = wait_until(SOON, "the rescue to succeed", || {
