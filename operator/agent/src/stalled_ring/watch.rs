@@ -1,7 +1,8 @@
-//! Sends echo messages through the ring during a rescue, and removes what holds it up. No remedy
-//! restarts corosync, which would cost quorum.
+//! Sends echo messages through the ring during a rescue. Copies the packets of a stalled ring, and
+//! restarts a pmxcfs that cannot write on a sound one.
 
-use std::sync::{Arc, Once, Weak, mpsc};
+use std::sync::mpsc::{self, Receiver};
+use std::sync::{Arc, Once, Weak};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -13,10 +14,9 @@ use crate::ports::Pmxcfs as _;
 const ECHO_INTERVAL: Duration = Duration::from_millis(100);
 /// The ring counts as stalled when this many echoes in a row have not arrived.
 const MISSED_ECHOES: u32 = 10;
-/// The ring counts as sound after this many echoes without a stall.
+/// The ring counts as sound after this many echoes without a stall. A write to /etc/pve gets the same
+/// 10 s. Sixteen nodes synchronise within 9 s.
 const SOUND_ECHOES: u32 = 100;
-/// How long a write to /etc/pve may take on a sound ring. Sixteen nodes synchronise within 9 s.
-const WRITE_WITHIN: Duration = Duration::from_secs(10);
 
 /// Watches the ring until the result is dropped, or until the rescue's timeouts have passed.
 pub fn start(rescue: Rescue) -> Arc<Rescue> {
@@ -40,13 +40,15 @@ impl Watch {
 
     fn run(&self) {
         let (mut echoes, copying) = (Echoes::default(), Once::new());
+        let mut write = None;
         while self.current().is_some() {
             echoes.count(send_echo());
             if echoes.is_stalled() {
+                // A write that waits for the ring says nothing about pmxcfs.
+                write = None;
                 copying.call_once(|| self.start_copying());
-            } else if echoes.take_sound_period() && self.does_pmxcfs_fail() {
-                let error = restart_pmxcfs().err().map(|error| error.to_string());
-                tracing::warn!(error, "restarted pmxcfs, which cannot write on a sound ring");
+            } else if echoes.take_sound_period() {
+                write = next_write(write);
             }
             thread::sleep(echoes.interval());
         }
@@ -71,24 +73,33 @@ impl Watch {
         }
         Ok(())
     }
+}
 
-    /// Whether /etc/pve hangs, or rejects writes although it has quorum. A call that hangs cannot
-    /// be interrupted, so another thread makes it.
-    fn does_pmxcfs_fail(&self) -> bool {
-        let (sender, works) = mpsc::channel();
-        let deadline = Instant::now() + WRITE_WITHIN;
-        thread::spawn(move || {
-            let pmxcfs = RealPmxcfs::new("/etc/pve", hostname());
-            while Instant::now() < deadline {
-                if !pmxcfs.writable() || pmxcfs.write_through().is_ok() {
-                    return sender.send(());
-                }
-                thread::sleep(Duration::from_secs(1));
-            }
-            Ok(())
-        });
-        works.recv_timeout(WRITE_WITHIN).is_err() && self.current().is_some()
+/// Restarts pmxcfs if the last test write has not succeeded. Otherwise starts the next one.
+fn next_write(last: Option<Receiver<()>>) -> Option<Receiver<()>> {
+    if last.is_none_or(|success| success.try_recv().is_ok()) {
+        return Some(start_write());
     }
+    let error = restart_pmxcfs().err().map(|error| error.to_string());
+    tracing::warn!(error, "restarted pve-cluster, because /etc/pve accepted no write for 10 s");
+    None
+}
+
+/// Starts a test write to /etc/pve on another thread, because it may hang. The result gets a message
+/// if the write succeeds, or if it cannot be expected to, as without quorum.
+fn start_write() -> Receiver<()> {
+    let (sender, success) = mpsc::channel();
+    thread::spawn(move || {
+        let pmxcfs = RealPmxcfs::new("/etc/pve", hostname());
+        for _ in 0..SOUND_ECHOES / MISSED_ECHOES {
+            if !pmxcfs.writable() || pmxcfs.write_through().is_ok() {
+                return sender.send(());
+            }
+            thread::sleep(ECHO_INTERVAL * MISSED_ECHOES);
+        }
+        Ok(())
+    });
+    success
 }
 
 /// Counts echoes and not time, so that a stalled agent does not mistake itself for the ring.

@@ -256,7 +256,8 @@ impl Interruption {
             Risk::Recovery if self.rescues => write!(
                 f,
                 "{hosts} each load the link without waiting for the others; corosync does \
-                 not restart; rollback after {most} s unless it connects them"
+                 not restart, but a stuck pve-cluster does; rollback after {most} s unless the link \
+                 connects them"
             ),
             Risk::Recovery => write!(
                 f,
