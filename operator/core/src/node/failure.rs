@@ -371,6 +371,9 @@ pub enum CheckFailure {
     /// corosync has not noticed that corosync-qdevice stopped.
     #[error("corosync still counts the QDevice's votes")]
     QdeviceStillVotes,
+    /// Stopping corosync-qdevice would cost quorum.
+    #[error("this host only has quorum with the QDevice's votes; bring the offline nodes back")]
+    QdeviceVoteNeeded,
 }
 
 fn quoted(value: Option<&str>) -> String {

@@ -4,7 +4,7 @@
 //! registration proves it, because a daemon that exits at once has registered too.
 
 use super::failure::CheckFailure;
-use super::state::{DeviceState, HostState, QDEVICE_MODEL};
+use super::state::{DeviceState, HostState, QDEVICE_MODEL, Votes};
 
 /// Checks that the daemon can start. Returns `false` if it already votes with the newest
 /// certificate.
@@ -25,6 +25,16 @@ pub fn check_votes(observed: &HostState) -> Result<(), CheckFailure> {
         DeviceState { alive: true, .. } => Err(CheckFailure::NoQdeviceVote),
         DeviceState { .. } => Err(CheckFailure::NoQdeviceHeartbeat),
     }
+}
+
+/// Checks that this host keeps quorum without the daemon's votes. The plan may come from outdated
+/// reports, as after a restore of the API server.
+pub fn check_may_stop(observed: &HostState) -> Result<(), CheckFailure> {
+    let DeviceState { casts, votes: of_device, .. } = device(observed);
+    let votes = observed.corosync.as_ref().and_then(|corosync| corosync.votes);
+    let is_short = |votes: Votes| votes.total.saturating_sub(of_device) < votes.needed;
+    let is_needed = casts && observed.quorate() && votes.is_some_and(is_short);
+    if is_needed { Err(CheckFailure::QdeviceVoteNeeded) } else { Ok(()) }
 }
 
 /// Checks that corosync no longer counts the daemon's votes.

@@ -6,7 +6,9 @@
 use std::net::{IpAddr, SocketAddr};
 
 use pvecm_core::ids::ClusterName;
-use pvecm_core::node::qdevice::{check_no_votes, check_not_configured, check_votes, needs_start};
+use pvecm_core::node::qdevice::{
+    check_may_stop, check_no_votes, check_not_configured, check_votes, needs_start,
+};
 use pvecm_core::protocol::Attempt;
 
 use crate::execute::error::{ActionError, StageError, not_started};
@@ -128,6 +130,7 @@ async fn enable_and_start(host: &Host) -> Result<(), StageError> {
 pub async fn stop(host: &Host, task: &Task<'_>) -> Result<(), ActionError> {
     let observed = observe(host);
     task.check_parent(&observed)?;
+    check_may_stop(&observed).map_err(not_started)?;
     let Err(why) = end(host, task).await else { return Ok(()) };
     if !observed.device_enabled {
         return Err(ActionError::Failed(why));

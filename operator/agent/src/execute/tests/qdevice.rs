@@ -237,6 +237,17 @@ fn stop_waits_until_the_votes_are_no_longer_counted() {
 }
 
 #[test]
+fn a_daemon_whose_vote_gives_quorum_is_not_stopped() {
+    let fake = member();
+    fake.world().device = Device::voting();
+    fake.world().votes = Some(Votes { expected: 5, total: 3, needed: 3 });
+    assert!(refusal(stop(&fake)).contains("only has quorum with the QDevice"));
+    assert!(fake.world().device.runs);
+    fake.world().votes = Some(Votes { expected: 5, total: 4, needed: 3 });
+    stop(&fake).unwrap();
+}
+
+#[test]
 fn certificates_are_archived_only_after_the_qdevice_is_removed() {
     let fake = member();
     fake.world().device = Device::voting();
