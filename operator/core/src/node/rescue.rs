@@ -5,6 +5,7 @@
 
 use std::collections::BTreeSet;
 
+use super::boot_check::Idle;
 use super::failure::{CheckFailure, ManagedFile};
 use super::running_config::check_addresses;
 use super::state::{CorosyncView, HostState};
@@ -112,6 +113,15 @@ pub fn next_step(stage: &Stage, observed: &HostState) -> Step {
 #[must_use]
 pub fn is_rolled_back(stage: &Stage, bytes: Option<&[u8]>) -> bool {
     which(stage, None, bytes) == WhichConfig::Back
+}
+
+/// Whether corosync has exited because another host runs the rollback configuration. It would exit
+/// again after each start, and that host would gain and lose quorum each time.
+#[must_use]
+pub fn has_met_rollback(stage: &Stage, observed: &HostState, idle: Option<&Idle>) -> bool {
+    let Some(Idle::Outrun { theirs, .. }) = idle else { return false };
+    let is_committed = observed.pmxcfs_conf.as_deref() == Some(stage.config.text.as_bytes());
+    !is_committed && stage.back.as_ref().is_some_and(|back| back.version.0 == *theirs)
 }
 
 fn check_connected(

@@ -5,7 +5,8 @@ use pvecm_core::change::{ConfText, Stage};
 use pvecm_core::conf::{Config, Document};
 use pvecm_core::node::failure::{CheckFailure, ManagedFile};
 use pvecm_core::node::rescue::{
-    Step, is_rolled_back, may_load, may_replace, must_stay, new_links, next_step, nodes,
+    Step, has_met_rollback, is_rolled_back, may_load, may_replace, must_stay, new_links, next_step,
+    nodes,
 };
 use pvecm_core::node::state::HostState;
 use pvecm_core::node::verify::check_contents;
@@ -86,7 +87,11 @@ async fn apply(host: &Host, stage: &Stage) -> Result<(), StageError> {
     let deadline_ms = host.clock.now().millis + u64::from(stage.confirm_timeout_secs) * 1000;
     let mut load_at_ms = 0;
     loop {
-        let failure = match next_step(stage, &observe(host)) {
+        let observed = observe(host);
+        if exit_reason(host).is_ok_and(|idle| has_met_rollback(stage, &observed, idle.as_ref())) {
+            return Err(CheckFailure::RescueRolledBack.into());
+        }
+        let failure = match next_step(stage, &observed) {
             Step::Done => return Ok(()),
             Step::Overtaken(failure) => return Err(failure.into()),
             Step::Wait(failure) => failure.into(),

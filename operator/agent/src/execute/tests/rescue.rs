@@ -2,6 +2,7 @@
 
 use pvecm_core::change::Probe;
 use pvecm_core::ids::LinkNumber;
+use pvecm_core::node::boot_check::Idle;
 
 use super::*;
 use crate::ports::InterfaceAddress;
@@ -93,6 +94,18 @@ fn a_link_that_does_not_connect_is_rolled_back() {
             assert_eq!(versions(&fake), expected);
         }
     }
+}
+
+#[test]
+fn a_host_follows_a_rollback_that_made_its_corosync_exit() {
+    let fake = reaching(&[], &[2, 3]);
+    let mut world = fake.world();
+    world.disk.insert(DiskFile::Conf, file(2, 2).text.into());
+    (world.corosync_runs, world.idle) = (false, Some(Idle::Outrun { theirs: 3, mine: 2 }));
+    drop(world);
+    let ended = run(&fake, Action::AddRescueLink {});
+    assert!(matches!(ended, Err(ActionError::RolledBack(_))), "{ended:?}");
+    assert_eq!(versions(&fake), [1, 3, 3]);
 }
 
 #[test]
