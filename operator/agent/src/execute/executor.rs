@@ -282,6 +282,7 @@ impl Executor {
         if let Some(run) = self.group.as_mut().filter(|run| run.attempt() == message.attempt) {
             return run.on(Event::Delivered(message), ledger_file);
         }
+        peers::accept_newer_change(env, ledger_file, &message)?;
         if !peers::answer_late(env, ledger_file.ledger(), &message) {
             self.early.push(message);
         }

@@ -8,14 +8,14 @@ use pvecm_core::change::{Stage, StageKind, StageResult};
 use pvecm_core::ids::{Digest, HostName, NodeId};
 use pvecm_core::node::ledger::{Ledger, Pending};
 use pvecm_core::protocol::{Attempt, Event, Message, Phase};
-use pvecm_crds::PveChange;
 use pvecm_crds::change::StageResult::{Failed, Refused, RolledBack};
 use pvecm_crds::change::{Action, HostProgress};
+use pvecm_crds::{PveChange, decode};
 
 use super::group::say;
-use super::select::newest;
-use crate::api::cache::number;
+use super::select::{asked_by, change_number, newest};
 use crate::env::Env;
+use crate::ledger_file::{LedgerError, LedgerFile};
 
 /// The result message of a stage on a host that was removed from the nodelist while the others
 /// finished it.
@@ -49,6 +49,27 @@ pub(super) fn parse(from: NodeId, bytes: &[u8]) -> Option<Message> {
     serde_json::from_slice::<Message>(bytes).ok().filter(|message| message.from == from)
 }
 
+/// Accepts a newer change that has started without this host, if the sender may wait in an older
+/// stage that this host never saw. This host can then answer that it will not start that stage.
+pub(super) fn accept_newer_change(
+    env: &Env,
+    ledger_file: &mut LedgerFile,
+    asked: &Message,
+) -> Result<(), LedgerError> {
+    let (ledger, older) = (ledger_file.ledger(), asked.attempt.change);
+    if !asked.may_be_alone() || ledger.pending.is_some() || ledger.highest > older {
+        return Ok(());
+    }
+    let newest = env.api.host().and_then(|host| newest(host, env.api.changes()));
+    let Some(change) =
+        newest.filter(|it| change_number(it) > older && decode::check(&**it).is_ok())
+    else {
+        return Ok(());
+    };
+    let digest = change.spec.plan.digest();
+    ledger_file.change(|ledger| ledger.accept(change_number(&change), digest, asked_by(&change)))
+}
+
 /// Returns whether the message is about an earlier stage, and replies with its outcome if the
 /// sender asks for it.
 pub(super) fn answer_late(env: &Env, ledger: &Ledger, asked: &Message) -> bool {
@@ -80,7 +101,7 @@ fn removal(change: &PveChange, pending: &Pending, me: &HostName) -> Option<Event
     let mut own = stage.actions.iter().filter(|actions| actions.host == me.as_str());
     let leaves =
         |action: &Action| matches!(action, Action::LeaveCluster {} | Action::Separate { .. });
-    let is_removed = change.spec.number > number(pending.attempt.change.0)
+    let is_removed = change_number(change) > pending.attempt.change
         && own.any(|actions| actions.actions.iter().any(leaves));
     is_removed.then(|| Event::GivenUp(REMOVED_MEANWHILE.to_owned()))
 }
@@ -96,14 +117,15 @@ fn outcome(change: &PveChange, pending: &Pending, me: &HostName) -> Option<Event
     if let Some(own) = own.filter(|own| is_over && own.result == Failed) {
         return Some(Event::GivenUp(own.message.clone()));
     }
+    let voted = || rollback_votes(change, pending).into_values().next();
     if stage.kind().forms() {
-        return formation_outcome(status.hosts.iter().filter(is_this), stage);
+        let outcome = formation_outcome(status.hosts.iter().filter(is_this), stage);
+        return outcome.or_else(|| voted().map(Event::Told));
     }
     let rolled_back = status.hosts.iter().filter(is_this).find(|host| {
         let is_member = stage.group.values().any(|member| member.as_str() == host.host);
         is_member && StageResult::from(host.result).is_against()
     });
-    let voted = || rollback_votes(change, pending).into_values().next();
     rolled_back.map(|member| member.message.clone()).or_else(voted).map(Event::Told)
 }
 

@@ -128,7 +128,7 @@ fn released_stage(
         return Ok(None);
     }
     pvecm_crds::decode::check(object)?;
-    let change = ChangeNumber(u64::try_from(spec.number).unwrap_or(0));
+    let change = change_number(object);
     let release = Release { change, digest: spec.plan.digest(), stage: number };
     if !release.is_unfinished(ledger)? {
         return Ok(None);
@@ -144,10 +144,7 @@ fn released_stage(
     Ok(Some(Released {
         change,
         digest: release.digest,
-        asked_by: AskedBy {
-            cluster_uid: spec.cluster_ref.uid.clone(),
-            generation: spec.plan.generation,
-        },
+        asked_by: asked_by(object),
         number,
         stage,
         parent,
@@ -156,6 +153,15 @@ fn released_stage(
         certificate: certificate.map(|issued| issued.certificate),
         join_deadline: status.join_deadline.map(|time| time.0),
     }))
+}
+
+pub(super) fn change_number(change: &PveChange) -> ChangeNumber {
+    ChangeNumber(u64::try_from(change.spec.number).unwrap_or(0))
+}
+
+pub(super) fn asked_by(change: &PveChange) -> AskedBy {
+    let spec = &change.spec;
+    AskedBy { cluster_uid: spec.cluster_ref.uid.clone(), generation: spec.plan.generation }
 }
 
 /// Returns the newest change of the cluster that manages this host, among those that have started.

@@ -178,6 +178,17 @@ impl Message {
         let (writable, over_parent) = (false, false);
         Self { attempt, from, phase, writable, writer: None, over_parent, key: None, unheld: None }
     }
+
+    /// Whether the sender may be in a stage that other hosts never saw: it has given up waiting for
+    /// them to prepare, or it is joining and has heard from no member.
+    #[must_use]
+    pub const fn may_be_alone(&self) -> bool {
+        match self.phase {
+            Phase::GaveUp { .. } => true,
+            Phase::Going | Phase::Holds => self.writer.is_none(),
+            _ => false,
+        }
+    }
 }
 
 /// The record of an attempt in the agent's state file (ledger). It is fsynced before the next

@@ -202,6 +202,11 @@ pub(super) fn has_gone(phase: &Phase) -> bool {
     }
 }
 
+/// Whether an agent in this phase has voted against starting the stage.
+pub(super) fn has_aborted(phase: &Phase) -> bool {
+    matches!(phase, Phase::GaveUp { .. } | Phase::Unwritten { .. })
+}
+
 /// Whether a host in this phase has voted to roll back, or is past that vote.
 pub(super) fn is_against(phase: &Phase) -> bool {
     matches!(phase, Phase::RollingBack { .. } | Phase::RolledBack { .. } | Phase::Failed { .. })

@@ -161,12 +161,11 @@ impl Ledger {
         if let Some(answer) = self.answers.iter().find(|answer| answer.attempt == attempt) {
             return Some(answer.clone());
         }
-        // An agent may vote to abort a stage that this host never saw and will not start, because
-        // it has accepted a newer change. This happens when the API server is restored from a
+        // An agent may be in a stage that this host never saw and will not start, because it has
+        // accepted a newer change. This happens when the API server is restored from a
         // backup just after the operator released the stage. Nothing was written, since that needs
-        // every agent's vote. The agents that prepared the stage cannot know that and would wait
-        // forever.
-        let never_began = matches!(asked.phase, Phase::GaveUp { .. })
+        // every agent's vote. The other hosts cannot know that and would wait forever.
+        let never_began = asked.may_be_alone()
             && self.highest > attempt.change
             && !self.may_have_forgotten(attempt);
         let node = node.filter(|_| never_began)?;
@@ -180,17 +179,22 @@ impl Ledger {
         oldest.is_some_and(|oldest| attempt.change <= oldest.attempt.change)
     }
 
-    /// Records that a stage begins on the host `me`. The ledger must be on disk before the stage
-    /// changes anything.
-    pub fn begin_stage(&mut self, me: &HostName, start: StageStart) {
-        let StageStart { pending, digest, asked_by, disarmed, all_know_last_outcome } = start;
-        let change = pending.attempt.change;
+    /// Accepts a change. This host starts no stage of an older one afterwards.
+    pub fn accept(&mut self, change: ChangeNumber, digest: Digest, asked_by: AskedBy) {
         if self.admit(change, digest) == Admission::New {
             self.sealed.clear();
         }
         self.highest = change;
         self.digest = Some(digest);
         self.asked_by = Some(asked_by);
+    }
+
+    /// Records that a stage begins on the host `me`. The ledger must be on disk before the stage
+    /// changes anything.
+    pub fn begin_stage(&mut self, me: &HostName, start: StageStart) {
+        let StageStart { pending, digest, asked_by, disarmed, all_know_last_outcome } = start;
+        let change = pending.attempt.change;
+        self.accept(change, digest, asked_by);
         if disarmed {
             self.disarm_for(change, pending.recorded_at.clone());
         }

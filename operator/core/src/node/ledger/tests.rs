@@ -198,6 +198,22 @@ fn records_pending_ssh_key_setup_until_the_host_leaves() {
 }
 
 #[test]
+fn answers_a_host_that_is_alone_in_a_stage_only_after_accepting_a_newer_change() {
+    let StageStart { pending, digest, asked_by, .. } = start(Course::Write, Action::Reload {});
+    let node = NodeId::try_from(2).unwrap();
+    let asks = |phase, writer| Message { writer, ..Message::bare(pending.attempt, node, phase) };
+    let answers = |ledger: &Ledger| {
+        let gave_up = Phase::GaveUp { sentence: String::new() };
+        [asks(gave_up, None), asks(Phase::Holds, None), asks(Phase::Holds, Some(node))]
+            .map(|asked| ledger.answer_to(&asked, &me(), Some(node)).is_some())
+    };
+    let mut ledger = Ledger::default();
+    assert_eq!(answers(&ledger), [false; 3]);
+    ledger.accept(ChangeNumber(pending.attempt.change.0 + 1), digest, asked_by);
+    assert_eq!(answers(&ledger), [true, true, false]);
+}
+
+#[test]
 fn keeps_an_outcome_only_if_a_member_may_have_missed_it() {
     for (all_know_last_outcome, kept) in [(false, vec![Phase::Confirmed]), (true, vec![])] {
         let next = || start(Course::Write, Action::Reload {});

@@ -6,7 +6,7 @@ use crate::change::Course;
 use crate::protocol::event::Effect;
 use crate::protocol::message::Phase;
 use crate::protocol::setup::{Role, WhichConfig};
-use crate::protocol::tally::{has_gone, is_against};
+use crate::protocol::tally::{has_aborted, has_gone, is_against};
 
 impl Machine {
     /// Takes steps until the phase is stable. This terminates because phases only advance.
@@ -48,8 +48,7 @@ impl Machine {
     /// Follows the agents' joint decision on the stage, regardless of how this agent voted.
     fn adopt(&mut self) -> bool {
         if self.tally.never_begins() {
-            let no = |p: &Phase| matches!(p, Phase::GaveUp { .. } | Phase::Unwritten { .. });
-            let reason = self.tally.reason(no).or(self.tally.stays_up());
+            let reason = self.tally.reason(has_aborted).or(self.tally.stays_up());
             let sentence = reason.unwrap_or_default().to_owned();
             self.finish(&Phase::Unwritten { sentence });
         } else if self.tally.stays() {

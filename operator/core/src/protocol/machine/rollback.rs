@@ -6,12 +6,13 @@ use crate::change::{Course, Risk};
 use crate::protocol::event::Effect;
 use crate::protocol::message::Phase;
 use crate::protocol::setup::{Role, WhichConfig};
-use crate::protocol::tally::is_against;
+use crate::protocol::tally::{has_aborted, is_against};
 
 impl Machine {
     pub(super) fn follow_rollback(&mut self) {
-        let why = self.tally.reason(is_against).unwrap_or_default().to_owned();
-        self.vote_rollback(why);
+        // A joining host also rolls back if the members have aborted the stage.
+        let why = self.tally.reason(is_against).or_else(|| self.tally.reason(has_aborted));
+        self.vote_rollback(why.unwrap_or_default().to_owned());
     }
 
     /// Casts this agent's vote to roll back, unless it is still writing the new file. The others
@@ -169,9 +170,8 @@ impl Machine {
     /// Advances a member that has yet to restart corosync. It waits until the agents have voted to
     /// start the stage, because it receives no messages while it is down.
     fn step_restarting(&mut self) {
-        let no = |p: &Phase| matches!(p, Phase::GaveUp { .. } | Phase::Unwritten { .. });
         if self.tally.never_begins() {
-            let sentence = self.tally.reason(no).unwrap_or_default().to_owned();
+            let sentence = self.tally.reason(has_aborted).unwrap_or_default().to_owned();
             self.finish(&Phase::Unwritten { sentence });
         } else if self.tally.rolls_back() {
             let sentence = self.tally.reason(is_against).unwrap_or_default().to_owned();
