@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::approval::Need;
 use super::ending::{Ending, SupersededBy};
-use super::progress::{StageProgress, progress};
+use super::progress::{StageProgress, applied_newer_change, progress};
 use super::staleness::{gone, lacks_disarming, needs_recovery, outdated};
 use super::state::OpenChange;
 use super::wait::{CertificateWait, StageWait, Unready};
@@ -114,6 +114,10 @@ fn at_boundary(change: &OpenChange, context: AdvanceContext<'_>) -> Next {
     let Some(next) = change.next_stage() else {
         return Next::Finish(Ending::Succeeded);
     };
+    let overtaken = |host| applied_newer_change(change, host, context.hosts.get(host)?);
+    if let Some(end) = next.hosts().find_map(overtaken) {
+        return Next::Finish(Ending::InStage(change.position(), end));
+    }
     // A new cluster has no configuration until its last stage.
     let active = change.parent.and(change.current_stage()).map(|stage| stage.config.digest);
     let then = step(change, context, active);

@@ -10,12 +10,14 @@ use crate::observed::{Claim, HostView};
 use crate::removed_nodes::is_listed;
 
 /// Returns the hosts whose claim has to be written: unclaimed hosts, and this cluster's hosts whose
-/// claim is outdated. A cluster that is being dissolved claims no host. A member of another cluster
-/// is skipped, because the spec lists it by mistake.
+/// claim is outdated. A cluster that is being dissolved claims only a host that still lists one of
+/// its hosts, as after a restore of the API server. A member of another cluster is skipped, because
+/// the spec lists it by mistake.
 pub(super) fn to_write(state: &ClusterState) -> Vec<HostName> {
     let is_due = |record: &HostRecord, view: &HostView| match view.claim {
         Claim::Free => {
-            !state.dissolves() && view.unreadable.is_none() && !is_in_other_cluster(state, view)
+            let is_needed = !state.dissolves() || lists_claimed_host(state, view);
+            is_needed && view.unreadable.is_none() && !is_in_other_cluster(state, view)
         }
         Claim::Other(_) => false,
         Claim::Ours => {
@@ -60,9 +62,19 @@ fn select(state: &ClusterState, matches: impl Fn(&HostName, &HostView) -> bool) 
 /// Whether a host's corosync.conf has another cluster name.
 fn is_in_other_cluster(state: &ClusterState, view: &HostView) -> bool {
     let Some(cluster) = &state.cluster else { return false };
+    configs(view).any(|config| config.cluster_name.as_str() != cluster.corosync_name)
+}
+
+/// Whether a host's corosync.conf lists a host that this cluster manages.
+fn lists_claimed_host(state: &ClusterState, view: &HostView) -> bool {
+    let claimed = || state.observed.hosts.values().filter(|other| other.claim == Claim::Ours);
+    let mut nodes = configs(view).flat_map(|config| config.nodes);
+    nodes.any(|node| claimed().any(|other| other.hostname == node.name.as_str()))
+}
+
+fn configs(view: &HostView) -> impl Iterator<Item = Config> {
     let texts = view.pmxcfs_file.iter().chain(&view.disk_file).filter_map(|f| f.text.as_ref());
-    let mut configs = texts.filter_map(|t| Config::read(&Document::parse(t.as_bytes())).ok());
-    configs.any(|config| config.cluster_name.as_str() != cluster.corosync_name)
+    texts.filter_map(|text| Config::read(&Document::parse(text.as_bytes())).ok())
 }
 
 /// Returns whether to add (`true`) or remove (`false`) the finalizer of the `PveCluster`, or `None`

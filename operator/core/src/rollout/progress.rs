@@ -213,7 +213,11 @@ fn with_host(host: &HostName, stage: &Stage, message: &str) -> String {
 /// Ends the stage if a host has applied a newer change, or another one with this number. That
 /// happens after etcd is restored from a backup. Agents never accept an older change, so this one
 /// would wait forever.
-fn applied_newer_change(change: &OpenChange, host: &HostName, view: &HostView) -> Option<StageEnd> {
+pub(super) fn applied_newer_change(
+    change: &OpenChange,
+    host: &HostName,
+    view: &HostView,
+) -> Option<StageEnd> {
     let applied = view.applied.as_ref()?;
     match applied.change.cmp(&change.number) {
         Ordering::Less => None,

@@ -411,6 +411,16 @@ fn a_restored_change_ends_if_the_hosts_have_applied_a_newer_one() {
 }
 
 #[test]
+fn a_restored_change_ends_between_stages_if_a_host_of_the_next_has_applied_a_newer_one() {
+    let mut change = change(1);
+    change.stages[0].group.retain(|_, member| *member == host("n1"));
+    let mut hosts = hosts(5, applied(1, StageResult::Confirmed));
+    let newer = AppliedStage { change: ChangeNumber(12), ..applied(1, StageResult::Confirmed) };
+    hosts.insert(host("n2"), view(9, Some(newer)));
+    ends(&at(&change, &hosts), Outcome::Superseded);
+}
+
+#[test]
 fn a_change_with_a_reused_number_ends_and_ignores_the_old_results() {
     let other = AppliedStage { digest: Digest::of(b"other"), ..applied(2, StageResult::Confirmed) };
     ends(&at(&change(1), &hosts(7, other.clone())), Outcome::Superseded);
