@@ -25,6 +25,9 @@ pub(super) fn check_qdevice_stopped_for_change(case: &GuardInput<'_>) -> Result<
         // A host stops corosync-qdevice before it lowers the expected votes.
         let stopped: BTreeSet<_> = step.lowers().map(|(host, _)| host).collect();
         voting.retain(|host| !stopped.contains(host) && !does(step, host, &Action::StopDevice {}));
+        // corosync-qdevice ends with the corosync of a node that leaves.
+        let actions = |host: &HostName| step.stage.actions.get(host).into_iter().flatten();
+        voting.retain(|host| !actions(host).any(Action::stops_for_good));
         voting.extend(starting(step).cloned());
     }
     Ok(())
