@@ -51,7 +51,7 @@ pub fn duty(note: &Disarmed, ha: Ha, moment: RearmContext<'_>) -> RearmAction {
     if ha.arming != Arming::Armed && !note.seen {
         return RearmAction::Keep(Disarmed { seen: true, ..note.clone() });
     }
-    if ha.is_armed() && note.seen {
+    if ha.is_armed() && (note.seen || note.overdue && able) {
         return RearmAction::Forget;
     }
     let grace = if note.overdue { Duration::ZERO } else { grace };
@@ -124,6 +124,7 @@ mod tests {
         // HA may still become disarmed, because the command is queued for the CRM.
         assert_eq!(duty_at(&note(false, false), armed, 1_001, 0, true), RearmAction::Nothing);
         assert_eq!(duty_at(&note(false, false), armed, 301_000, 0, true), RearmAction::Forget);
+        assert_eq!(duty_at(&note(true, false), armed, 1_001, 3, true), RearmAction::Forget);
         let asked = ha(Arming::Armed, Some(Asked::Disarm));
         assert_eq!(duty_at(&note(false, false), asked, 301_000, 0, true), RearmAction::Arm);
     }
