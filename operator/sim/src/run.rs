@@ -10,7 +10,7 @@ use pvecm_core::watchdog::MAX_CONFIRM_TIMEOUT_SECS;
 use tokio::task::JoinHandle;
 
 use crate::harness::{agent, boot_check, operator};
-use crate::model::{Shared, World, runtime};
+use crate::model::{Host, Shared, World, runtime};
 use crate::setup::hosts;
 use crate::trace::Trace;
 use crate::workload::absence::{self, Scenario};
@@ -236,7 +236,11 @@ fn add_missing_nodes(world: &mut World, desired: &mut DesiredSpec) {
         // If the API server is restored to a time before a node joined, that node appears to have
         // joined manually.
         Some("MemberNotManaged") if world.checks.restored_at.is_some() => {
-            for at in (0..world.hosts.len()).filter(|at| world.hosts[*at].daemon.is_some()) {
+            // A node is listed before its corosync starts.
+            let summary = world.ready_summary();
+            let is_named = |host: &Host| summary.split([' ', ',', ';']).any(|it| it == host.name);
+            let is_member = |host: &Host| host.daemon.is_some() || is_named(host);
+            for at in (0..world.hosts.len()).filter(|at| is_member(&world.hosts[*at])) {
                 desired.nodes.entry(at).or_default();
             }
         }

@@ -87,6 +87,12 @@ impl Checks {
         }
     }
 
+    /// Records that a later change has its host write the same configuration.
+    pub fn planned_again(&mut self, change: u64, digest: Digest) {
+        let change = i64::try_from(change).unwrap_or(i64::MAX);
+        self.planned_by.entry(digest).and_modify(|planner| *planner = change.max(*planner));
+    }
+
     /// Checks a configuration that an agent is about to write to `place`. `over` is the version in
     /// that host's /etc/pve.
     pub fn written(

@@ -151,6 +151,17 @@ impl Stages {
         })
     }
 
+    /// The change in which this host is joining with this file. A change that resumes a join has
+    /// the file of the interrupted one.
+    #[must_use]
+    pub fn joins_with(&self, at: usize, digest: Digest) -> Option<u64> {
+        let is_joining = |stage: &KnownStage| {
+            stage.joining.contains(&at) && stage.phases.get(&at) == Some(&Phase::Going)
+        };
+        let mut stages = self.known.iter().rev();
+        stages.find(|(_, it)| it.digest == Some(digest) && is_joining(it)).map(|(key, _)| key.0)
+    }
+
     /// Checks an agent's write to /etc/pve. The agents must have agreed to it, and only one host
     /// may write for a stage.
     pub fn lands(&mut self, at: usize, digest: Digest) -> Result<(), String> {

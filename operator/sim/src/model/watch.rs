@@ -120,6 +120,8 @@ impl World {
                 return false;
             }
             let since = host.works.filter(|(known, _)| *known == stage).map(|(_, since)| since);
+            // The operator does not wait for a host that was disconnected until just now.
+            let since = since.map(|since| since.max(host.connected_since));
             now < host.last_heartbeat + FRESH_MS && since.is_some_and(|since| now > since + SEEN_MS)
         };
         if let Some(at) = self.hosts.iter().position(works) {

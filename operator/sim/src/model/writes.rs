@@ -24,6 +24,9 @@ impl World {
             // This only copies /etc/pve to the disk, so the author of the file does not matter.
             return self.checks.host_wrote(at);
         }
+        if let Some(change) = self.stages.joins_with(at, Digest::of(bytes)).filter(|_| is_disk) {
+            self.checks.planned_again(change, Digest::of(bytes));
+        }
         let over = self.version_over(at);
         if let Err(why) = self.checks.written(at, bytes, &parsed, place, over) {
             self.broken(why);

@@ -38,7 +38,8 @@ async fn under_lock(shared: Shared, at: usize) {
     if still && rename(shared.clone(), at, Some(text.clone()), false).await.is_ok() {
         shared.with(|world| {
             // The rollback of a formation removes the whole file.
-            if world.hosts[at].db.conf.as_ref() == Some(&text) && !world.is_forming(at) {
+            let is_kept = world.hosts[at].db.conf.as_ref() == Some(&text) && !world.is_forming(at);
+            if is_kept && !is_refused(world, at, &text) {
                 world.marks.push(mark);
             }
         });
@@ -48,6 +49,14 @@ async fn under_lock(shared: Shared, at: usize) {
             world.drop_lock(at);
         }
     });
+}
+
+/// Whether the only node has not loaded an edit, because its file was truncated before the reload.
+/// The repair then restores the running configuration, and keeps the edit only as a backup.
+fn is_refused(world: &mut World, at: usize, text: &[u8]) -> bool {
+    let version = world.parse(text).version;
+    let host = &world.hosts[at];
+    host.edited && host.daemon.iter().any(|it| it.members.len() == 1 && it.version() < version)
 }
 
 fn next_config(world: &mut World, at: usize) -> Option<(Vec<u8>, String)> {
