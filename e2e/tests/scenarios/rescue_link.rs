@@ -93,6 +93,22 @@ fn a_stalled_ring_loads_the_link_over_ipv6() -> Result<()> {
     rescue_stalled_ring(&lossy("rescuestall6", &IPV6)?, &IPV6)
 }
 
+/// The copies are blocked too, until an agent has asked corosync to form the ring again.
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn a_ring_that_stays_stalled_is_formed_again() -> Result<()> {
+    let lab = lossy("rescueform", &IPV4)?;
+    let copies = "INPUT -i net1 -m ttl --ttl-eq 1 -m length --length 1000: -j DROP";
+    let forced = "journalctl -u pvecm-agent -g \"asked corosync to form it again\"";
+    let script = format!("until {forced}; do sleep 0.2; done; iptables -D {copies}");
+    everywhere(
+        &lab,
+        &format!("iptables -A {copies}; systemd-run --quiet timeout 90 sh -c '{script}'"),
+    )?;
+    rescue_stalled_ring(&lab, &IPV4)?;
+    lab.host("n1")?.sh(forced).map(drop)
+}
+
 /// Random loss stalls a ring only sometimes. Here the token passes, but one write never does.
 fn rescue_stalled_ring(lab: &Lab, family: &Family) -> Result<()> {
     wait_until(SOON, "the rescue to be planned", || {
@@ -155,6 +171,10 @@ fn rescue(lab: &Lab, fault: Fault, family: &Family) -> Result<()> {
     println!("{fault:?}: writable {:.1} s after the approval", approved.elapsed().as_secs_f64());
     // A blocked /etc/pve holds up the last attempt beyond the deadline.
     ensure!(approved.elapsed() <= WRITABLE_WITHIN, "/etc/pve became writable too late");
+    for host in HOSTS {
+        let remedies = "journalctl -u pvecm-agent -o cat -q -g stalled_ring || true";
+        println!("{host}: {}", lab.host(host)?.sh(remedies)?.trim());
+    }
     // A lossy ring loses members by itself for as long as it carries the traffic.
     let stable_ms = if fault == Fault::Lossy { now_ms() } else { approved_ms };
     let change = wait_until(SOON, "the rescue to succeed", || {

@@ -21,7 +21,7 @@ use pvecm_core::node::state::{QDEVICE_MODEL, runs_on};
 use rust_corosync::{self as cs, DispatchFlags, TrackFlags, cfg, cmap, cpg, quorum, votequorum};
 use tokio::sync::mpsc::UnboundedSender;
 
-use super::command::run;
+use super::command::{run, run_within};
 use super::recycled_connection::RecycledConnection;
 use crate::ports::{
     Corosync, CorosyncError, CorosyncEvent, CorosyncView, DeviceState, HostError, Votes,
@@ -111,6 +111,14 @@ pub fn send_echo() -> u64 {
     // A stalled corosync refuses the message or drops it.
     let _ = group.map(|group| cpg::mcast_joined(&group, cpg::Guarantee::TypeAgreed, ECHO));
     ECHOES.load(Ordering::Relaxed)
+}
+
+/// Makes corosync form its membership again, as after a lost token. This uses a program, because
+/// the library would wait without a timeout for a corosync that is synchronising.
+pub fn force_membership() -> Result<(), crate::ports::CommandError> {
+    let mut command = Command::new("corosync-cmapctl");
+    command.args(["-s", "runtime.force_gather", "str", "yes"]);
+    run_within(command, Duration::from_secs(1))
 }
 
 fn listen() -> ! {

@@ -5,12 +5,14 @@
 //! either, so this runs on its own threads.
 
 mod paths;
+mod turn;
 mod watch;
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use pvecm_core::change::Stage;
+use pvecm_core::conf::{Config, Document};
 use pvecm_core::ids::HostName;
 use pvecm_crds::PveChange;
 use pvecm_crds::convert::stage_to_core;
@@ -25,6 +27,12 @@ struct Rescue {
     stage: Stage,
     /// How long the rescue can take. Without the API server, the agent never learns of its end.
     total: Duration,
+}
+
+impl Rescue {
+    fn config(&self) -> anyhow::Result<Config> {
+        Ok(Config::read(&Document::parse(self.stage.config.text.as_bytes()))?)
+    }
 }
 
 /// Passes the API server's updates to the main loop, and watches the ring during a rescue.
@@ -71,7 +79,11 @@ mod tests {
         node {\n name: n1\n nodeid: 1\n ring0_addr: 10.0.0.1\n ring1_addr: 10.1.0.1\n }\n\
         node {\n name: n2\n nodeid: 2\n ring0_addr: 10.0.0.2\n ring1_addr: 10.1.0.2\n }\n}\n";
 
-    pub(super) fn rescue(host: &str, action: &str, status: &Value) -> Option<Rescue> {
+    pub(super) fn running_rescue() -> Rescue {
+        rescue("n1", "addRescueLink", &json!({"releasedStage": 1})).unwrap()
+    }
+
+    fn rescue(host: &str, action: &str, status: &Value) -> Option<Rescue> {
         let stage = json!({"summary": "", "risk": "Recovery", "course": "Local",
             "config": {"version": 2, "digest": Digest::of(TEXT.as_bytes()), "text": TEXT},
             "probes": [{"linkConnected": {"link": 1}}],

@@ -3,19 +3,19 @@
 use std::net::{IpAddr, SocketAddr};
 
 use anyhow::Context as _;
-use pvecm_core::change::Stage;
-use pvecm_core::conf::{Config, Document, Node};
+use pvecm_core::conf::Node;
 use pvecm_core::ids::LinkNumber;
 use pvecm_core::node::rescue::new_links;
 
+use super::Rescue;
 use crate::adapters::{CopyPath, resolve};
 
 /// Pairs each old link with each new one, for every peer.
-pub fn paths(stage: &Stage, hostname: &str) -> anyhow::Result<Vec<CopyPath>> {
-    let config = Config::read(&Document::parse(stage.config.text.as_bytes()))?;
+pub fn paths(rescue: &Rescue, hostname: &str) -> anyhow::Result<Vec<CopyPath>> {
+    let config = rescue.config()?;
     let own = config.nodes.iter().find(|node| node.name.as_str() == hostname);
     let own = own.with_context(|| format!("the rescue's corosync.conf has no node {hostname}"))?;
-    let new_links = new_links(stage);
+    let new_links = new_links(&rescue.stage);
     let mut paths = Vec::new();
     for peer in config.nodes.iter().filter(|node| node.id != own.id) {
         for old in &config.links() - &new_links {
@@ -45,20 +45,17 @@ fn ends(own: &Node, peer: &Node, link: LinkNumber) -> Vec<(IpAddr, IpAddr)> {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
-
     use super::*;
-    use crate::stalled_ring::tests::rescue;
+    use crate::stalled_ring::tests::running_rescue;
 
     #[test]
     fn packets_for_the_old_address_and_port_of_a_peer_go_to_its_new_address() {
-        let stage = rescue("n1", "addRescueLink", &json!({"releasedStage": 1})).unwrap().stage;
         let expected = CopyPath {
             old_own: [10, 0, 0, 1].into(),
             old_peer: ([10, 0, 0, 2], 6000).into(),
             new_own: [10, 1, 0, 1].into(),
             new_peer: [10, 1, 0, 2].into(),
         };
-        assert_eq!(paths(&stage, "n1").unwrap(), [expected]);
+        assert_eq!(paths(&running_rescue(), "n1").unwrap(), [expected]);
     }
 }

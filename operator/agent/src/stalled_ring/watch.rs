@@ -1,14 +1,17 @@
 //! Sends echo messages through the ring during a rescue. Copies the packets of a stalled ring, and
-//! restarts a pmxcfs that cannot write on a sound one.
+//! has it form again if that does not help. Restarts a pmxcfs that cannot write on a sound ring.
 
 use std::sync::mpsc::{self, Receiver};
-use std::sync::{Arc, Once, Weak};
-use std::thread;
+use std::sync::{Arc, Weak};
+use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
 use super::Rescue;
 use super::paths::paths;
-use crate::adapters::{PacketCopier, RealPmxcfs, hostname, restart_pmxcfs, send_echo};
+use super::turn::Turn;
+use crate::adapters::{
+    PacketCopier, RealPmxcfs, force_membership, hostname, restart_pmxcfs, send_echo,
+};
 use crate::ports::Pmxcfs as _;
 
 const ECHO_INTERVAL: Duration = Duration::from_millis(100);
@@ -39,14 +42,16 @@ impl Watch {
     }
 
     fn run(&self) {
-        let (mut echoes, copying) = (Echoes::default(), Once::new());
-        let mut write = None;
+        let (mut echoes, mut copier, mut write) = (Echoes::default(), None, None);
         while self.current().is_some() {
             echoes.count(send_echo());
             if echoes.is_stalled() {
                 // A write that waits for the ring says nothing about pmxcfs.
                 write = None;
-                copying.call_once(|| self.start_copying());
+                // Without the copies, packet loss could exclude a node from the new membership.
+                if !copier.get_or_insert_with(|| self.start_copying()).is_finished() {
+                    self.form_again_in_turn(echoes.stalled_secs());
+                }
             } else if echoes.take_sound_period() {
                 write = next_write(write);
             }
@@ -54,19 +59,29 @@ impl Watch {
         }
     }
 
-    fn start_copying(&self) {
+    /// Packet loss can leave some nodes in corosync's recovery state while the token still passes.
+    /// Only the next membership ends that (facts/corosync.md 6.5).
+    fn form_again_in_turn(&self, stalled_secs: u64) {
+        let turn = self.current().and_then(|it| Turn::of(&it.config().ok()?, &hostname()));
+        if turn.is_some_and(|turn| turn.is_at(stalled_secs)) {
+            let error = force_membership().err().map(|error| error.to_string());
+            tracing::warn!(error, "the ring is still stalled; asked corosync to form it again");
+        }
+    }
+
+    fn start_copying(&self) -> JoinHandle<()> {
         let watch = self.clone();
         thread::spawn(move || {
             if let Err(error) = watch.copy() {
                 let error = format!("{error:#}");
                 tracing::warn!(error, "the ring is stalled, and its packets cannot be copied");
             }
-        });
+        })
     }
 
     fn copy(&self) -> anyhow::Result<()> {
-        let Some(stage) = self.current().map(|it| it.stage.clone()) else { return Ok(()) };
-        let mut copier = PacketCopier::open(&paths(&stage, &hostname())?)?;
+        let Some(paths) = self.current().map(|it| paths(&it, &hostname())) else { return Ok(()) };
+        let mut copier = PacketCopier::open(&paths?)?;
         tracing::info!("the ring is stalled; copying corosync's packets to the new network");
         while self.current().is_some() {
             copier.copy_next()?;
@@ -123,6 +138,11 @@ impl Echoes {
         self.missed >= MISSED_ECHOES
     }
 
+    /// A stalled ring gets one echo per second.
+    fn stalled_secs(&self) -> u64 {
+        self.missed.saturating_sub(MISSED_ECHOES).into()
+    }
+
     /// A stalled corosync reads no messages, and its socket buffers only a few hundred.
     fn interval(&self) -> Duration {
         ECHO_INTERVAL * if self.is_stalled() { MISSED_ECHOES } else { 1 }
@@ -140,14 +160,8 @@ impl Echoes {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
-
     use super::*;
-    use crate::stalled_ring::tests::rescue;
-
-    fn running() -> Rescue {
-        rescue("n1", "addRescueLink", &json!({"releasedStage": 1})).unwrap()
-    }
+    use crate::stalled_ring::tests::running_rescue;
 
     #[test]
     fn ten_missed_echoes_are_a_stall_and_a_hundred_without_one_are_a_sound_period() {
@@ -166,9 +180,9 @@ mod tests {
     #[test]
     fn the_watch_ends_with_the_rescue_or_its_timeouts() {
         let watch = |it: &Arc<Rescue>| Watch { rescue: Arc::downgrade(it), begun: Instant::now() };
-        let expired = Arc::new(Rescue { total: Duration::ZERO, ..running() });
+        let expired = Arc::new(Rescue { total: Duration::ZERO, ..running_rescue() });
         assert!(watch(&expired).current().is_none());
-        let open = Arc::new(Rescue { total: Duration::MAX, ..running() });
+        let open = Arc::new(Rescue { total: Duration::MAX, ..running_rescue() });
         let watch = watch(&open);
         assert!(watch.current().is_some());
         drop(open);
