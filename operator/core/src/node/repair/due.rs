@@ -105,6 +105,8 @@ pub enum Note {
     VotesRestored,
     /// The new value of [`Ledger::node_addresses`].
     NodeAddresses(BTreeMap<String, IpAddr>),
+    /// The host has no cluster to share its SSH keys with.
+    Standalone,
 }
 
 impl Note {
@@ -114,6 +116,7 @@ impl Note {
             Self::Disarmed(disarmed) => ledger.disarmed = disarmed,
             Self::VotesRestored => ledger.lowered = None,
             Self::NodeAddresses(addresses) => ledger.node_addresses = addresses,
+            Self::Standalone => (ledger.unshared, ledger.sharing_error) = (None, None),
         }
     }
 }
@@ -221,11 +224,15 @@ impl Situation<'_> {
             && lookup.change_state(change, self.cluster_uid) == ChangeState::Ended
     }
 
+    const fn is_standalone(&self) -> bool {
+        self.state.mounted && self.state.pmxcfs_conf.is_none() && self.state.disk_conf.is_none()
+    }
+
     fn rearm_ha(&self, lookup: &dyn Lookup) -> Verdict {
         let state = self.state;
         let Some(mut note) = self.ledger.disarmed.clone() else { return Verdict::Wait };
         // A host that has left the cluster does not re-arm HA. The remaining members do.
-        if state.mounted && state.pmxcfs_conf.is_none() && state.disk_conf.is_none() {
+        if self.is_standalone() {
             return Verdict::Record(Note::Disarmed(None));
         }
         note.overdue |= self.has_ended(note.change, lookup);
@@ -248,6 +255,7 @@ impl Situation<'_> {
     fn share_ssh_keys(&self) -> Verdict {
         match self.ledger.unshared {
             None => Verdict::NotNeeded,
+            Some(_) if self.is_standalone() => Verdict::Resolved(Note::Standalone),
             Some(_) if self.state.pmxcfs_conf.is_some() && self.can_write() => DUE,
             Some(_) => Verdict::Wait,
         }
