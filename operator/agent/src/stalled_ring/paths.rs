@@ -7,7 +7,7 @@ use pvecm_core::conf::Node;
 use pvecm_core::ids::LinkNumber;
 use pvecm_core::node::rescue::new_links;
 
-use super::Rescue;
+use super::rescue::Rescue;
 use crate::adapters::{CopyPath, resolve};
 
 /// Pairs each old link with each new one, for every peer.
@@ -46,7 +46,7 @@ fn ends(own: &Node, peer: &Node, link: LinkNumber) -> Vec<(IpAddr, IpAddr)> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::stalled_ring::tests::running_rescue;
+    use crate::stalled_ring::rescue::tests::running_rescue;
 
     #[test]
     fn packets_for_the_old_address_and_port_of_a_peer_go_to_its_new_address() {

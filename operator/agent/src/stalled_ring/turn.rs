@@ -35,7 +35,7 @@ impl Turn {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::stalled_ring::tests::running_rescue;
+    use crate::stalled_ring::rescue::tests::running_rescue;
 
     #[test]
     fn the_hosts_take_turns_after_the_token_and_consensus_timeouts() {

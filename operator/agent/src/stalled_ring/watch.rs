@@ -6,8 +6,8 @@ use std::sync::{Arc, Weak};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
-use super::Rescue;
 use super::paths::paths;
+use super::rescue::Rescue;
 use super::turn::Turn;
 use crate::adapters::{
     PacketCopier, RealPmxcfs, force_membership, hostname, restart_pmxcfs, send_echo,
@@ -161,7 +161,7 @@ impl Echoes {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::stalled_ring::tests::running_rescue;
+    use crate::stalled_ring::rescue::tests::running_rescue;
 
     #[test]
     fn ten_missed_echoes_are_a_stall_and_a_hundred_without_one_are_a_sound_period() {
