@@ -37,7 +37,10 @@ fn a_host_that_prepared_alone_learns_that_nothing_was_written() {
     let gave_up = |change| message_about(change, Phase::GaveUp { sentence: String::new() });
     assert!(matches!(answer(&gave_up(3), 1), Some(Phase::Unwritten { .. })));
     assert_eq!(answer(&gave_up(5), 1), None, "this host may yet begin it");
-    assert_eq!(answer(&message_about(3, Phase::Going), 1), None, "it has begun");
+    let joining = message_about(3, Phase::Going);
+    assert!(matches!(answer(&joining, 1), Some(Phase::Unwritten { .. })));
+    let begun = Message { writer: Some(node(1)), ..joining };
+    assert_eq!(answer(&begun, 1), None, "the members have begun it");
     assert_eq!(answer(&gave_up(3), KEPT_ANSWERS), None, "this host may have been in it");
 }
 

@@ -65,9 +65,10 @@ async fn the_tools_error_is_reported_and_a_manual_fix_is_followed_by_a_reload() 
 fn shares_no_keys_without_quorum_or_a_cluster() {
     let fake = FakeHost::member(SINGLE);
     fake.world().corosync_runs = false;
-    for fake in [fake, FakeHost::fresh()] {
+    // A host that was made standalone by hand has nothing left to share.
+    for (fake, unshared) in [(fake, Some(Arrival::Joined)), (FakeHost::fresh(), None)] {
         let mut agent = joined(&fake);
-        assert_eq!(settle(&mut agent), Some(Arrival::Joined));
+        assert_eq!(settle(&mut agent), unshared);
         assert!(fake.world().shared.is_empty());
     }
 }
