@@ -34,6 +34,7 @@ type Counted = BTreeMap<(NodeId, LinkNumber), Pings>;
 const PING_PRECISION: u32 = 2048;
 const GROUP: &str = "pvecm";
 const ECHO: &[u8] = b"echo";
+const ECHO_OF_STALLED_HOST: &[u8] = b"echo stalled";
 /// The cmap prefixes that the agent reads: corosync.conf's sections, the effective values, and the
 /// members.
 const READ: [&str; 6] =
@@ -49,6 +50,7 @@ const NO_VOTE_CALLBACKS: votequorum::Callbacks = votequorum::Callbacks {
 };
 
 static ECHOES: AtomicU64 = AtomicU64::new(0);
+static STALL_REPORTS: AtomicU64 = AtomicU64::new(0);
 static EVENTS: OnceLock<UnboundedSender<CorosyncEvent>> = OnceLock::new();
 static MEMBERSHIP: Mutex<(String, BTreeSet<NodeId>)> = Mutex::new((String::new(), BTreeSet::new()));
 /// A copy of cmap, kept current by change notifications. cmap is iterated only once per connection.
@@ -106,11 +108,18 @@ pub fn watch(events: UnboundedSender<CorosyncEvent>) {
 /// Sends a message that only shows whether the ring delivers any. Returns how many of them have
 /// arrived so far. It does not wait for corosync.
 #[must_use]
-pub fn send_echo() -> u64 {
+pub fn send_echo(is_stalled: bool) -> u64 {
+    let echo = if is_stalled { ECHO_OF_STALLED_HOST } else { ECHO };
     let group = lock(&GROUP_HANDLE).clone();
     // A stalled corosync refuses the message or drops it.
-    let _ = group.map(|group| cpg::mcast_joined(&group, cpg::Guarantee::TypeAgreed, ECHO));
+    let _ = group.map(|group| cpg::mcast_joined(&group, cpg::Guarantee::TypeAgreed, echo));
     ECHOES.load(Ordering::Relaxed)
+}
+
+/// How many echoes have arrived from hosts that receive none themselves.
+#[must_use]
+pub fn stall_reports() -> u64 {
+    STALL_REPORTS.load(Ordering::Relaxed)
 }
 
 /// Makes corosync form its membership again, as after a lost token. This uses a program, because
@@ -274,8 +283,9 @@ fn on_nodelist(
 }
 
 fn on_message(_: &cpg::Handle, _: String, from: cs::NodeId, _: u32, bytes: &[u8], _: usize) {
-    if bytes == ECHO {
+    if bytes == ECHO || bytes == ECHO_OF_STALLED_HOST {
         ECHOES.fetch_add(1, Ordering::Relaxed);
+        STALL_REPORTS.fetch_add((bytes != ECHO).into(), Ordering::Relaxed);
     } else if let Ok(from) = NodeId::try_from(u32::from(from)) {
         notify_loop(CorosyncEvent::Message { from, bytes: bytes.to_vec() });
     }

@@ -38,7 +38,7 @@ pub use atomic_file::{FileStore, PublicFile, remove_unfinished, replace_file};
 pub use boot_query::QUESTION;
 pub use certificates::NodeCertificates;
 pub use command::run_within;
-pub use corosync::{RealCorosync, force_membership, send_echo, watch};
+pub use corosync::{RealCorosync, force_membership, send_echo, stall_reports, watch};
 pub use disk::RealDisk;
 pub use ha::HaManager;
 pub use network::{CopyPath, Interfaces, PacketCopier};

@@ -10,7 +10,7 @@ use super::paths::paths;
 use super::rescue::Rescue;
 use super::turn::Turn;
 use crate::adapters::{
-    PacketCopier, RealPmxcfs, force_membership, hostname, restart_pmxcfs, send_echo,
+    PacketCopier, RealPmxcfs, force_membership, hostname, restart_pmxcfs, send_echo, stall_reports,
 };
 use crate::ports::Pmxcfs as _;
 
@@ -43,9 +43,12 @@ impl Watch {
 
     fn run(&self) {
         let (mut echoes, mut copier, mut write) = (Echoes::default(), None, None);
+        let mut reports = stall_reports();
         while self.current().is_some() {
-            echoes.count(send_echo());
-            if echoes.is_stalled() {
+            echoes.count(send_echo(echoes.is_stalled()));
+            // The sender of a message that the others miss still receives everything itself.
+            let known = std::mem::replace(&mut reports, stall_reports());
+            if echoes.is_stalled() || reports > known {
                 // A write that waits for the ring says nothing about pmxcfs.
                 write = None;
                 // Without the copies, packet loss could exclude a node from the new membership.
