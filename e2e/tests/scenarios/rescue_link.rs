@@ -19,6 +19,11 @@ use crate::support::{
 /// From the approval until every host can write.
 const WRITABLE_WITHIN: Duration = Duration::from_secs(60);
 const SOON: Duration = Duration::from_secs(90);
+/// Matches knet's pings, which are smaller than the token.
+const PINGS: &str = "-m length --length :130";
+/// Matches the packets of a large write but not the token, even at the smallest MTU. knet falls back
+/// to that whenever a link returns.
+const LARGE: &str = "-m length --length 450:";
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
@@ -78,27 +83,27 @@ fn only_a_pmxcfs_that_hangs_is_restarted() -> Result<()> {
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
 fn the_only_link_loses_8_percent_of_its_packets() -> Result<()> {
-    rescue(&lossy("rescueloss", &IPV4)?, Fault::Lossy, &IPV4)
+    rescue(&lossy("rescueloss", &IPV4, "")?, Fault::Lossy, &IPV4)
 }
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
 fn a_stalled_ring_loads_the_link_over_ipv4() -> Result<()> {
-    rescue_stalled_ring(&lossy("rescuestall4", &IPV4)?, &IPV4)
+    rescue_stalled_ring(&lossy("rescuestall4", &IPV4, PINGS)?, &IPV4)
 }
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
 fn a_stalled_ring_loads_the_link_over_ipv6() -> Result<()> {
-    rescue_stalled_ring(&lossy("rescuestall6", &IPV6)?, &IPV6)
+    rescue_stalled_ring(&lossy("rescuestall6", &IPV6, PINGS)?, &IPV6)
 }
 
 /// The copies are blocked too, until an agent has asked corosync to form the ring again.
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
 fn a_ring_that_stays_stalled_is_formed_again() -> Result<()> {
-    let lab = lossy("rescueform", &IPV4)?;
-    let copies = "INPUT -i net1 -m ttl --ttl-eq 1 -m length --length 1000: -j DROP";
+    let lab = lossy("rescueform", &IPV4, PINGS)?;
+    let copies = format!("INPUT -i net1 -m ttl --ttl-eq 1 {LARGE} -j DROP");
     let forced = "journalctl -u pvecm-agent -g \"asked corosync to form it again\"";
     let script = format!("until {forced}; do sleep 0.2; done; iptables -D {copies}");
     everywhere(
@@ -106,7 +111,8 @@ fn a_ring_that_stays_stalled_is_formed_again() -> Result<()> {
         &format!("iptables -A {copies}; systemd-run --quiet timeout 90 sh -c '{script}'"),
     )?;
     rescue_stalled_ring(&lab, &IPV4)?;
-    lab.host("n1")?.sh(forced).map(drop)
+    // n1 has sent the write, so its own messages arrive. The first turn is that of n2.
+    lab.host("n2")?.sh(forced).map(drop)
 }
 
 /// Random loss stalls a ring only sometimes. Here the token passes, but one write never does.
@@ -117,9 +123,16 @@ fn rescue_stalled_ring(lab: &Lab, family: &Family) -> Result<()> {
         if risk == "Recovery" { Ok(()) } else { Err(risk.to_string()) }
     })?;
     let iptables = family.iptables;
-    everywhere(lab, &format!("{iptables} -A INPUT -i net0 -m length --length 1000: -j DROP"))?;
+    let is_complete = "timeout 2 corosync-quorumtool -s | grep -q 'Total votes: *3'";
+    everywhere_soon(lab, SOON, "the ring to have all nodes", is_complete)?;
+    everywhere(lab, &format!("{iptables} -A INPUT -i net0 {LARGE} -j DROP"))?;
+    let since = lab.host("n1")?.sh("date +%s.%6N")?;
     let write = "head -c 20000 /dev/urandom >/etc/pve/large";
     lab.host("n1")?.sh(&format!("systemd-run --quiet sh -c '{write}'"))?;
+    let retransmits = format!("journalctl -u corosync -S @{} -g 'Retransmit List'", since.trim());
+    wait_until(SOON, "the write to stall the ring", || {
+        lab.host("n1").and_then(|n1| n1.sh(&retransmits)).map_err(|error| format!("{error:#}"))
+    })?;
     rescue(lab, Fault::Lossy, family)?;
     everywhere(lab, "journalctl -u pvecm-agent -g 'ring is stalled; copying'")
 }
@@ -133,15 +146,16 @@ struct Family {
 const IPV4: Family = Family { networks: ["10.50.0.0/24", "10.51.0.0/24"], iptables: "iptables" };
 const IPV6: Family = Family { networks: ["fd50::/64", "fd51::/64"], iptables: "ip6tables" };
 
-/// Returns a cluster whose only link is reported as lossy, and whose spec has a second one.
-fn lossy(name: &str, family: &Family) -> Result<Lab> {
+/// Returns a cluster whose only link loses 8% of the matching packets and is reported as lossy, and
+/// whose spec has a second one.
+fn lossy(name: &str, family: &Family, packets: &str) -> Result<Lab> {
     let lab = lab(name)?;
     everywhere(&lab, "for n in 0 1; do ip address add fd5$n::$i/64 dev net$n nodad; done")?;
     let [old, new] = [0, 1].map(|it| json!({"number": it, "network": family.networks[it]}));
     apply(&lab, &with_links(&json!([old])))?;
     wait_ready(&lab, SOON)?;
-    let loss = "-A INPUT -i net0 -m statistic --mode random --probability 0.08 -j DROP";
-    everywhere(&lab, &format!("{} {loss}", family.iptables))?;
+    let loss = "-m statistic --mode random --probability 0.08 -j DROP";
+    everywhere(&lab, &format!("{} -A INPUT -i net0 {packets} {loss}", family.iptables))?;
     wait_until(3 * SOON, "link 0 to be reported as lossy", || {
         let cluster = get(&lab, &["pvecluster", CLUSTER]).map_err(|error| format!("{error:#}"))?;
         let faults = cluster["status"]["links"].to_string();
