@@ -19,6 +19,8 @@ use crate::support::{
 /// From the approval until every host can write.
 const WRITABLE_WITHIN: Duration = Duration::from_secs(60);
 const SOON: Duration = Duration::from_secs(90);
+/// The token and consensus timeouts, and two seconds until the copies start.
+const EXCLUDED_WITHIN_MS: u64 = 9_000;
 /// Matches knet's pings, which are smaller than the token.
 const PINGS: &str = "-m length --length :130";
 /// Matches the packets of a large write but not the token, even at the smallest MTU. knet falls back
@@ -189,8 +191,9 @@ fn rescue(lab: &Lab, fault: Fault, family: &Family) -> Result<()> {
         let remedies = "journalctl -u pvecm-agent -o cat -q -g stalled_ring || true";
         println!("{host}: {}", lab.host(host)?.sh(remedies)?.trim());
     }
-    // A lossy ring loses members by itself for as long as it carries the traffic.
-    let stable_ms = if fault == Fault::Lossy { now_ms() } else { approved_ms };
+    // A token that was lost before the agents copy any packet can still exclude a node.
+    let grace_ms = if fault == Fault::Lossy { EXCLUDED_WITHIN_MS } else { 0 };
+    let stable_ms = now_ms().min(approved_ms + grace_ms);
     let change = wait_until(SOON, "the rescue to succeed", || {
         let change = changes(lab).map_err(|error| format!("{error:#}"))?.pop().unwrap_or_default();
         let has_succeeded = change["status"]["outcome"] == "Succeeded";
