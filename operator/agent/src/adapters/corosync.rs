@@ -106,7 +106,8 @@ pub fn watch(events: UnboundedSender<CorosyncEvent>) {
 }
 
 /// Sends a message that only shows whether the ring delivers any. Returns how many of them have
-/// arrived so far. It does not wait for corosync.
+/// arrived so far. It does not wait for corosync. With `is_stalled`, the message also counts in the
+/// peers' [`stall_reports`].
 #[must_use]
 pub fn send_echo(is_stalled: bool) -> u64 {
     let echo = if is_stalled { ECHO_OF_STALLED_HOST } else { ECHO };

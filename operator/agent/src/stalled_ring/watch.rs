@@ -46,7 +46,8 @@ impl Watch {
         let mut reports = stall_reports();
         while self.current().is_some() {
             echoes.count(send_echo(echoes.is_stalled()));
-            // The sender of a message that the others miss still receives everything itself.
+            // A peer's stall counts too. If the peer misses this host's message, the echoes still
+            // arrive here, and only this host can copy that message.
             let known = std::mem::replace(&mut reports, stall_reports());
             if echoes.is_stalled() || reports > known {
                 // A write that waits for the ring says nothing about pmxcfs.

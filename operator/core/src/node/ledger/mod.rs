@@ -162,9 +162,9 @@ impl Ledger {
             return Some(answer.clone());
         }
         // An agent may be in a stage that this host never saw and will not start, because it has
-        // accepted a newer change. This happens when the API server is restored from a
-        // backup just after the operator released the stage. Nothing was written, since that needs
-        // every agent's vote. The other hosts cannot know that and would wait forever.
+        // accepted a newer change. This happens when the API server is restored from a backup just
+        // after the operator released the stage. No member has written anything, since that needs
+        // every member's vote. The sender cannot know that and would wait forever.
         let never_began = asked.may_be_alone()
             && self.highest > attempt.change
             && !self.may_have_forgotten(attempt);

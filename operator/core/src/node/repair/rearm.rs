@@ -51,6 +51,7 @@ pub fn duty(note: &Disarmed, ha: Ha, moment: RearmContext<'_>) -> RearmAction {
     if ha.arming != Arming::Armed && !note.seen {
         return RearmAction::Keep(Disarmed { seen: true, ..note.clone() });
     }
+    // Once the change has stopped, an armed HA needs nothing more. That is current only with quorum.
     if ha.is_armed() && (note.seen || note.overdue && able) {
         return RearmAction::Forget;
     }
