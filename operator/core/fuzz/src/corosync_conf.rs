@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use pvecm_core::conf::edit::{
-    add_link, add_node, bump, remove_link, remove_node, set, set_priority, unset,
+    add_link, add_node, bump, remove_link, remove_node, remove_section, set, set_priority, unset,
 };
 use pvecm_core::conf::lint::{Reader, lint};
 use pvecm_core::conf::{
@@ -67,7 +67,7 @@ fn edits_of_parts(document: &Document, config: &Config) {
             ids.map(|(id, host)| (id, format!("{NEW_ADDRESS}{host}"))).collect();
         let edited = add_link(document, link, &addresses, &LinkOptions::default());
         if let Some(edited) = checked(edited) {
-            added(document, &edited, "add_link");
+            added(&without_interface(document, config, link), &edited, "add_link");
             let back = remove_link(&edited, link).expect("a link that was added can be removed");
             removed(&edited, &back, "remove_link");
         }
@@ -89,6 +89,15 @@ fn edits_of_parts(document: &Document, config: &Config) {
         let back = remove_node(&edited, id).expect("a node that was added can be removed");
         assert_eq!(&back, document, "remove_node undoes add_node");
     }
+}
+
+/// Removes the interface section that remains from a manually removed link. `add_link` replaces
+/// that section and must keep all other lines.
+fn without_interface(document: &Document, config: &Config, link: LinkNumber) -> Document {
+    let Some(leftover) = config.interfaces.get(&link) else { return document.clone() };
+    let nth = config.interfaces.values().filter(|other| other.line < leftover.line).count();
+    remove_section(document, &SectionPath::top("totem").child("interface", nth))
+        .expect("a section that was read can be removed")
 }
 
 /// Returns the edited document, or `None` if the edit failed, for example on a duplicate or an
