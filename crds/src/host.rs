@@ -26,9 +26,9 @@ pub use qdevice::{
 pub use removal::{NodeRootKey, NodeSetting, SettingKind};
 pub use status::{
     AppliedStage, FileView, Files, HostAddress, HostAuthkey, HostCluster, HostDatacenter,
-    HostDrift, HostQuorum, HostTransfer, Ledger, LeftoverDirectory, Membership, MissingNode,
-    ObeyedSpec, Pmxcfs, PveHostStatus, Running, SealedSecret, StartedWith, StorageServer,
-    StrayName,
+    HostDrift, HostQuorum, HostTransfer, Ledger, LeftoverDirectory, Membership, MissedRollback,
+    MissingNode, ObeyedSpec, Pmxcfs, PveHostStatus, Running, SealedSecret, StartedWith,
+    StorageServer, StrayName,
 };
 
 pub use crate::node_reference::{Reference, ReferenceKind};

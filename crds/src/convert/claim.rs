@@ -1,20 +1,25 @@
 //! Builds a host's claim: `status.cluster`, which the operator writes on each host that a cluster
 //! manages.
 
+use std::collections::BTreeMap;
+
 use kube::ResourceExt as _;
 use pvecm_core::ids::HostName;
 use pvecm_core::observed::ObservedCluster;
 use pvecm_core::removed_nodes::was_dead;
 
 use super::limits::stated_limits;
+use crate::change::StageResult;
 use crate::cluster::PveCluster;
-use crate::host::{HostCluster, PveHost};
+use crate::host::{AppliedStage, HostCluster, MissedRollback, PveHost};
 
 /// The claims that the hosts of one cluster should have.
 #[derive(Debug)]
 pub struct Claims<'a> {
-    /// The claim of a host that was not removed as dead.
+    /// The part of the claim that is the same for all hosts.
     common: HostCluster,
+    /// By the name of the host that missed them.
+    missed_rollbacks: BTreeMap<String, MissedRollback>,
     observed: &'a ObservedCluster,
 }
 
@@ -27,9 +32,10 @@ impl<'a> Claims<'a> {
         observed: &'a ObservedCluster,
         config_digest: Option<String>,
     ) -> Self {
+        let hosts: Vec<&PveHost> = hosts.collect();
         // The last report of a dead host counts here, because it identifies root's key on that
         // host's disk.
-        let root_keys = hosts.filter_map(|host| host.status.as_ref()?.root_key());
+        let root_keys = hosts.iter().filter_map(|host| host.status.as_ref()?.root_key());
         let common = HostCluster {
             name: cluster.name_any(),
             uid: cluster.uid().unwrap_or_default(),
@@ -37,28 +43,64 @@ impl<'a> Claims<'a> {
             limits: stated_limits(&cluster.spec),
             root_keys: root_keys.take(384).collect(),
             removed_as_dead: false,
+            missed_rollback: None,
         };
-        Self { common, observed }
+        let missed = |host: &&PveHost| Some((host.name_any(), missed_rollback(host, &hosts)?));
+        Self { common, missed_rollbacks: hosts.iter().filter_map(missed).collect(), observed }
     }
 
     /// The claim that this host should have.
     #[must_use]
     pub fn of(&self, host: &HostName) -> HostCluster {
-        HostCluster { removed_as_dead: self.was_dead(host), ..self.common.clone() }
+        HostCluster {
+            removed_as_dead: self.was_dead(host),
+            missed_rollback: self.missed_rollbacks.get(host.as_str()).cloned(),
+            ..self.common.clone()
+        }
     }
 
     /// Whether a host's stored claim is the desired one. `configDigest` is ignored, because the
     /// decision says when to update it.
     pub(super) fn is_current(&self, host: &HostName, stored: &HostCluster) -> bool {
-        let HostCluster { name, uid, config_digest: _, limits, root_keys, removed_as_dead } =
-            stored;
+        let HostCluster {
+            name,
+            uid,
+            config_digest: _,
+            limits,
+            root_keys,
+            removed_as_dead,
+            missed_rollback,
+        } = stored;
         let common = &self.common;
         (name, uid, limits, root_keys)
             == (&common.name, &common.uid, &common.limits, &common.root_keys)
             && *removed_as_dead == self.was_dead(host)
+            && missed_rollback.as_ref() == self.missed_rollbacks.get(host.as_str())
     }
 
     fn was_dead(&self, host: &HostName) -> bool {
         self.observed.hosts.get(host).is_some_and(|view| was_dead(view, self.observed))
     }
+}
+
+/// Returns the rollback of the stage that `host` still works on. A stored one is kept, because the
+/// other hosts report only their latest stage.
+fn missed_rollback(host: &PveHost, hosts: &[&PveHost]) -> Option<MissedRollback> {
+    let own = applied(host).filter(|own| own.result == StageResult::Acting)?;
+    let is_rollback = |other: &AppliedStage| {
+        matches!(other.result, StageResult::RolledBack | StageResult::Refused)
+            && (other.change, &other.change_digest, other.stage)
+                == (own.change, &own.change_digest, own.stage)
+    };
+    let others = || hosts.iter().filter(|other| applied(other).is_some_and(is_rollback));
+    let Some(first) = others().find_map(|other| applied(other)) else {
+        let stored = host.status.as_ref()?.cluster.as_ref()?.missed_rollback.clone();
+        return stored.filter(|stored| is_rollback(&stored.applied));
+    };
+    let hosts = others().take(64).map(|other| other.name_any()).collect();
+    Some(MissedRollback { hosts, applied: first.clone() })
+}
+
+fn applied(host: &PveHost) -> Option<&AppliedStage> {
+    host.status.as_ref()?.applied.as_ref()
 }

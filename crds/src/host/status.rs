@@ -245,6 +245,21 @@ pub struct HostCluster {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 384))]
     pub root_keys: Vec<NodeRootKey>,
+    /// Other hosts have rolled back the stage that this host still works on. A joining host learns
+    /// that here if the `PveChange` was lost, as after a restore of the API server.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub missed_rollback: Option<MissedRollback>,
+}
+
+/// The rollback of a stage on other hosts.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct MissedRollback {
+    /// The hosts that have rolled the stage back or refused it.
+    #[schemars(length(min = 1, max = 64), inner(length(min = 1, max = 63)))]
+    pub hosts: Vec<String>,
+    /// The report of the first of these hosts.
+    pub applied: AppliedStage,
 }
 
 /// The cluster file system.

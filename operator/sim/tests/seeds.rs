@@ -103,7 +103,7 @@ fn regression_seeds_pass() {
             "cargo xtask sim --seed {seed} --features none"
         );
     }
-    let lost_changes = [41_007_685, 41_032_585, 41_049_953];
+    let lost_changes = [41_007_685, 41_032_585, 41_049_953, 44_015_820];
     let others = [
         8_000_468, 31_002_569, 40_010_399, 40_012_937, 41_007_704, 41_027_780, 41_028_049,
         42_009_050,

@@ -1,6 +1,6 @@
 //! What the other hosts say about a stage outside its votes: messages that come early or late, and
-//! the results that the operator relays through the PveChange for a host that corosync no longer
-//! connects to the others. `pvecm_core::protocol` decides what follows.
+//! the results that the operator relays through the API for a host that corosync no longer connects
+//! to the others. `pvecm_core::protocol` decides what follows.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -10,6 +10,7 @@ use pvecm_core::node::ledger::{Ledger, Pending};
 use pvecm_core::protocol::{Attempt, Event, Message, Phase};
 use pvecm_crds::change::StageResult::{Failed, Refused, RolledBack};
 use pvecm_crds::change::{Action, HostProgress};
+use pvecm_crds::host::MissedRollback;
 use pvecm_crds::{PveChange, decode};
 
 use super::group::say;
@@ -80,16 +81,31 @@ pub(super) fn answer_late(env: &Env, ledger: &Ledger, asked: &Message) -> bool {
     true
 }
 
-/// Returns what the PveChange objects say about the unfinished stage. The plan's digest must match,
+/// Returns what the API objects say about the unfinished stage. The plan's digest must match,
 /// because a restored API server or a recreated cluster may reuse the change's number.
 pub(crate) fn relayed_event(env: &Env, pending: &Pending, digest: Option<Digest>) -> Option<Event> {
     let newest = env.api.host().and_then(|host| newest(host, env.api.changes()));
-    newest.and_then(|change| removal(&change, pending, &env.name)).or_else(|| {
+    let in_change = || {
         env.api.numbered(pending.attempt.change, None).find_map(|change| {
             let event = outcome(change, pending, &env.name)?;
             (digest == Some(change.spec.plan.digest())).then_some(event)
         })
-    })
+    };
+    let in_claim = || rollback(env.api.cluster()?.missed_rollback.as_ref()?, pending, digest?);
+    let removal = newest.and_then(|change| removal(&change, pending, &env.name));
+    removal.or_else(in_change).or_else(in_claim)
+}
+
+/// Returns an event if the rollback is of the unfinished stage and decides it. That takes a member,
+/// or any host of a new cluster.
+fn rollback(missed: &MissedRollback, pending: &Pending, digest: Digest) -> Option<Event> {
+    let (MissedRollback { hosts, applied }, Pending { attempt, stage, .. }) = (missed, pending);
+    let is_this = u64::try_from(applied.change) == Ok(attempt.change.0)
+        && u32::try_from(applied.stage) == Ok(attempt.stage)
+        && applied.change_digest == digest.to_string();
+    let has_rolled_back = |member: &HostName| hosts.iter().any(|host| host == member.as_str());
+    let decides = stage.kind().forms() || stage.group.values().any(has_rolled_back);
+    (is_this && decides).then(|| Event::Told(applied.message.clone()))
 }
 
 /// Abandons the unfinished stage if a newer change removes this host or makes it standalone. The

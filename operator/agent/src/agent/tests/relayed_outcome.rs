@@ -92,6 +92,29 @@ fn an_isolated_joiner_learns_of_the_rollback_from_the_change() {
     }
 }
 
+/// The API server was restored from a backup that predates the change.
+#[test]
+fn an_isolated_joiner_learns_of_the_rollback_from_its_claim() {
+    let digest = Digest::of(b"plan");
+    let event = |other: &str, change: i64, stage: i32, of_plan: Digest| {
+        let fake = FakeHost::member(TEXT);
+        let mut agent = agent_on(&fake, "n3", empty_ledger());
+        let applied = json!({"change": change, "changeDigest": of_plan, "stage": stage,
+            "result": "RolledBack", "message": CAUSE});
+        let status = json!({"cluster": {"name": "prod", "uid": "1",
+            "missedRollback": {"hosts": [other], "applied": applied}}});
+        let mut host = PveHost::new("n3", PveHostSpec::default());
+        host.status = Some(serde_json::from_value(status).unwrap());
+        agent.on_api(ApiUpdate::Host(Box::new(host)));
+        relayed_event(&agent.env, &pending(&fake), Some(digest))
+    };
+    assert_eq!(event("n2", 7, 3, digest), Some(Event::Told(CAUSE.to_owned())));
+    assert_eq!(event("n4", 7, 3, digest), None, "no member has rolled back");
+    assert_eq!(event("n2", 6, 3, digest), None, "another change");
+    assert_eq!(event("n2", 7, 2, digest), None, "another stage");
+    assert_eq!(event("n2", 7, 3, Digest::of(b"other")), None, "another plan");
+}
+
 /// n2 has rolled back alone and no longer lists n3, so it cannot join the ring of n1 and n3.
 #[test]
 fn the_deciding_vote_of_an_isolated_member_arrives_through_the_change() {

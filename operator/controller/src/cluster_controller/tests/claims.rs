@@ -123,3 +123,32 @@ async fn the_claim_follows_the_root_keys_that_the_hosts_report() {
     let keys: Vec<_> = keys.iter().map(|key| (key.node.as_str(), &key.digest)).collect();
     assert_eq!(keys, [("n1", &digest)]);
 }
+
+/// No `PveChange` exists, as after a restore of the API server.
+#[tokio::test]
+async fn the_claim_relays_a_rollback_until_the_host_has_finished_the_stage() {
+    let server = world();
+    server.lock().unwrap().put("pvehosts", host("n2"));
+    edit(&server, "pveclusters/prod", |cluster| {
+        cluster["spec"]["nodes"].as_array_mut().unwrap().push(json!({"name": "n2"}));
+    });
+    let report = |name: &str, change: i64, result: &str| {
+        let applied =
+            json!({"change": change, "changeDigest": "a".repeat(64), "stage": 2, "result": result});
+        edit(&server, &format!("pvehosts/{name}"), |host| host["status"]["applied"] = applied);
+    };
+    let relayed = async || {
+        pass(&server).await;
+        let host: PveHost = object(&server, "pvehosts/n2").unwrap();
+        host.status.unwrap().cluster.unwrap().missed_rollback.map(|missed| missed.hosts)
+    };
+    report("n2", 40, "Acting");
+    report("n1", 39, "RolledBack");
+    assert_eq!(relayed().await, None, "another change");
+    report("n1", 40, "RolledBack");
+    assert_eq!(relayed().await.unwrap(), ["n1"]);
+    report("n1", 41, "Confirmed");
+    assert_eq!(relayed().await.unwrap(), ["n1"], "n1 has moved on");
+    report("n2", 40, "RolledBack");
+    assert_eq!(relayed().await, None);
+}
