@@ -182,9 +182,12 @@ fn host_result(
     };
     let message = || with_host(host, stage, view.applied.as_ref().map_or("", |at| &at.message));
     match change.result_on(view) {
-        Some(StageResult::Confirmed) => {
-            unseen(host, stage, view).map_or(HostResult::Seen, HostResult::Unseen)
-        }
+        Some(StageResult::Confirmed) => match (unseen(host, stage, view), gone(host, Some(view))) {
+            (None, _) => HostResult::Seen,
+            (Some(wait), None) => HostResult::Unseen(wait),
+            // The last report of an absent host will not change.
+            (Some(_), Some(gone)) => HostResult::Gone(gone),
+        },
         Some(StageResult::Prepared | StageResult::Acting) if view.connected => {
             HostResult::Working(HostWait::Applying(host.clone()))
         }

@@ -50,6 +50,20 @@ fn without_n3(is_dead: bool, mut hosts: Hosts) -> Hosts {
     hosts
 }
 
+/// corosync crashed on n3 after the stage was confirmed, and then n3 lost power.
+#[test]
+fn a_change_does_not_wait_for_the_state_of_an_absent_host_that_has_confirmed() {
+    for is_dead in [true, false] {
+        let mut hosts = without_n3(is_dead, hosts(5, applied(1, StageResult::Confirmed)));
+        let view = hosts.get_mut(&host("n3")).unwrap();
+        (view.applied, view.running_version) = (Some(applied(1, StageResult::Confirmed)), None);
+        let message = ends(&at(&change(1), &hosts), Outcome::Superseded);
+        assert!(message.contains("PDU port 7 off"), "{message}");
+        hosts.get_mut(&host("n3")).unwrap().absence = None;
+        waits_for(&at(&change(1), &hosts), "corosync on n3");
+    }
+}
+
 /// Otherwise a change that waits for approval and needs a dead host would block the recovery of
 /// quorum.
 #[test]
