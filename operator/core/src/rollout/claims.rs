@@ -4,6 +4,7 @@
 //! A claim is a host's `status.cluster`, which names the `PveCluster` that manages the host.
 
 use super::state::{ClusterRecord, ClusterState, Deletion, HostRecord};
+use crate::change::StageResult;
 use crate::conf::{Config, Document};
 use crate::ids::HostName;
 use crate::observed::{Claim, HostView};
@@ -38,15 +39,16 @@ pub(super) fn reenrolled(state: &ClusterState) -> Vec<HostName> {
 }
 
 /// Returns the hosts that the cluster stops managing: the spec does not list them, they keep no
-/// state of this cluster, and no nodelist contains them. Until then, their claim records that they
-/// may be removed from this cluster.
+/// state of this cluster, work on no stage, and no nodelist contains them. Until then, their claim
+/// records that they may be removed from this cluster.
 pub(super) fn to_release(state: &ClusterState) -> Vec<HostName> {
     let Some(cluster) = state.cluster.as_ref().filter(|_| state.open.is_none()) else {
         return Vec::new();
     };
     let is_desired = |name: &HostName| !state.dissolves() && cluster.hosts.contains(name.as_str());
     let has_left = |view: &HostView| {
-        view.is_empty() && !is_listed(&state.observed, &view.hostname)
+        let acts = view.applied.as_ref().is_some_and(|it| it.result == StageResult::Acting);
+        view.is_empty() && !acts && !is_listed(&state.observed, &view.hostname)
             || is_in_other_cluster(state, view)
     };
     select(state, |name, view| {

@@ -60,6 +60,23 @@ async fn a_dissolving_cluster_releases_its_empty_hosts_and_is_then_deleted() {
     assert!(held(&server).is_empty());
 }
 
+/// The host has already removed its files, but its rollback has not ended.
+#[tokio::test]
+async fn a_host_that_still_works_on_a_stage_is_not_released() {
+    let server = dissolving();
+    edit(&server, "pvehosts/n1", |host| {
+        host["status"]["cluster"] = json!({"name": "prod", "uid": "u-1"});
+        host["status"]["applied"] =
+            json!({"change": 41, "changeDigest": "a".repeat(64), "stage": 2, "result": "Acting"});
+    });
+    pass(&server).await;
+    deleted(&server);
+    let claim = format!("PATCH {GROUP}/pvehosts/n1/status");
+    assert!(!pass(&server).await.contains(&claim));
+    edit(&server, "pvehosts/n1", |host| host["status"]["applied"]["result"] = json!("RolledBack"));
+    assert!(pass(&server).await.contains(&claim));
+}
+
 /// An older cluster of that name was deleted with `Orphan`, and its nodes still use a QNetd host
 /// (witness).
 #[tokio::test]
