@@ -45,6 +45,8 @@ pub struct KnownStage {
     pub links: Vec<u8>,
     /// The nodes that it removes from the nodelist.
     pub removes: Vec<RemovedNode>,
+    /// Tells it from a stage of another plan, which may write the same file.
+    identity: Digest,
     /// Whether it was released.
     released: bool,
     votes: Votes,
@@ -66,6 +68,10 @@ pub struct Stages {
 #[must_use]
 pub fn digest_of(text: &Value) -> Option<Digest> {
     text["digest"].as_str().and_then(|hex| hex.parse().ok())
+}
+
+fn identity(stage: &Value) -> Digest {
+    Digest::of(stage.to_string().as_bytes())
 }
 
 fn removed_node(tombstone: &Value) -> Option<RemovedNode> {
@@ -106,6 +112,7 @@ impl KnownStage {
             risk: Risk::deserialize(&stage["risk"]).ok(),
             links: stage["probes"].as_array().into_iter().flatten().filter_map(link).collect(),
             removes,
+            identity: identity(stage),
             released: false,
             phases: BTreeMap::new(),
             verified: BTreeSet::new(),
@@ -123,10 +130,7 @@ impl Stages {
     /// change is used again.
     pub fn planned(&mut self, change: u64, stages: &[Value]) -> bool {
         let known = (1..).map_while(|number| self.known.get(&(change, number)));
-        if known
-            .map(|stage| stage.digest)
-            .eq(stages.iter().map(|stage| digest_of(&stage["config"])))
-        {
+        if known.map(|stage| stage.identity).eq(stages.iter().map(identity)) {
             return false;
         }
         self.lost.extend(self.known.extract_if((change, 0)..=(change, u32::MAX), |_, _| true));
