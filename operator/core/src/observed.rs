@@ -212,6 +212,19 @@ pub struct AppliedStage {
 }
 
 impl ObservedCluster {
+    /// Whether a host lacks quorum only because its corosync-qdevice was never started. Each node
+    /// counts the QDevice's votes through its own daemon, so others in its ring can be quorate.
+    #[must_use]
+    pub fn needs_qdevice_start(&self, view: &HostView) -> bool {
+        let has_votes = |other: &HostView| {
+            other.connected && other.quorate && other.device.casts && other.ring == view.ring
+        };
+        !view.quorate
+            && !view.device.enabled
+            && view.device.has_certificate()
+            && self.hosts.values().any(has_votes)
+    }
+
     /// The records of removed nodes (tombstones) from all hosts.
     pub fn tombstones(&self) -> impl Iterator<Item = &Tombstone> {
         self.hosts.values().flat_map(|host| &host.tombstones)

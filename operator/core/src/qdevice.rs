@@ -85,6 +85,12 @@ impl DeviceView {
     pub const fn is_reliable(&self) -> bool {
         self.casts && !self.unreachable
     }
+
+    /// Whether the daemon has a certificate to start with, in use or staged.
+    #[must_use]
+    pub fn has_certificate(&self) -> bool {
+        self.certificate.is_some() || self.laid.as_ref().is_some_and(|laid| laid.request.is_none())
+    }
 }
 
 /// The client certificate that a node presents to QNetd.

@@ -86,14 +86,16 @@ fn member_fault(
     let disk = other(&view.disk_file) && case.refreshed(host) != Some(1);
     let runs = view.running_version != Some(parent.conf.version)
         && case.reloaded(host).is_none_or(|at| at > 2);
+    let regains_quorum =
+        case.recovers() || case.observed.needs_qdevice_start(view) && case.only_starts_qdevice();
     let faults = [
         (view.paused, "is paused"),
         (other(&view.pmxcfs_file), "has a different corosync.conf in /etc/pve"),
         (disk, "has a different corosync.conf on its local disk"),
         (runs, "runs a different config_version"),
-        (!view.quorate && !case.recovers(), "is not quorate"),
+        (!view.quorate && !regains_quorum, "is not quorate"),
         (view.members != case.members, "does not see all members"),
-        (!view.pmxcfs_writable && !case.recovers(), "cannot write to /etc/pve"),
+        (!view.pmxcfs_writable && !regains_quorum, "cannot write to /etc/pve"),
         (view.ring.is_none(), "is in a different corosync membership"),
     ];
     common_fault(view).or(faults.into_iter().find_map(|(fault, why)| fault.then_some(why)))

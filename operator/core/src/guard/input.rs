@@ -212,15 +212,24 @@ impl<'a> GuardInput<'a> {
     /// Returns all dead nodes if the plan removes one of them from the nodelist. The others are
     /// removed by later plans, and their votes are already missing.
     ///
-    /// Returns all stopped nodes if the plan only reverts drift, because their removal has to wait
-    /// for that.
+    /// Returns all stopped nodes if the plan only reverts drift or starts corosync-qdevice, because
+    /// their removal has to wait for that.
     pub fn dead_awaiting_removal(&self) -> BTreeSet<NodeId> {
         let are_dead = self.stopped.iter().all(|id| self.is_dead(*id));
         let mut dropped = self.steps.iter().flat_map(Step::dropped);
         let drops_stopped = dropped.any(|id| self.stopped.contains(&id));
         let only_refreshes = self.steps.iter().all(Step::only_refreshes);
-        let is_pending = drops_stopped && are_dead || only_refreshes;
+        let is_pending = drops_stopped && are_dead || only_refreshes || self.only_starts_qdevice();
         if is_pending { self.stopped.clone() } else { BTreeSet::new() }
+    }
+
+    /// Whether the plan does nothing but start corosync-qdevice.
+    pub fn only_starts_qdevice(&self) -> bool {
+        self.steps.iter().all(|step| {
+            let mut actions = step.stage.actions.values();
+            step.stage.course == Course::Local
+                && actions.all(|actions| *actions == [Action::StartDevice {}])
+        })
     }
 
     /// Whether a listed node was declared dead.

@@ -247,10 +247,7 @@ fn hosts_with_qdevice_vote(case: &GuardInput<'_>) -> BTreeSet<HostName> {
 
 fn hosts_with_certificate(case: &GuardInput<'_>) -> BTreeSet<HostName> {
     let views = case.observed.hosts.iter();
-    let holds = views.filter(|(_, view)| {
-        let issued = view.device.laid.as_ref().is_some_and(|laid| laid.request.is_none());
-        view.device.certificate.is_some() || issued
-    });
+    let holds = views.filter(|(_, view)| view.device.has_certificate());
     holds.map(|(host, _)| host.clone()).collect()
 }
 

@@ -4,7 +4,22 @@
 //! registration proves it, because a daemon that exits at once has registered too.
 
 use super::failure::CheckFailure;
+use super::precheck::{parent_is_active, parent_is_on_disk};
 use super::state::{DeviceState, HostState, QDEVICE_MODEL, Votes};
+use crate::change::Parent;
+
+/// Checks the state from before a stage that starts the daemon. The host may lack quorum for want
+/// of the daemon's votes, but must not be alone.
+pub fn check_before_start(
+    parent: Option<&Parent>,
+    observed: &HostState,
+) -> Result<(), CheckFailure> {
+    if observed.corosync.as_ref().is_some_and(|corosync| corosync.members.len() > 1) {
+        parent_is_on_disk(parent, observed)
+    } else {
+        parent_is_active(parent, observed)
+    }
+}
 
 /// Checks that the daemon can start. Returns `false` if it already votes with the newest
 /// certificate.

@@ -7,7 +7,7 @@ use super::pending::{self, Motive};
 use super::repairs::{rejoin, rescue, restore};
 use super::report::{Blocker, Obstacle};
 use super::settings::{authkey, transport};
-use super::{ha, refresh};
+use super::{ha, qdevice, refresh};
 use crate::change::{Plan, Proposed};
 use crate::desired::{DesiredCluster, Drift};
 use crate::observed::ObservedCluster;
@@ -94,6 +94,9 @@ fn of_cluster(context: PlanContext<'_>) -> Result<Option<Next>, Obstacle> {
     let removals = || remove::later(baseline, None);
     if baseline.needs_recovery() {
         return Ok(Some(Next::new(recover::plan(context)?, Motive::Repair, recover::later())));
+    }
+    if let Some(plan) = qdevice::start_for_quorum(context)? {
+        return Ok(Some(Next::new(plan, Motive::Repair, Vec::new())));
     }
     if transport::is_old(baseline) {
         let next = change(context)?;

@@ -175,6 +175,7 @@ fn act(view: &mut HostView, action: &Action, conf: &ConfText, member: Option<&Ho
             view.drift.clear();
         }
         Action::RejoinCluster { .. } => rejoin(view, conf, member),
+        Action::StartDevice {} => (view.quorate, view.pmxcfs_writable) = (true, true),
         Action::StopCorosync {} | Action::StopToSeparate { .. } => stop(view),
         Action::LeaveCluster {} => {
             leave(view);
@@ -203,7 +204,6 @@ fn act(view: &mut HostView, action: &Action, conf: &ConfText, member: Option<&Ho
         | Action::RequestCertificate { .. }
         | Action::TakeCertificate {}
         | Action::ImportCertificate { .. }
-        | Action::StartDevice {}
         | Action::StopDevice {}
         | Action::PutDeviceAway {} => {}
     }

@@ -7,7 +7,8 @@ use std::net::{IpAddr, SocketAddr};
 
 use pvecm_core::ids::ClusterName;
 use pvecm_core::node::qdevice::{
-    check_may_stop, check_no_votes, check_not_configured, check_votes, needs_start,
+    check_before_start, check_may_stop, check_no_votes, check_not_configured, check_votes,
+    needs_start,
 };
 use pvecm_core::protocol::Attempt;
 
@@ -96,7 +97,7 @@ pub async fn take(host: &Host, task: &Task<'_>) -> Result<(), ActionError> {
 /// Starts the daemon with the newest certificate and waits until corosync counts its votes.
 pub async fn start(host: &Host, task: &Task<'_>) -> Result<(), ActionError> {
     let observed = observe(host);
-    task.check_parent(&observed)?;
+    check_before_start(task.pending.expects.as_ref(), &observed).map_err(not_started)?;
     if !needs_start(&observed).map_err(not_started)? {
         return Ok(());
     }

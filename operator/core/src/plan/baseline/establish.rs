@@ -67,7 +67,7 @@ pub fn establish<'a>(
     baseline.up().try_for_each(|(_, member)| agrees(&baseline, member))?;
     membership::check_complete(&baseline)?;
     baseline.drifted = drifted_members(desired, &baseline);
-    check_healthy(&baseline)?;
+    check_healthy(&baseline, observed)?;
     Ok(StartingState::Cluster(Box::new(baseline)))
 }
 
@@ -326,13 +326,14 @@ fn drifted_members(
 }
 
 /// Checks that each running member is quorate, sees all the others and can write /etc/pve. If
-/// quorum is lost, only the membership is checked.
-fn check_healthy(baseline: &Baseline<'_>) -> Result<(), Obstacle> {
-    let is_lost = baseline.needs_recovery();
+/// quorum is lost in a way that a plan repairs, only the membership is checked.
+fn check_healthy(baseline: &Baseline<'_>, observed: &ObservedCluster) -> Result<(), Obstacle> {
+    let needs_recovery = baseline.needs_recovery();
     let listed = &baseline.up().map(|(id, _)| *id).collect::<BTreeSet<_>>();
     let Some((_, first)) = baseline.up().next() else { return Ok(()) };
     for (id, Member { node, view }) in baseline.up() {
         let host = &node.host;
+        let is_lost = needs_recovery || observed.needs_qdevice_start(view);
         if !view.quorate && !is_lost {
             return Obstacle::stop(Blocker::NotQuorate, format!("{host} is not quorate"));
         }

@@ -127,6 +127,30 @@ pub(super) fn plan(context: PlanContext<'_>, goal: &Goal<'_>) -> Result<Plan<Pro
     Ok(builder.finish(format!("{} (on {members})", goal.summary())))
 }
 
+/// Plans the start of corosync-qdevice on the members that lack quorum without it, as after they
+/// were off during the last stage of its setup.
+pub(super) fn start_for_quorum(
+    context: PlanContext<'_>,
+) -> Result<Option<Plan<Proposed>>, Obstacle> {
+    let PlanContext { desired, observed, baseline } = context;
+    let lacking = baseline.up().filter(|(_, member)| observed.needs_qdevice_start(member.view));
+    let hosts: Vec<_> = lacking.map(|(_, member)| member.node.host.clone()).collect();
+    if hosts.is_empty() {
+        return Ok(None);
+    }
+    let names = list(&hosts);
+    if desired.device.is_none() {
+        let message = format!(
+            "corosync-qdevice is disabled on {names}, which costs quorum there; the spec does not \
+             manage the QDevice, so run `systemctl enable --now corosync-qdevice` there"
+        );
+        return Obstacle::stop(Blocker::NotQuorate, message);
+    }
+    let mut builder = PlanBuilder::new(context)?;
+    start(&mut builder, &hosts);
+    Ok(Some(builder.finish(format!("Restore quorum on {names} with the QDevice's votes"))))
+}
+
 /// Adds stages that remove the QDevice, so that the rest of the plan only deals with node votes.
 pub(super) fn suspend(builder: &mut PlanBuilder<'_>) -> Result<(), Obstacle> {
     if builder.config().quorum.device.is_none() {
@@ -373,11 +397,14 @@ fn set_up(builder: &mut PlanBuilder<'_>, wanted: &DesiredQdevice<'_>) -> Result<
         members.iter().map(|(host, _)| host.clone()).collect()
     };
     if !starting.is_empty() {
-        let summary =
-            format!("Start corosync-qdevice on {} and wait for its votes", list(&starting));
-        builder.local(summary, each(&starting, &Action::StartDevice {}));
+        start(builder, &starting);
     }
     Ok(())
+}
+
+fn start(builder: &mut PlanBuilder<'_>, hosts: &[HostName]) {
+    let summary = format!("Start corosync-qdevice on {} and wait for its votes", list(hosts));
+    builder.local(summary, each(hosts, &Action::StartDevice {}));
 }
 
 /// Adds the stages that give each of these hosts a certificate.

@@ -285,6 +285,24 @@ fn a_reachable_witness_does_not_block_the_recovery_if_no_survivor_asks_for_its_v
     assert_eq!(blocker(&world).0, Blocker::DeadIsSeen);
 }
 
+/// n2 was off while corosync-qdevice was started on the other nodes.
+#[test]
+fn a_survivor_that_lacks_only_the_qdevice_daemon_gets_it_started() {
+    let mut world = bereft(4, &[3, 4], AlgorithmWish::FfSplit);
+    world.witness().connected = true;
+    (world.host(1).quorate, world.host(1).pmxcfs_writable) = (true, true);
+    world.host(1).device.casts = true;
+    (world.host(2).device.enabled, world.host(2).device.alive) = (false, false);
+    world.host(2).device.casts = false;
+    let plan = proven(&world);
+    let summaries: Vec<_> = plan.stages.iter().map(|stage| stage.summary.as_str()).collect();
+    assert_eq!(summaries, ["Start corosync-qdevice on n2 and wait for its votes"]);
+    world.desired.device = None;
+    let (found, message) = blocker(&world);
+    assert_eq!(found, Blocker::NotQuorate);
+    assert!(message.contains("run `systemctl enable --now corosync-qdevice`"), "{message}");
+}
+
 /// Only the witness can see a node on the other side of a network split.
 #[test]
 fn a_dead_node_that_is_connected_to_the_witness_blocks_the_recovery() {
