@@ -4,6 +4,9 @@
 //! A host is connected if its Lease's `renewTime` was seen to change within the lease duration. A
 //! Lease seen for the first time may be days old, so the host is `Unknown` until the Lease changes
 //! or its duration has passed.
+//!
+//! A `renewTime` that goes back shows that the API server was restored from a backup. The host's
+//! status is then from the backup too, until the agent has published it again.
 
 use std::collections::HashMap;
 use std::time::Duration;
@@ -21,6 +24,9 @@ const USUAL_DURATION: Duration = Duration::from_secs(90);
 /// Four times the longest heartbeat that enrolment allows. A host that is off must not stay
 /// connected because its Lease names a longer duration.
 const MAX_DURATION: Duration = Duration::from_secs(4 * 600);
+/// An agent detects a restore with its next renewal, and verifies its status 15 s later. This adds
+/// time for the requests.
+const REPUBLISHED_WITHIN: Duration = Duration::from_secs(20);
 
 /// The state of an agent's heartbeat.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -31,6 +37,15 @@ pub enum Liveness {
     Silent,
     /// The Lease has not been observed for long enough.
     Unknown,
+}
+
+/// The progress of a host after a restore of the API server.
+#[derive(Debug, Clone, Copy)]
+enum Restore {
+    /// The agent has not renewed its Lease since.
+    Unnoticed,
+    /// The agent first renewed its Lease at this time.
+    Noticed(Instant),
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -66,6 +81,7 @@ impl Beat {
 #[derive(Debug, Default)]
 struct Host {
     beat: Option<Beat>,
+    restore: Option<Restore>,
     /// The liveness that was last reported.
     reported: Option<Liveness>,
 }
@@ -73,6 +89,14 @@ struct Host {
 impl Host {
     fn heard(&self, now: Instant) -> Liveness {
         self.beat.map_or(Liveness::Silent, |beat| beat.heard(now))
+    }
+
+    fn has_restored_status(&self, now: Instant) -> bool {
+        let is_outdated = |restore| match restore {
+            Restore::Unnoticed => true,
+            Restore::Noticed(at) => now.duration_since(at) < REPUBLISHED_WITHIN,
+        };
+        self.restore.is_some_and(is_outdated) && self.heard(now) != Liveness::Silent
     }
 
     fn has_flipped(&self, now: Instant) -> bool {
@@ -97,9 +121,18 @@ impl Heartbeats {
             .map_or(USUAL_DURATION, Duration::from_secs)
             .min(MAX_DURATION);
         let mut hosts = self.0.lock();
-        match &mut hosts.entry(key.clone()).or_default().beat {
+        let host = hosts.entry(key.clone()).or_default();
+        match &mut host.beat {
             Some(beat) if beat.renewed == renewed => beat.duration = duration,
+            // This is no heartbeat. A clock that was set back looks the same, for one renewal.
+            Some(beat) if renewed < beat.renewed => {
+                *beat = Beat { renewed, prompt: false, ..*beat };
+                host.restore = Some(Restore::Unnoticed);
+            }
             known => {
+                if matches!(host.restore, Some(Restore::Unnoticed)) {
+                    host.restore = Some(Restore::Noticed(Instant::now()));
+                }
                 let moved = known.is_some() || !listed;
                 let prompt = !listed;
                 *known = Some(Beat { renewed, since: Instant::now(), moved, prompt, duration });
@@ -115,6 +148,11 @@ impl Heartbeats {
     /// Returns a host's liveness. A host without a Lease is `Silent`.
     pub fn heard(&self, key: &HostKey) -> Liveness {
         self.0.lock().get(key).map_or(Liveness::Silent, |host| host.heard(Instant::now()))
+    }
+
+    /// Whether a host's status may be from a backup, and its agent is about to replace it.
+    pub fn has_restored_status(&self, key: &HostKey) -> bool {
+        self.0.lock().get(key).is_some_and(|host| host.has_restored_status(Instant::now()))
     }
 
     /// The current time on a host's own clock, if its heartbeats show it.
@@ -204,6 +242,30 @@ mod tests {
         beats.saw(&n1(), &lease(1), true);
         tokio::time::advance(Duration::from_secs(4)).await;
         assert_eq!(beats.heard(&n1()), Liveness::Silent);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_restored_status_is_outdated_until_the_agent_has_had_time_to_replace_it() {
+        let beats = Heartbeats::default();
+        beats.saw(&n1(), &lease(100), false);
+        assert!(!beats.has_restored_status(&n1()));
+        beats.saw(&n1(), &lease(1), true);
+        for renewal in 1..=5 {
+            assert!(beats.has_restored_status(&n1()), "before renewal {renewal}");
+            tokio::time::advance(Duration::from_secs(5)).await;
+            beats.saw(&n1(), &lease(100 + 5 * renewal), false);
+        }
+        assert!(!beats.has_restored_status(&n1()));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_restore_does_not_connect_a_host_that_is_off() {
+        let beats = Heartbeats::default();
+        beats.saw(&n1(), &lease(100), false);
+        tokio::time::advance(Duration::from_secs(7)).await;
+        beats.saw(&n1(), &lease(1), true);
+        assert_eq!(beats.heard(&n1()), Liveness::Silent);
+        assert!(!beats.has_restored_status(&n1()), "no report will come");
     }
 
     #[tokio::test(start_paused = true)]

@@ -351,12 +351,12 @@ const RETRYABLE: [&str; 2] = ["RolledBack", "Failed"];
 /// Invariant: only heartbeats are written in the steady state.
 async fn check_steady_state(shared: &Shared) {
     const QUIET_MS: u64 = 30_000;
-    // Wait for the last status updates. After an etcd restore, agents take longer to notice that
-    // their stored status is outdated. The HA daemons need up to three of their 10 s rounds to
-    // follow a change of members.
+    // Wait for the last status updates. After an etcd restore, the operator postpones its writes
+    // for up to 27 s. The HA daemons need up to three of their 10 s rounds to follow a change of
+    // members.
     let wait = shared.with(|world| match world.checks.restored_at {
-        _ if world.features.has(Feature::Ha) => 30_000,
-        Some(_) => 20_000,
+        Some(_) => 32_000,
+        None if world.features.has(Feature::Ha) => 30_000,
         None => 10_000,
     });
     pause(shared, wait).await;

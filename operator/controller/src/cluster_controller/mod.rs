@@ -17,6 +17,8 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use futures::future::OptionFuture;
+use pvecm_core::ids::HostName;
+use pvecm_core::plan::Blocker;
 use pvecm_core::rollout::{Decision, StallReason, Status, WaitReason, decide};
 use tracing::field::Empty;
 use tracing::{Instrument as _, Span};
@@ -25,7 +27,7 @@ use crate::backoff::spread;
 use crate::client::ApiError;
 use crate::context::Context;
 use crate::metrics::ReconcileResult;
-use crate::object_key::ClusterKey;
+use crate::object_key::{ClusterKey, HostKey};
 use apply::{Applied, ApplyError, apply};
 use pace::Pace;
 use read::{Observation, ReadError, ReadFrom, read};
@@ -37,6 +39,9 @@ const WAITING: Duration = Duration::from_secs(30);
 /// The retry period while the API server loads an admission policy. No watch reports the end of
 /// that, and the backoff would delay a running change by minutes.
 const POLICY_RETRY: Duration = Duration::from_secs(2);
+/// The resync period while hosts have yet to replace a status from a backup. A status that has not
+/// changed since the backup causes no watch event.
+const RESTORED_RESYNC: Duration = Duration::from_secs(2);
 /// The number of consecutive failures from which the status reports the error.
 const REPORT_AFTER_FAILURES: u32 = 3;
 
@@ -90,11 +95,11 @@ pub async fn reconcile(key: ClusterKey, context: Arc<Context>) -> Option<Duratio
 /// Performs at most one write (effect) besides the status. Returns the resync delay.
 async fn reconcile_once(key: &ClusterKey, context: &Context) -> Result<Duration, Error> {
     let mut seen = read(key, ReadFrom::Cache, context).await?;
-    let mut decision = decide(&seen.state);
+    let mut decision = next_step(&seen, context);
     if decision.effect.is_some() {
         let cached = std::mem::replace(&mut seen, read(key, ReadFrom::Live, context).await?);
         seen.state.reuse_plan_of(cached.state);
-        decision = decide(&seen.state);
+        decision = next_step(&seen, context);
     }
     mark(&seen);
     let applied = match decision.effect.take() {
@@ -112,6 +117,25 @@ async fn reconcile_once(key: &ClusterKey, context: &Context) -> Result<Duration,
     context.metrics.seen(key);
     let resync = resync_delay(&seen, &decision, &applied, context);
     Ok(next_within.map_or(resync, |next| next.min(resync)))
+}
+
+/// Decides, but postpones a write that may rest on a host's status from a backup.
+fn next_step(seen: &Observation, context: &Context) -> Decision {
+    let decision = decide(&seen.state);
+    let is_restored =
+        |name: &&str| context.beats.has_restored_status(&HostKey::new(&seen.key.namespace, name));
+    let hosts = seen.heard.keys().map(HostName::as_str).filter(|_| decision.effect.is_some());
+    let restored: Vec<&str> = hosts.filter(is_restored).collect();
+    if restored.is_empty() {
+        return decision;
+    }
+    let message = format!(
+        "waiting for a current status from {}: the API server was restored from a backup, or a \
+         clock was set back",
+        restored.join(", ")
+    );
+    let status = Status::Waiting(WaitReason::Blocked(Blocker::HostNotConnected, message));
+    Decision { requeue: Some(RESTORED_RESYNC), ..status.into() }
 }
 
 /// Adds the open change and its stage to the log span.

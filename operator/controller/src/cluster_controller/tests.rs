@@ -273,6 +273,22 @@ async fn claims_creates_and_releases_with_one_effect_per_reconcile() {
 }
 
 #[tokio::test]
+async fn writes_only_the_status_while_a_hosts_report_may_be_from_a_backup() {
+    let server = world();
+    let context = context(&server, Leadership::always());
+    let older = json!({"spec": {"renewTime": "2025-12-31T00:00:00.000000Z"}});
+    context.beats.saw(&HostKey::new("pve", "n1"), &serde_json::from_value(older).unwrap(), true);
+    let delay = reconcile(ClusterKey::new("pve", "prod"), context).await;
+    assert_eq!(delay, Some(RESTORED_RESYNC));
+    let host: PveHost = object(&server, "pvehosts/n1").unwrap();
+    assert_eq!(host.status.unwrap().cluster, None, "the host must not be claimed yet");
+    let cluster: PveCluster = object(&server, "pveclusters/prod").unwrap();
+    let conditions = cluster.status.unwrap().conditions;
+    let ready = conditions.iter().find(|condition| condition.type_ == "Ready").unwrap();
+    assert!(ready.message.contains("a current status from n1"), "{}", ready.message);
+}
+
+#[tokio::test]
 async fn a_second_identical_reconcile_writes_nothing() {
     let server = world();
     for _ in 0..5 {

@@ -11,6 +11,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use pvecm_crds::{PveChange, PveCluster, PveHost};
+use pvecm_operator::leader::LEASE;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
@@ -308,11 +309,14 @@ impl Server {
         self.moved(kind, name);
     }
 
-    /// Takes a snapshot of all `PveHost` and `PveChange` objects.
+    /// Takes a snapshot of all `PveHost` and `PveChange` objects, and of the hosts' Leases.
     #[must_use]
     pub fn backup(&self) -> Backup {
-        let kept =
-            |(key, _): &(&(Kind, String), &Object)| matches!(key.0, Kind::Host | Kind::Change);
+        let kept = |((kind, name), _): &(&(Kind, String), &Object)| match kind {
+            Kind::Host | Kind::Change => true,
+            Kind::Lease => name != LEASE,
+            Kind::Cluster | Kind::Event => false,
+        };
         let objects = self.objects.iter().filter(kept);
         Backup(objects.map(|(key, object)| (key.clone(), object.clone())).collect())
     }
