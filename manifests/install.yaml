@@ -2832,6 +2832,69 @@ spec:
                       type: object
                     maxItems: 8
                     type: array
+                  missedRollback:
+                    description: |-
+                      Other hosts have rolled back the stage that this host still works on. A joining host learns
+                      that here if the `PveChange` was lost, as after a restore of the API server.
+                    nullable: true
+                    properties:
+                      applied:
+                        description: The report of the first of these hosts.
+                        properties:
+                          change:
+                            description: Number of the change.
+                            format: int64
+                            maximum: 9007199254740991
+                            minimum: 1
+                            type: integer
+                          changeDigest:
+                            description: Digest of the change's plan, which distinguishes
+                              plans with the same number.
+                            maxLength: 64
+                            minLength: 64
+                            type: string
+                          message:
+                            description: Details of the result. May be empty.
+                            maxLength: 1024
+                            type: string
+                          result:
+                            description: |-
+                              How far the host got with the stage: `Prepared`, `Acting`, `Confirmed`, `RolledBack`,
+                              `Refused` or `Failed`, as in the status of the `PveChange`.
+                            enum:
+                            - Prepared
+                            - Acting
+                            - Confirmed
+                            - RolledBack
+                            - Refused
+                            - Failed
+                            type: string
+                          stage:
+                            description: The stage, counted from 1.
+                            format: int32
+                            maximum: 64
+                            minimum: 1
+                            type: integer
+                        required:
+                        - change
+                        - changeDigest
+                        - result
+                        - stage
+                        type: object
+                      hosts:
+                        description: The hosts that have rolled the stage back or
+                          refused it.
+                        items:
+                          maxLength: 63
+                          minLength: 1
+                          type: string
+                        maxItems: 64
+                        minItems: 1
+                        type: array
+                    required:
+                    - applied
+                    - hosts
+                    type: object
                   name:
                     description: Name of the `PveCluster`.
                     maxLength: 253

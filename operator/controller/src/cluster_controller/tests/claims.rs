@@ -149,6 +149,9 @@ async fn the_claim_relays_a_rollback_until_the_host_has_finished_the_stage() {
     assert_eq!(relayed().await.unwrap(), ["n1"]);
     report("n1", 41, "Confirmed");
     assert_eq!(relayed().await.unwrap(), ["n1"], "n1 has moved on");
+    // The in-memory API server merges, so it cannot show that the new claim lacks the field.
+    let claim = format!("PATCH {GROUP}/pvehosts/n2/status");
+    assert!(!pass(&server).await.contains(&claim));
     report("n2", 40, "RolledBack");
-    assert_eq!(relayed().await, None);
+    assert!(pass(&server).await.contains(&claim), "the claim is outdated");
 }
