@@ -8,8 +8,8 @@ use super::precheck::{parent_is_active, parent_is_on_disk};
 use super::state::{DeviceState, HostState, QDEVICE_MODEL, Votes};
 use crate::change::Parent;
 
-/// Checks the state from before a stage that starts the daemon. The host may lack quorum for want
-/// of the daemon's votes, but must not be alone.
+/// Checks that the configuration from before the stage is active. Quorum is required only on a host
+/// without peers, because a host in a ring may need the daemon's votes to become quorate.
 pub fn check_before_start(
     parent: Option<&Parent>,
     observed: &HostState,

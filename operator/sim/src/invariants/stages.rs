@@ -45,7 +45,7 @@ pub struct KnownStage {
     pub links: Vec<u8>,
     /// The nodes that it removes from the nodelist.
     pub removes: Vec<RemovedNode>,
-    /// Tells it from a stage of another plan, which may write the same file.
+    /// The digest of the whole stage. A stage of another plan may write the same file.
     identity: Digest,
     /// Whether it was released.
     released: bool,
