@@ -106,9 +106,14 @@ fn regression_seeds_pass() {
     let lost_changes = [41_007_685, 41_032_585, 41_049_953, 44_015_820];
     let others = [
         8_000_468, 31_002_569, 40_010_399, 40_012_937, 41_007_704, 41_027_780, 41_028_049,
-        42_009_050, 45_008_875, 45_010_359, 47_002_896,
+        42_009_050, 45_008_875, 45_010_359, 47_002_896, 48_001_842,
     ];
     for seed in lost_changes.into_iter().chain(others) {
         assert_eq!(run(seed, Options::default()).broken, None, "cargo xtask sim --seed {seed}");
+    }
+    let options = Options { hosts: Some(4), rates: Some(Rates::ALL), ..Options::default() };
+    for seed in [50_002_942, 50_003_177] {
+        let command = format!("cargo xtask sim --seed {seed} --hosts 4 --faults all");
+        assert_eq!(run(seed, options).broken, None, "{command}");
     }
 }

@@ -31,6 +31,8 @@ pub struct KnownStage {
     pub version: u64,
     /// Whether it writes its configuration to /etc/pve.
     pub writes: bool,
+    /// Whether the hosts in `joining` are new, as opposed to members that restart.
+    adds_hosts: bool,
     /// The index of the host that restores its configuration in /etc/pve.
     restorer: Option<usize>,
     /// Whether any of its hosts may write its files to /etc/pve, as for a rescue link.
@@ -105,6 +107,7 @@ impl KnownStage {
             joining: places(&stage["joining"]),
             version: stage["config"]["version"].as_u64().unwrap_or(0),
             writes: stage["course"] == "Write",
+            adds_hosts: stage["course"] == "Start",
             restorer: restorer.and_then(place),
             rescues: stage["actions"][0]["actions"][0]["addRescueLink"].is_object(),
             digest: digest_of(&stage["config"]),
@@ -325,6 +328,13 @@ impl World {
             return Err("voted to commit before all hosts had verified the stage".to_owned());
         }
         let stage = stage.clone();
+        if before.as_ref() != Some(phase) {
+            self.note("phase", at, || format!("{key:?} {phase:?}"));
+            let is_decided = matches!(phase, Phase::RollingBack { .. }) && stage.votes.rolls_back();
+            if is_decided && stage.adds_hosts {
+                self.watch_join_rollback(at, &stage.joining);
+            }
+        }
         if starts_from_disk {
             self.check_disk_matches(at)?;
         }

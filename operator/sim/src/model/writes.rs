@@ -84,6 +84,25 @@ impl World {
         }
     }
 
+    /// Records when a join is rolled back in a ring that is quorate only with the joining hosts'
+    /// votes. The failure of the missing members takes effect then, as it would have at once without
+    /// the join. They may have rolled back already, so the join cannot be kept (ADR 2).
+    pub fn watch_join_rollback(&mut self, at: usize, joining: &BTreeSet<usize>) {
+        let Some(daemon) = &self.hosts[at].daemon else { return };
+        let Some(running) = daemon.config() else { return };
+        let members: Vec<usize> = daemon.members.iter().copied().collect();
+        let joiners = members.iter().filter(|member| joining.contains(member));
+        let ids: Vec<_> =
+            joiners.filter_map(|at| Some(self.hosts[*at].daemon.as_ref()?.id)).collect();
+        let mut before = running.clone();
+        before.nodes.retain(|node| !ids.contains(&node.id));
+        let has_majority = |config| self.lost_majority(&members, config).is_none();
+        if has_majority(running) && !has_majority(&before) {
+            self.record("quorum depends on a rejected join", at);
+            self.checks.disturbed_at = self.now();
+        }
+    }
+
     /// Returns a member whose disk differs from the configuration that the stage starts from.
     fn other_disk(&self, at: usize, bytes: &[u8]) -> Option<usize> {
         const JUST_NOW_MS: u64 = 5_000;
