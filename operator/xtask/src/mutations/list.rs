@@ -194,7 +194,7 @@ pub const BUGS: &[Bug] = &[
     Bug {
         name: "a missed reload is never repeated",
         edits: &[
-            (NODE_DUE, "=> self.missed_reload(),", "=> Verdict::NotNeeded,"),
+            (NODE_DUE, "=> «self.missed_reload()»,", "Verdict::NotNeeded"),
             (PLAN_ESTABLISH, "!view.drift.is_empty() && can_repair_drift(baseline)", "false"),
         ],
     },
