@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use memchr::memmem;
 use pvecm_agent::ports::DiskFile;
-use pvecm_core::change::Risk;
+use pvecm_core::change::{Course, Risk};
 use pvecm_core::ids::{Digest, NodeId};
 use pvecm_core::protocol::{Attempt, Phase, Record};
 use serde::Deserialize as _;
@@ -29,10 +29,8 @@ pub struct KnownStage {
     pub joining: BTreeSet<usize>,
     /// The version of its configuration.
     pub version: u64,
-    /// Whether it writes its configuration to /etc/pve.
-    pub writes: bool,
-    /// Whether the hosts in `joining` are new, as opposed to members that restart.
-    adds_hosts: bool,
+    /// How its hosts apply it.
+    course: Option<Course>,
     /// The index of the host that restores its configuration in /etc/pve.
     restorer: Option<usize>,
     /// Whether any of its hosts may write its files to /etc/pve, as for a rescue link.
@@ -106,8 +104,7 @@ impl KnownStage {
             group,
             joining: places(&stage["joining"]),
             version: stage["config"]["version"].as_u64().unwrap_or(0),
-            writes: stage["course"] == "Write",
-            adds_hosts: stage["course"] == "Start",
+            course: Course::deserialize(&stage["course"]).ok(),
             restorer: restorer.and_then(place),
             rescues: stage["actions"][0]["actions"][0]["addRescueLink"].is_object(),
             digest: digest_of(&stage["config"]),
@@ -121,6 +118,11 @@ impl KnownStage {
             verified: BTreeSet::new(),
             writer: None,
         }
+    }
+
+    /// Whether it writes its configuration to /etc/pve.
+    fn writes(&self) -> bool {
+        self.course == Some(Course::Write)
     }
 
     fn others(&self, at: usize) -> impl Iterator<Item = usize> + '_ {
@@ -175,7 +177,7 @@ impl Stages {
         if self.is_restore(at, digest) {
             return Ok(());
         }
-        let wrote = |(_, s): &(StageKey, &mut KnownStage)| s.writes && s.digest == Some(digest);
+        let wrote = |(_, s): &(StageKey, &mut KnownStage)| s.writes() && s.digest == Some(digest);
         // A later change repeats a configuration if the first one wrote nothing, or if its rollback
         // was lost in an etcd restore. Prefer the stage that the writer is in, and otherwise the
         // newest.
@@ -256,7 +258,7 @@ impl Stages {
     /// The stage that writes this configuration.
     #[must_use]
     pub fn writing(&self, digest: Digest) -> Option<&KnownStage> {
-        self.known.values().rev().find(|stage| stage.writes && stage.digest == Some(digest))
+        self.known.values().rev().find(|stage| stage.writes() && stage.digest == Some(digest))
     }
 }
 
@@ -314,7 +316,7 @@ impl World {
         let Some((_, stage)) = self.stages.all().find(is_it) else { return Ok(()) };
         let before = stage.phases.insert(at, phase.clone());
         let prepared = before.is_none() && matches!(phase, Phase::Prepared { .. });
-        let starts_from_disk = prepared && stage.writes && stage.group.contains(&at);
+        let starts_from_disk = prepared && stage.writes() && stage.group.contains(&at);
         if stage.group.contains(&at) && !is_exempt {
             stage.votes.cast(at, before.as_ref(), phase)?;
         }
@@ -329,11 +331,7 @@ impl World {
         }
         let stage = stage.clone();
         if before.as_ref() != Some(phase) {
-            self.note("phase", at, || format!("{key:?} {phase:?}"));
-            let is_decided = matches!(phase, Phase::RollingBack { .. }) && stage.votes.rolls_back();
-            if is_decided && stage.adds_hosts {
-                self.watch_join_rollback(at, &stage.joining);
-            }
+            self.record_new_phase(at, key, &stage, phase);
         }
         if starts_from_disk {
             self.check_disk_matches(at)?;
@@ -343,6 +341,15 @@ impl World {
             self.check_not_fenceable(at)?;
         }
         if is_verified { self.check_verified(at, &stage) } else { Ok(()) }
+    }
+
+    /// Adds a host's new phase to the trace, and reports the rollback of a join to the quorum checks.
+    fn record_new_phase(&mut self, at: usize, key: StageKey, stage: &KnownStage, phase: &Phase) {
+        self.note("phase", at, || format!("{key:?} {phase:?}"));
+        let is_decided = matches!(phase, Phase::RollingBack { .. }) && stage.votes.rolls_back();
+        if is_decided && stage.course == Some(Course::Start) {
+            self.watch_join_rollback(at, &stage.joining);
+        }
     }
 
     /// Invariant: when a host is prepared to start a stage, the corosync.conf on its disk matches
