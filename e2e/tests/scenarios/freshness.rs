@@ -58,7 +58,7 @@ fn a_failed_link_node_or_operator_is_shown_with_the_default_heartbeat() -> Resul
     ensure!(status.contains("Degraded (n3 offline)"), "{status}");
 
     lab.operator()?.kill()?;
-    warns_first(&lab, "old); see `kubectl get pods")?;
+    warns_first(&lab, "old); run `kubectl pvecm check`")?;
     kubectl(&lab, &["delete", "lease", "pvecm-operator", "--namespace", "pvecm-system"])?;
     warns_first(&lab, "install the operator")
 }
