@@ -230,6 +230,10 @@ pub fn intakes(scopes: usize, news: &Notifiers) -> (Arc<Stores>, Vec<Intake>) {
                 let claimed = known.claimed(&key).into_iter();
                 claimed.for_each(|name| to.hosts.now(HostKey::new(&key.namespace, &name)));
             }
+            // Only the oldest of the clusters with one corosync name may use it.
+            let same_name = known.named(&key.namespace, &cluster.effective_name());
+            let others = same_name.iter().map(|other| cluster_key(other)).filter(|it| *it != key);
+            others.for_each(|other| to.clusters.now(other));
             to.clusters.now(key);
         };
         let (to, known) = (news.clone(), stores.clone());

@@ -88,6 +88,36 @@ async fn releasing_a_host_triggers_its_former_cluster() {
     }
 }
 
+/// Otherwise the second cluster would show `NameTaken` until its next periodic reconcile.
+#[tokio::test(start_paused = true)]
+async fn deleting_or_renaming_a_cluster_triggers_the_clusters_with_its_name() {
+    let cluster = |name: &str, generation: i64, corosync_name: &str| -> PveCluster {
+        let cluster = serde_json::json!({"apiVersion": "pvecm.io/v1alpha1", "kind": "PveCluster",
+            "metadata": {"name": name, "namespace": "pve", "generation": generation},
+            "spec": {"clusterName": corosync_name, "nodes": [{"name": name}]}});
+        serde_json::from_value(cluster).unwrap()
+    };
+    let first = cluster("first", 1, "prod");
+    for event in [Event::Delete(first.clone()), Event::Apply(cluster("first", 2, "other"))] {
+        let (mut queue, clusters) = crate::queue::Queue::new();
+        let (_stores, mut intakes) = intakes(1, &Notifiers { clusters, ..nowhere() });
+        let mut triggered = async || {
+            let mut names = BTreeSet::new();
+            let wait = Duration::from_secs(1);
+            while let Ok(Some((key, _))) = tokio::time::timeout(wait, queue.asked()).await {
+                names.insert(key.name);
+            }
+            names
+        };
+        for known in [first.clone(), cluster("second", 1, "prod"), cluster("third", 1, "test")] {
+            intakes[0].clusters.take(Event::Apply(known));
+        }
+        triggered().await;
+        intakes[0].clusters.take(event);
+        assert_eq!(Vec::from_iter(triggered().await), ["first", "second"]);
+    }
+}
+
 fn nowhere() -> Notifiers {
     let (clusters, hosts) = (crate::queue::Queue::new().1, crate::queue::Queue::new().1);
     Notifiers { clusters, hosts, beats: Arc::new(Heartbeats::default()) }
