@@ -173,8 +173,19 @@ enum Fault {
     Lossy,
 }
 
-/// Approves the rescue and checks its result.
+/// Approves the rescue and checks its result. A failure prints what corosync and the agents logged.
 fn rescue(lab: &Lab, fault: Fault, family: &Family) -> Result<()> {
+    let since = now_ms() / 1000 - 10;
+    let journal = format!("journalctl -u corosync -u pvecm-agent -o short-precise -S @{since}");
+    approve_and_check(lab, fault, family).inspect_err(|_| {
+        for host in HOSTS {
+            let log = lab.host(host).and_then(|host| host.sh(&journal));
+            println!("{}", log.unwrap_or_else(|error| format!("{host}: {error:#}")));
+        }
+    })
+}
+
+fn approve_and_check(lab: &Lab, fault: Fault, family: &Family) -> Result<()> {
     let daemons = processes(lab, "corosync")?;
     approve(lab)?;
     let (approved, approved_ms) = (Instant::now(), now_ms());
@@ -202,9 +213,10 @@ fn rescue(lab: &Lab, fault: Fault, family: &Family) -> Result<()> {
     ensure!(change["spec"]["plan"]["risk"] == "Recovery", "the last change is no rescue: {change}");
     current_conf(lab)?;
 
-    let before = knet(lab, "n1", 0, "tx_data_packets")?;
-    lab.host("n1")?.sh("for i in 1 2 3 4 5; do echo $i > /etc/pve/traffic; done")?;
-    ensure!(knet(lab, "n1", 0, "tx_data_packets")? == before, "link 0 still carries traffic");
+    // The copies can spoil knet's measurement of the MTU. It then skips link 1 until the next one.
+    wait_until(SOON, "link 0 to carry no traffic", || {
+        writes_avoid_link_0(lab).map_err(|error| format!("{error:#}"))
+    })?;
 
     // The cluster is not `Ready` while a link is down.
     apply(lab, &with_links(&json!([{"number": 1, "network": family.networks[1]}])))?;
@@ -221,6 +233,14 @@ fn rescue(lab: &Lab, fault: Fault, family: &Family) -> Result<()> {
     }
     ensure!(processes(lab, "corosync")? == daemons, "the rescue restarted corosync");
     restart_each(lab)
+}
+
+fn writes_avoid_link_0(lab: &Lab) -> Result<()> {
+    let before = knet(lab, "n1", 0, "tx_data_packets")?;
+    lab.host("n1")?.sh("for i in 1 2 3 4 5; do echo $i > /etc/pve/traffic; done")?;
+    let after = knet(lab, "n1", 0, "tx_data_packets")?;
+    ensure!(after == before, "n1 had sent {before:?} packets on link 0, and then {after:?}");
+    Ok(())
 }
 
 fn processes(lab: &Lab, unit: &str) -> Result<Vec<String>> {
