@@ -76,7 +76,10 @@ fn the_dashboard_alerts_logs_and_traces_cover_a_cluster() -> Result<()> {
     )?;
     wait_for(prometheus, r#"increase(pvecm_operator_changes_total{outcome="Succeeded"}[1h]) > 0"#)?;
     wait_for(prometheus, "count(pvecm_agent_link_connected == 1) == 6")?;
-    every_alert_is_evaluated(prometheus)?;
+    // `PvecmClusterNotReady` is pending from the formation until the next scrape and evaluation.
+    wait_until(Duration::from_secs(20), "every alert to be inactive", || {
+        every_alert_is_evaluated(prometheus).map_err(|error| format!("{error:#}"))
+    })?;
     agent_metrics_pass_promtool(&lab)?;
     operator_logs_name_cluster_change_and_stage(&lab)?;
     agents_log_names_the_host_too(&lab)?;
