@@ -45,11 +45,22 @@ pub trait Decode: Resource<DynamicType = ()> + DeserializeOwned {
     fn empty_spec() -> Value {
         json!({})
     }
+
+    /// Decodes the whole object. The large kinds repeat this body, so that their decoder is
+    /// compiled once, here, and not in every crate that uses them.
+    #[doc(hidden)]
+    fn strict(json: &Value) -> Result<Self, FieldError> {
+        serde_path_to_error::deserialize(json)
+    }
 }
 
 impl Decode for PveCluster {
     fn empty_spec() -> Value {
         json!({"nodes": []})
+    }
+
+    fn strict(json: &Value) -> Result<Self, FieldError> {
+        serde_path_to_error::deserialize(json)
     }
 }
 
@@ -58,9 +69,18 @@ impl Decode for PveChange {
         let plan = json!({"generation": 0, "summary": "", "risk": "Outage", "stages": []});
         json!({"clusterRef": {"name": "", "uid": ""}, "number": 0, "plan": plan})
     }
+
+    fn strict(json: &Value) -> Result<Self, FieldError> {
+        serde_path_to_error::deserialize(json)
+    }
 }
 
-impl Decode for PveHost {}
+impl Decode for PveHost {
+    fn strict(json: &Value) -> Result<Self, FieldError> {
+        serde_path_to_error::deserialize(json)
+    }
+}
+
 impl Decode for Lease {}
 impl Decode for Event {}
 impl Decode for Pod {}
@@ -95,22 +115,18 @@ pub fn check<K: Decode>(object: &K) -> Result<(), Unreadable> {
 impl<'de, K: Decode> Deserialize<'de> for Decoded<K> {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
         let mut json = Value::deserialize(from)?;
-        let complete = strict(&json).or_else(|_| {
+        let complete = K::strict(&json).or_else(|_| {
             // Clients may set the dates in `managedFields`, and the operator never reads them.
             if let Some(metadata) = json.get_mut("metadata").and_then(Value::as_object_mut) {
                 metadata.remove("managedFields");
             }
-            strict(&json)
+            K::strict(&json)
         });
         complete.or_else(|cause| partial(&json, &cause)).map(Self).map_err(D::Error::custom)
     }
 }
 
 type FieldError = serde_path_to_error::Error<serde_json::Error>;
-
-fn strict<K: Decode>(json: &Value) -> Result<K, FieldError> {
-    serde_path_to_error::deserialize(json)
-}
 
 /// Tests each field alone, so the time is linear in the object's size.
 fn partial<K: Decode>(json: &Value, cause: &FieldError) -> Result<K, FieldError> {
@@ -120,12 +136,12 @@ fn partial<K: Decode>(json: &Value, cause: &FieldError) -> Result<K, FieldError>
         for (name, field) in json[part].as_object().into_iter().flatten() {
             let mut alone = empty.clone();
             alone[part][name] = field.clone();
-            if strict::<K>(&alone).is_ok() {
+            if K::strict(&alone).is_ok() {
                 readable[part][name] = alone[part][name].take();
             }
         }
     }
-    let mut object: K = strict(&readable)?;
+    let mut object = K::strict(&readable)?;
     let cause = cause.to_string().chars().take(MAX_CAUSE_CHARS).collect();
     object.annotations_mut().insert(MARKER.to_owned(), cause);
     Ok(object)
