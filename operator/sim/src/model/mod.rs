@@ -181,14 +181,20 @@ impl Shared {
             let result = act(&mut world);
             (result, std::mem::take(&mut world.later))
         };
-        for (wait, act) in later {
-            let shared = self.clone();
-            tokio::spawn(async move {
-                tokio::time::sleep(Duration::from_millis(wait)).await;
-                shared.with(act);
-            });
+        for action in later {
+            self.schedule(action);
         }
         result
+    }
+
+    /// Not generic, because each caller of [`Self::with`] would get its own copy of tokio's task
+    /// code.
+    fn schedule(&self, (wait, act): Later) {
+        let shared = self.clone();
+        tokio::spawn(async move {
+            tokio::time::sleep(Duration::from_millis(wait)).await;
+            shared.with(act);
+        });
     }
 }
 
