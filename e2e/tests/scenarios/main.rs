@@ -8,7 +8,6 @@ mod authkey_rotation;
 mod away_nodes;
 mod bad_edits;
 mod boot_check;
-mod chart;
 mod cold_start;
 mod crd_validation;
 mod dead_nodes;

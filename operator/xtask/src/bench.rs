@@ -80,6 +80,7 @@ pub fn ui() -> Result<()> {
 pub fn in_lab(benchmark: &str, arguments: &[String]) -> Result<ExitCode> {
     packages::ensure()?;
     cargo::build_lab()?;
+    cargo::build_binaries(&["pvecm-fleet"])?;
     if !arguments.iter().any(|argument| ["--debug", "--help", "-h"].contains(&argument.as_str())) {
         image::program(true)?;
         package::build_shipped()?;

@@ -7,13 +7,28 @@ use std::process::{Command, ExitCode, Stdio};
 use std::{fs, thread};
 
 use anyhow::{Context as _, Result, anyhow, ensure};
+use serde_json::Value;
 
-use crate::step::step;
+use crate::step::{Priority, step};
 use crate::{chart, package};
+
+/// The binaries that a lab runs.
+const LAB_BINARIES: [&str; 6] = [
+    "kubectl-pvecm",
+    "pmxcfs-standin",
+    "pvecm-agent",
+    "pvecm-lab",
+    "pvecm-operator",
+    "pvecm-recorder",
+];
 
 /// A cargo command at the root of the workspace.
 pub fn command(arguments: &[&str]) -> Command {
-    let mut cargo = child(std::env::var("CARGO").unwrap_or_else(|_| "cargo".to_owned()));
+    command_at(Priority::Normal, arguments)
+}
+
+fn command_at(priority: Priority, arguments: &[&str]) -> Command {
+    let mut cargo = child(priority, std::env::var("CARGO").unwrap_or_else(|_| "cargo".to_owned()));
     cargo.current_dir(root()).args(arguments);
     cargo
 }
@@ -21,8 +36,8 @@ pub fn command(arguments: &[&str]) -> Command {
 /// A command without the variables in which `cargo run` describes xtask's own package. ring's build
 /// script watches them, so a cargo that inherits them rebuilds ring and all its dependents, and the
 /// next plain cargo does so again.
-fn child(program: impl AsRef<OsStr>) -> Command {
-    let mut command = Command::new(program);
+pub fn child(priority: Priority, program: impl AsRef<OsStr>) -> Command {
+    let mut command = priority.command(program);
     for (name, _) in std::env::vars_os() {
         let text = name.to_string_lossy();
         if text.starts_with("CARGO_PKG_") || text.starts_with("CARGO_MANIFEST_") {
@@ -34,7 +49,12 @@ fn child(program: impl AsRef<OsStr>) -> Command {
 
 /// Runs cargo and waits for it to succeed.
 pub fn run(arguments: &[&str]) -> Result<()> {
-    let done = command(arguments).status().context("cannot start cargo")?;
+    run_at(Priority::Normal, arguments)
+}
+
+/// Like [`run`], at a chosen priority.
+pub fn run_at(priority: Priority, arguments: &[&str]) -> Result<()> {
+    let done = command_at(priority, arguments).status().context("cannot start cargo")?;
     ensure!(done.success(), "cargo {} failed", arguments.join(" "));
     Ok(())
 }
@@ -66,14 +86,29 @@ pub fn build_lab() -> Result<()> {
 }
 
 /// Builds everything that runs in a lab: binaries and the agent's package.
-///
-/// It builds the whole workspace with the end-to-end tests. A single package, or a build without
-/// tests, selects other features and would recompile the dependencies.
 pub fn build_what_hosts_run() -> Result<()> {
-    step("building the operator, agent, plugin and lab", || {
-        run(&["build", "--quiet", "--locked", "--workspace", "--bins", "--test=scenarios"])
-    })?;
+    step("building the operator, agent, plugin and lab", || build_binaries(&LAB_BINARIES))?;
     step("packing the agent", || package::pack_agent(package::Build::Debug))
+}
+
+/// Builds debug binaries with the features that the tests select, so that both share their
+/// dependencies. `--workspace` selects the features of every crate, and an example adds those of
+/// the dev-dependencies.
+pub fn build_binaries(names: &[&str]) -> Result<()> {
+    let build = ["build", "--quiet", "--locked", "--workspace", "--example=generate"];
+    let names = names.iter().flat_map(|name| ["--bin", name]);
+    run(&build.into_iter().chain(names).collect::<Vec<_>>())
+}
+
+/// Builds an integration test and returns its path.
+pub fn test_binary(name: &str) -> Result<PathBuf> {
+    let mut build = command(&["test", "--quiet", "--locked", "--workspace", "--no-run", "--test"]);
+    build.args([name, "--message-format=json-render-diagnostics"]);
+    let messages = pvecm_lab_tools::command::run(&mut build)?;
+    let messages = messages.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());
+    let mut artifacts = messages.filter(|message| message["target"]["name"] == name);
+    let path = artifacts.find_map(|artifact| artifact["executable"].as_str().map(PathBuf::from));
+    path.with_context(|| format!("cargo did not report the binary of the test {name}"))
 }
 
 /// Runs `pvecm-lab` and returns its exit code. An existing binary is not rebuilt, because a running
@@ -83,25 +118,35 @@ pub fn lab(arguments: &[String]) -> Result<ExitCode> {
     if !program.is_file() {
         build_what_hosts_run()?;
     }
-    let done = child(program).args(arguments).status().context("cannot start pvecm-lab")?;
+    let done = child(Priority::Normal, program)
+        .args(arguments)
+        .status()
+        .context("cannot start pvecm-lab")?;
     Ok(u8::try_from(done.code().unwrap_or(1)).map_or(ExitCode::FAILURE, ExitCode::from))
 }
 
-/// Builds the optimised simulation and runs it with these arguments.
+/// Builds the simulation and runs it with these arguments. A single seed takes seconds in the debug
+/// build, so only several seeds are worth the optimised one.
 pub fn simulate(arguments: &[String]) -> Result<ExitCode> {
-    step("building the simulation", || {
-        run(&["build", "--quiet", "--locked", "--profile", "sim", "--package", "pvecm-sim"])
+    let is_one_seed = arguments.iter().any(|it| it.split('=').next() == Some("--seed"));
+    let profile = step("building the simulation", || {
+        if is_one_seed {
+            return build_binaries(&["pvecm-sim"]).map(|()| "debug");
+        }
+        run(&["build", "--quiet", "--locked", "--profile=sim", "--package=pvecm-sim"])
+            .map(|()| "sim")
     })?;
-    let program = target().join("sim/pvecm-sim");
+    let program = target().join(profile).join("pvecm-sim");
     let done = Command::new(program).args(arguments).status().context("cannot start pvecm-sim")?;
     Ok(if done.success() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
 /// Regenerates all generated files: first the CRDs, then the files derived from the chart.
 pub fn generate() -> Result<ExitCode> {
-    run(&["run", "--quiet", "--package", "pvecm-crds", "--example", "generate"])?;
+    build_binaries(&["pvecm-lab"])?;
+    let generator = target().join("debug/examples/generate");
+    pvecm_lab_tools::command::run(Command::new(generator).current_dir(root()))?;
     chart::write_readme()?;
-    build_what_hosts_run()?;
     lab(&["render".to_owned()])
 }
 
@@ -125,7 +170,7 @@ mod tests {
     /// `cargo test` sets the same variables as `cargo run`.
     #[test]
     fn a_child_does_not_inherit_the_package_variables() {
-        let output = child("env").output().unwrap();
+        let output = child(Priority::Normal, "env").output().unwrap();
         let variables = String::from_utf8_lossy(&output.stdout);
         let has = |prefix| variables.lines().any(|line| line.starts_with(prefix));
         assert!(has("PATH="));

@@ -8,77 +8,78 @@ use std::process::{Command, ExitCode};
 use anyhow::{Context as _, Result, ensure};
 
 use crate::count::Count;
-use crate::step::step;
+use crate::step::{Priority, step};
 use crate::{cargo, javascript, packages};
 
 /// The test targets that need root, apart from the end-to-end tests. Their manifests say
 /// `test = false`.
 pub const ROOT_TARGETS: [&str; 2] = ["--test=standin", "--test=recorder"];
 
-/// The end-to-end tests that only render the chart. They need helm, but no running hosts or API
-/// server.
-const CHART_TESTS: [&str; 6] =
-    ["test", "--quiet", "--workspace", "--test=scenarios", "--", "chart::"];
+/// Tests the whole workspace at once. Single packages select other features, and their dependencies
+/// would be compiled again.
+pub const UNIT_TESTS: [&str; 3] = ["test", "--workspace", "--no-fail-fast"];
+
+/// Skips the tests that run many seeds of the simulation. Only `cargo xtask test` runs them.
+const MANY_SEEDS: &str = "--skip=many_seeds::";
+
+/// The tests that render the chart, and so need helm.
+const CHART_TESTS: &str = "chart::helm_tests::";
 
 /// Allows a test to report itself as skipped. Without it, a missing prerequisite fails the test.
 const MAY_SKIP: &str = "PVECM_SKIP_MISSING";
 
-/// The result of a test whose prerequisite is missing.
-#[derive(Debug, Clone, Copy)]
-pub enum Missing {
-    /// It is counted as skipped.
-    Skip,
-    /// It fails.
-    Fail,
-}
-
 /// Runs all steps and prints the final summary line.
 pub fn run() -> Result<ExitCode> {
     packages::ensure_for_building()?;
-    lints()?;
+    quick_lints()?;
+    clippy(Priority::Normal)?;
     let mut count = Count::default();
-    let units = unit_tests(Missing::Skip, &["--quiet"], &mut count);
-    let chart = step("chart tests", || chart_tests(&mut count));
+    // `--tests` leaves out rustdoc, which takes half a second per crate even without a doctest.
+    let mut tests = cargo::command(&[&UNIT_TESTS[..], &["--tests", "--", "--quiet"]].concat());
+    tests.env(MAY_SKIP, "1").arg(MANY_SEEDS);
+    if !has_helm() {
+        count.not_started += announce_skipped_chart_tests()?;
+        tests.args(["--skip", CHART_TESTS]);
+    }
+    let result = step("unit tests", || count.add(&mut tests));
     println!("{count}");
-    units.and(chart).map(|()| ExitCode::SUCCESS)
+    result.map(|()| ExitCode::SUCCESS)
 }
 
-/// rustfmt, shellcheck, the JavaScript checks and Clippy, the quickest first.
-pub fn lints() -> Result<()> {
+/// rustfmt, shellcheck and the JavaScript checks.
+pub fn quick_lints() -> Result<()> {
     step("formatting", || cargo::run(&["fmt", "--all", "--check"]))?;
     packages::install(&["shellcheck"])?;
     step("shell scripts", shellcheck)?;
-    javascript::check()?;
-    step("lints", || {
-        clippy(&["--all-targets"])?;
-        // `--all-targets` skips targets with `test = false`.
-        clippy(&[&ROOT_TARGETS[..], &["--test=scenarios"]].concat())
-    })
+    javascript::check()
 }
 
-/// The tests that a plain `cargo test` runs. `options` go to the test runners.
-pub fn unit_tests(missing: Missing, options: &[&str], count: &mut Count) -> Result<()> {
-    // Test the whole workspace at once. Single packages select other features, and their
-    // dependencies would be compiled again.
-    let mut tests = cargo::command(&["test", "--workspace", "--no-fail-fast", "--"]);
-    match missing {
-        Missing::Skip => tests.env(MAY_SKIP, "1"),
-        Missing::Fail => tests.env_remove(MAY_SKIP),
-    };
-    step("unit tests", || count.add(tests.args(options)))
+/// Runs Clippy on every target.
+pub fn clippy(priority: Priority) -> Result<()> {
+    // `--all-targets` would skip the targets with `test = false`. `--benches` checks libraries and
+    // binaries with their unit tests.
+    let targets = ["--lib", "--bins", "--examples", "--benches", "--test=*"];
+    let arguments =
+        [&["clippy", "--quiet", "--workspace"][..], &targets, &["--", "-D", "warnings"]];
+    step("lints", || cargo::run_at(priority, &arguments.concat()))
 }
 
-fn chart_tests(count: &mut Count) -> Result<()> {
-    let mut tests = cargo::command(&CHART_TESTS);
-    if has_helm() {
-        return count.add(&mut tests);
-    }
-    let list = stdout_of(tests.arg("--list"))?;
+/// Runs the tests that a plain `cargo test` runs. `options` go to the test runners.
+pub fn unit_tests(options: &[&str], count: &mut Count) -> Result<()> {
+    let mut tests = cargo::command(&UNIT_TESTS);
+    step("unit tests", || count.add(tests.env_remove(MAY_SKIP).arg("--").args(options)))
+}
+
+/// Prints the names of the chart's tests, and returns their number.
+fn announce_skipped_chart_tests() -> Result<u64> {
+    let list = ["--lib", "--", "--list", CHART_TESTS];
+    let list = stdout_of(cargo::command(&UNIT_TESTS).args(list))?;
+    let mut skipped = 0;
     for test in list.lines().filter_map(|line| line.strip_suffix(": test")) {
         println!("skipped: {test} needs micromamba, Go, or a helm in KUBEBUILDER_ASSETS");
-        count.not_started += 1;
+        skipped += 1;
     }
-    Ok(())
+    Ok(skipped)
 }
 
 /// The lab takes helm from `KUBEBUILDER_ASSETS`, installs it with micromamba, or builds it with Go.
@@ -87,12 +88,6 @@ fn has_helm() -> bool {
     assets.is_some_and(|assets| Path::new(&assets).join("helm").is_file())
         || packages::has_micromamba()
         || stdout_of(Command::new("go").arg("version")).is_ok()
-}
-
-fn clippy(targets: &[&str]) -> Result<()> {
-    cargo::run(
-        &[&["clippy", "--quiet", "--workspace"], targets, &["--", "-D", "warnings"]].concat(),
-    )
 }
 
 fn shellcheck() -> Result<()> {

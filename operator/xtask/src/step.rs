@@ -1,9 +1,34 @@
 //! Prints one line per step, with its result and duration.
 
+use std::ffi::OsStr;
 use std::io::{IsTerminal as _, Write as _, stderr};
+use std::process::Command;
 use std::time::Instant;
 
 use anyhow::Result;
+
+/// How a step shares the cores with other processes.
+#[derive(Debug, Clone, Copy)]
+pub enum Priority {
+    /// It gets its usual share.
+    Normal,
+    /// It only uses the time that running labs leave, so it does not delay corosync's timers.
+    Idle,
+}
+
+impl Priority {
+    /// A command that runs a program at this priority.
+    pub fn command(self, program: impl AsRef<OsStr>) -> Command {
+        match self {
+            Self::Normal => Command::new(program),
+            Self::Idle => {
+                let mut command = Command::new("chrt");
+                command.args(["--idle", "0"]).arg(program);
+                command
+            }
+        }
+    }
+}
 
 /// Runs a step and reports it on standard error. On a terminal, the line appears when the step
 /// starts.

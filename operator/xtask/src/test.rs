@@ -1,16 +1,15 @@
 //! `cargo xtask test`: runs the steps of [`crate::check`], the dependency checks, the tests that
-//! need root, fuzzing and the end-to-end tests (scenarios), and prints the totals.
+//! need root and the end-to-end tests (scenarios), and prints the totals.
 
 use std::path::PathBuf;
-use std::process::{ExitCode, Stdio};
+use std::process::{Command, ExitCode, Stdio};
 use std::thread;
 
 use anyhow::{Context as _, Result, anyhow};
 
-use crate::check::{self, Missing};
 use crate::count::Count;
-use crate::step::step;
-use crate::{cargo, deny, fuzz, image, mutations, package, packages};
+use crate::step::{Priority, step};
+use crate::{cargo, check, deny, fuzz, image, mutations, package, packages};
 
 /// The fuzzing time per parser, which is enough to rediscover earlier findings.
 const FUZZ_SECONDS: u32 = 10;
@@ -34,59 +33,82 @@ pub fn run(all: bool, use_cluster: bool, only: &[String]) -> Result<ExitCode> {
     let cluster = use_cluster.then(kubeconfig).transpose()?;
     packages::ensure()?;
     packages::install(packages::FOR_BROWSER_TESTS)?;
-    let mut count = Count::default();
-    let more: &[&str] = if all { &["--include-ignored"] } else { &[] };
     if only.is_empty() {
-        check::lints()?;
+        packages::install(&["lintian"])?;
+        check::quick_lints()?;
         deny::check()?;
     }
-    cargo::build_lab()?;
-    package::pack_server(package::Build::Debug)?;
-    // A failure here is reported after the scenarios.
-    let before = if only.is_empty() { tests_without_lab(more, &mut count) } else { Ok(()) };
-    if all {
-        mutations::check()?;
-        image::build(false)?;
-        // Build the previous release now. Inside the test that needs it, the build would starve the
-        // other running tests.
-        step("building the previous release", || cargo::lab(&["previous".to_owned()]))?;
-    }
-    let labs = std::env::var("RUST_TEST_THREADS").unwrap_or_else(|_| LABS_AT_ONCE.to_owned());
-    // An external Kubernetes cluster can host only one test environment (lab) at a time.
-    let at_once = format!("--test-threads={}", if use_cluster { "1" } else { &labs });
-    let asked = ["test", "--workspace", "--test", "scenarios", "--", "--nocapture", &at_once];
-    let only: Vec<&str> = only.iter().map(String::as_str).collect();
-    let mut scenarios = [&asked[..], more, &only].concat();
-    if cluster.is_some() {
-        scenarios.extend(NEED_OWN_STORE.iter().flat_map(|test| ["--skip", test]));
-        println!("skipped, because they need their own etcd: {NEED_OWN_STORE:?}");
-    }
-    let mut scenarios = cargo::command(&scenarios);
-    scenarios.envs(cluster.map(|kubeconfig| ("PVECM_USE_CLUSTER", kubeconfig)));
-    // A scenario's error already says where it failed. A backtrace would only show the runner.
-    scenarios.env("RUST_LIB_BACKTRACE", "0").stderr(Stdio::piped());
-    let scenarios = step("lab and scenarios", || count.add(&mut scenarios));
+    build(all)?;
+    let mut count = Count::default();
+    let options: &[&str] = if all { &["--include-ignored"] } else { &[] };
+    let mut scenarios = scenarios(cluster, options, only)?;
+    let result = thread::scope(|scope| {
+        let background = only.is_empty().then(|| scope.spawn(work_without_timers));
+        let scenarios = step("lab and scenarios", || count.add(&mut scenarios));
+        let Some(background) = background else { return scenarios };
+        let background = background.join().map_err(|_| anyhow!("a background step panicked"))?;
+        let others = tests_without_lab(options, &mut count);
+        let thorough = if all { thorough_checks() } else { Ok(()) };
+        scenarios.and(background).and(others).and(thorough)
+    });
     if count.ignored > 0 && !all {
         let skipped = count.ignored;
         println!("skipped {skipped} tests that only `cargo xtask test --all` runs");
     }
     println!("{count}");
-    before.and(scenarios)?;
-    Ok(ExitCode::SUCCESS)
+    result.map(|()| ExitCode::SUCCESS)
+}
+
+/// Builds what the scenarios run and install. Inside a scenario, a build would starve the others.
+fn build(all: bool) -> Result<()> {
+    cargo::build_lab()?;
+    package::pack_server(package::Build::Debug)?;
+    if all {
+        image::build(false)?;
+        step("building the previous release", || cargo::lab(&["previous".to_owned()]))?;
+    }
+    Ok(())
+}
+
+/// Builds the scenarios and returns the command that runs them.
+fn scenarios(cluster: Option<PathBuf>, options: &[&str], only: &[String]) -> Result<Command> {
+    let program = step("building the scenarios", || cargo::test_binary("scenarios"))?;
+    let labs = std::env::var("RUST_TEST_THREADS").unwrap_or_else(|_| LABS_AT_ONCE.to_owned());
+    // An external Kubernetes cluster can host only one test environment (lab) at a time.
+    let labs = if cluster.is_some() { "1" } else { &labs };
+    // Without cargo, which would wait for the build directory's lock.
+    let mut scenarios = cargo::child(Priority::Normal, program);
+    scenarios.current_dir(cargo::root().join("e2e"));
+    scenarios.args(["--nocapture", "--test-threads", labs]).args(options).args(only);
+    if let Some(kubeconfig) = cluster {
+        scenarios.env("PVECM_USE_CLUSTER", kubeconfig);
+        scenarios.args(NEED_OWN_STORE.iter().flat_map(|test| ["--skip", test]));
+        println!("skipped, because they need their own etcd: {NEED_OWN_STORE:?}");
+    }
+    // A scenario's error already says where it failed. A backtrace would only show the runner.
+    scenarios.env("RUST_LIB_BACKTRACE", "0").stderr(Stdio::piped());
+    Ok(scenarios)
+}
+
+/// The steps that have no deadline. They run beside the scenarios, which leave half of two cores
+/// idle.
+fn work_without_timers() -> Result<()> {
+    let lints = check::clippy(Priority::Idle);
+    let no_run = [&check::UNIT_TESTS[..], &["--quiet", "--no-run"]].concat();
+    let built = step("building the unit tests", || cargo::run_at(Priority::Idle, &no_run));
+    lints.and(built).and(package::lint(Priority::Idle))
 }
 
 /// Runs all tests that need no lab, and returns the first failure.
-fn tests_without_lab(more: &[&str], count: &mut Count) -> Result<()> {
-    let units = check::unit_tests(Missing::Fail, more, count);
-    thread::scope(|scope| {
-        // lintian uses one core for a minute, and the next two steps leave one idle.
-        let lint = scope.spawn(package::lint);
-        let as_root = [&["test", "--workspace"][..], &check::ROOT_TARGETS, &["--"], more].concat();
-        let as_root = step("tests that need root", || count.add(&mut cargo::command(&as_root)));
-        let fuzzed = fuzz::run(None, FUZZ_SECONDS);
-        let linted = lint.join().map_err(|_| anyhow!("linting the packages panicked"))?;
-        units.and(as_root).and(fuzzed).and(linted)
-    })
+fn tests_without_lab(options: &[&str], count: &mut Count) -> Result<()> {
+    let units = check::unit_tests(options, count);
+    let as_root = [&["test", "--workspace"][..], &check::ROOT_TARGETS, &["--"], options].concat();
+    units.and(step("tests that need root", || count.add(&mut cargo::command(&as_root))))
+}
+
+/// The steps that only `--all` has time for.
+fn thorough_checks() -> Result<()> {
+    fuzz::run(None, FUZZ_SECONDS).and(mutations::check())
 }
 
 /// The path in KUBECONFIG, which must be a single file.

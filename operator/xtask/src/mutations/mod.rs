@@ -87,7 +87,7 @@ fn numbered() -> impl Iterator<Item = (usize, &'static Bug)> {
 /// Checks that the mutations still compile.
 pub fn check() -> Result<()> {
     // Checking a test of the whole workspace reuses the dependencies that Clippy has built.
-    step("compiling the mutations", || compile(&["check", "--workspace", "--test=seeds"]))
+    step("compiling the mutations", || compile(&["check", "--workspace", "--test=sim"]))
 }
 
 fn build() -> Result<PathBuf> {

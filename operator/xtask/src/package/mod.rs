@@ -10,8 +10,8 @@ use std::process::{Command, Stdio};
 use anyhow::{Context, Result, ensure};
 use clap::ValueEnum;
 
-use crate::step::step;
-use crate::{cargo, packages};
+use crate::cargo;
+use crate::step::{Priority, step};
 
 /// The highest exposure that `systemd-analyze security` may report for a unit, in tenths.
 const MOST_EXPOSED: &str = "--threshold=30";
@@ -98,17 +98,19 @@ pub fn pack_agent(build: Build) -> Result<()> {
     agent::stage(build)?.pack(build)
 }
 
-/// Packs the server. Its binaries and the agent's package must be built.
+/// Packs the server. The agent's package and the other binaries of this build must exist.
 pub fn pack_server(build: Build) -> Result<()> {
+    if build == Build::Debug {
+        cargo::build_binaries(&["pvecm-server"])?;
+    }
     step("packing the server", || server::stage(build)?.pack(build))
 }
 
 /// Checks both built packages with lintian, and their units with `systemd-analyze`.
-pub fn lint() -> Result<()> {
-    packages::install(&["lintian"])?;
+pub fn lint(priority: Priority) -> Result<()> {
     step("linting the packages", || {
         let all = [Package::Agent, Package::Server];
-        let mut lintian = Command::new("lintian");
+        let mut lintian = priority.command("lintian");
         run(lintian
             .args(["--fail-on", "error,warning", "--allow-root"])
             .args(all.map(Package::path)))?;

@@ -1,7 +1,7 @@
 //! Lints for corosync 3: everything that 3.1.7 rejects, misreads, or accepts with harmful results.
 //!
 //! `corosync -t` also checks the host's addresses and names, the key file, log files and users.
-//! These lints do not. `operator/core/tests/verdicts.rs` checks that both agree on everything else.
+//! These lints do not. `operator/core/tests/corosync` checks that both agree on everything else.
 //! Where 3.1.10 differs, the code's explanation says so.
 
 mod bad_values;

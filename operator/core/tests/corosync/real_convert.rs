@@ -1,16 +1,12 @@
 //! Converts the corpus and checks it with the real `corosync -t`. Addresses are replaced with
 //! loopback addresses, because corosync must find the local node.
 
-#![expect(clippy::unwrap_used, reason = "a test stops at the first failure")]
-
-mod sandbox;
-
 use std::fs;
 use std::path::Path;
 
 use pvecm_core::conf::{ConvertError, Document, Overview, convert};
 
-use sandbox::Sandbox;
+use crate::sandbox::Sandbox;
 
 /// Every file of the corpus, by name.
 fn corpus() -> Vec<(String, Vec<u8>)> {

@@ -1,10 +1,6 @@
 //! Checks generated files, edited files and syntax errors with the real `corosync -t`. That command
 //! starts no daemon, opens no socket and does not need root.
 
-#![expect(clippy::unwrap_used, reason = "a test stops at the first failure")]
-
-mod sandbox;
-
 use std::collections::BTreeMap;
 
 use pvecm_core::conf::edit::{
@@ -17,7 +13,7 @@ use pvecm_core::conf::{
 };
 use pvecm_core::ids::{ConfigVersion, LinkNumber, NodeId};
 
-use sandbox::Sandbox;
+use crate::sandbox::Sandbox;
 
 fn link(number: u32) -> LinkNumber {
     LinkNumber::try_from(number).unwrap()

@@ -1,5 +1,7 @@
 //! Runs seeds of the full simulation, with the production operator and agents.
 
+mod features;
+
 use std::collections::BTreeMap;
 
 use pvecm_sim::run::{Options, Report, run};
@@ -13,15 +15,6 @@ const SEEDS: u64 = 60;
 /// Options without optional features.
 fn plain() -> Options {
     Options { features: Some(Features::NONE), ..Options::default() }
-}
-
-#[test]
-fn a_seed_repeats_exactly() {
-    for seed in 0..4 {
-        let (one, other) = (run(seed, Options::default()), run(seed, Options::default()));
-        assert!(one.steps > 50, "a seed in which nothing happens proves nothing");
-        assert_eq!((one.hash, one.steps, one.end), (other.hash, other.steps, other.end));
-    }
 }
 
 #[test]

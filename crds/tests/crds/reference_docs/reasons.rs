@@ -5,7 +5,7 @@ use pvecm_core::plan::Blocker;
 use pvecm_core::reason::Page;
 use pvecm_crds::condition::reason;
 
-use crate::check_page;
+use super::check_page;
 
 const BLOCKERS: &str = "# Reasons: what stops a plan
 

@@ -6,9 +6,10 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
-use pvecm_e2e::chart::{self, objects};
-use pvecm_e2e::command;
 use serde_json::{Value, json};
+
+use crate::chart::{self, objects};
+use crate::command;
 
 /// Values that enable every optional feature.
 const ALL: [&str; 7] = [
@@ -280,9 +281,9 @@ fn alerts_and_runbooks_match() -> Result<()> {
         let name = alert["alert"].as_str().context("an alert without a name")?;
         let page = alert["annotations"]["runbook_url"].as_str().context(name.to_owned())?;
         ensure!(page == format!("operator/docs/runbooks/{name}.md"), "{name}: {page}");
-        named.insert(pvecm_e2e::operator::repository().join(page));
+        named.insert(crate::operator::repository().join(page));
     }
-    let folder = fs::read_dir(pvecm_e2e::operator::repository().join("operator/docs/runbooks"))?;
+    let folder = fs::read_dir(crate::operator::repository().join("operator/docs/runbooks"))?;
     let pages = folder.map(|entry| Ok(entry?.path())).collect::<Result<BTreeSet<PathBuf>>>()?;
     ensure!(pages == named, "pages {pages:?}, alerts {named:?}");
     Ok(())
@@ -312,7 +313,7 @@ fn the_production_overlay_matches_the_chart() -> Result<()> {
 #[test]
 fn the_base_can_move_to_another_namespace() -> Result<()> {
     // The directory is inside the repository, because kustomize rejects absolute paths.
-    let folder = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR"))?;
+    let folder = tempfile::tempdir_in(crate::binaries::directory()?)?;
     let up = path_to_root(folder.path())?;
     let text = format!("namespace: elsewhere\nresources: [{up}/manifests/base]\n");
     fs::write(folder.path().join("kustomization.yaml"), text)?;
@@ -337,7 +338,7 @@ fn the_single_namespace_overlay_has_no_cluster_role_binding() -> Result<()> {
 
 /// Returns the relative path from a directory to the root of the repository.
 fn path_to_root(folder: &Path) -> Result<String> {
-    let root = pvecm_e2e::operator::repository().canonicalize()?;
+    let root = crate::operator::repository().canonicalize()?;
     let folder = folder.canonicalize()?;
     let below = folder.strip_prefix(root).context("the target directory is outside the tree")?;
     Ok(vec![".."; below.components().count()].join("/"))

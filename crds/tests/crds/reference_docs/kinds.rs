@@ -3,7 +3,7 @@
 use pvecm_crds::install;
 use serde_json::Value;
 
-use crate::{cell, check_page};
+use super::{cell, check_page};
 
 #[test]
 fn the_reference_page_of_each_kind_matches_its_crd() {

@@ -1,5 +1,8 @@
 //! Renders the Helm chart, and generates files in `manifests/` from it.
 
+#[cfg(test)]
+mod helm_tests;
+
 use std::path::{Path, PathBuf};
 use std::process::Command;
 

@@ -2,23 +2,18 @@
 //! unless `REASONS` explains the difference.
 //!
 //! A sample runs with the other tests. For a long run (about 20 ms per file) with statistics, use:
-//! `PVECM_VERDICTS=10000 cargo test -p pvecm-core --test verdicts -- --nocapture`.
+//! `PVECM_VERDICTS=10000 cargo test --workspace --test corosync verdicts:: -- --nocapture`.
 
-#![expect(clippy::unwrap_used, reason = "a test stops at the first failure")]
-
-#[path = "verdicts/files.rs"]
 mod files;
-#[path = "verdicts/messages.rs"]
 mod messages;
-mod sandbox;
 
 use std::collections::BTreeMap;
 
 use pvecm_core::conf::Document;
 use pvecm_core::conf::lint::{Effect, Finding, Reader, lint};
 
+use crate::sandbox::Sandbox;
 use messages::{MESSAGES, Message, VALID};
-use sandbox::Sandbox;
 
 use files::{Rng, SandboxPaths, bytes, mutate, valid};
 

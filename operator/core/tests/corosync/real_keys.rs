@@ -1,16 +1,12 @@
 //! Checks the key table against the real `corosync -t`. corosync must accept every listed bound and
 //! enum value, and reject values beyond them.
 
-#![expect(clippy::unwrap_used, reason = "a test stops at the first failure")]
-
-mod sandbox;
-
 use std::fmt::Write as _;
 
 use pvecm_core::conf::Document;
 use pvecm_core::conf::keys::{Key, Kind, Number, Section, Width, sections};
 
-use sandbox::Sandbox;
+use crate::sandbox::Sandbox;
 
 /// Returns a file that sets one key, with a single node on the loopback address.
 fn file(sandbox: &Sandbox, section: &Section, key: &Key, value: &str) -> String {

@@ -9,7 +9,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
-use crate::docs_dir;
+use super::docs_dir;
 
 #[test]
 fn every_example_in_the_docs_is_valid() {

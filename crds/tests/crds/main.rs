@@ -1,0 +1,6 @@
+//! Tests the CRDs, their conversion and their documentation through the public API.
+
+mod conversion;
+mod generated_crds;
+mod reference_docs;
+mod rules;

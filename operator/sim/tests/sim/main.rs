@@ -1,0 +1,5 @@
+//! Runs seeds of both simulations. `cargo xtask check` skips `many_seeds`.
+
+mod few_seeds;
+mod many_seeds;
+mod protocol_sim;
