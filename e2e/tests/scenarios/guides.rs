@@ -94,6 +94,10 @@ fn inspects(reader: &mut Reader<'_>) -> Result<()> {
     let shown = [
         ("status prod --links", "Good"),
         ("status prod -n pve --check", "PVECM OK - "),
+        ("status prod", "Ready"),
+        ("whatif prod", "not survived: link 0 cut"),
+        ("explain prod", CLUSTER),
+        ("pvecm check", "3 of 3 connected"),
         ("status CLUSTER", "n3"),
         ("whatif CLUSTER", "n3"),
         ("hosts -n NAMESPACE -o wide", "n3"),

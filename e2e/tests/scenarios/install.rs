@@ -167,7 +167,7 @@ fn the_documented_repair_after_a_rollback_leaves_the_crds_to_helm() -> Result<()
     helm(&lab, &["install", RELEASE, &Previous::chart().display().to_string()])?;
     helm(&lab, &["upgrade", RELEASE, &chart])?;
     helm(&lab, &["rollback", RELEASE, "1"])?;
-    let mut spans = include_str!("../../../operator/docs/install.md").split('`');
+    let mut spans = include_str!("../../../operator/docs/kubernetes.md").split('`');
     let repair = spans.find(|span| span.ends_with("image.tag=OLD"));
     let repair =
         repair.and_then(|repair| repair.strip_prefix("helm ")).context("no helm command")?;
@@ -186,12 +186,12 @@ pub fn helm(lab: &Lab, arguments: &[&str]) -> Result<String> {
     command::run(&mut lab.control_plane()?.helm_command(arguments)?)
 }
 
-/// Runs the commands of the trial installation in install.md verbatim.
+/// Runs the commands of the trial installation in lab.md verbatim.
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
 fn the_documented_rehearsal_forms_a_cluster() -> Result<()> {
-    let page = fs::read_to_string(repository().join("operator/docs/install.md"))?;
-    let steps = page.split_once("## Rehearse it").and_then(|(_, rest)| rest.split_once("```sh\n"));
+    let page = fs::read_to_string(repository().join("operator/docs/lab.md"))?;
+    let steps = page.split_once("## Rehearse").and_then(|(_, rest)| rest.split_once("```sh\n"));
     let (steps, _) = steps.and_then(|(_, rest)| rest.split_once("```")).context("no steps")?;
     let name = Options::scenario("book").name;
     let shell = |script: &str| {

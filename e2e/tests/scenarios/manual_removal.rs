@@ -37,7 +37,7 @@ fn a_manually_removed_node_keeps_its_guest_while_pmxcfs_restarts() -> Result<()>
     ensure!(n3.run(&["cat", GUEST])? == "memory: 512\n", "the guest's configuration changed");
     ensure!(changes(&lab)?.len() == count, "a change was created");
 
-    n3.sh(&commands("### Remove a guest on a node without quorum")?)?;
+    n3.sh(&commands("## Remove a guest on a node without quorum")?)?;
     let question = wait_approval_request(&lab)?;
     println!("{question}");
     ensure!(question.contains("did not remove") && question.contains("firewall"), "{question}");

@@ -57,8 +57,10 @@ impl Site {
 
     /// Runs a command of the server's manual on the server, and returns both output streams.
     fn types(&self, line: &str) -> Result<String> {
-        let page = fs::read_to_string(repository().join("operator/docs/server.md"))?;
-        ensure!(page.contains(line), "server.md does not have the command `{line}`");
+        let pages = ["server.md", "guides/upgrade.md", "kubernetes.md"];
+        let read = |page| fs::read_to_string(repository().join("operator/docs").join(page));
+        let manual: String = pages.into_iter().map(read).collect::<Result<_, _>>()?;
+        ensure!(manual.contains(line), "none of {pages:?} has the command `{line}`");
         self.server()?.sh(&format!("exec 2>&1; {}", line.replace("prod", CLUSTER)))
     }
 

@@ -36,17 +36,8 @@ const ELSEWHERE: [&str; 11] = [
 /// command cannot run.
 const NEEDS_REAL_PMXCFS: &str = "sqlite3 ";
 
-/// A lab has no pods, apt repository, root password, jq or HA guests, and its namespace `pve`
-/// already exists.
-const NOT_IN_A_LAB: [&str; 7] = [
-    "kubectl logs ",
-    "apt update",
-    "scp ",
-    "| jq ",
-    "ha-manager ",
-    " pve-ha-",
-    "kubectl create namespace ",
-];
+/// A lab has no pods, jq or HA services, and its namespace `pve` already exists.
+const NOT_IN_A_LAB: [&str; 4] = ["kubectl logs ", "| jq ", " pve-ha-", "kubectl create namespace "];
 
 /// The name of the `PveChange` in the documentation's examples.
 const CHANGE: &str = "prod-7";
@@ -66,7 +57,8 @@ impl<'lab> Reader<'lab> {
         symlink(tools::path(Tool::Kubectl)?, desk.path().join("kubectl"))?;
         symlink(tools::path(Tool::Helm)?, desk.path().join("helm"))?;
         fs::copy(lab.control_plane()?.kubeconfig(), desk.path().join("kubeconfig"))?;
-        let lines = lines_under(&repository().join("operator/docs"))?;
+        let mut lines = lines_under(&repository().join("operator/docs"))?;
+        lines.extend(lines_in(&repository().join("README.md"))?);
         Ok(Self { lab, desk, lines, typed: BTreeSet::new() })
     }
 
@@ -148,11 +140,15 @@ fn lines_under(dir: &Path) -> Result<BTreeSet<String>> {
         if path.is_dir() {
             lines.extend(lines_under(&path)?);
         } else if path.extension().is_some_and(|extension| extension == "md") {
-            let page = fs::read_to_string(path)?.replace("\\\n", "");
-            lines.extend(page.split("```").skip(1).step_by(2).flat_map(lines_of));
+            lines.extend(lines_in(&path)?);
         }
     }
     Ok(lines)
+}
+
+fn lines_in(page: &Path) -> Result<Vec<String>> {
+    let page = fs::read_to_string(page)?.replace("\\\n", "");
+    Ok(page.split("```").skip(1).step_by(2).flat_map(lines_of).collect())
 }
 
 /// Returns the commands of a console session or a script, without comments.
