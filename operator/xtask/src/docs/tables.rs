@@ -104,7 +104,7 @@ fn files(module: &str) -> Vec<PathBuf> {
     let mut files = Vec::new();
     // A `tests` module may be inline in its parent's file.
     for module in [rest, rest.strip_suffix("::tests").unwrap_or(rest)] {
-        for root in ["src", "src/bin/pvecm-server", "tests"] {
+        for root in ["src", "src/bin/pvecm-server", "tests", "tests/crds", "tests/sim"] {
             let path = Path::new(directory).join(root).join(module.replace("::", "/"));
             files.extend([path.with_extension("rs"), path.join("mod.rs"), path.join("main.rs")]);
         }
