@@ -14,7 +14,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     container:
-      image: debian:bookworm
+      image: debian:trixie
       # The lab's hosts are systemd containers on overlay mounts, which cannot be stacked on the
       # job's own overlay.
       options: >-
@@ -22,6 +22,8 @@ jobs:
     defaults:
       run: {shell: bash}
     steps:
+    # Without git the checkout is not a repository, and the checks cannot list its files.
+    - run: apt-get update && apt-get install --yes --no-install-recommends ca-certificates git
     - uses: actions/checkout@v4
     - uses: ./.github/actions/setup
     - run: .ci/run
