@@ -1,5 +1,5 @@
 name: Install the prerequisites
-description: Rust, Go and the C linker, in a container of Debian 12; `cargo xtask` installs the rest.
+description: Rust, Go and the C linker, in a container of Debian 12 or 13; `cargo xtask` installs the rest.
 runs:
   using: composite
   steps:
@@ -11,7 +11,7 @@ runs:
       git config --global --add safe.directory "$GITHUB_WORKSPACE"
   - uses: actions/setup-go@v5
     with:
-      go-version-file: e2e/controlplane/kubernetes/go.mod
+      go-version: "1.26" # It downloads the patch release in e2e/controlplane/.go-version.
       cache: false
   - shell: bash
     run: |
@@ -23,4 +23,4 @@ runs:
         ~/.cache/pvecm-lab
         ~/.cargo/bin/cargo-deny
         ~/.cargo/registry
-      key: lab-${{ runner.arch }}-${{ hashFiles('Cargo.lock', 'e2e/controlplane/*/go.sum') }}
+      key: lab-${{ github.job }}-${{ hashFiles('Cargo.lock', 'e2e/controlplane/*/go.sum', 'e2e/controlplane/.go-version') }}

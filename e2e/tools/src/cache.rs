@@ -4,7 +4,9 @@
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
-use std::time::Instant;
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::thread;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
 use sha2::{Digest, Sha256};
@@ -51,12 +53,28 @@ impl Cache {
             fs::remove_dir_all(&making)
                 .with_context(|| format!("could not remove {}", making.display()))?;
         }
-        make(&making)?;
+        with_progress(name, || make(&making))?;
         fs::rename(&making, &path)
             .with_context(|| format!("could not create {}", path.display()))?;
         eprintln!("lab: built {name} ({:.0} s)", began.elapsed().as_secs_f64());
         Ok(path)
     }
+}
+
+/// Reports every minute that a build is still running. Kubernetes compiles for minutes in silence.
+fn with_progress(name: &str, build: impl FnOnce() -> Result<()>) -> Result<()> {
+    let (running, finished) = mpsc::channel::<()>();
+    thread::scope(|scope| {
+        scope.spawn(move || {
+            let mut minutes = 0;
+            while finished.recv_timeout(Duration::from_secs(60)) == Err(RecvTimeoutError::Timeout) {
+                minutes += 1;
+                eprintln!("lab: still building {name} ({minutes} min)");
+            }
+        });
+        let _running = running;
+        build()
+    })
 }
 
 /// Returns a short hash of `text`, for use in an entry's name.
@@ -69,8 +87,6 @@ pub fn tag(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use std::sync::atomic::{AtomicUsize, Ordering};
-    use std::thread;
-    use std::time::Duration;
 
     use anyhow::bail;
 

@@ -23,8 +23,18 @@ const FROM_SOURCE: &str = "PVECM_TOOLS_FROM_SOURCE";
 
 /// Whether the lab uses the prebuilt binaries on this machine.
 pub(crate) fn is_selected() -> bool {
-    std::env::var_os(FROM_SOURCE).is_none()
-        && command::run(Command::new("micromamba").arg("--version")).is_ok()
+    std::env::var_os(FROM_SOURCE).is_none() && is_available()
+}
+
+/// Whether prebuilt binaries from conda-forge can be installed.
+#[must_use]
+pub fn is_available() -> bool {
+    command::run(Command::new("micromamba").arg("--version")).is_ok()
+}
+
+/// Returns the path of a `go` command, for a machine that has none.
+pub(crate) fn go() -> Result<PathBuf> {
+    Ok(install(&Cache::open()?, &["go-nocgo=1.26"])?.join("bin/go"))
 }
 
 /// Returns the directory with the binaries, and installs them first if they are not cached.

@@ -7,6 +7,8 @@ pub mod cache;
 pub mod command;
 pub mod conda;
 pub mod debian;
+mod go;
+pub mod licences;
 pub mod tools;
 
 use std::thread;

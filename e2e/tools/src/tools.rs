@@ -1,16 +1,18 @@
 //! Finds the control plane's binaries, or builds them from the Go modules in `e2e/controlplane/`.
-//! Built binaries are cached outside the tree, keyed by version and `go.sum`.
+//! Built binaries are cached outside the tree, keyed by version, `go.sum` and Go's settings.
 
 use std::fs;
-use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
 use std::thread;
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
 
 use crate::cache::{Cache, tag};
-use crate::{command, conda};
+use crate::{command, conda, go, licences};
+
+/// The directory beside a compiled binary that has one file for each of its modules. A file's name
+/// is the module's, with spaces for slashes.
+const LICENCES: &str = "licences";
 
 /// A Go module and the binaries that it builds.
 struct Module {
@@ -140,44 +142,39 @@ fn cached(cache: &Cache, module: &Module, tool: Tool, package: &str) -> Result<P
     let name = tool.name();
     // If the module has its own source file, that is part of the cache key.
     let own = if source.join("main.go").is_file() { read("main.go")? } else { String::new() };
-    let directory =
-        cache.once(&format!("{name}-{version}-{}", tag(&(read("go.sum")? + &own))), |making| {
-            check_go()?;
-            fs::create_dir(making)?;
-            let mut go = Command::new("go");
-            go.args([
-                "build",
-                "-trimpath",
-                "-mod=readonly",
-                // The linker strips debug information anyway. Not generating it saves 20% of the
-                // time.
-                "-gcflags=all=-dwarf=false",
-                "-ldflags",
-                &linker_flags(&version),
-                "-o",
-            ])
-            .arg(making.join(name))
-            .arg(package)
-            // Disabling the compiler's garbage collection below this limit saves 10%.
-            .envs([("GOGC", "off"), ("GOMEMLIMIT", "1500MiB")])
-            .current_dir(&source);
-            command::run(&mut go).map(|_| ()).with_context(|| format!("could not build {package}"))
-        })?;
+    let inputs = format!("{}{own}{:?}", read("go.sum")?, go::settings());
+    let directory = cache.once(&format!("{name}-{version}-{}", tag(&inputs)), |making| {
+        fs::create_dir(making)?;
+        let mut go = go::command(&source)?;
+        // The linker strips debug information anyway. Not generating it saves 20% of the time.
+        go.args(["build", "-trimpath", "-mod=readonly", "-gcflags=all=-dwarf=false"]);
+        go.args(["-ldflags", &linker_flags(&version), "-o"]).arg(making.join(name)).arg(package);
+        // Disabling the compiler's garbage collection below this limit saves 10%.
+        go.envs([("GOGC", "off"), ("GOMEMLIMIT", "1500MiB")]);
+        command::run(&mut go).with_context(|| format!("could not build {package}"))?;
+        record_licences(&source, package, &making.join(LICENCES))
+    })?;
     Ok(directory.join(name))
 }
 
-fn check_go() -> Result<()> {
-    match Command::new("go").arg("version").stdout(Stdio::null()).status() {
-        Err(error) if error.kind() == ErrorKind::NotFound => bail!(
-            "Go is not installed; the lab builds its control plane with it \
-             (https://go.dev/doc/install)"
-        ),
-        Err(error) => Err(error).context("could not start go"),
-        Ok(status) => {
-            ensure!(status.success(), "`go version` failed ({status})");
-            Ok(())
-        }
+/// Keeps the licences with the binary, because Go's module cache may be gone when it is packaged.
+fn record_licences(module: &Path, package: &str, to: &Path) -> Result<()> {
+    fs::create_dir(to)?;
+    for (name, directory) in go::linked_modules(module, package)? {
+        let texts = licences::texts(&directory)?;
+        ensure!(!texts.is_empty(), "the Go module {name} has no licence file");
+        fs::write(to.join(name.replace('/', " ")), texts.join("\n\n"))?;
     }
+    Ok(())
+}
+
+/// Returns the name and licence of each Go module in a binary that [`from_source`] returned.
+pub fn licences_of(binary: &Path) -> Result<Vec<(String, String)>> {
+    let read = |file: std::io::Result<fs::DirEntry>| {
+        let file = file?;
+        Ok((file.file_name().to_string_lossy().replace(' ', "/"), fs::read_to_string(file.path())?))
+    };
+    fs::read_dir(binary.with_file_name(LICENCES))?.map(read).collect()
 }
 
 /// Returns linker flags that set the version of Kubernetes binaries. Other binaries ignore them.
@@ -221,8 +218,12 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let cache = Cache::at(directory.path().to_owned()).unwrap();
         let etcd = built(&cache, Tool::Etcd).unwrap();
-        let output = command::run(Command::new(&etcd).arg("--version")).unwrap();
+        let output = command::run(std::process::Command::new(&etcd).arg("--version")).unwrap();
         assert!(output.starts_with("etcd Version"), "{output}");
+        let modules = licences_of(&etcd).unwrap();
+        for linked in ["go@", "go.etcd.io/bbolt@"] {
+            assert!(modules.iter().any(|(name, _)| name.starts_with(linked)), "{linked}");
+        }
         // The second call uses the cache.
         let began = std::time::Instant::now();
         assert_eq!(built(&cache, Tool::Etcd).unwrap(), etcd);
