@@ -15,8 +15,10 @@ use crate::support::get;
 fn the_image_runs_with_only_the_operator_binary() -> Result<()> {
     let dir = tempfile::tempdir()?;
     let image = Image::unpack(&binaries::image()?, dir.path())?;
-    let files = image.files()?;
-    ensure!(files == [std::path::Path::new("pvecm-operator")], "the image has {files:?}");
+    let mut files = image.files()?;
+    files.sort();
+    let expected = ["THIRD-PARTY-NOTICES", "pvecm-operator"].map(std::path::Path::new);
+    ensure!(files == expected, "the image has {files:?}");
     let version = image.command(&["--version".to_owned()]);
     let output = command::run(Command::new(&version[0]).args(&version[1..]))?;
     ensure!(output.trim() == concat!("pvecm-operator ", env!("CARGO_PKG_VERSION")), "{output}");

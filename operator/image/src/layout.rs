@@ -18,6 +18,8 @@ use crate::PACKAGE;
 /// The unprivileged user that the chart sets for Kubernetes' restricted policy.
 const USER: &str = "65532:65532";
 
+const NOTICES: &str = "THIRD-PARTY-NOTICES";
+
 /// The metadata of an image.
 #[derive(Debug, Clone, Copy)]
 pub struct About<'a> {
@@ -39,9 +41,9 @@ pub struct Image {
     pub digest: String,
 }
 
-/// Builds the image of a binary.
-pub fn image(program: &[u8], about: &About) -> Result<Image> {
-    let layer = archive(&[(PACKAGE, program, 0o755)])?;
+/// Builds the image of a binary and its licence notices.
+pub fn image(program: &[u8], notices: &[u8], about: &About) -> Result<Image> {
+    let layer = archive(&[(NOTICES, notices, 0o644), (PACKAGE, program, 0o755)])?;
     let mut packed = Vec::new();
     let mut gzip = GzBuilder::new().write(&mut packed, Compression::best());
     std::io::copy(&mut &layer[..], &mut gzip)?;
@@ -222,7 +224,7 @@ mod tests {
 
     #[test]
     fn the_layout_leads_from_the_index_to_the_binary() {
-        let image = image(b"program", &ABOUT).unwrap();
+        let image = image(b"program", b"notices", &ABOUT).unwrap();
         let blobs = files(&image.archive);
         let marker: Value = serde_json::from_slice(&blobs["oci-layout"]).unwrap();
         assert_eq!(marker["imageLayoutVersion"], "1.0.0");
@@ -238,22 +240,23 @@ mod tests {
         let mut layer = Vec::new();
         GzDecoder::new(packed).read_to_end(&mut layer).unwrap();
         assert_eq!(config["rootfs"]["diff_ids"][0], format!("sha256:{}", hex(&layer)));
-        assert_eq!(files(&layer), BTreeMap::from([(PACKAGE.to_owned(), b"program".to_vec())]));
+        let expected = [(PACKAGE, b"program"), (NOTICES, b"notices")];
+        assert_eq!(files(&layer), expected.map(|(path, it)| (path.to_owned(), it.to_vec())).into());
         assert_eq!(blobs.len(), 5);
     }
 
     #[test]
     fn the_image_is_reproducible() {
-        let first = image(b"program", &ABOUT).unwrap();
-        assert_eq!(first, image(b"program", &ABOUT).unwrap());
-        assert_ne!(first.digest, image(b"another", &ABOUT).unwrap().digest);
+        let first = image(b"program", b"notices", &ABOUT).unwrap();
+        assert_eq!(first, image(b"program", b"notices", &ABOUT).unwrap());
+        assert_ne!(first.digest, image(b"another", b"notices", &ABOUT).unwrap().digest);
     }
 
     #[test]
     fn containerd_imports_the_image_under_the_name_that_the_chart_uses() {
         let values = include_str!("../../../charts/pvecm-operator/values.yaml");
         let repository = values.lines().find_map(|line| line.strip_prefix("  repository: "));
-        let blobs = files(&image(b"program", &ABOUT).unwrap().archive);
+        let blobs = files(&image(b"program", b"notices", &ABOUT).unwrap().archive);
         let index: Value = serde_json::from_slice(&blobs["index.json"]).unwrap();
         assert_eq!(
             index["manifests"][0]["annotations"]["io.containerd.image.name"],

@@ -1,6 +1,6 @@
 //! Packs a prebuilt operator binary into an OCI archive, and writes its SBOM and provenance.
 //!
-//! It needs no container runtime and downloads nothing, because the image has one file and no base
+//! It needs no container runtime and downloads nothing, because the image has one binary and no base
 //! image. The output is reproducible. `cargo xtask image` builds the binary.
 
 mod layout;
@@ -24,6 +24,9 @@ struct Arguments {
     /// The operator's binary.
     #[arg(long)]
     program: PathBuf,
+    /// The licence notices of everything that is linked into it.
+    #[arg(long)]
+    notices: PathBuf,
     /// The Rust target triple that it was built for.
     #[arg(long)]
     target: String,
@@ -38,8 +41,9 @@ struct Arguments {
 fn main() -> Result<()> {
     let arguments = Arguments::parse();
     ensure_static(&arguments.program)?;
-    let program = fs::read(&arguments.program)
-        .with_context(|| format!("could not read {}", arguments.program.display()))?;
+    let read =
+        |path: &Path| fs::read(path).with_context(|| format!("could not read {}", path.display()));
+    let (program, notices) = (read(&arguments.program)?, read(&arguments.notices)?);
     let architecture = architecture(&arguments.target)?;
     let tree = origin::Tree::read()?;
     let about = layout::About {
@@ -48,9 +52,10 @@ fn main() -> Result<()> {
         created: &tree.committed,
         architecture,
     };
-    let image = layout::image(&program, &about)?;
+    let image = layout::image(&program, &notices, &about)?;
     let statement = origin::statement(&image.digest, &arguments.target, &arguments.profile, &tree);
-    let bom = sbom::bom(&sbom::built(&arguments.target)?, &sbom::metadata(&arguments.target)?)?;
+    let crates = pvecm_lab_tools::licences::linked_crates(PACKAGE, &arguments.target)?;
+    let bom = sbom::bom(&crates, &sbom::metadata(&arguments.target)?)?;
 
     fs::create_dir_all(&arguments.out)?;
     let name = format!("{PACKAGE}_{}_{architecture}", env!("CARGO_PKG_VERSION"));

@@ -13,23 +13,6 @@ use cyclonedx_bom::prelude::{
 
 use crate::{PACKAGE, stdout_of};
 
-/// Returns the name and version of each linked crate, without macros and build or test
-/// dependencies. It uses `cargo tree`, because `cargo metadata` includes the features that other
-/// workspace members enable.
-pub fn built(target: &str) -> Result<BTreeSet<String>> {
-    let of = ["tree", "--locked", "--package", PACKAGE, "--edges=normal,no-proc-macro"];
-    let as_list = ["--prefix=none", "--no-dedupe", "--format={p}", "--target", target];
-    let lines = stdout_of("cargo", &[of, as_list].concat())?;
-    let crate_of = |line: &str| {
-        let mut words = line.split(' ');
-        let (name, version) = (words.next()?, words.next()?.strip_prefix('v')?);
-        Some(format!("{name} {version}"))
-    };
-    let crates =
-        lines.lines().map(|line| crate_of(line).context("unexpected output from cargo tree"));
-    crates.collect()
-}
-
 /// Returns cargo's metadata for one target.
 pub fn metadata(target: &str) -> Result<Metadata> {
     let mut cargo = MetadataCommand::new();
@@ -142,7 +125,10 @@ mod tests {
     #[test]
     fn the_sbom_is_reproducible_and_lists_only_linked_components() {
         let target = format!("{}-unknown-linux-gnu", std::env::consts::ARCH);
-        let (built, metadata) = (built(&target).unwrap(), metadata(&target).unwrap());
+        let (built, metadata) = (
+            pvecm_lab_tools::licences::linked_crates(PACKAGE, &target).unwrap(),
+            metadata(&target).unwrap(),
+        );
         let first = bom(&built, &metadata).unwrap();
         assert_eq!(first, bom(&built, &metadata).unwrap());
         let list: serde_json::Value = serde_json::from_slice(&first).unwrap();

@@ -150,6 +150,13 @@ pub fn generate() -> Result<ExitCode> {
     lab(&["render".to_owned()])
 }
 
+/// This machine's target triple. Passing it to cargo keeps `RUSTFLAGS` away from build scripts and
+/// macros.
+pub fn host() -> Result<String> {
+    let triple = pvecm_lab_tools::command::run(Command::new("rustc").arg("--print=host-tuple"))?;
+    Ok(triple.trim().to_owned())
+}
+
 /// The root of the workspace.
 pub fn root() -> PathBuf {
     let mut root = PathBuf::from(env!("CARGO_MANIFEST_DIR"));

@@ -86,7 +86,7 @@ fn announce_skipped_chart_tests() -> Result<u64> {
 fn has_helm() -> bool {
     let assets = std::env::var_os("KUBEBUILDER_ASSETS");
     assets.is_some_and(|assets| Path::new(&assets).join("helm").is_file())
-        || packages::has_micromamba()
+        || pvecm_lab_tools::conda::is_available()
         || stdout_of(Command::new("go").arg("version")).is_ok()
 }
 

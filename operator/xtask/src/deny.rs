@@ -5,8 +5,8 @@ use std::process::Command;
 
 use anyhow::{Context as _, Result, ensure};
 
+use crate::cargo;
 use crate::step::step;
-use crate::{cargo, packages};
 
 const BINARY: &str = "cargo-deny";
 
@@ -26,7 +26,7 @@ pub fn check() -> Result<()> {
 
 /// Returns the path of cargo-deny. A prebuilt binary saves several minutes of compiling.
 fn install() -> Result<PathBuf> {
-    if !packages::has_micromamba() {
+    if !pvecm_lab_tools::conda::is_available() {
         // It runs for a second, so optimising it is not worth the time.
         cargo::ensure_installed(BINARY, &["--debug", "--config=profile.dev.debug=false", BINARY])?;
         return Ok(BINARY.into());

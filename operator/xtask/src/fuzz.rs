@@ -36,7 +36,7 @@ pub fn run(target: Option<&str>, seconds: u32) -> Result<()> {
 
 /// Builds all targets and returns their directory.
 fn build() -> Result<PathBuf> {
-    let triple = host()?;
+    let triple = cargo::host()?;
     // With an explicit target triple, the flags do not apply to build scripts.
     let arguments = ["build", "--quiet", "--locked", "--profile", "fuzz", "--target", &triple];
     let package = ["--package", "pvecm-fuzz", "--features", "libfuzzer"];
@@ -47,13 +47,6 @@ fn build() -> Result<PathBuf> {
         .context("cannot start cargo")?;
     ensure!(done.success(), "cannot build the fuzz targets");
     Ok(cargo::target().join(triple).join("fuzz"))
-}
-
-fn host() -> Result<String> {
-    let output = Command::new("rustc").arg("-vV").output().context("cannot start rustc")?;
-    let text = String::from_utf8(output.stdout).context("rustc's output is not UTF-8")?;
-    let host = text.lines().find_map(|line| line.strip_prefix("host: "));
-    host.map(str::to_owned).context("rustc -vV printed no host triple")
 }
 
 /// Runs a target and returns libFuzzer's summary line.

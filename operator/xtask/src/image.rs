@@ -7,23 +7,29 @@ use std::{env, fs};
 
 use anyhow::{Context as _, Result, ensure};
 
-use crate::cargo;
+use crate::cargo::{self, host};
+use crate::notices::{self, Notices};
 use crate::step::step;
 
 /// Builds the static operator and its image, and prints the paths of the files.
 pub fn build(release: bool) -> Result<()> {
     let program = program(release)?;
     step("packing the image", || {
+        let mut notices = Notices::of_crates(&["pvecm-operator"], &host()?)?;
+        notices.add_static_libc(&host()?)?;
+        let notices_file = directory().join(notices::FILE);
+        fs::write(&notices_file, notices.to_string())?;
         let pack = ["run", "--quiet", "--locked", "--package=pvecm-image", "--"];
         let mut pack = cargo::command(&pack);
-        pack.arg("--program").arg(&program).arg("--out").arg(directory());
+        pack.arg("--program").arg(&program).arg("--notices").arg(notices_file);
+        pack.arg("--out").arg(directory());
         let done = pack.args(["--target", &host()?, "--profile", profile(release)]).status()?;
         ensure!(done.success(), "{pack:?} failed");
         Ok(())
     })
 }
 
-/// Builds the static binary, which is the only file in the image.
+/// Builds the static binary, which is the only program in the image.
 pub fn program(release: bool) -> Result<PathBuf> {
     let host = host()?;
     step("building the operator, statically linked", || {
@@ -63,13 +69,4 @@ fn flags() -> Result<String> {
         root.display(),
         registry.display()
     ))
-}
-
-/// Returns the host triple. Passing it explicitly keeps the flags away from build scripts and
-/// macros.
-fn host() -> Result<String> {
-    let output = Command::new("rustc").arg("-vV").output().context("cannot start rustc")?;
-    let output = String::from_utf8(output.stdout)?;
-    let host = output.lines().find_map(|line| line.strip_prefix("host: "));
-    host.map(str::to_owned).context("rustc -vV printed no host triple")
 }

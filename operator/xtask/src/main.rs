@@ -11,6 +11,7 @@ mod fuzz;
 mod image;
 mod javascript;
 mod mutations;
+mod notices;
 mod package;
 mod packages;
 mod step;
@@ -98,6 +99,11 @@ enum Command {
         #[arg(long)]
         release: bool,
     },
+    /// Print the licence notices that belong into an archive of the plugin.
+    Notices {
+        /// The Rust target triple of the plugin's binary.
+        target: String,
+    },
 }
 
 /// The available benchmarks.
@@ -166,13 +172,16 @@ fn main() -> Result<ExitCode> {
         }
         Command::Docs => docs::build().map(|()| ExitCode::SUCCESS),
         Command::Package { only, release } => {
-            packages::ensure()?;
+            packages::ensure_for_building()?;
             let build = if release { package::Build::Release } else { package::Build::Debug };
             package::package(only, build).map(|()| ExitCode::SUCCESS)
         }
         Command::Image { release } => {
-            packages::ensure()?;
+            packages::ensure_for_building()?;
             image::build(release).map(|()| ExitCode::SUCCESS)
+        }
+        Command::Notices { target } => {
+            notices::print_for_plugin(&target).map(|()| ExitCode::SUCCESS)
         }
     }
 }

@@ -6,7 +6,7 @@ use anyhow::{Context as _, Result, ensure};
 
 use crate::step::step;
 
-/// The packages that compiling needs, beyond Rust and Debian's base system.
+/// The packages that compiling and packaging need, beyond Rust and Debian's base system.
 const FOR_BUILDING: &[&str] = &[
     // The agent, the recorder and the lab's stand-in for pmxcfs link to corosync's libraries.
     "libcfg-dev",
@@ -23,6 +23,9 @@ const FOR_BUILDING: &[&str] = &[
     // The test control plane's etcd client is generated from protocol definitions.
     "libprotobuf-dev",
     "protobuf-compiler",
+    // The Debian packages.
+    "binutils",
+    "dpkg",
 ];
 
 /// The additional packages that tests and labs need, apart from Go.
@@ -37,9 +40,6 @@ const FOR_RUNNING: &[&str] = &[
     "systemd-container",
     "util-linux",
     "procps",
-    // The agent's package.
-    "binutils",
-    "dpkg",
 ];
 
 /// The browser of the web page's scenarios, and the font of its screenshots.
@@ -50,7 +50,7 @@ pub fn ensure() -> Result<()> {
     install(&[FOR_BUILDING, FOR_RUNNING].concat())
 }
 
-/// Installs the packages for compiling.
+/// Installs the packages for compiling and packaging. None of them starts a daemon.
 pub fn ensure_for_building() -> Result<()> {
     install(FOR_BUILDING)
 }
@@ -66,11 +66,6 @@ pub fn install(packages: &[&str]) -> Result<()> {
         apt(&["update", "-qq"])?;
         apt(&[&["install", "-qq", "--no-install-recommends"], &missing[..]].concat())
     })
-}
-
-/// Whether prebuilt binaries from conda-forge can be installed.
-pub fn has_micromamba() -> bool {
-    Command::new("micromamba").arg("--version").output().is_ok_and(|done| done.status.success())
 }
 
 fn is_installed(package: &str) -> bool {

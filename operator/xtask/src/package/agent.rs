@@ -5,6 +5,7 @@ use anyhow::Result;
 use super::staging::{Staging, UNITS};
 use super::{Build, Package};
 use crate::cargo;
+use crate::notices::Notices;
 
 /// The environment file of the units.
 const SETTINGS: &str = "etc/default/pvecm-agent";
@@ -16,6 +17,7 @@ pub fn stage(build: Build) -> Result<Staging> {
     };
     let mut staging = Staging::new(Package::Agent)?;
     staging.binary(&cargo::target().join(profile).join("pvecm-agent"), "usr/bin/pvecm-agent")?;
+    staging.notices(&Notices::of_crates(&["pvecm-agent"], &cargo::host()?)?)?;
     for (from, to) in [
         ("pvecm-agent.service", "pvecm-agent.service"),
         ("pvecm-agent-gate.service", "pvecm-agent-gate.service"),

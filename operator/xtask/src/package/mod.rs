@@ -6,9 +6,11 @@ mod staging;
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
+use std::thread;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, anyhow, ensure};
 use clap::ValueEnum;
+use pvecm_lab_tools::tools;
 
 use crate::cargo;
 use crate::step::{Priority, step};
@@ -65,17 +67,13 @@ pub enum Build {
 /// Builds one package or both. Scripts read a single path from the output, so with both, the
 /// server's path goes to standard error.
 pub fn package(only: Option<Package>, build: Build) -> Result<()> {
+    let with_server = only != Some(Package::Agent);
     match build {
         Build::Debug => cargo::build_what_hosts_run()?,
+        Build::Release if with_server => build_release_server()?,
         Build::Release => build_shipped()?,
     }
-    if only != Some(Package::Agent) {
-        if build == Build::Release {
-            step("building the server, the operator and the plugin", || {
-                let crates = ["-p=pvecm-server", "-p=pvecm-operator", "-p=kubectl-pvecm"];
-                cargo::run(&[&["build", "--quiet", "--locked", "--release"][..], &crates].concat())
-            })?;
-        }
+    if with_server {
         pack_server(build)?;
     }
     if only.is_none() {
@@ -85,10 +83,30 @@ pub fn package(only: Option<Package>, build: Build) -> Result<()> {
     Ok(())
 }
 
+/// Compiles everything in the server's release package. Go uses the core that cargo leaves idle
+/// while it links.
+fn build_release_server() -> Result<()> {
+    thread::scope(|scope| {
+        let control_plane = scope.spawn(|| {
+            step("building Kubernetes and etcd", || {
+                server::TOOLS.into_iter().try_for_each(|tool| tools::from_source(tool).map(drop))
+            })
+        });
+        build_shipped()?;
+        step("building the server, the operator and the plugin", || {
+            let crates = server::CRATES.into_iter().flat_map(|name| ["--package", name]);
+            cargo::run(
+                &["build", "--locked", "--release"].into_iter().chain(crates).collect::<Vec<_>>(),
+            )
+        })?;
+        control_plane.join().map_err(|_| anyhow!("the build of Kubernetes panicked"))?
+    })
+}
+
 /// Builds the release agent and its package.
 pub fn build_shipped() -> Result<()> {
     step("building the agent", || {
-        cargo::run(&["build", "--quiet", "--locked", "--package=pvecm-agent", "--profile=agent"])?;
+        cargo::run(&["build", "--locked", "--package=pvecm-agent", "--profile=agent"])?;
         pack_agent(Build::Release)
     })
 }

@@ -8,9 +8,15 @@ use pvecm_lab_tools::tools::{self, Tool};
 use super::staging::{Staging, UNITS};
 use super::{Build, Package};
 use crate::cargo;
+use crate::notices::Notices;
 
 const BINARIES: &str = "usr/lib/pvecm-server/bin";
 const SHARE: &str = "usr/share/pvecm-server";
+
+/// The crates whose binaries are in the package.
+pub const CRATES: [&str; 3] = ["pvecm-server", "kubectl-pvecm", "pvecm-operator"];
+/// The Go programs in the package.
+pub const TOOLS: [Tool; 4] = [Tool::Etcd, Tool::ApiServer, Tool::ControllerManager, Tool::Kubectl];
 
 pub fn stage(build: Build) -> Result<Staging> {
     let mut staging = Staging::new(Package::Server)?;
@@ -18,20 +24,24 @@ pub fn stage(build: Build) -> Result<Staging> {
         Build::Debug => "debug",
         Build::Release => "release",
     });
-    for (name, directory) in
-        [("pvecm-server", "usr/bin"), ("kubectl-pvecm", "usr/bin"), ("pvecm-operator", BINARIES)]
-    {
+    for (name, directory) in CRATES.into_iter().zip(["usr/bin", "usr/bin", BINARIES]) {
         staging.binary(&output.join(name), &format!("{directory}/{name}"))?;
     }
-    for tool in [Tool::Etcd, Tool::ApiServer, Tool::ControllerManager, Tool::Kubectl] {
+    let mut notices = Notices::of_crates(&CRATES, &cargo::host()?)?;
+    for tool in TOOLS {
         // The lab may use the oldest supported versions. A release always has the newest.
         let from = match build {
             Build::Debug => tools::path(tool)?,
-            Build::Release => tools::from_source(tool)?,
+            Build::Release => {
+                let binary = tools::from_source(tool)?;
+                notices.add_go_modules(&binary)?;
+                binary
+            }
         };
         // Go's linker strips them. `strip` cannot read all of conda-forge's.
         staging.copy(path::absolute(from)?, &format!("{BINARIES}/{}", tool.name()), 0o755)?;
     }
+    staging.notices(&notices)?;
     staging.copy("kubectl_complete-pvecm", "usr/bin/kubectl_complete-pvecm", 0o755)?;
     let agent = path::absolute(Package::Agent.path())?;
     staging.copy(agent, &format!("{SHARE}/pvecm-agent.deb"), 0o644)?;

@@ -6,22 +6,30 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context, Result};
+use pvecm_lab_tools::command;
 
 use super::{Build, Package, architecture, run};
+use crate::notices::{self, Notices};
 
 /// The directory of systemd's units.
 pub const UNITS: &str = "usr/lib/systemd/system";
+
+/// Debian 12, and so Proxmox VE 8, has glibc 2.36.
+const GLIBC_OF_DEBIAN_12: u32 = 36;
 
 pub struct Staging {
     package: Package,
     root: PathBuf,
     bytes: u64,
+    /// The minor version of the oldest glibc 2 on which all binaries run.
+    glibc: u32,
 }
 
 impl Staging {
     /// Starts a tree with the maintainer scripts and the documentation that every package has.
     pub fn new(package: Package) -> Result<Self> {
-        let mut staging = Self { package, root: package.staging(), bytes: 0 };
+        let mut staging =
+            Self { package, root: package.staging(), bytes: 0, glibc: GLIBC_OF_DEBIAN_12 };
         if staging.root.exists() {
             fs::remove_dir_all(&staging.root)?;
         }
@@ -58,11 +66,26 @@ impl Staging {
     pub fn binary(&mut self, from: &Path, to: &str) -> Result<()> {
         let path = self.place(to)?;
         run(Command::new("strip").arg("-o").arg(&path).arg(from))?;
+        let versions = command::run(Command::new("readelf").arg("--version-info").arg(&path))?;
+        self.glibc = self.glibc.max(newest_glibc(&versions));
         self.finish(&path, 0o755)
+    }
+
+    /// Adds the licence notices of the linked components.
+    pub fn notices(&mut self, notices: &Notices) -> Result<()> {
+        let path = format!("usr/share/doc/{}/{}", self.package.name(), notices::FILE);
+        self.write_gzipped(&path, notices.to_string().as_bytes())
     }
 
     /// Writes the control file and builds the package.
     pub fn pack(mut self, build: Build) -> Result<()> {
+        if build == Build::Release && self.glibc > GLIBC_OF_DEBIAN_12 {
+            eprintln!(
+                "warning: {} needs glibc 2.{}; for Proxmox VE 8 or Debian 12, build it on Debian 12",
+                self.package.name(),
+                self.glibc
+            );
+        }
         let control = self.filled("control")?;
         self.write("DEBIAN/control", control.as_bytes(), 0o644)?;
         // Write to a temporary name, because a lab may be installing the previous package.
@@ -77,11 +100,12 @@ impl Staging {
         Ok(fs::rename(package, self.package.path())?)
     }
 
-    /// Reads a template and fills in the version, the architecture and the size so far.
+    /// Reads a template and fills in the version, the architecture, and the glibc and size so far.
     fn filled(&self, template: &str) -> Result<String> {
         let text = fs::read_to_string(self.package.sources().join(template))?;
         let text = text.replace("@VERSION@", env!("CARGO_PKG_VERSION"));
         let text = text.replace("@ARCHITECTURE@", architecture());
+        let text = text.replace("@GLIBC@", &format!("2.{}", self.glibc));
         Ok(text.replace("@KIBIBYTES@", &self.bytes.div_ceil(1024).to_string()))
     }
 
@@ -104,5 +128,22 @@ impl Staging {
     fn finish(&mut self, path: &Path, mode: u32) -> Result<()> {
         self.bytes += path.metadata()?.len();
         Ok(fs::set_permissions(path, Permissions::from_mode(mode))?)
+    }
+}
+
+/// Returns the highest minor version among the `GLIBC_2.x` in readelf's output.
+fn newest_glibc(versions: &str) -> u32 {
+    let minor = |rest: &str| rest.split(|it: char| !it.is_ascii_digit()).next()?.parse().ok();
+    versions.split("GLIBC_2.").skip(1).filter_map(minor).max().unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn glibc_versions_are_compared_as_numbers() {
+        let versions = "Name: GLIBC_2.2.5  Flags\nName: GLIBC_2.39  Flags\n4 (GLIBC_2.9) GCC_3.0";
+        assert_eq!(newest_glibc(versions), 39);
     }
 }
