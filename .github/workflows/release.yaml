@@ -22,10 +22,7 @@ jobs:
         grep -Fx "appVersion: $version" charts/pvecm-operator/Chart.yaml
   packages:
     needs: version
-    strategy:
-      matrix:
-        runner: [ubuntu-24.04, ubuntu-24.04-arm]
-    runs-on: ${{ matrix.runner }}
+    runs-on: ubuntu-24.04
     # The server's package compiles Kubernetes and etcd.
     timeout-minutes: 120
     # The oldest Debian that the packages support. Binaries linked here also run on newer releases.
@@ -35,6 +32,7 @@ jobs:
     - run: apt-get update && apt-get install --yes --no-install-recommends ca-certificates git
     - uses: actions/checkout@v4
     - uses: ./.github/actions/setup
+    - run: .github/release/check-advisories
     - run: cargo xtask package --release
     - run: cargo xtask image --release
     - run: |
@@ -42,7 +40,7 @@ jobs:
         cp target/debian/pvecm-{agent,server}_*.deb target/image/*.{tar,json} release
     - uses: actions/upload-artifact@v4
       with:
-        name: packages-${{ matrix.runner }}
+        name: packages
         path: release
   plugin:
     needs: version
@@ -67,7 +65,8 @@ jobs:
     - run: |
         rustup toolchain install 1.95.0 --profile minimal --target "$TARGET"
         cargo +1.95.0 build --release --locked --package kubectl-pvecm --target "$TARGET"
-    - run: .github/release/pack-plugin "target/$TARGET/release/kubectl-pvecm" ${{ matrix.os }} ${{ matrix.arch }} release
+        cargo +1.95.0 xtask notices "$TARGET" > THIRD-PARTY-NOTICES
+    - run: .github/release/pack-plugin "target/$TARGET/release/kubectl-pvecm" THIRD-PARTY-NOTICES ${{ matrix.os }} ${{ matrix.arch }} release
     - uses: actions/upload-artifact@v4
       with:
         name: plugin-${{ matrix.os }}-${{ matrix.arch }}
