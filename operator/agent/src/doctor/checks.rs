@@ -37,8 +37,8 @@ pub fn all(facts: &Facts) -> Vec<Line> {
         lines.extend([packages(facts), cluster_files(facts), corosync(facts)]);
         lines.extend(versions(facts));
         lines.extend(cluster::problems(facts));
+        lines.extend(programs(facts));
     }
-    lines.extend(programs(facts));
     lines.extend(units(facts));
     lines.extend(state(facts));
     lines

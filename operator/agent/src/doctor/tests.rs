@@ -273,6 +273,7 @@ fn a_witness_needs_qnetd_and_no_cluster_of_its_own() {
         let host = host(&json!({"spec": {"role": "Witness"}}));
         facts.reach = Some(Ok(ConnectivityInfo { host, lacks: Vec::new() }));
         facts.seen = HostState { hostname: "w1".to_owned(), ..HostState::default() };
+        facts.missing.insert("corosync-qdevice");
     };
     one(Wrong, "qnetd: this host is a witness without corosync-qnetd", witness);
     one(Note, "qnetd: not running", |facts| {
