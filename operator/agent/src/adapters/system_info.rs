@@ -106,6 +106,8 @@ fn version(packages: impl BufRead, package: &str) -> Option<String> {
     let mut lines = packages.lines().map_while(Result::ok);
     lines.find(|line| line.strip_prefix("Package: ") == Some(package))?;
     let mut entry = lines.take_while(|line| !line.is_empty());
+    // A removed package keeps its entry and version while its configuration files remain.
+    entry.find(|line| line.starts_with("Status: ")).filter(|it| !it.ends_with(" config-files"))?;
     entry.find_map(|line| line.strip_prefix("Version: ").map(str::to_owned))
 }
 
@@ -215,6 +217,15 @@ mod tests {
             |address: &str| RealSystemInfo::default().has_carrier(address.parse().unwrap());
         assert!(has_carrier("127.0.0.1"));
         assert!(!has_carrier("203.0.113.77"));
+    }
+
+    #[test]
+    fn a_removed_package_has_no_version() {
+        let packages = "Package: corosync\nStatus: install ok installed\nVersion: 3.1.9-2\n\n\
+                        Package: corosync-qdevice\nStatus: deinstall ok config-files\n\
+                        Version: 3.0.3-2\n";
+        assert_eq!(version(packages.as_bytes(), "corosync").as_deref(), Some("3.1.9-2"));
+        assert_eq!(version(packages.as_bytes(), "corosync-qdevice"), None);
     }
 
     #[test]
