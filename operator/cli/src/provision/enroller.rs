@@ -31,6 +31,8 @@ pub struct Checked {
     pub session: Session,
     pub name: HostName,
     needs_qnetd: bool,
+    /// A node gets corosync-qdevice together with the agent, if apt can download it.
+    wants_qdevice: bool,
     /// The version to install.
     needs_agent: Option<String>,
     needs_enrolment: bool,
@@ -46,9 +48,10 @@ impl Checked {
     pub fn steps(&self) -> String {
         let qnetd = self.needs_qnetd.then(|| "install corosync-qnetd".to_owned());
         let agent = self.needs_agent.as_ref().map(|it| format!("install pvecm-agent {it}"));
+        let qdevice = self.wants_qdevice.then(|| "install corosync-qdevice if possible".to_owned());
         let enrolment = if self.needs_enrolment { "enrol" } else { "already enrolled" };
-        let steps: Vec<_> = qnetd.into_iter().chain(agent).chain([enrolment.to_owned()]).collect();
-        steps.join(", ")
+        let steps = [qnetd, agent, qdevice, Some(enrolment.to_owned())];
+        steps.into_iter().flatten().collect::<Vec<_>>().join(", ")
     }
 }
 
@@ -107,7 +110,9 @@ impl Enroller<'_> {
         let needs_qnetd = is_witness && !session.facts.has_qnetd;
         let needs_enrolment = self.renew || !identity.is_connected;
         let needs_agent = if needs_enrolment { self.prepare(&mut session).await? } else { None };
-        Ok(Checked { session, name: identity.name, needs_qnetd, needs_agent, needs_enrolment })
+        let wants_qdevice = !is_witness && needs_agent.is_some() && session.facts.lacks_qdevice;
+        let name = identity.name;
+        Ok(Checked { session, name, needs_qnetd, wants_qdevice, needs_agent, needs_enrolment })
     }
 
     /// Checks what an enrolment needs. Returns the agent's version if it has to be installed.
@@ -135,6 +140,13 @@ impl Enroller<'_> {
         if let Some(version) = &host.needs_agent {
             progress(name, format!("installing pvecm-agent {version}"));
             host.session.install_agent().await?;
+        }
+        if host.wants_qdevice {
+            progress(name, "installing corosync-qdevice");
+            if let Some(why) = host.session.try_install_qdevice().await? {
+                let note = "corosync-qdevice is not installed, and only a QDevice needs it";
+                progress(name, format!("{note}: {why}"));
+            }
         }
         if host.needs_enrolment {
             self.enrol(name, &mut host.session).await?;

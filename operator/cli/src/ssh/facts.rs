@@ -53,6 +53,8 @@ pub struct Facts {
     pub agent_runs: bool,
     /// Whether corosync-qnetd is installed.
     pub has_qnetd: bool,
+    /// Whether corosync is installed without corosync-qdevice.
+    pub lacks_qdevice: bool,
     /// /etc/pve/corosync.conf.
     pub conf: Option<String>,
     /// /etc/pve/.members, which pmxcfs generates.
@@ -91,6 +93,7 @@ impl Facts {
             agent_version: reply.get("agent"),
             agent_runs: reply.get("agent-state").as_deref() == Some("active"),
             has_qnetd: reply.get("qnetd").is_some(),
+            lacks_qdevice: reply.get("corosync").is_some() && reply.get("qdevice").is_none(),
             conf: reply.file("conf"),
             members: json("members").unwrap_or_default(),
             guests: json("guests").unwrap_or_default(),

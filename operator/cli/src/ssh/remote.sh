@@ -50,6 +50,8 @@ facts() {
     reply architecture "$(dpkg --print-architecture 2>/dev/null)"
     reply agent "$(installed_version pvecm-agent)"
     reply agent-state "$(systemctl is-active pvecm-agent 2>/dev/null)"
+    reply corosync "$(installed_version corosync)"
+    reply qdevice "$(installed_version corosync-qdevice)"
     reply qnetd "$(installed_version corosync-qnetd)"
     reply conf "$(encoded /etc/pve/corosync.conf)"
     reply members "$(encoded /etc/pve/.members)"
@@ -99,16 +101,40 @@ has_same_binary() {
         cmp -s - /usr/bin/pvecm-agent
 }
 
+# Recommended packages are left out, because apt fails if it knows one and cannot download it.
 apt_install() {
-    apt-get install --yes --quiet --no-remove -o DPkg::Lock::Timeout=300 \
+    apt-get install --yes --quiet --no-remove --no-install-recommends -o DPkg::Lock::Timeout=300 \
         -o Dpkg::Options::=--force-confold "$@" </dev/null 2>&1
+}
+
+# This bounds the wait behind a firewall that drops packets.
+APT_TIMEOUT=-oAcquire::http::Timeout=10
+
+download() {
+    apt_install --download-only "$APT_TIMEOUT" "$@"
+}
+
+# Prints the packages that apt's simulation would install, or those that it does not know.
+needed_packages() {
+    apt_install --simulate "$@" | sed -n -e '/^Inst pvecm-agent /d' \
+        -e 's/^Inst \([^ ]*\).*/\1/p' \
+        -e 's/.*Depends: \([^ ]*\) .*not installable$/\1/p' \
+        -e 's/^E: Unable to locate package //p' \
+        -e "s/^E: Package '\(.*\)' has no installation candidate/\1/p" | sort -u | xargs
 }
 
 install_package() {
     # The package lists may be missing or old. Without a subscription, the update fails for
     # Proxmox's enterprise repository, and Debian's is enough.
-    apt_install --download-only "$@" >/dev/null ||
-        apt-get update </dev/null >/dev/null 2>&1 || true
+    if ! download "$@" >/dev/null; then
+        apt-get update "$APT_TIMEOUT" </dev/null >/dev/null 2>&1 || true
+        if ! output=$(download "$@"); then
+            needed=$(needed_packages "$@")
+            [ -n "$needed" ] || fail "$output"
+            fail "apt cannot download $needed ($(printf '%s\n' "$output" | grep -m1 '^E: '));" \
+                "give the host a package mirror, and run \`apt install $needed\` there"
+        fi
+    fi
     output=$(apt_install --simulate "$@") || fail "$output"
     if printf '%s\n' "$output" | grep -qE '^Inst (corosync|pve-cluster) \['; then
         fail 'apt would also upgrade and restart corosync or pve-cluster; upgrade the host first'
@@ -126,6 +152,13 @@ install_agent() {
     fi
 }
 
+# Only a QDevice needs this package, so a failure is a reply and does not end the session.
+install_qdevice() {
+    if ! reason=$(install_package corosync-qdevice 2>&1); then
+        reply failed "$(printf '%s\n' "$reason" | tail -n1)"
+    fi
+}
+
 # Passes a bootstrap file of $1 bytes from standard input to the agent. The plugin has already
 # matched the PveHost to this machine.
 enrol() {
@@ -140,6 +173,7 @@ serve() {
         reach) reach "$first" "$second" ;;
         upload) upload "$first" ;;
         install-agent) install_agent ;;
+        install-qdevice) install_qdevice ;;
         install-qnetd) install_package corosync-qnetd ;;
         enrol) enrol "$first" ;;
         *) fail 'unknown request' ;;

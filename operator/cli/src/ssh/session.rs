@@ -89,6 +89,11 @@ impl Session {
         self.request("install corosync-qnetd", "install-qnetd", &[]).await.map(drop)
     }
 
+    /// Tries to install corosync-qdevice from the host's repositories. Returns why that failed.
+    pub async fn try_install_qdevice(&mut self) -> Result<Option<String>, SshError> {
+        Ok(self.request("install corosync-qdevice", "install-qdevice", &[]).await?.get("failed"))
+    }
+
     /// Passes a bootstrap file to `pvecm-agent enrol`, which restarts the agent.
     pub async fn enrol(&mut self, bootstrap: &str) -> Result<(), SshError> {
         let request = format!("enrol {}", bootstrap.len());
