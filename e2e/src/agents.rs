@@ -36,6 +36,10 @@ pub fn install(
 pub fn put(host: &Host<'_>, package: &Path) -> Result<()> {
     let bytes = fs::read(package).with_context(|| format!("cannot read {}", package.display()))?;
     host.write_file("/root/pvecm-agent.deb", &bytes, 0o644)?;
+    if host.is_witness() {
+        // Plain Debian lacks corosync's libraries. dpkg would not install them.
+        return host.apt_install(&["--reinstall", "--allow-downgrades", "/root/pvecm-agent.deb"]);
+    }
     host.run(&["dpkg", "--install", "/root/pvecm-agent.deb"]).map(|_| ())
 }
 

@@ -152,7 +152,7 @@ impl Arguments {
                 let lifetime = if bound { Lifetime::Bound } else { Lifetime::Detached };
                 let use_cluster = use_cluster.then(kubeconfig).transpose()?;
                 let name = name.to_owned();
-                up(Options { name, hosts, witnesses, level, lifetime, use_cluster })?;
+                up(Options { name, hosts, witnesses, debian: None, level, lifetime, use_cluster })?;
             }
             Action::Down => Lab::down(name)?,
             Action::Render => render()?,

@@ -5,14 +5,15 @@ use std::path::{Path, PathBuf};
 use std::thread;
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
-use pvecm_lab_tools::debian;
+use pvecm_lab_tools::debian::{self, Release};
 use serde::{Deserialize, Serialize};
 
 use crate::agents;
 use crate::controlplane::ControlPlane;
 use crate::etcd::Etcd;
+use crate::hosts::disk::Layers;
 use crate::hosts::overlay::Overlay;
-use crate::hosts::root::{self, Programs};
+use crate::hosts::root::Programs;
 use crate::hosts::{Host, Machine, hosts_file, machines};
 use crate::network;
 use crate::operator::Operator;
@@ -53,8 +54,11 @@ pub struct Options {
     pub name: String,
     /// Number of hosts `n1`, `n2`, ...
     pub hosts: u8,
-    /// Number of additional hosts `w1`, `w2`, ... that run corosync-qnetd (witnesses).
+    /// Number of additional hosts `w1`, `w2`, ... with plain Debian (witnesses).
     pub witnesses: u8,
+    /// The hosts' Debian release. `None`: the one that `PVECM_DEBIAN` names, or else Debian 13.
+    #[serde(skip)]
+    pub debian: Option<Release>,
     /// How much to bring up.
     pub level: Level,
     /// When the lab stops.
@@ -76,10 +80,15 @@ impl Options {
             name: run.map_or_else(|| name.to_owned(), |run| format!("{run}-{name}")),
             hosts: 3,
             witnesses: 0,
+            debian: None,
             level: Level::Full,
             lifetime: Lifetime::Bound,
             use_cluster: std::env::var_os(USE_CLUSTER_VARIABLE).map(PathBuf::from),
         }
+    }
+
+    fn release(&self) -> Result<Release> {
+        self.debian.map_or_else(Release::from_environment, Ok)
     }
 
     /// Returns the external cluster's kubeconfig, if one is set and this lab needs a control plane.
@@ -90,7 +99,7 @@ impl Options {
 
 /// The sources of the hosts' disks.
 struct Disk {
-    base: PathBuf,
+    layers: Layers,
     programs: Option<Programs>,
     overlay: Option<Overlay>,
 }
@@ -120,12 +129,16 @@ impl Lab {
         if let Ok(limit) = fs::read_to_string("/proc/sys/fs/inotify/max_user_instances") {
             check_inotify_limit(options.hosts, limit.trim().parse()?)?;
         }
+        let release = options.release()?;
+        if let Some(why) = release.incompatibility()?.filter(|_| options.level >= Level::Hosts) {
+            bail!(why);
+        }
         let programs = (options.level >= Level::Hosts).then(Programs::find).transpose()?;
         let overlay = Overlay::from_environment()?;
         if options.level >= Level::Bare {
             pvecm_lab_tools::prepare()?;
         }
-        let disk = Disk { base: debian::root()?, programs, overlay };
+        let disk = Disk { layers: Layers::of(&state, debian::roots(release)?), programs, overlay };
         let bound = options.lifetime == Lifetime::Bound;
         let way_out = options.external_kubeconfig().is_some();
         let supervisor = start_supervisor(&state, Life { bound, way_out })?;
@@ -224,17 +237,11 @@ impl Lab {
     fn bring_up(&self, disk: &Disk, progress: &mut dyn FnMut(&str)) -> Result<()> {
         fs::write(self.state.join("lab.json"), serde_json::to_vec_pretty(&self.options)?)?;
         network::create_bridges(&self.supervisor)?;
-        let layer = self.state.join("layer");
-        root::write_layer(&layer, &hosts_file(&self.machines))?;
-        if let Some(programs) = &disk.programs {
-            programs.write(&layer)?;
-        }
-        if let Some(overlay) = &disk.overlay {
-            overlay.write(&layer)?;
-        }
+        let Disk { layers, programs, overlay } = disk;
+        layers.write(&hosts_file(&self.machines), programs.as_ref(), overlay.as_ref())?;
         progress("powering on the hosts");
         for host in self.hosts() {
-            host.create(&disk.base, &layer)?;
+            host.create(layers)?;
             host.power_on()?;
         }
         if self.options.level >= Level::Bare {
@@ -243,7 +250,7 @@ impl Lab {
         }
         for host in self.hosts() {
             host.wait_until_booted()?;
-            if disk.programs.is_some() {
+            if programs.is_some() {
                 host.check_first_boot()?;
             }
         }
@@ -252,9 +259,18 @@ impl Lab {
             let operator = self.operator()?;
             operator.install()?;
             operator.start()?;
+            if self.options.witnesses > 0 {
+                self.install_qdevice_packages()?;
+            }
             self.install_agents()?;
         }
         Ok(())
+    }
+
+    /// Installs corosync-qdevice on the nodes and corosync-qnetd on the witnesses. Neither Proxmox
+    /// VE nor Debian has them by default.
+    pub fn install_qdevice_packages(&self) -> Result<()> {
+        self.on_every_host(|host| host.apt_install(&[qdevice_package(host)]))
     }
 
     /// Installs and enrols the agents.
@@ -290,11 +306,19 @@ impl Lab {
         })
     }
 
+    /// Replaces the disk of a powered-off host with a fresh installation.
+    pub fn wipe(&self, name: &str) -> Result<()> {
+        self.host(name)?.wipe(&Layers::of(&self.state, debian::roots(self.options.release()?)?))
+    }
+
     /// Reinstalls a powered-off host and enrols it again, as a new machine with the same name.
     pub fn reinstall(&self, name: &str) -> Result<()> {
         let host = self.host(name)?;
-        host.wipe(&debian::root()?, &self.state.join("layer"))?;
+        self.wipe(name)?;
         host.boot()?;
+        if self.options.witnesses > 0 {
+            host.apt_install(&[qdevice_package(&host)])?;
+        }
         agents::install(&self.supervisor, &self.control_plane()?, &host)
     }
 
@@ -334,6 +358,10 @@ impl Drop for Lab {
             eprintln!("lab: {error:#}");
         }
     }
+}
+
+fn qdevice_package(host: &Host<'_>) -> &'static str {
+    if host.is_witness() { "corosync-qnetd" } else { "corosync-qdevice" }
 }
 
 /// Removes the leftovers of stopped labs, creates the state directory and starts the supervisor.

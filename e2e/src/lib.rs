@@ -32,5 +32,6 @@ pub mod wait;
 
 pub use hosts::Host;
 pub use lab::{Lab, Level, Lifetime, Options};
+pub use pvecm_lab_tools::debian::Release;
 pub use pvecm_lab_tools::{cache, command};
 pub use wait::wait_until;

@@ -38,7 +38,7 @@ impl Program {
     pub fn path(self) -> Result<PathBuf> {
         let (package, name) = match self {
             Self::Server => ("prometheus", "prometheus"),
-            Self::Promtool => ("prometheus", "promtool"),
+            Self::Promtool => (debian::promtool_package()?, "promtool"),
             Self::NodeExporter => ("prometheus-node-exporter", "prometheus-node-exporter"),
         };
         Ok(debian::unpacked(&[package])?.join("usr/bin").join(name))

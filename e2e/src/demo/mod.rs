@@ -35,6 +35,7 @@ pub fn run(name: &str) -> Result<()> {
         name: name.to_owned(),
         hosts: 3,
         witnesses: 0,
+        debian: None,
         level: Level::Full,
         lifetime: Lifetime::Detached,
         use_cluster: None,

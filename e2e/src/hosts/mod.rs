@@ -3,12 +3,13 @@
 //! A host's disk is the upper directory of its overlay, and survives a crash or power-off. Its NICs
 //! are in a separate network namespace ([`crate::network`]).
 
+pub mod disk;
 pub mod overlay;
 pub mod root;
 
 use std::fs;
-use std::os::unix::fs::{PermissionsExt, symlink};
-use std::path::{Path, PathBuf};
+use std::os::unix::fs::PermissionsExt;
+use std::path::PathBuf;
 use std::process::Command;
 use std::time::Duration;
 
@@ -16,6 +17,7 @@ use anyhow::{Context, Result, bail, ensure};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
+use self::disk::Layers;
 use crate::command::{self, Output};
 use crate::network::{self, Network};
 use crate::state::StateDir;
@@ -82,7 +84,7 @@ impl<'lab> Host<'lab> {
         &self.machine.name
     }
 
-    /// Whether the host is a witness, which runs corosync-qnetd.
+    /// Whether the host is a witness: a plain Debian machine outside the cluster.
     #[must_use]
     pub fn is_witness(&self) -> bool {
         self.machine.number >= WITNESS_NUMBER
@@ -95,23 +97,23 @@ impl<'lab> Host<'lab> {
     }
 
     /// Creates the host's disk and NICs without powering it on.
-    pub fn create(&self, base: &Path, layer: &Path) -> Result<()> {
-        self.make_disk(base, layer)?;
+    pub fn create(&self, layers: &Layers) -> Result<()> {
+        self.make_disk(layers)?;
         network::create_nics(self.supervisor, self.name(), self.machine.number)
     }
 
     /// Replaces the disk with an empty one, as a reinstallation does. The host must be off.
-    pub fn wipe(&self, base: &Path, layer: &Path) -> Result<()> {
+    pub(crate) fn wipe(&self, layers: &Layers) -> Result<()> {
         ensure!(!self.is_on()?, "cannot wipe {}: power it off first", self.name());
         let mut unmount = self.supervisor.enter("umount");
         command::run(unmount.arg(self.disk("root")))?;
         for part in ["upper", "work"] {
             fs::remove_dir_all(self.disk(part))?;
         }
-        self.make_disk(base, layer)
+        self.make_disk(layers)
     }
 
-    fn make_disk(&self, base: &Path, layer: &Path) -> Result<()> {
+    fn make_disk(&self, layers: &Layers) -> Result<()> {
         let [upper, work, merged] = ["upper", "work", "root"].map(|dir| self.disk(dir));
         for dir in [&upper, &work, &merged] {
             fs::create_dir_all(dir)?;
@@ -120,7 +122,7 @@ impl<'lab> Host<'lab> {
         fs::set_permissions(&upper, fs::Permissions::from_mode(0o755))?;
         fs::create_dir_all(upper.join("etc"))?;
         fs::write(upper.join("etc/hostname"), format!("{}\n", self.name()))?;
-        self.enable_witness_services(&upper)?;
+        let [layer, base] = layers.below(self.is_witness());
         let options = format!(
             "lowerdir={}:{},upperdir={},workdir={}",
             layer.display(),
@@ -258,6 +260,14 @@ impl<'lab> Host<'lab> {
             .with_context(|| format!("could not write {path} on {}", self.name()))
     }
 
+    /// Installs packages or package files with apt, as an administrator would.
+    pub fn apt_install(&self, arguments: &[&str]) -> Result<()> {
+        let mut apt = self.command(&[&["apt-get", "install", "--yes"], arguments].concat())?;
+        command::run(apt.env("DEBIAN_FRONTEND", "noninteractive"))
+            .map(drop)
+            .with_context(|| format!("on {}", self.name()))
+    }
+
     /// Disconnects the host's cable from a network.
     pub fn cut(&self, network: Network) -> Result<()> {
         network::set_cable(self.supervisor, self.name(), network, false)
@@ -315,20 +325,6 @@ impl<'lab> Host<'lab> {
 
     fn disk(&self, part: &str) -> PathBuf {
         self.lab.join("hosts").join(self.name()).join(part)
-    }
-
-    /// Masks Proxmox VE's services on a witness, and corosync-qnetd on all other hosts.
-    fn enable_witness_services(&self, upper: &Path) -> Result<()> {
-        let units = upper.join("etc/systemd/system");
-        fs::create_dir_all(&units)?;
-        if self.is_witness() {
-            for unit in ["pve-cluster.service", "pvedaemon.service", "pveproxy.service"] {
-                symlink("/dev/null", units.join(unit))?;
-            }
-        } else {
-            symlink("/dev/null", units.join("corosync-qnetd.service"))?;
-        }
-        Ok(())
     }
 
     fn nspawn_arguments(&self) -> Vec<String> {

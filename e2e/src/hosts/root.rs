@@ -37,18 +37,21 @@ const PVEPROXY_UNIT: &str = include_str!("units/pveproxy.service");
 pub fn write_layer(layer: &Path, hosts_file: &str) -> Result<()> {
     write(&layer.join("etc/hosts"), hosts_file, 0o644)?;
     let units = layer.join("etc/systemd/system");
-    write(&units.join("corosync.service.d/lab.conf"), COROSYNC_DROP_IN, 0o644)?;
     write(&units.join("pvecm-agent.service.d/lab.conf"), AGENT_DROP_IN, 0o644)?;
     write(&layer.join("etc/tmpfiles.d/lab.conf"), COPY_BOOT_ID, 0o644)?;
     for unit in MASKED {
         fs::create_dir_all(&units)?;
         symlink("/dev/null", units.join(unit))?;
     }
-    enable(&units, "corosync.service", "/lib/systemd/system/corosync.service")?;
     Ok(())
 }
 
-/// The binaries that a host has in addition to Debian's.
+/// Makes corosync's unit behave as that of Proxmox's package.
+pub fn write_corosync_drop_in(layer: &Path) -> Result<()> {
+    write(&layer.join("etc/systemd/system/corosync.service.d/lab.conf"), COROSYNC_DROP_IN, 0o644)
+}
+
+/// The binaries that a node has in addition to Debian's.
 #[derive(Clone, Debug)]
 pub struct Programs {
     pmxcfs: PathBuf,

@@ -96,6 +96,9 @@ fn lab(name: &str, hosts: u8, witnesses: u8) -> Result<Lab> {
     let lab = Lab::up(options, &mut |_| ())?;
     lab.operator()?.install()?;
     lab.operator()?.start()?;
+    if witnesses > 0 {
+        lab.install_qdevice_packages()?;
+    }
     for host in lab.hosts() {
         agents::put(&host, &binaries::package()?)?;
         let mut enrol = vec!["host", "enrol", host.name()];

@@ -14,6 +14,7 @@ use serde_json::{Value, json};
 
 use self::command_runner::Reader;
 use crate::full_restart::{ask, on_disk};
+use crate::qdevice::external::{NODE_STORE, QNETD_STORE, copy};
 use crate::qdevice::with_qdevice;
 use crate::recovery::{wait_disconnected, wait_votes, writes};
 use crate::removal::{of, wait_standalone};
@@ -220,26 +221,28 @@ fn trades_a_node_for_a_witness(reader: &mut Reader<'_>) -> Result<()> {
     reader.types(r#"["backup"]"#)?;
     reader.types_on("w1", "apt install corosync-qnetd")?;
     lab.host("w1")?.sh(&reader.types("host enrol w1")?)?;
+    lab.install_qdevice_packages()?;
     patch_spec(lab, &with_qdevice(lab, &["n1", "n2"], "w1", "Auto")?)?;
     wait_standalone(lab, "n3")?;
     wait_ready(lab, LONG)?;
     wait_votes(&lab.host("n1")?, (3, 3))
 }
 
-/// The witness host plays both machines of the guide, the `QNetd` server and the node.
+/// The standalone n3 is the guide's machine with corosync-qdevice.
 /// `qdevice::external` tests that the `QDevice` votes with such a Secret.
 fn creates_a_certificate_secret(reader: &mut Reader<'_>) -> Result<()> {
-    let w1 = reader.lab.host("w1")?;
-    let (of_qnetd, of_node) = ("/etc/corosync/qnetd/nssdb", "/etc/corosync/qdevice/net/nssdb");
-    w1.sh(&format!("cp {of_qnetd}/qnetd-cacert.crt ."))?;
-    reader.types_on("w1", "certutil -i")?;
-    reader.types_on("w1", "certutil -r")?;
-    w1.sh(&format!("cp {of_node}/qdevice-net-node.crq ."))?;
+    let (w1, n3) = (reader.lab.host("w1")?, reader.lab.host("n3")?);
+    copy(&w1, QNETD_STORE, "qnetd-cacert.crt", &n3)?;
+    reader.types_on("n3", "certutil -i")?;
+    reader.types_on("n3", "certutil -r")?;
+    copy(&n3, NODE_STORE, "qdevice-net-node.crq", &w1)?;
     reader.types_on("w1", "certutil -s")?;
-    w1.sh(&format!("cp {of_qnetd}/cluster-{CLUSTER}.crt ."))?;
-    reader.types_on("w1", "certutil -M")?;
-    for (dir, file) in [(of_qnetd, "qnetd-cacert.crt"), (of_node, "qdevice-net-node.p12")] {
-        let coded = w1.run(&["base64", "--wrap=0", &format!("{dir}/{file}")])?;
+    copy(&w1, QNETD_STORE, &format!("cluster-{CLUSTER}.crt"), &n3)?;
+    reader.types_on("n3", "certutil -M")?;
+    for (host, dir, file) in
+        [(w1, QNETD_STORE, "qnetd-cacert.crt"), (n3, NODE_STORE, "qdevice-net-node.p12")]
+    {
+        let coded = host.run(&["base64", "--wrap=0", &format!("{dir}/{file}")])?;
         fs::write(reader.desk().join(file), BASE64_STANDARD.decode(coded)?)?;
     }
     for words in ["create secret", "create role ", "create rolebinding"] {

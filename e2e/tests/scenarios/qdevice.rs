@@ -2,7 +2,7 @@
 //! on every node.
 
 mod dead_nodes;
-mod external;
+pub(crate) mod external;
 mod lost_quorum;
 mod takeover;
 
@@ -38,6 +38,16 @@ pub(crate) fn with_qdevice(
     spec["spec"]["quorum"] = json!({"device": {"type": "Managed", "hostRef": {"name": witness},
         "address": address, "algorithm": algorithm}});
     Ok(spec)
+}
+
+/// Checks that the agent's installation has brought no corosync to a witness, and that `doctor`
+/// does not ask for it.
+pub(crate) fn runs_no_corosync(witness: &Host<'_>) -> Result<()> {
+    let found = witness.sh("pgrep -ax corosync || true; find /usr/sbin -name corosync")?;
+    ensure!(found.is_empty(), "the witness {} has corosync:\n{found}", witness.name());
+    let report = witness.exec(&["pvecm-agent", "doctor"])?.stdout;
+    ensure!(report.contains("qnetd") && !report.contains("apt install"), "{report}");
+    Ok(())
 }
 
 /// Applies a spec, waits until the cluster is ready, and returns how long that took.
@@ -141,6 +151,7 @@ fn two_nodes_and_a_witness_survive_one_failure() -> Result<()> {
     all_vote(&lab, &nodes, 3)?;
     ensure!(known_to(&w1, "three-nodes")? == 2);
     reports_voters(&lab, "w1")?;
+    runs_no_corosync(&w1)?;
     ensure!(certificate(&n1)? != certificate(&n2)?, "the nodes share a certificate");
     kept_quorum(&lab, &nodes, began)?;
 

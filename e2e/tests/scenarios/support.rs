@@ -8,6 +8,7 @@ use std::sync::mpsc::{Receiver, channel};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context, Result, ensure};
+use pvecm_e2e::Release;
 use pvecm_e2e::lab::{Lab, Options};
 use pvecm_e2e::record::Record;
 use pvecm_e2e::wait::wait_until;
@@ -38,6 +39,14 @@ pub fn formed(name: &str) -> Result<Lab> {
     apply_sample(&lab, "three-nodes.yaml")?;
     wait_ready(&lab, Duration::from_secs(60))?;
     Ok(lab)
+}
+
+/// Whether hosts of this release cannot run this machine's binaries. If so, it prints the line by
+/// which xtask counts the test as skipped.
+pub fn is_skipped_on(release: Release) -> Result<bool> {
+    let Some(why) = release.incompatibility()? else { return Ok(false) };
+    println!("\nskipped: {}: {why}", std::thread::current().name().unwrap_or("a scenario"));
+    Ok(true)
 }
 
 /// Milliseconds since 1970, the recorders' clock.

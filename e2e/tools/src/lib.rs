@@ -15,10 +15,11 @@ use std::thread;
 
 use anyhow::{Result, anyhow};
 
-/// Builds the hosts' root and the control plane's binaries in parallel, unless they are cached.
+/// Builds the hosts' roots and the control plane's binaries in parallel, unless they are cached.
 pub fn prepare() -> Result<()> {
+    let release = debian::Release::from_environment()?;
     thread::scope(|scope| {
-        let root = scope.spawn(debian::root);
+        let root = scope.spawn(|| debian::roots(release));
         tools::build_missing()?;
         root.join().map_err(|_| anyhow!("the thread that builds the hosts' root panicked"))?
     })

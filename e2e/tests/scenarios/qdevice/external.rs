@@ -1,6 +1,8 @@
 //! An external `QNetd` that was set up manually.
 
 use anyhow::{Result, ensure};
+use base64::Engine as _;
+use base64::prelude::BASE64_STANDARD;
 use pvecm_e2e::Host;
 use pvecm_e2e::network::Network;
 use pvecm_e2e::wait::wait_until;
@@ -13,25 +15,36 @@ use super::{
 use crate::removal::of;
 use crate::support::{apply, changes, now_ms, wait_ready};
 
+/// The database of corosync-qnetd, on the witness.
+pub(crate) const QNETD_STORE: &str = "/etc/corosync/qnetd/nssdb";
+/// The database of corosync-qdevice, on a node.
+pub(crate) const NODE_STORE: &str = "/etc/corosync/qdevice/net/nssdb";
+
 /// Sets up `QNetd` with a key and certificate for a cluster, as its administrator would, without an
-/// agent.
-pub(super) fn set_up_by_hand(host: &Host<'_>, cluster: &str) -> Result<()> {
-    let (of_qnetd, of_node) = ("/etc/corosync/qnetd/nssdb", "/etc/corosync/qdevice/net/nssdb");
-    let [authority, request] =
-        [format!("{of_qnetd}/qnetd-cacert.crt"), format!("{of_node}/qdevice-net-node.crq")];
-    let certificate = format!("{of_qnetd}/cluster-{cluster}.crt");
-    let steps: [&[&str]; 9] = [
-        &["systemctl", "disable", "--now", "pvecm-agent", "corosync-qnetd"],
-        &["rm", "-rf", of_qnetd],
-        &["corosync-qnetd-certutil", "-i", "-G"],
-        &["chgrp", "-R", "coroqnetd", of_qnetd],
-        &["systemctl", "enable", "--now", "corosync-qnetd"],
-        &["corosync-qdevice-net-certutil", "-i", "-c", &authority],
-        &["corosync-qdevice-net-certutil", "-r", "-n", cluster],
-        &["corosync-qnetd-certutil", "-s", "-c", &request, "-n", cluster],
-        &["corosync-qdevice-net-certutil", "-M", "-c", &certificate],
-    ];
-    steps.into_iter().try_for_each(|step| host.run(step).map(drop))
+/// agent. `node` lends its tools, and keeps nothing.
+pub(super) fn set_up_by_hand(witness: &Host<'_>, node: &Host<'_>, cluster: &str) -> Result<()> {
+    witness.sh(&format!(
+        "systemctl disable --now pvecm-agent corosync-qnetd; rm -rf {QNETD_STORE}
+         corosync-qnetd-certutil -i -G; chgrp -R coroqnetd {QNETD_STORE}
+         systemctl enable --now corosync-qnetd"
+    ))?;
+    copy(witness, QNETD_STORE, "qnetd-cacert.crt", node)?;
+    node.sh(&format!(
+        "corosync-qdevice-net-certutil -i -c qnetd-cacert.crt
+         corosync-qdevice-net-certutil -r -n {cluster}"
+    ))?;
+    copy(node, NODE_STORE, "qdevice-net-node.crq", witness)?;
+    witness.sh(&format!("corosync-qnetd-certutil -s -c qdevice-net-node.crq -n {cluster}"))?;
+    copy(witness, QNETD_STORE, &format!("cluster-{cluster}.crt"), node)?;
+    node.sh(&format!("corosync-qdevice-net-certutil -M -c cluster-{cluster}.crt"))?;
+    copy(node, NODE_STORE, "qdevice-net-node.p12", witness)?;
+    node.run(&["rm", "-r", NODE_STORE]).map(drop)
+}
+
+/// Copies a file from a directory of one host into root's home on another.
+pub(crate) fn copy(from: &Host<'_>, directory: &str, file: &str, to: &Host<'_>) -> Result<()> {
+    let coded = from.run(&["base64", "--wrap=0", &format!("{directory}/{file}")])?;
+    to.write_file(&format!("/root/{file}"), &BASE64_STANDARD.decode(coded)?, 0o600)
 }
 
 /// Returns a Secret with the CA certificate and the cluster's key.
@@ -40,7 +53,7 @@ pub(super) fn secret_of(host: &Host<'_>) -> Result<Value> {
         |path: &str| host.run(&["base64", "--wrap=0", path]).map(|output| output.trim().to_owned());
     let data = json!({
         "qnetd-cacert.crt": file("/etc/corosync/qnetd/nssdb/qnetd-cacert.crt")?,
-        "qdevice-net-node.p12": file("/etc/corosync/qdevice/net/nssdb/qdevice-net-node.p12")?,
+        "qdevice-net-node.p12": file("/root/qdevice-net-node.p12")?,
     });
     Ok(json!({"apiVersion": "v1", "kind": "Secret",
         "metadata": {"name": "qnetd", "namespace": "pve"}, "data": data}))
@@ -67,7 +80,7 @@ fn an_external_qnetd_votes_with_the_certificate_from_a_secret() -> Result<()> {
     let lab = lab_of("lent", 2, 1)?;
     let (nodes, cluster) = (["n1", "n2"], "three-nodes");
     let (n1, n2, w1) = (lab.host("n1")?, lab.host("n2")?, lab.host("w1")?);
-    set_up_by_hand(&w1, cluster)?;
+    set_up_by_hand(&w1, &n1, cluster)?;
     apply(&lab, &of(&nodes))?;
     wait_ready(&lab, LONG)?;
     let began = now_ms();

@@ -44,7 +44,7 @@ fn a_qdevice_of_pvecm_follows_the_members_and_a_new_one_replaces_two_node() -> R
 
 fn set_up_as_pvecm_does(lab: &Lab) -> Result<()> {
     let w1 = lab.host("w1")?;
-    set_up_by_hand(&w1, CLUSTER)?;
+    set_up_by_hand(&w1, &lab.host("n1")?, CLUSTER)?;
     let files = secret_of(&w1)?["data"].take();
     for node in PAIR {
         let host = lab.host(node)?;

@@ -2,7 +2,6 @@
 
 use anyhow::{Context, Result, ensure};
 use pvecm_e2e::{Host, Level, server};
-use pvecm_lab_tools::debian;
 
 use super::{Site, refuses};
 
@@ -19,7 +18,7 @@ fn a_backup_restores_the_server_on_a_new_machine() -> Result<()> {
     let (copy, objects) = (server.sh("base64 pvecm.json.gz")?, identities(&server)?);
 
     server.crash()?;
-    server.wipe(&debian::root()?, &site.lab.state().join("layer"))?;
+    site.lab.wipe("w1")?;
     server.boot()?;
     server::install(&server)?;
     server.write_file("/root/copy", copy.as_bytes(), 0o600)?;

@@ -67,6 +67,7 @@ fn build_troubled_cluster(lab: &Lab) -> Result<()> {
     lab.host("n1")?.sh("cd /etc/pve/nodes && mkdir -p n4/qemu-server old/qemu-server && echo \
                         'memory: 512' > old/qemu-server/100.conf")?;
     edit_by_hand(lab, |text| text.replace("}\n\nquorum {", &format!("{N4}}}\n\nquorum {{")))?;
+    lab.host("n2")?.apt_install(&["corosync-qdevice"])?;
     lab.host("n2")?.run(&["systemctl", "enable", "corosync-qdevice"]).map(drop)
 }
 

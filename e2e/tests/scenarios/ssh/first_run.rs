@@ -1,31 +1,94 @@
-//! The three commands of the installation page, verbatim, on a bare Debian host.
+//! The README's three commands, verbatim, on a bare Debian host.
 
 use std::fs;
 use std::time::Instant;
 
 use anyhow::{Context, Result, ensure};
 use pvecm_e2e::operator::repository;
-use pvecm_e2e::{Lab, Level, Options, command, server};
+use pvecm_e2e::{Lab, Level, Options, Release, command, server};
 
 use super::workstation::{allow_login, expect, unmanaged_cluster};
 use crate::adoption::footprint;
-use crate::qdevice::with_qdevice;
+use crate::qdevice::{runs_no_corosync, with_qdevice};
 use crate::recovery::wait_votes;
-use crate::support::{CLUSTER, HOSTS, now_ms, undisturbed};
+use crate::support::{CLUSTER, HOSTS, is_skipped_on, now_ms, undisturbed};
+
+/// Leaves apt with lists of packages that it cannot download.
+const LOSE_PACKAGES: &str = "rm /srv/mirror/*.deb; apt-cache show corosync-qdevice";
+/// Leaves apt without a mirror and without lists.
+const LOSE_MIRROR: &str = "rm -r /srv/mirror /var/lib/apt/lists/*";
 
 #[test]
-fn three_commands_adopt_a_running_cluster() -> Result<()> {
-    adopted("three", 3).map(drop)
+fn three_commands_and_a_link_move_work_offline_on_debian_13() -> Result<()> {
+    works_offline("three", Release::Debian13, LOSE_PACKAGES)
+}
+
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn three_commands_and_a_link_move_work_offline_on_debian_12() -> Result<()> {
+    if is_skipped_on(Release::Debian12)? {
+        return Ok(());
+    }
+    works_offline("three12", Release::Debian12, LOSE_MIRROR)
+}
+
+fn works_offline(name: &str, release: Release, go_offline: &str) -> Result<()> {
+    let lab = lab_of(name, 3, Some(release))?;
+    for host in lab.hosts() {
+        host.sh(&format!("grep -x VERSION_CODENAME={} /etc/os-release", release.suite()))?;
+        host.sh(go_offline)?;
+    }
+    let output = adopt(&lab)?;
+    for host in HOSTS {
+        let note = format!("{host}: corosync-qdevice is not installed");
+        ensure!(output.contains(&note), "adopt does not say `{note}`");
+    }
+    moves_the_link(&lab)?;
+    names_missing_packages(&lab)
+}
+
+fn moves_the_link(lab: &Lab) -> Result<()> {
+    let (began, ready) = (now_ms(), format!("{CLUSTER}: Ready"));
+    lab.host("w1")?.sh(&format!("sed -i 's/10[.]50[.]0[.]/10.52.0./' {CLUSTER}.yaml"))?;
+    expect(lab, &format!("apply -f {CLUSTER}.yaml --yes --timeout 3m"), 0, &[&ready])?;
+    expect(lab, "status", 0, &[&ready])?;
+    for host in HOSTS {
+        let running = lab.host(host)?.run(&["corosync-cmapctl", "nodelist."])?;
+        let has_moved = running.matches("= 10.52.0.").count() == 3 && !running.contains("10.50.");
+        ensure!(has_moved, "{host} runs with:\n{running}");
+    }
+    undisturbed(lab, &HOSTS, began)
+}
+
+/// A witness needs packages that it cannot get.
+fn names_missing_packages(lab: &Lab) -> Result<()> {
+    let qnetd = ["w1: failed: cannot install corosync-qnetd: apt cannot download corosync-qnetd"];
+    expect(lab, "host enrol --witness --ssh localhost", 1, &qnetd).map(drop)
 }
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
 fn the_same_server_is_the_witness_of_a_two_node_cluster() -> Result<()> {
-    let lab = adopted("ownwitness", 5)?;
+    serves_as_witness("ownwitness", None)
+}
+
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn the_same_server_is_a_witness_on_debian_12() -> Result<()> {
+    if is_skipped_on(Release::Debian12)? {
+        return Ok(());
+    }
+    serves_as_witness("ownwitness12", Some(Release::Debian12))
+}
+
+fn serves_as_witness(name: &str, debian: Option<Release>) -> Result<()> {
+    let lab = lab_of(name, 5, debian)?;
+    adopt(&lab)?;
     let (desk, pair) = (lab.host("w1")?, ["n4", "n5"]);
     allow_login(&lab, &pair)?;
     expect(&lab, "host enrol --ssh n4 n5", 0, &[])?;
     expect(&lab, "host enrol --witness --ssh localhost", 0, &["w1: connected"])?;
+    runs_no_corosync(&desk)?;
     let mut cluster = with_qdevice(&lab, &pair, "w1", "Auto")?;
     cluster["metadata"]["name"] = "pair".into();
     desk.write_file("/root/pair.yaml", cluster.to_string().as_bytes(), 0o644)?;
@@ -38,33 +101,42 @@ fn the_same_server_is_the_witness_of_a_two_node_cluster() -> Result<()> {
     expect(&lab, &format!("status {CLUSTER}"), 0, &[&format!("{CLUSTER}: Ready")]).map(drop)
 }
 
-/// Starts a lab whose first three hosts are a cluster, and runs the commands on `w1`.
-fn adopted(name: &str, hosts: u8) -> Result<Lab> {
-    let options = Options { hosts, witnesses: 1, level: Level::Hosts, ..Options::scenario(name) };
+/// Starts a lab whose first three hosts are a cluster.
+fn lab_of(name: &str, hosts: u8, debian: Option<Release>) -> Result<Lab> {
+    let options =
+        Options { hosts, witnesses: 1, debian, level: Level::Hosts, ..Options::scenario(name) };
     let lab = Lab::up(options, &mut |_| ())?;
     unmanaged_cluster(&lab)?;
+    Ok(lab)
+}
+
+/// Runs the commands on `w1`, and returns all their output.
+fn adopt(lab: &Lab) -> Result<String> {
     let desk = lab.host("w1")?;
     desk.write_file("/root/.ssh/config", b"Host pve1\n  HostName n1\n", 0o600)?;
     server::upload(&desk)?;
-    let (before, began, start) = (footprint(&lab, &HOSTS)?, now_ms(), Instant::now());
-    let mut output = String::new();
-    for line in documented_commands()? {
+    let (before, began, start) = (footprint(lab, &HOSTS)?, now_ms(), Instant::now());
+    let lines = commands_of("README.md")?;
+    ensure!(lines == commands_of("operator/docs/install.md")?, "the manual has other commands");
+    let (mut all, mut output) = (String::new(), String::new());
+    for line in lines {
         let terminal = ["script", "--quiet", "--return", "--command", &line, "/dev/null"];
         let answer: &[u8] = if line.contains(" adopt ") { b"y\n" } else { b"" };
         output = command::run_with_input(desk.command(&terminal)?.env("NO_COLOR", "1"), answer)?;
         println!("$ {line}\n{output}after {:.1} s\n", start.elapsed().as_secs_f64());
+        all.push_str(&output);
     }
     ensure!(output.contains(&format!("{CLUSTER}: Ready")), "{output}");
-    expect(&lab, "check", 0, &["Operator ok", "Versions ok", "Hosts ok 3 of 3 connected"])?;
+    expect(lab, "check", 0, &["Operator ok", "Versions ok", "Hosts ok 3 of 3 connected"])?;
     let changes = desk.run(&["kubectl", "get", "pvechanges", "-o", "name"])?;
     ensure!(changes.is_empty(), "a change was made: {changes}");
-    ensure!(footprint(&lab, &HOSTS)? == before, "a file of corosync has changed");
-    undisturbed(&lab, &HOSTS, began)?;
-    Ok(lab)
+    ensure!(footprint(lab, &HOSTS)? == before, "a file of corosync has changed");
+    undisturbed(lab, &HOSTS, began)?;
+    Ok(all)
 }
 
-fn documented_commands() -> Result<Vec<String>> {
-    let page = fs::read_to_string(repository().join("operator/docs/install.md"))?;
+fn commands_of(page: &str) -> Result<Vec<String>> {
+    let page = fs::read_to_string(repository().join(page))?;
     let block = page.split("```").find_map(|block| block.strip_prefix("sh\n"));
     let lines: Vec<_> = block.context("no commands")?.lines().map(str::to_owned).collect();
     ensure!(lines.len() == 3, "expected three commands: {lines:?}");

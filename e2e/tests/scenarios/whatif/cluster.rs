@@ -38,6 +38,7 @@ pub struct Cluster<'lab> {
 /// Prepares a lab's hosts for many cases. `QNetd` runs without TLS, which does not affect its votes
 /// and needs no certificates.
 pub fn prepare(lab: &Lab) -> Result<()> {
+    lab.install_qdevice_packages()?;
     each(&lab.hosts(), stay_dead)
 }
 

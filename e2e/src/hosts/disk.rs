@@ -1,0 +1,55 @@
+//! The read-only layers below a host's disk. Nodes and witnesses have different ones.
+
+use std::path::{Path, PathBuf};
+
+use anyhow::Result;
+use pvecm_lab_tools::debian::Roots;
+
+use super::overlay::Overlay;
+use super::root::{self, Programs};
+use crate::state::StateDir;
+
+/// What a lab's hosts are installed from.
+#[derive(Clone, Debug)]
+pub struct Layers {
+    roots: Roots,
+    node: PathBuf,
+    witness: PathBuf,
+}
+
+impl Layers {
+    /// Names the layers of a lab on top of these roots.
+    #[must_use]
+    pub fn of(lab: &StateDir, roots: Roots) -> Self {
+        Self { roots, node: lab.join("layers/node"), witness: lab.join("layers/witness") }
+    }
+
+    /// Writes the lab's own layers. A witness gets nothing of Proxmox VE or corosync.
+    pub fn write(
+        &self,
+        hosts_file: &str,
+        programs: Option<&Programs>,
+        overlay: Option<&Overlay>,
+    ) -> Result<()> {
+        root::write_corosync_drop_in(&self.node)?;
+        if let Some(programs) = programs {
+            programs.write(&self.node)?;
+        }
+        for layer in [&self.node, &self.witness] {
+            root::write_layer(layer, hosts_file)?;
+            if let Some(overlay) = overlay {
+                overlay.write(layer)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// The layers of a host, the top one first.
+    pub(super) fn below(&self, is_witness: bool) -> [&Path; 2] {
+        if is_witness {
+            [&self.witness, &self.roots.debian]
+        } else {
+            [&self.node, &self.roots.node]
+        }
+    }
+}
