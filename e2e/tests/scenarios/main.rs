@@ -2,6 +2,7 @@
 //! There is one module per feature.
 
 mod adoption;
+mod agent_memory;
 mod apply;
 mod approval;
 mod authkey_rotation;
