@@ -11,11 +11,20 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 /// The previous version, which is also the name of its directory in `stored/`.
-pub const PREVIOUS: &str = "c930d4d";
+pub const PREVIOUS: &str = "485d7cfc";
+
+/// The first release. Agents still report their status under its CRDs.
+pub const FIRST: &str = "c930d4d";
+
+/// The versions whose directory in `stored/` has the agent's files and messages.
+pub const RELEASES: [&str; 2] = [FIRST, PREVIOUS];
+
+/// The versions whose directory in `stored/` has the files of the standalone server.
+pub const SERVER_RELEASES: [&str; 1] = [PREVIOUS];
 
 /// Every version that has a directory in `stored/`, the oldest first. API objects outlive several
 /// upgrades.
-pub const VERSIONS: [&str; 2] = ["8a54704", PREVIOUS];
+pub const VERSIONS: [&str; 3] = ["8a54704", FIRST, PREVIOUS];
 
 /// If this variable is set, [`assert_kept`] adds the present names to the list. It never removes
 /// one.

@@ -1,5 +1,4 @@
-//! The files that the previous agent leaves on a host, and the messages that it sends to other
-//! agents.
+//! The files that released agents leave on a host, and the messages that they send to other agents.
 
 use std::fs;
 use std::sync::Arc;
@@ -9,7 +8,7 @@ use pvecm_agent::api::read_bootstrap;
 use pvecm_agent::encryption::SealingKey;
 use pvecm_agent::ledger_file::LedgerFile;
 use pvecm_agent::ports::BlockRecord as _;
-use pvecm_compat::{PREVIOUS, stored, stored_path};
+use pvecm_compat::{RELEASES, stored, stored_path};
 use pvecm_core::protocol::Message;
 use pvecm_crds::yaml;
 use serde_json::Value;
@@ -18,62 +17,73 @@ use tempfile::TempDir;
 use crate::objects::named;
 use crate::{assert_whole, read_whole};
 
-fn json(file: &str) -> Value {
-    serde_json::from_str(&stored(PREVIOUS, file)).unwrap()
+fn json(release: &str, file: &str) -> Value {
+    serde_json::from_str(&stored(release, file)).unwrap()
 }
 
 /// A copy of a stored file, because the agent writes to its files.
-fn copy(file: &str) -> (TempDir, FileStore) {
+fn copy(release: &str, file: &str) -> (TempDir, FileStore) {
     let directory = TempDir::new().unwrap();
     let path = directory.path().join(file);
-    fs::copy(stored_path(PREVIOUS, file), &path).unwrap();
+    fs::copy(stored_path(release, file), &path).unwrap();
     (directory, FileStore(path))
 }
 
 #[test]
 fn the_ledger_survives_a_read_and_write() {
-    let (_directory, store) = copy("ledger.json");
-    let path = store.0.clone();
-    let mut ledger_file = LedgerFile::open(Arc::new(store)).unwrap();
-    let mut expected = json("ledger.json");
-    assert_whole(&expected, ledger_file.ledger());
-    ledger_file.change(|ledger| ledger.key_generation = 99).unwrap();
-    expected["keyGeneration"] = 99.into();
-    assert_whole(&expected, &serde_json::from_slice::<Value>(&fs::read(path).unwrap()).unwrap());
+    for release in RELEASES {
+        let (_directory, store) = copy(release, "ledger.json");
+        let path = store.0.clone();
+        let mut ledger_file = LedgerFile::open(Arc::new(store)).unwrap();
+        let mut expected = json(release, "ledger.json");
+        assert_whole(&expected, ledger_file.ledger());
+        ledger_file.change(|ledger| ledger.key_generation = 99).unwrap();
+        expected["keyGeneration"] = 99.into();
+        let written: Value = serde_json::from_slice(&fs::read(path).unwrap()).unwrap();
+        assert_whole(&expected, &written);
+    }
 }
 
-/// The previous agent refuses a bootstrap file with an unknown key, so the present code may not add
+/// A released agent refuses a bootstrap file with an unknown key, so the present code may not add
 /// one either.
 #[test]
 fn the_bootstrap_file_round_trips_without_new_keys() {
-    let bootstrap = read_bootstrap(&stored_path(PREVIOUS, "bootstrap.yaml")).unwrap();
-    let expected: Value = yaml::read(&stored(PREVIOUS, "bootstrap.yaml")).unwrap();
-    assert_eq!(serde_json::to_value(bootstrap).unwrap(), expected);
+    for release in RELEASES {
+        let bootstrap = read_bootstrap(&stored_path(release, "bootstrap.yaml")).unwrap();
+        let expected: Value = yaml::read(&stored(release, "bootstrap.yaml")).unwrap();
+        assert_eq!(serde_json::to_value(bootstrap).unwrap(), expected);
+    }
 }
 
 #[test]
 fn the_stored_sealing_key_decrypts_stored_secrets() {
-    let (_directory, store) = copy("sealing.key");
-    let key = SealingKey::open(&store).unwrap();
-    assert_eq!(named("n1")["status"]["sealingKey"], key.public());
-    let change = named("prod-7");
-    let encrypted = change["status"]["sealed"][0]["data"].as_str().unwrap();
-    assert_eq!(key.open_sealed(encrypted).unwrap(), b"a test authkey");
+    for release in RELEASES {
+        let (_directory, store) = copy(release, "sealing.key");
+        let key = SealingKey::open(&store).unwrap();
+        assert_eq!(named(release, "n1")["status"]["sealingKey"], key.public());
+        let change = named(release, "prod-7");
+        let encrypted = change["status"]["sealed"][0]["data"].as_str().unwrap();
+        assert_eq!(key.open_sealed(encrypted).unwrap(), b"a test authkey");
+    }
 }
 
 #[test]
-fn the_boot_check_finds_the_block_that_the_previous_agent_set() {
-    let blocked = stored(PREVIOUS, "held/corosync.conf");
-    let held = StartBlock::at(&stored_path(PREVIOUS, "")).reason(blocked.as_bytes()).unwrap();
-    assert_whole(&json("held/because.json"), &held);
+fn the_boot_check_finds_the_block_that_a_released_agent_set() {
+    for release in RELEASES {
+        let blocked = stored(release, "held/corosync.conf");
+        let held = StartBlock::at(&stored_path(release, "")).reason(blocked.as_bytes()).unwrap();
+        assert_whole(&json(release, "held/because.json"), &held);
+    }
 }
 
 /// Each line has the bytes of one message in the corosync process group.
 #[test]
 fn the_message_of_every_phase_round_trips() {
-    let lines = stored(PREVIOUS, "messages.jsonl");
-    let read = |line| read_whole::<Message>(&serde_json::from_str(line).unwrap());
-    let mut phases: Vec<_> = lines.lines().map(|line| read(line).phase).collect();
-    phases.dedup_by_key(|phase| std::mem::discriminant(phase));
-    assert_eq!(phases.len(), 10);
+    for release in RELEASES {
+        let lines = stored(release, "messages.jsonl");
+        let read = |line| read_whole::<Message>(&serde_json::from_str(line).unwrap());
+        let mut phases: Vec<_> = lines.lines().map(|line| read(line).phase).collect();
+        phases.dedup_by_key(|phase| std::mem::discriminant(phase));
+        assert_eq!(phases.len(), 10);
+    }
 }

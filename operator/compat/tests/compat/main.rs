@@ -7,6 +7,7 @@
 mod agent;
 mod names;
 mod objects;
+mod programs;
 
 use pvecm_crds::cases::lost;
 use serde::Serialize;

@@ -1,7 +1,7 @@
 //! Public names that can be collected from outside their crates.
 
 use clap::CommandFactory as _;
-use pvecm_compat::{assert_kept, names};
+use pvecm_compat::{PREVIOUS, assert_kept, names};
 use pvecm_core::conf::keys::TakesEffect;
 use pvecm_core::conf::lint::{self, Effect, Reader};
 use pvecm_core::conf::{Dialect, Reload};
@@ -49,6 +49,7 @@ fn conditions_keep_their_types_and_reasons() {
         kind::QUORATE,
         kind::READY,
         kind::RECONCILING,
+        kind::ROOT_LOGIN_ALLOWED,
         kind::STALLED,
     ];
     let pages = Blocker::PAGES.iter().chain(Refusal::PAGES).chain(reason::PAGES);
@@ -97,7 +98,7 @@ fn the_operator_keeps_its_flags() {
 
 #[test]
 fn the_operator_keeps_its_metrics() {
-    let cluster: PveCluster = read_whole(&named("prod"));
+    let cluster: PveCluster = read_whole(&named(PREVIOUS, "prod"));
     let metrics = Metrics::default();
     metrics.cluster(&ClusterKey::new("pve", "prod"), &cluster.status.unwrap(), &[]);
     assert_kept("operator-metrics", names::metrics(&metrics.render(true).unwrap()));

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use jiff::Timestamp;
 use kube::core::cel::validate_cel;
-use pvecm_compat::{PREVIOUS, VERSIONS, listed, names, stored};
+use pvecm_compat::{PREVIOUS, RELEASES, VERSIONS, listed, names, stored};
 use pvecm_core::change::Stage;
 use pvecm_crds::convert::{Holder, desired, host_view, plan_stages, stage_from_core, witness_view};
 use pvecm_crds::host::Role;
@@ -25,9 +25,9 @@ fn of_kind(kind: &str) -> Vec<Value> {
     objects
 }
 
-/// An object of the previous version.
-pub fn named(name: &str) -> Value {
-    objects(PREVIOUS).into_iter().find(|object| object["metadata"]["name"] == name).unwrap()
+/// An object of a release.
+pub fn named(release: &str, name: &str) -> Value {
+    objects(release).into_iter().find(|object| object["metadata"]["name"] == name).unwrap()
 }
 
 #[test]
@@ -67,13 +67,16 @@ fn clusters_round_trip_and_convert() {
 /// `stages.json` has the stages of the change `prod-7` in the ledger's format.
 #[test]
 fn every_action_probe_and_stage_type_keeps_both_formats() {
-    let in_ledger: Value = serde_json::from_str(&stored(PREVIOUS, "stages.json")).unwrap();
-    let stages: Vec<Stage> = read_whole(&in_ledger);
-    let object = named("prod-7");
-    let change: PveChange = read_whole(&object);
-    assert_eq!(plan_stages(&change.spec.plan).unwrap().1, stages);
-    let in_change: Vec<_> = stages.iter().map(|stage| stage_from_core(stage).unwrap()).collect();
-    assert_whole(&object["spec"]["plan"]["stages"], &in_change);
+    for release in RELEASES {
+        let in_ledger: Value = serde_json::from_str(&stored(release, "stages.json")).unwrap();
+        let stages: Vec<Stage> = read_whole(&in_ledger);
+        let object = named(release, "prod-7");
+        let change: PveChange = read_whole(&object);
+        assert_eq!(plan_stages(&change.spec.plan).unwrap().1, stages);
+        let in_change: Vec<_> =
+            stages.iter().map(|stage| stage_from_core(stage).unwrap()).collect();
+        assert_whole(&object["spec"]["plan"]["stages"], &in_change);
+    }
 }
 
 #[test]

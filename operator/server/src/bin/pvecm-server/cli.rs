@@ -127,6 +127,12 @@ mod tests {
 
     use super::*;
 
+    #[test]
+    fn the_server_keeps_its_commands_and_flags() {
+        let present = pvecm_compat::names::command_line(Cli::command());
+        pvecm_compat::assert_kept("server-command-line", present);
+    }
+
     /// The pages are committed, so that the package can be built without running its binary.
     #[test]
     fn man_pages_match_the_command_line() {
