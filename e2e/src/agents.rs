@@ -26,7 +26,11 @@ pub fn install(
     host: &Host<'_>,
 ) -> Result<()> {
     put(host, &binaries::package()?)?;
-    let bootstrap = enrol(supervisor, control_plane, host, &[])?;
+    start(host, &enrol(supervisor, control_plane, host, &[])?)
+}
+
+/// Hands the bootstrap file to the installed agent, which then starts.
+fn start(host: &Host<'_>, bootstrap: &str) -> Result<()> {
     host.write_file("/root/bootstrap.yaml", bootstrap.as_bytes(), 0o600)?;
     host.run(&["pvecm-agent", "enrol", "/root/bootstrap.yaml"])?;
     host.run(&["rm", "/root/bootstrap.yaml"]).map(|_| ())
@@ -43,7 +47,7 @@ pub fn put(host: &Host<'_>, package: &Path) -> Result<()> {
     host.run(&["dpkg", "--install", "/root/pvecm-agent.deb"]).map(|_| ())
 }
 
-/// Like [`install`], for the previous release, whose bootstrap file is installed manually.
+/// Like [`install`], for the previous release.
 pub fn install_previous(
     supervisor: &Supervisor,
     control_plane: &ControlPlane<'_>,
@@ -51,9 +55,7 @@ pub fn install_previous(
     previous: &Previous,
 ) -> Result<()> {
     put(host, &previous.package())?;
-    let bootstrap = enrol_with(&previous.plugin(), supervisor, control_plane, host, &[])?;
-    host.write_file("/etc/pvecm-agent/bootstrap.yaml", bootstrap.as_bytes(), 0o600)?;
-    host.run(&["systemctl", "start", "pvecm-agent"]).map(|_| ())
+    start(host, &enrol_with(&previous.plugin(), supervisor, control_plane, host, &[])?)
 }
 
 /// Creates a host's ServiceAccount and returns the bootstrap file, with which its agent first

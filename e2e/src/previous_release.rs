@@ -8,17 +8,13 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result};
+use pvecm_lab_tools::previous_source::{COMMIT, check_out};
 
 use crate::binaries;
 use crate::cache::Cache;
 use crate::command;
 use crate::operator::repository;
-
-/// The commit that this tree stays compatible with. It is built unchanged, so its agent reports the
-/// version that the planner compares on real hosts. That may be this tree's version too: tell the
-/// agents apart by their binaries.
-const COMMIT: &str = "c930d4d11c56930a66ffa04f06548acdb3b1b075";
 
 /// The binaries of the previous release.
 #[derive(Clone, Debug)]
@@ -45,6 +41,12 @@ impl Previous {
         self.directory.join("pvecm-agent.deb")
     }
 
+    /// The standalone server's package.
+    #[must_use]
+    pub fn server_package(&self) -> PathBuf {
+        self.directory.join("pvecm-server.deb")
+    }
+
     /// The previous release's kubectl plugin, which enrols the hosts that run its agent.
     #[must_use]
     pub fn plugin(&self) -> PathBuf {
@@ -54,11 +56,18 @@ impl Previous {
     /// The chart, including the CRDs.
     #[must_use]
     pub fn chart() -> PathBuf {
-        repository().join("e2e/previous/pvecm-operator-0.1.0.tgz")
+        released_chart(&COMMIT[..8])
     }
 }
 
+/// The chart of a release, including the CRDs.
+#[must_use]
+pub fn released_chart(release: &str) -> PathBuf {
+    repository().join(format!("e2e/previous/{release}.tgz"))
+}
+
 const PROGRAMS: [&str; 2] = ["pvecm-operator", "kubectl-pvecm"];
+const PACKAGES: [&str; 2] = ["pvecm-agent", "pvecm-server"];
 
 fn build(entry: &Path) -> Result<()> {
     let (source, target) = (entry.join("source"), entry.join("target"));
@@ -67,42 +76,25 @@ fn build(entry: &Path) -> Result<()> {
     // with tests does.
     let mut build = cargo(&source, &target)?;
     build.args(["build", "--quiet", "--locked", "--workspace", "--example=generate"]);
-    build.args(PROGRAMS.iter().chain(&["pvecm-agent", "xtask"]).flat_map(|name| ["--bin", name]));
+    build.args(PROGRAMS.iter().chain(&PACKAGES).chain(&["xtask"]).flat_map(|name| ["--bin", name]));
     command::run(&mut build).context("could not build the previous release")?;
     let mut pack = Command::new(target.join("debug/xtask"));
     // Everything is already built, so xtask runs `/bin/true` in place of cargo.
     pack.arg("package").env("CARGO", "true").env("CARGO_TARGET_DIR", &target);
-    let package =
-        command::run(&mut pack).context("could not package the previous release's agent")?;
-    fs::copy(package.trim(), entry.join("pvecm-agent.deb"))?;
+    let agent = command::run(&mut pack).context("could not package the previous release")?;
+    // xtask prints the agent's path. The server's differs only in the package's name.
+    let agent = Path::new(agent.trim());
+    let file = agent.file_name().unwrap_or_default().to_string_lossy();
+    for name in PACKAGES {
+        let package = agent.with_file_name(file.replace("pvecm-agent", name));
+        fs::copy(&package, entry.join(format!("{name}.deb")))
+            .with_context(|| format!("could not copy {}", package.display()))?;
+    }
     for name in PROGRAMS {
         fs::copy(target.join("debug").join(name), entry.join(name))?;
     }
     fs::remove_dir_all(target)?;
     Ok(fs::remove_dir_all(source)?)
-}
-
-/// Extracts the commit's files, with the present time so that cargo reuses no crate of another
-/// previous version.
-fn check_out(source: &Path) -> Result<()> {
-    let git = || {
-        let mut git = Command::new("git");
-        // The tree may belong to another user, as it does in a CI container.
-        git.args(["-c", "safe.directory=*", "-C"]).arg(repository());
-        git
-    };
-    let known = command::output(git().args(["cat-file", "-e", &format!("{COMMIT}^{{commit}}")]))?;
-    ensure!(
-        known.success(),
-        "the previous release is commit {COMMIT}, which is missing; use a Git clone, and run `git \
-         fetch --unshallow` if it is shallow"
-    );
-    fs::create_dir_all(source)?;
-    let archive = source.with_extension("tar");
-    command::run(git().args(["archive", "--output"]).arg(&archive).arg(COMMIT))?;
-    command::run(Command::new("tar").arg("-xmf").arg(&archive).arg("-C").arg(source))?;
-    fs::remove_file(archive)?;
-    Ok(())
 }
 
 /// Builds a cargo command that reuses this tree's compiled dependencies, and does not overwrite

@@ -2,6 +2,7 @@
 //! serves as the bare Debian machine.
 
 use std::fs;
+use std::path::Path;
 
 use anyhow::{Context, Result};
 
@@ -10,8 +11,11 @@ use crate::hosts::Host;
 
 /// Copies the package into /root under its own name, and returns its path there.
 pub fn upload(host: &Host<'_>) -> Result<String> {
-    let package = binaries::server_package()?;
-    let bytes = fs::read(&package).with_context(|| format!("cannot read {}", package.display()))?;
+    upload_package(host, &binaries::server_package()?)
+}
+
+fn upload_package(host: &Host<'_>, package: &Path) -> Result<String> {
+    let bytes = fs::read(package).with_context(|| format!("cannot read {}", package.display()))?;
     let path = format!("/root/{}", package.file_name().unwrap_or_default().display());
     host.write_file(&path, &bytes, 0o644)?;
     Ok(path)
@@ -19,7 +23,14 @@ pub fn upload(host: &Host<'_>) -> Result<String> {
 
 /// Copies and installs the package, and returns all of apt's output. The server is then ready.
 pub fn install(host: &Host<'_>) -> Result<String> {
-    let output = host.sh(&format!("apt-get install --yes {} 2>&1", upload(host)?))?;
+    install_package(host, &binaries::server_package()?)
+}
+
+/// Like [`install`], for any package of the server. It replaces an installed one, even if both have
+/// the same version.
+pub fn install_package(host: &Host<'_>, package: &Path) -> Result<String> {
+    let path = upload_package(host, package)?;
+    let output = host.sh(&format!("apt-get install --yes --reinstall {path} 2>&1"))?;
     // The package does not fail if the server does not start.
     host.run(&["pvecm-server", "status"]).with_context(|| {
         let journal = host.sh("journalctl --unit='pvecm-server*' --lines=60");

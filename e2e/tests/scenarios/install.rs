@@ -5,10 +5,11 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
+use pvecm_compat::FIRST;
 use pvecm_e2e::chart::{self, RELEASE};
 use pvecm_e2e::lab::{Lab, Level, Options};
 use pvecm_e2e::operator::repository;
-use pvecm_e2e::previous_release::Previous;
+use pvecm_e2e::previous_release::{Previous, released_chart};
 use pvecm_e2e::{command, wait_until};
 use serde_json::{Value, json};
 
@@ -164,7 +165,8 @@ fn the_documented_repair_after_a_rollback_leaves_the_crds_to_helm() -> Result<()
     let options = Options { hosts: 1, level: Level::Bare, ..Options::scenario("helm-repair") };
     let lab = Lab::up(options, &mut |_| ())?;
     let chart = chart::folder().display().to_string();
-    helm(&lab, &["install", RELEASE, &Previous::chart().display().to_string()])?;
+    // The CRDs of the first release lack `guestsUnknown`.
+    helm(&lab, &["install", RELEASE, &released_chart(FIRST).display().to_string()])?;
     helm(&lab, &["upgrade", RELEASE, &chart])?;
     helm(&lab, &["rollback", RELEASE, "1"])?;
     let mut spans = include_str!("../../../operator/docs/kubernetes.md").split('`');

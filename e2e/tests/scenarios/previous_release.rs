@@ -6,9 +6,10 @@ use std::process::Command;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
+use pvecm_compat::FIRST;
 use pvecm_e2e::chart::{self, RELEASE};
 use pvecm_e2e::lab::{Lab, Level, Options};
-use pvecm_e2e::previous_release::Previous;
+use pvecm_e2e::previous_release::{Previous, released_chart};
 use pvecm_e2e::wait::wait_until;
 use pvecm_e2e::{binaries, command};
 use serde_json::{Value, json};
@@ -51,6 +52,24 @@ fn each_component_works_with_the_previous_release() -> Result<()> {
     manages(&lab, 20).context("the previous operator with present agents")?;
     assert_undisturbed(&lab, began)?;
     removes_and_adds_a_node(&lab).context("the previous operator with present agents")
+}
+
+/// After `helm rollback` to the first release, the API server rejects a status with any newer field.
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn the_agent_reports_under_the_crds_of_the_first_release() -> Result<()> {
+    let options = Options { hosts: 1, level: Level::Bare, ..Options::scenario("first-crds") };
+    let lab = Lab::up(options, &mut |_| ())?;
+    helm(&lab, &["install", RELEASE, &released_chart(FIRST).display().to_string()])?;
+    kubectl(&lab, &["wait", "--for=condition=Established", "crd", "--all", "--timeout=30s"])?;
+    lab.install_agents()?;
+    kubectl(
+        &lab,
+        &["wait", "pvehost/n1", "--for=jsonpath={.status.hostname}=n1", "--timeout=60s"],
+    )?;
+    let journal = lab.host("n1")?.run(&["journalctl", "--unit=pvecm-agent"])?;
+    ensure!(journal.contains("CRD is older than this agent"), "no field was rejected:\n{journal}");
+    Ok(())
 }
 
 /// An upgrade in the wrong order: the present agent under the previous CRDs and operator, and back.

@@ -5,8 +5,10 @@ mod access;
 mod backup;
 mod certificates;
 mod package;
+mod upgrade;
 
 use std::fs;
+use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
@@ -31,12 +33,22 @@ struct Site {
 
 impl Site {
     fn up(name: &str, hosts: u8, level: Level) -> Result<Self> {
+        Self::with_packages(name, hosts, level, &binaries::server_package()?, &binaries::package()?)
+    }
+
+    fn with_packages(
+        name: &str,
+        hosts: u8,
+        level: Level,
+        server: &Path,
+        agent: &Path,
+    ) -> Result<Self> {
         let options = Options { hosts, witnesses: 1, level, ..Options::scenario(name) };
         let lab = Lab::up(options, &mut |_| ())?;
-        let installation = server::install(&lab.host("w1")?)?;
+        let installation = server::install_package(&lab.host("w1")?, server)?;
         let mut site = Self { lab, installation, formed_at: 0 };
         for node in site.nodes() {
-            agents::put(&node, &binaries::package()?)?;
+            agents::put(&node, agent)?;
             let enrol = format!("kubectl pvecm host enrol {} --heartbeat 2", node.name());
             let bootstrap = site.server()?.sh(&enrol)?;
             let mut agent = node.command(&["pvecm-agent", "enrol", "-"])?;

@@ -1,12 +1,12 @@
-//! Objects that were stored under the previous CRDs are preserved under the current ones.
+//! Objects that were stored under the CRDs of earlier releases are preserved under the current ones.
 
 use anyhow::{Context, Result, ensure};
-use pvecm_compat::{VERSIONS, stored};
+use pvecm_compat::{RELEASES, VERSIONS, stored};
 use pvecm_crds::cases;
 use pvecm_e2e::chart;
 use pvecm_e2e::command;
 use pvecm_e2e::lab::{Lab, Level, Options};
-use pvecm_e2e::previous_release::Previous;
+use pvecm_e2e::previous_release::released_chart;
 use serde_json::{Value, json};
 
 use crate::support::{get, kubectl};
@@ -16,8 +16,10 @@ use crate::support::{get, kubectl};
 fn objects_of_earlier_releases_survive_a_crd_upgrade() -> Result<()> {
     let options = Options { hosts: 1, level: Level::Bare, ..Options::scenario("stored") };
     let lab = Lab::up(options, &mut |_| ())?;
-    install_crds(&lab, &chart::objects_of(&Previous::chart(), &[])?)?;
     for version in VERSIONS {
+        // The objects from before the first release fit its CRDs.
+        let release = if RELEASES.contains(&version) { version } else { RELEASES[0] };
+        install_crds(&lab, &chart::objects_of(&released_chart(release), &[])?)?;
         make_all(&lab, version, version)?;
     }
     install_crds(&lab, &chart::objects(&[])?)?;

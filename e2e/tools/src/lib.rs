@@ -9,6 +9,7 @@ pub mod conda;
 pub mod debian;
 mod go;
 pub mod licences;
+pub mod previous_source;
 pub mod tools;
 
 use std::thread;

@@ -39,7 +39,7 @@ fn certificates_are_renewed_before_and_after_they_expire() -> Result<()> {
 }
 
 /// Signs every certificate again, so that it expires in `days`.
-fn shorten(server: &Host<'_>, days: i8) -> Result<()> {
+pub fn shorten(server: &Host<'_>, days: i8) -> Result<()> {
     let script = format!(
         "cd {PKI}
          for pair in apiserver:ca admin:ca etcd:etcd-ca etcd-client:etcd-ca; do

@@ -1,6 +1,9 @@
 use std::os::unix::fs::PermissionsExt as _;
+use std::process::Command;
 use std::sync::Arc;
 
+use flate2::read::GzDecoder;
+use pvecm_compat::{SERVER_RELEASES, stored_path};
 use rustls::RootCertStore;
 use rustls::client::WebPkiServerVerifier;
 use rustls::client::danger::ServerCertVerifier as _;
@@ -104,4 +107,59 @@ fn an_imported_identity_is_kept() {
     assert_eq!(new.identity().unwrap(), identity);
     let foreign = Identity { ca_key: new.read("etcd-ca.key").unwrap(), ..identity };
     assert!(!foreign.is_valid());
+}
+
+/// A time at which every stored certificate has expired, also those of the CAs.
+fn after_expiry() -> Timestamp {
+    day(365 * 30)
+}
+
+/// Renews the certificates as a start of the server does. An agent that was enrolled with the
+/// stored identity must still trust the server, and its token must stay valid.
+fn assert_renewal_keeps(identity: &Identity, pki: &Pki, config: &Config, now: Timestamp) {
+    pki.issue(config, now).unwrap();
+    assert!(!pki.needs_renewal(now));
+    let (served, address) = (pki.read("apiserver.crt").unwrap(), config.address.to_string());
+    assert!(agent_trusts(&identity.ca_certificate, &served, &address, now));
+    assert_eq!(pki.identity().unwrap().service_account_key, identity.service_account_key);
+}
+
+#[test]
+fn the_keys_in_the_directory_of_a_release_outlive_its_certificates() {
+    for release in SERVER_RELEASES {
+        let root = TempDir::new().unwrap();
+        let mut tar = Command::new("tar");
+        tar.args(["--extract", "--no-same-owner", "--exclude=member", "--file"]);
+        tar.arg(stored_path(release, "server/data.tar.gz")).current_dir(root.path());
+        assert!(tar.status().unwrap().success());
+        let config = fs::read_to_string(root.path().join("etc/pvecm-server/config.yaml")).unwrap();
+        let config = Config::parse(&config).unwrap();
+        let pki = Pki::at(root.path().join("var/lib/pvecm-server/pki"));
+        assert!(pki.exists());
+        assert!(pki.expiry().unwrap() < after_expiry());
+
+        let files = fs::read_dir(pki.directory()).unwrap().map(|entry| entry.unwrap().path());
+        let keys = files.filter(|path| path.extension().is_some_and(|it| it == "key"));
+        let keys: Vec<_> = keys.map(|path| (fs::read(&path).unwrap(), path)).collect();
+        assert_eq!(keys.len(), 7);
+        assert_renewal_keeps(&pki.identity().unwrap(), &pki, &config, after_expiry());
+        for (key, path) in keys {
+            assert_eq!(fs::read(&path).unwrap(), key, "{} was replaced", path.display());
+        }
+    }
+}
+
+#[test]
+fn the_keys_in_the_backup_of_a_release_outlive_its_certificate() {
+    for release in SERVER_RELEASES {
+        let file = File::open(stored_path(release, "server/backup.json.gz")).unwrap();
+        let mut backup: Value = serde_json::from_reader(GzDecoder::new(file)).unwrap();
+        let identity: Identity = serde_json::from_value(backup["identity"].take()).unwrap();
+        let config = Config::parse(backup["config"].as_str().unwrap()).unwrap();
+        let directory = TempDir::new().unwrap();
+        let pki = Pki::at(directory.path());
+        pki.import(&identity).unwrap();
+        assert!(pki.validity("ca").unwrap().1 < after_expiry());
+        assert_renewal_keeps(&identity, &pki, &config, after_expiry());
+    }
 }

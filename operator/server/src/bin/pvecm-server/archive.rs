@@ -96,6 +96,7 @@ mod base64_bytes {
 
 #[cfg(test)]
 mod tests {
+    use pvecm_compat::{SERVER_RELEASES, stored_path};
     use pvecm_server::Pki;
     use serde_json::{Value, json};
 
@@ -132,6 +133,20 @@ mod tests {
         assert_eq!((archive.count("pvehosts"), archive.count("pveclusters")), (1, 0));
         assert_eq!(serde_json::to_value(&archive).unwrap(), stored);
         assert_eq!(Archive::decode(&archive.encode().unwrap()).unwrap(), archive);
+    }
+
+    #[test]
+    fn the_backup_of_a_release_is_read_and_written_without_loss() {
+        for release in SERVER_RELEASES {
+            let bytes = std::fs::read(stored_path(release, "server/backup.json.gz")).unwrap();
+            let document =
+                |bytes: &[u8]| -> Value { serde_json::from_reader(GzDecoder::new(bytes)).unwrap() };
+            let archive = Archive::decode(&bytes).unwrap();
+            assert_eq!((archive.count("pvehosts"), archive.count("pveclusters")), (3, 1));
+            // `assert_eq` would print megabytes.
+            let is_whole = document(&archive.encode().unwrap()) == document(&bytes);
+            assert!(is_whole, "the backup of {release} changes when it is written again");
+        }
     }
 
     #[test]
