@@ -14,6 +14,7 @@ mod mutations;
 mod notices;
 mod package;
 mod packages;
+mod semver;
 mod step;
 mod test;
 

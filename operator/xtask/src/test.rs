@@ -9,7 +9,7 @@ use anyhow::{Context as _, Result, anyhow};
 
 use crate::count::Count;
 use crate::step::{Priority, step};
-use crate::{cargo, check, deny, fuzz, image, mutations, package, packages};
+use crate::{cargo, check, deny, fuzz, image, mutations, package, packages, semver};
 
 /// The fuzzing time per parser, which is enough to rediscover earlier findings.
 const FUZZ_SECONDS: u32 = 10;
@@ -108,7 +108,7 @@ fn tests_without_lab(options: &[&str], count: &mut Count) -> Result<()> {
 
 /// The steps that only `--all` has time for.
 fn thorough_checks() -> Result<()> {
-    fuzz::run(None, FUZZ_SECONDS).and(mutations::check())
+    fuzz::run(None, FUZZ_SECONDS).and(mutations::check()).and(semver::check())
 }
 
 /// The path in KUBECONFIG, which must be a single file.
