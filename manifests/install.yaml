@@ -3047,6 +3047,17 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              corosyncFeatures:
+                description: |-
+                  The build options that `corosync -v` lists, such as `enforce_encryption` and `without_udpu`.
+                  Absent if they are unknown.
+                items:
+                  maxLength: 64
+                  minLength: 1
+                  type: string
+                maxItems: 64
+                nullable: true
+                type: array
               corosyncVersion:
                 description: Version of corosync.
                 maxLength: 64

@@ -171,9 +171,12 @@ fn fitness(status: &PveHostStatus) -> Result<Fitness, ConvertError> {
     let name_addresses = status.name_addresses.as_ref().map(addresses).transpose();
     let stray_names = status.stray_names.iter().map(stray_name).collect::<Result<_, _>>();
     let refuses_root = |c: &&Condition| c.type_ == kind::ROOT_LOGIN_ALLOWED && c.status == "False";
+    let of_agent = status.features.iter().filter_map(|name| Feature::named(name));
+    let build_options = status.corosync_features.iter().flatten();
+    let of_corosync = build_options.filter_map(|name| Feature::of_corosync(name));
     Ok(Fitness {
         agent_version: status.agent_version.clone(),
-        features: status.features.iter().filter_map(|name| Feature::named(name)).collect(),
+        features: of_agent.chain(of_corosync).collect(),
         corosync_version: status.corosync_version.clone(),
         pmxcfs_version: status.pmxcfs.as_ref().and_then(|pmxcfs| pmxcfs.version.clone()),
         name_addresses: name_addresses
@@ -273,4 +276,18 @@ fn applied(stage: host::AppliedStage) -> Result<AppliedStage, ConvertError> {
         result: result.into(),
         message,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_planner_gets_the_build_options_of_corosync() {
+        let listed = ["nozzle", "enforce_encryption", "without_udpu"].map(str::to_owned);
+        let status =
+            PveHostStatus { corosync_features: Some(listed.into()), ..PveHostStatus::default() };
+        let expected = [Feature::CorosyncEnforceEncryption, Feature::CorosyncWithoutUdpu];
+        assert_eq!(fitness(&status).unwrap().features, expected.into());
+    }
 }

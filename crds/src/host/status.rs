@@ -44,6 +44,11 @@ pub struct PveHostStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 64))]
     pub corosync_version: Option<String>,
+    /// The build options that `corosync -v` lists, such as `enforce_encryption` and `without_udpu`.
+    /// Absent if they are unknown.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 64), inner(length(min = 1, max = 64)))]
+    pub corosync_features: Option<Vec<String>>,
     /// The cluster file system at /etc/pve.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pmxcfs: Option<Pmxcfs>,

@@ -11,6 +11,8 @@ pub struct Installed {
     pub changed: Option<SystemTime>,
     /// Version of corosync's package.
     pub corosync: Option<String>,
+    /// The build options of corosync, if they are known.
+    pub corosync_features: Option<Vec<String>>,
     /// Version of pve-cluster's package.
     pub pmxcfs: Option<String>,
     /// Version of pve-ha-manager's package.
@@ -25,6 +27,7 @@ impl Installed {
         Self {
             changed: machine.packages_changed(),
             corosync: machine.package_version("corosync"),
+            corosync_features: machine.corosync_features(),
             pmxcfs: machine.package_version("pve-cluster"),
             ha_manager: machine.package_version("pve-ha-manager"),
         }

@@ -1,11 +1,12 @@
-//! The parts of a plan that only some agents understand.
+//! The features that only some hosts have: parts of a plan that their agent understands, and build
+//! options of their corosync.
 //!
 //! An agent cannot read a change with an unknown action, probe or value, even if that part is for
 //! another host. Two builds can have the same version number, so each agent lists its features in
 //! the status of its `PveHost`. Under an older CRD it cannot publish the list and counts as an old
 //! agent. That is intended, because the older `PveChange` CRD could not store the plan either.
 
-/// Something that the first agents did not support.
+/// Something that the first agents did not support, or a build option of corosync.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 pub enum Feature {
@@ -21,10 +22,18 @@ pub enum Feature {
     RescueLink,
     /// Joining a host with its guests.
     GuestImport,
+    /// corosync encrypts by default, and refuses to run unencrypted.
+    CorosyncEnforceEncryption,
+    /// corosync is 3.2 or later, and was built to allow unencrypted operation.
+    CorosyncUnencrypted,
+    /// corosync lacks the transports udp and udpu.
+    CorosyncWithoutUdpu,
+    /// corosync is 3.2 or later, and was built with udp and udpu.
+    CorosyncUdpu,
 }
 
 impl Feature {
-    /// The features of this build.
+    /// The features of this build of the agent.
     pub const ALL: &[Self] = &[
         Self::CertificateImport,
         Self::JointFormation,
@@ -34,7 +43,14 @@ impl Feature {
         Self::GuestImport,
     ];
 
-    /// The name in `status.features`. It never changes.
+    const OF_COROSYNC: &[Self] = &[
+        Self::CorosyncEnforceEncryption,
+        Self::CorosyncUnencrypted,
+        Self::CorosyncWithoutUdpu,
+        Self::CorosyncUdpu,
+    ];
+
+    /// The name in `status.features` or `status.corosyncFeatures`. It never changes.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -44,6 +60,10 @@ impl Feature {
             Self::MemberRejoin => "MemberRejoin",
             Self::RescueLink => "RescueLink",
             Self::GuestImport => "GuestImport",
+            Self::CorosyncEnforceEncryption => "enforce_encryption",
+            Self::CorosyncUnencrypted => "unencrypted",
+            Self::CorosyncWithoutUdpu => "without_udpu",
+            Self::CorosyncUdpu => "udpu",
         }
     }
 
@@ -51,5 +71,11 @@ impl Feature {
     #[must_use]
     pub fn named(name: &str) -> Option<Self> {
         Self::ALL.iter().copied().find(|feature| feature.name() == name)
+    }
+
+    /// The feature that `corosync -v` lists under this name. `None` if no plan depends on it.
+    #[must_use]
+    pub fn of_corosync(name: &str) -> Option<Self> {
+        Self::OF_COROSYNC.iter().copied().find(|feature| feature.name() == name)
     }
 }

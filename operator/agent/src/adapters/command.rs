@@ -24,12 +24,27 @@ pub(super) fn run(command: Command) -> Result<(), CommandError> {
 
 /// Runs a command to completion with this timeout. The error contains the cause from its stderr.
 pub fn run_within(mut command: Command, timeout: Duration) -> Result<(), CommandError> {
-    let spawned = command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::piped()).spawn();
-    let mut child = spawned?;
+    command.stdout(Stdio::null());
+    finish(command, timeout).map(drop)
+}
+
+/// Like [`run_within`], and returns the standard output. That must fit into a pipe's buffer.
+pub(super) fn output_within(
+    mut command: Command,
+    timeout: Duration,
+) -> Result<String, CommandError> {
+    command.stdout(Stdio::piped());
+    let output = finish(command, timeout)?.stdout.map(std::io::read_to_string).transpose()?;
+    Ok(output.unwrap_or_default())
+}
+
+/// Runs a command until it has succeeded.
+fn finish(mut command: Command, timeout: Duration) -> Result<Child, CommandError> {
+    let mut child = command.stdin(Stdio::null()).stderr(Stdio::piped()).spawn()?;
     let end = Instant::now() + timeout;
     loop {
         match child.try_wait()? {
-            Some(status) if status.success() => return Ok(()),
+            Some(status) if status.success() => return Ok(child),
             Some(status) => {
                 return Err(CommandError::Failed { status, stderr: stderr_cause(&mut child) });
             }
@@ -67,6 +82,13 @@ mod tests {
         let mut command = Command::new("sh");
         command.args(["-c", r#"printf %s "$0" >&2; exit 8"#, stderr]);
         run(command).unwrap_err().to_string()
+    }
+
+    #[test]
+    fn returns_the_output_of_a_command() {
+        let mut command = Command::new("echo");
+        command.arg("one");
+        assert_eq!(output_within(command, TIMEOUT).unwrap(), "one\n");
     }
 
     #[test]

@@ -6,6 +6,7 @@ use std::fs::{self, File};
 use std::io::{BufRead, BufReader};
 use std::net::{IpAddr, SocketAddr};
 use std::path::Path;
+use std::process::Command;
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
 
@@ -16,6 +17,7 @@ use nix::net::if_::InterfaceFlags;
 use nix::sys::socket::SockaddrStorage;
 use nix::time::{ClockId, clock_gettime};
 
+use super::command::output_within;
 use super::netlink::{self, Address};
 use super::resolver::Resolver;
 use super::sshd::RootLogin;
@@ -26,6 +28,8 @@ const SSH: u16 = 22;
 /// How long a detected SSH listener is cached. Listing sockets walks a kernel table that grows with
 /// the machine's memory. That takes milliseconds, more than the rest of an observation.
 const SSH_CACHE_TIME: Duration = Duration::from_secs(20);
+/// The main loop waits for `corosync -v`, which normally takes milliseconds.
+const VERSION_TIMEOUT: Duration = Duration::from_secs(5);
 /// dpkg's database of installed packages.
 const PACKAGES: &str = "/var/lib/dpkg/status";
 
@@ -98,6 +102,22 @@ impl SystemInfo for RealSystemInfo {
     fn package_version(&self, package: &str) -> Option<String> {
         version(BufReader::new(File::open(PACKAGES).ok()?), package)
     }
+
+    fn corosync_features(&self) -> Option<Vec<String>> {
+        let mut command = Command::new("corosync");
+        command.arg("-v");
+        // A witness has no corosync, so a failure is not worth a warning.
+        let output = output_within(command, VERSION_TIMEOUT)
+            .inspect_err(|error| tracing::debug!(%error, "`corosync -v` failed"));
+        built_in_features(&output.ok()?)
+    }
+}
+
+/// Parses the output of `corosync -v`, within the limits of `status.corosyncFeatures`.
+fn built_in_features(output: &str) -> Option<Vec<String>> {
+    let list = output.lines().find_map(|line| line.strip_prefix("Built-in features:"))?;
+    let names = list.split_whitespace().filter(|name| name.len() <= 64);
+    Some(names.take(64).map(str::to_owned).collect())
 }
 
 /// Finds a package's version in dpkg's status file. The file has several megabytes, so it is
@@ -226,6 +246,15 @@ mod tests {
                         Version: 3.0.3-2\n";
         assert_eq!(version(packages.as_bytes(), "corosync").as_deref(), Some("3.1.9-2"));
         assert_eq!(version(packages.as_bytes(), "corosync-qdevice"), None);
+    }
+
+    #[test]
+    fn an_empty_list_of_features_differs_from_none() {
+        let output = "Corosync Cluster Engine, version '3.2.0'\n\nBuilt-in features: \
+                      enforce_encryption pie\nAvailable crypto models: nss\n";
+        assert_eq!(built_in_features(output).unwrap(), ["enforce_encryption", "pie"]);
+        assert_eq!(built_in_features("Built-in features:\n"), Some(Vec::new()));
+        assert_eq!(built_in_features("Corosync Cluster Engine, version '2.4.6'\n"), None);
     }
 
     #[test]

@@ -14,6 +14,7 @@ pub(super) fn rejects_unknown_field(error: &anyhow::Error) -> bool {
 pub(super) fn without_new_fields(mut status: PveHostStatus) -> PveHostStatus {
     tracing::warn!("the PveHost CRD is older than this agent, so some fields are not reported");
     status.features.clear();
+    status.corosync_features = None;
     status.root_key_digest = None;
     status.leftover_directories.clear();
     status.never_joined.clear();

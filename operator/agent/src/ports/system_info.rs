@@ -32,4 +32,6 @@ pub trait SystemInfo: Send + Sync {
     fn packages_changed(&self) -> Option<SystemTime>;
     /// Version of an installed Debian package.
     fn package_version(&self, package: &str) -> Option<String>;
+    /// The build options of the installed corosync, or `None` if they are unknown. Runs a program.
+    fn corosync_features(&self) -> Option<Vec<String>>;
 }

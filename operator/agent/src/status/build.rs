@@ -48,6 +48,7 @@ pub(crate) fn status(seen: &HostState, identity: &Identity, known: Option<&str>)
         agent_version: Some(env!("CARGO_PKG_VERSION").to_owned()),
         features: Feature::ALL.iter().map(|feature| feature.name().to_owned()).collect(),
         corosync_version: identity.installed.corosync.clone(),
+        corosync_features: identity.installed.corosync_features.clone(),
         pmxcfs: Some(Pmxcfs {
             mounted: seen.mounted,
             writable: seen.writable,

@@ -424,6 +424,10 @@ impl SystemInfo for FakeHost {
         let world = self.world();
         (!world.has(Fault::PackagesMissing)).then(|| (3 + world.upgrades).to_string())
     }
+    fn corosync_features(&self) -> Option<Vec<String>> {
+        let is_upgraded = self.world().upgrades > 0;
+        Some(is_upgraded.then(|| "enforce_encryption".to_owned()).into_iter().collect())
+    }
 }
 
 impl Network for FakeHost {

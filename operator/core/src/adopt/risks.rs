@@ -55,8 +55,8 @@ fn transport(config: &Config, found: &mut Findings) {
     let transport = config.transport();
     if !transport.is_knet() {
         let message = format!(
-            "`transport: {transport}`: one link and no encryption, and corosync will drop support \
-             for it; it is adopted unchanged; to migrate, set `totem.transport: Knet`, which \
+            "`transport: {transport}`: one link and no encryption, and a default build of \
+             corosync 3.2 lacks it; it is adopted unchanged; to migrate, set `totem.transport: Knet`, which \
              stops corosync on all nodes at once and needs your approval"
         );
         found.add(Kind::Risk, message);

@@ -201,7 +201,8 @@ impl<A> Config<A> {
         self.link_options(link).port.unwrap_or(default_port(link))
     }
 
-    /// Returns the effective cipher and hash.
+    /// Returns the effective cipher and hash. Only a default build of corosync 3.2 differs: it
+    /// encrypts if the file has no settings (corosync.md 14).
     #[must_use]
     pub fn crypto(&self) -> Crypto {
         Crypto::in_force(self.secauth, &self.totem)

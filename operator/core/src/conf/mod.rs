@@ -20,6 +20,7 @@
 mod config;
 mod convert;
 mod create;
+mod default_build;
 mod defaults;
 mod derive_addresses;
 mod dialect;
@@ -50,6 +51,7 @@ mod tests;
 pub use config::{Config, Interface, Node, Quorum, QuorumDevice};
 pub use convert::{ConvertError, Converted, Step, convert, convert_running, obsolete_keys};
 pub use create::{Formation, NodeEntry, form};
+pub(crate) use default_build::BuildConflict;
 pub use defaults::{default_port, token_growth_millis};
 pub use derive_addresses::{CarryError, carried};
 pub use dialect::Dialect;

@@ -55,12 +55,16 @@ pub(super) fn members<'a>(case: &GuardInput<'a>) -> BTreeMap<&'a HostName, &'a H
 /// Prevents a reload from evicting a member. Every reload re-reads the authkey, and a host with a
 /// different one (from a backup, for example) drops out 11 s later (corosync.md 5.5).
 pub(super) fn check_authkeys_match(case: &GuardInput<'_>) -> Result<(), Refusal> {
+    // Such a build reads the key even if the file has no encryption settings (corosync.md 14).
+    let is_enforced = members(case).into_iter().any(|(_, view)| view.fitness.enforces_encryption());
     let reads = |step: &&Step<'_>| {
         // A rollback also reloads.
         let writes = step.writes() || step.back.is_some();
         let reloads = writes || step.stage.has_action(&Action::Reload {});
         let configs = step.before.iter().chain(step.configs());
-        let used = configs.into_iter().any(reads_authkey);
+        let used = configs
+            .into_iter()
+            .any(|parsed| reads_authkey(parsed) || is_enforced && !parsed.config.key_elsewhere);
         reloads && (used || step.stage.exchanges_authkey())
     };
     if !case.steps.iter().any(|step| reads(&step)) {

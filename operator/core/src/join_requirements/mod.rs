@@ -1,5 +1,6 @@
 //! Requirements for a machine that joins a cluster, other than having no cluster and no guests.
 
+mod corosync_build;
 mod name_resolution;
 mod sshd;
 
@@ -17,7 +18,8 @@ use crate::feature::Feature;
 pub struct Fitness {
     /// Version of the agent.
     pub agent_version: Option<String>,
-    /// The features that the agent lists. [`Self::supports`] also covers agents without a list.
+    /// The features that the agent and corosync list. [`Self::supports`] also covers agents without
+    /// a list.
     pub features: BTreeSet<Feature>,
     /// Version of the corosync package.
     pub corosync_version: Option<String>,
@@ -86,7 +88,7 @@ impl Fitness {
         both.is_some_and(|(one, other)| upstream(one) != upstream(other))
     }
 
-    /// Whether the agent supports a feature.
+    /// Whether the host has a feature.
     #[must_use]
     pub fn supports(&self, feature: Feature) -> bool {
         // This feature is older than the list.
@@ -103,8 +105,7 @@ impl Fitness {
     /// The version of pve-cluster, if it is known to ignore `replication` in datacenter.cfg.
     pub(crate) fn version_without_replication(&self) -> Option<&str> {
         let version = self.pmxcfs_version.as_deref()?;
-        let parts = upstream(version).split(|c: char| !c.is_ascii_digit());
-        let numbers: Vec<u32> = parts.map_while(|part| part.parse().ok()).collect();
+        let numbers = version_numbers(version);
         (!numbers.is_empty() && numbers.as_slice() < REPLICATION_SINCE.as_slice())
             .then_some(version)
     }
@@ -137,6 +138,12 @@ fn release(version: &str) -> Option<Release> {
     let numbers: Vec<u32> =
         version.split('.').map(|number| number.parse().ok()).collect::<Option<_>>()?;
     numbers.try_into().ok()
+}
+
+/// The leading numbers of a Debian version, after its epoch.
+fn version_numbers(version: &str) -> Vec<u32> {
+    let parts = upstream(version).split(|c: char| !c.is_ascii_digit());
+    parts.map_while(|part| part.parse().ok()).collect()
 }
 
 /// The major number of a Debian version, after its epoch.

@@ -25,6 +25,7 @@
 mod baseline;
 mod builder;
 mod context;
+mod corosync_build;
 mod differing_keys;
 mod forecast;
 mod ha;
@@ -87,6 +88,8 @@ pub fn plan(desired: &DesiredCluster, observed: &ObservedCluster) -> Planned {
     planned.report.waiting_for.extend(datacenter::remarks(desired, observed));
     planned.report.waiting_for.extend(qdevice::remarks(desired));
     planned.report.waiting_for.extend(quorum_options::remark(observed));
+    let has_plan = planned.plan.is_some();
+    planned.report.waiting_for.extend(corosync_build::remark(desired, observed, has_plan));
     planned.report.waiting_for.extend(preflight::remarks(desired, observed));
     planned.report.waiting_for.extend(shared_nic::remarks(desired, observed));
     if planned.report.state != State::Settled {

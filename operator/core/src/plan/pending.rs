@@ -11,7 +11,7 @@ use super::report::Obstacle;
 use super::settings::{
     authkey, datacenter, full_restart, logging, obsolete_keys, rolling_restart, totem, transport,
 };
-use super::{links, qdevice};
+use super::{corosync_build, links, qdevice};
 use crate::change::{Plan, Proposed};
 use crate::conf::{LoggingOptions, TotemOptions};
 use crate::datacenter::Traffic;
@@ -54,6 +54,7 @@ pub(super) enum Motive {
 /// others.
 pub(super) fn all(context: PlanContext<'_>) -> Result<Vec<PendingChange<'_>>, Obstacle> {
     let PlanContext { desired, observed, baseline } = context;
+    corosync_build::refuse_spec(desired, observed)?;
     let links = links::goal(desired, baseline)?;
     let (totem, crypto) = away_nodes::apart(totem::goal(desired, baseline), baseline);
     let logging = logging::goal(desired, baseline);

@@ -153,12 +153,16 @@ pages! { Blocker:
     VersionsDiffer {
         means: "A host that is to join has another corosync version than the members, or a Proxmox \
             VE release that does not work with theirs. Or the members run different versions of \
-            corosync, and corosync.conf has to change.",
+            corosync, and corosync.conf has to change. Or a host's corosync is built to require \
+            encryption, as 3.2 is by default, and the spec or corosync.conf has none.",
         prevents: "corosync 2 and 3 cannot communicate: the new node would be listed, but never \
             vote. Proxmox VE releases that are far apart cannot read each other's files in \
             /etc/pve. corosync also does not support a reload while versions differ, because one \
-            member may accept what another rejects.",
-        act: "Upgrade the older side, host by host, before the join. Finish an upgrade that has \
+            member may accept what another rejects. A corosync that requires encryption does not \
+            start without it, and cannot communicate with members that do not encrypt.",
+        act: "If the cluster does not encrypt, first set cipher AES256 and hash SHA256 in \
+            `totem.crypto`. \
+            Upgrade the older side, host by host, before the join. Finish an upgrade that has \
             begun before you change anything else. Only two successive releases may share a \
             cluster, and only during an upgrade."
     }
@@ -475,7 +479,8 @@ pages! { Blocker:
     }
     OldTransport {
         means: "The cluster runs on udp or udpu, or is to move there, and the spec asks for \
-            something that does not work with these transports.",
+            something that does not work with these transports. Or a host's corosync is built \
+            without them, as 3.2 is by default.",
         prevents: "With a second link or a cipher in the file, corosync does not start on udp or \
             udpu. A host that starts with a different transport from the others is isolated.",
         act: "Set `totem.transport: Knet`. Once you approve the change, corosync stops on all \

@@ -56,11 +56,12 @@ fn reports_an_upgrade_without_an_agent_restart() {
     let mut agent = agent_on(&fake, "n1", empty_ledger());
     let mut reported = || {
         agent.step().unwrap();
-        status(&agent.env.state, &agent.env.identity, None).corosync_version
+        let status = status(&agent.env.state, &agent.env.identity, None);
+        (status.corosync_version.unwrap(), status.corosync_features.unwrap())
     };
-    assert_eq!(reported().as_deref(), Some("3"));
+    assert_eq!(reported(), ("3".to_owned(), vec![]));
     fake.world().upgrades += 1;
-    assert_eq!(reported().as_deref(), Some("4"));
+    assert_eq!(reported(), ("4".to_owned(), vec!["enforce_encryption".to_owned()]));
 }
 
 #[test]

@@ -103,7 +103,7 @@ const TOTEM: &[Key] = &[
     Key::new(
         "secauth",
         Kind::Words { known: &["on", "off"], otherwise: "treated as off" },
-        "off; on in corosync 2",
+        "off; on in corosync 2 and a default build of 3.2",
         live("pve.md 2.5"),
     ),
     Key::new(

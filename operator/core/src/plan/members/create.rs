@@ -18,6 +18,7 @@ use crate::ids::{ConfigVersion, LinkNumber, NodeId};
 use crate::observed::ObservedCluster;
 use crate::plan::baseline::{Member, host_list, sealing_key};
 use crate::plan::builder::{empty_stage, first_free};
+use crate::plan::corosync_build;
 use crate::plan::links::addresses::{self, Owners};
 use crate::plan::report::{Blocker, Obstacle};
 use crate::plan::settings::transport;
@@ -35,6 +36,7 @@ pub fn plan(
     nodes: &[Member<'_>],
 ) -> Result<(Plan<Proposed>, Vec<String>), Obstacle> {
     transport::refuse_forming(desired)?;
+    corosync_build::refuse_spec(desired, observed)?;
     let Some((first, more)) = nodes.split_first() else {
         return Obstacle::stop(Blocker::NoVotes, "the spec has no nodes");
     };

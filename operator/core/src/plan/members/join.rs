@@ -18,13 +18,14 @@ use crate::plan::context::PlanContext;
 use crate::plan::links::addresses::{self, Owners};
 use crate::plan::report::{Blocker, Obstacle};
 use crate::plan::settings::authkey;
-use crate::plan::{qdevice, quorum_options, vote_steps};
+use crate::plan::{corosync_build, qdevice, quorum_options, vote_steps};
 use crate::quorum;
 
 /// Plans the join of a node that is not in the current nodelist.
 pub fn plan(context: PlanContext<'_>, node: &DesiredNode) -> Result<Plan<Proposed>, Obstacle> {
     let PlanContext { desired, observed, baseline } = context;
     let joiner = present(node, observed)?;
+    corosync_build::refuse_joiner(&joiner, baseline)?;
     let entry = entry(context, joiner)?;
     let importer = Importer::of(joiner, baseline)?;
     let recipient = sealing_key(&joiner.node.host, Some(joiner.view))?;
@@ -71,6 +72,7 @@ pub fn resume(
     joiner: Member<'_>,
 ) -> Result<Plan<Proposed>, Obstacle> {
     let PlanContext { desired, baseline, .. } = context;
+    corosync_build::refuse_joiner(&joiner, baseline)?;
     preflight::refuse(&preflight::of_joiner(
         &joiner,
         baseline.members().map(|(_, member)| member),

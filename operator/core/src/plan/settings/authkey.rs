@@ -46,6 +46,7 @@ pub fn refuse_differing(context: PlanContext<'_>) -> Result<(), Obstacle> {
     let cipher = desired.totem.cipher.unwrap_or(now.cipher);
     let is_used = [now.cipher, cipher].iter().any(|cipher| *cipher != Cipher::None)
         || now.hash != Hash::None
+        || baseline.up().any(|(_, member)| member.view.fitness.enforces_encryption())
         || goal(context).is_some();
     if !is_used || baseline.config.key_elsewhere {
         return Ok(());

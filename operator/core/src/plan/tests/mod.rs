@@ -3,6 +3,7 @@
 mod advice;
 mod away_nodes;
 mod blockers;
+mod corosync_build;
 pub(crate) mod datacenter;
 mod dead_nodes;
 mod drift;

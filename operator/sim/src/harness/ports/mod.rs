@@ -313,6 +313,9 @@ impl SystemInfo for Port {
         };
         self.inspect(|world| world.features.has(feature)).then(|| version.to_owned())
     }
+    fn corosync_features(&self) -> Option<Vec<String>> {
+        Some(Vec::new())
+    }
 }
 
 impl Network for Port {

@@ -1,6 +1,8 @@
-//! Lints for encryption: settings that corosync 3 rejects, and unencrypted traffic.
+//! Lints for encryption: settings that corosync 3 rejects, unencrypted traffic, and settings that
+//! do not survive an upgrade to corosync 3.2.
 
 use super::facts::{Facts, Transport};
+use crate::conf::BuildConflict;
 use crate::conf::lint::Code;
 use crate::conf::lint::report::{Report, quoted};
 
@@ -8,7 +10,8 @@ static CIPHER_WITHOUT_HASH: Code = Code {
     name: "cipher-without-hash",
     title: "A cipher without a hash",
     explanation: "corosync says `crypto_cipher requires crypto_hash with value other than none` \
-                  and does not start.",
+                  and does not start. Only a default build of corosync 3.2 supplies the hash, if \
+                  `secauth` is not set.",
     source: "measured on corosync 3.1.7",
 };
 static CRYPTO_NEEDS_KNET: Code = Code {
@@ -32,13 +35,40 @@ static UNENCRYPTED: Code = Code {
     title: "The cluster's traffic is neither encrypted nor signed",
     explanation: "Unlike corosync 2, corosync 3 does not encrypt by default. It needs `secauth: \
                   on`, or `crypto_cipher` and `crypto_hash`. Without them, any host on the \
-                  network can join the cluster and write to /etc/pve. The next corosync release \
-                  rejects such a file.",
+                  network can join the cluster and write to /etc/pve. A default build of \
+                  corosync 3.2 always encrypts: see `upgrade-splits-cluster` and \
+                  `upgrade-stops-corosync`.",
     source: "corosync.conf(5); measured on corosync 3.1.7",
 };
+static UPGRADE_SPLITS: Code = Code {
+    name: "upgrade-splits-cluster",
+    title: "An upgrade to corosync 3.2 would split the cluster",
+    explanation: "Without `secauth` and `crypto_cipher`, corosync 3.1 does not encrypt, and a \
+                  default build of 3.2 uses aes256 and sha256. The package upgrade restarts \
+                  corosync, and the upgraded node cannot communicate with the others. Without an \
+                  authkey it does not start. `corosync -v` lists `enforce_encryption` for such a \
+                  build. `secauth: on` means the same in both versions, and a reload applies it.",
+    source: "measured on corosync's development branch of August 2026",
+};
+static UPGRADE_STOPS: Code = Code {
+    name: "upgrade-stops-corosync",
+    title: "corosync 3.2 would not start",
+    explanation: "A default build of corosync 3.2 has no udp or udpu, and needs a cipher and a \
+                  hash. It reports an invalid transport, cipher or hash type, or `corosync is \
+                  compiled to require enabled encryption`. The package upgrade restarts corosync, \
+                  so the node leaves the cluster. `corosync -v` lists `without_udpu` and \
+                  `enforce_encryption` for such a build.",
+    source: "measured on corosync's development branch of August 2026",
+};
 
-pub(super) static CODES: &[&Code] =
-    &[&CIPHER_WITHOUT_HASH, &CRYPTO_NEEDS_KNET, &KEY_TOO_SHORT, &UNENCRYPTED];
+pub(super) static CODES: &[&Code] = &[
+    &CIPHER_WITHOUT_HASH,
+    &CRYPTO_NEEDS_KNET,
+    &KEY_TOO_SHORT,
+    &UNENCRYPTED,
+    &UPGRADE_SPLITS,
+    &UPGRADE_STOPS,
+];
 
 /// The minimum length of `totem.key`. corosync also counts the terminating NUL byte.
 const SHORTEST_KEY: usize = 127;
@@ -77,7 +107,11 @@ pub(super) fn check(facts: &Facts<'_, '_>, report: &mut Report) {
     }
     if !cipher {
         let written = stored.get("totem.secauth").map(|secauth| quoted(secauth.text));
-        let why = written.map_or_else(String::new, |written| format!(" (`secauth` is {written})"));
+        let why = match written {
+            Some(written) => format!(" (`secauth` is {written})"),
+            None if line.is_none() => " before corosync 3.2".to_owned(),
+            None => String::new(),
+        };
         let signed = if hash { "signed but not encrypted" } else { "neither encrypted nor signed" };
         let message = format!(
             "traffic is {signed}{why}; set `secauth: on` in `totem` and give every node the same \
@@ -85,4 +119,30 @@ pub(super) fn check(facts: &Facts<'_, '_>, report: &mut Report) {
         );
         report.advises(&UNENCRYPTED, line, message);
     }
+    check_upgrade(facts, line, report);
+}
+
+/// These findings are advice, because the file works on every version before 3.2. `line` is that of
+/// the encryption settings.
+fn check_upgrade(facts: &Facts<'_, '_>, line: Option<usize>, report: &mut Report) {
+    let stored = facts.stored;
+    let Some(conflict) = BuildConflict::find(|key| stored.text(&format!("totem.{key}"))) else {
+        return;
+    };
+    let is_none = |key: &&str| stored.text(&format!("totem.{key}")) == Some(b"none");
+    let overrides = ["crypto_cipher", "crypto_hash"].into_iter().filter(is_none);
+    let mut steps: Vec<_> = overrides.map(|key| format!("remove `{key}: none`")).collect();
+    let (code, line) = match conflict {
+        BuildConflict::Transport(_) => {
+            let convert = "convert the file with `kubectl pvecm conf convert FILE --to knet`";
+            steps.insert(0, convert.to_owned());
+            (&UPGRADE_STOPS, stored.line("totem.transport"))
+        }
+        BuildConflict::EncryptionOff => (&UPGRADE_STOPS, line.or(stored.line("totem.crypto_hash"))),
+        BuildConflict::DefaultCipher => (&UPGRADE_SPLITS, None),
+    };
+    steps.push("give every node the same authkey and set `secauth: on` in `totem`".to_owned());
+    let message =
+        format!("{}; before the upgrade, {}", conflict.upgrade_warning(), steps.join(", "));
+    report.advises(code, line, message);
 }

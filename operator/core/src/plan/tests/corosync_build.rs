@@ -1,0 +1,191 @@
+//! Hosts with corosync 3.2, whose default build has only knet and always encrypts.
+
+use super::goldens::{round, settles};
+use super::transport::{on_udpu, to_knet, to_udpu};
+use super::world::World;
+use crate::conf::{Cipher, Hash};
+use crate::feature::Feature;
+use crate::guard::{Refusal, guard};
+use crate::ids::Fingerprint;
+use crate::plan::{Blocker, State, plan};
+
+const DEFAULT_BUILD: &[Feature] =
+    &[Feature::CorosyncEnforceEncryption, Feature::CorosyncWithoutUdpu];
+const FULL_BUILD: &[Feature] = &[Feature::CorosyncUnencrypted, Feature::CorosyncUdpu];
+
+fn upgrade(world: &mut World, hosts: &[u32], build: &[Feature]) {
+    for number in hosts {
+        let fitness = &mut world.host(*number).fitness;
+        fitness.corosync_version = Some("3.2.0-pve1".to_owned());
+        fitness.features.extend(build);
+    }
+}
+
+/// Three members with corosync 3.1 and these lines instead of `secauth: on`, in a spec of `nodes`.
+fn cluster(nodes: u32, lines: &str) -> World {
+    let mut world = World::new(nodes);
+    world.install(&[(1, 1), (2, 1), (3, 1)], &[0]);
+    world.rewrite(|text| text.replace("  secauth: on\n", lines));
+    for view in world.observed.hosts.values_mut() {
+        view.fitness.corosync_version = Some("3.1.10-pve2".to_owned());
+    }
+    world
+}
+
+fn set_crypto(world: &mut World, cipher: Cipher, hash: Hash) {
+    (world.desired.totem.cipher, world.desired.totem.hash) = (Some(cipher), Some(hash));
+}
+
+fn remarks(world: &World) -> String {
+    plan(&world.desired, &world.observed).report.waiting_for.join("\n")
+}
+
+#[track_caller]
+fn refused(world: &World, blocker: Blocker) -> String {
+    let report = plan(&world.desired, &world.observed).report;
+    assert_eq!(report.state, State::Blocked(blocker), "{report:?}");
+    report.sentence
+}
+
+#[test]
+fn warns_of_the_upgrade_until_the_advice_is_followed() {
+    for (lines, effect) in [
+        ("", "would split the cluster"),
+        ("  crypto_hash: sha256\n", "would split the cluster"),
+        ("  secauth: off\n", "would stop corosync"),
+        ("  secauth: on\n  crypto_cipher: none\n", "would stop corosync"),
+    ] {
+        let mut world = cluster(3, lines);
+        settles(&world);
+        let warning = remarks(&world);
+        assert!(warning.starts_with(&format!("an upgrade to corosync 3.2 {effect}")), "{warning}");
+        assert!(warning.contains("`totem.crypto: {cipher: AES256, hash: SHA256}`"), "{warning}");
+
+        set_crypto(&mut world, Cipher::Aes256, Hash::Sha256);
+        round(&mut world);
+        settles(&world);
+        assert_eq!(remarks(&world), "");
+    }
+}
+
+#[test]
+fn warns_a_udpu_cluster_until_it_is_on_knet() {
+    let warning = remarks(&on_udpu(3));
+    assert!(warning.contains("has no udpu") && warning.contains("transport: Knet"), "{warning}");
+    let mut world = to_knet(3);
+    round(&mut world);
+    assert_eq!(remarks(&world), "");
+}
+
+#[test]
+fn the_warning_names_the_hosts_without_an_authkey() {
+    let mut world = cluster(3, "");
+    world.host(3).authkey = None;
+    assert!(remarks(&world).contains("copy /etc/corosync/authkey from n1 to n3, then set"));
+    (world.host(1).authkey, world.host(2).authkey) = (None, None);
+    assert!(remarks(&world).contains("run `corosync-keygen` on n1"));
+}
+
+#[test]
+fn a_finished_upgrade_needs_no_warning() {
+    for (lines, build) in [("", DEFAULT_BUILD), ("", FULL_BUILD), ("  secauth: off\n", FULL_BUILD)]
+    {
+        let mut world = cluster(3, lines);
+        upgrade(&mut world, &[1, 2, 3], build);
+        settles(&world);
+        assert_eq!(remarks(&world), "");
+    }
+}
+
+#[test]
+fn after_a_split_only_the_nodes_without_quorum_change_their_package() {
+    let mut world = cluster(3, "");
+    upgrade(&mut world, &[3], DEFAULT_BUILD);
+    world.host(3).quorate = false;
+    let remark = remarks(&world);
+    assert!(remark.contains("encrypts on n3 and not on n1, n2"), "{remark}");
+    assert!(remark.contains("`apt install corosync=3.1.10-pve2` on n3"), "{remark}");
+
+    upgrade(&mut world, &[2], DEFAULT_BUILD);
+    (world.host(1).quorate, world.host(3).quorate) = (false, true);
+    assert!(remarks(&world).ends_with("`apt install corosync=3.2.0-pve1` on n1"));
+}
+
+#[test]
+fn explains_why_an_upgraded_member_does_not_start() {
+    let mut world = cluster(3, "  secauth: off\n");
+    upgrade(&mut world, &[3], DEFAULT_BUILD);
+    world.host(3).running_version = None;
+    let remark = remarks(&world);
+    assert!(remark.contains("corosync on n3 is built to require encryption"), "{remark}");
+}
+
+#[test]
+fn a_default_build_refuses_a_spec_without_encryption() {
+    // The second cluster encrypts, although its file matches the spec on corosync 3.1.
+    for mut world in [cluster(3, "  secauth: on\n"), cluster(3, ""), World::new(3)] {
+        upgrade(&mut world, &[1, 2, 3], DEFAULT_BUILD);
+        set_crypto(&mut world, Cipher::None, Hash::None);
+        let message = refused(&world, Blocker::VersionsDiffer);
+        assert!(message.contains("on n1, n2, n3 is built to require encryption"), "{message}");
+
+        set_crypto(&mut world, Cipher::Aes256, Hash::Sha256);
+        let state = plan(&world.desired, &world.observed).report.state;
+        assert!(matches!(state, State::Settled | State::Proposing), "{state:?}");
+    }
+}
+
+#[test]
+fn udpu_needs_a_build_that_is_known_to_have_it() {
+    let only_unencrypted: &[_] = &[Feature::CorosyncUnencrypted, Feature::CorosyncWithoutUdpu];
+    for build in [DEFAULT_BUILD, only_unencrypted, &[]] {
+        let mut world = to_udpu();
+        upgrade(&mut world, &[1, 2, 3], build);
+        assert!(refused(&world, Blocker::OldTransport).contains("is built without udpu"));
+    }
+    let mut world = to_udpu();
+    upgrade(&mut world, &[1, 2, 3], FULL_BUILD);
+    round(&mut world);
+    settles(&world);
+}
+
+#[test]
+fn a_joiner_with_another_build_waits_until_the_file_has_a_cipher() {
+    for (lines, members, joiner, problem) in [
+        ("", FULL_BUILD, DEFAULT_BUILD, "encrypts on n4 and not on n1"),
+        ("", DEFAULT_BUILD, FULL_BUILD, "encrypts on n1 and not on n4"),
+        ("  secauth: off\n", FULL_BUILD, DEFAULT_BUILD, "is built to require encryption"),
+    ] {
+        let mut world = cluster(4, lines);
+        upgrade(&mut world, &[1, 2, 3], members);
+        upgrade(&mut world, &[4], joiner);
+        let message = refused(&world, Blocker::VersionsDiffer);
+        assert!(message.starts_with("n4 cannot join") && message.contains(problem), "{message}");
+
+        set_crypto(&mut world, Cipher::Aes256, Hash::Sha256);
+        round(&mut world);
+        round(&mut world);
+        settles(&world);
+    }
+}
+
+#[test]
+fn an_interrupted_join_is_not_resumed_with_another_build() {
+    let mut world = cluster(3, "").unstarted(3);
+    upgrade(&mut world, &[1, 2], FULL_BUILD);
+    upgrade(&mut world, &[3], DEFAULT_BUILD);
+    assert!(refused(&world, Blocker::VersionsDiffer).starts_with("n3 cannot join"));
+}
+
+#[test]
+fn a_default_build_needs_matching_authkeys_without_encryption_settings() {
+    let mut world = cluster(3, "");
+    world.desired.totem.token_millis = Some(5000);
+    world.host(2).authkey.as_mut().unwrap().fingerprint = Fingerprint::of(b"other");
+    let proposed = plan(&world.desired, &world.observed).plan.unwrap();
+
+    upgrade(&mut world, &[1, 2, 3], DEFAULT_BUILD);
+    refused(&world, Blocker::AuthkeysDiffer);
+    let refusal = guard(proposed, &world.desired, &world.observed).unwrap_err();
+    assert!(matches!(refusal, Refusal::AuthkeysDiffer { .. }), "{refusal}");
+}
