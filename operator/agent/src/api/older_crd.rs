@@ -1,7 +1,7 @@
-//! The status of a host under the CRD of the previous release, as after `helm rollback`.
+//! The status of a host under the CRD of an earlier release, as after `helm rollback`.
 //!
 //! Server-side apply rejects a whole status for one unknown field, and the host would count as
-//! disconnected. Without the newer fields the status equals that of the previous agent.
+//! disconnected. Without the newer fields the status equals the one of that release's agent.
 
 use pvecm_crds::host::PveHostStatus;
 
@@ -10,11 +10,16 @@ pub(super) fn rejects_unknown_field(error: &anyhow::Error) -> bool {
     format!("{error:#}").contains("field not declared in schema")
 }
 
-/// The status without the fields that were added since the previous release.
-pub(super) fn without_new_fields(mut status: PveHostStatus) -> PveHostStatus {
-    tracing::warn!("the PveHost CRD is older than this agent, so some fields are not reported");
-    status.features.clear();
+/// Each step clears the fields that the next older release lacks. They are tried in order, so that
+/// the agent reports all that the CRD can hold.
+pub(super) const STEPS_BACK: [fn(&mut PveHostStatus); 2] = [to_485d7cfc, to_c930d4d];
+
+fn to_485d7cfc(status: &mut PveHostStatus) {
     status.corosync_features = None;
+}
+
+fn to_c930d4d(status: &mut PveHostStatus) {
+    status.features.clear();
     status.root_key_digest = None;
     status.leftover_directories.clear();
     status.never_joined.clear();
@@ -35,5 +40,4 @@ pub(super) fn without_new_fields(mut status: PveHostStatus) -> PveHostStatus {
     if let Some(device) = &mut status.device {
         device.unreachable = false;
     }
-    status
 }
