@@ -85,6 +85,8 @@ fn refuses_missing_addresses_hosts_and_secrets() -> Result<()> {
     let mut device = with_links(&json!([link0]));
     device["spec"]["quorum"] = json!({"device": {"type": "External", "address": "10.9.0.1",
         "algorithm": "LMS", "certificatesSecretRef": {"name": "qnetd"}}});
+    expect(&lab, &device, "DeviceUnfit", "corosync-qdevice is not installed on n1, n2, n3")?;
+    lab.install_qdevice_packages()?;
     expect(&lab, &device, "SecretUnusable", "the Secret qnetd")?;
 
     ensure!(current_conf(&lab)? == before, "something was written");

@@ -17,6 +17,8 @@ pub struct Installed {
     pub pmxcfs: Option<String>,
     /// Version of pve-ha-manager's package.
     pub ha_manager: Option<String>,
+    /// Version of corosync-qdevice's package.
+    pub qdevice: Option<String>,
 }
 
 impl Installed {
@@ -30,6 +32,7 @@ impl Installed {
             corosync_features: machine.corosync_features(),
             pmxcfs: machine.package_version("pve-cluster"),
             ha_manager: machine.package_version("pve-ha-manager"),
+            qdevice: machine.package_version("corosync-qdevice"),
         }
     }
 }

@@ -30,6 +30,10 @@ pub enum Feature {
     CorosyncWithoutUdpu,
     /// corosync is 3.2 or later, and was built with udp and udpu.
     CorosyncUdpu,
+    /// Listing [`Self::Qdevice`] if the host has the package.
+    PackageCheck,
+    /// Running a QDevice. An agent lists it only while corosync-qdevice is installed.
+    Qdevice,
 }
 
 impl Feature {
@@ -41,6 +45,8 @@ impl Feature {
         Self::MemberRejoin,
         Self::RescueLink,
         Self::GuestImport,
+        Self::PackageCheck,
+        Self::Qdevice,
     ];
 
     const OF_COROSYNC: &[Self] = &[
@@ -64,6 +70,8 @@ impl Feature {
             Self::CorosyncUnencrypted => "unencrypted",
             Self::CorosyncWithoutUdpu => "without_udpu",
             Self::CorosyncUdpu => "udpu",
+            Self::PackageCheck => "PackageCheck",
+            Self::Qdevice => "Qdevice",
         }
     }
 

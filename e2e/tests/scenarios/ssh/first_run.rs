@@ -4,8 +4,10 @@ use std::fs;
 use std::time::Instant;
 
 use anyhow::{Context, Result, ensure};
+use pvecm_e2e::network::Network;
 use pvecm_e2e::operator::repository;
 use pvecm_e2e::{Lab, Level, Options, Release, command, server};
+use serde_json::{Value, json};
 
 use super::workstation::{allow_login, expect, unmanaged_cluster};
 use crate::adoption::footprint;
@@ -60,10 +62,17 @@ fn moves_the_link(lab: &Lab) -> Result<()> {
     undisturbed(lab, &HOSTS, began)
 }
 
-/// A witness needs packages that it cannot get.
+/// A witness and a `QDevice` need packages that the hosts cannot get.
 fn names_missing_packages(lab: &Lab) -> Result<()> {
     let qnetd = ["w1: failed: cannot install corosync-qnetd: apt cannot download corosync-qnetd"];
-    expect(lab, "host enrol --witness --ssh localhost", 1, &qnetd).map(drop)
+    expect(lab, "host enrol --witness --ssh localhost", 1, &qnetd)?;
+    let desk = lab.host("w1")?;
+    let mut cluster: Value = serde_yaml::from_str(&desk.sh(&format!("cat {CLUSTER}.yaml"))?)?;
+    cluster["spec"]["quorum"]["device"] = json!({"type": "External", "algorithm": "LMS",
+        "address": desk.address(Network::Mgmt), "certificatesSecretRef": {"name": "qnetd"}});
+    desk.write_file("/root/qdevice.yaml", cluster.to_string().as_bytes(), 0o644)?;
+    let missing = ["corosync-qdevice is not installed on n1, n2, n3"];
+    expect(lab, &format!("plan {CLUSTER} -f qdevice.yaml"), 1, &missing).map(drop)
 }
 
 #[test]

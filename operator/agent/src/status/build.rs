@@ -46,7 +46,7 @@ pub(crate) fn status(seen: &HostState, identity: &Identity, known: Option<&str>)
         |(key, value): (&String, &String)| StartedWith { key: key.clone(), value: value.clone() };
     PveHostStatus {
         agent_version: Some(env!("CARGO_PKG_VERSION").to_owned()),
-        features: Feature::ALL.iter().map(|feature| feature.name().to_owned()).collect(),
+        features: features(identity),
         corosync_version: identity.installed.corosync.clone(),
         corosync_features: identity.installed.corosync_features.clone(),
         pmxcfs: Some(Pmxcfs {
@@ -101,6 +101,11 @@ pub(crate) fn status(seen: &HostState, identity: &Identity, known: Option<&str>)
         ledger: Some(LedgerStatus::default()),
         ..PveHostStatus::default()
     }
+}
+
+fn features(identity: &Identity) -> Vec<String> {
+    let works = |it: &&Feature| **it != Feature::Qdevice || identity.installed.qdevice.is_some();
+    Feature::ALL.iter().filter(works).map(|feature| feature.name().to_owned()).collect()
 }
 
 fn leftover_directory((node, guests): (&NodeName, &usize)) -> LeftoverDirectory {

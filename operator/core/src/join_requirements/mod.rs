@@ -96,6 +96,11 @@ impl Fitness {
         is_implied || self.features.contains(&feature)
     }
 
+    /// Whether the host is known to lack the package corosync-qdevice.
+    pub(crate) fn lacks_qdevice_package(&self) -> bool {
+        self.supports(Feature::PackageCheck) && !self.supports(Feature::Qdevice)
+    }
+
     /// Whether the agent is known to be older than this version.
     #[must_use]
     pub fn has_agent_before(&self, version: Release) -> bool {

@@ -562,7 +562,8 @@ pages! { Blocker:
     }
     DeviceUnfit {
         means: "The QDevice that the spec asks for does not work with these nodes: ffsplit needs \
-            an even number of nodes, and every node must have exactly one vote.",
+            an even number of nodes, and every node must have exactly one vote and the package \
+            corosync-qdevice.",
         prevents: "If a node has another number of votes, corosync-qdevice does not start, but \
             corosync still expects the QDevice's votes. The next node failure then costs quorum. \
             With an odd number of nodes, ffsplit adds a vote, but the cluster survives no more \
@@ -570,6 +571,6 @@ pages! { Blocker:
         act: "Set `votes: 1` on every node that has another number. Omitting the field keeps the \
             current votes. Set `algorithm: Auto` to have a QDevice only while the number of nodes \
             is even. LMS also works with an odd number, but no node may fail while the witness is \
-            unreachable."
+            unreachable. Install corosync-qdevice on the nodes that lack it."
     }
 }

@@ -331,6 +331,7 @@ impl DesiredQdevice<'_> {
     /// already have a certificate, unless QNetd moves. So it may be deleted afterwards, and a
     /// QDevice that was taken over returns without one.
     fn check_ready(&self, builder: &PlanBuilder<'_>) -> Result<Option<&Authority>, Obstacle> {
+        check_package(builder)?;
         let is_same = |before: &QuorumDevice| before.host == self.entry.host;
         let has_one =
             |device: &DeviceView| self.certificate_of(device) == CertificateProgress::InUse;
@@ -360,6 +361,22 @@ impl DesiredQdevice<'_> {
             CertificateProgress::Missing
         }
     }
+}
+
+/// Neither Proxmox VE nor the agent depends on corosync-qdevice.
+fn check_package(builder: &PlanBuilder<'_>) -> Result<(), Obstacle> {
+    let hosts = &builder.context().observed.hosts;
+    let lacks =
+        |host: &&HostName| hosts.get(*host).is_some_and(|it| it.fitness.lacks_qdevice_package());
+    let lacking: Vec<_> = builder.group().values().filter(lacks).cloned().collect();
+    if lacking.is_empty() {
+        return Ok(());
+    }
+    let message = format!(
+        "corosync-qdevice is not installed on {}; run `apt install corosync-qdevice` there",
+        list(&lacking)
+    );
+    Obstacle::stop(Blocker::DeviceUnfit, message)
 }
 
 /// Adds the stages that set up the QDevice, from any state.

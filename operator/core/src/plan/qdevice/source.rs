@@ -160,7 +160,10 @@ fn serves<'a>(witness: &HostName, view: &'a WitnessView) -> Result<&'a Authority
     }
     let authority = view.authority.as_ref().filter(|_| view.serves);
     authority.ok_or_else(|| {
-        let message = format!("QNetd does not run on {witness} yet");
+        let message = format!(
+            "QNetd does not run on {witness} yet; if it is not installed there, run `apt install \
+             corosync-qnetd`"
+        );
         Obstacle::new(Blocker::WitnessNotReady, message)
     })
 }

@@ -6,6 +6,7 @@ use super::goldens::{blocks, proven, round, settles};
 use super::world::{World, host, id};
 use crate::change::{Action, Course, Plan, Proposed, Stage};
 use crate::conf::{Config, LinkMode};
+use crate::feature::Feature;
 use crate::ids::Digest;
 use crate::plan::{Blocker, is_managed, plan, wishes};
 use crate::qdevice::{
@@ -385,6 +386,21 @@ fn an_odd_node_count_disables_the_qdevice_and_keeps_its_certificates() {
     round(&mut world);
     settles(&world);
     assert!(world.observed.hosts.values().all(|view| view.device.certificate.is_some()));
+}
+
+#[test]
+fn a_missing_package_is_named_before_the_first_change() {
+    let mut pair = of_two().witnessed(AlgorithmWish::Auto);
+    pair.host(2).fitness.features.insert(Feature::PackageCheck);
+    assert!(blocks(&pair, Blocker::DeviceUnfit).contains("is not installed on n2; run `apt"));
+
+    // The QDevice would only follow the join.
+    let mut growing = World::new(4);
+    growing.install(&[(1, 1), (2, 1), (3, 1)], &[0]);
+    let mut growing = growing.witnessed(AlgorithmWish::Auto);
+    growing.host(4).fitness.features.insert(Feature::PackageCheck);
+    let message = blocks(&growing, Blocker::DeviceUnfit);
+    assert!(message.contains("on n4;") && message.contains("no change starts"), "{message}");
 }
 
 #[test]

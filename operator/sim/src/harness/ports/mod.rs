@@ -306,12 +306,12 @@ impl SystemInfo for Port {
         Some(SystemTime::UNIX_EPOCH)
     }
     fn package_version(&self, package: &str) -> Option<String> {
-        let (feature, version) = match package {
-            "pve-ha-manager" => (Feature::Ha, "5.2.0"),
-            "corosync-qdevice" => (Feature::Qdevice, "3.0.3"),
+        let version = match package {
+            "pve-ha-manager" if self.inspect(|world| world.features.has(Feature::Ha)) => "5.2.0",
+            "corosync-qdevice" => "3.0.3",
             _ => return None,
         };
-        self.inspect(|world| world.features.has(feature)).then(|| version.to_owned())
+        Some(version.to_owned())
     }
     fn corosync_features(&self) -> Option<Vec<String>> {
         Some(Vec::new())

@@ -4,6 +4,7 @@ use super::case::{Case, blocked, converge};
 use super::joins::{add_address, specify_address};
 use crate::conf::{Cipher, Hash, IpVersion, LinkMode, Transport};
 use crate::datacenter::{Traffic, TransferType, TransferWish};
+use crate::feature::Feature;
 use crate::ids::Fingerprint;
 use crate::observed::KeyView;
 use crate::plan::Blocker;
@@ -217,6 +218,10 @@ fn qdevice() -> Vec<Case> {
             w.observed.secret = Some(SecretView::Unusable("a key is missing".to_owned()));
         })
         .fix("Correct the Secret", |w| w.update(World::lent)),
+        blocked(Blocker::DeviceUnfit, cluster().witnessed(AlgorithmWish::Lms), |w| {
+            w.host(2).fitness.features.remove(&Feature::Qdevice);
+        })
+        .fix("Install corosync-qdevice", |w| w.host(2).fitness.features.extend(Feature::ALL)),
         blocked(Blocker::DeviceUnfit, weighted, |_| ())
             .fix("Set `votes: 1`", |w| w.node(1).votes = Some(1)),
         blocked(Blocker::DeviceUnfit, cluster().witnessed(AlgorithmWish::FfSplit), |_| ())
