@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::Result;
-use pvecm_lab_tools::debian::Roots;
+use pvecm_lab_tools::debian::{Release, Roots};
 
 use super::overlay::Overlay;
 use super::root::{self, Programs};
@@ -37,6 +37,9 @@ impl Layers {
         }
         for layer in [&self.node, &self.witness] {
             root::write_layer(layer, hosts_file)?;
+            if self.roots.release == Release::Debian12 {
+                root::write_boot_id_drop_in(layer)?;
+            }
             if let Some(overlay) = overlay {
                 overlay.write(layer)?;
             }

@@ -37,13 +37,18 @@ const PVEPROXY_UNIT: &str = include_str!("units/pveproxy.service");
 pub fn write_layer(layer: &Path, hosts_file: &str) -> Result<()> {
     write(&layer.join("etc/hosts"), hosts_file, 0o644)?;
     let units = layer.join("etc/systemd/system");
-    write(&units.join("pvecm-agent.service.d/lab.conf"), AGENT_DROP_IN, 0o644)?;
-    write(&layer.join("etc/tmpfiles.d/lab.conf"), COPY_BOOT_ID, 0o644)?;
     for unit in MASKED {
         fs::create_dir_all(&units)?;
         symlink("/dev/null", units.join(unit))?;
     }
     Ok(())
+}
+
+/// Lets the agent see its host's boot ID on Debian 12. The systemd of Debian 13 does that itself, and
+/// refuses the mount.
+pub fn write_boot_id_drop_in(layer: &Path) -> Result<()> {
+    write(&layer.join("etc/systemd/system/pvecm-agent.service.d/lab.conf"), AGENT_DROP_IN, 0o644)?;
+    write(&layer.join("etc/tmpfiles.d/lab.conf"), COPY_BOOT_ID, 0o644)
 }
 
 /// Makes corosync's unit behave as that of Proxmox's package.

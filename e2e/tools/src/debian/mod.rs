@@ -20,6 +20,8 @@ const BUILD_ROOTS: &str = include_str!("roots.sh");
 /// corosync-qdevice and corosync-qnetd.
 #[derive(Clone, Debug)]
 pub struct Roots {
+    /// Their release.
+    pub release: Release,
     /// Debian without any package of corosync.
     pub debian: PathBuf,
     /// Debian with the packages that Proxmox VE has for its cluster.
@@ -37,7 +39,7 @@ pub fn roots(release: Release) -> Result<Roots> {
         let built = command::run(script.env("PATH", command::PATH));
         built.map(drop).with_context(|| format!("could not build the hosts' roots of {release}"))
     })?;
-    Ok(Roots { debian: roots.join("debian"), node: roots.join("node") })
+    Ok(Roots { release, debian: roots.join("debian"), node: roots.join("node") })
 }
 
 /// Returns a directory with the files of these packages, from the machine's own Debian release.
