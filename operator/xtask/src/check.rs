@@ -22,6 +22,9 @@ pub const UNIT_TESTS: [&str; 3] = ["test", "--workspace", "--no-fail-fast"];
 /// Skips the tests that run many seeds of the simulation. Only `cargo xtask test` runs them.
 const MANY_SEEDS: &str = "--skip=many_seeds::";
 
+/// The number of random cases for each property. `cargo xtask test` runs hundreds.
+const PROPERTY_CASES: &str = "16";
+
 /// The tests that render the chart, and so need helm.
 const CHART_TESTS: &str = "chart::helm_tests::";
 
@@ -36,7 +39,7 @@ pub fn run() -> Result<ExitCode> {
     let mut count = Count::default();
     // `--tests` leaves out rustdoc, which takes half a second per crate even without a doctest.
     let mut tests = cargo::command(&[&UNIT_TESTS[..], &["--tests", "--", "--quiet"]].concat());
-    tests.env(MAY_SKIP, "1").arg(MANY_SEEDS);
+    tests.env(MAY_SKIP, "1").env("PROPTEST_CASES", PROPERTY_CASES).arg(MANY_SEEDS);
     if !has_helm() {
         count.not_started += announce_skipped_chart_tests()?;
         tests.args(["--skip", CHART_TESTS]);
