@@ -1,11 +1,11 @@
 //! `cargo xtask check`: formatting, lints and the tests that need no root. `cargo xtask test` runs
 //! the same steps.
 
-use std::fs;
 use std::path::Path;
 use std::process::{Command, ExitCode};
+use std::{fs, thread};
 
-use anyhow::{Context as _, Result, ensure};
+use anyhow::{Context as _, Result, anyhow, ensure};
 
 use crate::count::Count;
 use crate::step::{Priority, step};
@@ -19,8 +19,14 @@ pub const ROOT_TARGETS: [&str; 2] = ["--test=standin", "--test=recorder"];
 /// would be compiled again.
 pub const UNIT_TESTS: [&str; 3] = ["test", "--workspace", "--no-fail-fast"];
 
-/// Skips the tests that run many seeds of the simulation. Only `cargo xtask test` runs them.
-const MANY_SEEDS: &str = "--skip=many_seeds::";
+/// The tests that only `cargo xtask test` runs. They run many seeds of a simulation, or start
+/// corosync hundreds of times.
+const SLOW_TESTS: [&str; 4] = [
+    "many_seeds::",
+    "protocol_sim::every_seed_finishes_without_a_violation",
+    "real_keys::",
+    "verdicts::lints_and_corosync_agree_on_generated_and_mutated_files",
+];
 
 /// The number of random cases for each property. `cargo xtask test` runs hundreds.
 const PROPERTY_CASES: &str = "16";
@@ -34,17 +40,21 @@ const MAY_SKIP: &str = "PVECM_SKIP_MISSING";
 /// Runs all steps and prints the final summary line.
 pub fn run() -> Result<ExitCode> {
     packages::ensure_for_building()?;
-    quick_lints()?;
-    clippy(Priority::Normal)?;
     let mut count = Count::default();
     // `--tests` leaves out rustdoc, which takes half a second per crate even without a doctest.
     let mut tests = cargo::command(&[&UNIT_TESTS[..], &["--tests", "--", "--quiet"]].concat());
-    tests.env(MAY_SKIP, "1").env("PROPTEST_CASES", PROPERTY_CASES).arg(MANY_SEEDS);
+    tests.env(MAY_SKIP, "1").env("PROPTEST_CASES", PROPERTY_CASES);
+    tests.args(SLOW_TESTS.iter().flat_map(|test| ["--skip", test]));
     if !has_helm() {
         count.not_started += announce_skipped_chart_tests()?;
         tests.args(["--skip", CHART_TESTS]);
     }
-    let result = step("unit tests", || count.add(&mut tests));
+    let result = thread::scope(|scope| {
+        // Clippy waits for the build directory, and then runs beside the tests.
+        let lints = scope.spawn(|| quick_lints().and_then(|()| clippy(Priority::Normal)));
+        let tests = step("unit tests", || count.add(&mut tests));
+        tests.and(lints.join().map_err(|_| anyhow!("the lints panicked"))?)
+    });
     println!("{count}");
     result.map(|()| ExitCode::SUCCESS)
 }

@@ -18,6 +18,15 @@ fn plain() -> Options {
 }
 
 #[test]
+fn a_seed_repeats_exactly() {
+    for seed in 0..4 {
+        let (one, other) = (run(seed, Options::default()), run(seed, Options::default()));
+        assert!(one.steps > 50, "a seed in which nothing happens proves nothing");
+        assert_eq!((one.hash, one.steps, one.end), (other.hash, other.steps, other.end));
+    }
+}
+
+#[test]
 fn no_change_fails_on_three_hosts_without_faults() {
     let options = Options { hosts: Some(3), rates: Some(Rates::default()), ..plain() };
     for seed in 1_000..1_010 {
