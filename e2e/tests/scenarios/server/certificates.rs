@@ -25,7 +25,7 @@ fn certificates_are_renewed_before_and_after_they_expire() -> Result<()> {
     ensure!(serves_for_300_days(&server)?, "the API server's certificate was not renewed");
 
     // The server was off until everything had expired, even the agent's copy of the CA.
-    shorten(&server, -1)?;
+    shorten(&server, 0)?;
     let expired = server.sh(&format!("cat {PKI}/ca.crt"))?;
     server.crash()?;
     node.sh("systemctl stop pvecm-agent; test -f /var/lib/pvecm-agent/ca.crt")?;
@@ -38,8 +38,8 @@ fn certificates_are_renewed_before_and_after_they_expire() -> Result<()> {
     site.assert_quorum_was_kept()
 }
 
-/// Signs every certificate again, so that it expires in `days`.
-pub fn shorten(server: &Host<'_>, days: i8) -> Result<()> {
+/// Signs every certificate again, so that it expires in `days`. With 0, it expires at once.
+pub fn shorten(server: &Host<'_>, days: u8) -> Result<()> {
     let script = format!(
         "cd {PKI}
          for pair in apiserver:ca admin:ca etcd:etcd-ca etcd-client:etcd-ca; do

@@ -113,7 +113,7 @@ fn the_stored_directory_and_backup_of_each_release_open_whole() -> Result<()> {
         server.write_file(DATA, &stored("server/data.tar.gz")?, 0o600)?;
         server.run(&["tar", "--extract", "--no-same-owner", "--directory=/", "--file", DATA])?;
         // The stored certificates will expire one day, so the test does not depend on the date.
-        shorten(&server, -1)?;
+        shorten(&server, 0)?;
         server::install(&server)?;
         has_content_of_backup(&server).with_context(|| format!("the directory of {release}"))?;
 
