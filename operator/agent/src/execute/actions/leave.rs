@@ -6,7 +6,6 @@
 
 use std::collections::BTreeSet;
 
-use futures::FutureExt;
 use pvecm_core::change::{Departure, Risk, Stage};
 use pvecm_core::conf::{Config, Document};
 use pvecm_core::node::removal::{
@@ -111,24 +110,20 @@ async fn move_all(host: &Host, task: &Task<'_>) -> Result<(), StageError> {
     host.disk.set_database_aside(attempt).map_err(&describe)?;
     host.trust.take_kept_keys().map_err(FileOperation::Restore.of("root's authorized SSH keys"))?;
     host.services.start(Unit::PveCluster).await?;
-    create_certificates(host);
+    create_certificates(host).await;
     ha::start_after_leaving(host).await;
     decommission(host, attempt).await
 }
 
-/// Creates the certificates that the web interface needs in an empty /etc/pve. This runs in the
-/// background, because it takes seconds and the next boot would do it too.
-fn create_certificates(host: &Host) {
-    let own = host.clone();
-    let shared = async move {
-        if let Err(error) = own.trust.share(Arrival::Formed).await {
-            tracing::warn!(
-                %error,
-                "failed to create SSH keys and certificates for the standalone host"
-            );
-        }
-    };
-    host.workers.spawn(shared.boxed());
+/// Creates the certificates that the web interface needs in an empty /etc/pve. A failure is only
+/// logged, because the next boot creates them too.
+///
+/// The stage waits for this. The next one may unmount /etc/pve, and pmxcfs does not start again if
+/// `pvecm updatecerts` has created a directory in the mount point.
+async fn create_certificates(host: &Host) {
+    if let Err(error) = host.trust.share(Arrival::Formed).await {
+        tracing::warn!(%error, "failed to create SSH keys and certificates for the standalone host");
+    }
 }
 
 /// Checks that nothing in /etc/pve refers to the removed nodes. A dead node cannot report its

@@ -57,7 +57,7 @@ fn leaving_host_keeps_roots_keys_and_creates_certificates() {
     stop(&fake).unwrap();
     archive(&fake).unwrap();
     assert_eq!(fake.world().root_keys, ["kept", "taken"]);
-    assert!(fake.comes(|world| world.shared == [Arrival::Formed]));
+    assert_eq!(fake.world().shared, [Arrival::Formed], "a join may follow at once");
     let fake = member();
     let alone = Action::StopToSeparate { shared_storages: BTreeSet::new() };
     act(&fake, listing(1, &[1, 2]), alone).unwrap();
