@@ -3,6 +3,7 @@
 use std::fs::File;
 use std::io::{Read as _, Write as _};
 use std::os::fd::AsRawFd as _;
+use std::process::Command;
 use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant};
@@ -15,8 +16,8 @@ use pvecm_e2e::network::Network;
 use serde_json::json;
 
 use crate::support::{
-    apply, assert_undisturbed, changes, current_conf, formed, now_ms, wait_connected, wait_ready,
-    with_links,
+    apply, assert_undisturbed, changes, current_conf, formed, now_ms, report_skipped,
+    wait_connected, wait_ready, with_links,
 };
 
 const SOON: Duration = Duration::from_secs(90);
@@ -25,8 +26,6 @@ const SOON: Duration = Duration::from_secs(90);
 #[derive(Clone, Copy)]
 struct Kind {
     name: &'static str,
-    /// The type of interface that the kernel must have.
-    needs: Option<&'static str>,
     setup: &'static str,
     /// Adds the host's address in the subnet with the prefix `$p`.
     address: &'static str,
@@ -38,7 +37,6 @@ struct Kind {
 
 const PLAIN: Kind = Kind {
     name: "",
-    needs: None,
     setup: "",
     address: "ip address add $p$i/24 dev net1",
     teardown: "",
@@ -60,37 +58,13 @@ const IPV6: Kind =
 const ONLY_UDP: &str = "iptables -A INPUT -i net1 ! -p udp -j DROP";
 const OPEN: &str = "iptables -F INPUT";
 
-const INTERFACES: [Kind; 10] = [
+const INTERFACES: [Kind; 7] = [
     Kind { name: "a /32 on lo", ..ROUTED },
-    Kind {
-        name: "a /32 on a dummy interface",
-        needs: Some("dummy"),
-        setup: "ip link add test0 up type dummy",
-        address: "ip address add $p$i/32 dev test0
-            for j in 1 2 3; do [ $j = $i ] || ip route add $p$j via 10.51.0.$j; done",
-        ..VIRTUAL
-    },
     Kind { name: TUN, setup: "ip link set test0 mtu 1420 up", ..VIRTUAL },
     Kind { name: "a label", address: "ip address add $p$i/24 dev net2 label net2:1", ..PLAIN },
     Kind {
-        name: "a VLAN",
-        needs: Some("vlan"),
-        setup: "ip link add link net1 name test0 up type vlan id 7",
-        ..VIRTUAL
-    },
-    Kind {
         name: "a bridge",
-        needs: Some("bridge"),
         setup: "ip link add test0 up type bridge; ip link set net2 master test0",
-        ..VIRTUAL
-    },
-    Kind {
-        name: "a bond on a bridge",
-        needs: Some("bond"),
-        setup: "ip link add test0 up type bridge; ip link add bond7 type bond mode active-backup
-            ip link set net2 down; ip link set net2 master bond7
-            ip link set bond7 master test0 up",
-        teardown: "ip link del bond7; ip link del test0; ip link set net2 up",
         ..VIRTUAL
     },
     Kind { name: "MTU 1280", mtu: 1280, ..PLAIN },
@@ -98,6 +72,25 @@ const INTERFACES: [Kind; 10] = [
     Kind { name: "IPv6", ..IPV6 },
 ];
 const TUN: &str = "a tun device";
+
+// Not every kernel has these interfaces, so each has its own test, which counts as skipped then.
+const DUMMY: Kind = Kind {
+    name: "a /32 on a dummy interface",
+    setup: "ip link add test0 up type dummy",
+    address: "ip address add $p$i/32 dev test0
+            for j in 1 2 3; do [ $j = $i ] || ip route add $p$j via 10.51.0.$j; done",
+    ..VIRTUAL
+};
+const VLAN: Kind =
+    Kind { name: "a VLAN", setup: "ip link add link net1 name test0 up type vlan id 7", ..VIRTUAL };
+const BOND: Kind = Kind {
+    name: "a bond on a bridge",
+    setup: "ip link add test0 up type bridge; ip link add bond7 type bond mode active-backup
+            ip link set net2 down; ip link set net2 master bond7
+            ip link set bond7 master test0 up",
+    teardown: "ip link del bond7; ip link del test0; ip link set net2 up",
+    ..VIRTUAL
+};
 
 const FIREWALLS: [Kind; 3] = [
     Kind {
@@ -112,25 +105,45 @@ const FIREWALLS: [Kind; 3] = [
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
-fn links_are_added_and_moved_on_every_kind_of_network() -> Result<()> {
-    let lab = formed("networks")?;
+fn links_are_added_and_moved_on_common_networks() -> Result<()> {
+    add_and_move_on("networks", INTERFACES.iter().chain(&FIREWALLS))
+}
+
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn a_link_is_added_and_moved_on_a_dummy_interface() -> Result<()> {
+    if_kernel_has("dummy", &DUMMY)
+}
+
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn a_link_is_added_and_moved_on_a_vlan() -> Result<()> {
+    if_kernel_has("vlan", &VLAN)
+}
+
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn a_link_is_added_and_moved_on_a_bond() -> Result<()> {
+    if_kernel_has("bond", &BOND)
+}
+
+fn if_kernel_has(link_type: &str, kind: &Kind) -> Result<()> {
+    let add = ["--net", "ip", "link", "add", "test0", "type", link_type];
+    let tried = Command::new("unshare").args(add).output().context("cannot run unshare")?;
+    if String::from_utf8_lossy(&tried.stderr).contains("Unknown device type") {
+        report_skipped(&format!("the kernel has no interfaces of type {link_type}"));
+        return Ok(());
+    }
+    add_and_move_on(link_type, [kind])
+}
+
+fn add_and_move_on<'a>(lab_name: &str, kinds: impl IntoIterator<Item = &'a Kind>) -> Result<()> {
+    let lab = formed(lab_name)?;
     let began = now_ms();
-    for (kind, number) in INTERFACES.iter().chain(&FIREWALLS).zip(60..) {
-        if let Some(missing) = kind.needs.filter(|needed| !has_link_type(&lab, needed)) {
-            // The test harness does not capture this, so it shows when the test passes.
-            writeln!(std::io::stderr(), "SKIPPED {}: the kernel has no {missing}", kind.name)?;
-            continue;
-        }
+    for (kind, number) in kinds.into_iter().zip(60..) {
         add_and_move(&lab, kind, number).context(kind.name)?;
     }
     assert_undisturbed(&lab, began)
-}
-
-fn has_link_type(lab: &Lab, kind: &str) -> bool {
-    let tried = lab
-        .host("n1")
-        .and_then(|n1| n1.exec(&["unshare", "--net", "ip", "link", "add", "test0", "type", kind]));
-    !tried.is_ok_and(|output| output.stderr.contains("Unknown device type"))
 }
 
 /// Adds link 1 in one subnet, moves it to another, and removes it.

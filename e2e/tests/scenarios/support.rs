@@ -41,12 +41,17 @@ pub fn formed(name: &str) -> Result<Lab> {
     Ok(lab)
 }
 
-/// Whether hosts of this release cannot run this machine's binaries. If so, it prints the line by
-/// which xtask counts the test as skipped.
+/// Whether hosts of this release cannot run this machine's binaries. If so, it reports the test as
+/// skipped.
 pub fn is_skipped_on(release: Release) -> Result<bool> {
     let Some(why) = release.incompatibility()? else { return Ok(false) };
-    println!("\nskipped: {}: {why}", std::thread::current().name().unwrap_or("a scenario"));
+    report_skipped(&why);
     Ok(true)
+}
+
+/// Prints the line by which xtask counts the running test as skipped, and not as passed.
+pub fn report_skipped(why: &str) {
+    println!("\nskipped: {}: {why}", std::thread::current().name().unwrap_or("a scenario"));
 }
 
 /// Milliseconds since 1970, the recorders' clock.

@@ -93,7 +93,7 @@ impl GroupRun {
         let me = setup.me;
         let new = if pending.stage.kind().forms() { Machine::forming } else { Machine::new };
         let (machine, effects) = new(setup, jobs.host.clock.now().millis);
-        let machine = machine.with_risk(pending.stage.risk);
+        let machine = machine.with_risk(pending.stage.risk).with_votes_of(&pending.stage);
         let mut run = Self::with(pending, me, machine, jobs);
         run.execute(effects, ledger_file)?;
         Ok(Some(run))

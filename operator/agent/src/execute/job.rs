@@ -21,7 +21,7 @@ use super::actions::config::{
 };
 use super::actions::create::roll_back_form;
 use super::actions::ha::check_watchdog;
-use super::actions::join::{check_import_requested, join, may_join, roll_back_join};
+use super::actions::join::{check_import_requested, join, keep_voting, may_join, roll_back_join};
 use super::actions::leave::check_removed_nodes_not_needed;
 use super::actions::restart::{restart, start_with};
 use super::actions::{authkey, datacenter, formation};
@@ -82,6 +82,7 @@ impl Job {
             Effect::FetchDatabase => {
                 Event::Acted(formation::fetch_database(host, &self.task()).await.map_err(message))
             }
+            Effect::Undo if keep_voting(host, stage).await => Event::MustStay,
             Effect::Undo => Event::Undone(self.roll_back().await.map_err(message)),
             Effect::StartWith(text) => {
                 Event::Started(start_with(host, stage, parent, text).await.map_err(message))
@@ -151,6 +152,11 @@ impl Job {
     async fn write_back(&self, over_parent: bool) -> Event {
         let Self { host, pending, exchange, .. } = self;
         let (stage, parent) = (&pending.stage, pending.parent.as_deref());
+        // A join asks again every few seconds, which should not take the lock each time.
+        let is_join = matches!(stage.kind(), StageKind::Join { .. });
+        if is_join && must_stay(stage, host.corosync.view().as_ref()) {
+            return Event::MustStay;
+        }
         let written = if stage.kind() == StageKind::Datacenter {
             datacenter::write_back(host, pending).await
         } else {

@@ -20,7 +20,7 @@ use crate::ledger_file::{LedgerError, LedgerFile};
 
 /// The result message of a stage on a host that was removed from the nodelist while the others
 /// finished it.
-pub const REMOVED_MEANWHILE: &str = "the cluster lists this host no more";
+const REMOVED_MEANWHILE: &str = "the cluster lists this host no more";
 
 /// How many messages are buffered for stages that this host has not started yet.
 const KEPT_MESSAGES: usize = 256;

@@ -1,12 +1,11 @@
-//! Guards on the repairs that start from the running configuration. The other guards assume that
-//! all members agree on their files. These allow exactly one form of plan each instead.
+//! Guards on the repairs that start from the running configuration. Each allows exactly one form of
+//! plan, in place of the common guards that the repair waives.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use super::input::{GuardInput, ParsedConfig, Step};
 use super::refusal::Refusal;
-use super::{authkey, config};
 use crate::change::{Action, Course, Risk};
 use crate::conf::{Node, edit};
 use crate::ids::{Digest, HostName, NodeId};
@@ -46,7 +45,7 @@ pub(super) fn check_restore(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for host in hosts.keys() {
         check_rejects(case, parent, host, *rejected, &ids)?;
     }
-    authkey::check_authkeys_match(case)
+    Ok(())
 }
 
 /// Checks that a member has the rejected file, runs the parent, and sees exactly these nodes.
@@ -156,8 +155,6 @@ fn runs(view: &HostView, parent: &ParsedConfig) -> bool {
 
 /// Checks what both repairs share, and returns the configuration that they start from.
 fn check_common<'c>(case: &'c GuardInput<'_>) -> Result<&'c ParsedConfig, Refusal> {
-    config::check_digests(case)?;
-    config::check_cluster_name(case)?;
     if let Some(step) = case.steps.iter().find(|step| !is_local(step) || step.back.is_some()) {
         return Err(Refusal::WrongGroup { stage: step.number });
     }

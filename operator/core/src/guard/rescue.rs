@@ -6,7 +6,6 @@ use std::collections::BTreeSet;
 use super::input::{GuardInput, ParsedConfig, Step};
 use super::refusal::Refusal;
 use super::repairs::{check_all, first_fault, is_local, listed};
-use super::{authkey, config, hosts, links, lint, totem};
 use crate::change::{Action, Probe, Risk};
 use crate::conf::{Config, Document, edit, only_adds_links};
 use crate::freshness::split_brain;
@@ -23,19 +22,7 @@ pub(super) fn check_rescue(case: &GuardInput<'_>) -> Result<(), Refusal> {
     check_files(case, parent, add)?;
     let members = check_members(case, parent, add)?;
     check_probes(case, parent, add)?;
-    check_needed(parent, &members)?;
-    let shared = [
-        config::check_digests,
-        config::check_cluster_name,
-        hosts::check_addresses_exist,
-        hosts::check_addresses_unique,
-        links::check_sockets_distinct,
-        links::check_ping_intervals,
-        totem::check_token_timeout_kept,
-        authkey::check_authkeys_match,
-        lint::check_no_new_lint_errors,
-    ];
-    shared.iter().try_for_each(|guard| guard(case))
+    check_needed(parent, &members)
 }
 
 /// Prevents a host from loading the file without approval, or before all hosts have checked it.

@@ -4,6 +4,9 @@
 //! corosync.conf whether a change needs approval. It cannot see the host, so the agent verifies
 //! both. The guards check much more, but they run in the operator.
 
+// A new action or type of stage must be rated here before it compiles.
+#![deny(clippy::wildcard_enum_match_arm)]
+
 use std::collections::BTreeSet;
 
 use crate::change::{Action, Risk, Stage, StageKind};
@@ -86,14 +89,6 @@ pub fn check(stage: &Stage, local: CurrentState<'_>) -> Result<(), Violation> {
 
 /// The lowest risk that the type and the actions of a stage allow.
 fn risk_of_steps(stage: &Stage) -> Risk {
-    let of_action = |action: &Action| match action {
-        Action::SetExpectedVotes { .. } | Action::AddRescueLink {} => Risk::Recovery,
-        Action::RestartCorosync {}
-        | Action::ExchangeAuthkey { .. }
-        | Action::RejoinCluster { .. } => Risk::NodeRestart,
-        action if action.stops_for_good() => Risk::NodeRestart,
-        _other => Risk::Live,
-    };
     let of_kind = match stage.kind() {
         StageKind::RestartAll => Risk::Outage,
         StageKind::RestartOne { .. } => Risk::NodeRestart,
@@ -103,7 +98,48 @@ fn risk_of_steps(stage: &Stage) -> Risk {
         | StageKind::Form { .. }
         | StageKind::Datacenter => Risk::Live,
     };
-    stage.actions.values().flatten().map(of_action).fold(of_kind, Risk::max)
+    stage.actions.values().flatten().map(risk_of_action).fold(of_kind, Risk::max)
+}
+
+/// The lowest risk of an action, whatever the host's state and the stage's files.
+const fn risk_of_action(action: &Action) -> Risk {
+    match action {
+        Action::SetExpectedVotes { .. } | Action::AddRescueLink {} => Risk::Recovery,
+        Action::RestartCorosync {}
+        | Action::ExchangeAuthkey { .. }
+        | Action::RejoinCluster { .. }
+        | Action::StopCorosync {}
+        | Action::StopToSeparate { .. } => Risk::NodeRestart,
+        // `check` rates these four by the host's membership and by the file that they write.
+        Action::LeaveCluster {}
+        | Action::Separate { .. }
+        | Action::RestoreLocalConfig { .. }
+        | Action::RestoreClusterConfig { .. }
+        // These stop no corosync of a member.
+        | Action::FormCluster {}
+        | Action::SealAuthkey { .. }
+        | Action::ReceiveAuthkey { .. }
+        | Action::MakeAuthkey { .. }
+        | Action::LayAuthkey {}
+        | Action::Join { .. }
+        | Action::CheckImport(_)
+        | Action::ImportGuests(_)
+        | Action::RefreshStaleConfig {}
+        | Action::CheckRescueLink {}
+        | Action::Reload {}
+        | Action::DisarmHa {}
+        | Action::ArmHa {}
+        | Action::Bury(_)
+        | Action::Sweep(_)
+        | Action::CleanReferences { .. }
+        | Action::WriteDatacenterConfig(_)
+        | Action::RequestCertificate { .. }
+        | Action::TakeCertificate {}
+        | Action::ImportCertificate { .. }
+        | Action::StartDevice {}
+        | Action::StopDevice {}
+        | Action::PutDeviceAway {} => Risk::Live,
+    }
 }
 
 /// Whether the host is an active member. Quorum alone does not prove that, since a removed host may

@@ -303,13 +303,44 @@ fn lifetime_ms(observed: &HostState) -> u64 {
 /// before it (ADR 0011).
 #[must_use]
 pub fn must_stay(stage: &Stage, corosync: Option<&CorosyncView>) -> bool {
-    let read = |conf: &ConfText| Config::read(&Document::parse(conf.text.as_bytes())).ok();
-    let may_stay = stage.kind().is_ordinary_reload();
-    let back = stage.back.as_ref().filter(|_| may_stay).and_then(read);
-    let (Some(new), Some(back), Some(view)) = (read(&stage.config), back, corosync) else {
+    let back = stage.back.as_ref().and_then(read_config);
+    let (Some(new), Some(back), Some(view)) = (read_config(&stage.config), back, corosync) else {
         return false;
     };
-    (is_quorate(view, &[&new]) && !is_quorate(view, &[&new, &back])) || is_cut_off(view, &back)
+    let costs_quorum = |during: &[&Config]| is_quorate(view, &[&new]) && !is_quorate(view, during);
+    match stage.kind() {
+        StageKind::Reload { recovers_quorum: false, .. } => {
+            costs_quorum(&[&new, &back]) || is_cut_off(view, &back)
+        }
+        // The joining host votes until the members have reloaded (`needs_joiner`).
+        StageKind::Join { .. } => costs_quorum(&[&back]),
+        StageKind::Reload { recovers_quorum: true, .. }
+        | StageKind::Local
+        | StageKind::Form { .. }
+        | StageKind::RestartOne { .. }
+        | StageKind::RestartAll
+        | StageKind::Datacenter => false,
+    }
+}
+
+/// Whether the members would lose quorum if this joining host stopped corosync now. That ends when
+/// they run the rollback configuration, or when enough of them are back.
+#[must_use]
+pub fn needs_joiner(stage: &Stage, observed: &HostState) -> bool {
+    let StageKind::Join { joiners } = stage.kind() else { return false };
+    let (Some(config), Some(view)) = (read_config(&stage.config), &observed.corosync) else {
+        return false;
+    };
+    let mut without = view.clone();
+    without.members.retain(|member| !joiners.contains_key(member));
+    runs(observed, stage.config.version).is_ok()
+        && view.quorate
+        && !without.members.is_empty()
+        && !is_quorate(&without, &[&config])
+}
+
+fn read_config(conf: &ConfText) -> Option<Config> {
+    Config::read(&Document::parse(conf.text.as_bytes())).ok()
 }
 
 /// Whether a member is connected only over links that the configuration lacks.

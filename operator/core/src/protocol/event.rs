@@ -43,8 +43,8 @@ pub enum Event {
     Acted(Result<(), String>),
     /// [`Effect::WriteBack`] finished with this content in the file. After an error it is retried.
     WrittenBack(Result<WhichConfig, String>),
-    /// [`Effect::WriteBack`] wrote nothing, because a host's quorum now depends on the new
-    /// configuration.
+    /// [`Effect::WriteBack`] or [`Effect::Undo`] did nothing, because a host's quorum now depends
+    /// on the new configuration or on the joining host.
     MustStay,
     /// [`Effect::Undo`] finished.
     Undone(Result<(), String>),
@@ -103,7 +103,8 @@ pub enum Effect {
     /// back alone and the others committed. It is also needed if corosync has yet to read the old
     /// authkey, because the last write preceded the key's installation.
     TakeClusterFile,
-    /// Roll back [`Effect::Act`] and [`Effect::FetchDatabase`]. Answer: [`Event::Undone`].
+    /// Roll back [`Effect::Act`] and [`Effect::FetchDatabase`]. Answer: [`Event::Undone`] or
+    /// [`Event::MustStay`].
     Undo,
     /// Acquire the locks and keep them. Answer: [`Event::Locked`].
     Lock,

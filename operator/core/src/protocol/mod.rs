@@ -72,6 +72,12 @@
 //! so the control plane relays the outcome. The joiner then rolls back, but only if it has no
 //! quorum ten seconds after the deadline. With quorum, it learns the outcome from the members.
 //!
+//! If members have failed, the others may be quorate only with the joiner. A decided rollback then
+//! waits. The members keep the joiner in the nodelist while they have no majority without it, and
+//! the joiner keeps corosync running while they expect and need its vote. A missing member must be
+//! able to enter that ring, so it rolls back on its local disk only if that gives it quorum. If the
+//! missing members are declared dead, the stage fails and the joiner stays a member.
+//!
 //! # Forming a cluster
 //!
 //! The hosts of a new cluster start in one `Start` stage. The first node is its only voter, and

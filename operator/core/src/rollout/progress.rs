@@ -66,7 +66,7 @@ pub(super) fn progress(
     // Write the outcome only when no connected host is still working. The next plan must not race
     // with a host that is about to write.
     match (ended, running, silent, gone) {
-        (_, Some(_), _, Some(gone)) if blocked_by_dead_nodes(stage, hosts) => {
+        (_, Some(_), _, Some(gone)) if blocked_by_dead_nodes(change, stage, hosts) => {
             StageProgress::Ended(StageEnd::MajorityDead(gone))
         }
         (_, Some(wait), _, _) | (None, None, Some(wait), _) => StageProgress::Running(wait),
@@ -96,12 +96,25 @@ fn is_left_behind(
 /// Whether dead nodes keep the other agents from agreeing to commit or roll back the stage: no host
 /// has quorum, or most hosts that take part in that agreement are dead. A recovery or removal can
 /// start only after this stage has ended.
-fn blocked_by_dead_nodes(stage: &Stage, hosts: &BTreeMap<HostName, HostView>) -> bool {
+///
+/// The rollback of a join also waits for dead members, while the others are quorate only with the
+/// joining host.
+fn blocked_by_dead_nodes(
+    change: &OpenChange,
+    stage: &Stage,
+    hosts: &BTreeMap<HostName, HostView>,
+) -> bool {
     let views = || stage.group.values().filter_map(|host| hosts.get(host));
     let is_dead = |view: &HostView| !view.connected && view.declared_dead().is_some();
     let dead = views().filter(|view| is_dead(view)).count();
     let has_quorum = views().any(|view| view.connected && view.quorate);
-    2 * dead > stage.group.len() || (dead > 0 && !has_quorum)
+    let mut joiners = stage.joining.values().filter_map(|host| hosts.get(host));
+    let has_ended =
+        |view| is_dead(view) || change.result_on(view).is_some_and(StageResult::is_against);
+    let joiner_waits = matches!(stage.kind(), StageKind::Join { .. })
+        && joiners.any(|view| view.connected && view.quorate)
+        && (2 * dead == stage.group.len() || views().all(has_ended));
+    2 * dead > stage.group.len() || (dead > 0 && (!has_quorum || joiner_waits))
 }
 
 /// Returns the hosts that must end the current stage as failed, because the change ends without

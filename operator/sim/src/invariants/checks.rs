@@ -3,17 +3,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use pvecm_agent::execute::peers::REMOVED_MEANWHILE;
 use pvecm_core::ids::Digest;
 
+use crate::invariants::causes::Causes;
 use crate::invariants::removed_nodes::Tombstones;
 use crate::invariants::status_check::StatusCheck;
 use crate::model::Parsed;
-
-// A host's status has only the message of a failed stage, so the invariants recognise two of the
-// operator's messages. A test builds them from the operator's types.
-const DECLARED_DEAD: &str = "was declared dead meanwhile";
-const MAJORITY_DEAD: &str = "the others are too few to decide";
 
 /// The history that the invariants need.
 #[derive(Debug, Default)]
@@ -23,6 +18,8 @@ pub struct Checks {
     /// The time of the last injected fault or other event that the operator and agents did not
     /// cause.
     pub disturbed_at: u64,
+    /// The events that can explain a loss of quorum.
+    pub causes: Causes,
     /// The time of the last restore of the API server.
     pub restored_at: Option<u64>,
     /// The time at which the simulation stopped slowing API requests. Updates still arrive late for
@@ -149,19 +146,6 @@ impl Checks {
         !self.ended.contains(name) && self.ended.insert(name.to_owned())
     }
 
-    /// Whether a host may report a stage as failed with this message, whatever the other hosts
-    /// report.
-    ///
-    /// A host that was removed or declared dead no longer learns how the stage ended. If a majority
-    /// of the hosts died, the survivors cannot know whether those agents agreed to commit the
-    /// stage.
-    #[must_use]
-    pub fn may_report_failure(&self, at: usize, message: &str) -> bool {
-        let was_removed = message == REMOVED_MEANWHILE || message.contains(DECLARED_DEAD);
-        let lost_majority = message.ends_with(MAJORITY_DEAD);
-        lost_majority || was_removed && self.tombstones.keys().any(|(place, _)| *place == at)
-    }
-
     /// Invariant: a host never changes its outcome of a stage. If `together` is set, all hosts also
     /// have the same outcome.
     pub fn outcome(&mut self, at: usize, stage: &StageOf, confirmed: bool, together: bool) {
@@ -172,22 +156,5 @@ impl Checks {
         if together && outcomes.values().any(|other| *other != confirmed) {
             self.fail(format!("stage {stage:?} is confirmed on only some hosts"));
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use pvecm_core::rollout::{Ending, GoneHost, StageEnd, StagePosition};
-
-    use super::*;
-
-    #[test]
-    fn a_member_may_report_a_kept_stage_as_failed_only_after_the_majority_has_died() {
-        let dead = || GoneHost::Dead("n2".parse().unwrap(), "power supply".to_owned());
-        let message = |end| Ending::InStage(StagePosition { stage: 1, stages: 1 }, end).to_string();
-        let checks = Checks::default();
-        assert!(checks.may_report_failure(0, &message(StageEnd::MajorityDead(dead()))));
-        assert!(!checks.may_report_failure(0, &message(StageEnd::HostGone(dead()))));
-        assert!(message(StageEnd::HostGone(dead())).contains(DECLARED_DEAD));
     }
 }

@@ -1,6 +1,7 @@
 //! Invariant: a host without quorum writes the rollback configuration to its own disk in time.
 
 use pvecm_agent::ports::DiskFile;
+use pvecm_core::change::StageKind;
 use pvecm_core::node::ledger::Ledger;
 use pvecm_core::protocol::Phase;
 
@@ -53,7 +54,10 @@ impl World {
         // If the agent has restored the file, a later manual edit does not count.
         let is_back = host.disk.get(&DiskFile::Conf).is_some_and(|d| d == back.text.as_bytes());
         let restored = is_back || record.restored;
-        if waits && member && late && !restored {
+        // The rollback of a join removes only the joining host, so it cannot reconnect this one.
+        let is_join = matches!(pending.stage.kind(), StageKind::Join { .. });
+        let is_futile = is_join && !self.has_majority_under(at, back.text.as_bytes());
+        if waits && member && late && !restored && !is_futile {
             self.broken(format!(
                 "n{} is isolated past its deadline and has not rolled back",
                 at + 1

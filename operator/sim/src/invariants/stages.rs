@@ -15,7 +15,7 @@ use serde_json::Value;
 
 use crate::invariants::removed_nodes::RemovedNode;
 use crate::invariants::votes::Votes;
-use crate::model::World;
+use crate::model::{Host, World};
 
 /// A change number and a stage number, counted from 1.
 pub type StageKey = (u64, u32);
@@ -49,6 +49,10 @@ pub struct KnownStage {
     identity: Digest,
     /// Whether it was released.
     released: bool,
+    /// The time at which the first host recorded a phase.
+    began: Option<u64>,
+    /// Whether its change failed while dead hosts kept the others from deciding it.
+    is_undecidable: bool,
     votes: Votes,
     phases: BTreeMap<usize, Phase>,
     verified: BTreeSet<usize>,
@@ -114,6 +118,8 @@ impl KnownStage {
             removes,
             identity: identity(stage),
             released: false,
+            began: None,
+            is_undecidable: false,
             phases: BTreeMap::new(),
             verified: BTreeSet::new(),
             writer: None,
@@ -309,11 +315,10 @@ impl World {
         phase: &Phase,
     ) -> Result<(), String> {
         let is_it = |(of, stage): &(StageKey, &mut KnownStage)| *of == key && stage.digest == text;
-        let is_exempt = match phase {
-            Phase::Failed { sentence } => self.checks.may_report_failure(at, sentence),
-            _ => false,
-        };
+        let is_exempt = matches!(phase, Phase::Failed { .. }) && self.may_report_failure(at, key);
+        let now = self.now();
         let Some((_, stage)) = self.stages.all().find(is_it) else { return Ok(()) };
+        stage.began.get_or_insert(now);
         let before = stage.phases.insert(at, phase.clone());
         let prepared = before.is_none() && matches!(phase, Phase::Prepared { .. });
         let starts_from_disk = prepared && stage.writes() && stage.group.contains(&at);
@@ -331,7 +336,7 @@ impl World {
         }
         let stage = stage.clone();
         if before.as_ref() != Some(phase) {
-            self.record_new_phase(at, key, &stage, phase);
+            self.note("phase", at, || format!("{key:?} {phase:?}"));
         }
         if starts_from_disk {
             self.check_disk_matches(at)?;
@@ -343,13 +348,29 @@ impl World {
         if is_verified { self.check_verified(at, &stage) } else { Ok(()) }
     }
 
-    /// Adds a host's new phase to the trace, and reports the rollback of a join to the quorum checks.
-    fn record_new_phase(&mut self, at: usize, key: StageKey, stage: &KnownStage, phase: &Phase) {
-        self.note("phase", at, || format!("{key:?} {phase:?}"));
-        let is_decided = matches!(phase, Phase::RollingBack { .. }) && stage.votes.rolls_back();
-        if is_decided && stage.course == Some(Course::Start) {
-            self.watch_join_rollback(at, &stage.joining);
-        }
+    /// Records that the operator has ended a stage as failed, and whether dead hosts justify that.
+    pub(crate) fn watch_failed_stage(&mut self, key: StageKey) {
+        let Some(stage) = self.stages.known.get_mut(&key) else { return };
+        let hosts = stage.group.iter().map(|at| &self.hosts[*at]);
+        let (dead, alive): (Vec<&Host>, Vec<&Host>) = hosts.partition(|host| {
+            host.dead_until > 0 || host.declaration.is_some_and(|declaration| declaration.dead)
+        });
+        let lacks_quorum = alive.iter().any(|host| !host.quorate());
+        stage.is_undecidable |= !dead.is_empty() && (dead.len() >= alive.len() || lacks_quorum);
+    }
+
+    /// Whether a host may report a stage as failed, whatever the other hosts report.
+    ///
+    /// A host that was removed meanwhile no longer learns how the stage ended. If too many hosts
+    /// died, the survivors cannot know whether those agents agreed to commit the stage.
+    pub(crate) fn may_report_failure(&self, at: usize, key: StageKey) -> bool {
+        let lost = self.stages.lost.iter().filter(|(of, _)| *of == key).map(|(_, stage)| stage);
+        let is_removed_since = |began: u64| {
+            let mut tombstones = self.checks.tombstones.iter();
+            tombstones.any(|((host, _), since)| *host == at && *since >= began)
+        };
+        let mut stages = self.stages.known.get(&key).into_iter().chain(lost);
+        stages.any(|stage| stage.is_undecidable || stage.began.is_some_and(is_removed_since))
     }
 
     /// Invariant: when a host is prepared to start a stage, the corosync.conf on its disk matches

@@ -12,6 +12,7 @@ use super::cmap::Cmap;
 use super::group::Item;
 use super::parsed_config::{Parsed, with_transport};
 use super::{Qdevice, World};
+use crate::invariants::causes::Cause;
 
 /// A running corosync.
 #[derive(Debug)]
@@ -211,6 +212,7 @@ impl World {
             // The quorum recovery was abandoned, so a partition that needed the lowered expected
             // votes loses quorum again.
             self.disturb("expects all votes again", at);
+            self.record_cause(Cause::RecoveryEnded(at));
         }
         for member in members {
             if let Some(other) = &mut self.hosts[member].daemon {

@@ -1,6 +1,7 @@
 //! A model of knet, which tracks when links connect and disconnect.
 
 use super::World;
+use crate::invariants::causes::Cause;
 
 /// Two host indexes, the lower one first, and a link number.
 pub type LinkKey = (usize, usize, u8);
@@ -68,6 +69,9 @@ impl World {
 
     /// Updates all links after a change.
     pub fn settle(&mut self) {
+        for (network, a, b) in self.network.take_changes() {
+            self.record_cause(Cause::Path(network, a, b));
+        }
         let mut wanted = Vec::new();
         for a in 0..self.hosts.len() {
             for b in a + 1..self.hosts.len() {

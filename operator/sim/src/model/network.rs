@@ -6,6 +6,8 @@ use std::collections::BTreeSet;
 #[derive(Debug, Clone, Default)]
 pub struct Network {
     cut: BTreeSet<(u8, usize, usize)>,
+    /// The pairs that were cut or reconnected since [`Self::take_changes`].
+    changes: BTreeSet<(u8, usize, usize)>,
 }
 
 impl Network {
@@ -18,15 +20,17 @@ impl Network {
     /// Connects or disconnects two hosts on a network.
     pub fn set(&mut self, network: u8, a: usize, b: usize, connected: bool) {
         let pair = (network, a.min(b), a.max(b));
-        if connected {
-            self.cut.remove(&pair);
-        } else {
-            self.cut.insert(pair);
-        }
+        let has_changed = if connected { self.cut.remove(&pair) } else { self.cut.insert(pair) };
+        self.changes.extend(has_changed.then_some(pair));
     }
 
     /// Reconnects all hosts.
     pub fn reconnect_all(&mut self) {
-        self.cut.clear();
+        self.changes.append(&mut self.cut);
+    }
+
+    /// Returns the network and the hosts of each change since the last call.
+    pub fn take_changes(&mut self) -> BTreeSet<(u8, usize, usize)> {
+        std::mem::take(&mut self.changes)
     }
 }

@@ -9,6 +9,7 @@ use pvecm_core::guest_import::files::ImportFiles;
 
 use super::host::Mode;
 use super::{HaStore, World};
+use crate::invariants::causes::Cause;
 
 /// The relevant contents of /etc/pve.
 #[derive(Debug, Clone, Default)]
@@ -226,6 +227,7 @@ impl World {
     /// (facts/pmxcfs.md 2).
     fn arrive_late(&mut self, at: usize, version: u64, conf: Option<Vec<u8>>) {
         self.disturb("a write arrives late", at);
+        self.record_cause(Cause::Reload(at));
         self.hosts[at].behind += 1;
         let wait = self.rng.between(300, 4_000);
         self.later(wait, move |world| {

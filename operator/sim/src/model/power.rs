@@ -1,6 +1,7 @@
 //! Power failures, deliberate shutdowns and boots.
 
 use super::{HaDaemons, World};
+use crate::invariants::causes::Cause;
 
 impl World {
     /// Cuts a host's power. It boots again some seconds later.
@@ -32,6 +33,7 @@ impl World {
             return false;
         }
         self.disturb(what, at);
+        self.record_cause(Cause::Daemon(at));
         self.kill_agent(at);
         self.hosts[at].up = false;
         self.hosts[at].boot_check = None;
@@ -62,6 +64,7 @@ impl World {
             host.boot_answers.clear();
         }
         self.disturb("boots", at);
+        self.record_cause(Cause::Daemon(at));
         self.start_pmxcfs(at);
         self.pending_boot_checks.0.push((at, pid));
         self.pending_boot_checks.1.notify_one();

@@ -12,6 +12,7 @@ use pvecm_core::conf::{Config, Node};
 use pvecm_core::protocol::Attempt;
 
 use super::{Daemon, Host, World};
+use crate::invariants::causes::Cause;
 
 /// The network on which the nodes reach the witness.
 const NETWORK: u8 = 3;
@@ -179,10 +180,13 @@ impl World {
         }
         match self.feature_rng.below(3) {
             0 => self.power_cut(witness),
-            1 => self.set_qnetd(witness, false),
+            1 => {
+                self.record_cause(Cause::Daemon(witness));
+                self.set_qnetd(witness, false);
+            }
             _ => {
                 self.network.set(NETWORK, node, witness, false);
-                self.update_device_vote();
+                self.settle();
             }
         }
     }

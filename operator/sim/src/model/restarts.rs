@@ -1,6 +1,7 @@
 //! `systemctl restart pve-cluster`, as an administrator or a package upgrade runs it.
 
 use super::{Mode, World};
+use crate::invariants::causes::Cause;
 
 impl World {
     /// Restarts pmxcfs on a member or a standalone host. /etc/pve is unmounted for some seconds.
@@ -19,6 +20,7 @@ impl World {
             return;
         }
         self.disturb("pve-cluster is restarted", at);
+        self.record_cause(Cause::Reload(at));
         self.record("pmxcfs restarted", at);
         self.end_pmxcfs(at);
         let job = self.next_number();

@@ -58,6 +58,9 @@ impl World {
             self.broken(format!("{name} is in progress without a finalizer"));
         }
         if !status["outcome"].is_null() && self.checks.ended(name) {
+            if status["outcome"] == "Failed" {
+                self.watch_failed_stage(stage);
+            }
             self.check_stage_finished(stage);
         }
         self.watch_tries();
@@ -86,9 +89,7 @@ impl World {
         let key = (u64::try_from(change).unwrap_or(0), u32::try_from(stage).unwrap_or(0));
         let known = self.hosts[at].works.filter(|(known, _)| working && *known == key);
         self.hosts[at].works = known.or(working.then_some((key, self.now())));
-        let message = applied["message"].as_str().unwrap_or_default();
-        if let Some(confirmed) = confirmed.filter(|_| !self.checks.may_report_failure(at, message))
-        {
+        if let Some(confirmed) = confirmed.filter(|it| *it || !self.may_report_failure(at, key)) {
             let digest = applied["changeDigest"].as_str().unwrap_or_default().to_owned();
             let together = self.stages.is_together(key);
             self.checks.outcome(at, &(change, digest, stage), confirmed, together);
@@ -124,7 +125,8 @@ impl World {
             let since = since.map(|since| since.max(host.connected_since));
             now < host.last_heartbeat + FRESH_MS && since.is_some_and(|since| now > since + SEEN_MS)
         };
-        if let Some(at) = self.hosts.iter().position(works) {
+        let mut working = (0..self.hosts.len()).filter(|at| works(&self.hosts[*at]));
+        if let Some(at) = working.find(|at| !self.may_report_failure(*at, stage)) {
             self.broken(format!("stage {stage:?} ends while n{} is still working on it", at + 1));
         }
     }

@@ -9,10 +9,7 @@ use pvecm_core::ids::Digest;
 
 use super::rings::expected_votes;
 use super::{World, device_votes};
-
-/// For this long after a fault or other external event, a loss of quorum or links is not blamed on
-/// the agents. They may have checked the stage before the event.
-const SETTLED_MS: u64 = 20_000;
+use crate::invariants::causes::Cause;
 
 impl World {
     /// Checks a configuration that an agent is about to write to /etc/pve or to a disk.
@@ -62,7 +59,7 @@ impl World {
     /// no pair of hosts its last connected link.
     pub fn check_act(&mut self, at: usize, bytes: &[u8]) {
         if self.stages.ends_recovery(Digest::of(bytes)) {
-            // No host had quorum before the quorum recovery either (ADR 0011).
+            self.record_cause(Cause::RecoveryEnded(at));
             return self.disturb("a recovery is undone", at);
         }
         let parsed = self.parse(bytes);
@@ -71,35 +68,14 @@ impl World {
         };
         let Some(daemon) = &self.hosts[at].daemon else { return };
         let members: Vec<usize> = daemon.members.iter().copied().collect();
-        if self.now() < self.checks.disturbed_at + SETTLED_MS {
-            return;
-        }
         // A member that does not reach the witness may lack a majority under both configurations.
         let had_majority =
-            daemon.config().is_none_or(|old| self.lost_majority(&members, old).is_none());
-        let lost_majority = self.lost_majority(&members, new).filter(|_| had_majority);
+            daemon.config().is_none_or(|old| self.lost_majority(&members, old, 0).is_none());
+        let excused = self.votes_lost_to_faults(at, new);
+        let lost_majority = self.lost_majority(&members, new, excused).filter(|_| had_majority);
         let found = self.lost_pair(&members, new).or(lost_majority);
         if let Some(why) = found {
             self.broken(why);
-        }
-    }
-
-    /// Records when a join is rolled back in a ring that is quorate only with the joining hosts'
-    /// votes. The failure of the missing members takes effect then, as it would have at once without
-    /// the join. They may have rolled back already, so the join cannot be kept (ADR 2).
-    pub fn watch_join_rollback(&mut self, at: usize, joining: &BTreeSet<usize>) {
-        let Some(daemon) = &self.hosts[at].daemon else { return };
-        let Some(running) = daemon.config() else { return };
-        let members: Vec<usize> = daemon.members.iter().copied().collect();
-        let joiners = members.iter().filter(|member| joining.contains(member));
-        let ids: Vec<_> =
-            joiners.filter_map(|at| Some(self.hosts[*at].daemon.as_ref()?.id)).collect();
-        let mut before = running.clone();
-        before.nodes.retain(|node| !ids.contains(&node.id));
-        let has_majority = |config| self.lost_majority(&members, config).is_none();
-        if has_majority(running) && !has_majority(&before) {
-            self.record("quorum depends on a rejected join", at);
-            self.checks.disturbed_at = self.now();
         }
     }
 
@@ -128,7 +104,7 @@ impl World {
                     let same = self.same_addresses(*a, *b, link, new);
                     same && self.link(*a, *b, link.get()).is_some_and(|l| l.up && l.wanted)
                 });
-                if !stays {
+                if !stays && !self.explains_missing_link(*a, *b) {
                     return Some(format!(
                         "a stage removes the last connected link between n{} and n{}",
                         a + 1,
@@ -162,48 +138,59 @@ impl World {
         })
     }
 
-    /// Returns an error message if the running members lack a majority under the new configuration.
-    fn lost_majority(&self, members: &[usize], new: &Config) -> Option<String> {
+    /// Whether this host's ring would have a majority under this configuration.
+    pub(crate) fn has_majority_under(&mut self, at: usize, bytes: &[u8]) -> bool {
+        let parsed = self.parse(bytes);
+        let ring = self.hosts[at].daemon.iter().flat_map(|daemon| &daemon.members);
+        let members: Vec<usize> = ring.copied().collect();
+        parsed.config().is_some_and(|config| self.lost_majority(&members, config, 0).is_none())
+    }
+
+    /// Returns an error message if the running members lack a majority under the new configuration,
+    /// even with the `excused` votes.
+    fn lost_majority(&self, members: &[usize], new: &Config, excused: u32) -> Option<String> {
         let ids = members.iter().filter_map(|at| Some(self.hosts[*at].daemon.as_ref()?.id));
         let present: u32 = ids.filter_map(|id| Some(new.node(id)?.votes())).sum();
         let has_device = members.iter().all(|at| self.hosts[*at].has_device_vote());
         let present = present + if has_device { device_votes(new) } else { 0 };
         let expected = expected_votes(new);
-        (2 * present <= expected).then(|| {
+        (2 * (present + excused) <= expected).then(|| {
             format!("a stage leaves the running members with {present} of {expected} votes")
         })
     }
 
     /// Invariant: the daemons of a quorate ring reload the same authkey, because one with another
-    /// key drops out. It does not apply just after a fault or other external event.
+    /// key drops out. If a fault explains the reload, it also explains those missing votes.
     pub(super) fn watch_keys(&mut self, members: &BTreeSet<usize>) {
         let here = |at: &usize| self.hosts[*at].disk.get(&DiskFile::Authkey);
         let keys: BTreeSet<_> = members.iter().map(here).collect();
         let quorate = members.iter().any(|at| self.hosts[*at].quorate());
-        let quiet = self.now() >= self.checks.disturbed_at + SETTLED_MS;
-        if keys.len() > 1 && quorate && quiet {
-            let count = keys.len();
+        let count = keys.len();
+        if count > 1 && self.explains_reload(members) {
+            for at in members {
+                self.record_cause(Cause::Daemon(*at));
+            }
+        } else if count > 1 && quorate {
             self.broken(format!("the daemons of one ring read {count} different authkeys"));
         }
     }
 
-    /// Invariant: a host in the nodelist loses quorum only after a fault or other external event.
+    /// Invariant: a host in the nodelist loses quorum only through a fault that explains it.
     /// A new cluster has none to lose until its formation is committed.
     pub(super) fn quorum_lost(&mut self, at: usize) {
-        let quiet = self.now() >= self.checks.disturbed_at + SETTLED_MS;
         let unlisted = self.hosts.iter().filter(|host| host.quorate()).any(|host| {
             let config = host.daemon.as_ref().and_then(super::Daemon::config);
             config.is_some_and(|config| !self.lists(config, at))
         });
         let counts: BTreeMap<usize, bool> =
             (0..self.hosts.len()).map(|host| (host, self.hosts[host].quorate())).collect();
-        if quiet && !unlisted && !self.is_forming(at) {
+        if !unlisted && !self.is_forming(at) && !self.explains_lost_quorum(at) {
             self.broken(format!("n{} lost quorum without an external cause: {counts:?}", at + 1));
         }
     }
 
     /// Records a fault or other event that the operator and agents did not cause. `what` enters the
-    /// hash that identifies the run.
+    /// hash that identifies the run. Only a [`Cause`] excuses a loss of quorum.
     pub fn disturb(&mut self, what: &'static str, at: usize) {
         self.note(what, at, String::new);
         self.checks.disturbed_at = self.now();

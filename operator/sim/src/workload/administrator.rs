@@ -161,10 +161,10 @@ impl World {
         self.deleted_node = Some(at);
         // A node that still runs receives the new file before its corosync is killed.
         if self.feature_rng.chance(500) {
-            self.end_corosync(at);
+            self.kill_corosync(at);
         }
         self.land(0, Some(&conf));
-        self.end_corosync(at);
+        self.kill_corosync(at);
         self.later(1_000, |world| _ = world.reload(0));
         desired.nodes.remove(&at);
         // The deleted node would have to be reinstalled before it could join again.
@@ -250,7 +250,7 @@ impl World {
             return;
         }
         self.disturb("host reinstalled", at);
-        self.end_corosync(at);
+        self.kill_corosync(at);
         let host = &mut self.hosts[at];
         host.disk.clear();
         host.db = Host::new(at, 0).db;

@@ -182,7 +182,7 @@ impl World {
     fn after_bad_edit(&mut self, at: usize, restarts: bool) {
         if restarts {
             self.disturb("a person restarts corosync", at);
-            self.end_corosync(at);
+            self.kill_corosync(at);
             let _refused = self.start_corosync(at);
         }
         if self.feature_rng.chance(500) {

@@ -1,5 +1,6 @@
 //! Fault injection: the kinds of faults and their rates.
 
+use crate::invariants::causes::Cause;
 use crate::model::{Mode, World};
 use crate::rng::Rng;
 
@@ -128,7 +129,7 @@ impl World {
             return;
         }
         self.disturb("corosync killed", at);
-        self.end_corosync(at);
+        self.kill_corosync(at);
         self.later(4_000, move |world| {
             let _refused = world.start_corosync(at);
         });
@@ -166,6 +167,7 @@ impl World {
             return;
         }
         self.disturb("pmxcfs killed", at);
+        self.record_cause(Cause::Reload(at));
         self.end_pmxcfs(at);
         self.later(1_500, move |world| world.start_pmxcfs(at));
     }

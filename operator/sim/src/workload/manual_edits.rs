@@ -6,6 +6,7 @@ use std::time::Duration;
 use pvecm_agent::ports::DiskFile;
 
 use crate::harness::ports::rename;
+use crate::invariants::causes::Cause;
 use crate::model::{Mode, Shared, World};
 
 /// Makes one random edit on a random host.
@@ -33,6 +34,7 @@ async fn under_lock(shared: Shared, at: usize) {
     tokio::time::sleep(Duration::from_millis(300)).await;
     let still = shared.with(|world| {
         world.disturb("a person writes", at);
+        world.record_cause(Cause::Reload(at));
         world.renew_lock(at, inode)
     });
     if still && rename(shared.clone(), at, Some(text.clone()), false).await.is_ok() {
@@ -124,11 +126,12 @@ impl World {
             let is_ahead = !edited && self.parse(&disk).version > parsed.version;
             self.hosts[at].edited = false;
             self.disturb("a person repairs", at);
+            self.record_cause(if stopped { Cause::Daemon(at) } else { Cause::Reload(at) });
             if !is_ahead {
                 self.hosts[at].disk.insert(DiskFile::Conf, conf.clone());
             }
             if lost {
-                self.end_corosync(at);
+                self.kill_corosync(at);
             }
             let _refused = if stopped || lost { self.start_corosync(at) } else { self.reload(at) };
             // The host may have stopped pmxcfs and HA in order to leave, but the nodelist still

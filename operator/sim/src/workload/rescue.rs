@@ -136,7 +136,7 @@ impl World {
         }
         self.record("corosync restarted during a rescue", at);
         self.disturb("corosync killed", at);
-        self.end_corosync(at);
+        self.kill_corosync(at);
         let (boot, wait) = (self.hosts[at].boot, self.feature_rng.between(300, 900));
         self.later(wait, move |world| {
             if world.hosts[at].up && world.hosts[at].boot == boot {

@@ -16,6 +16,8 @@ const AGENT_EXECUTOR: &str = "operator/agent/src/execute/executor.rs";
 const AGENT_GROUP: &str = "operator/agent/src/execute/group.rs";
 const AGENT_JOIN: &str = "operator/agent/src/execute/actions/join.rs";
 const AGENT_LEAVE: &str = "operator/agent/src/execute/actions/leave.rs";
+const AGENT_REJOIN: &str = "operator/agent/src/execute/actions/rejoin.rs";
+const AGENT_RESTORE: &str = "operator/agent/src/execute/actions/restore.rs";
 const AGENT_SEPARATE: &str = "operator/agent/src/execute/actions/separate.rs";
 const CONTROLLER_APPLY: &str = "operator/controller/src/cluster_controller/apply.rs";
 const CONTROLLER_HOST_CONTROLLER: &str = "operator/controller/src/host_controller.rs";
@@ -35,6 +37,7 @@ const NODE_EXCLUDED_NODES: &str = "operator/core/src/node/excluded_nodes.rs";
 const NODE_LEDGER: &str = "operator/core/src/node/ledger/mod.rs";
 const NODE_PRECHECK: &str = "operator/core/src/node/precheck.rs";
 const NODE_REMOVAL: &str = "operator/core/src/node/removal.rs";
+const NODE_RESCUE: &str = "operator/core/src/node/rescue.rs";
 const NODE_SELECT: &str = "operator/core/src/node/select.rs";
 const NODE_VERIFY: &str = "operator/core/src/node/verify.rs";
 const PLAN: &str = "operator/core/src/plan/mod.rs";
@@ -466,5 +469,73 @@ pub const BUGS: &[Bug] = &[
             (PROTOCOL_FORMATION, "self.tally.any(|phase| *phase == Phase::Holds)", "true"),
             (PROTOCOL_FORMATION, "self.setup.group.is_subset(&self.view.members)", "true"),
         ],
+    },
+    Bug {
+        name: "a rescue link is never written to /etc/pve",
+        edits: &[(NODE_RESCUE, "Ok(()) => «Step::Commit»,", "Step::Done")],
+    },
+    Bug {
+        name: "a rescue link is rolled back although a quorate ring needs it",
+        edits: &[(
+            NODE_RESCUE,
+            "connects(&nodes(stage)) || corosync.quorate && (serves_members || is_needed)",
+            "{ let _ = (serves_members, is_needed); false }",
+        )],
+    },
+    Bug {
+        name: "a rescue needs no connected link",
+        edits: &[(
+            NODE_RESCUE,
+            "match «verified» {",
+            "{ let _ = verified; Ok::<(), CheckFailure>(()) }",
+        )],
+    },
+    Bug {
+        name: "a restore leaves the rejected file in /etc/pve",
+        edits: &[(AGENT_RESTORE, "if «is_restored().is_ok()» {", "true")],
+    },
+    Bug {
+        name: "a restore writes an empty file to the disks",
+        edits: &[(
+            AGENT_RESTORE,
+            "host.disk.replace(DiskFile::Conf, «text.as_bytes()»)",
+            "&b\"\"[..]",
+        )],
+    },
+    Bug {
+        name: "a locked-out member keeps its own authkey",
+        edits: &[(AGENT_REJOIN, "if let Some(key) = «key» {", "None")],
+    },
+    Bug {
+        name: "a locked-out member keeps its own corosync.conf",
+        edits: &[(
+            AGENT_REJOIN,
+            "host.disk.replace(DiskFile::Conf, config.text.as_bytes())?",
+            "()",
+        )],
+    },
+    Bug {
+        name: "a join replaces the database without staging the guests",
+        edits: &[(
+            AGENT_JOIN,
+            "database::stage_before_joining(host, task.pending.attempt, planned).await?",
+            "()",
+        )],
+    },
+    Bug {
+        name: "the staged guests remain after a join is rolled back",
+        edits: &[(AGENT_JOIN, "guest_import::discard(host)?", "()")],
+    },
+    Bug {
+        name: "staged guests are never imported",
+        edits: &[(NODE_DUE, "at_once(state.has_staged_files)", "Verdict::NotNeeded")],
+    },
+    Bug {
+        name: "the members roll a join back although they need its vote",
+        edits: &[(NODE_VERIFY, "StageKind::Join { .. } => «costs_quorum(&[&back])»,", "false")],
+    },
+    Bug {
+        name: "a joining host leaves although the members need its vote",
+        edits: &[(AGENT_JOIN, "if «!needs_joiner(stage, &observed)» {", "true")],
     },
 ];

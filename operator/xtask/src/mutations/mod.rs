@@ -207,6 +207,12 @@ mod tests {
     }
 
     #[test]
+    fn the_documentation_has_the_number_of_mutations() {
+        let page = fs::read_to_string(root().join("operator/docs/simulation.md")).unwrap();
+        assert!(page.contains(&format!(" {} bugs", BUGS.len())), "there are {}", BUGS.len());
+    }
+
+    #[test]
     fn mutated_crates_get_a_different_version() {
         let manifest = fs::read_to_string(root().join(MANIFEST)).unwrap();
         let apart = with_own_version(&manifest).unwrap();

@@ -6,7 +6,7 @@ use pvecm_core::node::failure::CheckFailure;
 use pvecm_core::node::ledger::Pending;
 use pvecm_core::node::precheck::may_form;
 use pvecm_core::node::removal::check_daemons_stopped;
-use pvecm_core::node::verify::check_applied;
+use pvecm_core::node::verify::{check_applied, needs_joiner};
 use pvecm_core::protocol::Attempt;
 
 use super::daemons::end_local_pmxcfs;
@@ -86,6 +86,21 @@ pub async fn join(host: &Host, task: &Task<'_>) -> Result<(), StageError> {
     wait_for_quorum(host, task).await?;
     host.services.start(Unit::PveCluster).await?;
     wait(host, task, |observed| check_applied(config, observed)).await
+}
+
+/// Returns whether the rollback must wait, because the members need this host's vote. The wait may
+/// be long, so pmxcfs is started if the join did not get that far.
+pub async fn keep_voting(host: &Host, stage: &Stage) -> bool {
+    let observed = observe(host);
+    if !needs_joiner(stage, &observed) {
+        return false;
+    }
+    if !observed.mounted
+        && let Err(error) = host.services.start(Unit::PveCluster).await
+    {
+        tracing::warn!(%error, "failed to start pve-cluster while the rollback of the join waits");
+    }
+    true
 }
 
 /// Rolls back a complete or partial join and restores the host's own database. Retries if a daemon

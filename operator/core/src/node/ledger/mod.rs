@@ -211,8 +211,9 @@ impl Ledger {
         let StageEnd { last, at, new_config_is_installed, sealed } = end;
         let result = last.result;
         self.note_keys(me, result);
-        self.note_arrival(me, result);
-        self.note_departures(me, result, result == StageResult::Failed && new_config_is_installed);
+        let stays = result == StageResult::Failed && new_config_is_installed;
+        self.note_arrival(me, result, stays);
+        self.note_departures(me, result, stays);
         self.sealed.extend(sealed);
         self.note_end(result, at);
         self.last = Some(last);
@@ -285,12 +286,13 @@ impl Ledger {
     }
 
     /// Records that this host joined or left a cluster in the pending stage, which ended with
-    /// `result`.
-    fn note_arrival(&mut self, me: &HostName, result: StageResult) {
-        let pending = self.pending.as_ref().filter(|_| result == StageResult::Confirmed);
-        for action in
-            pending.and_then(|pending| pending.stage.actions.get(me)).into_iter().flatten()
-        {
+    /// `result`. A host whose join failed is a member too, if the nodelist `stays`.
+    fn note_arrival(&mut self, me: &HostName, result: StageResult, stays: bool) {
+        let Some(Pending { stage, .. }) = &self.pending else { return };
+        let is_so = |action: &&Action| {
+            result == StageResult::Confirmed || stays && matches!(action, Action::Join { .. })
+        };
+        for action in stage.actions.get(me).into_iter().flatten().filter(is_so) {
             match action {
                 Action::FormCluster {} => self.unshared = Some(Arrival::Formed),
                 Action::Join { .. } => self.unshared = Some(Arrival::Joined),
@@ -313,7 +315,9 @@ impl Ledger {
     fn note_departures(&mut self, me: &HostName, result: StageResult, stays: bool) {
         let succeeded = result == StageResult::Confirmed;
         let Some(Pending { stage, .. }) = &self.pending else { return };
-        let is_so = |action: &&Action| succeeded || stays && matches!(action, Action::Bury(_));
+        let is_so = |action: &&Action| {
+            succeeded || stays && matches!(action, Action::Bury(_) | Action::Join { .. })
+        };
         for action in stage.actions.get(me).into_iter().flatten().filter(is_so) {
             match action {
                 Action::Bury(tombstone) => {

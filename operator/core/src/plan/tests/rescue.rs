@@ -225,3 +225,13 @@ fn the_guards_allow_only_a_verified_link_on_all_members_of_a_failing_ring() {
     let refused = guard(plan, &healthy.desired, &healthy.observed).unwrap_err();
     assert_eq!(refused, Refusal::RescueNotNeeded);
 }
+
+/// On udp, corosync no longer starts with a second link.
+#[test]
+fn the_common_guards_refuse_a_rescue_on_a_legacy_transport() {
+    let world = cut(adding());
+    let refused = refusal(&world, &proven(&world), |world, _| {
+        world.host(2).started_with.insert("totem.transport".to_owned(), "udp".to_owned());
+    });
+    assert_eq!(refused, Refusal::OldTransport { stage: 1 });
+}

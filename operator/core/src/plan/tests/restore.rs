@@ -199,6 +199,19 @@ fn rewrite(stages: &mut [Stage], version: u64, from: &str, to: &str) {
     }
 }
 
+/// The reload would reset the expected votes that `pvecm expected` has lowered.
+#[test]
+fn the_common_guards_refuse_a_restore_that_costs_a_forced_quorum() {
+    let world = edited(ADDRESS).away(3);
+    let refused = refusal(&world, &proven(&world), |world, stages| {
+        *world = world.clone().away(2);
+        for stage in stages {
+            stage.actions.remove(&host(2));
+        }
+    });
+    assert_eq!(refused, Refusal::NotQuorate { stage: 1, present: 1, expected: 3 });
+}
+
 #[test]
 fn the_guards_allow_nothing_but_a_higher_version_on_all_members() {
     let world = edited(ADDRESS);

@@ -71,11 +71,13 @@ impl Machine {
     /// Applies only if too few agents are reachable to decide the stage, and only some time after
     /// the deadline, so that a host that has just booted can find them. It counts hosts as well as
     /// corosync quorum. With extra quorum votes or a QDevice, a few hosts can be quorate and still
-    /// too few to decide.
+    /// too few to decide. Half of the members can be quorate with a joining host, and may wait for
+    /// the other half.
     pub(super) fn give_up(&mut self) -> bool {
         let deadline = self.deadline.unwrap_or(self.prepared_at + PREPARE_MS);
         let group = &self.setup.group;
-        let are_few = || 2 * group.intersection(&self.view.members).count() < group.len();
+        let present = || 2 * group.intersection(&self.view.members).count();
+        let are_few = || present() < group.len() + usize::from(self.setup.course == Course::Start);
         let is_alone = self.now >= deadline + ALONE_MS && (!self.view.quorate || are_few());
         let why = self.given_up.clone().filter(|_| is_alone && !self.is_writing());
         let Some(sentence) = why else { return false };

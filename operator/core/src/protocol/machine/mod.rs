@@ -4,8 +4,10 @@ use super::event::{Effect, Event, Outcome, View};
 use super::message::{Message, Phase, Record};
 use super::setup::{Role, Setup, WhichConfig};
 use super::tally::{Tally, has_gone};
-use crate::change::{Course, Risk};
+use crate::change::{Course, Risk, Stage, StageKind};
+use crate::conf::{Config, Document};
 use crate::ids::NodeId;
+use crate::quorum::Votes;
 
 mod authkey;
 mod formation;
@@ -65,6 +67,8 @@ pub struct Machine {
     to_take_file: bool,
     /// The stage's declared risk.
     risk: Risk,
+    /// The quorum votes in the rollback configuration of a join.
+    votes_without_joiner: Option<Votes>,
     /// Set in an authkey rotation.
     exchange: Option<Exchange>,
     /// Set in a full restart.
@@ -126,6 +130,7 @@ impl Machine {
             given_up: None,
             to_take_file: false,
             risk: Risk::Live,
+            votes_without_joiner: None,
             exchange: setup.keys.map(Exchange::new),
             outage: stops.then(|| FullRestart::new(setup.runs, stopped)),
             formation: None,
@@ -148,6 +153,16 @@ impl Machine {
     #[must_use]
     pub fn with_risk(self, risk: Risk) -> Self {
         Self { risk, ..self }
+    }
+
+    /// Sets the quorum votes that remain after the rollback, if the stage is a join. They decide
+    /// whether a member without quorum rolls back on its local disk.
+    #[must_use]
+    pub fn with_votes_of(self, stage: &Stage) -> Self {
+        let back = stage.back.as_ref().filter(|_| matches!(stage.kind(), StageKind::Join { .. }));
+        let back = back.and_then(|back| Config::read(&Document::parse(back.text.as_bytes())).ok());
+        let votes = |back: Config| back.nodes.iter().map(|node| (node.id, node.votes())).collect();
+        Self { votes_without_joiner: back.map(votes), ..self }
     }
 
     /// Whether every host in the stage has reported an outcome.
@@ -173,6 +188,7 @@ impl Machine {
             }
             Event::Acted(result) => self.on_acted(result.err()),
             Event::WrittenBack(result) => self.on_written_back(result.ok()),
+            Event::MustStay if self.setup.course == Course::Start => self.postpone_rollback(),
             Event::MustStay => self.must_stay(),
             Event::Undone(result) => self.on_rolled_back(result.err()),
             Event::Locked(result) => self.locked(result.err()),
@@ -362,9 +378,8 @@ impl Machine {
         if !self.unfinished() {
             return;
         }
-        let why = self.phase.as_ref().map(|p| p.sentence().to_owned()).unwrap_or_default();
         match failure {
-            None => self.finish(&Phase::RolledBack { sentence: why }),
+            None => self.finish(&Phase::RolledBack { sentence: self.rollback_reason() }),
             Some(error) => self.finish(&Phase::Failed { sentence: error }),
         }
     }

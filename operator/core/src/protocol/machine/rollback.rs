@@ -1,12 +1,17 @@
 //! The rollback path, and the steps of a joining or restarting host.
 
 use super::state::RollbackWrite;
-use super::{ALONE_MS, LEADER_SILENT_MS, Machine};
+use super::{ALONE_MS, LEADER_SILENT_MS, Machine, RETRY_MS};
 use crate::change::{Course, Risk};
 use crate::protocol::event::Effect;
 use crate::protocol::message::Phase;
 use crate::protocol::setup::{Role, WhichConfig};
 use crate::protocol::tally::{has_aborted, is_against};
+use crate::quorum::{Votes, expected, is_quorate};
+
+/// The end of a host's message while it postpones the rollback of a join.
+const POSTPONED: &str = "; the rollback waits, because quorum depends on the joining host. Bring \
+                         the missing members back, or declare them dead";
 
 impl Machine {
     pub(super) fn follow_rollback(&mut self) {
@@ -44,8 +49,7 @@ impl Machine {
             return;
         }
         if self.settled(over_parent) {
-            let why = self.phase.as_ref().map(|p| p.sentence().to_owned()).unwrap_or_default();
-            self.finish(&Phase::RolledBack { sentence: why });
+            self.finish(&Phase::RolledBack { sentence: self.rollback_reason() });
         } else if self.risk == Risk::Recovery && self.alone_too_long() {
             let why = self.phase.as_ref().map(Phase::sentence).unwrap_or_default();
             let sentence = format!("{why}; nothing can be rolled back without quorum");
@@ -62,10 +66,36 @@ impl Machine {
 
     /// Whether an isolated host can roll back on its local disk. datacenter.cfg has no local copy,
     /// and cannot cut a host off. The file from before a quorum recovery gives no quorum.
+    ///
+    /// A join is rolled back locally only if that gives this partition quorum. The others may be
+    /// waiting in a ring with the joining host, which a member that does not list it cannot enter.
     fn can_restore_locally(&self) -> bool {
+        let gives_quorum = |votes: &Votes| {
+            let present = votes.iter().filter(|(id, _)| self.view.members.contains(id));
+            is_quorate(present.map(|(_, votes)| u64::from(*votes)).sum(), expected(votes))
+        };
         self.setup.has_back
             && self.setup.course != Course::Datacenter
             && self.risk != Risk::Recovery
+            && self.votes_without_joiner.as_ref().is_none_or(gives_quorum)
+    }
+
+    pub(super) fn rollback_reason(&self) -> String {
+        let sentence = self.phase.as_ref().map(Phase::sentence).unwrap_or_default();
+        sentence.strip_suffix(POSTPONED).unwrap_or(sentence).to_owned()
+    }
+
+    /// Retries the rollback of a join later, because it would cost quorum now. If the operator has
+    /// ended the change, the missing members are dead, and the joining host stays a member.
+    pub(super) fn postpone_rollback(&mut self) {
+        self.write_back = RollbackWrite::Idle { not_before: self.now + RETRY_MS };
+        self.undoing = false;
+        let Some(Phase::RollingBack { sentence }) = &self.phase else { return };
+        if let Some(sentence) = self.given_up.clone() {
+            self.finish(&Phase::Failed { sentence });
+        } else if !sentence.ends_with(POSTPONED) {
+            self.enter(Phase::RollingBack { sentence: format!("{sentence}{POSTPONED}") });
+        }
     }
 
     /// Fails the stage because a rollback would cost quorum. The next plan starts from the new
@@ -143,6 +173,8 @@ impl Machine {
         }
         if self.tally.stays() && !undoing {
             self.finish(&Phase::Confirmed);
+        } else if undoing && self.may_write_back() {
+            self.undo();
         } else if undoing || self.phase.is_none() {
         } else if no {
             self.follow_rollback();

@@ -74,12 +74,7 @@ fn a_host_with_guests_is_to_join() {
 #[test]
 fn a_host_joins_with_its_guests_under_faults() {
     let options = Options { rates: Rates::named("hosts").ok(), ..with_features("imports", 3) };
-    let events = [
-        "guest imported",
-        "fault while files are staged",
-        "import rolled back",
-        "quorum depends on a rejected join",
-    ];
+    let events = ["guest imported", "fault while files are staged", "import rolled back"];
     assert_events(options, &events);
 }
 
