@@ -787,7 +787,8 @@ spec:
                                           properties:
                                             network:
                                               description: The network. Absent means
-                                                the cluster's own network.
+                                                the address that the target's host
+                                                name resolves to.
                                               maxLength: 64
                                               minLength: 1
                                               nullable: true
@@ -816,7 +817,8 @@ spec:
                                           properties:
                                             network:
                                               description: The network. Absent means
-                                                the cluster's own network.
+                                                the address that the target's host
+                                                name resolves to.
                                               maxLength: 64
                                               minLength: 1
                                               nullable: true
@@ -1524,7 +1526,7 @@ spec:
                   network:
                     description: |-
                       The network in CIDR form. Every node must have exactly one address in it. `None`: use the
-                      cluster's own network. Not managed if unset.
+                      address that the target's host name resolves to. Not managed if unset.
                     maxLength: 43
                     minLength: 1
                     nullable: true
@@ -1753,7 +1755,7 @@ spec:
                   network:
                     description: |-
                       The network in CIDR form. Every node must have exactly one address in it. `None`: use the
-                      cluster's own network. Not managed if unset.
+                      address that the target's host name resolves to. Not managed if unset.
                     maxLength: 43
                     minLength: 1
                     nullable: true
@@ -3084,7 +3086,8 @@ spec:
                         nullable: true
                         type: string
                       network:
-                        description: The network. Absent means the cluster's own network.
+                        description: The network. Absent means the address that the
+                          target's host name resolves to.
                         maxLength: 64
                         nullable: true
                         type: string
@@ -3107,7 +3110,8 @@ spec:
                         nullable: true
                         type: string
                       network:
-                        description: The network. Absent means the cluster's own network.
+                        description: The network. Absent means the address that the
+                          target's host name resolves to.
                         maxLength: 64
                         nullable: true
                         type: string
@@ -3243,7 +3247,7 @@ spec:
               features:
                 description: |-
                   The optional parts of a plan that the agent supports. The operator uses one only if every
-                  host of the change lists it.
+                  host of the change lists it. `FormerMember` means that the host was made standalone manually.
                 items:
                   maxLength: 64
                   minLength: 1

@@ -710,7 +710,7 @@ spec:
                                           nullable: true
                                           properties:
                                             network:
-                                              description: The network. Absent means the cluster's own network.
+                                              description: The network. Absent means the address that the target's host name resolves to.
                                               maxLength: 64
                                               minLength: 1
                                               nullable: true
@@ -735,7 +735,7 @@ spec:
                                           nullable: true
                                           properties:
                                             network:
-                                              description: The network. Absent means the cluster's own network.
+                                              description: The network. Absent means the address that the target's host name resolves to.
                                               maxLength: 64
                                               minLength: 1
                                               nullable: true

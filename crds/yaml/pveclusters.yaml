@@ -229,7 +229,7 @@ spec:
                   network:
                     description: |-
                       The network in CIDR form. Every node must have exactly one address in it. `None`: use the
-                      cluster's own network. Not managed if unset.
+                      address that the target's host name resolves to. Not managed if unset.
                     maxLength: 43
                     minLength: 1
                     nullable: true
@@ -448,7 +448,7 @@ spec:
                   network:
                     description: |-
                       The network in CIDR form. Every node must have exactly one address in it. `None`: use the
-                      cluster's own network. Not managed if unset.
+                      address that the target's host name resolves to. Not managed if unset.
                     maxLength: 43
                     minLength: 1
                     nullable: true

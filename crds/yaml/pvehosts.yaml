@@ -519,7 +519,7 @@ spec:
                         nullable: true
                         type: string
                       network:
-                        description: The network. Absent means the cluster's own network.
+                        description: The network. Absent means the address that the target's host name resolves to.
                         maxLength: 64
                         nullable: true
                         type: string
@@ -542,7 +542,7 @@ spec:
                         nullable: true
                         type: string
                       network:
-                        description: The network. Absent means the cluster's own network.
+                        description: The network. Absent means the address that the target's host name resolves to.
                         maxLength: 64
                         nullable: true
                         type: string
@@ -669,7 +669,7 @@ spec:
               features:
                 description: |-
                   The optional parts of a plan that the agent supports. The operator uses one only if every
-                  host of the change lists it.
+                  host of the change lists it. `FormerMember` means that the host was made standalone manually.
                 items:
                   maxLength: 64
                   minLength: 1

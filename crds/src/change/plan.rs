@@ -411,7 +411,7 @@ pub struct DatacenterLine {
     /// The transport. `Default` removes the line.
     #[serde(rename = "type")]
     pub kind: TransferType,
-    /// The network. Absent means the cluster's own network.
+    /// The network. Absent means the address that the target's host name resolves to.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 64))]
     pub network: Option<String>,

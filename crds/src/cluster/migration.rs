@@ -21,7 +21,7 @@ pub struct Transfer {
     #[serde(rename = "type")]
     pub kind: TransferType,
     /// The network in CIDR form. Every node must have exactly one address in it. `None`: use the
-    /// cluster's own network. Not managed if unset.
+    /// address that the target's host name resolves to. Not managed if unset.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 43))]
     #[x_kube(validation = rules::is_transfer_network())]

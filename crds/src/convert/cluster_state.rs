@@ -9,7 +9,7 @@ use ipnet::IpNet;
 use jiff::Timestamp;
 use kube::ResourceExt as _;
 use pvecm_core::ids::{ChangeNumber, HostName};
-use pvecm_core::observed::ObservedCluster;
+use pvecm_core::observed::{Claim, ObservedCluster};
 use pvecm_core::qdevice::SecretView;
 use pvecm_core::rollout::{
     ClusterRecord, ClusterState, ConfirmedStage, Deletion, HostRecord, OpenChange, PlanCache,
@@ -127,6 +127,14 @@ impl ClusterObjects<'_> {
         }
         observed.secret.clone_from(&self.secret);
         let Some(cluster) = self.cluster else { return (observed, BTreeMap::new()) };
+        let is_named =
+            |name: &HostName| cluster.spec.nodes.iter().any(|it| it.host() == name.as_str());
+        for host in self.hosts.iter().filter(|host| open.is_none() && !is_named(host.name)) {
+            let view = observed.hosts.get_mut(host.name).filter(|view| !view.is_empty());
+            if let Some(view) = view.filter(|_| is_claim_of_earlier_machine(host.object)) {
+                view.claim = Claim::Free;
+            }
+        }
         let own = observed.hosts.values().flat_map(|host| &host.addresses).map(IpNet::addr);
         let own: BTreeSet<IpAddr> = own.collect();
         let convert =
@@ -138,6 +146,18 @@ impl ClusterObjects<'_> {
         observed.met = met(cluster);
         (observed, witnesses)
     }
+}
+
+/// Whether a host was reinstalled after the operator last wrote its claim. The claim allows the
+/// removal of the old machine, but not of a new one that joined manually.
+fn is_claim_of_earlier_machine(host: &PveHost) -> bool {
+    let Some(status) = host.status.as_ref().filter(|it| it.machine_id.is_some()) else {
+        return false;
+    };
+    let keys = status.cluster.iter().flat_map(|claim| &claim.root_keys);
+    let of_node = keys.filter(|key| status.hostname.as_ref() == Some(&key.node));
+    let machines: Vec<_> = of_node.filter_map(|key| key.machine_id.as_ref()).collect();
+    !machines.is_empty() && machines.iter().all(|id| status.machine_id.as_ref() != Some(id))
 }
 
 fn cluster_record(cluster: &PveCluster, others: &[&PveCluster]) -> ClusterRecord {

@@ -10,6 +10,7 @@ use pvecm_core::ids::{ChangeNumber, ConfigVersion, HostName};
 use pvecm_core::inventory::InventoryState;
 use pvecm_core::observed::{HostView, LastSynced, ObservedCluster};
 use pvecm_core::quorum::Votes;
+use pvecm_core::removed_nodes::was_separated_manually;
 
 use super::counters::CounterLimits;
 use super::history::{left, read, texts};
@@ -101,6 +102,7 @@ pub fn observed_with_unreadable<'a>(
         secret: None,
         left_datacenter: left_datacenter(changes, uid),
     };
+    use_members_inventory_after_manual_separation(&mut observed, &missing);
     observed.left = written_by_unfinished_change(changes, uid, &observed).or(observed.left);
     observed.lent = lent(changes, uid, &observed);
     observed
@@ -121,16 +123,36 @@ fn use_members_inventory(view: &mut HostView, missing: &BTreeMap<&str, &MissingN
     // nothing.
     let is_stopped = view.inventory_state == InventoryState::NotMounted && !view.is_empty();
     let needs_it = view.declared_dead().is_some() || is_stopped;
-    let reported = missing.get(view.hostname.as_str()).filter(|_| needs_it);
-    if let Some(MissingNode { name: _, guests, shared_storages, node_settings, references }) =
-        reported
-    {
-        view.node_settings = node_settings.iter().map(Into::into).collect();
-        view.shared_storages = shared_storages.iter().cloned().collect();
-        view.inventory_state = InventoryState::Read;
-        view.guests = guests.iter().filter_map(|id| u32::try_from(*id).ok()).collect();
-        view.references = references.iter().cloned().map(Into::into).collect();
+    if let Some(reported) = missing.get(view.hostname.as_str()).filter(|_| needs_it) {
+        set_inventory(view, reported);
     }
+}
+
+/// A listed host that was made standalone manually reports its own database. Its removal depends on
+/// the cluster's: the entries that name it, and the guests that the host does not have itself.
+fn use_members_inventory_after_manual_separation(
+    observed: &mut ObservedCluster,
+    missing: &BTreeMap<&str, &MissingNode>,
+) {
+    let separated =
+        observed.hosts.iter().filter(|(_, view)| was_separated_manually(view, observed));
+    let separated: Vec<_> = separated.map(|(name, _)| name.clone()).collect();
+    for (_, view) in observed.hosts.iter_mut().filter(|(name, _)| separated.contains(name)) {
+        if let Some(reported) = missing.get(view.hostname.as_str()) {
+            let own = view.guests.clone();
+            set_inventory(view, reported);
+            view.guests.retain(|guest| !own.contains(guest));
+        }
+    }
+}
+
+fn set_inventory(view: &mut HostView, reported: &MissingNode) {
+    let MissingNode { name: _, guests, shared_storages, node_settings, references } = reported;
+    view.node_settings = node_settings.iter().map(Into::into).collect();
+    view.shared_storages = shared_storages.iter().cloned().collect();
+    view.inventory_state = InventoryState::Read;
+    view.guests = guests.iter().filter_map(|id| u32::try_from(*id).ok()).collect();
+    view.references = references.iter().cloned().map(Into::into).collect();
 }
 
 /// The spec generation of the newest change of this `PveCluster` that any agent has recorded in its

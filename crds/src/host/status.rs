@@ -36,7 +36,7 @@ pub struct PveHostStatus {
     #[schemars(length(max = 64))]
     pub agent_version: Option<String>,
     /// The optional parts of a plan that the agent supports. The operator uses one only if every
-    /// host of the change lists it.
+    /// host of the change lists it. `FormerMember` means that the host was made standalone manually.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64), inner(length(min = 1, max = 64)))]
     pub features: Vec<String>,
@@ -425,7 +425,7 @@ pub struct HostTransfer {
     /// The transport. Absent if Proxmox VE ignores the line.
     #[serde(rename = "type", default, skip_serializing_if = "Option::is_none")]
     pub kind: Option<TransferType>,
-    /// The network. Absent means the cluster's own network.
+    /// The network. Absent means the address that the target's host name resolves to.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 64))]
     pub network: Option<String>,

@@ -79,6 +79,36 @@ fn a_crashed_master_is_replaced_its_guest_is_recovered_and_its_name_is_forgotten
         .map(drop)
 }
 
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn the_master_fails_in_every_round_while_the_file_of_a_guest_to_recover_is_elsewhere() -> Result<()>
+{
+    const OWN: &str = "/etc/pve/nodes/n3/qemu-server/100.conf";
+    const MOVED: &str = "/etc/pve/nodes/n2/qemu-server/100.conf";
+    let lab = cluster("ha-moved")?;
+    let (n1, n3) = (lab.host("n1")?, lab.host("n3")?);
+    ha::add_guest(&n3, 100)?;
+    ha::make_master(&lab, "n1")?;
+    n1.sh(&format!("mkdir -p $(dirname {MOVED}) && mv {OWN} {MOVED}"))?;
+    n3.crash()?;
+    let fails = |rounds: usize| {
+        wait_until(DEADLINE, "failed rounds of the master", || {
+            let log = ha::crm_log(&n1).map_err(|error| format!("{error:#}"))?;
+            if log.matches("got unexpected error").count() >= rounds { Ok(()) } else { Err(log) }
+        })
+    };
+    fails(1)?;
+    let before = ha::manager_status(&n1)?;
+    fails(3)?;
+    ensure!(ha::manager_status(&n1)? == before, "the master still writes its status");
+
+    n1.run(&["mv", MOVED, OWN])?;
+    wait_for_manager(&n1, "the recovery of vm:100", |status| {
+        status["service_status"]["vm:100"]["node"] == "n1"
+    })
+    .map(drop)
+}
+
 /// Three hosts with HA, joined as `pvecm add` does it.
 fn cluster(name: &str) -> Result<Lab> {
     let lab = Lab::up(Options { level: Level::Hosts, ..Options::scenario(name) }, &mut |_| ())?;

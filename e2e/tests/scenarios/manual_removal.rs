@@ -38,12 +38,18 @@ fn a_manually_removed_node_keeps_its_guest_while_pmxcfs_restarts() -> Result<()>
     ensure!(changes(&lab)?.len() == count, "a change was created");
 
     n3.sh(&commands("## Remove a guest on a node without quorum")?)?;
+    // The cluster has its own copy of the guest, and keeps the directory of n3 while it is there.
+    let n1 = lab.host("n1")?;
+    n1.sh(&format!(
+        "mkdir -p /etc/pve/nodes/n1/qemu-server && mv {GUEST} /etc/pve/nodes/n1/qemu-server/"
+    ))?;
     let question = wait_approval_request(&lab)?;
     println!("{question}");
     ensure!(question.contains("did not remove") && question.contains("firewall"), "{question}");
     approve(&lab)?;
     wait_ready(&lab, LONG)?;
     wait_standalone(&lab, "n3")?;
+    n1.sh("test ! -e /etc/pve/nodes/n3 && ! grep root@n3 /etc/pve/priv/authorized_keys")?;
     restore_backup(&n3)
 }
 

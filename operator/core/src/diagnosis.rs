@@ -151,7 +151,8 @@ impl fmt::Display for Problem {
                     write!(
                         f,
                         "move the guest configurations that you need ({guests} in its qemu-server \
-                         and lxc) to a member's directory, then "
+                         and lxc) to a member's directory, but never those of HA guests, which HA \
+                         recovers itself; then "
                     )?;
                 }
                 write!(f, "run `cp -r {path} /root/ && rm -r {path}` on a member")
@@ -229,5 +230,11 @@ mod tests {
         // Plain corosync hosts have no certificates at all.
         let found = NodeDirectories::compare(&directories, &listed, |_| false);
         assert_eq!(found.never_joined, BTreeSet::new());
+    }
+
+    #[test]
+    fn the_advice_for_a_leftover_directory_leaves_ha_guests_alone() {
+        let problem = Problem::LeftoverDirectory { node: "old".parse().unwrap(), guests: 2 };
+        assert!(problem.to_string().contains("never those of HA guests"), "{problem}");
     }
 }

@@ -34,6 +34,9 @@ pub enum Feature {
     PackageCheck,
     /// Running a QDevice. An agent lists it only while corosync-qdevice is installed.
     Qdevice,
+    /// The host was a member and has no corosync.conf, although no change took it out of its
+    /// cluster. An agent lists it only then.
+    FormerMember,
 }
 
 impl Feature {
@@ -72,13 +75,14 @@ impl Feature {
             Self::CorosyncUdpu => "udpu",
             Self::PackageCheck => "PackageCheck",
             Self::Qdevice => "Qdevice",
+            Self::FormerMember => "FormerMember",
         }
     }
 
     /// The feature with this name. `None` for a feature of a newer agent.
     #[must_use]
     pub fn named(name: &str) -> Option<Self> {
-        Self::ALL.iter().copied().find(|feature| feature.name() == name)
+        Self::ALL.iter().copied().chain([Self::FormerMember]).find(|feature| feature.name() == name)
     }
 
     /// The feature that `corosync -v` lists under this name. `None` if no plan depends on it.

@@ -12,13 +12,14 @@
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::change::Tombstone;
+use crate::change::{Departure, Tombstone};
 use crate::conf::{Config, Document};
 use crate::desired::{DesiredCluster, DesiredNode};
+use crate::feature::Feature;
 use crate::ids::Fingerprint;
 use crate::inventory::InventoryState;
 use crate::observed::{Claim, HostView, ObservedCluster};
-use crate::separation::own_ids;
+use crate::separation::{own_ids, own_tombstones};
 
 /// The desired state without the nodes that are declared dead. The declaration alone requests their
 /// removal.
@@ -50,8 +51,8 @@ pub fn in_effect<'a>(
     without_the_dead(desired, observed)
 }
 
-/// The leaving hosts: those that are no longer desired, but are still in the current nodelist or
-/// still have cluster files.
+/// The leaving hosts: those that are no longer desired, but are still in the current nodelist,
+/// still have cluster files, or have left files in the cluster.
 #[must_use]
 pub fn leaving(desired: &DesiredCluster, observed: &ObservedCluster) -> Vec<DesiredNode> {
     let named: BTreeSet<_> = desired.nodes.iter().map(|node| &node.host).collect();
@@ -59,7 +60,11 @@ pub fn leaving(desired: &DesiredCluster, observed: &ObservedCluster) -> Vec<Desi
         .hosts
         .iter()
         .filter(|(host, view)| view.claim == Claim::Ours && !named.contains(host))
-        .filter(|(_, view)| !view.is_empty() || is_listed(observed, &view.hostname));
+        .filter(|(_, view)| {
+            !view.is_empty()
+                || is_listed(observed, &view.hostname)
+                || awaits_cleanup(view, observed)
+        });
     let node = |(host, view): (&crate::ids::HostName, &HostView)| {
         let name = view.hostname.parse().ok()?;
         let wanted = desired.nodes.iter().any(|node| node.name == name);
@@ -82,21 +87,61 @@ pub fn was_dead(view: &HostView, observed: &ObservedCluster) -> bool {
     dead.any(|gone| gone.name.as_str() == view.hostname && own_ids(view).contains(&gone.node_id))
 }
 
-/// Whether the operator removed this host from the nodelist. The members then verified that it had
-/// no guests. A manual `pvecm delnode` verifies nothing and leaves no record of the removal
-/// (tombstone).
+/// Whether the members have a record of this host's removal (tombstone). They verified its guests
+/// before they accepted the record. A manual `pvecm delnode` verifies nothing, and has no record
+/// until an approved change adds one.
 #[must_use]
 pub fn was_removed_by_operator(view: &HostView, observed: &ObservedCluster) -> bool {
-    let own = own_ids(view);
-    // A host that joins again receives the removal records of its own earlier memberships. Those do
-    // not describe this removal.
-    let is_earlier = |id| view.tombstones.iter().any(|gone| gone.node_id == id);
-    let is_own = |gone: &Tombstone| {
-        // A host that was online during its removal has the nodelist without itself.
-        own.contains(&gone.node_id)
-            || own.is_empty() && gone.machine_id == view.machine_id && !is_earlier(gone.node_id)
+    own_tombstones(view, observed).next().is_some()
+}
+
+/// Whether an administrator made this member standalone, as with `pmxcfs -l`, and the cluster has
+/// no record of that yet. A reinstalled machine does not count, because it has lost its guests.
+#[must_use]
+pub fn was_separated_manually(view: &HostView, observed: &ObservedCluster) -> bool {
+    is_former_member(view) && !was_removed_by_operator(view, observed)
+}
+
+fn is_former_member(view: &HostView) -> bool {
+    view.has_own_database() && view.fitness.supports(Feature::FormerMember)
+}
+
+/// Whether the cluster has yet to record a manual separation, or to archive its copies of that
+/// host's guests.
+pub(crate) fn awaits_cleanup(view: &HostView, observed: &ObservedCluster) -> bool {
+    let has_cluster = |other: &HostView| !other.is_empty() && other.declared_dead().is_none();
+    let is_unfinished = |gone: &Tombstone| {
+        gone.departure() == Departure::Separated
+            && leftover_guests(observed, gone.name.as_str()) > 0
     };
-    observed.tombstones().any(|gone| gone.name.as_str() == view.hostname && is_own(gone))
+    is_former_member(view)
+        && observed.hosts.values().any(has_cluster)
+        && own_tombstones(view, observed).all(is_unfinished)
+}
+
+/// The number of guests in the cluster's directory of a node that is not in the nodelist. The
+/// lowest report counts, because the others may predate a cleanup.
+pub(crate) fn leftover_guests(observed: &ObservedCluster, node: &str) -> usize {
+    let count = |view: &HostView| {
+        let mut directories = view.node_directories.leftover.iter();
+        directories.find(|(name, _)| name.as_str() == node).map_or(0, |(_, guests)| *guests)
+    };
+    let quorate = observed.current().map(|(_, view)| view).filter(|view| view.quorate);
+    quorate.map(count).min().unwrap_or(0)
+}
+
+/// Whether a host's agent is disconnected, and the nodelist of the quorate cluster is known not to
+/// contain it. Its last report then says nothing about the cluster.
+#[must_use]
+pub fn is_off_and_unlisted(view: &HostView, observed: &ObservedCluster) -> bool {
+    let lacks_it =
+        |config: Config| config.nodes.iter().all(|node| node.name.as_str() != view.hostname);
+    !view.connected
+        && view.unreadable.is_none()
+        && observed
+            .file_in_force()
+            .and_then(|file| read(file.text.as_deref()?))
+            .is_some_and(lacks_it)
 }
 
 /// Whether a host must not leave because its guests and other entries in /etc/pve (inventory) are

@@ -31,14 +31,28 @@ pub fn separates(
     if view.is_empty() || view.declared_dead().is_some() {
         return None;
     }
-    let goes = desired.dissolves || view.lives_alone || has_separated(node, view, observed);
+    let goes = desired.dissolves || view.lives_alone || has_separated(view, observed);
     goes.then(|| view.may_share.clone())
 }
 
-fn has_separated(node: &DesiredNode, view: &HostView, observed: &ObservedCluster) -> bool {
+fn has_separated(view: &HostView, observed: &ObservedCluster) -> bool {
+    own_tombstones(view, observed).any(|gone| gone.departure() == Departure::Separated)
+}
+
+/// The members' records of the removal (tombstones) that ended this host's last membership.
+pub(crate) fn own_tombstones<'a>(
+    view: &HostView,
+    observed: &'a ObservedCluster,
+) -> impl Iterator<Item = &'a Tombstone> {
     let own = own_ids(view);
-    let is_own = |gone: &Tombstone| gone.name == node.name && own.contains(&gone.node_id);
-    observed.tombstones().any(|gone| gone.departure() == Departure::Separated && is_own(gone))
+    observed.tombstones().filter(move |gone| {
+        // A host that joins again receives the removal records of its own earlier memberships.
+        // Those do not describe this removal.
+        let is_earlier = view.tombstones.iter().any(|known| known.node_id == gone.node_id);
+        // A host that was online during its removal has the nodelist without itself.
+        let is_machine = own.is_empty() && gone.machine_id == view.machine_id && !is_earlier;
+        gone.name.as_str() == view.hostname && (own.contains(&gone.node_id) || is_machine)
+    })
 }
 
 /// The node IDs that a host has in its own copies of corosync.conf. IDs are never reused, so they
@@ -56,6 +70,13 @@ pub(crate) fn own_ids(view: &HostView) -> BTreeSet<NodeId> {
 #[must_use]
 pub fn goes_along(reference: &Reference) -> bool {
     reference.kind == ReferenceKind::Storage && !reference.names_others
+}
+
+/// Whether an entry still matters once its node is out of the nodelist. HA would start the node's
+/// guests a second time. The other entries only name a node that does not exist.
+#[must_use]
+pub fn outlasts_removal(reference: &Reference) -> bool {
+    reference.kind == ReferenceKind::HaResource
 }
 
 /// The storages in storage.cfg that this node shares with another node.

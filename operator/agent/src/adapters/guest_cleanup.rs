@@ -9,7 +9,7 @@ use std::{fs, io};
 use pvecm_core::guest_access::without_guests;
 
 use super::archive::{append, entries, free_name};
-use super::atomic_file::read_optional;
+use super::cluster_file::read_cluster_file;
 use super::lock_directory::take;
 use super::pmxcfs::RealPmxcfs;
 use super::vmlist::guest_id;
@@ -42,7 +42,7 @@ pub(super) fn archive_guest_settings(
         return Ok(());
     }
     let lock = take(files.root(), USER_LOCK, LOCK_TIMEOUT_MS)?;
-    let edited = without_guests(&read_optional(&path)?.unwrap_or_default(), &guests);
+    let edited = without_guests(&read_cluster_file(&path)?.unwrap_or_default(), &guests);
     if edited.replaced.is_empty() {
         return Ok(());
     }

@@ -10,7 +10,7 @@ use futures::future::BoxFuture;
 use pvecm_core::ha::HaFiles;
 use pvecm_core::ids::NodeName;
 
-use super::atomic_file::read_optional;
+use super::cluster_file::read_cluster_file;
 use super::command::{in_own_unit, run};
 use super::services::{is_enabled, systemctl_on};
 use crate::ports::{HighAvailability, HostError};
@@ -44,7 +44,7 @@ impl HaManager {
     }
 
     fn text(&self, path: &str) -> Option<String> {
-        let bytes = match read_optional(&self.root.join(path)) {
+        let bytes = match read_cluster_file(&self.root.join(path)) {
             Ok(bytes) => bytes?,
             Err(error) if error.kind() == io::ErrorKind::NotADirectory => return None,
             Err(_) => return Some(UNREADABLE.to_owned()),
@@ -187,5 +187,19 @@ mod tests {
         fs::write(directory.join("lrm_status"), r#"{"state":"active"}"#).unwrap();
         manager.drop_lrm_status(&n3).unwrap();
         assert!(directory.join("lrm_status").exists());
+    }
+
+    /// FUSE has hidden the open file, and has not renamed the new one yet.
+    #[test]
+    fn a_status_file_that_is_being_replaced_is_unknown() {
+        let root = tempfile::tempdir().unwrap();
+        let directory = root.path().join("ha");
+        fs::create_dir(&directory).unwrap();
+        for name in [".fuse_hidden0000000200000001", "manager_status.tmp.1234"] {
+            fs::write(directory.join(name), "{}").unwrap();
+        }
+        let files = HaManager::new(root.path(), "n1".to_owned()).files();
+        assert_eq!(Ha::read(&files).state, HaState::Unknown);
+        assert_eq!(files.crm_commands, None);
     }
 }

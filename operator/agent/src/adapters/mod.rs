@@ -5,6 +5,7 @@ mod archive;
 mod atomic_file;
 mod boot_query;
 mod certificates;
+mod cluster_file;
 mod cluster_log;
 mod command;
 mod corosync;

@@ -16,8 +16,8 @@ use pvecm_core::root_keys::{Revocation, RootKey, key_digest};
 use serde_json::Value;
 
 use super::archive::{append, entries, free_name};
-use super::atomic_file::read_optional;
 use super::boot_query::asks_only;
+use super::cluster_file::read_cluster_file;
 use super::guest_cleanup::archive_guest_settings;
 use super::lock_directory::take;
 use super::pmxcfs::RealPmxcfs;
@@ -52,7 +52,7 @@ impl NodeFiles for RealPmxcfs {
     }
 
     fn read_references(&self, kind: ReferenceKind) -> io::Result<Option<Vec<u8>>> {
-        read_optional(&self.root().join(kind.file()))
+        read_cluster_file(&self.root().join(kind.file()))
     }
 
     fn replace_references(&self, kind: ReferenceKind, bytes: &[u8]) -> io::Result<()> {
@@ -68,7 +68,7 @@ impl NodeFiles for RealPmxcfs {
     }
 
     fn read_settings(&self, kind: SettingKind) -> io::Result<Vec<u8>> {
-        Ok(read_optional(&self.root().join(kind.file()))?.unwrap_or_default())
+        Ok(read_cluster_file(&self.root().join(kind.file()))?.unwrap_or_default())
     }
 
     fn sweep(&self, gone: &Tombstone, keys: &[RootKey]) -> io::Result<()> {
@@ -152,7 +152,7 @@ fn archive_node(files: &RealPmxcfs, archive: &Path, node: &ArchivedNode<'_>) -> 
     let options = asks_only();
     // Once a new host has taken a dead node's name, only the archived `authorized_keys` shows which
     // restricted key was the dead node's.
-    let archived = read_optional(&archive.join("authorized_keys"))?.unwrap_or_default();
+    let archived = read_cluster_file(&archive.join("authorized_keys"))?.unwrap_or_default();
     let archived: BTreeSet<_> =
         String::from_utf8_lossy(&archived).lines().filter_map(key_digest).collect();
     let was_restricted = |line: &str| {
@@ -203,6 +203,17 @@ fn archive_other_nodes(
             fs::rename(&path, free_name(&archive.join("ha").join(name)))?;
         }
     }
+    // The cluster's HA locks would keep this host's own HA daemons waiting.
+    for lock in entries(&files.root().join("priv/lock"))? {
+        if lock.file_name().to_string_lossy().starts_with("ha_") {
+            fs::remove_dir(lock.path())?;
+        }
+    }
+    // A node that was removed as dead has no directory, only a key for its boot check.
+    let options = asks_only();
+    let becomes =
+        |line: &str| if line.starts_with(&options) { LineAction::Remove } else { LineAction::Keep };
+    archive_lines(files, "authorized_keys", &archive, becomes)?;
     let mut all = files.node_directories()?;
     all.extend(peers.iter().cloned());
     for name in all.iter().filter(|name| name.as_str() != files.hostname()) {
@@ -230,7 +241,7 @@ fn archive_lines(
     action: impl Fn(&str) -> LineAction,
 ) -> io::Result<()> {
     let path = files.root().join("priv").join(name);
-    let Some(bytes) = read_optional(&path)? else { return Ok(()) };
+    let Some(bytes) = read_cluster_file(&path)? else { return Ok(()) };
     let (mut removed, mut kept) = (Vec::new(), Vec::new());
     for line in bytes.split_inclusive(|byte| *byte == b'\n') {
         match action(&String::from_utf8_lossy(line)) {
@@ -514,5 +525,22 @@ pub(super) mod tests {
         assert_eq!(all(directory.path()), after);
         real.archive_other_nodes(&peers, &[]).unwrap();
         assert_eq!(all(directory.path()), after, "a second run must change nothing");
+    }
+
+    #[test]
+    fn separating_host_drops_the_ha_locks_and_the_restricted_keys_of_dead_nodes() {
+        let keys = format!("ssh-rsa AAAAone root@n1\n{} ssh-rsa AAAAdead root@n9\n", asks_only());
+        let (directory, real) = files(&[("priv/authorized_keys", &keys)]);
+        let locks = directory.path().join("priv/lock");
+        for lock in ["ha_manager_lock", "ha_agent_n2_lock", "file-storage_cfg"] {
+            fs::create_dir_all(locks.join(lock)).unwrap();
+        }
+        real.archive_other_nodes(&BTreeSet::new(), &[]).unwrap();
+        let left: Vec<_> = entries(&locks).unwrap().iter().map(fs::DirEntry::file_name).collect();
+        let keys = fs::read_to_string(directory.path().join("priv/authorized_keys")).unwrap();
+        assert_eq!(
+            (left, keys.as_str()),
+            (vec!["file-storage_cfg".into()], "ssh-rsa AAAAone root@n1\n")
+        );
     }
 }

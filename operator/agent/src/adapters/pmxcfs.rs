@@ -14,7 +14,7 @@ use pvecm_core::node_settings::SettingKind;
 use pvecm_core::references::ReferenceKind;
 use serde_json::Value;
 
-use super::atomic_file::read_optional;
+use super::cluster_file::read_cluster_file;
 use super::lock_directory::{
     ask_for, create_if_missing, keep, lock_directory, take, unix_time, with_path,
 };
@@ -132,7 +132,7 @@ impl Pmxcfs for RealPmxcfs {
     }
 
     fn read_conf(&self) -> io::Result<Option<Vec<u8>>> {
-        read_optional(&self.conf())
+        read_cluster_file(&self.conf())
     }
 
     fn replace_conf<'a>(&'a self, text: Option<&'a [u8]>) -> BoxFuture<'a, io::Result<()>> {
@@ -174,7 +174,7 @@ impl Pmxcfs for RealPmxcfs {
 
 impl DatacenterFile for RealPmxcfs {
     fn read_datacenter(&self) -> io::Result<Vec<u8>> {
-        Ok(read_optional(&self.root.join(DATACENTER))?.unwrap_or_default())
+        Ok(read_cluster_file(&self.root.join(DATACENTER))?.unwrap_or_default())
     }
 
     fn replace_datacenter(&self, bytes: &[u8]) -> io::Result<()> {

@@ -16,12 +16,14 @@ use pvecm_core::root_keys::{Revocation, RootKey, key_data, key_digest};
 
 use super::atomic_file::read_optional;
 use super::boot_query::asks_only;
+use super::cluster_file::read_cluster_file;
 use super::command::{in_own_unit, run, run_within};
 use super::lock_directory::take;
 use super::pmxcfs::RealPmxcfs;
 use crate::ports::{Arrival, FileOperation, HostError, SshTrust};
 
 /// The timeout for `pvecm updatecerts`, which gives up by itself after 80 s (facts/pve.md 1.10).
+/// A start of pveproxy runs that command too.
 const UPDATE_TIMEOUT: Duration = Duration::from_secs(90);
 
 /// The cluster-wide lock under which a node adds its keys. The nodes of a new cluster all do that
@@ -36,6 +38,7 @@ pub struct NodeTrust {
     ssh: PathBuf,
     machine_key: PathBuf,
     tool: PathBuf,
+    systemctl: PathBuf,
     /// Builds the command that runs `pvecm`.
     begin: fn(&Path) -> Command,
 }
@@ -49,6 +52,7 @@ impl NodeTrust {
             ssh: "/root/.ssh".into(),
             machine_key: "/etc/ssh/ssh_host_rsa_key.pub".into(),
             tool: "/usr/bin/pvecm".into(),
+            systemctl: "systemctl".into(),
             begin: in_own_unit,
         }
     }
@@ -75,7 +79,7 @@ impl NodeTrust {
 
     fn check(&self) -> Result<bool, HostError> {
         let root = read(&self.ssh.join("id_rsa.pub"))?;
-        let authorized = text(read_optional(&self.authorized())?)?;
+        let authorized = text(read_cluster_file(&self.authorized())?)?;
         let known = text(read_optional(&self.known())?)?;
         let linked = fs::read_link(self.own()).is_ok_and(|target| target == self.authorized());
         let is_authorized = merged(&authorized, &root) == authorized
@@ -86,7 +90,7 @@ impl NodeTrust {
     /// Removes this host's `authorized_keys` entry with a forced command, left from when the host
     /// was removed as dead. `pvecm` compares only the key data and would keep the restriction.
     fn lift_restriction(&self) -> Result<(), HostError> {
-        let authorized = text(read_optional(&self.authorized())?)?;
+        let authorized = text(read_cluster_file(&self.authorized())?)?;
         let root = text(read_optional(&self.ssh.join("id_rsa.pub"))?)?;
         write_if_changed(
             &self.cluster,
@@ -114,7 +118,7 @@ impl NodeTrust {
     /// that need them are missing too.
     fn without_pvecm(&self) -> Result<(), HostError> {
         let public = self.ssh.join("id_rsa.pub");
-        let mut keys = text(read_optional(&self.authorized())?)?;
+        let mut keys = text(read_cluster_file(&self.authorized())?)?;
         let linked = fs::read_link(self.own()).is_ok_and(|target| target == self.authorized());
         if !linked {
             keys = merged(&keys, &text(read_optional(&self.own())?)?);
@@ -193,9 +197,10 @@ impl SshTrust for NodeTrust {
         if !self.tool.exists() {
             return Ok(());
         }
-        let mut daemons = Command::new("systemctl");
-        daemons.args(["--no-block", "reload-or-restart", "pvedaemon", "pveproxy"]);
-        run(daemons).map_err(|error| error.of("systemctl reload-or-restart pvedaemon pveproxy"))
+        let mut daemons = Command::new(&self.systemctl);
+        daemons.args(["reload-or-restart", "pvedaemon", "pveproxy"]);
+        run_within(daemons, UPDATE_TIMEOUT)
+            .map_err(|error| error.of("systemctl reload-or-restart pvedaemon pveproxy"))
     }
 
     fn root_key(&self) -> Option<Digest> {
@@ -203,7 +208,7 @@ impl SshTrust for NodeTrust {
     }
 
     fn keep_keys(&self, keys: &[RootKey]) -> io::Result<()> {
-        let Some(bytes) = read_optional(&self.authorized())? else { return Ok(()) };
+        let Some(bytes) = read_cluster_file(&self.authorized())? else { return Ok(()) };
         let nodes = fs::read_dir(self.cluster.root().join("nodes"))?.flatten();
         let own = self.cluster.hostname();
         let others: Vec<_> = nodes
@@ -289,6 +294,7 @@ mod tests {
             ssh: root.join("ssh"),
             machine_key: root.join("host.pub"),
             tool: root.join("pvecm"),
+            systemctl: root.join("systemctl"),
             begin: |tool| Command::new(tool),
         };
         fs::create_dir_all(root.join("pve/priv")).unwrap();
@@ -448,5 +454,16 @@ mod tests {
         share(&trust, Arrival::Formed).unwrap_err();
         assert_eq!(fs::read_to_string(arguments).unwrap(), "updatecerts --force\nupdatecerts\n");
         assert!(!trust.is_shared());
+    }
+
+    #[test]
+    fn the_reload_of_the_daemons_has_finished_when_it_returns() {
+        let root = tempfile::tempdir().unwrap();
+        let done = root.path().join("reloaded");
+        let script = format!("case \"$*\" in *--no-block*) ;; *) touch {} ;; esac", done.display());
+        let trust = with_tool(root.path(), &script);
+        symlink(&trust.tool, &trust.systemctl).unwrap();
+        trust.reload_daemons().unwrap();
+        assert!(done.exists());
     }
 }

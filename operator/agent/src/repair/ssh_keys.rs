@@ -82,8 +82,7 @@ async fn share(trust: &dyn SshTrust, arrival: Option<Arrival>) -> Result<(), Hos
     Ok(())
 }
 
-/// systemctl does not wait for the reload. It fails if a unit is masked or missing, which no retry
-/// would change.
+/// Waits for the reload. It fails if a unit is masked or missing, which no retry would change.
 fn reload_daemons(trust: &dyn SshTrust) {
     let reload_error = trust.reload_daemons().err().map(|error| error.to_string());
     tracing::info!(reload_error, "shared this node's SSH keys with the cluster");

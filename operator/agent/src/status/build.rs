@@ -108,6 +108,14 @@ fn features(identity: &Identity) -> Vec<String> {
     Feature::ALL.iter().filter(works).map(|feature| feature.name().to_owned()).collect()
 }
 
+/// The feature that shows a manual separation. Only a member stores the other nodes' addresses, and
+/// a change that takes the host out of its cluster clears them.
+pub fn former_member(seen: &HostState, ledger: &Ledger) -> Option<String> {
+    let has_no_cluster = seen.pmxcfs_conf.is_none() && seen.disk_conf.is_none();
+    let was_member = !ledger.node_addresses.is_empty();
+    (has_no_cluster && was_member).then(|| Feature::FormerMember.name().to_owned())
+}
+
 fn leftover_directory((node, guests): (&NodeName, &usize)) -> LeftoverDirectory {
     let guest_count = i32::try_from(*guests).unwrap_or(i32::MAX);
     LeftoverDirectory { name: node.to_string(), guest_count }

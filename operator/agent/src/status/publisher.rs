@@ -90,6 +90,7 @@ impl StatusPublisher {
         all.extend(conditions::keys_shared(ledger));
         all.push(conditions::applied(applied.as_ref(), executor.refusal()));
         let mut observed = build::status(&env.state, &env.identity, known);
+        observed.features.extend(build::former_member(&env.state, ledger));
         if let Some(files) = &mut observed.files {
             let running = monitors.replaced_config(&env.state);
             files.running = running.map(|file| build::file_view(file, None));

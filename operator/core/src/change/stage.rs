@@ -182,6 +182,17 @@ impl Stage {
         })
     }
 
+    /// Whether a member may lose quorum in this stage, so that its HA watchdog could reset it. The
+    /// cleanup of a manually removed host has its risk only because it needs approval.
+    pub(crate) fn may_stall(&self) -> bool {
+        let mut actions = self.actions.values().flatten().peekable();
+        let only_cleans = self.course == Course::Local
+            && self.risk == Risk::NodeRestart
+            && actions.peek().is_some()
+            && actions.all(Action::leaves_for_good);
+        self.risk > Risk::Live && !only_cleans
+    }
+
     /// Whether the members rotate their authkey in this stage.
     #[must_use]
     pub fn exchanges_authkey(&self) -> bool {

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use super::input::{GuardInput, Step};
 use super::refusal::Refusal;
-use crate::change::{Action, Course, Risk, Stage};
+use crate::change::{Action, Course, Stage};
 use crate::ha::MAX_STALL_MILLIS;
 use crate::ids::{HostName, NodeId};
 use crate::observed::HostView;
@@ -19,7 +19,7 @@ pub(super) fn check_no_host_fenced(case: &GuardInput<'_>) -> Result<(), Refusal>
     if case.recovers() {
         return Ok(());
     }
-    let exposed = |step: &&Step<'_>| step.stage.risk > Risk::Live && !is_disarmed(case, step);
+    let exposed = |step: &&Step<'_>| step.stage.may_stall() && !is_disarmed(case, step);
     if !case.steps.iter().any(|step| exposed(&step)) {
         return Ok(());
     }

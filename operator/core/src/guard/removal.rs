@@ -8,12 +8,14 @@ use super::refusal::Refusal;
 use super::separation::is_last_node;
 use crate::change::{Action, Course, Tombstone};
 use crate::desired::Removal;
-use crate::ids::{HostName, NodeId};
+use crate::ids::{HostName, NodeId, NodeName};
 use crate::inventory::Inventory;
 use crate::observed::HostView;
 use crate::references::Reference;
-use crate::removed_nodes::{is_listed, lacks_inventory, was_dead};
-use crate::separation::goes_along;
+use crate::removed_nodes::{
+    is_listed, lacks_inventory, was_dead, was_removed_by_operator, was_separated_manually,
+};
+use crate::separation::{goes_along, outlasts_removal};
 
 /// Prevents a working node from being cut off with its guests. Only a node that was in the spec and
 /// was deleted from it may be removed (see [`crate::removed_nodes`]).
@@ -93,8 +95,12 @@ pub(super) fn check_leaving_nodes_unreferenced(case: &GuardInput<'_>) -> Result<
         let cleaned = cleaned_before(case, step.number);
         let is_named = |view: &HostView, separates: bool| {
             let is_cleaned = |reference| cleaned.contains(&(view.hostname.as_str(), reference));
-            let is_settled =
-                |reference| is_cleaned(reference) || separates && goes_along(reference);
+            let is_removed = !is_listed(case.observed, &view.hostname);
+            let is_settled = |reference| {
+                is_cleaned(reference)
+                    || separates && goes_along(reference)
+                    || is_removed && !outlasts_removal(reference)
+            };
             view.inventory().is_some_and(|Inventory { guests, references, .. }| {
                 !separates && !guests.is_empty() || !references.iter().all(is_settled)
             })
@@ -175,31 +181,47 @@ pub(super) fn check_reference_cleanup(case: &GuardInput<'_>) -> Result<(), Refus
 /// of its removal (tombstone), the members would let it in again (corosync.md 9.2).
 pub(super) fn check_tombstones_recorded(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
-        let is_tombstone = |action: &Action| matches!(action, Action::Bury(_));
         let dropped = step.dropped();
-        let expected: Vec<_> = dropped.iter().filter_map(|id| tombstone(case, step, *id)).collect();
+        let listed = dropped.iter().filter_map(|id| step.before.as_ref()?.config.node(*id));
+        let expected: Vec<_> = if dropped.is_empty() {
+            manual_removal(case, step).into_iter().collect()
+        } else {
+            listed.filter_map(|node| tombstone(case, &node.name, node.id)).collect()
+        };
         let expected: Vec<_> = expected.into_iter().map(Action::Bury).collect();
         let has_all =
             |host: &HostName| step.stage.actions.get(host).is_some_and(|a| *a == expected);
-        let whole = dropped.is_empty() || step.stage.group.values().all(has_all);
-        let unexpected =
-            dropped.is_empty() && step.stage.actions.values().flatten().any(is_tombstone);
-        if !whole || unexpected || step.stage.course != Course::Write && !dropped.is_empty() {
+        let records = !dropped.is_empty() || step.stage.removals().next().is_some();
+        let is_whole = step.stage.course == Course::Write && step.stage.group.values().all(has_all);
+        if records && !is_whole {
             return Err(Refusal::NotBuried { stage: step.number });
         }
     }
     Ok(())
 }
 
-fn tombstone(case: &GuardInput<'_>, step: &Step<'_>, id: NodeId) -> Option<Tombstone> {
-    let listed = step.before.as_ref()?.config.node(id)?;
-    let node = case.node(&listed.name)?;
-    let (view, lives_alone) = (case.view(node)?, case.separates(&node.host).is_some());
+/// The record that a stage may add without changing the nodelist: that of a leaving node which was
+/// removed manually. No listed node may have its name or its ID.
+fn manual_removal(case: &GuardInput<'_>, step: &Step<'_>) -> Option<Tombstone> {
+    let Tombstone { name, node_id, .. } = step.stage.removals().next()?;
+    let node = case.node(name).filter(|node| case.leaves(&node.host))?;
+    let mut nodes = step.config.config.nodes.iter();
+    let is_taken = nodes.any(|listed| listed.name == *name || listed.id == *node_id);
+    let is_new = !is_taken && !was_removed_by_operator(case.view(node)?, case.observed);
+    // The host archives its authkey in the same plan, even if it was declared dead.
+    let expected = Tombstone { keeps_key: None, ..tombstone(case, name, *node_id)? };
+    is_new.then_some(expected)
+}
+
+fn tombstone(case: &GuardInput<'_>, name: &NodeName, node_id: NodeId) -> Option<Tombstone> {
+    let node = case.node(name)?;
+    let view = case.view(node)?;
+    let lives_alone =
+        case.separates(&node.host).is_some() || was_separated_manually(view, case.observed);
     let machine_id = view.machine_id.clone();
     let keeps_key =
         view.declared_dead().map(|_because| authkey::current_generation(case).unwrap_or(0));
-    let name = listed.name.clone();
-    Some(Tombstone { name, node_id: id, machine_id, keeps_key, lives_alone })
+    Some(Tombstone { name: name.clone(), node_id, machine_id, keeps_key, lives_alone })
 }
 
 /// Prevents two nodes with the same ID. The removed machine still has its ID on disk. If it

@@ -33,10 +33,12 @@ impl HaFiles {
         Status::parse(self).is_some_and(|status| status.lrm_runs())
     }
 
-    /// Whether the CRM lists a node; `None` if the files cannot be parsed. The CRM lists a removed
-    /// node for another hour.
+    /// Whether the CRM lists a node; `None` if its file is missing or cannot be parsed. The CRM
+    /// lists a removed node for another hour.
     #[must_use]
     pub fn crm_lists(&self, node: &str) -> Option<bool> {
+        // The file is missing for a moment while the CRM replaces it (pmxcfs.md 3).
+        self.manager_status.as_ref()?;
         Status::parse(self).map(|status| status.node_state(node).is_some())
     }
 }

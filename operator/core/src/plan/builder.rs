@@ -420,13 +420,27 @@ impl<'a> PlanBuilder<'a> {
         self.write(summary, &links, |document| {
             edit::shorten_list(&edit::count_nodes_alone(document)?, ids)
         })?;
-        let bury =
+        self.add_tombstones(gone, risk);
+        Ok(())
+    }
+
+    /// Adds a stage that records the removal of a node which is already out of the nodelist. It
+    /// only increments the version, because the members agree on a record only in a write.
+    pub fn record_removal(&mut self, gone: &Tombstone) -> Result<(), Obstacle> {
+        let links = self.connected.clone();
+        let summary = format!("Record the removal of {} (node {})", gone.name, gone.node_id);
+        self.write(summary, &links, |document| Ok(document.clone()))?;
+        self.add_tombstones(std::slice::from_ref(gone), Risk::Live);
+        Ok(())
+    }
+
+    fn add_tombstones(&mut self, gone: &[Tombstone], risk: Risk) {
+        let record =
             |host: &HostName| (host.clone(), gone.iter().cloned().map(Action::Bury).collect());
         if let Some(stage) = self.stages.last_mut() {
             stage.risk = stage.risk.max(risk);
-            stage.actions = stage.group.values().map(bury).collect();
+            stage.actions = stage.group.values().map(record).collect();
         }
-        Ok(())
     }
 
     /// Adds a stage in which one member archives a removed node's files in /etc/pve.

@@ -23,7 +23,7 @@ pub(super) fn with_ha_stages(
     desired: &DesiredCluster,
     baseline: &Baseline<'_>,
 ) -> Result<Plan<Proposed>, Obstacle> {
-    let risky = |stage: &Stage| stage.risk > Risk::Live;
+    let risky = Stage::may_stall;
     let range = plan.stages.iter().position(risky).zip(plan.stages.iter().rposition(risky));
     let runs = with_watchdog(baseline).is_some();
     let Some((first, last)) = range.filter(|_| runs && should_disarm(desired)) else {

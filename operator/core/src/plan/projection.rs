@@ -185,6 +185,9 @@ fn act(view: &mut HostView, action: &Action, conf: &ConfText, member: Option<&Ho
         Action::Bury(tombstone) => {
             view.tombstones.insert(tombstone.clone());
         }
+        Action::Sweep(tombstone) => {
+            view.node_directories.leftover.remove(&tombstone.name);
+        }
         Action::WriteDatacenterConfig(write) => {
             view.datacenter = view.datacenter.take().map(|file| written(file, write));
         }
@@ -199,7 +202,6 @@ fn act(view: &mut HostView, action: &Action, conf: &ConfText, member: Option<&Ho
         | Action::ArmHa {}
         | Action::RestartCorosync {}
         | Action::SetExpectedVotes { .. }
-        | Action::Sweep(_)
         | Action::CleanReferences { .. }
         | Action::RequestCertificate { .. }
         | Action::TakeCertificate {}

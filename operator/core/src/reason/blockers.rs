@@ -77,12 +77,14 @@ pages! { Blocker:
             check the agent's log on that host."
     }
     HostNotEmpty {
-        means: "A host that is to join already has a corosync.conf, or corosync runs there.",
+        means: "A host that is to join already has a corosync.conf, or corosync runs there. Or it \
+            was a member, and was made standalone manually.",
         prevents: "Joining replaces the host's configuration database. Its configuration of \
             another cluster and of that cluster's guests would be lost.",
         act: "Remove the host from the spec. If it was a member of this cluster, as after `pvecm \
             delnode`, the operator then proposes to archive its cluster files. Approve that only \
-            if the files are no longer needed, and add the host to the spec again."
+            if the files are no longer needed, and add the host to the spec again. After a manual \
+            separation, the operator archives only the cluster's copies of the host's files."
     }
     GuestsOnJoiner {
         means: "A host that is to join has guests. Guests in any directory below /etc/pve/nodes \
@@ -360,7 +362,9 @@ pages! { Blocker:
             node. Edit SDN settings, resource mappings and vzdump.cron yourself. Move Ceph's data \
             away, then destroy its daemons on the node itself (`pveceph`). If the machine was \
             declared dead, move the files of its guests below `/etc/pve/nodes` to the directory of \
-            another node."
+            another node. Never move the file of an HA guest, which stops HA for the whole \
+            cluster. Wait until HA has recovered it. HA does not recover a resource that is \
+            `disabled` or `ignored`, so run `ha-manager remove` for that one before you move it."
     }
     StorageShared {
         means: "A host is to become standalone with its guests (`afterRemoval: LiveAlone`), but it \
@@ -401,8 +405,8 @@ pages! { Blocker:
         act: "For a removal, set `rollout.highAvailability: Disarm`. On Proxmox VE 8, and to \
             dissolve a cluster, run `systemctl stop pve-ha-lrm` on all nodes and then `systemctl \
             stop pve-ha-crm` on all nodes. The guests keep running, and the change continues about \
-            a minute later. Start both again afterwards. On a host that is to join, remove its HA \
-            resources and wait about 15 minutes."
+            a minute later. Start both again afterwards. On a host that is to join, stop the two \
+            daemons only there."
     }
     LossyLinkPreferred {
         means: "The links lose packets and the spec adds another one, but its priorities prefer a \

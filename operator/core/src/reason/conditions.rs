@@ -215,7 +215,8 @@ reasons! {
                 cluster switched to a corosync.conf that no longer lists it.",
         act: "If the operator removed the node, the host archives its cluster files once it is in \
               contact with the operator. After `pvecm delnode`, remove the node from the spec and \
-              approve the change. If the cluster lists the node again, run `pvecm-agent gate` on \
+              approve the change. If the operator has forgotten the host, first add it to the spec \
+              again. If the cluster lists the node again, run `pvecm-agent gate` on \
               the host to repeat the boot check, and then `systemctl start corosync`."
     }
     Outrun {

@@ -206,7 +206,7 @@ fn may_reset(
     // plan's safety checks (guards) decide for it.
     // A member that is locked out is fenced unless it gets quorum back.
     let recovers = stage.risk == Risk::Recovery || stage.rejoins();
-    let exposed = change.released > 0 && stage.risk > Risk::Live && !recovers;
+    let exposed = change.released > 0 && stage.may_stall() && !recovers;
     let resets = |host: &&HostName| hosts.get(*host).is_some_and(|view| view.ha.may_reset());
     let host = stage.hosts().filter(|_| exposed).find(resets)?;
     Some(Unready::HaActive(host.clone()))

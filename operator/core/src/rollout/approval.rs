@@ -66,8 +66,7 @@ pub fn need(risk: Risk, rollout: &Rollout) -> Option<Need> {
 /// removed host, so its cleanup always needs approval.
 #[must_use]
 pub fn need_of_stages(stages: &[Stage], rollout: &Rollout) -> Option<Need> {
-    let cleans = |stage: &Stage| stage.actions.values().flatten().any(Action::leaves_for_good);
-    if stages.iter().any(|stage| stage.risk == Risk::NodeRestart && cleans(stage)) {
+    if stages.iter().any(cleans_manual_removal) {
         return Some(Need::RemovedManually);
     }
     let of_action = |action: &Action| match action {
@@ -79,6 +78,11 @@ pub fn need_of_stages(stages: &[Stage], rollout: &Rollout) -> Option<Need> {
     };
     let mut actions = stages.iter().flat_map(|stage| stage.actions.values().flatten());
     actions.find_map(of_action).or_else(|| need(Stage::worst(stages), rollout))
+}
+
+/// Whether a stage clears the cluster's files from a host that was removed manually.
+pub(super) fn cleans_manual_removal(stage: &Stage) -> bool {
+    stage.risk == Risk::NodeRestart && stage.actions.values().flatten().any(Action::leaves_for_good)
 }
 
 /// Requires approval if the spec is older than one that the hosts have already applied. The API

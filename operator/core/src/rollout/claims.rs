@@ -8,16 +8,19 @@ use crate::change::StageResult;
 use crate::conf::{Config, Document};
 use crate::ids::HostName;
 use crate::observed::{Claim, HostView};
-use crate::removed_nodes::is_listed;
+use crate::removed_nodes::{
+    awaits_cleanup, is_listed, is_off_and_unlisted, was_dead, was_removed_by_operator,
+};
 
 /// Returns the hosts whose claim has to be written: unclaimed hosts, and this cluster's hosts whose
 /// claim is outdated. A cluster that is being dissolved claims only a host that still lists one of
 /// its hosts, as after a restore of the API server. A member of another cluster is skipped, because
 /// the spec lists it by mistake.
 pub(super) fn to_write(state: &ClusterState) -> Vec<HostName> {
-    let is_due = |record: &HostRecord, view: &HostView| match view.claim {
+    let is_due = |name: &HostName, record: &HostRecord, view: &HostView| match view.claim {
         Claim::Free => {
-            let is_needed = !state.dissolves() || lists_claimed_host(state, view);
+            let is_needed =
+                is_in_spec(state, name) && (!state.dissolves() || lists_claimed_host(state, view));
             is_needed && view.unreadable.is_none() && !is_in_other_cluster(state, view)
         }
         Claim::Other(_) => false,
@@ -29,7 +32,9 @@ pub(super) fn to_write(state: &ClusterState) -> Vec<HostName> {
             needs_digest && record.claimed_digest != state.known_digest || record.is_claim_outdated
         }
     };
-    select(state, |name, view| state.hosts.get(name).is_some_and(|record| is_due(record, view)))
+    select(state, |name, view| {
+        state.hosts.get(name).is_some_and(|record| is_due(name, record, view))
+    })
 }
 
 /// Returns the hosts of an open change whose `PveHost`s were recreated. Their agents apply no
@@ -42,18 +47,54 @@ pub(super) fn reenrolled(state: &ClusterState) -> Vec<HostName> {
 /// state of this cluster, work on no stage, and no nodelist contains them. Until then, their claim
 /// records that they may be removed from this cluster.
 pub(super) fn to_release(state: &ClusterState) -> Vec<HostName> {
-    let Some(cluster) = state.cluster.as_ref().filter(|_| state.open.is_none()) else {
+    if state.cluster.is_none() || state.open.is_some() {
         return Vec::new();
-    };
-    let is_desired = |name: &HostName| !state.dissolves() && cluster.hosts.contains(name.as_str());
+    }
     let has_left = |view: &HostView| {
         let acts = view.applied.as_ref().is_some_and(|it| it.result == StageResult::Acting);
-        view.is_empty() && !acts && !is_listed(&state.observed, &view.hostname)
+        view.is_empty()
+            && !acts
+            && !is_listed(&state.observed, &view.hostname)
+            && !awaits_cleanup(view, &state.observed)
             || is_in_other_cluster(state, view)
     };
     select(state, |name, view| {
-        view.claim == Claim::Ours && view.connected && !is_desired(name) && has_left(view)
+        let is_named = is_in_spec(state, name);
+        match view.claim {
+            Claim::Ours if view.connected => (!is_named || state.dissolves()) && has_left(view),
+            Claim::Ours => !is_named && is_forgotten(state, view),
+            // The stored claim was for an earlier machine of this name.
+            Claim::Free => !is_named,
+            Claim::Other(_) => false,
+        }
     })
+}
+
+/// Whether nothing waits for a disconnected host. Proxmox VE's guide removes a node with `pvecm
+/// delnode` while it is off, and never starts it again. A host that the operator has removed stays
+/// claimed until it has archived its files, unless it died and the cluster is being dissolved.
+fn is_forgotten(state: &ClusterState, view: &HostView) -> bool {
+    let observed = &state.observed;
+    let result = |view: &HostView| view.applied.as_ref().map(|applied| applied.result);
+    let acts =
+        |view: &HostView| matches!(result(view), Some(StageResult::Prepared | StageResult::Acting));
+    // A stage whose change was lost may be removing the host, or rolling back its join.
+    let is_in_stage = || {
+        result(view) == Some(StageResult::Failed)
+            || acts(view)
+            || observed.current().any(|(_, member)| acts(member))
+    };
+    let is_manual = || {
+        view.declared_dead().is_none() && !was_removed_by_operator(view, observed) && !is_in_stage()
+    };
+    !state.awaits_heartbeats
+        && !view.is_empty()
+        && is_off_and_unlisted(view, observed)
+        && (is_manual() || state.dissolves() && was_dead(view, observed))
+}
+
+fn is_in_spec(state: &ClusterState, host: &HostName) -> bool {
+    state.cluster.as_ref().is_some_and(|cluster| cluster.hosts.contains(host.as_str()))
 }
 
 fn select(state: &ClusterState, matches: impl Fn(&HostName, &HostView) -> bool) -> Vec<HostName> {

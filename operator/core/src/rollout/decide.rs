@@ -103,6 +103,11 @@ fn preparation(state: &ClusterState) -> Option<Effect> {
     if is_paused(state) {
         return None;
     }
+    // Once the last member has left, no nodelist shows which hosts were removed before.
+    let released = if state.dissolves() { claims::to_release(state) } else { Vec::new() };
+    if !released.is_empty() {
+        return Some(Effect::ReleaseHosts(released));
+    }
     let unclaimed = claims::to_write(state);
     if unclaimed.is_empty() {
         witness_registration(state).map(Effect::RegisterAtWitness)
@@ -152,6 +157,11 @@ fn open_change(state: &ClusterState, change: &OpenChange) -> Decision {
         Next::Release(1) | Next::Ask(_) if is_obsolete_rescue(state, change) => {
             finish(Ending::Superseded(SupersededBy::FaultChanged))
         }
+        Next::Ask(_) | Next::Wait(StageWait::NotReleased(..))
+            if cleans_disconnected_host(state, change) =>
+        {
+            finish(Ending::Superseded(SupersededBy::FaultChanged))
+        }
         Next::Release(1) => begin(state, change),
         Next::Release(number) => release(change, number),
         Next::Finish(ending) => finish(ending),
@@ -171,6 +181,16 @@ fn is_obsolete_rescue(state: &ClusterState, change: &OpenChange) -> bool {
         && !is_paused(state)
         && change.stages.iter().flat_map(Stage::hosts).all(is_connected)
         && !state.desired().is_some_and(is_proposed)
+}
+
+/// Whether a change is to clean up a manually removed host that has been powered off since. A change
+/// that has started first finishes its stages on the members.
+fn cleans_disconnected_host(state: &ClusterState, change: &OpenChange) -> bool {
+    let is_off = |host| state.observed.hosts.get(host).is_some_and(|view| !view.connected);
+    let due = if change.released == 0 { change.stages.len() } else { 1 };
+    let stages = change.remaining().iter().take(due);
+    let mut hosts = stages.filter(|it| approval::cleans_manual_removal(it)).flat_map(Stage::hosts);
+    !state.awaits_heartbeats && hosts.any(is_off)
 }
 
 fn ask(state: &ClusterState, change: &OpenChange, need: Need) -> Decision {

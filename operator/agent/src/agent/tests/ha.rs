@@ -125,6 +125,9 @@ fn the_lrm_status_of_a_removed_node_stays_until_the_crm_has_forgotten_the_node()
     agent.ledger_file.change(|ledger| ledger.tombstones.extend([removed])).unwrap();
     step(&mut agent);
     assert_eq!(fake.world().kept_lrm_statuses.len(), 1);
+    fake.world().ha.manager_status = None;
+    step(&mut agent);
+    assert_eq!(fake.world().kept_lrm_statuses.len(), 1, "the CRM is replacing its file");
     fake.world().ha.manager_status = Some(r#"{"node_status":{}}"#.to_owned());
     step(&mut agent);
     assert!(fake.world().kept_lrm_statuses.is_empty());

@@ -120,3 +120,21 @@ fn notices_and_reports_a_mismatched_node_name() {
     assert_eq!(stray, ["n2"]);
     assert_eq!(reported.name_addresses, Some(vec!["10.0.0.9".to_owned()]));
 }
+
+#[tokio::test(start_paused = true)]
+async fn reports_a_manual_separation_until_the_cluster_releases_the_host() {
+    let mut agent = agent();
+    let peers = [("n2".to_owned(), "10.0.0.2".parse().unwrap())].into();
+    agent.ledger_file.change(|ledger| ledger.node_addresses = peers).unwrap();
+    let (out, published) = watch::channel(None);
+    let mut is_reported = |cluster| {
+        deliver(&mut agent, Some(PveHostStatus { cluster, ..PveHostStatus::default() }));
+        agent.step().unwrap();
+        agent.report(&out, None);
+        let status = published.borrow().clone().unwrap();
+        status.features.contains(&"FormerMember".to_owned())
+    };
+    assert!(is_reported(Some(pvecm_crds::host::HostCluster::default())));
+    is_reported(None);
+    assert!(agent.ledger_file.ledger().node_addresses.is_empty());
+}

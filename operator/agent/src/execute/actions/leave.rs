@@ -9,8 +9,9 @@ use std::collections::BTreeSet;
 use pvecm_core::change::{Departure, Risk, Stage};
 use pvecm_core::conf::{Config, Document};
 use pvecm_core::node::removal::{
-    allows_removal, check_all_nodes_online, check_may_archive, check_may_stop,
+    allows_removal, check_all_nodes_online, check_may_archive, check_may_stop, nodelist,
 };
+use pvecm_core::separation::outlasts_removal;
 
 use super::daemons::stop_units;
 use super::qdevice::decommission;
@@ -133,9 +134,15 @@ pub fn check_removed_nodes_not_needed(host: &Host, stage: &Stage) -> Result<(), 
     if stage.risk == Risk::Recovery {
         return Ok(());
     }
+    let rollback = stage.back.as_ref().filter(|_| stage.removals().next().is_some());
+    let before = rollback.map(|back| nodelist(back.text.as_bytes())).transpose()?;
     for removed in stage.removals().collect::<BTreeSet<_>>() {
         let name = &removed.name;
-        let inventory = read_inventory(host, name.as_str())?;
+        let mut inventory = read_inventory(host, name.as_str())?;
+        if before.as_ref().is_some_and(|nodes| nodes.iter().all(|node| node.name != *name)) {
+            // The stage only records a manual removal.
+            inventory.references.retain(outlasts_removal);
+        }
         allows_removal(&inventory, name.as_str(), removed.departure() == Departure::Separated)?;
     }
     Ok(())

@@ -250,6 +250,26 @@ fn members_refuse_to_remove_a_referenced_node() {
     assert!(needed().unwrap_err().to_string().contains("jobs.cfg is not readable"));
 }
 
+/// `pvecm delnode` has removed the node already. Only HA would still act on its guests.
+#[test]
+fn only_guests_and_ha_resources_keep_members_from_recording_a_manual_removal() {
+    let fake = member();
+    let mut stage = Stage { back: Some(listing(3, &[1])), ..bury() };
+    let storages = "nfs: shared\n\tnodes n1,n2\n".to_owned();
+    fake.world().naming.insert(ReferenceKind::Storage, Some(storages));
+    check_removed_nodes_not_needed(&fake.host(), &stage).unwrap();
+    fake.world().other_guests.insert(100, "n2".to_owned());
+    check_removed_nodes_not_needed(&fake.host(), &stage).unwrap_err();
+    for action in stage.actions.values_mut().flatten() {
+        if let Action::Bury(gone) = action {
+            gone.lives_alone = true;
+        }
+    }
+    check_removed_nodes_not_needed(&fake.host(), &stage).unwrap();
+    fake.world().naming.insert(ReferenceKind::HaResource, Some("vm: 100\n".to_owned()));
+    check_removed_nodes_not_needed(&fake.host(), &stage).unwrap_err();
+}
+
 /// n4 has stopped in order to leave, and then n3 fails. Two of three votes are quorate, but after a
 /// rollback they would be two of four.
 #[test]

@@ -104,11 +104,13 @@ fn table(rows: Vec<[String; 14]>, wide: bool, all_namespaces: bool) -> Text {
 fn rows(hosts: &[PveHost], lacks_operator: bool, now: Timestamp) -> Vec<[String; 14]> {
     let view = |host| host_view_or_unreadable(host, is_connected(host), now, "");
     let mut rows = Vec::new();
-    // The API server sorts by namespace. Only hosts of one namespace can share a ring.
+    // The API server sorts by namespace. Only hosts of one cluster can share a ring.
     for hosts in hosts.chunk_by(|one, next| one.metadata.namespace == next.metadata.namespace) {
         let views: Vec<_> = hosts.iter().map(view).collect();
         for (host, view) in hosts.iter().zip(&views) {
-            let freshness = view.freshness(&views);
+            let peers =
+                hosts.iter().zip(&views).filter(|(it, _)| cluster_of(it) == cluster_of(host));
+            let freshness = view.freshness(peers.map(|(_, view)| view));
             let mut row = row(host, freshness, now);
             let outdated =
                 FROM_RUNNING_HOST.into_iter().filter(|_| freshness != Freshness::Current);
@@ -247,6 +249,22 @@ n3     Member   -         True        ?        ?        the PveHost is invalid: 
         let table = shown(&hosts, false, false, now);
         assert!(table.starts_with(wanted), "{table}");
         assert!(!shown(&hosts, false, true, now).contains("True"));
+    }
+
+    /// Node IDs repeat across clusters, and so do the files of hosts that were cloned.
+    #[test]
+    fn rings_are_compared_only_within_a_cluster() {
+        let member = |name: &str, cluster: &str, ring: &str| {
+            let status = json!({
+                "conditions": [condition_json("Connected", "True", "")], "running": {"configVersion": 7},
+                "cluster": {"name": cluster, "uid": cluster}, "files": {"disk": file(7)},
+                "membership": {"ringId": ring, "members": [1], "localNodeId": 1},
+            });
+            host(name, &json!({}), &status)
+        };
+        let hosts = [member("a1", "prod", "1.8"), member("b1", "test", "1.f0")];
+        let table = shown(&hosts, false, false, Timestamp::UNIX_EPOCH);
+        assert!(!table.contains("no report") && !table.contains('?'), "{table}");
     }
 
     #[test]

@@ -12,6 +12,7 @@ use jiff::Timestamp;
 use kube::ResourceExt as _;
 use pvecm_core::change::{Stage, StageKind};
 use pvecm_core::ids::HostName;
+use pvecm_core::removed_nodes::is_off_and_unlisted;
 use pvecm_core::rollout::{ClusterState, OpenChange};
 use pvecm_crds::cluster::Node;
 use pvecm_crds::convert::{self, ClusterObjects, HostObject, WitnessObject};
@@ -54,6 +55,14 @@ impl Observation {
     pub fn open(&self) -> Option<(&OpenChange, &PveChange)> {
         let open = self.state.open.as_ref()?;
         Some((open, self.change(&open.name)?))
+    }
+
+    /// Whether a host is off, and in neither the spec nor the nodelist. The cluster may still claim
+    /// it, but the status does not describe it.
+    pub fn is_former_member(&self, host: &HostName) -> bool {
+        let ClusterState { cluster, observed, .. } = &self.state;
+        cluster.as_ref().is_some_and(|cluster| !cluster.hosts.contains(host.as_str()))
+            && observed.hosts.get(host).is_some_and(|view| is_off_and_unlisted(view, observed))
     }
 
     /// The change with this name.

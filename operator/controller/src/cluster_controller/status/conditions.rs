@@ -196,17 +196,16 @@ fn unreadable_hosts(seen: &Observation) -> Option<Draft> {
 }
 
 fn hosts_connected(seen: &Observation) -> Draft {
-    let named = |wanted: Liveness| {
+    let hosts = |wanted: Liveness| {
         let found = seen.heard.iter().filter(move |(_, heard)| **heard == wanted);
-        found.map(|(name, _)| name.to_string()).collect::<Vec<_>>().join(", ")
+        found.map(|(name, _)| name).filter(move |name| !seen.is_former_member(name))
     };
+    let named = |wanted| hosts(wanted).map(HostName::as_str).collect::<Vec<_>>().join(", ");
     let (silent, unknown) = (named(Liveness::Silent), named(Liveness::Unknown));
     let is_known = |name: &&HostName| {
         seen.state.observed.hosts.get(*name).is_some_and(|view| view.declared_away().is_some())
     };
-    let mut all =
-        seen.heard.iter().filter(|(_, heard)| **heard == Liveness::Silent).map(|(n, _)| n);
-    if !silent.is_empty() && all.all(|name| is_known(&name)) {
+    if !silent.is_empty() && hosts(Liveness::Silent).all(|name| is_known(&name)) {
         let sentence = format!("no heartbeat from hosts that are declared away: {silent}");
         let reason = Reason::Blocker(Blocker::HostAway);
         Draft::new(kind::HOSTS_CONNECTED, "False", reason, sentence)

@@ -180,12 +180,16 @@ fn met(cluster: &PveCluster, seen: &Observation, decision: &Decision) -> Option<
     now.flatten().or_else(|| cluster.status.as_ref()?.met.clone())
 }
 
+fn member_views(seen: &Observation) -> impl Iterator<Item = &HostView> {
+    let hosts = seen.state.observed.hosts.iter();
+    hosts.filter(|(name, _)| !seen.is_former_member(name)).map(|(_, view)| view)
+}
+
 /// Returns the `config_version` that all hosts run, ignoring disconnected hosts that are declared
 /// absent. An outdated report can contradict the version, but only a current report can establish
 /// it.
 fn common_version(seen: &Observation) -> Option<i64> {
-    let views =
-        seen.state.observed.hosts.values().filter(|view| view.connected || view.absence.is_none());
+    let views = member_views(seen).filter(|view| view.connected || view.absence.is_none());
     let mut versions = views.filter_map(|view| view.running_version);
     let first = seen.state.observed.current().find_map(|(_, view)| view.running_version)?;
     versions.all(|version| version == first).then(|| i64::try_from(first.0).ok()).flatten()
@@ -194,7 +198,7 @@ fn common_version(seen: &Observation) -> Option<i64> {
 /// Returns the highest authkey generation among the members, with the fingerprint if all have the
 /// same key.
 fn authkey(seen: &Observation) -> Option<Authkey> {
-    let members = seen.state.observed.hosts.values().filter(|view| view.running_version.is_some());
+    let members = member_views(seen).filter(|view| view.running_version.is_some());
     let keys: Vec<KeyView> = members.filter_map(|view| view.authkey).collect();
     let mut current =
         seen.state.observed.current().filter(|(_, view)| view.running_version.is_some());

@@ -29,6 +29,8 @@ pub(super) fn quorate(seen: &Observation, now: Timestamp) -> Draft {
     let is_in_grace = |old: &Condition| {
         old.status == "True" || now.duration_since(old.last_transition_time.0) < GRACE
     };
+    // The hosts of a new cluster have their corosync.conf some seconds before they have quorum.
+    let is_forming = seen.state.open.as_ref().is_some_and(|change| change.parent.is_none());
     if let Some(message) = split_brain(current()) {
         Draft::new(kind::QUORATE, "True", Reason::SplitBrain, limited(&message))
     } else if current().any(|view| view.quorate) {
@@ -43,7 +45,7 @@ pub(super) fn quorate(seen: &Observation, now: Timestamp) -> Draft {
             Reason::Unknown,
             "no agent of this cluster is connected",
         )
-    } else if current().all(|view| view.disk_file.is_none()) {
+    } else if is_forming || current().all(|view| view.disk_file.is_none()) {
         Draft::new(kind::QUORATE, "Unknown", Reason::NotFormed, "there is no cluster yet")
     } else {
         let reason = Reason::Blocker(Blocker::NotQuorate);

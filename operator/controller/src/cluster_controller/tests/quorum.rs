@@ -155,3 +155,19 @@ async fn publishes_one_event_each_for_lost_and_regained_quorum() {
     pass(&server).await;
     assert_eq!(of_quorum(), ["QuorumRegained"]);
 }
+
+/// The first node has its corosync.conf some seconds before it has quorum.
+#[tokio::test]
+async fn a_cluster_that_is_forming_has_not_lost_quorum() {
+    let server = world();
+    for _claim_create_release in 0..3 {
+        pass(&server).await;
+    }
+    let text = text(1, "");
+    let file = json!({"version": 3, "digest": digest(&text), "text": text});
+    edit(&server, "pvehosts/n1", |host| host["status"]["files"] = json!({"disk": file}));
+    let status = freshness::reconciled(&server).await;
+    let (_, reason, message) = freshness::condition(&status, "Quorate");
+    assert_eq!(reason, "NotFormed", "{message}");
+    assert!(!event_reasons(&server).contains(&"QuorumLost".to_owned()));
+}

@@ -262,9 +262,14 @@ impl Situation<'_> {
     }
 
     /// A node that is off has no address in /etc/pve, and keeps its stored one while it is in the
-    /// nodelist.
+    /// nodelist. On a standalone host the stored addresses show a manual separation, and are kept
+    /// until its cluster has released it.
     fn node_addresses(&self) -> Verdict {
         let (current, stored) = (&self.state.others, &self.ledger.node_addresses);
+        let is_released = self.cluster_uid.is_none() && self.pause == Pause::Active;
+        if is_released && self.is_standalone() && !stored.is_empty() {
+            return Verdict::Record(Note::NodeAddresses(BTreeMap::new()));
+        }
         if current.iter().all(|(name, address)| stored.get(name) == Some(address)) {
             return Verdict::NotNeeded;
         }

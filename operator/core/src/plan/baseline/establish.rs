@@ -12,13 +12,14 @@ use super::state::{Baseline, MemberDrift, MemberState};
 use super::{away_nodes, membership};
 use crate::conf::Config;
 use crate::desired::{DesiredCluster, DesiredNode};
+use crate::freshness::Freshness;
 use crate::host_drift::HostDrift;
 use crate::ids::{Digest, HostName, NodeId, NodeName};
 use crate::observed::{HostView, ObservedCluster};
 use crate::plan::managed_keys::is_managed;
 use crate::plan::report::{Blocker, Obstacle};
 use crate::qdevice::WitnessView;
-use crate::removed_nodes::{has_left, leaving};
+use crate::removed_nodes::{awaits_cleanup, has_left, leaving};
 
 /// The state to plan from.
 #[derive(Debug)]
@@ -36,7 +37,9 @@ pub fn establish<'a>(
     observed: &'a ObservedCluster,
 ) -> Result<StartingState<'a>, Obstacle> {
     let known = known(desired, leaving, observed);
-    if known.iter().all(|member| member.view.is_empty()) {
+    // A dissolution does not wait for dead hosts, whose last reports still show the cluster.
+    let is_ignored = |view: &HostView| desired.dissolves && view.declared_dead().is_some();
+    if known.iter().all(|member| member.view.is_empty() || is_ignored(member.view)) {
         // An unreachable host may already run the cluster, and a second one must not be created.
         let connected = desired.nodes.iter().map(|node| present(node, observed));
         return Ok(StartingState::Empty(connected.collect::<Result<_, _>>()?));
@@ -236,9 +239,9 @@ fn refuse_living(baseline: &Baseline<'_>, witness: Option<&WitnessView>) -> Resu
     Ok(())
 }
 
-/// Returns the hosts that are not in the nodelist but still have cluster state. They are leaving,
-/// or were added to the spec again before their removal finished. A host that cannot act now is
-/// skipped, because its vote no longer counts.
+/// Returns the hosts that are not in the nodelist, and whose removal is unfinished. They are
+/// leaving, or were added to the spec again. A host that cannot act now is skipped, because its vote
+/// no longer counts. So is one that was powered off and whose heartbeat has not expired yet.
 fn gone<'a>(
     desired: &'a DesiredCluster,
     leaving: &'a [DesiredNode],
@@ -250,7 +253,11 @@ fn gone<'a>(
     let back = desired.nodes.iter().filter(off).filter(|node| has_left(node, observed));
     let off = leaving.iter().filter(off).chain(back);
     let here = off.filter_map(|node| present(node, observed).ok());
-    here.filter(|member| !member.view.is_empty()).collect()
+    let is_unfinished = |Member { view, .. }: &Member<'_>| {
+        observed.freshness(view) == Freshness::Current
+            && (!view.is_empty() || awaits_cleanup(view, observed))
+    };
+    here.filter(is_unfinished).collect()
 }
 
 /// Checks that a member has the current configuration in /etc/pve, on its disk and in its daemon. A

@@ -56,7 +56,7 @@ pub struct Baseline<'a> {
     pub config: Config,
     /// The nodes in the nodelist.
     pub nodes: BTreeMap<NodeId, (Member<'a>, MemberState)>,
-    /// The hosts that are no longer in the nodelist but still have cluster state.
+    /// The hosts that are no longer in the nodelist, and whose removal is unfinished.
     pub gone: Vec<Member<'a>>,
     /// The members that have differed from the current configuration for some time.
     pub drifted: BTreeMap<HostName, MemberDrift>,

@@ -25,6 +25,7 @@ use crate::quorum;
 pub fn plan(context: PlanContext<'_>, node: &DesiredNode) -> Result<Plan<Proposed>, Obstacle> {
     let PlanContext { desired, observed, baseline } = context;
     let joiner = present(node, observed)?;
+    preflight::refuse_separated(joiner, observed)?;
     corosync_build::refuse_joiner(&joiner, baseline)?;
     let entry = entry(context, joiner)?;
     let importer = Importer::of(joiner, baseline)?;
@@ -71,7 +72,8 @@ pub fn resume(
     id: NodeId,
     joiner: Member<'_>,
 ) -> Result<Plan<Proposed>, Obstacle> {
-    let PlanContext { desired, baseline, .. } = context;
+    let PlanContext { desired, observed, baseline } = context;
+    preflight::refuse_separated(joiner, observed)?;
     corosync_build::refuse_joiner(&joiner, baseline)?;
     preflight::refuse(&preflight::of_joiner(
         &joiner,

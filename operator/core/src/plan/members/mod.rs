@@ -3,8 +3,10 @@
 pub mod create;
 pub mod guest_import;
 pub mod join;
+mod manual_removal;
 pub mod name_resolution;
 pub mod preflight;
 pub mod recover;
+mod removal_checks;
 pub mod remove;
 pub mod votes;

@@ -13,6 +13,7 @@ use crate::join_requirements::{CLOCKS_DIFFER_SECS, Fitness, Package, StrayName};
 use crate::observed::{HostView, ObservedCluster};
 use crate::plan::baseline::{self, Baseline, Member};
 use crate::plan::report::{Blocker, Obstacle};
+use crate::removed_nodes::was_separated_manually;
 
 /// Returns all known reasons why a host cannot join these members now.
 pub fn of_joiner<'a>(
@@ -149,6 +150,22 @@ pub fn refuse(faults: &[Obstacle]) -> Result<(), Obstacle> {
     }
 }
 
+/// Refuses to undo a manual separation. A join would replace the host's database.
+pub fn refuse_separated(
+    Member { node, view }: Member<'_>,
+    observed: &ObservedCluster,
+) -> Result<(), Obstacle> {
+    if !was_separated_manually(view, observed) {
+        return Ok(());
+    }
+    let message = format!(
+        "{} was made standalone manually; remove {} from `spec.nodes`, and the operator cleans up \
+         the cluster's side",
+        node.host, node.name
+    );
+    Obstacle::stop(Blocker::HostNotEmpty, message)
+}
+
 /// The host must not have any cluster state.
 fn has_no_cluster(joiner: &Member<'_>) -> Option<Obstacle> {
     let Member { node, view } = joiner;
@@ -242,8 +259,8 @@ fn accepts_root(Member { node, view }: &Member<'_>) -> Option<Obstacle> {
 fn is_idle(Member { node, view }: &Member<'_>) -> Option<Obstacle> {
     let message = || {
         format!(
-            "{} cannot join while its HA watchdog is active; remove its HA resources (`ha-manager \
-             remove`) and wait about 15 minutes until HA is idle",
+            "{} cannot join while its HA watchdog is active; run `systemctl stop pve-ha-lrm && \
+             systemctl stop pve-ha-crm` there, and start both again after the change",
             node.host
         )
     };

@@ -11,20 +11,27 @@
 
 use std::collections::BTreeSet;
 
+use super::manual_removal;
 use super::preflight::guests_unknown;
+use super::removal_checks::{
+    orphaned_guests, refuse_references, refuse_settings, refuse_shared, refuse_unrecovered,
+    truncated_list,
+};
 use crate::change::{Action, Departure, Plan, Proposed, Risk, Tombstone};
 use crate::desired::{DesiredCluster, Removal};
 use crate::ids::{HostName, NodeId};
-use crate::observed::{HostView, ObservedCluster};
+use crate::observed::HostView;
 use crate::plan::baseline::{Baseline, Member, MemberState, host_list};
 use crate::plan::builder::PlanBuilder;
 use crate::plan::context::PlanContext;
 use crate::plan::report::{Blocker, Obstacle};
 use crate::plan::settings::authkey;
 use crate::plan::{ha, qdevice, quorum_options, vote_steps};
-use crate::references::{Reference, ReferenceKind};
-use crate::removed_nodes::{lacks_inventory, was_dead, was_removed_by_operator};
-use crate::separation::{goes_along, own_ids, separates};
+use crate::references::Reference;
+use crate::removed_nodes::{
+    lacks_inventory, was_dead, was_removed_by_operator, was_separated_manually,
+};
+use crate::separation::{outlasts_removal, own_tombstones, separates};
 
 /// Whether a removal comes next. An interrupted join is finished first, because its vote is already
 /// missing. If a second vote is missing too, [`refuse`] reports that.
@@ -59,9 +66,15 @@ pub fn plan(context: PlanContext<'_>) -> Result<Option<Plan<Proposed>>, Obstacle
     }
     let alone = separates(desired, node, observed);
     let cleaned = cleaned(desired, view);
-    if !view.has_own_database() {
-        refuse_references(&node.host, view, &cleaned, alone.is_some())?;
-        refuse_settings(&node.host, view, alone.is_some())?;
+    let is_standalone = was_separated_manually(view, observed);
+    let keeps_guests = is_standalone || alone.is_some();
+    // Such a host's view has only those guests of the cluster that its own database lacks.
+    if is_standalone && !view.guests.is_empty() {
+        return Err(orphaned_guests(&node.host, view));
+    }
+    if is_standalone || !view.has_own_database() {
+        refuse_references(&node.host, view, &cleaned, keeps_guests)?;
+        refuse_settings(&node.host, view, keeps_guests)?;
     }
     refuse_shared(&node.host, view, alone.as_ref())?;
 
@@ -89,10 +102,10 @@ pub fn plan(context: PlanContext<'_>) -> Result<Option<Plan<Proposed>>, Obstacle
     if acts {
         builder.stop(id, host, alone.clone());
     }
-    let departure = match (is_dead, &alone) {
+    let departure = match (is_dead, keeps_guests) {
         (true, _) => Departure::Dead { authkey_generation: authkey::generation(baseline) },
-        (false, Some(_)) => Departure::Separated,
-        (false, None) => Departure::Removed,
+        (false, true) => Departure::Separated,
+        (false, false) => Departure::Removed,
     };
     let tombstone = Tombstone::new(node.name.clone(), id, view.machine_id.clone(), departure);
     if with_device {
@@ -155,44 +168,42 @@ fn dissolve(
     Ok(builder.finish(message))
 }
 
-/// Plans the rest of a removal that ended after the nodelist changed, because it was a manual edit
+/// Plans the rest of a removal that ended after the nodelist changed, because it was done manually
 /// or the host failed.
 pub fn finish_removal(
     context: PlanContext<'_>,
-    Member { node, view }: Member<'_>,
+    gone: Member<'_>,
 ) -> Result<Plan<Proposed>, Obstacle> {
-    let PlanContext { desired, observed, .. } = context;
+    let (PlanContext { desired, observed, .. }, Member { node, view }) = (context, gone);
     if lacks_inventory(view, observed) {
         return Err(guests_unknown(&node.host, view));
     }
     let alone = separates(desired, node, observed);
-    if !was_dead(view, observed) {
-        refuse_references(&node.host, view, &BTreeSet::new(), alone.is_some())?;
+    let is_standalone = view.is_empty();
+    if !is_standalone && !was_dead(view, observed) {
+        let obsolete = view.references.iter().filter(|reference| !outlasts_removal(reference));
+        refuse_references(&node.host, view, &obsolete.cloned().collect(), alone.is_some())?;
     }
     refuse_shared(&node.host, view, alone.as_ref())?;
     let mut builder = PlanBuilder::new(context)?;
-    leave(&mut builder, &node.host, alone.as_ref());
+    let is_manual = !was_removed_by_operator(view, observed);
+    if is_manual {
+        manual_removal::clean_up_cluster(&mut builder, gone, is_standalone || alone.is_some())?;
+    }
+    if !is_standalone {
+        leave(&mut builder, &node.host, alone.as_ref());
+    }
     // The removal may have ended before it revoked the node's keys. This comes last, because a
     // failure to clean up must not keep the host from leaving.
-    if let Some(tombstone) = own_tombstone(view, observed) {
+    if let Some(tombstone) = own_tombstones(view, observed).find(|it| !it.departure().is_dead()) {
         builder.sweep(tombstone);
     }
-    let mut plan = builder.finish(finish_summary(Member { node, view }));
-    if !was_removed_by_operator(view, observed) {
-        // With this risk the stage always waits for approval: see `approval::need_of_stages`.
-        for stage in &mut plan.stages {
-            stage.risk = Risk::NodeRestart;
-        }
+    let mut plan = builder.finish(finish_summary(gone));
+    // With this risk the stage always waits for approval: see `approval::need_of_stages`.
+    for stage in plan.stages.iter_mut().filter(|stage| is_manual && stage.concerns(&node.host)) {
+        stage.risk = Risk::NodeRestart;
     }
     Ok(plan)
-}
-
-/// Returns the members' record of this host's removal (tombstone), if the host took part in it.
-/// Returns `None` for a host that was removed as dead.
-fn own_tombstone<'a>(view: &HostView, observed: &'a ObservedCluster) -> Option<&'a Tombstone> {
-    let own = own_ids(view);
-    let mut living = observed.tombstones().filter(|gone| !gone.departure().is_dead());
-    living.find(|gone| gone.name.as_str() == view.hostname && own.contains(&gone.node_id))
 }
 
 /// Describes the rest of an unfinished removal.
@@ -211,88 +222,6 @@ fn leave(builder: &mut PlanBuilder<'_>, host: &HostName, alone: Option<&BTreeSet
     builder.leave(summary, host, action);
 }
 
-/// Refuses shared storage that the administrator has not accepted. Two clusters on one storage can
-/// destroy guest disks, because they share no locks and assign the same IDs (duties.md G31).
-fn refuse_shared(
-    host: &HostName,
-    view: &HostView,
-    accepted: Option<&BTreeSet<String>>,
-) -> Result<(), Obstacle> {
-    let Some((accepted, inventory)) = accepted.zip(view.inventory()) else { return Ok(()) };
-    let undeclared: Vec<_> = inventory.shared_storages.difference(accepted).cloned().collect();
-    if undeclared.is_empty() {
-        return Ok(());
-    }
-    let message = format!(
-        "{host} cannot become standalone while it shares these storages with the cluster: {}; \
-         give it its own storages (`nodes` in storage.cfg), or list them in `spec.sharedStorages` \
-         of the PveHost if both may use them",
-        truncated_list(&undeclared)
-    );
-    Obstacle::stop(Blocker::StorageShared, message)
-}
-
-/// Refuses to remove a node that guests or jobs refer to. Guest configurations would stay in the
-/// cluster under a node that no longer exists, and such jobs cannot be deleted (pve.md 4.1).
-fn refuse_references(
-    host: &HostName,
-    view: &HostView,
-    cleaned: &BTreeSet<Reference>,
-    is_standalone: bool,
-) -> Result<(), Obstacle> {
-    // The host has not reported its guests and references. `lacks_inventory` decides whether it may
-    // leave without that list.
-    let Some(inventory) = view.inventory() else { return Ok(()) };
-    let guests = inventory.guests.iter().filter(|_| !is_standalone).map(u32::to_string).collect();
-    let of = |kind: ReferenceKind| {
-        let left = inventory
-            .references
-            .difference(cleaned)
-            .filter(|one| !(is_standalone && goes_along(one)));
-        let those = left.filter(|reference| reference.kind == kind);
-        (kind.plural(), those.map(|reference| reference.name.clone()).collect())
-    };
-    let all: Vec<(&str, Vec<String>)> =
-        [("guests", guests)].into_iter().chain(ReferenceKind::ALL.map(of)).collect();
-    let named = all.iter().filter(|(_, names)| !names.is_empty());
-    let named: Vec<_> =
-        named.map(|(what, names)| format!("{what} {}", truncated_list(names))).collect();
-    if named.is_empty() {
-        return Ok(());
-    }
-    let guests = match view.declared_dead() {
-        None => "migrate or remove its guests".to_owned(),
-        // Guests cannot be migrated from a dead node. HA recovery also just moves their files.
-        Some(_because) => format!(
-            "move the files of its guests from /etc/pve/nodes/{} to the directory of another \
-             node, or remove them",
-            view.hostname
-        ),
-    };
-    let message = format!(
-        "{host} cannot leave while these refer to it: {}; {guests}, and remove the other \
-         references",
-        named.join("; ")
-    );
-    Obstacle::stop(Blocker::StillReferenced, message)
-}
-
-/// Without its exit node an EVPN zone has no external traffic, and a backup job of a removed node
-/// never runs.
-fn refuse_settings(host: &HostName, view: &HostView, separates: bool) -> Result<(), Obstacle> {
-    let settings = view.inventory().into_iter().flat_map(|all| all.blocking_settings(separates));
-    let settings: Vec<String> = settings.map(ToString::to_string).collect();
-    if settings.is_empty() {
-        return Ok(());
-    }
-    let message = format!(
-        "{host} cannot leave while these settings name it: {}; remove it from them and apply any \
-         SDN changes",
-        truncated_list(&settings)
-    );
-    Obstacle::stop(Blocker::StillReferenced, message)
-}
-
 /// Returns the references that the operator removes before the node stops: those that also name
 /// other nodes. An empty node list would mean all nodes, and an entry for this node alone may still
 /// be needed.
@@ -303,14 +232,6 @@ fn cleaned(desired: &DesiredCluster, view: &HostView) -> BTreeSet<Reference> {
         Removal::CleanReferences => references.cloned().collect(),
         Removal::RefuseIfReferenced => BTreeSet::new(),
     }
-}
-
-/// Joins names for a message, and truncates a long list.
-fn truncated_list(names: &[String]) -> String {
-    const MOST: usize = 20;
-    let mut some: Vec<_> = names.iter().take(MOST).cloned().collect();
-    some.extend(names.len().checked_sub(MOST + 1).map(|more| format!("{} more", more + 1)));
-    some.join(", ")
 }
 
 fn refuse(context: PlanContext<'_>) -> Result<(), Obstacle> {
@@ -333,5 +254,8 @@ fn refuse(context: PlanContext<'_>) -> Result<(), Obstacle> {
         );
         return Obstacle::stop(Blocker::NotQuorate, message);
     }
+    // This comes before the advice to stop HA, which would keep it from recovering these guests.
+    let mut dead = baseline.in_state(MemberState::Dead);
+    dead.try_for_each(|(_, Member { node, view })| refuse_unrecovered(&node.host, view))?;
     ha::refuse_removal(desired, baseline)
 }

@@ -67,9 +67,9 @@ fn cleaning_a_manually_removed_node_needs_approval_under_every_rollout() {
         let mut cleanup = proposed(&world);
         let need = need_of_stages(&cleanup.stages, &world.desired.rollout);
         assert_eq!(need, Some(Need::RemovedManually));
-        cleanup.stages[0].risk = Risk::Live;
+        cleanup.stages[2].risk = Risk::Live;
         let verdict = guard(cleanup, &world.desired, &world.observed);
-        assert_eq!(verdict, Err(Refusal::RiskHidden { stage: 1 }));
+        assert_eq!(verdict, Err(Refusal::RiskHidden { stage: 3 }));
         round(&mut world);
         settles(&world);
     }

@@ -115,7 +115,7 @@ fn a_started_separation_finishes_even_if_the_setting_is_withdrawn() {
     }
     world.host(4).inventory_state = InventoryState::Read;
     let leave = plan(&world.desired, &world.observed).plan.unwrap();
-    assert_eq!(leave.stages[0].actions[&host(4)], [Action::LeaveCluster {}]);
+    assert_eq!(leave.stages.last().unwrap().actions[&host(4)], [Action::LeaveCluster {}]);
 }
 
 #[test]

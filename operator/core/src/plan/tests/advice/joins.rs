@@ -1,6 +1,7 @@
 //! The blockers for a host that is to join. n3 joins n1 and n2 in most cases.
 
 use super::case::{Case, blocked, converge};
+use super::manual_procedures::separated_manually;
 use crate::ha::HaState;
 use crate::inventory::InventoryState;
 use crate::join_requirements::root_login_refusal;
@@ -33,6 +34,8 @@ fn hosts() -> Vec<Case> {
             .fix("remove it from `spec.nodes`", |w| w.unlist(3)),
         blocked(Blocker::NameMismatch, growing(), |w| w.node(3).name = "m3".parse().unwrap())
             .fix("correct the node's name", |w| w.node(3).name = "n3".parse().unwrap()),
+        blocked(Blocker::HostNotEmpty, separated_manually(), |_| ())
+            .fix("Remove the host from the spec", |w| w.unlist(4)),
         blocked(Blocker::HostNotEmpty, removed_manually(), |w| w.list(4))
             .fix("Remove the host from the spec", |w| w.unlist(4))
             .fix("add the host to the spec again", |w| {
@@ -94,7 +97,7 @@ fn requirements() -> Vec<Case> {
         })
         .fix("Upgrade the older side", |w| with_corosync(w, &["3.1.9"; 3])),
         blocked(Blocker::HaNotIdle, growing(), |w| w.host(3).ha = HaState::Active)
-            .fix("remove its HA resources", |w| w.host(3).ha = HaState::Idle),
+            .fix("stop the two daemons only there", |w| w.host(3).ha = HaState::Idle),
     ]
 }
 

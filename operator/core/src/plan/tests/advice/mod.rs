@@ -11,6 +11,7 @@ mod conditions;
 mod guards;
 mod guest_import;
 mod joins;
+mod manual_procedures;
 mod members;
 mod planner_bugs;
 mod removals;
