@@ -2,6 +2,7 @@
 
 mod absence;
 mod adopted;
+mod catalog;
 mod change_record;
 mod claim;
 mod cluster_state;
@@ -22,6 +23,7 @@ mod unreadable;
 use pvecm_core::ids::IdError;
 
 pub use adopted::{LeftOut, adopted};
+pub use catalog::host_catalog;
 pub use change_record::{InvalidObject, open_change};
 pub use claim::Claims;
 pub use cluster_state::{ClusterObjects, HostObject, WitnessObject, witness_entry};

@@ -17,7 +17,9 @@ use kube::{CustomResource, KubeSchema};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-pub use guest_import::{HostStorage, PendingImport, StorageScope};
+pub use guest_import::{
+    CatalogDefinition, CatalogGuests, HostCatalog, HostStorage, PendingImport, StorageScope,
+};
 pub use ha::{DisarmObstacle, HaState, HostHa};
 pub use link::{DuplicateAddress, HostLinkFault, HostMeasured, LinkClass, MeasuredWay};
 pub use qdevice::{
@@ -108,6 +110,12 @@ pub struct PveHostSpec {
     /// join.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub import_guests: bool,
+    /// Conflicts that do not stop a join with guests, by the names that the refusal and `kubectl
+    /// pvecm merge-check` print, such as `alias/web`. The plan lists each one that applies.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 256), inner(length(min = 1, max = 256)))]
+    #[x_kube(merge_strategy = ListMerge::Set)]
+    pub accepted_losses: Vec<String>,
     /// What the machine does after its removal from the cluster. `PutAway`: it archives the
     /// cluster's files and becomes an empty host. `LiveAlone`: it becomes standalone and keeps its
     /// own configuration and guests. Set this before you remove the node from the `PveCluster`.

@@ -16,6 +16,7 @@ use pvecm_core::rollout::{
     SecretOffer, Witness, WitnessEntry,
 };
 
+use super::catalog::host_catalog;
 use super::change_record::change_record;
 use super::claim::Claims;
 use super::desired::desired;
@@ -92,6 +93,7 @@ impl ClusterObjects<'_> {
         let claims = self.cluster.map(|cluster| Claims::new(cluster, hosts, &observed, None));
         let record =
             |host: &HostObject<'_>| (host.name.clone(), host_record(host, claims.as_ref()));
+        let catalog = |host: &HostObject<'_>| (host.name.clone(), host_catalog(host.object));
         ClusterState {
             namespace: self.namespace.to_owned(),
             cluster: self.cluster.map(|cluster| cluster_record(cluster, &self.other_clusters)),
@@ -102,7 +104,7 @@ impl ClusterObjects<'_> {
             known_digest: active.filter(is_stored),
             outcome_age: self.outcome_age,
             awaits_heartbeats: self.awaits_heartbeats,
-            plan: PlanCache::default(),
+            plan: PlanCache::new(self.hosts.iter().map(catalog).collect()),
             observed,
         }
     }

@@ -4,7 +4,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use kube::KubeSchema;
 use serde::{Deserialize, Serialize};
 
-use super::guest_import::{HostStorage, PendingImport};
+use super::guest_import::{HostCatalog, HostStorage, PendingImport};
 use super::ha::HostHa;
 use super::link::{HostLinkFault, HostMeasured};
 use super::qdevice::{HostDevice, HostWitness, ServedCluster};
@@ -165,6 +165,10 @@ pub struct PveHostStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 256))]
     pub storages: Vec<HostStorage>,
+    /// What /etc/pve defines, and what this machine's guests refer to. It is compared with the
+    /// cluster's before a join, and has no secrets.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub catalog: Option<HostCatalog>,
     /// Present while guests or storages that this machine brought into its join are not in /etc/pve
     /// yet. `guests` includes those guests.
     #[serde(default, skip_serializing_if = "Option::is_none")]

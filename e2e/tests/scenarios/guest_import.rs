@@ -26,13 +26,14 @@ const DEFAULTS: &str = "dir: local\n\tpath /var/lib/vz\n\tcontent iso,vztmpl,bac
 const TANK: &str = "zfspool: tank\n\tpool tank\n\tcontent images,rootdir\n";
 
 /// The files of n3's guests, below /etc/pve.
-const FILES: [(&str, &str); 3] = [
+const FILES: [(&str, &str); 4] = [
     (
         "nodes/n3/qemu-server/100.conf",
         "#Gr\u{fc}\u{df}e\nparent: a\nscsi0: tank:vm-100-disk-0\n\n[a]\nscsi0: tank:vm-100-disk-0\n",
     ),
     ("nodes/n3/lxc/101.conf", "rootfs: local-lvm:vm-101-disk-0"),
     ("firewall/100.fw", "[OPTIONS]\nenable: 1\n\n[RULES]\nIN SSH(ACCEPT)\n"),
+    ("nodes/n3/host.fw", "[OPTIONS]\nnftables: 1\n"),
 ];
 
 #[test]
@@ -71,7 +72,7 @@ fn a_host_joins_with_its_guests_once_the_conflicts_are_gone() -> Result<()> {
     let plan = ask(&lab, &["plan", CLUSTER])?;
     println!("{plan}");
     let plan = plan.split_whitespace().collect::<Vec<_>>().join(" ");
-    for part in ["needs approval", "(100, 101)", "this node only (tank)", "n3 loses its users"] {
+    for part in ["needs approval", "(100, 101)", "this node only (tank)", "its other files (own)"] {
         ensure!(plan.contains(part), "the plan lacks `{part}`");
     }
     ask(&lab, &["approve", &change])?;
@@ -84,6 +85,38 @@ fn a_host_joins_with_its_guests_once_the_conflicts_are_gone() -> Result<()> {
     }
     restart_each(&lab)?;
     assert_imported(&lab)
+}
+
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn a_lost_reference_stops_the_join_until_it_is_accepted() -> Result<()> {
+    let lab = pair_and_joiner("references")?;
+    let n3 = lab.host("n3")?;
+    n3.sh("mkdir -p /etc/pve/priv/storage && printf hunter2 > /etc/pve/priv/storage/vault.enc")?;
+    write(&n3, "/etc/pve/firewall/cluster.fw", "[OPTIONS]\nenable: 1\n")?;
+    let reported = || get(&lab, &["pvehost", "n3"]).map(|host| host.to_string());
+    wait_until(LONG, "n3 to report its firewall", || {
+        let host = reported().map_err(|error| format!("{error:#}"))?;
+        if host.contains("enable=1") { Ok(()) } else { Err(host) }
+    })?;
+    ensure!(!reported()?.contains("hunter2"), "the status has the key");
+    patch_host(&lab, "n3", &json!({"importGuests": true}))?;
+    apply(&lab, &of(&HOSTS))?;
+    let message = wait_stalled(&lab, "ImportConflict")?;
+    ensure!(message.contains("guest 100 would be unfiltered"), "{message}");
+
+    patch_host(&lab, "n3", &json!({"acceptedLosses": ["firewall/enable"]}))?;
+    let change = wait_asked(&lab)?;
+    for command in [&["merge-check", "n3", CLUSTER][..], &["plan", CLUSTER]] {
+        let shown = ask(&lab, command)?;
+        println!("{shown}");
+        ensure!(shown.contains("firewall/enable") && shown.contains("vault.enc"), "{shown}");
+    }
+    ask(&lab, &["approve", &change])?;
+    wait_ended(&lab, &change)?;
+    wait_ready(&lab, LONG)?;
+    assert_imported(&lab)?;
+    n3.sh("grep -qx hunter2 /var/lib/pve-cluster/backup/before-change-*.vault.enc").map(drop)
 }
 
 /// A cluster of n1 and n2, and n3 as a standalone host with its guests.

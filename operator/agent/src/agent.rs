@@ -157,6 +157,7 @@ impl Agent {
                     false
                 }
                 () = self.repairs.job_ended() => true,
+                () = self.monitors.catalog_read() => false,
                 () = links_connected(&self.env), if in_group => true,
             };
             if is_outdated {

@@ -4,10 +4,11 @@
 //! its rollback discards them. Files that are still staged when the stage has ended therefore
 //! belong into /etc/pve. Each is unstaged once it is verified there.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::string::FromUtf8Error;
 
+use pvecm_core::catalog::{self, Catalog, NODE_FILES};
 use pvecm_core::guest_import::files::{
     GuestConflict, GuestContents, ImportFile, ImportFiles, Placement, has_running_task, placement,
 };
@@ -15,9 +16,13 @@ use pvecm_core::guest_import::storage::{self, StorageConflict};
 use pvecm_core::guest_import::{GuestImport, listed};
 use pvecm_core::references::ReferenceKind;
 
+use crate::catalog::read_catalog;
 use crate::ports::Host;
 
 const LOCK_TIMEOUT_MS: u64 = 5_000;
+
+/// The staged catalog of the host's own database.
+const CATALOG: &str = "catalog.json";
 
 /// Why guests cannot be imported.
 #[derive(Debug, thiserror::Error)]
@@ -49,6 +54,9 @@ pub enum ImportError {
     /// The cluster cannot take these storages.
     #[error("{}", listed(.0))]
     Storages(Vec<StorageConflict>),
+    /// The guests refer to things that are missing or different in the cluster.
+    #[error("{}", .0.join("; "))]
+    References(Vec<String>),
     /// storage.cfg cannot be edited without damage.
     #[error("storage.cfg is not valid UTF-8: {0}")]
     NotUtf8(#[from] FromUtf8Error),
@@ -91,7 +99,22 @@ pub fn collect(host: &Host, planned: &GuestImport) -> Result<ImportFiles, Import
 pub fn stage(host: &Host, planned: &GuestImport) -> Result<(), ImportError> {
     let files = collect(host, planned)?;
     host.guest_files.stage(&files)?;
+    stage_node_files(host)?;
     if collect(host, planned)? == files { Ok(()) } else { Err(ImportError::Changed) }
+}
+
+fn stage_node_files(host: &Host) -> io::Result<()> {
+    for name in NODE_FILES {
+        if let Some(bytes) = host.guest_files.read_path(&node_path(host, name))? {
+            host.guest_files.stage_named(name, Some(&bytes))?;
+        }
+    }
+    let catalog = serde_json::to_vec(&read_catalog(host, &BTreeSet::new())?)?;
+    host.guest_files.stage_named(CATALOG, Some(&catalog))
+}
+
+fn node_path(host: &Host, name: &str) -> String {
+    format!("nodes/{}/{name}", host.machine.hostname())
 }
 
 /// Removes all staged files.
@@ -123,10 +146,28 @@ pub fn check_staged(host: &Host) -> Result<(), ImportError> {
     refuse(conflicts)
 }
 
+/// Resolves the staged guests' references in the cluster's /etc/pve, while the join can still be
+/// rolled back. The operator compared two reports, which may have been outdated.
+pub fn check_references(
+    host: &Host,
+    planned: &GuestImport,
+    accepted: &BTreeSet<String>,
+) -> Result<(), ImportError> {
+    // An agent that was upgraded during the join has staged no catalog.
+    let Some(staged) = host.guest_files.read_staged_named(CATALOG)? else { return Ok(()) };
+    let own: Catalog = serde_json::from_slice(&staged).map_err(io::Error::from)?;
+    let cluster = read_catalog(host, &BTreeSet::new())?;
+    let found = catalog::conflicts(&own, &cluster, &host.machine.hostname(), &planned.guests);
+    let open = found.into_iter().filter(|conflict| !conflict.is_accepted(accepted));
+    let problems: Vec<_> = open.map(|conflict| conflict.problem).collect();
+    if problems.is_empty() { Ok(()) } else { Err(ImportError::References(problems)) }
+}
+
 /// Writes the staged files into /etc/pve. A guest with a conflict stays staged, and does not hold
 /// up the others. A storage with a conflict holds up all guests, which might use it.
 pub async fn import(host: &Host) -> Result<(), ImportError> {
     host.guest_files.flush()?;
+    import_node_files(host)?;
     merged_storages(host)?;
     let conflicts = import_guests(host)?;
     import_storages(host).await?;
@@ -136,6 +177,20 @@ pub async fn import(host: &Host) -> Result<(), ImportError> {
 
 fn refuse(conflicts: Vec<GuestConflict>) -> Result<(), ImportError> {
     if conflicts.is_empty() { Ok(()) } else { Err(ImportError::Guests(conflicts)) }
+}
+
+/// These come first, because host.fw selects the firewall that filters the running guests.
+fn import_node_files(host: &Host) -> Result<(), ImportError> {
+    for name in NODE_FILES {
+        let Some(staged) = host.guest_files.read_staged_named(name)? else { continue };
+        host.guest_files.write_node_file(name, &staged)?;
+        host.guest_files.flush()?;
+        if host.guest_files.read_path(&node_path(host, name))? != Some(staged) {
+            return Err(ImportError::NotVerified);
+        }
+        host.guest_files.stage_named(name, None)?;
+    }
+    Ok(())
 }
 
 fn import_guests(host: &Host) -> Result<Vec<GuestConflict>, ImportError> {

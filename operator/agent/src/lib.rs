@@ -11,6 +11,7 @@ pub mod agent;
 pub mod api;
 mod backoff;
 pub mod boot_check;
+mod catalog;
 pub mod certificate;
 pub mod cli;
 pub mod doctor;

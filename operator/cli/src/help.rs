@@ -46,6 +46,8 @@ const EXAMPLES: &[(&str, &str)] = &[
         "Split the cluster into two partitions",
         "whatif --conf corosync.conf --partition n1,n2/n3,n4",
     ),
+    ("Compare two clusters before the first node moves", "merge-check old prod"),
+    ("Check one host that is to join with its guests", "merge-check n4 prod"),
     (
         "Recover when one of three nodes is left",
         "recover prod --survivors n1 --dead n2,n3 --because \"room 2 burnt down\"",

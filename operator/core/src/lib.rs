@@ -13,13 +13,14 @@
 //!   [`protocol`]; [`feature`] lists the parts that older agents lack;
 //! - members that join and leave: [`join_requirements`], [`link_quality`], [`inventory`],
 //!   [`removed_nodes`], [`references`], [`node_settings`], [`root_keys`], [`guest_access`],
-//!   [`guest_import`], [`separation`];
+//!   [`guest_import`], [`catalog`], [`separation`];
 //! - the decisions of one host, before, during and between stages: [`node`];
 //! - reports for administrators: [`adopt`](mod@adopt), [`diagnosis`], [`drift`], [`whatif`],
 //!   [`reason`].
 
 mod absence;
 pub mod adopt;
+pub mod catalog;
 pub mod change;
 mod compat;
 pub mod conf;

@@ -24,6 +24,15 @@ impl<'a> Section<'a> {
         })
     }
 
+    /// Each key with its value and its whole line.
+    pub fn properties(&self) -> impl Iterator<Item = (&'a str, &'a str, &'a str)> {
+        self.lines.iter().filter(|line| !line.trim().is_empty()).map(|line| {
+            let trimmed = line.trim();
+            let (key, value) = trimmed.split_once(char::is_whitespace).unwrap_or((trimmed, ""));
+            (key, value.trim(), *line)
+        })
+    }
+
     pub fn flag(&self, key: &str) -> bool {
         self.value(key).is_some_and(|value| value != "0")
     }

@@ -7,10 +7,11 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use pvecm_core::guest_import::files::{ImportFile, ImportFiles};
+use pvecm_core::protocol::Attempt;
 
 use super::archive::entries;
 use super::atomic_file::{read_optional, replace_file};
-use super::disk::sync_database;
+use super::disk::{make_backups, prefix, sync_database};
 use super::lock_directory::{create_if_missing, with_path};
 use super::pmxcfs::RealPmxcfs;
 use crate::STATE_FOLDER;
@@ -48,6 +49,16 @@ impl RealGuestFiles {
         self.pmxcfs.root().join("nodes").join(self.pmxcfs.hostname())
     }
 
+    /// The files of a pmxcfs that is down look as if they did not exist.
+    fn read_mounted(&self, path: &Path) -> io::Result<Option<Vec<u8>>> {
+        match read_optional(path).map_err(|error| with_path(path, &error))? {
+            None if !self.pmxcfs.mounted() => {
+                Err(with_path(path, &io::ErrorKind::NotConnected.into()))
+            }
+            found => Ok(found),
+        }
+    }
+
     fn path(&self, file: ImportFile) -> PathBuf {
         match file.guest() {
             Some(_) => self.node_directory().join(relative(file)),
@@ -58,13 +69,7 @@ impl RealGuestFiles {
 
 impl GuestFiles for RealGuestFiles {
     fn read_guest_file(&self, file: ImportFile) -> io::Result<Option<Vec<u8>>> {
-        let path = self.path(file);
-        match read_optional(&path).map_err(|error| with_path(&path, &error))? {
-            None if !self.pmxcfs.mounted() => {
-                Err(with_path(&path, &io::ErrorKind::NotConnected.into()))
-            }
-            found => Ok(found),
-        }
+        self.read_mounted(&self.path(file))
     }
 
     fn write_guest_file(&self, file: ImportFile, bytes: &[u8]) -> io::Result<()> {
@@ -122,12 +127,47 @@ impl GuestFiles for RealGuestFiles {
     }
 
     fn unstage(&self, file: ImportFile) -> io::Result<()> {
-        let path = self.staging.join(relative(file));
+        self.stage_named(&relative(file), None)
+    }
+
+    fn list_directory(&self, path: &str) -> io::Result<Vec<String>> {
+        let path = self.pmxcfs.root().join(path);
+        let found = entries(&path).map_err(|error| with_path(&path, &error))?;
+        if found.is_empty() && !self.pmxcfs.mounted() {
+            return Err(with_path(&path, &io::ErrorKind::NotConnected.into()));
+        }
+        Ok(found.iter().map(|entry| entry.file_name().to_string_lossy().into_owned()).collect())
+    }
+
+    fn read_path(&self, path: &str) -> io::Result<Option<Vec<u8>>> {
+        self.read_mounted(&self.pmxcfs.root().join(path))
+    }
+
+    fn write_node_file(&self, name: &str, bytes: &[u8]) -> io::Result<()> {
+        self.pmxcfs.create_node_directory(self.pmxcfs.hostname())?;
+        self.pmxcfs.put(&self.node_directory().join(name), bytes)
+    }
+
+    fn stage_named(&self, name: &str, bytes: Option<&[u8]>) -> io::Result<()> {
+        let path = self.staging.join(name);
+        if let Some(bytes) = bytes {
+            return replace_file(&path, bytes, 0o600).map_err(|error| with_path(&path, &error));
+        }
         match fs::remove_file(&path) {
             Ok(()) => path.parent().map_or(Ok(()), sync),
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
             Err(error) => Err(with_path(&path, &error)),
         }
+    }
+
+    fn read_staged_named(&self, name: &str) -> io::Result<Option<Vec<u8>>> {
+        read_optional(&self.staging.join(name))
+    }
+
+    fn keep_key(&self, attempt: Attempt, name: &str, bytes: &[u8]) -> io::Result<()> {
+        make_backups()?;
+        let path = PathBuf::from(format!("{}.{name}", prefix(attempt)));
+        replace_file(&path, bytes, 0o400).map_err(|error| with_path(&path, &error))
     }
 }
 

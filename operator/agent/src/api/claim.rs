@@ -24,5 +24,6 @@ pub fn facts_of(host: &PveHost) -> ClaimFacts {
         removed_as_dead,
         root_keys: keys.filter_map(parse).collect(),
         imports_guests: host.spec.import_guests,
+        accepted_losses: host.spec.accepted_losses.iter().cloned().collect(),
     }
 }

@@ -207,10 +207,14 @@ impl GroupRun {
     /// change began, and the host does not let the join be committed then.
     fn check_import(&self) -> Result<(), ImportError> {
         let stage = &self.pending.stage;
-        if stage.guest_import().is_none() || !stage.kind().joins(self.me) {
-            return Ok(());
-        }
-        guest_import::check_staged(&self.jobs.host)
+        let import = stage.guest_import().filter(|_| stage.kind().joins(self.me));
+        let Some((_, planned)) = import else { return Ok(()) };
+        guest_import::check_staged(&self.jobs.host)?;
+        guest_import::check_references(
+            &self.jobs.host,
+            planned,
+            &self.pending.claim.accepted_losses,
+        )
     }
 
     fn execute(

@@ -1,5 +1,6 @@
 //! What the agent learns from a series of observations and from its own measurements.
 
+mod catalog;
 pub(crate) mod cluster_log;
 mod drift;
 mod exit_reason;
@@ -12,12 +13,13 @@ use pvecm_core::drift::HostDrift;
 use pvecm_core::node::conf_file::ConfFile;
 use pvecm_core::node::ledger::Started;
 use pvecm_core::node::state::HostState;
-use pvecm_crds::host::{HostLinkFault, HostMeasured};
+use pvecm_crds::host::{HostCatalog, HostLinkFault, HostMeasured};
 
 use crate::env::Env;
 use crate::ledger_file::{LedgerError, LedgerFile};
 use crate::observe::observe;
 use crate::ports::Clock;
+use catalog::CatalogReader;
 use drift::DriftDebouncer;
 use exit_reason::ExitReasonSearch;
 use link_quality::LinkMonitor;
@@ -37,6 +39,7 @@ pub(crate) struct Monitors {
     /// `None` while corosync does not run.
     links: Option<LinkMonitor>,
     paths: PathProbe,
+    catalog: CatalogReader,
 }
 
 impl Monitors {
@@ -65,7 +68,8 @@ impl Monitors {
         self.poller.has_changed(env) || self.drift.is_due(false) || self.running_config.is_waiting()
     }
 
-    /// Rates the links, and measures the network paths if that is requested. Call between stages.
+    /// Rates the links, measures the network paths if that is requested, and reads the catalog. Call
+    /// between stages.
     pub fn measure(&mut self, env: &Env) {
         if env.state.corosync.is_none() {
             self.links = None;
@@ -76,6 +80,17 @@ impl Monitors {
             links.update(env, corosync);
         }
         self.paths.update(env);
+        self.catalog.update(env);
+    }
+
+    /// What /etc/pve defines, and what this host's guests refer to.
+    pub fn catalog(&self, state: &HostState) -> HostCatalog {
+        self.catalog.report(state)
+    }
+
+    /// Completes when a new catalog can be collected.
+    pub async fn catalog_read(&self) {
+        self.catalog.ended().await;
     }
 
     /// The drift that has persisted.

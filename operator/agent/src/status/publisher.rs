@@ -100,6 +100,7 @@ impl StatusPublisher {
             conditions: self.conditions.update(all, generation, &now),
             link_faults,
             measured: monitors.measured(),
+            catalog: Some(monitors.catalog(&env.state)),
             drift: build::drift(monitors.drift()),
             device: build::qdevice(&env.state, &*env.host.machine),
             witness: env.api.is_witness().then(|| qnetd.status(&env.host, ledger)),

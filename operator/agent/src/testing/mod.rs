@@ -79,6 +79,11 @@ pub struct World {
     pub guest_files: ImportFiles,
     pub guest_files_aside: ImportFiles,
     pub staged: ImportFiles,
+    /// Further files in /etc/pve by their paths, which a replaced database loses.
+    pub other_files: BTreeMap<String, Vec<u8>>,
+    /// The files that are staged by name, and the keys beside the backup of the database.
+    pub staged_named: BTreeMap<String, Vec<u8>>,
+    pub kept_keys: BTreeMap<String, Vec<u8>>,
     /// How many more writes of an import succeed, if that is limited.
     pub import_writes_left: Option<u32>,
     /// The files in /etc/pve that refer to nodes; `None` for one that cannot be read.
@@ -254,6 +259,7 @@ impl Disk for FakeHost {
     fn set_database_aside(&self, attempt: Attempt) -> io::Result<()> {
         let mut world = self.world();
         let files = std::mem::take(&mut world.guest_files);
+        world.other_files.clear();
         if world.database_aside.replace(attempt) != Some(attempt) {
             world.guest_files_aside = files;
         }

@@ -13,6 +13,7 @@ pub mod explain;
 mod history;
 pub mod host;
 mod import;
+mod merge_check;
 mod pause;
 pub mod plan;
 mod recover;
@@ -64,6 +65,11 @@ pub enum ClusterCommand {
     /// is 1 if a failure leaves no partition with quorum, or two. It is also 1 if corosync.conf
     /// allows any split in which two partitions keep quorum.
     Whatif(whatif::Args),
+    /// List what would stop a cluster's nodes, or one host, from joining with their guests.
+    ///
+    /// Compares guest IDs, storages and everything that the guests refer to, and prints a way out
+    /// of each conflict. Changes nothing. The exit code is 1 if a conflict is not accepted.
+    MergeCheck(merge_check::Args),
     /// Restore quorum on the surviving nodes after the others have failed permanently.
     ///
     /// Declares the other hosts dead, shows the plan, asks you to confirm, and approves the plan.
@@ -89,6 +95,7 @@ impl ClusterCommand {
             Self::Resume(cluster) => online(pause::run(cluster.name(), false, connection)),
             Self::Import(args) => import::run(&args, connection),
             Self::Whatif(args) => whatif::run(&args, connection),
+            Self::MergeCheck(args) => online(merge_check::run(&args, connection)),
             Self::Recover(args) => online(recover::run(&args, connection)),
             Self::Report(args) => online(report::run(&args, connection)),
         }

@@ -10,6 +10,7 @@ use anyhow::Context as _;
 use ipnet::IpNet;
 use jiff::Timestamp;
 use kube::ResourceExt as _;
+use pvecm_core::catalog::Catalogs;
 use pvecm_core::change::ConfText;
 use pvecm_core::conf::{Config, Document, Node};
 use pvecm_core::datacenter::DatacenterView;
@@ -55,7 +56,14 @@ pub fn answer(files: Files<'_>, hosts: Option<&Input>) -> anyhow::Result<PlanOut
             let datacenter = files.datacenter.map(Input::config).transpose()?;
             let facts = facts(&hosts)?;
             let witness = witness(cluster, &hosts, &facts)?;
-            plan(&desired, conf.as_deref(), datacenter.as_deref(), &facts, witness)
+            plan(
+                &desired,
+                conf.as_deref(),
+                datacenter.as_deref(),
+                &facts,
+                witness,
+                &catalogs(&hosts),
+            )
         }
         Err(why) => Ok(PlanOutput::invalid(cluster.name_any(), &why)),
     }
@@ -116,6 +124,13 @@ fn facts(hosts: &[PveHost]) -> anyhow::Result<Facts> {
     hosts.iter().map(view).collect()
 }
 
+/// The catalogs of the hosts that have one. A file that was written by hand has none.
+fn catalogs(hosts: &[PveHost]) -> Catalogs {
+    let has_one = |host: &&PveHost| host.status.as_ref().is_some_and(|it| it.catalog.is_some());
+    let named = |host: &PveHost| Some((host.name_any().parse().ok()?, convert::host_catalog(host)));
+    hosts.iter().filter(has_one).filter_map(named).collect()
+}
+
 /// The QNetd host (witness) of the spec, assumed to be connected. An entry in its list of clusters
 /// belongs to this cluster if it has the name of this object.
 fn witness(
@@ -139,6 +154,7 @@ fn plan(
     datacenter: Option<&[u8]>,
     facts: &Facts,
     witness: Option<WitnessView>,
+    catalogs: &Catalogs,
 ) -> anyhow::Result<PlanOutput> {
     if let Some(refusal) = refuse_to_form(desired, facts).filter(|_| conf.is_none()) {
         return Ok(refusal);
@@ -159,8 +175,11 @@ fn plan(
     let gone = current.iter().flat_map(|current| unnamed(desired, current.config));
     let gone: Vec<DesiredNode> = gone.collect();
     let hosts = desired.nodes.iter().chain(&gone).map(view).collect();
-    let mut answer =
-        of_spec(desired, ObservedCluster { hosts, witness, ..ObservedCluster::default() });
+    let mut answer = of_spec(
+        desired,
+        ObservedCluster { hosts, witness, ..ObservedCluster::default() },
+        catalogs,
+    );
     answer.not_known.extend(not_known(desired, current.as_ref(), facts));
     if !desired.datacenter.is_empty() && current.is_some() && !known {
         answer
@@ -394,7 +413,8 @@ quorum {
 
     #[test]
     fn a_plan_from_files_is_that_of_the_operator() {
-        let answer = plan(&spec(|_| ()), Some(CONF), None, &hosts(), None).unwrap();
+        let answer =
+            plan(&spec(|_| ()), Some(CONF), None, &hosts(), None, &Catalogs::new()).unwrap();
         insta::assert_snapshot!(render(&answer, true).to_string());
     }
 
@@ -403,7 +423,7 @@ quorum {
         let wanted = spec(|cluster| {
             cluster["spec"]["totem"] = json!({"ipVersion": "IPv4", "linkMode": "Active"});
         });
-        let answer = plan(&wanted, Some(CONF), None, &hosts(), None).unwrap();
+        let answer = plan(&wanted, Some(CONF), None, &hosts(), None, &Catalogs::new()).unwrap();
         let text = render(&answer, false).to_string();
         assert!(text.starts_with("prod: 3 changes, highest risk Outage (change 3)"), "{text}");
         assert!(text.lines().all(|line| line.len() <= 100), "{text}");
@@ -421,18 +441,21 @@ quorum {
             cluster["spec"]["migration"] = json!({"type": "Secure", "network": "10.0.1.0/24"});
         });
         let text = b"# ours\r\nmigration:  type=insecure\r\nreplication: secure\n";
-        let answer = plan(&wanted, Some(CONF), Some(text.as_slice()), &hosts(), None).unwrap();
+        let answer =
+            plan(&wanted, Some(CONF), Some(text.as_slice()), &hosts(), None, &Catalogs::new())
+                .unwrap();
         let wanted_diff = "--- datacenter.cfg\n+++ datacenter.cfg\n@@ -1,2 +1,2 @@\n-migration: \
                            insecure\n+migration: secure,network=10.0.1.0/24\n replication: \
                            secure\n";
         assert_eq!(answer.plan.unwrap().stages[0].diff, wanted_diff);
-        let blind = plan(&wanted, Some(CONF), None, &hosts(), None).unwrap();
+        let blind = plan(&wanted, Some(CONF), None, &hosts(), None, &Catalogs::new()).unwrap();
         assert!(blind.not_known.iter().any(|note| note.contains("--datacenter")));
     }
 
     #[test]
     fn a_network_needs_host_reports_and_the_plan_says_so() {
-        let answer = plan(&spec(|_| ()), Some(CONF), None, &Facts::new(), None).unwrap();
+        let answer =
+            plan(&spec(|_| ()), Some(CONF), None, &Facts::new(), None, &Catalogs::new()).unwrap();
         assert_eq!((answer.reason.as_str(), answer.stopped), ("AddressMissing", true));
         assert!(answer.not_known[0].contains("n1, n2, n3"), "{:?}", answer.not_known);
     }
@@ -446,7 +469,8 @@ quorum {
                 cluster["spec"]["nodes"][n]["addresses"] = json!([{"link": 1, "address": address}]);
             }
         });
-        let answer = plan(&stated, Some(CONF), None, &Facts::new(), None).unwrap();
+        let answer =
+            plan(&stated, Some(CONF), None, &Facts::new(), None, &Catalogs::new()).unwrap();
         assert!(answer.plan.unwrap().stages[0].diff.contains("+    ring1_addr: 10.0.1.3"));
     }
 
@@ -470,20 +494,21 @@ quorum {
                 "clusters": [{"clusterName": "prod", "name": "prod", "uid": "u-1"}]}});
         let found = witness(&object, &[serde_json::from_value(w1).unwrap()], &hosts()).unwrap();
         let wanted = spec(even(managed));
-        let answer = plan(&wanted, Some(CONF), None, &hosts(), found).unwrap();
+        let answer = plan(&wanted, Some(CONF), None, &hosts(), found, &Catalogs::new()).unwrap();
         assert!(answer.plan.unwrap().stages[0].summary.contains("ask w1 for certificates"));
-        let without = plan(&wanted, Some(CONF), None, &hosts(), None).unwrap();
+        let without = plan(&wanted, Some(CONF), None, &hosts(), None, &Catalogs::new()).unwrap();
         assert_eq!((without.reason.as_str(), without.stopped), ("HostMissing", true));
         let lent = json!({"type": "External", "address": "10.9.0.7", "algorithm": "LMS",
             "certificatesSecretRef": {"name": "qnetd"}});
-        let answer = plan(&spec(even(lent)), Some(CONF), None, &hosts(), None).unwrap();
+        let answer =
+            plan(&spec(even(lent)), Some(CONF), None, &hosts(), None, &Catalogs::new()).unwrap();
         assert!(answer.plan.unwrap().stages[0].summary.contains("from the Secret qnetd"));
         assert!(answer.not_known[0].contains("whether the Secret qnetd has"));
     }
 
     #[test]
     fn without_a_corosync_conf_a_cluster_is_formed() {
-        let answer = plan(&spec(|_| ()), None, None, &hosts(), None).unwrap();
+        let answer = plan(&spec(|_| ()), None, None, &hosts(), None, &Catalogs::new()).unwrap();
         let plan = answer.plan.unwrap();
         assert!(plan.stages[0].diff.starts_with("--- /dev/null\n"), "{}", plan.stages[0].diff);
         assert_eq!(answer.waiting_for, ["Join n2 to the cluster", "Join n3 to the cluster"]);
@@ -492,7 +517,7 @@ quorum {
     #[test]
     fn hosts_that_already_run_a_cluster_are_not_formed_again() {
         let running = members(CONF, &hosts()).unwrap();
-        let answer = plan(&spec(|_| ()), None, None, &running, None).unwrap();
+        let answer = plan(&spec(|_| ()), None, None, &running, None, &Catalogs::new()).unwrap();
         assert_eq!((answer.reason.as_str(), answer.stopped), ("HostNotEmpty", true));
         assert!(answer.sentence.contains("exists on n1, n2, n3"), "{}", answer.sentence);
     }
@@ -502,7 +527,7 @@ quorum {
         let careful = spec(|cluster| {
             cluster["spec"]["rollout"] = json!({"paused": true, "approval": "Manual"});
         });
-        let answer = plan(&careful, Some(CONF), None, &hosts(), None).unwrap();
+        let answer = plan(&careful, Some(CONF), None, &hosts(), None, &Catalogs::new()).unwrap();
         assert_eq!((answer.reason.as_str(), answer.stopped), ("Paused", false));
         assert!(answer.plan.unwrap().waits.unwrap().contains("`rollout.approval` is Manual"));
     }
@@ -513,14 +538,15 @@ quorum {
             cluster["spec"]["nodes"].as_array_mut().unwrap().pop();
             cluster["spec"]["links"].as_array_mut().unwrap().pop();
         });
-        let answer = plan(&fewer, Some(CONF), None, &Facts::new(), None).unwrap();
+        let answer = plan(&fewer, Some(CONF), None, &Facts::new(), None, &Catalogs::new()).unwrap();
         let plan = answer.plan.unwrap();
         assert_eq!(plan.stages[0].summary, "Stop corosync and pmxcfs on n3");
         assert!(plan.waits.is_some(), "a removal needs approval");
         let replaced = spec(|cluster| {
             cluster["spec"]["nodes"] = json!([{"name": "n9"}]);
         });
-        let answer = super::plan(&replaced, Some(CONF), None, &hosts(), None).unwrap();
+        let answer =
+            super::plan(&replaced, Some(CONF), None, &hosts(), None, &Catalogs::new()).unwrap();
         assert_eq!((answer.reason.as_str(), answer.stopped), ("NobodyStays", true));
         assert!(answer.plan.is_none());
     }

@@ -4,6 +4,7 @@ use std::net::IpAddr;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::ResourceExt as _;
+use pvecm_core::catalog::Catalogs;
 use pvecm_core::conf::{Config, Document};
 use pvecm_core::desired::DesiredCluster;
 use pvecm_core::ids::Digest;
@@ -12,7 +13,7 @@ use pvecm_core::plan::name_warnings;
 use pvecm_core::qdevice::{Authority, DesiredDevice, DeviceWish, SecretView, Voter};
 use pvecm_core::reason::Reason;
 use pvecm_core::rollout::approval::{need_of_change, need_of_plan};
-use pvecm_core::rollout::{ClusterState, Decision, Effect, OpenChange, decide};
+use pvecm_core::rollout::{ClusterState, Decision, Effect, OpenChange, PlanCache, decide};
 use pvecm_crds::condition::kind;
 use pvecm_crds::{PveChange, PveCluster, convert};
 
@@ -33,19 +34,27 @@ pub fn of_cluster(snapshot: &ClusterSnapshot) -> anyhow::Result<PlanOutput> {
             return Ok(answer);
         }
     };
-    let ClusterState { open, observed, .. } = snapshot.state()?;
+    let ClusterState { open, observed, plan, .. } = snapshot.state()?;
+    let catalogs = plan.catalogs();
     Ok(match open.zip(snapshot.open()) {
-        Some((change, object)) => of_change(&change, approve_command(object), &desired, observed),
-        None => held_back(of_spec(&desired, observed), &snapshot.cluster),
+        Some((change, object)) => {
+            of_change(&change, approve_command(object), &desired, observed, catalogs)
+        }
+        None => held_back(of_spec(&desired, observed, catalogs), &snapshot.cluster),
     })
 }
 
 /// The change that the operator would create for this spec, also during a pause. The plugin does
 /// not read Secrets, so a Secret in the spec is assumed to be usable.
-pub fn of_spec(desired: &DesiredCluster, observed: ObservedCluster) -> PlanOutput {
+pub fn of_spec(
+    desired: &DesiredCluster,
+    observed: ObservedCluster,
+    catalogs: &Catalogs,
+) -> PlanOutput {
     let mut resumed = desired.clone();
     resumed.rollout.paused = false;
-    let state = ClusterState::for_preview(resumed.clone(), with_secret(desired, observed));
+    let mut state = ClusterState::for_preview(resumed.clone(), with_secret(desired, observed));
+    state.plan = PlanCache::new(catalogs.clone());
     let Decision { status, pending, effect, requeue: _ } = decide(&state);
     let secret = external(desired).map(|(secret, address)| {
         format!("whether the Secret {secret} has the certificates for the QNetd at {address}")
@@ -71,7 +80,7 @@ pub fn of_spec(desired: &DesiredCluster, observed: ObservedCluster) -> PlanOutpu
         stages: &plan.stages,
     };
     answer.plan = Some(PlanView::of(&source, &state.observed));
-    answer.outlook = RemainingWork::after(&plan.stages, &resumed, &state.observed);
+    answer.outlook = RemainingWork::after(&plan.stages, &resumed, &state.observed, catalogs);
     if desired.rollout.paused {
         answer.reason = Reason::Paused.to_string();
         answer.waiting_for.insert(0, PAUSE.to_owned());
@@ -104,6 +113,7 @@ fn of_change(
     approve_with: String,
     desired: &DesiredCluster,
     observed: ObservedCluster,
+    catalogs: &Catalogs,
 ) -> PlanOutput {
     let observed = with_secret(desired, observed);
     let is_new = change.released == 0;
@@ -127,7 +137,7 @@ fn of_change(
         (None, true) => Reason::Paused,
         (None, false) => Reason::ChangeInProgress,
     };
-    let outlook = RemainingWork::after(change.unfinished(), desired, &observed);
+    let outlook = RemainingWork::after(change.unfinished(), desired, &observed, catalogs);
     PlanOutput {
         cluster: desired.name.to_string(),
         reason: reason.to_string(),

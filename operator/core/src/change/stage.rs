@@ -240,6 +240,11 @@ impl Stage {
         })
     }
 
+    /// Whether this stage checks an import. Its summary lists what the joining host loses.
+    pub(crate) fn checks_import(&self) -> bool {
+        self.actions.values().flatten().any(|action| matches!(action, Action::CheckImport(_)))
+    }
+
     /// The edit of datacenter.cfg in this stage, if any.
     #[must_use]
     pub fn datacenter_write(&self) -> Option<&DatacenterWrite> {

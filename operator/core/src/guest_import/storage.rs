@@ -100,23 +100,22 @@ fn storage(section: &Section<'_>, node: &str) -> Storage {
     }
 }
 
-/// The order of the keys and the spelling of a flag do not count.
-fn digest(section: &Section<'_>) -> Digest {
-    let locating = properties(section).filter_map(|(key, value, _)| match (key, value) {
-        _ if POLICY_KEYS.contains(&key) => None,
-        ("shared" | "disable" | "krbd", "0") => None,
-        (_, "") => Some(format!("{key} 1")),
-        _ => Some(format!("{key} {value}")),
-    });
+/// The order of the keys does not count.
+pub(crate) fn digest(section: &Section<'_>) -> Digest {
+    let locating = locating_properties(section).map(|(key, value)| format!("{key} {value}"));
     let lines: Vec<_> = locating.collect::<BTreeSet<_>>().into_iter().collect();
     Digest::of(format!("{}\n{}", section.kind, lines.join("\n")).as_bytes())
 }
 
-/// Each key with its value and its whole line.
-fn properties<'a>(section: &Section<'a>) -> impl Iterator<Item = (&'a str, &'a str, &'a str)> {
-    section.lines.iter().filter(|line| !line.trim().is_empty()).map(|line| {
-        let (key, value) = line.trim().split_once(char::is_whitespace).unwrap_or((line.trim(), ""));
-        (key, value.trim(), *line)
+/// The keys that affect where a volume is or how it is opened, with each flag in one spelling.
+pub(crate) fn locating_properties<'a>(
+    section: &Section<'a>,
+) -> impl Iterator<Item = (&'a str, &'a str)> {
+    section.properties().filter_map(|(key, value, _)| match (key, value) {
+        _ if POLICY_KEYS.contains(&key) => None,
+        ("shared" | "disable" | "krbd", "0") => None,
+        (_, "") => Some((key, "1")),
+        _ => Some((key, value)),
     })
 }
 
@@ -174,7 +173,7 @@ pub fn merge(cluster: &str, own: &str, node: &str) -> Result<String, Vec<Storage
             merged.push('\n');
         }
         merged.extend([section.kind, ": ", section.name, "\n"]);
-        for (_, _, line) in properties(&section).filter(|(key, ..)| *key != "nodes") {
+        for (_, _, line) in section.properties().filter(|(key, ..)| *key != "nodes") {
             merged.extend([line, "\n"]);
         }
         merged.extend(["\tnodes ", node, "\n"]);

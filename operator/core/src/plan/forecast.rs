@@ -4,10 +4,12 @@
 //! The same planner and safety checks (guards) that will run later run now, on the cluster state
 //! that [`super::projection`] predicts.
 
+use super::members::join_review::JoinReview;
 use super::next::{Next, decide};
 use super::pending::Motive;
 use super::projection;
 use super::report::{Blocker, Class, Obstacle, Report};
+use crate::catalog::Catalogs;
 use crate::change::{Action, Plan, Proposed, Stage};
 use crate::desired::DesiredCluster;
 use crate::guard::guard;
@@ -26,31 +28,42 @@ pub struct Forecast {
     pub blocked: Option<Report>,
 }
 
-/// Predicts the changes that follow these stages.
+/// Predicts the changes that follow these stages, without the hosts' catalogs.
 #[must_use]
 pub fn forecast(
     desired: &DesiredCluster,
     observed: &ObservedCluster,
     stages: &[Stage],
 ) -> Forecast {
-    let mut changes = Vec::new();
-    let end = follow(&in_effect(desired, observed), observed, stages, &mut changes);
+    forecast_with_catalogs(desired, observed, &Catalogs::new(), stages)
+}
+
+/// Predicts the changes that follow these stages. The catalogs show what a joining host would lose.
+#[must_use]
+pub fn forecast_with_catalogs(
+    desired: &DesiredCluster,
+    observed: &ObservedCluster,
+    catalogs: &Catalogs,
+    stages: &[Stage],
+) -> Forecast {
+    let (desired, mut changes) = (&*in_effect(desired, observed), Vec::new());
+    let end = follow(JoinReview { desired, present: observed, catalogs }, stages, &mut changes);
     Forecast { changes, blocked: end.err().map(Report::from) }
 }
 
 fn follow(
-    desired: &DesiredCluster,
-    observed: &ObservedCluster,
+    joins: JoinReview<'_>,
     stages: &[Stage],
     changes: &mut Vec<Plan<Proposed>>,
 ) -> Result<(), Obstacle> {
-    let mut projected = observed.clone();
+    let (desired, mut projected) = (joins.desired, joins.present.clone());
     projection::apply(&mut projected, stages);
     for _ in 0..MOST_CHANGES {
-        let Some(next) = decide(desired, &projected)? else { break };
+        let Some(mut next) = decide(desired, &projected)? else { break };
         if next.is_only_reported(desired) {
             break;
         }
+        joins.review(&mut next.plan, &projected)?;
         let refusal = guard(next.plan.clone(), desired, &projected).err();
         if let Some(refusal) = refusal.filter(|refusal| !refusal.may_pass()) {
             let message = format!(
@@ -71,8 +84,7 @@ fn follow(
 /// A temporary obstacle, such as a disconnected agent, only blocks a plan that removes a member or
 /// the QDevice. The cluster would stay smaller for as long as the obstacle lasts.
 pub(super) fn refuse_unreachable(
-    desired: &DesiredCluster,
-    observed: &ObservedCluster,
+    joins: JoinReview<'_>,
     Next { plan, motive, .. }: &Next,
 ) -> Result<(), Obstacle> {
     let must_wait = match motive {
@@ -80,7 +92,7 @@ pub(super) fn refuse_unreachable(
         Motive::ResumedRemoval => false,
         Motive::Spec => removes_a_voter(&plan.stages),
     };
-    match follow(desired, observed, &plan.stages, &mut Vec::new()) {
+    match follow(joins, &plan.stages, &mut Vec::new()) {
         Err(Obstacle { blocker, message }) if must_wait || !is_temporary(blocker) => {
             let message = format!(
                 "{message}; no change starts until the whole spec can be applied (the first would \

@@ -49,17 +49,19 @@ mod vote_steps;
 pub(crate) mod tests;
 
 pub use differing_keys::wishes;
-pub use forecast::{Forecast, forecast};
+pub use forecast::{Forecast, forecast, forecast_with_catalogs};
 pub use managed_keys::{ManagedKeys, is_managed};
 pub use members::name_resolution::name_warnings;
 pub use report::{Blocker, Class, Report, State};
 
+use crate::catalog::Catalogs;
 use crate::change::{Plan, Proposed};
 use crate::desired::DesiredCluster;
 use crate::observed::ObservedCluster;
 use crate::removed_nodes::in_effect;
 use baseline::{away_nodes, host_list};
 use links::shared_nic;
+use members::join_review::JoinReview;
 use members::{guest_import, preflight};
 use next::{Next, decide};
 use report::Obstacle;
@@ -78,11 +80,20 @@ pub struct Planned {
     pub plan: Option<Plan<Proposed>>,
 }
 
-/// Plans the next change of a cluster.
+/// Plans the next change of a cluster, without the hosts' catalogs.
 #[must_use]
 pub fn plan(desired: &DesiredCluster, observed: &ObservedCluster) -> Planned {
+    plan_with_catalogs(desired, observed, &Catalogs::new())
+}
+
+/// Plans the next change of a cluster. The catalogs show what a joining host would lose.
+pub(crate) fn plan_with_catalogs(
+    desired: &DesiredCluster,
+    observed: &ObservedCluster,
+    catalogs: &Catalogs,
+) -> Planned {
     let desired = &*in_effect(desired, observed);
-    let mut planned = report_next(desired, observed);
+    let mut planned = report_next(JoinReview { desired, present: observed, catalogs });
     planned.report.waiting_for.extend(baseline::remarks(desired, observed));
     planned.report.waiting_for.extend(away_nodes::remarks(desired, observed));
     planned.report.waiting_for.extend(datacenter::remarks(desired, observed));
@@ -98,8 +109,9 @@ pub fn plan(desired: &DesiredCluster, observed: &ObservedCluster) -> Planned {
     planned
 }
 
-fn report_next(desired: &DesiredCluster, observed: &ObservedCluster) -> Planned {
-    match decide(desired, observed).and_then(|next| reachable(next, desired, observed)) {
+fn report_next(joins: JoinReview<'_>) -> Planned {
+    let JoinReview { desired, present: observed, .. } = joins;
+    match decide(desired, observed).and_then(|next| reachable(next, joins)) {
         Err(obstacle) => Planned { report: obstacle.into(), plan: None },
         Ok(None) => {
             let name = &desired.name;
@@ -140,13 +152,11 @@ fn report_next(desired: &DesiredCluster, observed: &ObservedCluster) -> Planned 
 
 /// Returns the next change, unless a change that must follow it is impossible. An unfinished import
 /// stops no change, but the cluster does not match its spec until it has ended.
-fn reachable(
-    next: Option<Next>,
-    desired: &DesiredCluster,
-    observed: &ObservedCluster,
-) -> Result<Option<Next>, Obstacle> {
-    if let Some(next) = next.as_ref().filter(|next| !next.is_only_reported(desired)) {
-        forecast::refuse_unreachable(desired, observed, next)?;
+fn reachable(mut next: Option<Next>, joins: JoinReview<'_>) -> Result<Option<Next>, Obstacle> {
+    let JoinReview { desired, present: observed, .. } = joins;
+    if let Some(next) = next.as_mut().filter(|next| !next.is_only_reported(desired)) {
+        joins.review(&mut next.plan, observed)?;
+        forecast::refuse_unreachable(joins, next)?;
     }
     match guest_import::unfinished(desired, observed) {
         Some(obstacle) if next.is_none() => Err(obstacle),

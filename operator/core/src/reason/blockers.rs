@@ -98,18 +98,19 @@ pages! { Blocker:
     }
     ImportConflict {
         means: "A host is to join with its guests, but one of its guest IDs is in use in the \
-            cluster, or one of its storages does not fit into the cluster's storage.cfg.",
-        prevents: "Two guests would have the same ID, or a guest would find other disks or none \
-            under the ID of its storage.",
-        act: "For a guest ID, back up one of the two guests, restore it under a free ID and remove \
-            the original. If a storage is defined differently, give it another ID on the host, in \
-            storage.cfg and in the guests' configurations. Add a missing shared storage or content \
-            type in the cluster. Disable a storage on the host if no guest needs it. A host with \
-            its own Ceph has to move its disks to another storage and remove its Ceph services."
+            cluster, or something that its guests refer to is missing or different there.",
+        prevents: "Two guests would have the same ID, or a guest would lose its disks, its firewall \
+            rules, its devices or its backups.",
+        act: "Run `kubectl pvecm merge-check` with the names of the host and the cluster. It lists \
+            each conflict with a way out. For a guest ID, back up one of the two guests, restore \
+            it under a free ID and remove the original. If a storage is another place in the \
+            cluster, give it another ID on the host. Add a missing shared storage, alias or other \
+            definition in the cluster. Disable a storage on the host if no guest needs it. To \
+            accept a loss, add its name to `spec.acceptedLosses` of the PveHost."
     }
     ImportPending {
-        means: "A host has joined, and its agent is about to write its guests and storages into \
-            /etc/pve.",
+        means: "An agent is reading /etc/pve before a join with guests, or is about to write the \
+            guests and storages into it after the join.",
         prevents: "The cluster would be reported as ready while guests are missing from it.",
         act: "Wait: the agent writes them as soon as /etc/pve is writable on that host."
     }

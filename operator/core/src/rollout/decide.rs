@@ -162,6 +162,9 @@ fn open_change(state: &ClusterState, change: &OpenChange) -> Decision {
         {
             finish(Ending::Superseded(SupersededBy::FaultChanged))
         }
+        Next::Release(1) | Next::Ask(_) if let Some(why) = outdated_import(state, change) => {
+            finish(Ending::Superseded(SupersededBy::Refused(Box::new(why))))
+        }
         Next::Release(1) => begin(state, change),
         Next::Release(number) => release(change, number),
         Next::Finish(ending) => finish(ending),
@@ -191,6 +194,18 @@ fn cleans_disconnected_host(state: &ClusterState, change: &OpenChange) -> bool {
     let stages = change.remaining().iter().take(due);
     let mut hosts = stages.filter(|it| approval::cleans_manual_removal(it)).flat_map(Stage::hosts);
     !state.awaits_heartbeats && hosts.any(is_off)
+}
+
+/// An approval covers the losses that the plan lists, so other losses need a new plan.
+fn outdated_import(state: &ClusterState, change: &OpenChange) -> Option<Refusal> {
+    let (host, _) = change.stages.iter().find_map(Stage::guest_import)?;
+    let plan = state.planned(state.desired()?).plan.as_ref()?;
+    let summaries = |stages: &[Stage]| {
+        let checks = stages.iter().filter(|stage| stage.checks_import());
+        checks.map(|stage| stage.summary.clone()).collect::<Vec<_>>()
+    };
+    (plan.summary == change.summary && summaries(&plan.stages) != summaries(&change.stages))
+        .then(|| Refusal::ImportUnsafe { host: host.clone(), why: "its losses have changed" })
 }
 
 fn ask(state: &ClusterState, change: &OpenChange, need: Need) -> Decision {

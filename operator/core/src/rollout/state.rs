@@ -6,11 +6,12 @@ use std::time::Duration;
 
 use super::outcome::Outcome;
 use super::wait::StagePosition;
+use crate::catalog::Catalogs;
 use crate::change::{Parent, Stage, StageResult};
 use crate::desired::{DesiredCluster, InvalidSpec};
 use crate::ids::{ChangeNumber, Digest, HostName};
 use crate::observed::{AppliedStage, HostView, ObservedCluster};
-use crate::plan::{Planned, plan};
+use crate::plan::{Planned, plan_with_catalogs};
 use crate::qdevice::WitnessView;
 
 /// One cluster at one moment.
@@ -44,7 +45,25 @@ pub struct ClusterState {
 /// The planner's result for one [`ClusterState`]. Planning a spec to its end is the most expensive
 /// part of a decision.
 #[derive(Debug, Default)]
-pub struct PlanCache(OnceLock<Planned>);
+pub struct PlanCache {
+    /// An input of the planner. It is here because the released types of the others cannot grow.
+    catalogs: Catalogs,
+    planned: OnceLock<Planned>,
+}
+
+impl PlanCache {
+    /// An empty cache for a planner that compares joins with these catalogs.
+    #[must_use]
+    pub const fn new(catalogs: Catalogs) -> Self {
+        Self { catalogs, planned: OnceLock::new() }
+    }
+
+    /// The hosts' catalogs.
+    #[must_use]
+    pub const fn catalogs(&self) -> &Catalogs {
+        &self.catalogs
+    }
+}
 
 impl ClusterState {
     /// The state in which only the planner and the guards decide: there is no earlier change, and
@@ -74,14 +93,18 @@ impl ClusterState {
 
     /// Takes over the planner's result of an earlier state if its inputs were the same.
     pub fn reuse_plan_of(&mut self, earlier: Self) {
-        if self.desired() == earlier.desired() && self.observed == earlier.observed {
+        if self.desired() == earlier.desired()
+            && self.observed == earlier.observed
+            && self.plan.catalogs == earlier.plan.catalogs
+        {
             self.plan = earlier.plan;
         }
     }
 
     /// Returns the planner's result. `desired` is the value of [`Self::desired`].
     pub(super) fn planned(&self, desired: &DesiredCluster) -> &Planned {
-        self.plan.0.get_or_init(|| plan(desired, &self.observed))
+        let PlanCache { catalogs, planned } = &self.plan;
+        planned.get_or_init(|| plan_with_catalogs(desired, &self.observed, catalogs))
     }
 
     /// Whether the cluster is being dissolved.

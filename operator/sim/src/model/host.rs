@@ -95,6 +95,8 @@ pub struct Host {
     pub aside: Option<(Attempt, Db)>,
     /// The files that its agent has staged for an import.
     pub staged: ImportFiles,
+    /// The files that it has staged by name.
+    pub staged_named: BTreeMap<String, Vec<u8>>,
     /// The process ID of the agent that holds /var/lock/pvecm.lock.
     pub local_lock: Option<u64>,
     /// The inode of the /etc/pve lock that its agent last took, as recorded on disk.
@@ -155,6 +157,7 @@ impl Host {
             may_share: false,
             aside: None,
             staged: ImportFiles::new(),
+            staged_named: BTreeMap::new(),
             local_lock: None,
             noted_lock: None,
             renames: false,

@@ -152,6 +152,7 @@ impl World {
     /// Replaces the staged files. A node that was removed as dead gives up its staged guests.
     pub fn stage_files(&mut self, at: usize, files: &ImportFiles) {
         let before = std::mem::replace(&mut self.hosts[at].staged, files.clone());
+        self.hosts[at].staged_named.clear();
         if files.is_empty() && self.is_joining(at) {
             self.record("import rolled back", at);
         } else if files.is_empty() && self.checks.removed_as_dead.contains(&at) {

@@ -29,3 +29,25 @@ async fn a_paused_host_retries_its_import_and_keeps_the_error_until_then() {
     assert_eq!(agent.repairs.import_error(), None);
     assert_eq!(fake.world().guest_files[&ImportFile::Vm(100)], b"vm");
 }
+
+#[tokio::test(start_paused = true)]
+async fn the_catalog_follows_files_that_pmxcfs_does_not_count() {
+    let fake = FakeHost::fresh();
+    let mut agent = agent_on(&fake, "n1", empty_ledger());
+    let reported = |agent: &Agent| agent.monitors.catalog(&agent.env.state);
+    step(&mut agent);
+    assert!(!reported(&agent).complete);
+    step(&mut agent);
+    assert!(reported(&agent).complete && reported(&agent).uses.is_empty());
+
+    let rules = b"[RULES]\nIN DROP -source web\n".to_vec();
+    fake.world().other_files.insert("nodes/n1/host.fw".to_owned(), rules);
+    tokio::time::advance(Duration::from_secs(5)).await;
+    step(&mut agent);
+    step(&mut agent);
+    assert_eq!(reported(&agent).uses[0].name, "alias/web");
+
+    fake.world().guests.insert(100);
+    step(&mut agent);
+    assert!(!reported(&agent).complete, "the last catalog lacks the new guest");
+}

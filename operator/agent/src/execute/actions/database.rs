@@ -9,10 +9,11 @@ use std::collections::BTreeSet;
 use pvecm_core::guest_import::GuestImport;
 use pvecm_core::protocol::Attempt;
 
+use crate::catalog::keep_storage_keys;
 use crate::execute::error::StageError;
 use crate::guest_import;
 use crate::inventory::read_inventory;
-use crate::ports::{Host, Unit};
+use crate::ports::{FileOperation, Host, Unit};
 
 /// The contents of a pmxcfs database that decide whether it may be replaced.
 struct Contents {
@@ -29,8 +30,15 @@ pub(super) async fn check_before_leaving(host: &Host) -> Result<(), StageError> 
 
 /// Checks the database of a host that joins. After an interrupted join it may already be a copy of
 /// the cluster's, whose guests are safe on the other members.
-pub(super) async fn check_before_joining(host: &Host) -> Result<(), StageError> {
-    let Contents { guests, is_clustered } = with_database(host, read).await?;
+pub(super) async fn check_before_joining(host: &Host, attempt: Attempt) -> Result<(), StageError> {
+    let read_and_keep = |host: &Host| {
+        let contents = read(host)?;
+        if !contents.is_clustered {
+            keep_keys(host, attempt)?;
+        }
+        Ok(contents)
+    };
+    let Contents { guests, is_clustered } = with_database(host, read_and_keep).await?;
     if is_clustered { Ok(()) } else { refuse_guests(host, &guests).await }
 }
 
@@ -42,9 +50,18 @@ pub(super) async fn stage_before_joining(
     planned: &GuestImport,
 ) -> Result<(), StageError> {
     if host.disk.has_database_backup(attempt)? {
-        return check_before_joining(host).await;
+        return check_before_joining(host, attempt).await;
     }
-    with_database(host, |host| Ok(guest_import::stage(host, planned)?)).await
+    let stage = |host: &Host| {
+        keep_keys(host, attempt)?;
+        Ok(guest_import::stage(host, planned)?)
+    };
+    with_database(host, stage).await
+}
+
+fn keep_keys(host: &Host, attempt: Attempt) -> Result<(), StageError> {
+    let kept = keep_storage_keys(host, attempt);
+    Ok(kept.map_err(FileOperation::Write.of("the copies of the keys in /etc/pve/priv/storage"))?)
 }
 
 async fn refuse_guests(host: &Host, guests: &BTreeSet<u32>) -> Result<(), StageError> {

@@ -93,7 +93,7 @@ pub async fn start_joiner(host: &Host, task: &Task<'_>) -> Result<(), StageError
     // corosync has read the key. After a reboot it cannot start without the file, so the empty
     // database that pmxcfs then creates stays read-only and meets no other.
     host.disk.remove(DiskFile::Authkey)?;
-    database::check_before_joining(host).await?;
+    database::check_before_joining(host, task.pending.attempt).await?;
     host.services.stop(Unit::PveCluster).await?;
     end_local_pmxcfs(host).await?;
     Ok(host.disk.set_database_aside(task.pending.attempt)?)

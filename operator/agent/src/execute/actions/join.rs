@@ -73,7 +73,7 @@ pub async fn join(host: &Host, task: &Task<'_>) -> Result<(), StageError> {
         Some((_, planned)) => {
             database::stage_before_joining(host, task.pending.attempt, planned).await?;
         }
-        None => database::check_before_joining(host).await?,
+        None => database::check_before_joining(host, task.pending.attempt).await?,
     }
     host.disk.replace(DiskFile::Conf, config.text.as_bytes())?;
     // A database that contains corosync.conf was synced from the cluster before a crash.

@@ -7,7 +7,7 @@ use pvecm_core::references::ReferenceKind;
 
 use super::*;
 use crate::execute::actions::join::{check_import, check_import_requested};
-use crate::guest_import::{check_staged, import};
+use crate::guest_import::{check_references, check_staged, import};
 
 const TANK: &str = "zfspool: tank\n\tpool tank\n";
 const NAS: &str = "nfs: nas\n\tserver s\n";
@@ -167,4 +167,63 @@ fn a_storage_that_is_taken_during_the_join_holds_up_all_guests() {
     let why = block_on(import(&fake.host())).unwrap_err().to_string();
     assert_eq!(why, "storage tank is defined differently in the cluster");
     assert!(fake.world().guest_files.is_empty());
+}
+
+fn put(fake: &FakeHost, path: &str, text: &str) {
+    fake.world().other_files.insert(path.to_owned(), text.into());
+}
+
+#[test]
+fn the_nodes_firewall_and_config_come_along_despite_interruptions() {
+    let finishes_within = |writes: &u32| {
+        let (fake, pending) = joiner();
+        put(&fake, "nodes/n1/host.fw", "[OPTIONS]\nnftables: 1\n");
+        put(&fake, "nodes/n1/config", "wakeonlan: BC:24:11:00:00:01\n");
+        let before = fake.world().other_files.clone();
+        run_join(&fake, &pending).unwrap();
+        assert!(fake.world().other_files.is_empty(), "nothing is imported before the commit");
+        fake.world().import_writes_left = Some(*writes);
+        let is_done = block_on(import(&fake.host())).is_ok();
+        fake.world().import_writes_left = None;
+        block_on(import(&fake.host())).unwrap();
+        assert_eq!(fake.world().other_files, before);
+        assert!(fake.world().staged_named.is_empty());
+        is_done
+    };
+    assert!((0..50).find(finishes_within).is_some_and(|writes| writes > 10));
+}
+
+#[test]
+fn every_join_keeps_the_keys_of_encrypted_backups_as_plain_files() {
+    for imports in [true, false] {
+        let (fake, mut pending) = joiner();
+        if !imports {
+            pending.stage.actions.clear();
+            fake.world().guest_files.clear();
+        }
+        put(&fake, "priv/storage/vault.enc", "key");
+        put(&fake, "priv/storage/vault.pw", "password");
+        fake.world().import_writes_left = Some(0);
+        run_join(&fake, &pending).unwrap_err();
+        assert!(fake.world().database_aside.is_none());
+        fake.world().import_writes_left = None;
+        run_join(&fake, &pending).unwrap();
+        assert_eq!(fake.world().kept_keys, [("vault.enc".to_owned(), b"key".to_vec())].into());
+    }
+}
+
+#[test]
+fn the_joiner_resolves_its_references_in_the_clusters_own_files() {
+    let (fake, pending) = joiner();
+    let enabled = "[OPTIONS]\nenable: 1\n";
+    put(&fake, "firewall/cluster.fw", enabled);
+    fake.world().guest_files.insert(ImportFile::Firewall(100), enabled.into());
+    run_join(&fake, &pending).unwrap();
+    let check =
+        |accepted: &str| check_references(&fake.host(), &planned(), &[accepted.into()].into());
+    let why = check("alias/web").unwrap_err().to_string();
+    assert!(why.ends_with("off in the cluster, so guest 100 would be unfiltered"), "{why}");
+    check("firewall/enable").unwrap();
+    put(&fake, "firewall/cluster.fw", enabled);
+    check("alias/web").unwrap();
 }

@@ -1,6 +1,6 @@
 //! The entries of the ledger. Their serialized form is that of `ledger.json`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
@@ -170,6 +170,9 @@ pub struct ClaimFacts {
     /// `spec.importGuests`, which only the administrator can set.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub imports_guests: bool,
+    /// `spec.acceptedLosses`.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub accepted_losses: BTreeSet<String>,
 }
 
 impl ClaimFacts {

@@ -28,7 +28,7 @@ pub fn plan(context: PlanContext<'_>, node: &DesiredNode) -> Result<Plan<Propose
     preflight::refuse_separated(joiner, observed)?;
     corosync_build::refuse_joiner(&joiner, baseline)?;
     let entry = entry(context, joiner)?;
-    let importer = Importer::of(joiner, baseline)?;
+    let importer = Importer::of(joiner, baseline);
     let recipient = sealing_key(&joiner.node.host, Some(joiner.view))?;
     baseline.refuse_link_faults(&baseline.config.links())?;
     quorum_options::refuse_unremovable(context)?;
@@ -79,7 +79,7 @@ pub fn resume(
         &joiner,
         baseline.members().map(|(_, member)| member),
     ))?;
-    let importer = Importer::of(joiner, baseline)?;
+    let importer = Importer::of(joiner, baseline);
     let recipient = sealing_key(&joiner.node.host, Some(joiner.view))?;
     baseline.refuse_link_faults(&baseline.config.links())?;
     quorum_options::refuse_unremovable(context)?;

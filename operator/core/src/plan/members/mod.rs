@@ -3,6 +3,7 @@
 pub mod create;
 pub mod guest_import;
 pub mod join;
+pub mod join_review;
 mod manual_removal;
 pub mod name_resolution;
 pub mod preflight;

@@ -58,17 +58,12 @@ fn blocked(world: &World, blocker: Blocker) -> String {
 }
 
 #[test]
-fn the_plan_lists_what_is_imported_and_what_is_lost_and_needs_approval() {
+fn the_plan_lists_what_is_imported_and_needs_approval() {
     let mut world = importing();
     set_storages(&mut world, 3, &format!("{TANK}nfs: old\n\tdisable\n"));
     let plan = planned(&world);
     assert_eq!(plan.summary, "Join n3 to the cluster prod with its guests");
-    assert_eq!(
-        plan.stages[0].summary,
-        "Check on n3 and n1 that the guests can be imported; n3 loses its users, permissions, \
-         pools, jobs, HA, SDN, resource mappings, certificates, datacenter.cfg, cluster.fw and \
-         host.fw, and the storages that it does not use (old)"
-    );
+    assert_eq!(plan.stages[0].summary, "Check on n3 and n1 that the guests can be imported");
     assert_eq!(
         plan.stages[3].summary,
         "Start corosync and pmxcfs on n3; import guests with their firewall rules (100, 101); add \
@@ -94,7 +89,8 @@ fn all_conflicts_are_refused_by_name() {
     assert_eq!(
         blocked(&world, Blocker::ImportConflict),
         "n3 cannot join with its guests: n2 has the same guest IDs: 101; storage tank is defined \
-         differently in the cluster; it runs the Ceph services osd.0"
+         differently in the cluster; it runs the Ceph services osd.0; next step: run `kubectl \
+         pvecm merge-check` for IDs that are free on both sides"
     );
 }
 

@@ -1,6 +1,6 @@
 //! The planner against a simulated cluster.
 
-mod advice;
+pub(crate) mod advice;
 mod away_nodes;
 mod blockers;
 mod corosync_build;

@@ -5,9 +5,12 @@ use std::io;
 
 use pvecm_agent::ports::GuestFiles;
 use pvecm_core::guest_import::files::{ImportFile, ImportFiles};
+use pvecm_core::protocol::Attempt;
 
 use super::Port;
 use crate::model::{Mode, denied};
+
+const STORAGES: &str = "storage.cfg";
 
 impl GuestFiles for Port {
     fn read_guest_file(&self, file: ImportFile) -> io::Result<Option<Vec<u8>>> {
@@ -41,5 +44,32 @@ impl GuestFiles for Port {
     fn unstage(&self, file: ImportFile) -> io::Result<()> {
         self.effect(|world| world.unstage_file(self.at, file));
         Ok(())
+    }
+    /// The model's guests refer to nothing, so a catalog needs only storage.cfg.
+    fn list_directory(&self, path: &str) -> io::Result<Vec<String>> {
+        let storages = self.read_guest_file(ImportFile::Storages)?.filter(|_| path.is_empty());
+        Ok(storages.map(|_| STORAGES.to_owned()).into_iter().collect())
+    }
+    fn read_path(&self, path: &str) -> io::Result<Option<Vec<u8>>> {
+        Ok(self.read_guest_file(ImportFile::Storages)?.filter(|_| path == STORAGES))
+    }
+    fn write_node_file(&self, _: &str, _: &[u8]) -> io::Result<()> {
+        Err(denied())
+    }
+    fn stage_named(&self, name: &str, bytes: Option<&[u8]>) -> io::Result<()> {
+        self.effect(|world| {
+            let staged = &mut world.hosts[self.at].staged_named;
+            match bytes {
+                Some(bytes) => staged.insert(name.to_owned(), bytes.to_vec()),
+                None => staged.remove(name),
+            }
+        });
+        Ok(())
+    }
+    fn read_staged_named(&self, name: &str) -> io::Result<Option<Vec<u8>>> {
+        self.inspect(|world| Ok(world.hosts[self.at].staged_named.get(name).cloned()))
+    }
+    fn keep_key(&self, _: Attempt, _: &str, _: &[u8]) -> io::Result<()> {
+        Err(denied())
     }
 }

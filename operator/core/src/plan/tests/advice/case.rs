@@ -113,7 +113,7 @@ pub(super) fn state(world: &World) -> ClusterState {
 }
 
 /// An approved change that has not started.
-pub(super) fn open_change(plan: &Plan<Proposed>) -> OpenChange {
+pub(crate) fn open_change(plan: &Plan<Proposed>) -> OpenChange {
     OpenChange {
         name: "prod-1".to_owned(),
         number: ChangeNumber(1),

@@ -6,7 +6,7 @@
 //!
 //! The other reasons are listed with their tests in `docs/failure-tests.md`.
 
-mod case;
+pub(crate) mod case;
 mod conditions;
 mod guards;
 mod guest_import;

@@ -1,0 +1,37 @@
+//! Reads this host's catalog from /etc/pve, and keeps the keys that a join would take away.
+
+use std::collections::BTreeSet;
+use std::io;
+
+use pvecm_core::catalog::{Catalog, Files, KEY_DIRECTORY, directories, is_parsed, is_storage_key};
+use pvecm_core::protocol::Attempt;
+use zeroize::Zeroizing;
+
+use crate::ports::Host;
+
+/// Reads the catalog. `removed` are the nodes that have left their directories behind.
+pub fn read_catalog(host: &Host, removed: &BTreeSet<String>) -> io::Result<Catalog> {
+    let (node, owners) = (host.machine.hostname(), host.node_files.guests()?);
+    let mut files = Files::new();
+    for directory in directories(&node) {
+        for name in host.guest_files.list_directory(&directory)? {
+            let path = if directory.is_empty() { name } else { format!("{directory}/{name}") };
+            let is_needed = is_parsed(&path, |id| owners.get(&id) == Some(&node));
+            let bytes = if is_needed { host.guest_files.read_path(&path)? } else { None };
+            files.insert(path, String::from_utf8_lossy(&bytes.unwrap_or_default()).into_owned());
+        }
+    }
+    Ok(Catalog::of(&files, &node, &owners, removed))
+}
+
+/// Copies the keys of encrypted backups to the local disk. The backup of the database has them too,
+/// but a restore of a guest needs a plain file.
+pub fn keep_storage_keys(host: &Host, attempt: Attempt) -> io::Result<()> {
+    let names = host.guest_files.list_directory(KEY_DIRECTORY)?;
+    for name in names.iter().filter(|name| is_storage_key(name)) {
+        if let Some(key) = host.guest_files.read_path(&format!("{KEY_DIRECTORY}/{name}"))? {
+            host.guest_files.keep_key(attempt, name, &Zeroizing::new(key))?;
+        }
+    }
+    Ok(())
+}

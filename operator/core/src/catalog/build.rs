@@ -1,0 +1,160 @@
+//! Builds a catalog from the files in /etc/pve.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::definitions::{self, CPU_MODELS, SDN, vnet_firewall};
+use super::firewall::{BLACKLIST, ENABLE, Firewall, NO_EBTABLES};
+use super::guest::GuestReferences;
+use super::losses::{OTHER_SECTION_FILES, unimported};
+use super::model::{Catalog, Files, Settings, entry_name, files_in, split_name, text};
+use super::{stale, storage};
+
+/// The files in a node's directory that come along with its guests.
+pub const NODE_FILES: [&str; 2] = ["host.fw", "config"];
+
+/// The directory with the credentials of storages.
+pub const KEY_DIRECTORY: &str = "priv/storage";
+
+const CLUSTER_FIREWALL: &str = "firewall/cluster.fw";
+
+/// The directories whose files a node's catalog needs, below /etc/pve.
+#[must_use]
+pub fn directories(node: &str) -> Vec<String> {
+    let shared = ["", "firewall", "ha", "mapping", "priv", "priv/acme", KEY_DIRECTORY, "sdn"];
+    let shared = shared.into_iter().chain(["sdn/firewall", "virtual-guest"]).map(str::to_owned);
+    shared.chain(["", "/qemu-server", "/lxc"].map(|end| format!("nodes/{node}{end}"))).collect()
+}
+
+/// Whether the catalog needs the contents of a file in these directories, and not only its name.
+/// That excludes every secret. `is_own` says whether the node has a guest ID.
+pub fn is_parsed(path: &str, is_own: impl Fn(u32) -> bool) -> bool {
+    let (directory, name) = path.rsplit_once('/').unwrap_or(("", path));
+    let shared = ["datacenter.cfg", "jobs.cfg", "storage.cfg", "user.cfg", "vzdump.cron"];
+    shared.contains(&path)
+        || [CLUSTER_FIREWALL, CPU_MODELS, SDN].contains(&path)
+        || OTHER_SECTION_FILES.iter().any(|(file, _)| *file == path)
+        || ["mapping", "sdn/firewall"].contains(&directory)
+        || directory == "firewall" && guest_id(name, ".fw").is_some_and(&is_own)
+        || directory.starts_with("nodes/")
+            && (name == "host.fw" || guest_id(name, ".conf").is_some_and(&is_own))
+}
+
+/// Whether a file in [`KEY_DIRECTORY`] is a key of encrypted backups. Unlike a password, it cannot
+/// be set again.
+#[must_use]
+pub fn is_storage_key(name: &str) -> bool {
+    [".enc", ".master.pem"].iter().any(|ending| name.ends_with(ending))
+}
+
+fn guest_id(name: &str, ending: &str) -> Option<u32> {
+    name.strip_suffix(ending)?.parse().ok()
+}
+
+impl Catalog {
+    /// Builds the catalog of a node. `owners` has every guest in /etc/pve with its node, and
+    /// `removed` the nodes that have left their directories behind.
+    #[must_use]
+    pub fn of(
+        files: &Files,
+        node: &str,
+        owners: &BTreeMap<u32, String>,
+        removed: &BTreeSet<String>,
+    ) -> Self {
+        let mut catalog = Self { unimported: unimported(files, node), ..Self::default() };
+        let firewall = Firewall::parse(text(files, CLUSTER_FIREWALL));
+        firewall.define(&mut catalog);
+        storage::define(&mut catalog, text(files, "storage.cfg"));
+        definitions::define_cpu_models(&mut catalog, files);
+        definitions::define_mappings(&mut catalog, files);
+        definitions::define_vnets(&mut catalog, files);
+        stale::define_pruning_jobs(&mut catalog, files);
+        stale::find(&mut catalog, files, |id| owners.contains_key(&id));
+        catalog.add_files(files, node);
+        catalog.add_leftovers(files, owners, removed);
+        catalog.add_uses(files, node, &firewall);
+        catalog
+    }
+
+    fn add_files(&mut self, files: &Files, node: &str) {
+        for (name, _) in files_in(files, KEY_DIRECTORY).filter(|(name, _)| is_storage_key(name)) {
+            self.define("storage-key", name, Settings::new());
+        }
+        for name in NODE_FILES {
+            if files.contains_key(&format!("nodes/{node}/{name}")) {
+                self.define("node-file", name, Settings::new());
+            }
+        }
+    }
+
+    fn add_leftovers(
+        &mut self,
+        files: &Files,
+        owners: &BTreeMap<u32, String>,
+        removed: &BTreeSet<String>,
+    ) {
+        let rules = files_in(files, "firewall").filter_map(|(name, _)| guest_id(name, ".fw"));
+        let rules =
+            rules.filter(|id| !owners.contains_key(id)).map(|id| (id, "firewall".to_owned()));
+        let guests = owners.iter().filter(|(_, node)| removed.contains(*node));
+        for (id, directory) in rules.chain(guests.map(|(id, node)| (*id, format!("nodes/{node}"))))
+        {
+            self.stale.entry(entry_name("leftover", &directory)).or_default().insert(id);
+        }
+    }
+
+    fn add_uses(&mut self, files: &Files, node: &str, cluster: &Firewall) {
+        let directories = ["qemu-server", "lxc"].map(|kind| format!("nodes/{node}/{kind}"));
+        let configs = directories.iter().flat_map(|directory| files_in(files, directory));
+        let guests = configs.filter_map(|(name, config)| Some((guest_id(name, ".conf")?, config)));
+        let guests: BTreeMap<_, _> = guests.collect();
+        for (id, config) in &guests {
+            let references = GuestReferences::of(config);
+            let others = references.volume_owners.iter().filter(|it| !guests.contains_key(it));
+            let mut names = firewall_references(files, *id, &references, cluster);
+            names.extend(others.map(|owner| format!("volume-owner/{owner}")));
+            for name in names.into_iter().chain(references.names) {
+                self.uses.entry(self.resolve(name)).or_default().insert(*id);
+            }
+        }
+        let host = Firewall::parse(text(files, &format!("nodes/{node}/host.fw")));
+        let is_affected = cluster.is_enabled() || host.has_rules();
+        let switch = is_affected.then(|| ENABLE.to_owned());
+        for name in cluster.with_nested(host.external).into_iter().chain(switch) {
+            self.uses.entry(self.resolve(name)).or_default();
+        }
+    }
+
+    /// A rule falls back to the IP sets that SDN generates, if cluster.fw lacks the name.
+    fn resolve(&self, name: String) -> String {
+        let (kind, set) = split_name(&name);
+        let vnet = set.split('-').next().unwrap_or_default();
+        let is_generated = set.starts_with("guest-ipam-")
+            || self.definitions.contains_key(&entry_name("vnet", vnet));
+        if kind == "ipset" && is_generated && !self.definitions.contains_key(&name) {
+            return entry_name("sdn-ipset", set);
+        }
+        name
+    }
+}
+
+/// The parts of cluster.fw that decide how one guest is filtered.
+fn firewall_references(
+    files: &Files,
+    id: u32,
+    guest: &GuestReferences,
+    cluster: &Firewall,
+) -> BTreeSet<String> {
+    let own = Firewall::parse(text(files, &format!("firewall/{id}.fw")));
+    let mut names = own.external.clone();
+    for vnet in guest.names.iter().filter_map(|name| name.strip_prefix("vnet/")) {
+        names.extend(vnet_firewall(files, vnet).external);
+    }
+    if guest.has_firewall_bridge && cluster.is_enabled() {
+        names.extend([ENABLE, BLACKLIST].map(str::to_owned));
+    }
+    if own.is_enabled() {
+        names.insert(ENABLE.to_owned());
+        names.extend(cluster.is_enabled().then(|| NO_EBTABLES.to_owned()));
+    }
+    cluster.with_nested(names)
+}

@@ -1,0 +1,28 @@
+//! What a host's /etc/pve defines and what its guests refer to, so that a join can be compared with
+//! the cluster before the host's database is replaced (ADR 25).
+//!
+//! The agent reads the files ([`is_parsed`]) and builds a [`Catalog`], which has no secrets. The
+//! planner, the joining agent and `merge-check` then make the same comparison: [`conflicts`] for
+//! the references, and `losses` for everything that stays behind.
+
+mod build;
+mod compare;
+mod definitions;
+mod firewall;
+mod guest;
+mod join;
+mod losses;
+mod merge;
+mod model;
+mod stale;
+mod storage;
+#[cfg(test)]
+mod tests;
+
+pub use build::{KEY_DIRECTORY, NODE_FILES, directories, is_parsed, is_storage_key};
+pub use compare::{Conflict, conflicts};
+pub use join::Node;
+pub(crate) use join::join_conflicts;
+pub(crate) use losses::{losses, notes};
+pub use merge::{HostComparison, compare_clusters};
+pub use model::{Catalog, CatalogReport, Catalogs, Files, HostCatalog, Settings};
