@@ -1,6 +1,6 @@
-//! Follows the troubleshooting page for an /etc/pve that hangs.
+//! Follows the troubleshooting page for an /etc/pve or a corosync that hangs.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
 use pvecm_e2e::lab::Lab;
@@ -9,6 +9,7 @@ use pvecm_e2e::wait::wait_until;
 use crate::support::{formed, get, now_ms, undisturbed, wait_ready};
 
 const SOON: Duration = Duration::from_secs(90);
+const REPORTED_WITHIN: Duration = Duration::from_secs(15);
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
@@ -17,14 +18,40 @@ fn a_restart_of_pmxcfs_ends_the_hang_and_the_agent_continues() -> Result<()> {
     let (n3, began) = (lab.host("n3")?, now_ms());
     let agent = || n3.sh("systemctl show --property=MainPID pvecm-agent");
     let before = agent()?;
-    n3.sh("systemctl kill --signal=SIGSTOP pve-cluster")?;
-    wait_host(&lab, "n3 to report the hang", |ready| ready["reason"] == "DoesNotAnswer")?;
+    freeze(&lab, "pve-cluster", "/etc/pve")?;
 
     n3.sh("systemctl restart pve-cluster")?;
     wait_host(&lab, "n3 to be ready", |ready| ready["status"] == "True")?;
     wait_ready(&lab, SOON)?;
     ensure!(agent()? == before, "the agent was restarted");
     undisturbed(&lab, &["n1", "n2"], began)
+}
+
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn a_corosync_that_hangs_is_reported_until_it_answers() -> Result<()> {
+    let lab = formed("hungcorosync")?;
+    freeze(&lab, "corosync", "corosync")?;
+    lab.host("n3")?.sh("systemctl kill --signal=SIGCONT corosync")?;
+    wait_host(&lab, "n3 to be ready", |ready| ready["status"] == "True")?;
+    wait_ready(&lab, SOON).map(drop)
+}
+
+/// Stops the daemon of a unit on n3, and checks that the status and `doctor` name the source.
+fn freeze(lab: &Lab, unit: &str, source: &str) -> Result<()> {
+    let (n3, began) = (lab.host("n3")?, Instant::now());
+    n3.sh(&format!("systemctl kill --signal=SIGSTOP {unit}"))?;
+    wait_host(lab, "n3 to report the hang", |ready| ready["reason"] == "DoesNotAnswer")?;
+    let reported = began.elapsed();
+    let doctor = n3.sh("timeout --signal=KILL 20 pvecm-agent doctor; echo exit code $?")?;
+    let doctor_took = began.elapsed().saturating_sub(reported);
+    println!("{unit}: reported after {reported:.1?}, doctor took {doctor_took:.1?}\n{doctor}");
+    ensure!(doctor.trim_end().ends_with("exit code 1"), "doctor hangs");
+    let names_it = |line: &str| line.contains(source) && line.contains("no answer within");
+    ensure!(doctor.lines().any(names_it), "doctor does not name {source}");
+    ensure!(reported <= REPORTED_WITHIN, "the hang was reported too late");
+    let named = format!("{source} has not answered since 2");
+    wait_host(lab, "n3 to name the source", |ready| ready["message"].to_string().contains(&named))
 }
 
 /// Waits for a state of n3's `Ready` condition.

@@ -1,5 +1,5 @@
-//! A second link brings back a cluster whose only link is down or lossy. No corosync restarts, no
-//! host loses quorum by the rescue, and afterwards every node survives a restart of corosync.
+//! A second link brings back a cluster whose only link is down or lossy. Only a daemon that is stuck
+//! is restarted, and afterwards every node survives a restart of corosync.
 
 use std::time::{Duration, Instant};
 
@@ -19,8 +19,8 @@ use crate::support::{
 /// From the approval until every host can write.
 const WRITABLE_WITHIN: Duration = Duration::from_secs(60);
 const SOON: Duration = Duration::from_secs(90);
-/// The token and consensus timeouts, and two seconds until the copies start.
-const EXCLUDED_WITHIN_MS: u64 = 9_000;
+/// From the first lost packet until the status says so.
+const REPORTED_WITHIN: Duration = Duration::from_secs(30);
 /// Matches knet's pings, which are smaller than the token.
 const PINGS: &str = "-m length --length :130";
 /// Matches the packets of a large write but not the token, even at the smallest MTU. knet falls back
@@ -82,39 +82,27 @@ fn only_a_pmxcfs_that_hangs_is_restarted() -> Result<()> {
     Ok(())
 }
 
+/// The edit comes up to 20 s after the loss, so it may start an ordinary change. The variable
+/// `PVECM_EDIT_AFTER_SECS` repeats a run.
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
 fn the_only_link_loses_8_percent_of_its_packets() -> Result<()> {
-    rescue(&lossy("rescueloss", &IPV4, "")?, Fault::Lossy, &IPV4)
+    let chosen =
+        std::env::var("PVECM_EDIT_AFTER_SECS").ok().map(|secs| secs.parse()).transpose()?;
+    let edit_after = Duration::from_secs(chosen.unwrap_or(now_ms() % 21));
+    rescue(&lossy("rescueloss", &IPV4, "", edit_after)?, Fault::Lossy, &IPV4)
 }
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
 fn a_stalled_ring_loads_the_link_over_ipv4() -> Result<()> {
-    rescue_stalled_ring(&lossy("rescuestall4", &IPV4, PINGS)?, &IPV4)
+    rescue_stalled_ring(&lossy("rescuestall4", &IPV4, PINGS, Duration::ZERO)?, &IPV4)
 }
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
 fn a_stalled_ring_loads_the_link_over_ipv6() -> Result<()> {
-    rescue_stalled_ring(&lossy("rescuestall6", &IPV6, PINGS)?, &IPV6)
-}
-
-/// The copies are blocked too, until an agent has asked corosync to form the ring again.
-#[test]
-#[ignore = "runs with cargo xtask test --all"]
-fn a_ring_that_stays_stalled_is_formed_again() -> Result<()> {
-    let lab = lossy("rescueform", &IPV4, PINGS)?;
-    let copies = format!("INPUT -i net1 -m ttl --ttl-eq 1 {LARGE} -j DROP");
-    let forced = "journalctl -u pvecm-agent -g \"asked corosync to form it again\"";
-    let script = format!("until {forced}; do sleep 0.2; done; iptables -D {copies}");
-    everywhere(
-        &lab,
-        &format!("iptables -A {copies}; systemd-run --quiet timeout 90 sh -c '{script}'"),
-    )?;
-    rescue_stalled_ring(&lab, &IPV4)?;
-    // n1 has sent the write, so its own messages arrive. The first turn is that of n2.
-    lab.host("n2")?.sh(forced).map(drop)
+    rescue_stalled_ring(&lossy("rescuestall6", &IPV6, PINGS, Duration::ZERO)?, &IPV6)
 }
 
 /// Random loss stalls a ring only sometimes. Here the token passes, but one write never does.
@@ -136,7 +124,13 @@ fn rescue_stalled_ring(lab: &Lab, family: &Family) -> Result<()> {
         lab.host("n1").and_then(|n1| n1.sh(&retransmits)).map_err(|error| format!("{error:#}"))
     })?;
     rescue(lab, Fault::Lossy, family)?;
-    everywhere(lab, "journalctl -u pvecm-agent -g 'ring is stalled; copying'")
+    // The ring still delivers the messages of n1, which has sent the write.
+    let restarted = |host: &&str| {
+        let script = "journalctl -u pvecm-agent -g 'restarted corosync, because its ring'";
+        lab.host(host).and_then(|host| host.sh(script)).is_ok()
+    };
+    ensure!(HOSTS.iter().any(restarted), "no agent restarted its stalled corosync");
+    Ok(())
 }
 
 /// The networks of link 0 and link 1.
@@ -149,21 +143,32 @@ const IPV4: Family = Family { networks: ["10.50.0.0/24", "10.51.0.0/24"], iptabl
 const IPV6: Family = Family { networks: ["fd50::/64", "fd51::/64"], iptables: "ip6tables" };
 
 /// Returns a cluster whose only link loses 8% of the matching packets and is reported as lossy, and
-/// whose spec has a second one.
-fn lossy(name: &str, family: &Family, packets: &str) -> Result<Lab> {
+/// whose spec has got a second one `edit_after` the loss began.
+fn lossy(name: &str, family: &Family, packets: &str, edit_after: Duration) -> Result<Lab> {
     let lab = lab(name)?;
     everywhere(&lab, "for n in 0 1; do ip address add fd5$n::$i/64 dev net$n nodad; done")?;
     let [old, new] = [0, 1].map(|it| json!({"number": it, "network": family.networks[it]}));
     apply(&lab, &with_links(&json!([old])))?;
     wait_ready(&lab, SOON)?;
     let loss = "-m statistic --mode random --probability 0.08 -j DROP";
+    let began = Instant::now();
     everywhere(&lab, &format!("{} -A INPUT -i net0 {packets} {loss}", family.iptables))?;
-    wait_until(3 * SOON, "link 0 to be reported as lossy", || {
+    let (mut is_edited, mut reported) = (false, None);
+    wait_until(3 * SOON, "the edit, and link 0 to be reported as lossy", || {
+        if !is_edited && began.elapsed() >= edit_after {
+            apply(&lab, &with_links(&json!([old, new]))).map_err(|error| format!("{error:#}"))?;
+            is_edited = true;
+        }
         let cluster = get(&lab, &["pvecluster", CLUSTER]).map_err(|error| format!("{error:#}"))?;
         let faults = cluster["status"]["links"].to_string();
-        if faults.contains("Lossy") { Ok(()) } else { Err(faults) }
+        reported = reported.or_else(|| faults.contains("Lossy").then(|| began.elapsed()));
+        reported.filter(|_| is_edited).ok_or(faults)
+    })
+    .and_then(|reported| {
+        println!("edited after {edit_after:?}, reported as lossy after {reported:.1?}");
+        ensure!(reported <= REPORTED_WITHIN, "the loss was reported too late");
+        Ok(())
     })?;
-    apply(&lab, &with_links(&json!([old, new])))?;
     Ok(lab)
 }
 
@@ -199,21 +204,22 @@ fn approve_and_check(lab: &Lab, fault: Fault, family: &Family) -> Result<()> {
     // A blocked /etc/pve holds up the last attempt beyond the deadline.
     ensure!(approved.elapsed() <= WRITABLE_WITHIN, "/etc/pve became writable too late");
     for host in HOSTS {
-        let remedies = "journalctl -u pvecm-agent -o cat -q -g stalled_ring || true";
+        let remedies = "journalctl -u pvecm-agent -o cat -q -g restarted || true";
         println!("{host}: {}", lab.host(host)?.sh(remedies)?.trim());
     }
-    // A token that was lost before the agents copy any packet can still exclude a node.
-    let grace_ms = if fault == Fault::Lossy { EXCLUDED_WITHIN_MS } else { 0 };
-    let stable_ms = now_ms().min(approved_ms + grace_ms);
     let change = wait_until(SOON, "the rescue to succeed", || {
         let change = changes(lab).map_err(|error| format!("{error:#}"))?.pop().unwrap_or_default();
         let has_succeeded = change["status"]["outcome"] == "Succeeded";
         if has_succeeded { Ok(change) } else { Err(change["status"].to_string()) }
     })?;
     ensure!(change["spec"]["plan"]["risk"] == "Recovery", "the last change is no rescue: {change}");
+    for earlier in changes(lab)? {
+        println!("{}: {}", earlier["metadata"]["name"], earlier["status"]["message"]);
+    }
+    // A lossy ring can exclude a node or stall until the rescue has ended.
+    let stable_ms = if fault == Fault::Lossy { now_ms() } else { approved_ms };
     current_conf(lab)?;
 
-    // The copies can spoil knet's measurement of the MTU. It then skips link 1 until the next one.
     wait_until(SOON, "link 0 to carry no traffic", || {
         writes_avoid_link_0(lab).map_err(|error| format!("{error:#}"))
     })?;
@@ -231,7 +237,8 @@ fn approve_and_check(lab: &Lab, fault: Fault, family: &Family) -> Result<()> {
         let gaps = gaps.iter().map(|gap| (gap.from_ms - approved_ms)..(gap.to_ms - approved_ms));
         println!("{fault:?}: {host} had no quorum at {:?} ms", gaps.collect::<Vec<_>>());
     }
-    ensure!(processes(lab, "corosync")? == daemons, "the rescue restarted corosync");
+    let is_untouched = processes(lab, "corosync")? == daemons;
+    ensure!(is_untouched || fault == Fault::Lossy, "the rescue restarted a corosync that worked");
     restart_each(lab)
 }
 

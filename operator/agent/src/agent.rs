@@ -24,6 +24,7 @@ use crate::execute::executor::{Executor, JobResult};
 use crate::identity::Identity;
 use crate::ledger_file::{LedgerError, LedgerFile};
 use crate::monitor::{Monitors, cluster_log, links_connected};
+use crate::observe::Observation;
 use crate::ports::{CorosyncEvent, Host, MetricsSink};
 use crate::qnetd::Qnetd;
 use crate::repair::Repairs;
@@ -131,14 +132,14 @@ impl Agent {
         mut inputs: Inputs,
         out: &watch::Sender<Option<PveHostStatus>>,
     ) -> anyhow::Result<()> {
-        self.observe()?;
-        self.executor.resume(&self.env, &mut self.ledger_file)?;
+        self.start(&mut inputs, out).await?;
         let mut last_tick = Instant::now();
         loop {
             inputs.beat.beat();
             self.step().context("cannot update the ledger")?;
             self.report(out, *inputs.token_expiry.borrow());
-            let pause = if self.executor.is_busy() { BUSY } else { REST };
+            let is_busy = self.executor.is_busy() || self.env.silence.is_recent();
+            let pause = if is_busy { BUSY } else { REST };
             let in_group = self.executor.runs_group_stage();
             // The order is fixed so that simulations are reproducible. No branch can starve the
             // others: the timer has its period, and jobs are few.
@@ -166,6 +167,26 @@ impl Agent {
         }
     }
 
+    /// Observes the host for the first time, and resumes an interrupted stage.
+    async fn start(
+        &mut self,
+        inputs: &mut Inputs,
+        out: &watch::Sender<Option<PveHostStatus>>,
+    ) -> Result<(), LedgerError> {
+        self.observe()?;
+        // A stage is not resumed on facts that are unknown.
+        while self.env.silence.has_lasted_since_start() && !self.is_in_rescue() {
+            inputs.beat.beat();
+            while let Ok(update) = inputs.wanted.try_recv() {
+                self.on_api(update);
+            }
+            self.report(out, *inputs.token_expiry.borrow());
+            tokio::time::sleep(REST).await;
+            self.observe()?;
+        }
+        self.executor.resume(&self.env, &mut self.ledger_file)
+    }
+
     /// Does the work that is due. The order is fixed.
     fn step(&mut self) -> anyhow::Result<()> {
         let Self { env, ledger_file, executor, repairs, monitors, qnetd, .. } = self;
@@ -175,12 +196,18 @@ impl Agent {
             repairs.after_stage();
         }
         let in_stage = executor.is_in_stage(ledger_file.ledger());
-        repairs.run(env, ledger_file, in_stage)?;
+        let is_current = !env.silence.is_any();
+        if is_current {
+            repairs.run(env, ledger_file, in_stage)?;
+        }
+        monitors.check_loss(env);
         if in_stage {
             return Ok(());
         }
-        qnetd.supervise(env, ledger_file)?;
-        monitors.measure(env);
+        if is_current {
+            qnetd.supervise(env, ledger_file)?;
+            monitors.measure(env);
+        }
         executor.begin_released(env, ledger_file)
     }
 
@@ -205,9 +232,17 @@ impl Agent {
 
     fn observe(&mut self) -> Result<(), LedgerError> {
         let in_stage = self.executor.is_in_stage(self.ledger_file.ledger());
-        self.env.state = self.monitors.observe(&self.env, &mut self.ledger_file, in_stage)?;
+        let Observation { state, silent } =
+            self.monitors.observe(&self.env, &mut self.ledger_file, in_stage)?;
+        self.env.state = state;
+        self.env.silence.update(&silent, &*self.env.host.clock);
         self.observed_at = Instant::now();
         Ok(())
+    }
+
+    /// Whether the ledger has an unfinished stage of a rescue, which copes with silent sources.
+    fn is_in_rescue(&self) -> bool {
+        self.ledger_file.ledger().pending.as_ref().is_some_and(|pending| pending.stage.rescues())
     }
 
     /// The factor by which observations are spaced out in a large cluster.

@@ -19,11 +19,11 @@ use crate::encryption::SealingKey;
 use crate::enrol::Enrol;
 use crate::identity::{Identity, Installed};
 use crate::ledger_file::LedgerFile;
-use crate::observe::observe;
-use crate::ports::Host;
+use crate::observe::Observation;
+use crate::ports::{Host, NoAnswer};
 use crate::status::build::status;
 use crate::watchdog::{LoopHeartbeat, supervise};
-use crate::{STATE_FOLDER, api, boot_check, doctor, memory, stalled_ring, systemd};
+use crate::{STATE_FOLDER, api, boot_check, doctor, memory, systemd};
 
 /// The agent of one Proxmox VE host.
 #[derive(Debug, Parser)]
@@ -88,7 +88,7 @@ impl Cli {
         let format = if self.json { Format::Json } else { Format::Text };
         pvecm_telemetry::start(format, command.host(), std::io::stderr);
         match command {
-            Command::Observe { once: _ } => observe_once(),
+            Command::Observe { once: _ } => block_on(print_status()),
             Command::Enrol(enrol) => block_on(enrol.run()),
             Command::Doctor { bootstrap } => {
                 return block_on(async { Ok(doctor::run(&bootstrap).await) });
@@ -112,16 +112,14 @@ impl Command {
     }
 }
 
-fn observe_once() -> anyhow::Result<()> {
+async fn print_status() -> anyhow::Result<()> {
     let host = Host::real()?;
-    let (events, mut received) = mpsc::unbounded_channel();
-    watch_corosync(events);
-    // A running corosync delivers its membership by callback within milliseconds.
-    if host.corosync.view().is_some() {
-        let _ = received.blocking_recv();
+    let Observation { state, silent } = doctor::observe_once(&host).await;
+    if let Some(source) = silent.first() {
+        return Err(NoAnswer(*source)).context("run `pvecm-agent doctor` for the next step");
     }
     let identity = Identity { boot_id: host.clock.now().boot_id, ..identity(&host, String::new()) };
-    print!("{}", serde_yaml::to_string(&status(&observe(&host), &identity, None))?);
+    print!("{}", serde_yaml::to_string(&status(&state, &identity, None))?);
     Ok(())
 }
 
@@ -159,9 +157,7 @@ async fn serve(run: Run) -> anyhow::Result<()> {
     let ledger_file = LedgerFile::open(Arc::new(state("ledger.json")))?;
 
     let (corosync_in, corosync) = mpsc::unbounded_channel();
-    let (wanted_in, updates) = mpsc::unbounded_channel();
-    let (forwarded, wanted) = mpsc::unbounded_channel();
-    tokio::spawn(stalled_ring::forward(updates, forwarded, bootstrap.host.clone()));
+    let (wanted_in, wanted) = mpsc::unbounded_channel();
     let (status_in, status) = watch::channel(None);
     watch_corosync(corosync_in);
     let (expiry_in, token_expiry) = watch::channel(None);
@@ -196,7 +192,7 @@ fn remove_temporary_files(of_metrics: Option<&Path>) {
     }
 }
 
-/// Runs the loop on this thread. The loop may block on /etc/pve, which the API thread must not.
+/// Runs the loop on this thread. It waits for the disk and for deadlines, which the API thread must not.
 fn run_loop(
     mut agent: Agent,
     inputs: Inputs,

@@ -11,6 +11,7 @@ use pvecm_core::node::state::HostState;
 use crate::api::cache::ApiCache;
 use crate::identity::Identity;
 use crate::ports::Host;
+use crate::silence::Silence;
 
 /// The host, and the latest knowledge about it.
 #[derive(Debug)]
@@ -22,6 +23,8 @@ pub(crate) struct Env {
     pub identity: Identity,
     /// The last observation.
     pub state: HostState,
+    /// The sources whose part of `state` is old.
+    pub silence: Silence,
     /// The nodes whose agents are in the agents' corosync process group.
     pub agents: BTreeSet<NodeId>,
     pub api: ApiCache,
@@ -30,7 +33,7 @@ pub(crate) struct Env {
 impl Env {
     pub fn new(host: Host, name: HostName, identity: Identity) -> Self {
         let (state, agents, api) = (HostState::default(), BTreeSet::new(), ApiCache::default());
-        Self { host, name, identity, state, agents, api }
+        Self { host, name, identity, state, silence: Silence::default(), agents, api }
     }
 
     /// The configuration on disk, if it can be parsed.

@@ -31,7 +31,7 @@ pub mod paths;
 pub mod ports;
 mod qnetd;
 mod repair;
-mod stalled_ring;
+mod silence;
 mod status;
 mod systemd;
 mod telemetry;

@@ -1,6 +1,6 @@
 //! Reads the ports into a snapshot of the host. Makes no decisions.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use pvecm_core::diagnosis::NodeDirectories;
@@ -12,45 +12,80 @@ use pvecm_core::node::state::HostState;
 use zeroize::Zeroizing;
 
 use crate::inventory::read_inventory;
-use crate::ports::{CorosyncView, DiskFile, Host, Unit, Votes};
+use crate::ports::{CorosyncView, DiskFile, Host, Source, Unit, Votes};
 
-/// Observes the host.
+/// An observation that has waited for no source beyond its deadline.
+#[derive(Debug)]
+pub struct Observation {
+    /// The host. What only a silent source knows is taken from the earlier state.
+    pub state: HostState,
+    /// The sources that did not answer.
+    pub silent: BTreeSet<Source>,
+}
+
+/// Observes the host, and waits for corosync and /etc/pve however long they take. Only jobs may do
+/// that.
 #[must_use]
 pub fn observe(host: &Host) -> HostState {
+    with_local_facts(host, read_cluster_files(host, host.corosync.view()))
+}
+
+/// Observes the host without waiting for a source that hangs.
+#[must_use]
+pub fn observe_in_time(host: &Host, earlier: &HostState) -> Observation {
+    let view = host.ask(Source::Corosync, |host| host.corosync.view());
+    let mut silent: BTreeSet<_> = view.as_ref().err().map(|it| it.0).into_iter().collect();
+    let corosync = view.unwrap_or_else(|_| earlier.corosync.clone());
+    let known = corosync.clone();
+    let files = host.ask(Source::Pmxcfs, |host| read_cluster_files(host, known));
+    silent.extend(files.as_ref().err().map(|it| it.0));
+    let files = files.unwrap_or_else(|_| HostState { corosync, ..earlier.clone() });
+    Observation { state: with_local_facts(host, files), silent }
+}
+
+/// Reads everything that comes from /etc/pve.
+fn read_cluster_files(host: &Host, corosync: Option<CorosyncView>) -> HostState {
     let mounted = host.pmxcfs.mounted();
     let hostname = host.machine.hostname();
     let inventory = if mounted { read_inventory(host, &hostname).ok() } else { None };
     let others = if mounted { others(host, &hostname) } else { BTreeMap::new() };
-    let corosync = host.corosync.view();
     let pmxcfs_conf = if mounted { found(host.pmxcfs.read_conf()) } else { None };
     let running = corosync.as_ref().filter(|_| mounted);
     let node_directories = running.and_then(|corosync| node_directories(host, corosync));
     HostState {
         missing: offline_inventories(host, corosync.as_ref(), pmxcfs_conf.as_ref()),
         node_directories: node_directories.unwrap_or_default(),
-        // If the list cannot be read, the import runs and reports the error.
-        has_staged_files: !host.guest_files.staged().is_ok_and(|files| files.is_empty()),
         corosync,
         mounted,
         writable: mounted && host.pmxcfs.writable(),
         pmxcfs_conf,
-        disk_conf: found(host.disk.read(DiskFile::Conf)),
-        running_conf: None,
         datacenter: if mounted { host.datacenter.read_datacenter().ok() } else { None },
-        authkey: fingerprint(host, DiskFile::Authkey),
         ha: if mounted { Ha::read(&host.ha.files()) } else { Ha::default() },
         inventory,
+        others,
+        ..HostState::default()
+    }
+}
+
+/// Adds everything that needs neither corosync nor /etc/pve.
+fn with_local_facts(host: &Host, cluster: HostState) -> HostState {
+    HostState {
+        // If the list cannot be read, the import runs and reports the error.
+        has_staged_files: !host.guest_files.staged().is_ok_and(|files| files.is_empty()),
+        disk_conf: found(host.disk.read(DiskFile::Conf)),
+        running_conf: None,
+        authkey: fingerprint(host, DiskFile::Authkey),
         root_key: host.trust.root_key(),
         addresses: host.machine.addresses(),
-        hostname,
-        resolved: host.machine.resolved(&others.keys().cloned().collect()),
-        others,
+        hostname: host.machine.hostname(),
+        resolved: host.machine.resolved(&cluster.others.keys().cloned().collect()),
         lacks_ssh: host.machine.lacks_ssh(),
         root_login_refusal: host.machine.root_login_refusal(),
         idle: None,
         certificates: host.certificates.installed(),
         device_enabled: host.services.is_enabled(Unit::Qdevice),
         started: BTreeMap::new(),
+        ..cluster
     }
 }
 

@@ -2,13 +2,18 @@
 
 use std::io;
 
-use crate::ports::{CorosyncError, DiskFile, Host, HostError, Unit};
+use crate::ports::{CorosyncError, DiskFile, Host, HostError, Source, Unit};
 
 /// Stops corosync and only logs a failure, because the next step has to run in any case.
 pub(crate) async fn stop_corosync(host: &Host) {
     if let Err(error) = host.services.stop(Unit::Corosync).await {
         tracing::warn!(%error, "corosync did not stop in time");
     }
+}
+
+/// Reloads corosync without waiting for a ring that has stalled.
+pub(crate) fn request_reload(host: &Host) -> Result<(), CorosyncError> {
+    host.ask(Source::Ring, |host| host.corosync.reload())?
 }
 
 /// Resets the expected votes to the configured value. With `two_node` this needs a restart, because

@@ -1,8 +1,8 @@
 //! Detects a hung main loop, from the thread that talks to the API server.
 //!
-//! A call to a hung file system blocks in the kernel and cannot be killed, so the main loop has its
-//! own thread. The API thread continues the heartbeat, reports the problem in the status, and keeps
-//! systemd from a useless restart.
+//! The loop does not wait for corosync or /etc/pve, but it does for the local disk, which has its
+//! ledger. Such a call cannot be killed. The API thread continues the heartbeat, reports the problem
+//! in the status, and keeps systemd from a useless restart.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -18,8 +18,11 @@ use crate::{memory, systemd};
 
 /// The check interval. systemd's timeout is 45 s (`WatchdogSec` in the unit).
 const EVERY: Duration = Duration::from_secs(5);
-/// The loop counts as hung after this long without an iteration. Its longest pause is two seconds.
-const HANGS: Duration = Duration::from_secs(10);
+/// The loop counts as hung after this long without an iteration. Each source can hold it up once,
+/// until its deadline.
+const HANGS: Duration = Duration::from_secs(15);
+
+const BLOCKED: &str = "the agent's loop is blocked; check the local disk";
 
 /// The time of the loop's last iteration.
 #[derive(Debug, Clone)]
@@ -56,7 +59,7 @@ pub async fn supervise(beat: LoopHeartbeat, status: watch::Sender<Option<PveHost
         memory::release_free_pages();
         let hung = std::mem::replace(&mut hangs, beat.age() > HANGS);
         if hangs && !hung {
-            tracing::warn!("the agent's loop is blocked: /etc/pve or corosync hangs");
+            tracing::warn!("{BLOCKED}");
             status.send_if_modified(|status| status.as_mut().is_some_and(not_ready));
         }
     }
@@ -69,7 +72,7 @@ pub(crate) fn not_ready(status: &mut PveHostStatus) -> bool {
     let Some(ready) = ready.filter(|ready| ready.status == "True") else { return false };
     "False".clone_into(&mut ready.status);
     Reason::DoesNotAnswer.as_str().clone_into(&mut ready.reason);
-    "/etc/pve or corosync does not answer".clone_into(&mut ready.message);
+    BLOCKED.clone_into(&mut ready.message);
     ready.last_transition_time = Time(jiff::Timestamp::now());
     true
 }

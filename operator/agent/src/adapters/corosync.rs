@@ -21,7 +21,7 @@ use pvecm_core::node::state::{QDEVICE_MODEL, runs_on};
 use rust_corosync::{self as cs, DispatchFlags, TrackFlags, cfg, cmap, cpg, quorum, votequorum};
 use tokio::sync::mpsc::UnboundedSender;
 
-use super::command::{run, run_within};
+use super::command::run;
 use super::recycled_connection::RecycledConnection;
 use crate::ports::{
     Corosync, CorosyncError, CorosyncEvent, CorosyncView, DeviceState, HostError, Votes,
@@ -34,7 +34,6 @@ type Counted = BTreeMap<(NodeId, LinkNumber), Pings>;
 const PING_PRECISION: u32 = 2048;
 const GROUP: &str = "pvecm";
 const ECHO: &[u8] = b"echo";
-const ECHO_OF_STALLED_HOST: &[u8] = b"echo stalled";
 /// The cmap prefixes that the agent reads: corosync.conf's sections, the effective values, and the
 /// members.
 const READ: [&str; 6] =
@@ -49,8 +48,7 @@ const NO_VOTE_CALLBACKS: votequorum::Callbacks = votequorum::Callbacks {
     expectedvotes_notification_fn: None,
 };
 
-static ECHOES: AtomicU64 = AtomicU64::new(0);
-static STALL_REPORTS: AtomicU64 = AtomicU64::new(0);
+static DELIVERED: AtomicU64 = AtomicU64::new(0);
 static EVENTS: OnceLock<UnboundedSender<CorosyncEvent>> = OnceLock::new();
 static MEMBERSHIP: Mutex<(String, BTreeSet<NodeId>)> = Mutex::new((String::new(), BTreeSet::new()));
 /// A copy of cmap, kept current by change notifications. cmap is iterated only once per connection.
@@ -103,32 +101,6 @@ pub fn watch(events: UnboundedSender<CorosyncEvent>) {
     if EVENTS.set(events).is_ok() {
         std::thread::spawn(listen);
     }
-}
-
-/// Sends a message that only shows whether the ring delivers any. Returns how many of them have
-/// arrived so far. It does not wait for corosync. With `is_stalled`, the message also counts in the
-/// peers' [`stall_reports`].
-#[must_use]
-pub fn send_echo(is_stalled: bool) -> u64 {
-    let echo = if is_stalled { ECHO_OF_STALLED_HOST } else { ECHO };
-    let group = lock(&GROUP_HANDLE).clone();
-    // A stalled corosync refuses the message or drops it.
-    let _ = group.map(|group| cpg::mcast_joined(&group, cpg::Guarantee::TypeAgreed, echo));
-    ECHOES.load(Ordering::Relaxed)
-}
-
-/// How many echoes have arrived from hosts that receive none themselves.
-#[must_use]
-pub fn stall_reports() -> u64 {
-    STALL_REPORTS.load(Ordering::Relaxed)
-}
-
-/// Makes corosync form its membership again, as after a lost token. This uses a program, because
-/// the library would wait without a timeout for a corosync that is synchronising.
-pub fn force_membership() -> Result<(), crate::ports::CommandError> {
-    let mut command = Command::new("corosync-cmapctl");
-    command.args(["-s", "runtime.force_gather", "str", "yes"]);
-    run_within(command, Duration::from_secs(1))
 }
 
 fn listen() -> ! {
@@ -284,10 +256,10 @@ fn on_nodelist(
 }
 
 fn on_message(_: &cpg::Handle, _: String, from: cs::NodeId, _: u32, bytes: &[u8], _: usize) {
-    if bytes == ECHO || bytes == ECHO_OF_STALLED_HOST {
-        ECHOES.fetch_add(1, Ordering::Relaxed);
-        STALL_REPORTS.fetch_add((bytes != ECHO).into(), Ordering::Relaxed);
-    } else if let Ok(from) = NodeId::try_from(u32::from(from)) {
+    DELIVERED.fetch_add(1, Ordering::Relaxed);
+    if bytes != ECHO
+        && let Ok(from) = NodeId::try_from(u32::from(from))
+    {
         notify_loop(CorosyncEvent::Message { from, bytes: bytes.to_vec() });
     }
 }
@@ -549,6 +521,14 @@ impl Corosync for RealCorosync {
         let group = lock(&GROUP_HANDLE).clone().ok_or(CorosyncError::NotRunning)?;
         cpg::mcast_joined(&group, cpg::Guarantee::TypeAgreed, bytes)
             .map_err(|error| CorosyncError::Refused(error.into()))
+    }
+
+    fn send_echo(&self) -> Result<(), CorosyncError> {
+        self.send(ECHO)
+    }
+
+    fn delivered(&self) -> u64 {
+        DELIVERED.load(Ordering::Relaxed)
     }
 
     fn reload(&self) -> Result<(), CorosyncError> {

@@ -25,6 +25,7 @@ mod recycled_connection;
 mod removal_tests;
 mod resolver;
 mod services;
+mod source_threads;
 mod ssh_keys;
 mod sshd;
 mod start_block;
@@ -39,14 +40,15 @@ pub use atomic_file::{FileStore, PublicFile, remove_unfinished, replace_file};
 pub use boot_query::QUESTION;
 pub use certificates::NodeCertificates;
 pub use command::run_within;
-pub use corosync::{RealCorosync, force_membership, send_echo, stall_reports, watch};
+pub use corosync::{RealCorosync, watch};
 pub use disk::RealDisk;
 pub use ha::HaManager;
-pub use network::{CopyPath, Interfaces, PacketCopier};
+pub use network::Interfaces;
 pub use pmxcfs::RealPmxcfs;
 pub use qnetd::Qnetd;
 pub use resolver::resolve;
-pub use services::{Systemd, restart_pmxcfs};
+pub use services::Systemd;
+pub use source_threads::SourceThreads;
 pub use ssh_keys::NodeTrust;
 pub use start_block::StartBlock;
 pub use system_info::{RealClock, RealSystemInfo, Threads, hostname};
@@ -72,6 +74,7 @@ impl Host {
             network: Arc::new(Interfaces),
             clock: Arc::new(RealClock::new()?),
             workers: Arc::new(Threads),
+            sources: Arc::new(SourceThreads::default()),
         })
     }
 }

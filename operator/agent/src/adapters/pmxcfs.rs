@@ -45,7 +45,7 @@ impl RealPmxcfs {
     }
 
     /// Creates and removes a directory. That succeeds only if the cluster commits writes.
-    pub fn write_through(&self) -> io::Result<()> {
+    pub(super) fn write_through(&self) -> io::Result<()> {
         self.create_node_directory(&self.hostname)?;
         let marker = self.root.join("nodes").join(&self.hostname).join("pvecm-flush");
         create_if_missing(&marker)?;

@@ -38,6 +38,20 @@ impl Services for Systemd {
         async move { systemctl("stop", unit) }.boxed()
     }
 
+    fn force_restart(&self, unit: Unit) -> BoxFuture<'_, Result<(), HostError>> {
+        async move {
+            // corosync announces its stop through the ring, and systemd would wait minutes for
+            // that. pmxcfs gets 10 s from systemd to close its database.
+            if unit == Unit::Corosync {
+                // This fails if the daemon has just exited.
+                let _ = systemctl_with(&["kill", "--signal=SIGKILL"], name(unit));
+            }
+            let _ = systemctl("reset-failed", unit);
+            systemctl("restart", unit)
+        }
+        .boxed()
+    }
+
     fn enable(&self, unit: Unit) -> BoxFuture<'_, Result<(), HostError>> {
         async move { systemctl("enable", unit) }.boxed()
     }
@@ -74,11 +88,6 @@ impl Services for Systemd {
     }
 }
 
-/// Restarts pve-cluster. systemd kills a pmxcfs that does not stop within 10 s.
-pub fn restart_pmxcfs() -> Result<(), HostError> {
-    systemctl("restart", Unit::PveCluster)
-}
-
 /// Returns the end of corosync's journal. It is the only source of the exit reason, because an
 /// outdated corosync exits with status 0 (facts/corosync.md 9.2).
 ///
@@ -91,7 +100,7 @@ fn journal() -> String {
         .unwrap_or_default()
 }
 
-/// Runs `journalctl` with a timeout, so that it cannot block the main loop.
+/// Runs `journalctl` with a timeout, so that it cannot occupy its thread.
 fn journalctl(arguments: &[&str]) -> Option<String> {
     let output = Command::new("timeout").args(["5", "journalctl"]).args(arguments).output().ok()?;
     String::from_utf8(output.stdout).ok()
@@ -133,8 +142,12 @@ pub(super) fn is_enabled(name: &str) -> bool {
 
 /// Runs `systemctl` on the unit of this name.
 pub(super) fn systemctl_on(verb: &str, name: &str) -> Result<(), HostError> {
+    systemctl_with(&[verb], name)
+}
+
+fn systemctl_with(arguments: &[&str], name: &str) -> Result<(), HostError> {
     let mut command = Command::new("systemctl");
     // With `--quiet`, the error would not say whether the job failed or was cancelled.
-    command.args(["--no-ask-password", verb, name]);
-    run(command).map_err(|error| error.of(format!("systemctl {verb} {name}")))
+    command.arg("--no-ask-password").args(arguments).arg(name);
+    run(command).map_err(|error| error.of(format!("systemctl {} {name}", arguments.join(" "))))
 }

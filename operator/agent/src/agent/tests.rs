@@ -21,12 +21,12 @@ mod qnetd;
 mod rejoin;
 mod relayed_outcome;
 mod running_config;
+mod silent_sources;
 mod ssh_keys;
 mod status;
 
 use std::collections::BTreeMap;
 
-use futures::future::BoxFuture;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use pvecm_core::change::Stage;
 use pvecm_core::ids::{ChangeNumber, Digest, LinkNumber, NodeId};
@@ -39,8 +39,8 @@ use serde_json::{Value, json};
 
 use super::*;
 use crate::observe::observe;
-use crate::ports::{DiskFile, InterfaceAddress, Votes, Workers};
-use crate::testing::{FakeHost, Fault, MemoryStore};
+use crate::ports::{DiskFile, InterfaceAddress, Votes};
+use crate::testing::{FakeHost, Fault, Inline, MemoryStore};
 
 /// The corosync.conf of a host whose nodelist does not matter.
 const SINGLE: &str = "totem {\n  config_version: 1\n}\n";
@@ -76,15 +76,6 @@ fn published_before(agent: &mut Agent, link_faults: Vec<HostLinkFault>) {
     let mut host = PveHost::new("n1", PveHostSpec::default());
     host.status = Some(PveHostStatus { link_faults, ..PveHostStatus::default() });
     agent.on_api(ApiUpdate::Host(Box::new(host)));
-}
-
-/// Runs each job at once, so that a test can also assert that nothing was done.
-struct Inline;
-
-impl Workers for Inline {
-    fn spawn(&self, job: BoxFuture<'static, ()>) {
-        futures::executor::block_on(job);
-    }
 }
 
 fn empty_ledger() -> LedgerFile {

@@ -13,7 +13,7 @@ use super::cluster;
 use super::facts::{BootstrapFile, Facts, PROGRAMS, Units};
 use super::line::Line;
 use crate::STATE_FOLDER;
-use crate::ports::InterfaceAddress;
+use crate::ports::{InterfaceAddress, Source};
 use crate::status::conditions::sharing_failure;
 
 /// A token is renewed after a tenth of its lifetime, so this little time left means that renewals
@@ -35,8 +35,10 @@ pub fn all(facts: &Facts) -> Vec<Line> {
         lines.extend(root_login(facts));
         lines.extend(keys(facts));
         lines.extend([packages(facts), cluster_files(facts), corosync(facts)]);
-        lines.extend(versions(facts));
-        lines.extend(cluster::problems(facts));
+        if facts.silent.is_empty() {
+            lines.extend(versions(facts));
+            lines.extend(cluster::problems(facts));
+        }
         lines.extend(programs(facts));
     }
     lines.extend(units(facts));
@@ -223,8 +225,20 @@ fn packages(facts: &Facts) -> Line {
     }
 }
 
+fn unanswered(what: &'static str, advice: &str) -> Line {
+    Line::wrong(what, format!("no answer within {} s; {advice}", Source::DEADLINE.as_secs()))
+}
+
 fn cluster_files(facts: &Facts) -> Line {
     let what = "/etc/pve";
+    if facts.silent.contains(&Source::Pmxcfs) {
+        let advice = if facts.seen.quorate() {
+            "if that lasts and no link loses packets, run `systemctl restart pve-cluster`"
+        } else {
+            "it may wait for corosync, so see the next line"
+        };
+        return unanswered(what, advice);
+    }
     let has_pmxcfs = facts.packages.contains_key("pve-cluster");
     match (facts.seen.mounted, facts.seen.writable) {
         (true, true) => Line::fine(what, "mounted, writable"),
@@ -241,6 +255,9 @@ fn cluster_files(facts: &Facts) -> Line {
 
 fn corosync(facts: &Facts) -> Line {
     let what = "corosync";
+    if facts.silent.contains(&Source::Corosync) {
+        return unanswered(what, "look for retransmits in `journalctl -u corosync`");
+    }
     let Some(running) = &facts.seen.corosync else {
         return match (facts.idle(), &facts.seen.disk_conf) {
             (Some(why), _) => Line::wrong(what, format!("{why}; see the members guide")),

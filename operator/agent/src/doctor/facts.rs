@@ -20,8 +20,8 @@ use crate::adapters::{resolve, run_within, watch};
 use crate::api::{self, ConnectivityError, ConnectivityInfo};
 use crate::encryption::SealingKey;
 use crate::ledger_file::LedgerFile;
-use crate::observe::observe;
-use crate::ports::Host;
+use crate::observe::{Observation, observe_in_time};
+use crate::ports::{Host, Source};
 use crate::{STATE_FOLDER, adapters::FileStore};
 
 /// Timeout for local queries.
@@ -89,6 +89,8 @@ pub struct Facts {
     pub missing: BTreeSet<&'static str>,
     /// corosync, its files and /etc/pve.
     pub seen: HostState,
+    /// The sources that did not answer. Their part of `seen` is empty.
+    pub silent: BTreeSet<Source>,
     /// The agent's units; `None` without systemd.
     pub units: Option<Units>,
     /// corosync-qnetd runs.
@@ -115,8 +117,11 @@ impl Facts {
             None => None,
         };
         let host = Host::real()?;
-        let mut seen = observe_once(&host).await;
-        if seen.corosync.is_none() && seen.disk_conf.is_some() {
+        let Observation { state: mut seen, silent } = observe_once(&host).await;
+        if seen.corosync.is_none()
+            && !silent.contains(&Source::Corosync)
+            && seen.disk_conf.is_some()
+        {
             seen.idle = host.services.exit_reason();
         }
         let packages = PACKAGES.into_iter();
@@ -132,6 +137,7 @@ impl Facts {
             packages: packages.collect(),
             missing: missing(),
             seen,
+            silent,
             units: units(),
             serves: host.issuer.serves(),
             held: held(Path::new(STATE_FOLDER)),
@@ -163,13 +169,13 @@ fn read_bootstrap_file(path: &Path) -> BootstrapFile {
 
 /// Observes the host once. A running corosync delivers its membership by callback within
 /// milliseconds.
-async fn observe_once(host: &Host) -> HostState {
+pub(crate) async fn observe_once(host: &Host) -> Observation {
     let (events, mut received) = mpsc::unbounded_channel();
     watch(events);
-    if host.corosync.view().is_some() {
+    if host.ask(Source::Corosync, |host| host.corosync.view().is_some()) == Ok(true) {
         let _late = tokio::time::timeout(SOON, received.recv()).await;
     }
-    observe(host)
+    observe_in_time(host, &HostState::default())
 }
 
 /// Asks systemd, which asks the kernel.

@@ -15,6 +15,7 @@ use std::process::ExitCode;
 
 use anyhow::ensure;
 
+pub(crate) use facts::observe_once;
 pub use facts::{BootstrapFile, Facts, StoredState, Units};
 pub use line::{Grade, Line};
 

@@ -72,6 +72,7 @@ fn healthy() -> Facts {
         },
         units: Some(Units { agent_runs: true, boot_check_enabled: true }),
         serves: false,
+        silent: BTreeSet::new(),
         held: StoredState { ledger: Ok(Ledger::default()), writable: Ok(()) },
         machine_id: Some("m-1".to_owned()),
     }
@@ -167,6 +168,18 @@ fn a_token_that_the_api_server_limits_to_a_day_is_fine() {
     let token_end = Timestamp::from_second(22 * 3600).ok();
     let lines = checks::all(&Facts { token_end, ..healthy() });
     assert!(format!("{lines:?}").contains("valid until 1970-01-01T22:00:00Z"), "{lines:?}");
+}
+
+#[test]
+fn a_source_that_does_not_answer_is_not_taken_for_a_stopped_one() {
+    one(Wrong, "corosync: no answer within 3 s", |facts| {
+        facts.seen.corosync = None;
+        facts.silent.insert(crate::ports::Source::Corosync);
+    });
+    one(Wrong, "/etc/pve: no answer within 3 s", |facts| {
+        (facts.seen.mounted, facts.seen.pmxcfs_conf) = (false, None);
+        facts.silent.insert(crate::ports::Source::Pmxcfs);
+    });
 }
 
 #[test]

@@ -15,7 +15,7 @@ use super::path_check::PathFault;
 use crate::encryption::SealError;
 use crate::guest_import::ImportError;
 use crate::inventory::InventoryError;
-use crate::ports::{CorosyncError, HostError};
+use crate::ports::{CorosyncError, HostError, NoAnswer};
 
 /// The failure of an action, classified by the state in which it leaves the host.
 #[derive(Debug, thiserror::Error)]
@@ -120,6 +120,9 @@ pub enum StageError {
     /// corosync ended while the stage waited for it.
     #[error("corosync exited after it was started")]
     CorosyncExited,
+    /// corosync or /etc/pve hangs.
+    #[error(transparent)]
+    NoAnswer(#[from] NoAnswer),
     /// A rescue link did not connect. The message has the rule that a firewall needs.
     #[error("{0}")]
     RescueLinkDown(String),

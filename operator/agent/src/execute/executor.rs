@@ -9,6 +9,7 @@ use pvecm_core::ids::NodeId;
 use pvecm_core::node::ledger::{Last, Ledger, Pending, StageEnd, StageStart};
 use pvecm_core::node::precheck::verify_stage;
 use pvecm_core::node::repair::Work;
+use pvecm_core::node::rescue::may_interrupt;
 use pvecm_core::node::verify::which;
 use pvecm_core::protocol::{Attempt, Event, Message, WhichConfig};
 use pvecm_crds::decode;
@@ -17,10 +18,10 @@ use tracing::Instrument as _;
 
 use super::actions::authkey;
 use super::error::ActionError;
-use super::group::{GroupRun, JobEvent, Jobs};
+use super::group::{GroupRun, JobEvent, Jobs, progress};
 use super::local::run as run_actions;
 use super::peers::{self, EarlyMessages};
-use super::select::{Choice, Released, select};
+use super::select::{Choice, Released, change_number, newest, select};
 use super::task::{EncryptedSecrets, Task};
 use crate::api::claim::facts_of;
 use crate::encryption::SealingKey;
@@ -118,7 +119,7 @@ impl Executor {
         // outcome.
         self.group = ledger_file.ledger().ended.clone().and_then(|ended: Pending| {
             let _log = stage_span(&env.api, ended.attempt).entered();
-            GroupRun::over(ended, &env.name, self.jobs.clone())
+            GroupRun::over(ended, &env.name, &env.state, self.jobs.clone())
         });
         let Some(pending) = ledger_file.ledger().pending.clone() else { return Ok(()) };
         let _log = stage_span(&env.api, pending.attempt).entered();
@@ -154,6 +155,10 @@ impl Executor {
         match select(&env.name, host, env.api.changes(), ledger_file.ledger()) {
             Choice::Nothing => self.refusal = None,
             Choice::Refuse(why) => self.refusal = Some(why.to_string()),
+            // Only a rescue begins on a host whose state is partly unknown.
+            Choice::Work(released) if env.silence.is_any() && !released.stage.rescues() => {
+                self.must_select = true;
+            }
             Choice::Work(released) => {
                 let missed = released.missed_join(&env.name, env.host.clock.time());
                 self.refusal = missed.map(|why| why.to_string());
@@ -216,7 +221,7 @@ impl Executor {
         sealed: Option<String>,
     ) -> Result<(), LedgerError> {
         let (attempt, jobs) = (pending.attempt, Jobs { sealed, ..self.jobs.clone() });
-        self.group = GroupRun::start(pending, &env.name, jobs, ledger_file)?;
+        self.group = GroupRun::start(pending, &env.name, &env.state, jobs, ledger_file)?;
         self.feed_state(env, ledger_file)?;
         for message in self.early.take(attempt) {
             self.route(env, ledger_file, message)?;
@@ -305,13 +310,37 @@ impl Executor {
         self.group.as_mut().map_or(Ok(()), |run| run.on(Event::Tick, ledger_file))
     }
 
-    /// Gives the last observation to the group stage.
+    /// Gives the last observation to the group stage, unless a part of it is old.
     pub fn feed_state(
         &mut self,
         env: &Env,
         ledger_file: &mut LedgerFile,
     ) -> Result<(), LedgerError> {
-        self.group.as_mut().map_or(Ok(()), |run| run.look(&env.state, &env.agents, ledger_file))
+        let run = self.group.as_mut().filter(|_| !env.silence.is_any());
+        run.map_or(Ok(()), |run| run.look(&env.state, &env.agents, ledger_file))
+    }
+
+    /// Ends the group stage if the operator has released a rescue that may take its place.
+    fn yield_to_rescue(
+        &mut self,
+        env: &Env,
+        ledger_file: &mut LedgerFile,
+    ) -> Result<(), LedgerError> {
+        let ledger = ledger_file.ledger();
+        let (Some(pending), Some(host)) = (&ledger.pending, env.api.host()) else { return Ok(()) };
+        let is_newer = newest(host, env.api.changes())
+            .is_some_and(|change| change_number(&change) > pending.attempt.change);
+        if !is_newer || env.api.pause(ledger).forbids(Work::Other) {
+            return Ok(());
+        }
+        let Choice::Work(released) = select(&env.name, host, env.api.changes(), ledger) else {
+            return Ok(());
+        };
+        let has_acted = progress(pending.record.as_ref()).0 != StageResult::Prepared;
+        let yields =
+            released.is_rescue && may_interrupt(&released.stage, &pending.stage, has_acted);
+        let run = self.group.as_mut().filter(|run| yields && run.attempt() == pending.attempt);
+        run.map_or(Ok(()), |run| run.interrupt(ledger_file))
     }
 
     /// Gives the group stage the last observation and any relayed outcome. Returns whether the
@@ -322,6 +351,7 @@ impl Executor {
         ledger_file: &mut LedgerFile,
     ) -> Result<bool, LedgerError> {
         self.feed_state(env, ledger_file)?;
+        self.yield_to_rescue(env, ledger_file)?;
         let ledger = ledger_file.ledger();
         let Some(pending) = &ledger.pending else { return Ok(false) };
         let attempt = pending.attempt;

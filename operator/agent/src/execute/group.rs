@@ -25,13 +25,14 @@ use tracing::{Instrument as _, Span};
 use super::actions::authkey;
 use super::actions::authkey::Exchange;
 use super::daemon_lock::DaemonLock;
+use super::error::StageError;
 use super::job::Job;
 use super::path_check::with_firewall_hint;
 use crate::encryption::SealingKey;
-use crate::guest_import::{self, ImportError};
+use crate::guest_import;
 use crate::ledger_file::{LedgerError, LedgerFile};
 use crate::observe::observe;
-use crate::ports::Host;
+use crate::ports::{CorosyncError, Host, Source};
 use crate::telemetry::spans::{Step, step};
 
 /// A job's result, with the attempt that it belongs to.
@@ -86,10 +87,11 @@ impl GroupRun {
     pub fn start(
         pending: Pending,
         name: &HostName,
+        observed: &HostState,
         jobs: Jobs,
         ledger_file: &mut LedgerFile,
     ) -> Result<Option<Self>, LedgerError> {
-        let Some(setup) = setup(&pending, name, &jobs.host) else { return Ok(None) };
+        let Some(setup) = setup(&pending, name, observed, &jobs.host) else { return Ok(None) };
         let me = setup.me;
         let new = if pending.stage.kind().forms() { Machine::forming } else { Machine::new };
         let (machine, effects) = new(setup, jobs.host.clock.now().millis);
@@ -101,8 +103,8 @@ impl GroupRun {
 
     /// Restores a finished attempt, so that it can answer peers that missed the outcome.
     #[must_use]
-    pub fn over(ended: Pending, name: &HostName, jobs: Jobs) -> Option<Self> {
-        let setup = setup(&ended, name, &jobs.host)?;
+    pub fn over(ended: Pending, name: &HostName, observed: &HostState, jobs: Jobs) -> Option<Self> {
+        let setup = setup(&ended, name, observed, &jobs.host)?;
         let me = setup.me;
         let machine = Machine::over(setup, jobs.host.clock.now().millis);
         let outcome = Some(progress(ended.record.as_ref()));
@@ -160,6 +162,13 @@ impl GroupRun {
         self.execute(effects, ledger_file)
     }
 
+    /// Fails the stage without waiting for the other agents, so that a rescue can begin.
+    pub fn interrupt(&mut self, ledger_file: &mut LedgerFile) -> Result<(), LedgerError> {
+        let now = self.jobs.host.clock.now().millis;
+        let effects = self.machine.interrupt("a rescue has replaced the change".to_owned(), now);
+        self.execute(effects, ledger_file)
+    }
+
     /// Feeds the changes since the last observation to the state machine.
     pub fn look(
         &mut self,
@@ -205,16 +214,16 @@ impl GroupRun {
 
     /// The last probe of a host that joins with its guests. An ID may have been taken since the
     /// change began, and the host does not let the join be committed then.
-    fn check_import(&self) -> Result<(), ImportError> {
+    fn check_import(&self) -> Result<(), StageError> {
         let stage = &self.pending.stage;
         let import = stage.guest_import().filter(|_| stage.kind().joins(self.me));
         let Some((_, planned)) = import else { return Ok(()) };
-        guest_import::check_staged(&self.jobs.host)?;
-        guest_import::check_references(
-            &self.jobs.host,
-            planned,
-            &self.pending.claim.accepted_losses,
-        )
+        let (planned, accepted) = (planned.clone(), self.pending.claim.accepted_losses.clone());
+        let check = move |host: &Host| {
+            guest_import::check_staged(host)?;
+            guest_import::check_references(host, &planned, &accepted)
+        };
+        Ok(self.jobs.host.ask(Source::Pmxcfs, check)??)
     }
 
     fn execute(
@@ -255,9 +264,9 @@ impl GroupRun {
     }
 
     fn done(&mut self, outcome: Outcome) {
-        let is_rolled_back = matches!(outcome, Outcome::RolledBack(_));
-        if is_rolled_back && misses_rollback(&self.pending, &observe(&self.jobs.host)) {
-            self.spawn(Effect::RestoreOwnDisk);
+        if matches!(outcome, Outcome::RolledBack(_)) {
+            let is_missed = |job: &Job| misses_rollback(&job.pending, &observe(&job.host));
+            self.spawn_if(is_missed, Effect::RestoreOwnDisk);
         }
         self.probing = false;
         self.outcome = Some(result(outcome));
@@ -295,6 +304,11 @@ impl GroupRun {
     }
 
     fn spawn(&self, effect: Effect) {
+        self.spawn_if(|_| true, effect);
+    }
+
+    /// The job evaluates the condition, which may therefore wait for the host.
+    fn spawn_if(&self, is_needed: fn(&Job) -> bool, effect: Effect) {
         let Jobs { host, key, sealed, answers } = self.jobs.clone();
         let daemons = matches!(
             effect,
@@ -311,7 +325,11 @@ impl GroupRun {
         };
         let attempt = self.pending.attempt;
         // The receiver is gone only during shutdown.
-        let work = async move { job.run(effect, |event| _ = answers.send((attempt, event))).await };
+        let work = async move {
+            if is_needed(&job) {
+                job.run(effect, |event| _ = answers.send((attempt, event))).await;
+            }
+        };
         self.jobs.host.workers.spawn(work.in_current_span().boxed());
     }
 }
@@ -320,17 +338,17 @@ impl GroupRun {
 pub fn say(host: &Host, message: &Message) {
     let Ok(bytes) = serde_json::to_vec(message) else { return };
     // A lost message is sent again after the next membership change of the agents' process group.
-    if let Err(error) = host.corosync.send(&bytes) {
+    let sent = host.ask(Source::Corosync, move |host| host.corosync.send(&bytes));
+    if let Err(error) = sent.map_err(CorosyncError::from).flatten() {
         tracing::debug!(%error, "failed to send a message to the other agents");
     }
 }
 
 /// Builds the state machine's inputs. Returns `None` if this host has no node ID in the stage.
-fn setup(pending: &Pending, name: &HostName, host: &Host) -> Option<Setup> {
+fn setup(pending: &Pending, name: &HostName, observed: &HostState, host: &Host) -> Option<Setup> {
     let (stage, parent) = (&pending.stage, pending.parent.as_deref());
     let nodes = || stage.group.iter().chain(&stage.joining);
     let me = nodes().find(|(_, host)| *host == name).map(|(node, _)| *node)?;
-    let observed = observe(host);
     Some(Setup {
         me,
         attempt: pending.attempt,
@@ -340,9 +358,9 @@ fn setup(pending: &Pending, name: &HostName, host: &Host) -> Option<Setup> {
         names: nodes().map(|(id, name)| (*id, name.clone())).collect(),
         has_back: stage.back.is_some() || stage.kind() == StageKind::Datacenter,
         confirm_timeout_ms: u64::from(stage.confirm_timeout_secs) * 1000,
-        in_force: current_file(pending, &observed),
+        in_force: current_file(pending, observed),
         keys: authkey::installed(host, pending.keys.as_ref()),
-        runs: running_config(stage, parent, &observed),
+        runs: running_config(stage, parent, observed),
         recovered: pending.record_at(&host.clock.now()),
     })
 }

@@ -64,6 +64,18 @@ pub enum PathFault {
         /// The other end.
         peer: Box<Peer>,
     },
+    /// The only link is about to stall the ring, so the stage could neither finish nor roll back.
+    #[error(
+        "link {}, the only one, fails on the way to {peer}: {figures}; add a link under a new \
+         number, and approve the rescue that the operator then plans",
+        peer.link
+    )]
+    OnlyLinkFails {
+        /// The other end.
+        peer: Box<Peer>,
+        /// The measured loss.
+        figures: String,
+    },
     /// The path is too lossy or too slow, or drops large packets.
     #[error("link {}: the path to {peer} {UNFIT}: {excess}", peer.link)]
     ExceedsLimits {
@@ -103,12 +115,19 @@ pub fn check_new_paths(
     let old = parent.and_then(read);
     // The stage excludes nodes that were declared powered off, and they cannot answer.
     let left_out = excluded_nodes::left_out(stage, parent);
-    let mut asks = asks(&new, old.as_ref(), me);
-    asks.retain(|request| !left_out.contains(&request.node));
-    check_paths(host, stage, &asks, old.as_ref().and_then(|old| old.node(me)))
+    let reachable = |mut asks: Vec<PathRequest>| {
+        asks.retain(|request| !left_out.contains(&request.node));
+        asks
+    };
+    // An ordinary change would leave the traffic on a lossy link. Only a rescue moves it.
+    let gains_second_link = |old: &&Config| old.links().len() == 1 && new.links().len() > 1;
+    let only_link = old.as_ref().filter(gains_second_link).map(|old| asks(old, None, me));
+    let only_link = reachable(only_link.unwrap_or_default());
+    let asks = reachable(asks(&new, old.as_ref(), me));
+    check_paths(host, stage, &asks, &only_link, old.as_ref().and_then(|old| old.node(me)))
 }
 
-/// Measures these paths. `had` is this host's node before the stage.
+/// Measures these paths, and checks those of `only_link` for heavy loss. `had` is this host's node before the stage.
 ///
 /// Returns the first error. Paths that cannot be measured come first, then duplicates of this
 /// host's addresses, then quality problems in the order of links and nodes.
@@ -116,6 +135,7 @@ pub fn check_paths(
     host: &Host,
     stage: &Stage,
     asks: &[PathRequest],
+    only_link: &[PathRequest],
     had: Option<&Node>,
 ) -> Result<(), PathFault> {
     if asks.is_empty() {
@@ -126,8 +146,12 @@ pub fn check_paths(
         asks.iter().map(|request| request.way(&interfaces, &stage.limits)).collect();
     let paths = paths?;
     let own = own_new(asks, &interfaces, had);
+    let in_use =
+        only_link.iter().filter_map(|it| Some((it, it.way(&interfaces, &stage.limits).ok()?)));
+    let in_use: Vec<_> = in_use.collect();
+    let all: Vec<_> = paths.iter().chain(in_use.iter().map(|(_, path)| path)).copied().collect();
     let PathSurvey { ways: measured, claimed } =
-        host.network.survey(&paths, &own.iter().map(|(_, path)| *path).collect::<Vec<_>>());
+        host.network.survey(&all, &own.iter().map(|(_, path)| *path).collect::<Vec<_>>());
     for ((PathRequest { link, own, .. }, _), other) in own.iter().zip(claimed) {
         let (link, own) = (*link, own.clone());
         match other {
@@ -140,8 +164,18 @@ pub fn check_paths(
             }
         }
     }
-    let mut results = asks.iter().zip(&paths).zip(measured);
-    results.try_for_each(|((request, path), report)| check_path(request, path, report))
+    let mut measured = measured.into_iter();
+    let mut results = asks.iter().zip(&paths).zip(&mut measured);
+    results.try_for_each(|((request, path), report)| check_path(request, path, report))?;
+    for ((request, path), report) in in_use.into_iter().zip(measured) {
+        let Ok(PathReport { interface, reach }) = report else { continue };
+        if let Some(figures) = reach.heavy_loss(path.limits) {
+            let PathRequest { link, name, address, .. } = request.clone();
+            let peer = Box::new(Peer { link, name, address, interface });
+            return Err(PathFault::OnlyLinkFails { peer, figures });
+        }
+    }
+    Ok(())
 }
 
 fn check_path(
@@ -264,6 +298,20 @@ mod tests {
             check_new_paths(&fake.host(), &stage, Some(&old), me()).unwrap_err().to_string();
         let expected = "link 1: n3 (10.1.0.3 via net1) is unreachable";
         assert!(refused.starts_with(expected) && !refused.contains(UNFIT), "{refused}");
+    }
+
+    #[test]
+    fn a_second_link_is_left_to_a_rescue_if_the_first_one_loses_many_packets() {
+        let check = |answered| {
+            let fake = n1();
+            let measured = Measured { sent: 200, round_trips_us: vec![100; answered], large: None };
+            fake.world().measured.insert("10.0.0.3".parse().unwrap(), Reach::Ping(measured));
+            let (old, stage) = (text(1, &[(0, "10.0.0")]), stage(&[(0, "10.0.0"), (1, "10.1.0")]));
+            check_new_paths(&fake.host(), &stage, Some(&old), me()).map_err(|why| why.to_string())
+        };
+        assert_eq!(check(194), Ok(()));
+        let refused = check(170).unwrap_err();
+        assert!(refused.starts_with("link 0, the only one, fails on the way to n3"), "{refused}");
     }
 
     #[test]

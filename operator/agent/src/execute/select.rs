@@ -30,6 +30,8 @@ pub struct Released {
     pub parent: Option<Parent>,
     /// High availability is disarmed for this stage, or by it.
     pub disarmed: bool,
+    /// The change adds a rescue link, so it has needed an approval.
+    pub is_rescue: bool,
     /// The secret that was encrypted for this host.
     pub sealed: Option<String>,
     /// The certificate that the witness (QNetd host) issued for this host, in PEM.
@@ -149,6 +151,7 @@ fn released_stage(
         stage,
         parent,
         disarmed,
+        is_rescue: spec.plan.adds_rescue_link(),
         sealed: sealed.map(|secret| secret.data),
         certificate: certificate.map(|issued| issued.certificate),
         join_deadline: status.join_deadline.map(|time| time.0),

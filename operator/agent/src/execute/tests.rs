@@ -137,7 +137,13 @@ impl SingleMemberGroup {
         let (sender, answers) = mpsc::unbounded_channel();
         let key = Arc::new(SealingKey::open(&MemoryStore::default()).unwrap());
         let jobs = Jobs { host: fake.host(), key, sealed: None, answers: sender };
-        let run = GroupRun::start(pending, &"n1".parse().unwrap(), jobs, &mut ledger_file);
+        let run = GroupRun::start(
+            pending,
+            &"n1".parse().unwrap(),
+            &observe(&fake.host()),
+            jobs,
+            &mut ledger_file,
+        );
         let run = run.unwrap().unwrap();
         Self { fake, store, ledger_file, run, answers }
     }

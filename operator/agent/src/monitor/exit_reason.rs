@@ -8,6 +8,7 @@ use pvecm_core::node::state::HostState;
 
 use crate::backoff::Backoff;
 use crate::env::Env;
+use crate::ports::Source;
 
 /// How often the journal is searched for a reason. The journal may lag, and a corosync that starts
 /// and exits between two observations goes unnoticed.
@@ -43,6 +44,6 @@ impl ExitReasonSearch {
         if is_known || searches.attempts() >= MAX_SEARCHES || !searches.try_now() {
             return before.idle.clone();
         }
-        env.host.services.exit_reason()
+        env.host.ask(Source::Systemd, |host| host.services.exit_reason()).ok().flatten()
     }
 }

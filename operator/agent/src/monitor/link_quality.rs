@@ -18,7 +18,7 @@ use tokio::time::Instant;
 
 use crate::env::Env;
 use crate::paths::{asks, measured};
-use crate::ports::Reach;
+use crate::ports::{Reach, Source};
 
 /// How often knet's counters are read. A link's quality rating (class) depends on several samples,
 /// so one late reply does not change it.
@@ -66,7 +66,8 @@ impl LinkMonitor {
         self.why.retain(|at, _| !is_up(at));
         self.down_since.retain(|at, _| !is_up(at));
         let is_due = self.sampled_at.is_none_or(|at| at.elapsed() >= SAMPLE_INTERVAL);
-        let pings = if is_due { env.host.corosync.pings() } else { BTreeMap::new() };
+        let read = || env.host.ask(Source::Corosync, |host| host.corosync.pings()).ok();
+        let pings = is_due.then(read).flatten().unwrap_or_default();
         if is_due {
             self.sampled_at = Some(Instant::now());
         }

@@ -5,6 +5,7 @@ pub(crate) mod cluster_log;
 mod drift;
 mod exit_reason;
 mod link_quality;
+mod loss_check;
 mod path_probe;
 mod poll;
 mod running_config;
@@ -17,13 +18,14 @@ use pvecm_crds::host::{HostCatalog, HostLinkFault, HostMeasured};
 
 use crate::env::Env;
 use crate::ledger_file::{LedgerError, LedgerFile};
-use crate::observe::observe;
+use crate::observe::{Observation, observe_in_time};
 use crate::ports::Clock;
 use catalog::CatalogReader;
 use drift::DriftDebouncer;
 use exit_reason::ExitReasonSearch;
 use link_quality::LinkMonitor;
 pub(crate) use link_quality::broken_links;
+use loss_check::LossCheck;
 use path_probe::PathProbe;
 use poll::Poller;
 pub(crate) use poll::links_connected;
@@ -38,6 +40,7 @@ pub(crate) struct Monitors {
     exit_reason: ExitReasonSearch,
     /// `None` while corosync does not run.
     links: Option<LinkMonitor>,
+    loss: LossCheck,
     paths: PathProbe,
     catalog: CatalogReader,
 }
@@ -49,8 +52,17 @@ impl Monitors {
         env: &Env,
         ledger_file: &mut LedgerFile,
         in_stage: bool,
-    ) -> Result<HostState, LedgerError> {
-        let mut state = observe(&env.host).after(&env.state);
+    ) -> Result<Observation, LedgerError> {
+        let Observation { state, silent } = observe_in_time(&env.host, &env.state);
+        let mut state = state.after(&env.state);
+        if !silent.is_empty() {
+            // Old and new facts cannot be compared, so the earlier conclusions stay.
+            let HostState { running_conf, idle, started, .. } = env.state.clone();
+            state = HostState { running_conf, idle, started, ..state };
+            self.running_config.forget();
+            self.drift.pause();
+            return Ok(Observation { state, silent });
+        }
         // A running stage causes temporary differences, which are not drift.
         if in_stage {
             self.drift.pause();
@@ -60,12 +72,20 @@ impl Monitors {
         self.running_config.update(&mut state, &env.state, ledger_file, in_stage)?;
         state.idle = self.exit_reason.find(env, &state, ledger_file.ledger());
         add_start_values(&mut state, &*env.host.clock, ledger_file)?;
-        Ok(state)
+        Ok(Observation { state, silent })
     }
 
     /// Polls the sources that send no events. Returns whether the last observation is outdated.
     pub fn needs_observation(&mut self, env: &Env) -> bool {
-        self.poller.has_changed(env) || self.drift.is_due(false) || self.running_config.is_waiting()
+        env.silence.is_any()
+            || self.poller.has_changed(env)
+            || self.drift.is_due(false)
+            || self.running_config.is_waiting()
+    }
+
+    /// Looks for heavy packet loss. Call during stages too, because such loss keeps them from ending.
+    pub fn check_loss(&mut self, env: &Env) {
+        self.loss.update(env);
     }
 
     /// Rates the links, measures the network paths if that is requested, and reads the catalog. Call
@@ -105,11 +125,9 @@ impl Monitors {
 
     /// The links that are down or degraded.
     pub fn link_faults(&self, state: &HostState) -> Vec<HostLinkFault> {
-        match (&state.corosync, &self.links) {
-            (None, _) => Vec::new(),
-            (Some(corosync), None) => broken_links(corosync),
-            (Some(corosync), Some(links)) => links.faults(corosync),
-        }
+        let Some(corosync) = &state.corosync else { return Vec::new() };
+        let rated = self.links.as_ref().map(|links| links.faults(corosync));
+        self.loss.add_to(rated.unwrap_or_else(|| broken_links(corosync)), corosync)
     }
 
     /// The last measurement of the network paths.

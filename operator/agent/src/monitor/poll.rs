@@ -7,7 +7,7 @@ use pvecm_core::ha::Ha;
 
 use crate::env::Env;
 use crate::observe::fingerprint;
-use crate::ports::{DiskFile, Unit};
+use crate::ports::{DiskFile, Source, Unit};
 
 /// How often a stage polls for a link to come up.
 const LINK_POLL: Duration = Duration::from_millis(70);
@@ -21,11 +21,19 @@ pub(super) struct Poller {
 impl Poller {
     /// Whether the host differs from the last observation.
     pub fn has_changed(&mut self, Env { host, state: seen, .. }: &Env) -> bool {
-        let before = std::mem::replace(&mut self.stamp, host.pmxcfs.stamp());
-        let links = host.corosync.links();
+        let mounted = seen.mounted;
+        let files = host.ask(Source::Pmxcfs, move |host| {
+            let ha = mounted.then(|| Ha::read(&host.ha.files()));
+            (host.pmxcfs.stamp(), host.pmxcfs.writable(), ha)
+        });
+        let Ok((stamp, writable, ha)) = files else { return true };
+        let before = std::mem::replace(&mut self.stamp, stamp);
+        let corosync =
+            host.ask(Source::Corosync, |host| (host.corosync.links(), host.corosync.device()));
+        let Ok((links, device)) = corosync else { return true };
         before != self.stamp
             || (seen.mounted && seen.inventory.is_none())
-            || host.pmxcfs.writable() != seen.writable
+            || writable != seen.writable
             || host.disk.read(DiskFile::Conf).ok().flatten().as_deref() != seen.disk_conf.as_deref()
             || fingerprint(host, DiskFile::Authkey) != seen.authkey
             || host.trust.root_key() != seen.root_key
@@ -35,9 +43,9 @@ impl Poller {
             || host.machine.root_login_refusal() != seen.root_login_refusal
             || host.certificates.installed() != seen.certificates
             || host.services.is_enabled(Unit::Qdevice) != seen.device_enabled
-            || host.corosync.device() != seen.corosync.as_ref().map(|corosync| corosync.device)
+            || device != seen.corosync.as_ref().map(|corosync| corosync.device)
             || links.as_ref() != seen.corosync.as_ref().map(|corosync| &corosync.links)
-            || (seen.mounted && Ha::read(&host.ha.files()) != seen.ha)
+            || ha.is_some_and(|ha| ha != seen.ha)
     }
 }
 
@@ -53,7 +61,9 @@ pub(crate) async fn links_connected(Env { host, state, .. }: &Env) {
     }
     tokio::time::sleep(LINK_POLL).await;
     for (node, link) in down {
-        while !host.corosync.is_connected(node, link) {
+        while host.ask(Source::Corosync, move |host| host.corosync.is_connected(node, link))
+            != Ok(true)
+        {
             tokio::time::sleep(LINK_POLL).await;
         }
     }

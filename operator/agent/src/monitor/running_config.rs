@@ -66,6 +66,11 @@ impl RunningConfig {
         }
     }
 
+    /// Call instead of [`Self::update`] for an incomplete observation.
+    pub const fn forget(&mut self) {
+        self.is_current = false;
+    }
+
     fn watch(&mut self, state: &HostState, in_stage: bool) {
         let differs = state.running_conf.is_some() && state.running_conf != state.pmxcfs_conf;
         // Without quorum, /etc/pve may be outdated.

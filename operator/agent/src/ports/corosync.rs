@@ -8,6 +8,7 @@ use pvecm_core::link_quality::Pings;
 use pvecm_core::node::state::{CorosyncView, DeviceState};
 
 use super::error::HostError;
+use super::sources::NoAnswer;
 
 /// Why a request to corosync failed.
 #[derive(Debug, thiserror::Error)]
@@ -15,6 +16,9 @@ pub enum CorosyncError {
     /// It does not run, or its connection broke.
     #[error("corosync does not run")]
     NotRunning,
+    /// It has missed a deadline.
+    #[error(transparent)]
+    NoAnswer(#[from] NoAnswer),
     /// It answered with an error of its own.
     #[error("corosync refused: {0}")]
     Refused(#[source] Box<dyn Error + Send + Sync>),
@@ -52,6 +56,10 @@ pub trait Corosync: Send + Sync {
     fn device(&self) -> Option<DeviceState>;
     /// Multicasts to the process group of the agents.
     fn send(&self, bytes: &[u8]) -> Result<(), CorosyncError>;
+    /// Multicasts a message that only counts in [`Corosync::delivered`].
+    fn send_echo(&self) -> Result<(), CorosyncError>;
+    /// How many messages of the agents the ring has delivered. It does not ask corosync.
+    fn delivered(&self) -> u64;
     /// Makes every member reload its own corosync.conf.
     fn reload(&self) -> Result<(), CorosyncError>;
     /// Sets the expected votes on all members and drops this node's QDevice votes, until the next

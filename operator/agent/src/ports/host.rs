@@ -1,6 +1,6 @@
 //! All ports of one host.
 
-use std::sync::Arc;
+use std::sync::{Arc, mpsc};
 
 use super::certificates::Certificates;
 use super::clock::Clock;
@@ -14,6 +14,7 @@ use super::node_files::NodeFiles;
 use super::pmxcfs::Pmxcfs;
 use super::qnetd::QnetdServer;
 use super::services::Services;
+use super::sources::{NoAnswer, Source, Sources};
 use super::ssh_trust::SshTrust;
 use super::system_info::SystemInfo;
 use super::workers::Workers;
@@ -51,6 +52,8 @@ pub struct Host {
     pub clock: Arc<dyn Clock>,
     /// Where jobs run.
     pub workers: Arc<dyn Workers>,
+    /// Where requests with a deadline run.
+    pub sources: Arc<dyn Sources>,
 }
 
 impl std::fmt::Debug for Host {
@@ -67,7 +70,7 @@ impl Host {
     where
         P: Corosync + Pmxcfs + DatacenterFile + NodeFiles + HighAvailability + Disk + Services,
         P: Certificates + QnetdServer + SshTrust + SystemInfo + Network + Clock + Workers + 'static,
-        P: GuestFiles,
+        P: GuestFiles + Sources,
     {
         Self {
             corosync: own.clone(),
@@ -85,6 +88,19 @@ impl Host {
             network: own.clone(),
             clock: own.clone(),
             workers: own.clone(),
+            sources: own.clone(),
         }
+    }
+
+    /// Makes calls to one source, and waits for them at most until [`Source::DEADLINE`].
+    pub fn ask<T: Send + 'static>(
+        &self,
+        source: Source,
+        calls: impl FnOnce(&Self) -> T + Send + 'static,
+    ) -> Result<T, NoAnswer> {
+        let (host, (sender, answer)) = (self.clone(), mpsc::sync_channel(1));
+        // The receiver is gone after the deadline.
+        self.sources.run(source, Box::new(move || _ = sender.send(calls(&host))))?;
+        answer.try_recv().map_err(|_| NoAnswer(source))
     }
 }

@@ -3,6 +3,8 @@
 //!
 //! Calls are short and blocking. Slow ones return a future instead. The real implementations block
 //! inside it on the job's thread ([`Workers`]), while the simulation runs other events meanwhile.
+//!
+//! corosync and /etc/pve can hang. Whatever must not hang with them calls them through [`Host::ask`].
 
 mod block_record;
 mod certificates;
@@ -21,6 +23,7 @@ mod node_files;
 mod pmxcfs;
 mod qnetd;
 mod services;
+mod sources;
 mod ssh_trust;
 mod system_info;
 mod workers;
@@ -47,6 +50,7 @@ pub use node_files::NodeFiles;
 pub use pmxcfs::{ConfLock, LogEntry, Pmxcfs};
 pub use qnetd::{QnetdClients, QnetdServer};
 pub use services::{Services, Unit};
+pub use sources::{NoAnswer, Request, Source, Sources};
 pub use ssh_trust::SshTrust;
 pub use system_info::SystemInfo;
 pub use workers::Workers;

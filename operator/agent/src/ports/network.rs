@@ -45,6 +45,15 @@ impl Reach {
             Self::Absent | Self::Unknown => false,
         }
     }
+
+    /// Describes a measured loss that is far above the limit.
+    #[must_use]
+    pub fn heavy_loss(&self, limits: Limits) -> Option<String> {
+        match self {
+            Self::Ping(measured) | Self::Tcp(measured) => measured.heavy_loss(limits),
+            Self::Neighbour(_) | Self::Absent | Self::Unknown => None,
+        }
+    }
 }
 
 /// The measurement of one path.

@@ -26,6 +26,8 @@ pub trait Services: Send + Sync {
     fn start(&self, unit: Unit) -> BoxFuture<'_, Result<(), HostError>>;
     /// Stops a unit; fine when it does not run.
     fn stop(&self, unit: Unit) -> BoxFuture<'_, Result<(), HostError>>;
+    /// Restarts a unit whose daemon may not respond. The restart finishes without the agent.
+    fn force_restart(&self, unit: Unit) -> BoxFuture<'_, Result<(), HostError>>;
     /// Enables a unit at boot.
     fn enable(&self, unit: Unit) -> BoxFuture<'_, Result<(), HostError>>;
     /// Disables a unit at boot.

@@ -11,8 +11,10 @@ use crate::backoff::Backoff;
 use crate::env::Env;
 use crate::ledger_file::{LedgerError, LedgerFile};
 use crate::observe::observe;
-use crate::operations::{expect_nodelist_votes, remove_authkey_copies, stop_corosync};
-use crate::ports::{CorosyncError, DiskFile, Host, HostError, Unit};
+use crate::operations::{
+    expect_nodelist_votes, remove_authkey_copies, request_reload, stop_corosync,
+};
+use crate::ports::{CorosyncError, DiskFile, Host, HostError, Source, Unit};
 
 /// Why corosync was not restarted.
 #[derive(Debug, thiserror::Error)]
@@ -28,7 +30,7 @@ pub(super) enum RestartError {
 }
 
 pub(super) fn reload(host: &Host) {
-    if let Err(error) = host.corosync.reload() {
+    if let Err(error) = request_reload(host) {
         tracing::warn!(%error, "cannot reload corosync");
     }
 }
@@ -117,7 +119,9 @@ pub(super) fn remove_received_authkey(
     ledger_file: &mut LedgerFile,
 ) -> Result<(), LedgerError> {
     let removed = match host.disk.read(DiskFile::Conf) {
-        Ok(None) if host.corosync.view().is_none() => host.disk.remove(DiskFile::Authkey),
+        Ok(None) if host.ask(Source::Corosync, |host| host.corosync.view()) == Ok(None) => {
+            host.disk.remove(DiskFile::Authkey)
+        }
         Ok(_) => Ok(()),
         Err(error) => Err(error),
     };
@@ -165,7 +169,7 @@ pub(super) fn restore_expected_votes(
             |host: Host| async move { expect_nodelist_votes::<RestartError>(&host).await };
         return restarts.restart_daemon(&env.host, "corosync", restart);
     }
-    let asked = env.host.corosync.reload();
+    let asked = request_reload(&env.host);
     let change = ledger.lowered.as_ref().map(|note| note.change.0);
     tracing::warn!(change, ?asked, "reloading corosync to restore the expected votes");
 }

@@ -13,6 +13,7 @@ use tokio::time::Instant;
 use crate::backoff::Backoff;
 use crate::env::Env;
 use crate::ledger_file::{LedgerError, LedgerFile};
+use crate::ports::Source;
 use import::ImportJob;
 use ssh_keys::SshKeySetup;
 
@@ -186,7 +187,12 @@ impl Repairs {
             Repair::StagedAuthkey => actions::remove_staged_authkeys(host, ledger_file)?,
             Repair::ReceivedAuthkey => actions::remove_received_authkey(host, ledger_file)?,
             Repair::RearmHa => actions::arm_ha(host),
-            Repair::LrmStatus => actions::drop_lrm_statuses(host, ledger),
+            Repair::LrmStatus => {
+                let ledger = ledger.clone();
+                // The next observation reports a missed deadline.
+                let _ =
+                    host.ask(Source::Pmxcfs, move |host| actions::drop_lrm_statuses(host, &ledger));
+            }
             Repair::RestoreExpectedVotes => {
                 let has_failed = backoff.attempts() > 1;
                 let restarts = &mut self.two_node_restarts;

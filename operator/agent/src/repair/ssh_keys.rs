@@ -10,7 +10,7 @@ use tokio::sync::{Notify, oneshot};
 
 use crate::backoff::Backoff;
 use crate::ledger_file::{LedgerError, LedgerFile};
-use crate::ports::{Host, HostError, SshTrust};
+use crate::ports::{Host, HostError, Source, SshTrust};
 
 /// The running attempt, if any. It is a background job, because certificates take seconds.
 #[derive(Debug, Default)]
@@ -32,7 +32,8 @@ impl SshKeySetup {
     /// Starts an attempt, unless it is too early.
     pub fn start(&mut self, host: &Host, arrival: Option<Arrival>, backoff: &mut Backoff) {
         // An administrator has run `pvecm updatecerts`, which reloads no daemon.
-        let is_shared = backoff.attempts() > 0 && host.trust.is_shared();
+        let is_shared = backoff.attempts() > 0
+            && host.ask(Source::Pmxcfs, |host| host.trust.is_shared()) == Ok(true);
         if !is_shared && !backoff.try_now() {
             return;
         }

@@ -56,6 +56,11 @@ pub(crate) fn of_member(
     all
 }
 
+/// The condition `Ready` while a source does not answer.
+pub(super) fn unanswered(message: String) -> ConditionUpdate {
+    ConditionUpdate::wrong(kind::READY, Reason::DoesNotAnswer, message)
+}
+
 /// The conditions of a witness. It is not a member, so corosync need not run.
 pub(super) fn of_witness(fault: Option<&QnetdFault>) -> Vec<ConditionUpdate> {
     vec![fault.map_or(ConditionUpdate::fine(kind::READY), |fault| {

@@ -63,7 +63,12 @@ impl StatusPublisher {
         if !self.throttle.is_due(sources.executor.runs_group_stage(), urgent(sources)) {
             return;
         }
-        let status = self.assemble(sources, host.metadata.generation);
+        let status = if sources.env.silence.has_lasted_since_start() {
+            let Some(status) = self.mark_stored(sources.env, host) else { return };
+            status
+        } else {
+            self.assemble(sources, host.metadata.generation)
+        };
         let has_changed = out.send_if_modified(|current| {
             let differs = current.as_ref() != Some(&status);
             *current = Some(status);
@@ -73,6 +78,19 @@ impl StatusPublisher {
             self.unverified_since = Some(Instant::now());
         }
         self.republish_if_lost(host, out);
+    }
+
+    /// Returns the report of the agent's last run in this boot, marked as old. Without one there is
+    /// nothing to publish, because a host without files would look empty.
+    fn mark_stored(&mut self, env: &Env, host: &PveHost) -> Option<PveHostStatus> {
+        let stored = own_part(host.status.as_ref());
+        let mut status = stored.filter(|it| it.boot_id.as_ref() == Some(&env.identity.boot_id))?;
+        let (ready, now) = (conditions::unanswered(env.silence.message()?), env.host.clock.time());
+        let ready = self.conditions.update(vec![ready], host.metadata.generation, &Time(now));
+        status.conditions.retain(|condition| condition.type_ != kind::READY);
+        status.conditions.splice(..0, ready);
+        status.pmxcfs.iter_mut().for_each(|pmxcfs| pmxcfs.writable = false);
+        Some(status)
     }
 
     fn assemble(&mut self, sources: &Sources<'_>, generation: Option<i64>) -> PveHostStatus {
@@ -91,6 +109,12 @@ impl StatusPublisher {
         all.push(conditions::applied(applied.as_ref(), executor.refusal()));
         let mut observed = build::status(&env.state, &env.identity, known);
         observed.features.extend(build::former_member(&env.state, ledger));
+        if let Some(message) = env.silence.message() {
+            all.retain(|condition| condition.kind != kind::READY);
+            all.insert(0, conditions::unanswered(message));
+            // A write needs both daemons, and the operator starts no change without one.
+            observed.pmxcfs.iter_mut().for_each(|pmxcfs| pmxcfs.writable = false);
+        }
         if let Some(files) = &mut observed.files {
             let running = monitors.replaced_config(&env.state);
             files.running = running.map(|file| build::file_view(file, None));

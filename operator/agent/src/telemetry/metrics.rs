@@ -14,7 +14,7 @@ use pvecm_crds::change::StageResult;
 use tokio::time::Instant;
 
 use crate::env::Env;
-use crate::ports::MetricsSink;
+use crate::ports::{MetricsSink, Source};
 
 /// How often counters and latencies are written. State changes are written immediately.
 const EVERY: Duration = Duration::from_secs(30);
@@ -95,7 +95,8 @@ fn put_links(env: &Env, sheet: &mut MetricsText<'_>, facts: &Facts) {
     let connected = "1 if the link to this peer is connected";
     let links = facts.links.iter().map(|(link, is_up)| (at(link), u8::from(*is_up)));
     sheet.put("link_connected", "gauge", connected, links);
-    let mut pings = env.host.corosync.pings();
+    let mut pings =
+        env.host.ask(Source::Corosync, |host| host.corosync.pings()).unwrap_or_default();
     // knet also has a loopback link, on which it sends no pings.
     pings.retain(|_, pings| pings.sent > 0);
     let trip = "Moving average of the round trips of corosync's own pings";

@@ -86,10 +86,18 @@ impl Corosync for FakeHost {
         self.world().sent.push(bytes.to_vec());
         Ok(())
     }
+    fn send_echo(&self) -> Result<(), CorosyncError> {
+        let mut world = self.world();
+        world.echoes += u64::from(!world.has(Fault::RingStalled));
+        Ok(())
+    }
+    fn delivered(&self) -> u64 {
+        self.world().echoes
+    }
     fn reload(&self) -> Result<(), CorosyncError> {
         let mut world = self.world();
         world.reloads += 1;
-        if world.has(Fault::ReloadIgnored) {
+        if world.has(Fault::ReloadIgnored) || world.has(Fault::RingStalled) {
             return Ok(());
         }
         let listed = world.listed_votes;

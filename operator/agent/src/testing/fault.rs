@@ -2,6 +2,8 @@
 
 use pvecm_core::references::ReferenceKind;
 
+use crate::ports::Source;
+
 /// A fault that lasts until the test clears it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Fault {
@@ -15,6 +17,10 @@ pub enum Fault {
     DaemonsStartedOnce,
     /// `corosync -t` rejects every file.
     ConfigRejected,
+    /// A source misses every deadline, until its daemon is restarted.
+    Hangs(Source),
+    /// The ring delivers nothing, until corosync is restarted.
+    RingStalled,
     /// A reload succeeds without an effect.
     ReloadIgnored,
     /// pmxcfs fails to start in local mode.

@@ -28,8 +28,8 @@ use pvecm_core::root_keys::RootKey;
 
 use crate::ports::{
     Arrival, BootTime, Clock, Disk, DiskFile, Host, HostError, InterfaceAddress, LedgerStore,
-    LogEntry, Network, NetworkPath, PathReport, PathSurvey, Reach, Rejected, Services, SshTrust,
-    SystemInfo, Unit, Votes, Workers,
+    LogEntry, Network, NetworkPath, NoAnswer, PathReport, PathSurvey, Reach, Rejected, Request,
+    Services, Source, Sources, SshTrust, SystemInfo, Unit, Votes, Workers,
 };
 
 pub use fault::Fault;
@@ -124,6 +124,9 @@ pub struct World {
     pub links: BTreeMap<(NodeId, LinkNumber), bool>,
     pub pings: BTreeMap<(NodeId, LinkNumber), Pings>,
     pub reloads: u32,
+    pub echoes: u64,
+    /// Each forced restart, with its time.
+    pub restarts: Vec<(Unit, u64)>,
     pub owes_lock: bool,
     /// A manual edit made while the agent waits for the lock.
     pub meanwhile: Option<Vec<u8>>,
@@ -365,6 +368,19 @@ impl Services for FakeHost {
         }
         ready(Ok(())).boxed()
     }
+    fn force_restart(&self, unit: Unit) -> BoxFuture<'_, Result<(), HostError>> {
+        let mut world = self.world();
+        let now = world.millis;
+        world.restarts.push((unit, now));
+        if unit == Unit::Corosync {
+            world.clear(Fault::RingStalled);
+            world.clear(Fault::Hangs(Source::Corosync));
+        } else {
+            world.clear(Fault::Hangs(Source::Pmxcfs));
+        }
+        drop(world);
+        self.stop(unit).then(move |_| self.start(unit)).boxed()
+    }
     fn enable(&self, unit: Unit) -> BoxFuture<'_, Result<(), HostError>> {
         self.world().device.enabled.insert(unit);
         ready(Ok(())).boxed()
@@ -502,6 +518,26 @@ impl SshTrust for FakeHost {
     fn take_kept_keys(&self) -> io::Result<()> {
         self.world().root_keys.push("taken");
         Ok(())
+    }
+}
+
+impl Sources for FakeHost {
+    fn run(&self, source: Source, request: Request) -> Result<(), NoAnswer> {
+        if self.world().has(Fault::Hangs(source)) {
+            return Err(NoAnswer(source));
+        }
+        request();
+        Ok(())
+    }
+}
+
+/// Runs each job at once, so that a test can also assert that nothing was done.
+pub struct Inline;
+
+impl Workers for Inline {
+    fn spawn(&self, job: BoxFuture<'static, ()>) {
+        // An executor cannot be entered from within itself.
+        std::thread::spawn(move || futures::executor::block_on(job)).join().unwrap();
     }
 }
 

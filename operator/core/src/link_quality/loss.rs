@@ -40,6 +40,12 @@ impl Loss {
             && (self.is_surely_above(limits) || !self.is_surely_tolerable(limits))
     }
 
+    /// Whether the loss is so far above the limit that the next measurement will exceed it too.
+    pub(super) fn is_heavy(self, limits: Limits) -> bool {
+        let percent = limits.loss_percent.saturating_add(MARGIN_PERCENT);
+        u64::from(self.lost) * 100 >= u64::from(self.sent) * u64::from(percent)
+    }
+
     /// Whether the lower confidence bound is above the limit.
     pub(super) fn is_surely_above(self, limits: Limits) -> bool {
         let fewer = self.lost.checked_sub(1);

@@ -111,6 +111,12 @@ impl Measured {
         (!faults.is_empty()).then(|| faults.join("; "))
     }
 
+    /// Describes a loss that is far above the limit, on a path that still answers.
+    #[must_use]
+    pub fn heavy_loss(&self, limits: Limits) -> Option<String> {
+        self.loses(limits).filter(|_| !self.is_silent() && self.loss().is_heavy(limits))
+    }
+
     fn loses(&self, limits: Limits) -> Option<String> {
         self.loss().exceeds(limits).then(|| limits.lost(self.lost().into(), self.sent.into()))
     }

@@ -24,5 +24,6 @@ pub mod rescue;
 pub mod running_config;
 pub mod select;
 pub mod stage_check;
+pub mod stall;
 pub mod state;
 pub mod verify;

@@ -10,7 +10,7 @@ use super::failure::{CheckFailure, ManagedFile};
 use super::running_config::check_addresses;
 use super::state::{CorosyncView, HostState};
 use super::verify::{check_contents, is_cut_off, runs, runs_everywhere, which};
-use crate::change::{Probe, Stage};
+use crate::change::{Probe, Stage, StageKind};
 use crate::conf::{Config, Document, only_adds_links};
 use crate::ids::{LinkNumber, NodeId};
 use crate::protocol::WhichConfig;
@@ -159,4 +159,16 @@ pub fn must_stay(stage: &Stage, observed: &HostState) -> bool {
 pub fn may_replace(stage: &Stage, bytes: &[u8]) -> bool {
     let (old, new) = (Document::parse(bytes), Document::parse(stage.config.text.as_bytes()));
     old.version() < Some(stage.config.version) && only_adds_links(&old, &new)
+}
+
+/// Whether a rescue may take the place of a stage whose agents cannot agree over the failing ring.
+/// That stage is not rolled back, so a host must not have acted in it, unless the rescue's file
+/// contains all of its file.
+#[must_use]
+pub fn may_interrupt(rescue: &Stage, stage: &Stage, has_acted: bool) -> bool {
+    let reloads = StageKind::Reload { rotates_authkey: false, recovers_quorum: false };
+    rescue.rescues()
+        && stage.kind() == reloads
+        && stage.removals().next().is_none()
+        && (!has_acted || may_replace(rescue, stage.config.text.as_bytes()))
 }

@@ -180,7 +180,7 @@ pub struct Interruption {
     /// The hosts that leave and continue with an empty configuration database.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub reset_hosts: BTreeSet<HostName>,
-    /// Whether the risk is that of a rescue link, which stops nothing.
+    /// Whether the risk is that of a rescue link, which restarts only daemons that are stuck.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub rescues: bool,
 }
@@ -259,9 +259,9 @@ impl Interruption {
             ),
             Risk::Recovery if self.rescues => write!(
                 f,
-                "{hosts} each load the link without waiting for the others; corosync does \
-                 not restart, but a stuck pve-cluster does; rollback after {most} s unless the link \
-                 connects them"
+                "{hosts} each load the link without waiting for the others; a corosync whose ring \
+                 has stalled is restarted, and so is a stuck pve-cluster; rollback after {most} s \
+                 unless the link connects them"
             ),
             Risk::Recovery => write!(
                 f,

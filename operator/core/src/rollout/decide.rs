@@ -1,6 +1,6 @@
 //! Decides the result of a reconcile: the cluster's state and at most one write (effect).
 //!
-//! An open (unfinished) change comes first, even if the spec has changed since. Claiming hosts, by
+//! An open (unfinished) change comes first, unless it blocks a rescue. Claiming hosts, by
 //! writing their `status.cluster`, comes next. The planner's proposal comes last, and must pass the
 //! safety checks (guards).
 
@@ -16,9 +16,10 @@ use super::status::{PauseReason, Progress, StallReason, Status, WaitReason};
 use super::wait::{StageWait, Unready};
 use super::witness::witness_registration;
 use super::{certificates, claims, handoff, progress};
-use crate::change::{Plan, Stage};
+use crate::change::{Plan, Risk, Stage, StageResult};
 use crate::desired::{DesiredCluster, HighAvailability};
 use crate::guard::{Refusal, guard};
+use crate::node::rescue::may_interrupt;
 use crate::observed::HostView;
 use crate::plan::{Blocker, Class, Planned, Report, State};
 
@@ -157,6 +158,9 @@ fn open_change(state: &ClusterState, change: &OpenChange) -> Decision {
         Next::Release(1) | Next::Ask(_) if is_obsolete_rescue(state, change) => {
             finish(Ending::Superseded(SupersededBy::FaultChanged))
         }
+        Next::Release(1) | Next::Ask(_) | Next::Wait(_) if blocks_rescue(state, change) => {
+            finish(Ending::Superseded(SupersededBy::QuorumLost))
+        }
         Next::Ask(_) | Next::Wait(StageWait::NotReleased(..))
             if cleans_disconnected_host(state, change) =>
         {
@@ -206,6 +210,25 @@ fn outdated_import(state: &ClusterState, change: &OpenChange) -> Option<Refusal>
     };
     (plan.summary == change.summary && summaries(&plan.stages) != summaries(&change.stages))
         .then(|| Refusal::ImportUnsafe { host: host.clone(), why: "its losses have changed" })
+}
+
+/// Whether an ordinary change has to make way for a rescue. Hosts that are in its stage stay there
+/// until they have finished it after all, or until the rescue is approved.
+fn blocks_rescue(state: &ClusterState, change: &OpenChange) -> bool {
+    let is_ordinary = change.stages.iter().all(|it| !it.repairs() && it.risk != Risk::Recovery);
+    let may_plan = is_ordinary && !is_paused(state) && state.has_failing_links();
+    let Some(desired) = state.desired().filter(|_| may_plan) else { return false };
+    let Some(plan) = &state.planned(desired).plan else { return false };
+    let Some(rescue) = plan.stages.first().filter(|stage| stage.rescues()) else { return false };
+    let views = || state.observed.hosts.values();
+    let can_end = |stage| {
+        let has_acted = views()
+            .filter_map(|view| change.result_on(view))
+            .any(|result| !matches!(result, StageResult::Prepared | StageResult::Refused));
+        may_interrupt(rescue, stage, has_acted)
+    };
+    change.current_stage().is_none_or(can_end)
+        && guard(plan.clone(), desired, &state.observed).is_ok()
 }
 
 fn ask(state: &ClusterState, change: &OpenChange, need: Need) -> Decision {

@@ -50,8 +50,8 @@ pub enum SupersededBy {
     /// The spec has another generation.
     #[error("the spec changed before the change started")]
     SpecChanged,
-    /// The cluster needs a recovery first.
-    #[error("quorum was lost before the change started")]
+    /// The cluster needs a recovery or a rescue link first.
+    #[error("quorum or the last working link was lost, and the cluster has to be repaired first")]
     QuorumLost,
     /// The guards refuse the change now.
     #[error("the change was no longer safe to start: {0}")]

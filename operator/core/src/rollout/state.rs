@@ -93,8 +93,10 @@ impl ClusterState {
 
     /// Takes over the planner's result of an earlier state if its inputs were the same.
     pub fn reuse_plan_of(&mut self, earlier: Self) {
+        let has_same_stages = self.interruptible_hosts().eq(earlier.interruptible_hosts());
         if self.desired() == earlier.desired()
             && self.observed == earlier.observed
+            && has_same_stages
             && self.plan.catalogs == earlier.plan.catalogs
         {
             self.plan = earlier.plan;
@@ -104,7 +106,55 @@ impl ClusterState {
     /// Returns the planner's result. `desired` is the value of [`Self::desired`].
     pub(super) fn planned(&self, desired: &DesiredCluster) -> &Planned {
         let PlanCache { catalogs, planned } = &self.plan;
-        planned.get_or_init(|| plan_with_catalogs(desired, &self.observed, catalogs))
+        planned.get_or_init(|| {
+            let ordinary = || plan_with_catalogs(desired, &self.observed, catalogs);
+            self.rescue_despite_stage(desired).unwrap_or_else(ordinary)
+        })
+    }
+
+    /// Plans a rescue although hosts are in a stage. The planner alone does not, because it cannot
+    /// know which `config_version` that stage has reserved.
+    fn rescue_despite_stage(&self, desired: &DesiredCluster) -> Option<Planned> {
+        let hosts: BTreeSet<_> = self.interruptible_hosts().collect();
+        if hosts.is_empty() || !self.has_failing_links() {
+            return None;
+        }
+        let mut idle = self.observed.clone();
+        for (_, view) in idle.hosts.iter_mut().filter(|(host, _)| hosts.contains(host)) {
+            view.applied = None;
+        }
+        let planned = plan_with_catalogs(desired, &idle, &self.plan.catalogs);
+        let rescues = planned.plan.iter().flat_map(|plan| &plan.stages).any(Stage::rescues);
+        rescues.then_some(planned)
+    }
+
+    /// The hosts that are still in a stage of an open ordinary change, or of a superseded one.
+    fn interruptible_hosts(&self) -> impl Iterator<Item = &HostName> {
+        let open = self.open.as_ref().filter(|change| !change.stages.iter().any(Stage::repairs));
+        let is_superseded = |number: ChangeNumber| {
+            let suffix = format!("-{}", number.0);
+            self.changes.iter().any(|change| {
+                change.is_own
+                    && change.outcome == Some(Outcome::Superseded)
+                    && change.name.ends_with(&suffix)
+            })
+        };
+        self.observed.hosts.iter().filter_map(move |(host, view)| {
+            let applied = view.applied.as_ref()?;
+            let is_interruptible =
+                matches!(applied.result, StageResult::Prepared | StageResult::Acting)
+                    && (open.is_some_and(|it| it.is_of(applied)) || is_superseded(applied.change));
+            is_interruptible.then_some(host)
+        })
+    }
+
+    /// Whether a link loses packets, or is down to a node that has left the membership. This is
+    /// much cheaper than planning, and false in an ordinary stage.
+    pub(super) fn has_failing_links(&self) -> bool {
+        self.observed.hosts.values().any(|view| {
+            !view.lossy_links.is_empty()
+                || view.link_faults.iter().any(|(_, peer)| !view.members.contains(peer))
+        })
     }
 
     /// Whether the cluster is being dissolved.

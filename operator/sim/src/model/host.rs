@@ -10,6 +10,7 @@ use pvecm_core::protocol::Attempt;
 use super::agents::AgentProcess;
 use super::corosync::Daemon;
 use super::pmxcfs::Db;
+use super::stall::Stall;
 use super::{HaDaemons, QdeviceFiles, Qnetd};
 use crate::invariants::stages::StageKey;
 use crate::workload::absence::Declaration;
@@ -83,6 +84,8 @@ pub struct Host {
     pub lags: bool,
     /// The number of writes that have yet to arrive.
     pub behind: u32,
+    /// Its stuck daemons.
+    pub stall: Stall,
     /// The ring with which pmxcfs last synchronised.
     pub synchronised: u64,
     /// pmxcfs's database.
@@ -150,6 +153,7 @@ impl Host {
             slow: false,
             lags: false,
             behind: 0,
+            stall: Stall::default(),
             synchronised: 0,
             // A standalone host has its own database, with its own guests.
             db: Db { version: 3, ..Db::default() },

@@ -105,7 +105,7 @@ impl World {
         approved
     }
 
-    /// Schedules restarts of corosync and up to two other faults during the rescue.
+    /// Schedules restarts of corosync, stuck daemons and up to two other faults during the rescue.
     /// Returns whether the administrator takes the link out of the spec again.
     fn disturb_rescue(&mut self, desired: &DesiredSpec, network: u8) -> bool {
         let members: Vec<usize> = desired.nodes.keys().copied().collect();
@@ -118,6 +118,11 @@ impl World {
                 self.later(wait, move |world| world.kill_and_start_corosync(at));
             }
         }
+        if self.feature_rng.chance(500) {
+            for at in &members {
+                self.stall_daemon(*at);
+            }
+        }
         for _ in 0..self.feature_rng.below(3) {
             let at = members[self.feature_rng.index(members.len())];
             // The checks and the writes follow the approval within a moment.
@@ -127,6 +132,18 @@ impl World {
             self.later(wait, move |world| world.rescue_fault(kind, at, network, &peers));
         }
         self.feature_rng.chance(150)
+    }
+
+    /// Makes corosync or pmxcfs hang on a host without quorum.
+    fn stall_daemon(&mut self, at: usize) {
+        let host = &mut self.hosts[at];
+        let Some(daemon) = host.daemon.as_ref().filter(|daemon| !daemon.quorate) else { return };
+        if self.feature_rng.chance(700) {
+            host.stall.in_ring = Some(daemon.ring);
+        } else {
+            host.stall.pmxcfs_in_boot = Some(host.boot);
+        }
+        self.disturb("a daemon hangs", at);
     }
 
     /// An impatient administrator does this on a host without quorum.
@@ -168,6 +185,8 @@ impl World {
         self.rates = Rates::default();
         for at in 0..self.hosts.len() {
             self.hosts[at].api_cut = false;
+            let stall = &mut self.hosts[at].stall;
+            (stall.in_ring, stall.pmxcfs_in_boot) = (None, None);
             (0..at).for_each(|other| self.network.set(network, at, other, true));
         }
         if reverts {

@@ -2,7 +2,6 @@
 
 mod duplicate;
 mod pace;
-mod packet_copy;
 mod probe;
 mod schedule;
 
@@ -16,7 +15,6 @@ use pvecm_core::link_quality::{Large, Measured};
 
 use self::duplicate::DuplicateCheck;
 use self::pace::Pace;
-pub use self::packet_copy::{CopyPath, PacketCopier};
 use self::probe::{Probe, Reply, ethernet};
 use self::schedule::{Method, Schedule};
 use super::netlink::{self, Route};

@@ -32,7 +32,7 @@ async fn links_are_healthy_once_they_connect_again() {
 
 /// The hung loop has not seen a change, but must still replace the watchdog's report.
 #[test]
-fn a_host_is_ready_without_a_restart_of_its_agent_once_pmxcfs_answers() {
+fn a_host_is_ready_once_its_loop_runs_again() {
     let (_fake, mut agent) = member(TEXT);
     let (out, published) = watch::channel(None);
     let ready = || {

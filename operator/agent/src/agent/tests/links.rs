@@ -1,9 +1,10 @@
 //! Rating links, and diagnosing those that are down.
 
-use pvecm_core::link_quality::Pings;
+use pvecm_core::link_quality::{Measured, Pings};
 use pvecm_crds::host::LinkClass as ApiLinkClass;
 
 use super::*;
+use crate::ports::{Reach, Source};
 
 const SAMPLE_INTERVAL: Duration = Duration::from_secs(10);
 const PATIENCE: Duration = Duration::from_secs(10);
@@ -57,13 +58,17 @@ async fn reports_packet_loss_and_clears_it_within_a_minute() {
     let (fake, mut agent) = member(TEXT);
     ping(&fake, 0);
     assert_eq!(look(&mut agent, Duration::ZERO).await, []);
-    for lost in [0, 5, 5] {
+    ping(&fake, 0);
+    assert_eq!(look(&mut agent, SAMPLE_INTERVAL).await, []);
+    assert!(fake.world().asked.is_empty(), "nothing is sent before a ping is lost");
+    for lost in [5, 5] {
         ping(&fake, lost);
         assert_eq!(look(&mut agent, SAMPLE_INTERVAL).await, []);
     }
     ping(&fake, 5);
     assert_eq!(look(&mut agent, SAMPLE_INTERVAL / 2).await, [], "the next sample is not due yet");
     assert_eq!(look(&mut agent, SAMPLE_INTERVAL).await, [lossy()]);
+    fake.world().asked.clear();
     for _ in 0..3 {
         ping(&fake, 0);
         assert_eq!(look(&mut agent, SAMPLE_INTERVAL).await, [lossy()]);
@@ -71,6 +76,28 @@ async fn reports_packet_loss_and_clears_it_within_a_minute() {
     ping(&fake, 0);
     assert_eq!(look(&mut agent, SAMPLE_INTERVAL).await, []);
     assert!(fake.world().asked.is_empty(), "nothing is sent while idle");
+}
+
+#[tokio::test(start_paused = true)]
+async fn heavy_loss_is_measured_after_one_lost_ping_or_when_corosync_hangs() {
+    for hangs in [false, true] {
+        let (fake, mut agent) = member(TEXT);
+        ping(&fake, 0);
+        assert_eq!(look(&mut agent, Duration::ZERO).await, []);
+        let measured = Measured { sent: 140, round_trips_us: vec![100; 119], large: None };
+        fake.world().measured.insert("10.1.0.3".parse().unwrap(), Reach::Ping(measured));
+        if hangs {
+            fake.world().inject(Fault::Hangs(Source::Corosync));
+        } else {
+            ping(&fake, 1);
+        }
+        let message = Some("packet loss is 15% (21 of 140), above the limit of 1%".to_owned());
+        let expected = [HostLinkFault { message, ..lossy() }];
+        assert_eq!(look(&mut agent, SAMPLE_INTERVAL).await, expected);
+        assert_eq!(look(&mut agent, SAMPLE_INTERVAL).await, expected);
+        fake.world().measured.clear();
+        assert_eq!(look(&mut agent, SAMPLE_INTERVAL).await, []);
+    }
 }
 
 #[tokio::test(start_paused = true)]

@@ -147,7 +147,11 @@ pub async fn restore_own_disk(
 /// block applies only to the current local file, so replacing that file would let corosync start on
 /// a removed node.
 pub(super) fn exit_reason(host: &Host) -> Result<Option<Idle>, StageError> {
-    let is_gone = host.corosync.view().is_none();
+    exit_reason_if(host, host.corosync.view().is_none())
+}
+
+/// Like [`exit_reason`], for a caller that knows whether corosync is gone.
+pub(super) fn exit_reason_if(host: &Host, is_gone: bool) -> Result<Option<Idle>, StageError> {
     match is_gone.then(|| host.services.exit_reason()).flatten() {
         Some(idle @ Idle::Held(_)) => Err(StageError::MustStayDown(idle)),
         idle => Ok(idle),

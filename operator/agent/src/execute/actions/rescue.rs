@@ -1,23 +1,33 @@
 //! Adds a link while the ring fails. This host loads the file from its own disk, and /etc/pve
-//! follows once there is quorum.
+//! follows once there is quorum. corosync and /etc/pve may hang meanwhile, and are restarted if they
+//! stay stuck.
 
+use std::io;
+
+use futures::FutureExt;
 use pvecm_core::change::{ConfText, Stage};
 use pvecm_core::conf::{Config, Document};
+use pvecm_core::node::boot_check::Idle;
 use pvecm_core::node::failure::{CheckFailure, ManagedFile};
 use pvecm_core::node::rescue::{
     Step, has_met_rollback, is_rolled_back, may_load, may_replace, must_stay, new_links, next_step,
     nodes,
 };
+use pvecm_core::node::stall::{PmxcfsProgress, Sample, StallWatch, Stuck};
 use pvecm_core::node::state::HostState;
 use pvecm_core::node::verify::check_contents;
+use tokio::sync::oneshot;
+use tokio::sync::oneshot::error::TryRecvError;
+use tracing::Instrument as _;
 
-use super::config::{check_disk_writable, exit_reason};
+use super::config::{check_disk_writable, exit_reason, exit_reason_if};
 use crate::execute::error::{ActionError, StageError, not_started};
 use crate::execute::path_check::{check_paths, with_firewall_hint};
 use crate::execute::task::Task;
-use crate::observe::observe;
+use crate::observe::{Observation, observe, observe_in_time};
+use crate::operations::request_reload;
 use crate::paths::asks;
-use crate::ports::{DiskFile, FileOperation, Host, Unit};
+use crate::ports::{DiskFile, FileOperation, Host, HostError, NoAnswer, Source, Unit};
 
 const POLL_MS: u64 = 200;
 /// How long pmxcfs gets to notice that corosync has exited.
@@ -34,23 +44,23 @@ const ROLLBACK_MS: u64 = 60_000;
 /// Checks that this host can load the stage's file, and measures the paths of the new links.
 pub async fn check_rescue_link(host: &Host, task: &Task<'_>) -> Result<(), StageError> {
     let (stage, observed) = (&task.pending.stage, observe_settled(host).await);
-    let me = may_load(stage, &observed)?;
-    exit_reason(host)?;
+    let me = may_load(stage, &observed.state)?;
+    why_stopped(host, &observed)?;
     host.corosync.check(&stage.config.text)?;
     check_disk_writable(host, stage)?;
     let config = Config::read(&Document::parse(stage.config.text.as_bytes()))?;
     let (links, nodes) = (new_links(stage), nodes(stage));
     let mut requests = asks(&config, None, me);
     requests.retain(|request| links.contains(&request.link) && nodes.contains(&request.node));
-    let had = observed.disk_conf.as_ref().and_then(|file| file.config()?.node(me));
-    Ok(check_paths(host, stage, &requests, had)?)
+    let had = observed.state.disk_conf.as_ref().and_then(|file| file.config()?.node(me));
+    Ok(check_paths(host, stage, &requests, &[], had)?)
 }
 
 /// Loads the stage's file, and writes it to /etc/pve once the link connects all hosts. Otherwise
 /// rolls back, unless the cluster is better off with the link.
 pub async fn add_rescue_link(host: &Host, task: &Task<'_>) -> Result<(), ActionError> {
     let (stage, observed) = (&task.pending.stage, observe_settled(host).await);
-    let on_disk = observed.disk_conf.as_deref();
+    let on_disk = observed.state.disk_conf.as_deref();
     if on_disk != Some(stage.config.text.as_bytes()) && !is_rolled_back(stage, on_disk) {
         write_local_file(host, stage, &observed).map_err(not_started)?;
     }
@@ -60,45 +70,63 @@ pub async fn add_rescue_link(host: &Host, task: &Task<'_>) -> Result<(), ActionE
     }
 }
 
-fn write_local_file(host: &Host, stage: &Stage, observed: &HostState) -> Result<(), StageError> {
-    may_load(stage, observed)?;
+fn write_local_file(host: &Host, stage: &Stage, observed: &Observation) -> Result<(), StageError> {
+    may_load(stage, &observed.state)?;
     // A new file would lift the boot check's block on a node that was removed.
-    exit_reason(host)?;
+    why_stopped(host, observed)?;
     tracing::warn!("adding a rescue link in /etc/corosync/corosync.conf");
     Ok(host.disk.replace(DiskFile::Conf, stage.config.text.as_bytes())?)
 }
 
+/// Observes the host, and leaves out what a silent source knows.
+fn observe_known(host: &Host) -> Observation {
+    observe_in_time(host, &HostState::default())
+}
+
+/// Whether corosync is known not to run. One that does not answer still runs.
+fn is_stopped(observed: &Observation) -> bool {
+    observed.state.corosync.is_none() && !observed.silent.contains(&Source::Corosync)
+}
+
+fn why_stopped(host: &Host, observed: &Observation) -> Result<Option<Idle>, StageError> {
+    exit_reason_if(host, is_stopped(observed))
+}
+
 /// Observes the host. Right after corosync was killed, pmxcfs is still writable for a moment, which
-/// looks like local mode.
-async fn observe_settled(host: &Host) -> HostState {
-    for _ in 0..SETTLE_MS / POLL_MS {
-        let observed = observe(host);
-        if observed.corosync.is_some() || !observed.writable {
+/// looks like local mode. So does a corosync that hangs.
+async fn observe_settled(host: &Host) -> Observation {
+    let mut attempts = SETTLE_MS / POLL_MS;
+    loop {
+        let mut observed = observe_known(host);
+        observed.state.writable &= !observed.silent.contains(&Source::Corosync);
+        if !is_stopped(&observed) || !observed.state.writable || attempts == 0 {
             return observed;
         }
+        attempts -= 1;
         host.clock.sleep_ms(POLL_MS).await;
     }
-    observe(host)
 }
 
 /// The timeout starts again with the agent. Otherwise a host that rebooted would roll back before
 /// its links are up, while the others keep the link.
 async fn apply(host: &Host, stage: &Stage) -> Result<(), StageError> {
     let deadline_ms = host.clock.now().millis + u64::from(stage.confirm_timeout_secs) * 1000;
-    let mut load_at_ms = 0;
+    let mut watch = StallWatch::new(&Config::read(&Document::parse(stage.config.text.as_bytes()))?);
+    let (mut load_at_ms, mut commit) = (0, Commit::default());
     loop {
-        let observed = observe(host);
-        if exit_reason(host).is_ok_and(|idle| has_met_rollback(stage, &observed, idle.as_ref())) {
+        let observed = observe_known(host);
+        let has_met = |idle: Option<Idle>| has_met_rollback(stage, &observed.state, idle.as_ref());
+        if observed.silent.is_empty() && why_stopped(host, &observed).is_ok_and(has_met) {
             return Err(CheckFailure::RescueRolledBack.into());
         }
-        let failure = match next_step(stage, &observed) {
+        let failure = match next_step(stage, &observed.state) {
             Step::Done => return Ok(()),
             Step::Overtaken(failure) => return Err(failure.into()),
             Step::Wait(failure) => failure.into(),
             Step::Load(failure) => {
-                load(host, &mut load_at_ms).await.err().unwrap_or(failure.into())
+                load(host, &observed, &mut load_at_ms).await.err().unwrap_or(failure.into())
             }
-            Step::Commit => match write_cluster_file(host, stage, &stage.config, LOCK_MS).await {
+            Step::Commit => match commit.advance(host, stage, &observed) {
                 Ok(()) => return Ok(()),
                 Err(error) => error,
             },
@@ -106,22 +134,114 @@ async fn apply(host: &Host, stage: &Stage) -> Result<(), StageError> {
         if host.clock.now().millis >= deadline_ms {
             return Err(failure);
         }
+        restart_if_stuck(host, &mut watch, &observed, commit.progress(&observed)).await;
         host.clock.sleep_ms(POLL_MS).await;
     }
 }
 
+/// The attempts to write the stage's file to /etc/pve. Each is a job, because it may hang.
+#[derive(Debug, Default)]
+struct Commit {
+    running: Option<oneshot::Receiver<Result<(), StageError>>>,
+    /// The last attempt has not ended, or has failed although the lock was free.
+    is_failing: bool,
+}
+
+impl Commit {
+    /// Starts an attempt unless one runs, and succeeds once /etc/pve has the file.
+    fn advance(
+        &mut self,
+        host: &Host,
+        stage: &Stage,
+        observed: &Observation,
+    ) -> Result<(), StageError> {
+        if self.running.is_none() && observed.silent.is_empty() {
+            let (sender, result) = oneshot::channel();
+            self.running = Some(result);
+            let (own, stage) = (host.clone(), stage.clone());
+            let job = async move {
+                // The receiver is gone if the stage has ended.
+                let _ = sender.send(write_cluster_file(&own, &stage, &stage.config, LOCK_MS).await);
+            };
+            host.workers.spawn(job.in_current_span().boxed());
+        }
+        match self.running.as_mut().map(oneshot::Receiver::try_recv) {
+            Some(Ok(result)) => {
+                self.running = None;
+                self.is_failing = result.as_ref().is_err_and(|error| !is_lock_held(error));
+                return result;
+            }
+            Some(Err(TryRecvError::Empty)) => self.is_failing = true,
+            Some(Err(TryRecvError::Closed)) | None => self.running = None,
+        }
+        Err(NoAnswer(Source::Pmxcfs).into())
+    }
+
+    fn progress(&self, observed: &Observation) -> PmxcfsProgress {
+        if self.is_failing {
+            PmxcfsProgress::Unwritten
+        } else if observed.silent.contains(&Source::Pmxcfs) {
+            PmxcfsProgress::Unanswered
+        } else {
+            PmxcfsProgress::Works
+        }
+    }
+}
+
+/// Whether pmxcfs has answered that another program holds the lock. A restart would not free it.
+fn is_lock_held(error: &StageError) -> bool {
+    matches!(
+        error,
+        StageError::Host(HostError::File { operation: FileOperation::Lock, source, .. })
+            if source.kind() == io::ErrorKind::TimedOut
+    )
+}
+
+/// Tests the ring with an echo, and restarts a daemon that has made no progress for too long. The
+/// caller has just seen the stage's file on the disk, so corosync starts with the new link.
+async fn restart_if_stuck(
+    host: &Host,
+    watch: &mut StallWatch,
+    observed: &Observation,
+    pmxcfs: PmxcfsProgress,
+) {
+    let sample = Sample {
+        now_ms: host.clock.now().millis,
+        delivered: (!is_stopped(observed)).then(|| host.corosync.delivered()),
+        quorate: observed.state.quorate(),
+        pmxcfs,
+    };
+    match watch.record(sample) {
+        Some(stuck) => restart(host, stuck).await,
+        // An echo that corosync does not take is one that it does not deliver.
+        None => _ = host.ask(Source::Corosync, |host| host.corosync.send_echo()),
+    }
+}
+
+async fn restart(host: &Host, stuck: Stuck) {
+    let (unit, what) = match stuck {
+        Stuck::Corosync => (Unit::Corosync, "corosync, because its ring delivers nothing"),
+        Stuck::Pmxcfs => (Unit::PveCluster, "pve-cluster, because /etc/pve is stuck"),
+    };
+    let error = host.services.force_restart(unit).await.err().map(|error| error.to_string());
+    tracing::warn!(error, "restarted {what}");
+}
+
 /// Makes corosync run the file on the disk, unless that was tried just now. A corosync that met
 /// the other hosts with its old file has exited (facts/corosync.md 9.2).
-async fn load(host: &Host, next_ms: &mut u64) -> Result<(), StageError> {
+async fn load(host: &Host, observed: &Observation, next_ms: &mut u64) -> Result<(), StageError> {
+    if observed.silent.contains(&Source::Corosync) {
+        return Err(NoAnswer(Source::Corosync).into());
+    }
     let now = host.clock.now().millis;
     if now < *next_ms {
         return Ok(());
     }
     *next_ms = now + RELOAD_AGAIN_MS;
-    if host.corosync.view().is_some() {
-        return Ok(host.corosync.reload()?);
+    if !is_stopped(observed) {
+        return Ok(request_reload(host)?);
     }
-    exit_reason(host)?;
+    why_stopped(host, observed)?;
     Ok(host.services.start(Unit::Corosync).await?)
 }
 
@@ -191,12 +311,15 @@ async fn roll_back(host: &Host, back: &ConfText) -> Result<(), StageError> {
         host.disk.replace(DiskFile::Conf, back.text.as_bytes())?;
     }
     let (deadline_ms, mut load_at_ms) = (host.clock.now().millis + ROLLBACK_MS, 0);
-    while observe(host).running_version() != Some(back.version) {
-        let loaded = load(host, &mut load_at_ms).await;
+    loop {
+        let observed = observe_known(host);
+        if observed.state.running_version() == Some(back.version) {
+            return Ok(());
+        }
+        let loaded = load(host, &observed, &mut load_at_ms).await;
         if host.clock.now().millis >= deadline_ms {
             return loaded.and(Err(CheckFailure::VersionNotReloaded.into()));
         }
         host.clock.sleep_ms(POLL_MS).await;
     }
-    Ok(())
 }

@@ -5,7 +5,8 @@ use pvecm_core::ids::LinkNumber;
 use pvecm_core::node::boot_check::Idle;
 
 use super::*;
-use crate::ports::InterfaceAddress;
+use crate::ports::{Host, InterfaceAddress, Source, Unit};
+use crate::testing::Inline;
 
 fn file(version: u64, links: u8) -> ConfText {
     let node = |id| {
@@ -51,10 +52,16 @@ fn reaching(old: &[u32], new: &[u32]) -> FakeHost {
 fn run(fake: &FakeHost, action: Action) -> Result<(), ActionError> {
     let nodes = [1, 2, 3].map(id).to_vec();
     let probes = vec![Probe::LinkConnected { link: link(1) }, Probe::Membership { nodes }];
-    let stage =
-        Stage { config: file(2, 2), back: Some(file(3, 1)), probes, ..stage(Course::Local) };
+    let stage = Stage {
+        config: file(2, 2),
+        back: Some(file(3, 1)),
+        probes,
+        confirm_timeout_secs: 30,
+        ..stage(Course::Local)
+    };
     let pending = pending(fake, stage, None);
-    with_task(fake, &pending, |task| block_on(run_actions(&fake.host(), task, &[action])).map(drop))
+    let host = Host { workers: Arc::new(Inline), ..fake.host() };
+    with_task(fake, &pending, |task| block_on(run_actions(&host, task, &[action])).map(drop))
 }
 
 /// The versions in /etc/pve, on the disk and in the daemon.
@@ -80,6 +87,34 @@ fn etc_pve_follows_once_the_link_connects_all_hosts() {
     for _repeated_after_a_crash in 0..2 {
         run(&fake, Action::AddRescueLink {}).unwrap();
         assert_eq!(versions(&fake), [2, 2, 2]);
+    }
+}
+
+#[test]
+fn only_a_daemon_that_stays_stuck_for_ten_seconds_is_restarted() {
+    let cases = [
+        (Fault::RingStalled, Unit::Corosync),
+        (Fault::Hangs(Source::Corosync), Unit::Corosync),
+        (Fault::Hangs(Source::Pmxcfs), Unit::PveCluster),
+    ];
+    for (fault, unit) in cases {
+        let fake = reaching(&[2, 3], &[2, 3]);
+        fake.world().inject(fault);
+        run(&fake, Action::CheckRescueLink {}).unwrap();
+        assert_eq!(fake.world().restarts, [], "the check changes nothing");
+        run(&fake, Action::AddRescueLink {}).unwrap();
+        assert_eq!(fake.world().restarts, [(unit, 10_000)], "{fault:?}");
+        assert_eq!(versions(&fake), [2, 2, 2]);
+    }
+}
+
+#[test]
+fn nothing_is_restarted_for_a_link_that_does_not_connect_or_a_lock_that_is_held() {
+    let (unconnected, locked) = (reaching(&[2, 3], &[]), reaching(&[2, 3], &[2, 3]));
+    locked.world().inject(Fault::LockHeld);
+    for fake in [unconnected, locked] {
+        run(&fake, Action::AddRescueLink {}).unwrap_err();
+        assert_eq!(fake.world().restarts, []);
     }
 }
 

@@ -52,6 +52,7 @@ fn a_stage_needs_the_risk_of_what_it_does() {
         (local(Action::StopCorosync {}), Risk::NodeRestart),
         (local(Action::LeaveCluster {}), Risk::NodeRestart),
         (local(Action::SetExpectedVotes { votes: 1, dead: BTreeSet::new() }), Risk::Recovery),
+        (local(Action::AddRescueLink {}), Risk::Recovery),
         (exchange, Risk::NodeRestart),
         (unencrypted, Risk::NodeRestart),
         (in_rollback, Risk::NodeRestart),

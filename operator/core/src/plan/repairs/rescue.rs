@@ -25,6 +25,9 @@ use crate::removed_nodes::leaving;
 /// because the hosts only gain a link.
 const RELOAD_SECS: u32 = 90;
 
+/// What the hosts do if the reload has no effect.
+const RESTARTS: &str = "restart corosync and pve-cluster where they are stuck";
+
 /// The links of a rescue.
 #[derive(Debug)]
 struct Rescue {
@@ -200,7 +203,7 @@ impl Rescue {
             return [
                 format!("Finish the interrupted addition of a rescue link (on {hosts})"),
                 "Check corosync.conf on every node".to_owned(),
-                "Load the same links on every node, then write /etc/pve".to_owned(),
+                format!("Load the same links on every node, {RESTARTS}, then write /etc/pve"),
             ];
         }
         let (old, new) = (list(self.old.iter()), list(self.new.iter()));
@@ -210,7 +213,9 @@ impl Rescue {
         [
             format!("Add {new} as a rescue link for the failing {old} (on {hosts})"),
             format!("Check the network paths of {new} on every node"),
-            format!("Add {each} on every node's own disk and reload, then write /etc/pve"),
+            format!(
+                "Add {each} on every node's own disk and reload, {RESTARTS}, then write /etc/pve"
+            ),
         ]
     }
 }

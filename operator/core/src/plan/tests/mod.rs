@@ -23,6 +23,7 @@ pub(crate) mod recovery;
 mod rejoin;
 mod removal;
 mod rescue;
+mod rescue_over_change;
 mod restore;
 mod separation;
 mod timing;

@@ -65,7 +65,8 @@ fn a_link_is_added_without_the_ring_if_that_is_cut_or_lossy() {
         assert_eq!((add.course, add.risk), (Course::Local, Risk::Recovery));
         assert_eq!(need_of_stages(&plan.stages, &world.desired.rollout), Some(Need::Always));
         let interruption = Interruption::of(&plan.stages).to_string();
-        assert!(interruption.contains("corosync does not restart"), "{interruption}");
+        assert!(interruption.contains("has stalled is restarted"), "{interruption}");
+        assert!(add.summary.contains("restart corosync and pve-cluster"), "{}", add.summary);
         let (old, back) = (world.host(1).disk_file.clone().unwrap(), add.back.clone().unwrap());
         assert!(same_apart_from_version(old.text.unwrap().as_bytes(), back.text.as_bytes()));
         assert_eq!([add.config.version, back.version], [8, 9].map(ConfigVersion));

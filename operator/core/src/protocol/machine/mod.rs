@@ -208,6 +208,17 @@ impl Machine {
         std::mem::take(&mut self.out)
     }
 
+    /// Fails the stage without the other agents, and returns the effects to run. Nothing is rolled
+    /// back, so the caller has to check [`crate::node::rescue::may_interrupt`].
+    #[must_use]
+    pub fn interrupt(&mut self, why: String, now_ms: u64) -> Vec<Effect> {
+        self.now = now_ms;
+        if self.unfinished() {
+            self.finish(&Phase::Failed { sentence: why });
+        }
+        std::mem::take(&mut self.out)
+    }
+
     fn resume(&mut self) {
         match self.phase.clone() {
             None => self.out.push(Effect::RunChecks),

@@ -21,8 +21,9 @@ use futures::FutureExt;
 use futures::future::BoxFuture;
 use pvecm_agent::ports::{
     Arrival, BlockRecord, BootTime, Clock, Corosync, CorosyncError, CorosyncView, DeviceState,
-    Disk, DiskFile, Host, HostError, InterfaceAddress, LedgerStore, Network, NetworkPath,
-    PathReport, PathSurvey, Reach, Rejected, SshTrust, SystemInfo, Workers,
+    Disk, DiskFile, Host, HostError, InterfaceAddress, LedgerStore, Network, NetworkPath, NoAnswer,
+    PathReport, PathSurvey, Reach, Rejected, Request, Source, Sources, SshTrust, SystemInfo,
+    Workers,
 };
 use pvecm_core::ids::{Digest, LinkNumber, NodeId};
 use pvecm_core::link_quality::{Measured, Pings};
@@ -152,6 +153,13 @@ impl Corosync for Port {
             world.send(self.at, bytes);
             Ok(())
         })
+    }
+    fn send_echo(&self) -> Result<(), CorosyncError> {
+        self.effect(|world| world.echo(self.at));
+        Ok(())
+    }
+    fn delivered(&self) -> u64 {
+        self.inspect(|world| world.hosts[self.at].stall.echoes)
     }
     fn reload(&self) -> Result<(), CorosyncError> {
         self.effect(|world| world.reload(self.at)).map_err(|why| CorosyncError::Refused(why.into()))
@@ -360,6 +368,16 @@ impl Clock for Port {
     }
     fn sleep_ms(&self, millis: u64) -> BoxFuture<'_, ()> {
         wait_ms(millis).boxed()
+    }
+}
+
+impl Sources for Port {
+    fn run(&self, source: Source, request: Request) -> Result<(), NoAnswer> {
+        if self.inspect(|world| world.hangs(self.at, source)) {
+            return Err(NoAnswer(source));
+        }
+        request();
+        Ok(())
     }
 }
 

@@ -43,6 +43,28 @@ impl Services for Port {
             Ok(())
         })
     }
+    fn force_restart(&self, unit: Unit) -> BoxFuture<'_, Result<(), HostError>> {
+        let (shared, at) = (self.shared.clone(), self.at);
+        self.detached(async move {
+            let (boot, pause) = shared.with(|world| {
+                world.watch_forced_restart(at, unit);
+                stop(world, at, unit);
+                (world.hosts[at].boot, world.rng.between(300, 900))
+            });
+            wait_ms(pause).await;
+            shared.with(|world| match unit {
+                _ if world.hosts[at].boot != boot => Ok(()),
+                Unit::Corosync => world.start_corosync(at).map_err(failure),
+                Unit::PveCluster => {
+                    world.start_pmxcfs(at);
+                    Ok(())
+                }
+                Unit::Qdevice | Unit::Qnetd | Unit::Gate => {
+                    Err(failure(format!("a forced restart of {unit:?} is not simulated")))
+                }
+            })
+        })
+    }
     fn enable(&self, unit: Unit) -> BoxFuture<'_, Result<(), HostError>> {
         self.set_enabled(unit, true)
     }

@@ -102,7 +102,13 @@ fn bad_manual_edits_are_repaired() {
 
 #[test]
 fn a_rescue_link_replaces_links_that_have_failed() {
-    let events = ["every link cut", "rescue link approved", "fault during a rescue"];
+    let events = [
+        "every link cut",
+        "rescue link approved",
+        "fault during a rescue",
+        "stalled corosync restarted",
+        "stuck pmxcfs restarted",
+    ];
     assert_events(with_features("rescue", 3), &events);
 }
 

@@ -1,0 +1,133 @@
+//! Finds heavy packet loss within seconds.
+//!
+//! knet pings once a second, so its counters need a minute to prove a loss, and a stalled corosync
+//! does not give them out. A lost ping or a silent corosync is therefore a reason to measure.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use futures::FutureExt;
+use pvecm_core::ids::{LinkNumber, NodeId};
+use pvecm_core::link_quality::{Limits, Pings};
+use pvecm_crds::host::{HostLinkFault, LinkClass};
+use tokio::sync::oneshot::error::TryRecvError;
+use tokio::sync::oneshot::{Receiver, channel};
+use tokio::time::Instant;
+
+use crate::env::Env;
+use crate::paths::{PathRequest, asks, measured};
+use crate::ports::{CorosyncView, Host, InterfaceAddress, Source};
+
+/// How often knet's counters are read, and a lossy path is measured again.
+const INTERVAL: Duration = Duration::from_secs(8);
+/// The pause before a loss is confirmed. A host that freezes or restarts spoils one measurement.
+const CONFIRM_AFTER_MS: u64 = 1_000;
+
+type At = (NodeId, LinkNumber);
+/// Each lossy path, with its figures.
+type Losses = BTreeMap<At, String>;
+
+/// The paths that were measured as lossy, and the running measurement.
+#[derive(Debug, Default)]
+pub(super) struct LossCheck {
+    checked_at: Option<Instant>,
+    counters: BTreeMap<At, Pings>,
+    answer: Option<Receiver<Losses>>,
+    lossy: Losses,
+}
+
+impl LossCheck {
+    /// Collects a measurement, or starts one if there is a reason.
+    pub fn update(&mut self, env: &Env) {
+        let Some(corosync) = env.state.corosync.as_ref().filter(|it| it.has_links()) else {
+            // The loss is kept, because it outlasts a restart of corosync.
+            return self.counters.clear();
+        };
+        match self.answer.as_mut().map(Receiver::try_recv) {
+            Some(Err(TryRecvError::Empty)) => return,
+            Some(Ok(mut found)) => {
+                // The first figures stay, so that the status is written only once.
+                self.lossy.retain(|at, _| found.contains_key(at));
+                found.append(&mut self.lossy);
+                self.lossy = found;
+            }
+            Some(Err(TryRecvError::Closed)) | None => {}
+        }
+        self.answer = None;
+        if self.checked_at.is_none_or(|at| at.elapsed() >= INTERVAL) {
+            self.checked_at = Some(Instant::now());
+            let mut suspects = self.suspects(env, corosync);
+            suspects.extend(self.lossy.keys());
+            if !suspects.is_empty() {
+                self.measure(env, &suspects);
+            }
+        }
+    }
+
+    /// The paths that have lost some pings but not all, or every path if corosync does not answer.
+    fn suspects(&mut self, env: &Env, corosync: &CorosyncView) -> BTreeSet<At> {
+        let Ok(now) = env.host.ask(Source::Corosync, |host| host.corosync.pings()) else {
+            return corosync.links.keys().copied().collect();
+        };
+        let before = std::mem::replace(&mut self.counters, now);
+        let has_lost = |(at, now): (&At, &Pings)| {
+            let before = before.get(at)?;
+            let answered = now.answered.checked_sub(before.answered)?;
+            (answered > 0 && answered < now.sent.checked_sub(before.sent)?).then_some(*at)
+        };
+        self.counters.iter().filter_map(has_lost).collect()
+    }
+
+    fn measure(&mut self, env: &Env, suspects: &BTreeSet<At>) {
+        let Some((config, me)) = env.config().zip(env.node_id()) else { return };
+        let mut paths = asks(config, None, me);
+        paths.retain(|path| suspects.contains(&(path.node, path.link)));
+        let (sender, answer) = channel();
+        self.answer = Some(answer);
+        let (host, nics) = (env.host.clone(), env.state.addresses.clone());
+        let limits = env.api.link_limits();
+        let job = async move {
+            let mut found = heavy_losses(&host, &paths, &nics, &limits);
+            if !found.is_empty() {
+                host.clock.sleep_ms(CONFIRM_AFTER_MS).await;
+                paths.retain(|path| found.contains_key(&(path.node, path.link)));
+                found = heavy_losses(&host, &paths, &nics, &limits);
+            }
+            // The receiver is gone only during shutdown.
+            let _ = sender.send(found);
+        };
+        env.host.workers.spawn(job.boxed());
+    }
+
+    /// Adds the lossy paths to the faults that knet's counters show. A link that is down stays so.
+    pub fn add_to(
+        &self,
+        mut faults: Vec<HostLinkFault>,
+        corosync: &CorosyncView,
+    ) -> Vec<HostLinkFault> {
+        let connected = self.lossy.iter().filter(|(at, _)| corosync.links.get(at) == Some(&true));
+        for ((node, link), figures) in connected {
+            let (link, node_id) = (i32::from(link.get()), i64::from(node.get()));
+            faults.retain(|fault| (fault.link, fault.node_id) != (link, node_id));
+            let message = Some(figures.clone());
+            faults.push(HostLinkFault { link, node_id, class: LinkClass::Lossy, message });
+        }
+        faults.sort_by_key(|fault| (fault.node_id, fault.link));
+        faults
+    }
+}
+
+fn heavy_losses(
+    host: &Host,
+    paths: &[PathRequest],
+    nics: &[InterfaceAddress],
+    limits: &BTreeMap<LinkNumber, Limits>,
+) -> Losses {
+    let results = paths.iter().zip(measured(host, paths, nics, limits));
+    let lossy = results.filter_map(|(path, reach)| {
+        let figures =
+            reach.ok()?.heavy_loss(limits.get(&path.link).copied().unwrap_or_default())?;
+        Some(((path.node, path.link), figures))
+    });
+    lossy.collect()
+}

@@ -1,0 +1,85 @@
+//! A rescue takes the place of an ordinary change that cannot finish over the failing ring.
+
+use super::goldens::proven;
+use super::rescue::{adding, cut, lossy};
+use super::world::World;
+use crate::change::{ConfText, Stage, StageResult};
+use crate::ids::{ChangeNumber, Digest};
+use crate::observed::AppliedStage;
+use crate::rollout::{ChangeRecord, ClusterState, Effect, OpenChange, Outcome, decide};
+
+/// The change that added the link before the fault was known. All hosts have this result in its
+/// first stage, or it has not started.
+fn during_addition(mut world: World, result: Option<StageResult>) -> ClusterState {
+    let plan = proven(&adding());
+    let (number, digest) = (ChangeNumber(9), Digest::of(b"plan"));
+    world.observed.reserved_version = plan.stages[0].back.as_ref().unwrap().version;
+    for view in world.observed.hosts.values_mut() {
+        view.applied = result.map(|result| AppliedStage {
+            change: number,
+            digest,
+            stage: 1,
+            result,
+            message: String::new(),
+        });
+    }
+    let open = OpenChange {
+        name: "prod-9".to_owned(),
+        number,
+        digest,
+        summary: plan.summary.clone(),
+        parent: plan.parent,
+        generation: world.desired.generation,
+        approved: false,
+        stages: plan.stages.clone(),
+        released: result.is_some().into(),
+        is_deleted: false,
+        overtaken: false,
+        secrets: Vec::new(),
+        certificates: Vec::new(),
+        shows_rollback: false,
+    };
+    ClusterState { open: Some(open), ..ClusterState::for_preview(world.desired, world.observed) }
+}
+
+fn is_superseded(state: &ClusterState) -> bool {
+    matches!(decide(state).effect, Some(Effect::Finish(end)) if end.outcome() == Outcome::Superseded)
+}
+
+#[test]
+fn an_ordinary_change_ends_once_a_rescue_is_needed() {
+    for result in [None, Some(StageResult::Prepared), Some(StageResult::Acting)] {
+        assert!(is_superseded(&during_addition(lossy(), result)), "{result:?}");
+        assert!(is_superseded(&during_addition(cut(adding()), result)), "{result:?}");
+        assert!(!is_superseded(&during_addition(adding(), result)), "{result:?}");
+    }
+}
+
+#[test]
+fn a_stage_that_changes_more_than_links_ends_only_before_a_host_has_acted() {
+    for (result, ends) in [(StageResult::Prepared, true), (StageResult::Acting, false)] {
+        let mut state = during_addition(lossy(), Some(result));
+        let config = &mut state.open.as_mut().unwrap().stages[0].config;
+        let text = config.text.replace("totem {", "totem {\n  max_messages: 5");
+        *config = ConfText::new(config.version, text);
+        assert_eq!(is_superseded(&state), ends, "{result:?}");
+    }
+}
+
+/// After a restore of the API server, the versions that the hosts' stage has reserved are unknown.
+#[test]
+fn the_rescue_is_planned_over_the_hosts_stage_only_if_its_change_is_known() {
+    for (name, is_known) in [("prod-9", true), ("prod-19", false)] {
+        let ended = ChangeRecord {
+            name: name.to_owned(),
+            is_own: true,
+            outcome: Some(Outcome::Superseded),
+            ..ChangeRecord::default()
+        };
+        let state = during_addition(lossy(), Some(StageResult::Prepared));
+        let effect = decide(&ClusterState { open: None, changes: vec![ended], ..state }).effect;
+        let rescues =
+            matches!(&effect, Some(Effect::Create(plan)) if plan.stages.iter().any(Stage::rescues));
+        assert_eq!(rescues, is_known, "{effect:?}");
+    }
+}
