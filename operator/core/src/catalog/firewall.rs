@@ -24,6 +24,8 @@ pub(super) struct Firewall {
     entries: BTreeMap<String, Vec<String>>,
     /// The names that each of those refers to.
     nested: BTreeMap<String, BTreeSet<String>>,
+    /// Those of them that were not defined yet at that line.
+    undefined: BTreeMap<String, BTreeSet<String>>,
     /// The names that the file refers to and does not define itself.
     pub external: BTreeSet<String>,
 }
@@ -76,7 +78,11 @@ impl Firewall {
     /// Proxmox VE checks a line against the definitions above it, so a later one does not count.
     fn refer(&mut self, section: &str, references: impl IntoIterator<Item = Reference>) {
         for Reference { name, may_be_local } in references {
-            if !may_be_local || !self.entries.contains_key(&name) {
+            let is_defined = self.entries.contains_key(&name);
+            if !is_defined {
+                self.undefined.entry(section.to_owned()).or_default().insert(name.clone());
+            }
+            if !may_be_local || !is_defined {
                 self.external.insert(name.clone());
             }
             self.nested.entry(section.to_owned()).or_default().insert(name);
@@ -113,13 +119,16 @@ impl Firewall {
             catalog.definitions.insert(name.to_owned(), Settings::from([setting(key, value)]));
         };
         for (name, lines) in &self.entries {
+            // A line that names a later definition is skipped, so equal lines can differ in effect.
+            let undefined = self.undefined.get(name).into_iter().flatten();
+            let too_late: Vec<_> = undefined.filter(|it| self.entries.contains_key(*it)).collect();
             if name.starts_with("alias/") {
                 define(name, "address", &lines.concat());
             } else if name.starts_with("ipset/") {
                 let sorted: BTreeSet<_> = lines.iter().collect();
-                define(name, "entries", &digest(&format!("{sorted:?}")));
+                define(name, "entries", &digest(&format!("{sorted:?}{too_late:?}")));
             } else {
-                define(name, "rules", &digest(&lines.join("\n")));
+                define(name, "rules", &digest(&format!("{lines:?}{too_late:?}")));
             }
         }
         if self.is_enabled() {

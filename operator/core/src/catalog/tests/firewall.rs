@@ -31,6 +31,17 @@ fn rules_that_the_join_would_switch_on_are_refused() {
 }
 
 #[test]
+fn a_group_that_stands_above_its_alias_in_the_cluster_is_refused() {
+    let (alias, group) = ("[ALIASES]\nweb 10.0.0.8\n", "[group dmz]\nIN DROP -source web\n");
+    let (own, cluster) = ([alias, group].concat(), [group, alias].concat());
+    assert_refused(
+        &[NIC, (RULES, "[RULES]\nGROUP dmz\n"), (CLUSTER_FW, &own)],
+        &[(CLUSTER_FW, &cluster)],
+        "group/dmz of guest 100 is defined differently",
+    );
+}
+
+#[test]
 fn a_name_that_the_cluster_lacks_is_refused() {
     let cases = [
         ("[RULES]\nIN DROP -source web\n", "alias/web"),

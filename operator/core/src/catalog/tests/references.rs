@@ -3,7 +3,8 @@
 use super::*;
 
 const TANK: &str = "zfspool: tank\n\tpool tank\n\tcontent images\n";
-const LOCAL: &str = "dir: local\n\tpath /var/lib/vz\n\tcontent backup\n";
+const LOCAL: &str =
+    "dir: local\n\tpath /var/lib/vz\n\tcontent backup,images,iso,rootdir,snippets\n";
 
 #[test]
 fn a_disabled_storage_is_refused_wherever_a_guest_names_it() {
@@ -106,7 +107,7 @@ fn a_retention_that_would_prune_the_hosts_backups_is_refused() {
     Join::of(&[(STORAGES, &one)], &[(STORAGES, LOCAL)]).plan();
     let respelt = keeps("prune-backups keep-daily=0,keep-last=1");
     Join::of(&[(STORAGES, &one)], &[(STORAGES, &respelt)]).plan();
-    let hidden = LOCAL.replace("backup", "iso");
+    let hidden = LOCAL.replace("backup,", "");
     assert_refused(&[(STORAGES, LOCAL)], &[(STORAGES, &hidden)], "retention/local is missing");
 
     let job = "vzdump: all\n\tall 1\n\tstorage local\n\tprune-backups keep-last=1\n";
