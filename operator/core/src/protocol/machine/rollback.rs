@@ -48,7 +48,9 @@ impl Machine {
         if !self.old_key_is_on_disk(over_parent) {
             return;
         }
-        if self.settled(over_parent) {
+        // Another host may have rolled back first. This host's slow write would then replace the
+        // file of the next change.
+        if self.settled(over_parent) && self.write_back != RollbackWrite::InFlight {
             self.finish(&Phase::RolledBack { sentence: self.rollback_reason() });
         } else if self.risk == Risk::Recovery && self.alone_too_long() {
             let why = self.phase.as_ref().map(Phase::sentence).unwrap_or_default();

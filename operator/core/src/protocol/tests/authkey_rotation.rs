@@ -242,6 +242,8 @@ fn writes_the_rollback_only_when_every_member_has_the_old_key() {
     assert!(!harness.did(&WRITE_BACK));
     harness.deliver_with_key(3, undo(), key_state(Key::Old, None));
     assert!(harness.did(&WRITE_BACK));
+    harness.on(Event::InForce(WhichConfig::Back));
+    assert_eq!(harness.outcome(), None, "its own write could still land in the next change");
     harness.on(Event::WrittenBack(Ok(WhichConfig::Back)));
     assert!(matches!(harness.outcome(), Some(Outcome::RolledBack(_))));
     assert!(harness.did(&Effect::KeepKey(Key::Old)) && harness.did(&Effect::Unlock));
