@@ -225,10 +225,19 @@ fn blocks_rescue(state: &ClusterState, change: &OpenChange) -> bool {
         let has_acted = views()
             .filter_map(|view| change.result_on(view))
             .any(|result| !matches!(result, StageResult::Prepared | StageResult::Refused));
-        may_interrupt(rescue, stage, has_acted)
+        may_interrupt(rescue, stage, has_acted) && !has_working_ring(state, change)
     };
     change.current_stage().is_none_or(can_end)
         && guard(plan.clone(), desired, &state.observed).is_ok()
+}
+
+/// Whether hosts work on the current stage in a quorate ring that loses no packets. They can finish
+/// it, and the missing host may only have booted.
+fn has_working_ring(state: &ClusterState, change: &OpenChange) -> bool {
+    let views = || state.observed.hosts.values().filter(|view| view.connected);
+    let works =
+        |view| matches!(change.result_on(view), Some(StageResult::Prepared | StageResult::Acting));
+    views().all(|view| view.lossy_links.is_empty()) && views().any(|it| it.quorate && works(it))
 }
 
 fn ask(state: &ClusterState, change: &OpenChange, need: Need) -> Decision {

@@ -2,11 +2,14 @@
 
 use super::goldens::proven;
 use super::rescue::{adding, cut, lossy};
-use super::world::World;
+use super::world::{World, id};
 use crate::change::{ConfText, Stage, StageResult};
 use crate::ids::{ChangeNumber, Digest};
 use crate::observed::AppliedStage;
-use crate::rollout::{ChangeRecord, ClusterState, Effect, OpenChange, Outcome, decide};
+use crate::rollout::{
+    ChangeRecord, ClusterState, Effect, Ending, OpenChange, Outcome, PlanCache, SupersededBy,
+    decide,
+};
 
 /// The change that added the link before the fault was known. All hosts have this result in its
 /// first stage, or it has not started.
@@ -43,7 +46,7 @@ fn during_addition(mut world: World, result: Option<StageResult>) -> ClusterStat
 }
 
 fn is_superseded(state: &ClusterState) -> bool {
-    matches!(decide(state).effect, Some(Effect::Finish(end)) if end.outcome() == Outcome::Superseded)
+    decide(state).effect == Some(Effect::Finish(Ending::Superseded(SupersededBy::QuorumLost)))
 }
 
 #[test]
@@ -53,6 +56,24 @@ fn an_ordinary_change_ends_once_a_rescue_is_needed() {
         assert!(is_superseded(&during_addition(cut(adding()), result)), "{result:?}");
         assert!(!is_superseded(&during_addition(adding(), result)), "{result:?}");
     }
+}
+
+/// The links of a host that has just booted are down too.
+#[test]
+fn a_stage_continues_while_a_quorate_ring_works_on_it() {
+    let mut world = cut(adding());
+    for number in [2, 3] {
+        let view = world.host(number);
+        (view.quorate, view.members, view.ring) = (true, [id(2), id(3)].into(), Some("2.9".into()));
+        view.link_faults.retain(|(_, peer)| *peer == id(1));
+    }
+    let mut state = during_addition(world, Some(StageResult::Acting));
+    assert!(!is_superseded(&state));
+    for view in state.observed.hosts.values_mut().filter(|view| view.quorate) {
+        view.applied.as_mut().unwrap().result = StageResult::RolledBack;
+    }
+    state.plan = PlanCache::default();
+    assert!(matches!(decide(&state).effect, Some(Effect::Finish(_))));
 }
 
 #[test]
