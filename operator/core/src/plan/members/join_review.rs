@@ -43,7 +43,11 @@ impl JoinReview<'_> {
         let members: Vec<_> = members.filter_map(|host| self.node(host, observed)).collect();
         let mut remarks = Vec::new();
         for (host, _) in start.actions.iter().filter(|(_, actions)| joins(actions)) {
-            let Some(joiner) = self.node(host, observed) else { continue };
+            // In a forecast, a host may join after it has left. Its database then is another one.
+            let leaves_first = self.present.hosts.get(host).is_some_and(|view| !view.is_empty());
+            let Some(joiner) = self.node(host, observed).filter(|_| !leaves_first) else {
+                continue;
+            };
             if joiner.view.import.is_requested {
                 remarks.extend(self.check_import(host, joiner, &members)?);
             }

@@ -1,5 +1,5 @@
 //! Nodes that an administrator took out of the cluster with Proxmox VE's own procedures: `pvecm
-//! delnode`, or a separation with `pmxcfs -l` (pve.md 4). Both leave the node's guests, directory
+//! delnode`, or a separation with `pmxcfs -l` (pve.md 4.1). Both leave the node's guests, directory
 //! and root key in the cluster, and its ID free for the next node.
 
 use super::join::node_id;

@@ -68,14 +68,7 @@ pub fn plan(context: PlanContext<'_>) -> Result<Option<Plan<Proposed>>, Obstacle
     let cleaned = cleaned(desired, view);
     let is_standalone = was_separated_manually(view, observed);
     let keeps_guests = is_standalone || alone.is_some();
-    // Such a host's view has only those guests of the cluster that its own database lacks.
-    if is_standalone && !view.guests.is_empty() {
-        return Err(orphaned_guests(&node.host, view));
-    }
-    if is_standalone || !view.has_own_database() {
-        refuse_references(&node.host, view, &cleaned, keeps_guests)?;
-        refuse_settings(&node.host, view, keeps_guests)?;
-    }
+    refuse_leftovers(Member { node, view }, &cleaned, is_standalone, keeps_guests)?;
     refuse_shared(&node.host, view, alone.as_ref())?;
 
     let mut builder = PlanBuilder::new(context)?;
@@ -166,6 +159,25 @@ fn dissolve(
     let message =
         format!("Dissolve the cluster {} and make {} standalone", context.desired.name, node.host);
     Ok(builder.finish(message))
+}
+
+/// Refuses a removal that would leave guests, references or settings of the node in the cluster.
+/// `is_standalone`: the host was separated manually.
+fn refuse_leftovers(
+    Member { node, view }: Member<'_>,
+    cleaned: &BTreeSet<Reference>,
+    is_standalone: bool,
+    keeps_guests: bool,
+) -> Result<(), Obstacle> {
+    // Such a host's view has only those guests of the cluster that its own database lacks.
+    if is_standalone && !view.guests.is_empty() {
+        return Err(orphaned_guests(&node.host, view));
+    }
+    if is_standalone || !view.has_own_database() {
+        refuse_references(&node.host, view, cleaned, keeps_guests)?;
+        refuse_settings(&node.host, view, keeps_guests)?;
+    }
+    Ok(())
 }
 
 /// Plans the rest of a removal that ended after the nodelist changed, because it was done manually
