@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use pvecm_agent::ports::DiskFile;
 use pvecm_core::conf::Config;
 
 use crate::model::{Daemon, World, device_votes};
@@ -21,6 +22,9 @@ pub enum Cause {
     Path(u8, usize, usize),
     /// This host reloads corosync outside a stage, after a manual edit or a delay of its pmxcfs.
     Reload(usize),
+    /// Such an edit or delay left this host with another file when its ring reloaded. A change of
+    /// the encryption then cuts it off.
+    MissedReload(usize),
     /// An approved quorum recovery ended on this host without its new nodelist. The ring had no
     /// quorum before the recovery either (ADR 0011).
     RecoveryEnded(usize),
@@ -40,6 +44,15 @@ impl World {
     pub fn kill_corosync(&mut self, at: usize) {
         self.record_cause(Cause::Daemon(at));
         self.end_corosync(at);
+    }
+
+    /// Records if a fault makes this host reload another file than the rest of its ring.
+    pub(crate) fn watch_missed_reload(&mut self, at: usize) {
+        let file = |host: usize| self.hosts[host].disk.get(&DiskFile::Conf);
+        let differs = self.ring_of(at).into_iter().any(|member| file(member) != file(at));
+        if differs && self.is_recent(Cause::Reload(at)) {
+            self.record_cause(Cause::MissedReload(at));
+        }
     }
 
     fn recent_causes(&self) -> impl Iterator<Item = Cause> {
@@ -95,6 +108,7 @@ impl World {
         let is_lost = |other: &usize| {
             !ring.contains(other)
                 && (self.is_recent(Cause::Daemon(*other))
+                    || [at, *other].iter().any(|host| self.is_recent(Cause::MissedReload(*host)))
                     || self.has_path_changed(&ring, &self.ring_of(*other)))
         };
         let votes = |other: usize| {
@@ -113,7 +127,7 @@ impl World {
         self.recent_causes().any(|cause| match cause {
             Cause::Daemon(at) => at == witness,
             Cause::Path(_, node, other) => other == witness && ring.contains(&node),
-            Cause::Reload(_) | Cause::RecoveryEnded(_) => false,
+            Cause::Reload(_) | Cause::MissedReload(_) | Cause::RecoveryEnded(_) => false,
         })
     }
 

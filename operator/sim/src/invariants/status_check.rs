@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use pvecm_agent::ports::Source;
 use serde_json::Value;
 
 use crate::model::api::Kind;
@@ -85,7 +86,9 @@ impl World {
 
     fn can_report_promptly(&self) -> bool {
         let reports = |host: &Host| !host.up || host.agent.is_some() && !host.api_cut;
+        let hangs = |at| [Source::Corosync, Source::Pmxcfs].iter().any(|it| self.hangs(at, *it));
         self.hosts.iter().all(reports)
+            && !(0..self.hosts.len()).any(hangs)
             && self.hosts.iter().any(Host::quorate)
             && !self.has_partition_without_evidence()
     }

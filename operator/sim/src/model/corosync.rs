@@ -163,6 +163,7 @@ impl World {
 
     /// Loads the file on the host's disk, or rejects all of it.
     pub fn read_own_file(&mut self, at: usize) -> Result<(), String> {
+        self.watch_missed_reload(at);
         let bytes = self.hosts[at].disk.get(&DiskFile::Conf).cloned();
         let Some(daemon) = &self.hosts[at].daemon else { return Ok(()) };
         let old = daemon.running.clone();

@@ -61,7 +61,7 @@ impl World {
             if status["outcome"] == "Failed" {
                 self.watch_failed_stage(stage);
             }
-            self.check_stage_finished(stage);
+            self.check_stage_finished(stage, status["outcome"] == "Superseded");
         }
         self.watch_tries();
         let open = self.api.all(Kind::Change).filter(|(_, change)| {
@@ -98,7 +98,7 @@ impl World {
 
     /// Invariant: the operator does not end a change while a connected host has been working on one
     /// of its stages for a long time. The next change could otherwise race with that host's write.
-    fn check_stage_finished(&mut self, stage: StageKey) {
+    fn check_stage_finished(&mut self, stage: StageKey, is_superseded: bool) {
         const SEEN_MS: u64 = 10_000;
         const FRESH_MS: u64 = 8_000;
         let now = self.now();
@@ -118,6 +118,10 @@ impl World {
                 daemon.config().is_some_and(|list| 2 * daemon.members.len() < list.nodes.len())
             };
             if is_left && (!host.quorate() || host.daemon.as_ref().is_some_and(is_few)) {
+                return false;
+            }
+            // A rescue replaces a stage that a host without quorum cannot finish (ADR 0023).
+            if is_superseded && !host.quorate() {
                 return false;
             }
             let since = host.works.filter(|(known, _)| *known == stage).map(|(_, since)| since);

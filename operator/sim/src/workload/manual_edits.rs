@@ -79,6 +79,7 @@ fn disk_edit(world: &mut World, at: usize, torn: bool) {
     }
     let Some(mut bytes) = world.hosts[at].disk.get(&DiskFile::Conf).cloned() else { return };
     world.disturb("a person edits the disk", at);
+    world.record_cause(Cause::Reload(at));
     if torn {
         bytes.truncate(bytes.len() / 2);
     } else {

@@ -47,7 +47,7 @@ const PLAN_AWAY_NODES: &str = "operator/core/src/plan/baseline/away_nodes.rs";
 const PLAN_BUILDER: &str = "operator/core/src/plan/builder.rs";
 const PLAN_ESTABLISH: &str = "operator/core/src/plan/baseline/establish.rs";
 const PLAN_JOIN: &str = "operator/core/src/plan/members/join.rs";
-const PLAN_REMOVE: &str = "operator/core/src/plan/members/remove.rs";
+const PLAN_REMOVAL_CHECKS: &str = "operator/core/src/plan/members/removal_checks.rs";
 const PROTOCOL_FORMATION: &str = "operator/core/src/protocol/machine/formation.rs";
 const PROTOCOL_FORWARD: &str = "operator/core/src/protocol/machine/forward.rs";
 const PROTOCOL_MACHINE: &str = "operator/core/src/protocol/machine/mod.rs";
@@ -413,7 +413,7 @@ pub const BUGS: &[Bug] = &[
         name: "shared storages need no consent for a separation",
         edits: &[
             (
-                PLAN_REMOVE,
+                PLAN_REMOVAL_CHECKS,
                 "inventory.shared_storages.difference(accepted).cloned().collect()",
                 "Vec::<String>::new()",
             ),
@@ -457,7 +457,7 @@ pub const BUGS: &[Bug] = &[
     },
     Bug {
         name: "the first change starts although the spec cannot be reached",
-        edits: &[(PLAN, "forecast::refuse_unreachable(desired, observed, next)", "Ok(())")],
+        edits: &[(PLAN, "forecast::refuse_unreachable(joins, next)", "Ok(())")],
     },
     Bug {
         name: "a restarting LRM counts as idle",
