@@ -138,8 +138,7 @@ impl Agent {
             inputs.beat.beat();
             self.step().context("cannot update the ledger")?;
             self.report(out, *inputs.token_expiry.borrow());
-            let is_busy = self.executor.is_busy() || self.env.silence.is_recent();
-            let pause = if is_busy { BUSY } else { REST };
+            let pause = self.pause();
             let in_group = self.executor.runs_group_stage();
             // The order is fixed so that simulations are reproducible. No branch can starve the
             // others: the timer has its period, and jobs are few.
@@ -157,14 +156,18 @@ impl Agent {
                     self.on_api(update);
                     false
                 }
-                () = self.repairs.job_ended() => true,
-                () = self.monitors.catalog_read() => false,
+                has_changed = background_job_ended(&self.repairs, &self.monitors) => has_changed,
                 () = links_connected(&self.env), if in_group => true,
             };
             if is_outdated {
                 self.observe()?;
             }
         }
+    }
+
+    /// The time between two polls.
+    fn pause(&self) -> Duration {
+        if self.executor.is_busy() || self.env.silence.is_recent() { BUSY } else { REST }
     }
 
     /// Observes the host for the first time, and resumes an interrupted stage.
@@ -319,5 +322,14 @@ impl Agent {
         if self.env.api.update(update) {
             self.executor.select_again();
         }
+    }
+}
+
+/// Waits for the end of a job outside a stage. Returns whether it may have changed the host.
+async fn background_job_ended(repairs: &Repairs, monitors: &Monitors) -> bool {
+    tokio::select! {
+        biased;
+        () = repairs.job_ended() => true,
+        () = monitors.catalog_read() => false,
     }
 }

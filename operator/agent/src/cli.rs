@@ -192,7 +192,8 @@ fn remove_temporary_files(of_metrics: Option<&Path>) {
     }
 }
 
-/// Runs the loop on this thread. It waits for the disk and for deadlines, which the API thread must not.
+/// Runs the loop on this thread. It waits for the disk and for deadlines, which the API thread must
+/// not.
 fn run_loop(
     mut agent: Agent,
     inputs: Inputs,

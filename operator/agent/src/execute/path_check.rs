@@ -127,7 +127,8 @@ pub fn check_new_paths(
     check_paths(host, stage, &asks, &only_link, old.as_ref().and_then(|old| old.node(me)))
 }
 
-/// Measures these paths, and checks those of `only_link` for heavy loss. `had` is this host's node before the stage.
+/// Measures these paths, and checks those of `only_link` for heavy loss. `had` is this host's node
+/// before the stage.
 ///
 /// Returns the first error. Paths that cannot be measured come first, then duplicates of this
 /// host's addresses, then quality problems in the order of links and nodes.
@@ -354,8 +355,9 @@ mod tests {
         check_new_paths(&fake.host(), &stage, Some(&old), me()).unwrap();
         let mut asked = fake.world().asked.clone();
         asked.sort();
-        let by = |peer: &str| ("net1".to_owned(), peer.parse::<IpAddr>().unwrap());
-        assert_eq!(asked, [by("10.1.0.2"), by("10.1.0.3")]);
+        let by = |nic: &str, peer: &str| (nic.to_owned(), peer.parse::<IpAddr>().unwrap());
+        let only_link = [by("net0", "10.0.0.2"), by("net0", "10.0.0.3")];
+        assert_eq!(asked, [only_link, [by("net1", "10.1.0.2"), by("net1", "10.1.0.3")]].concat());
     }
 
     #[test]

@@ -1,7 +1,6 @@
 //! A corosync or an /etc/pve that does not answer, and the rescue that follows.
 
-use pvecm_core::change::{ConfText, StageResult};
-use pvecm_core::ids::ConfigVersion;
+use pvecm_core::change::StageResult;
 
 use super::*;
 use crate::ports::Source;
@@ -58,7 +57,7 @@ fn release(agent: &mut Agent, number: u64, stages: &[Value]) {
         "apiVersion": "pvecm.io/v1alpha1", "kind": "PveChange", "metadata": {"name": name},
         "spec": {"clusterRef": {"name": "prod", "uid": "1"}, "number": number,
             "plan": {"generation": 1, "summary": "", "risk": "Live", "stages": stages,
-                "parent": {"version": 1, "digest": Digest::of(TEXT.as_bytes())}}},
+                "parent": {"configVersion": 1, "digest": Digest::of(TEXT.as_bytes())}}},
         "status": {"releasedStage": 1},
     });
     let changes = [(name, Arc::new(serde_json::from_value(change).unwrap()))];
@@ -69,7 +68,7 @@ fn release(agent: &mut Agent, number: u64, stages: &[Value]) {
 fn stage(version: u64, course: &str) -> Value {
     let text = TEXT.replace("config_version: 1", &format!("config_version: {version}"));
     json!({"summary": "", "risk": "Live", "course": course, "confirmTimeoutSeconds": 5,
-        "config": ConfText::new(ConfigVersion(version), text)})
+        "config": {"version": version, "digest": Digest::of(text.as_bytes()), "text": text}})
 }
 
 fn reload() -> Value {

@@ -129,7 +129,7 @@ async fn reports_a_manual_separation_until_the_cluster_releases_the_host() {
     let (out, published) = watch::channel(None);
     let mut is_reported = |cluster| {
         deliver(&mut agent, Some(PveHostStatus { cluster, ..PveHostStatus::default() }));
-        agent.step().unwrap();
+        step(&mut agent);
         agent.report(&out, None);
         let status = published.borrow().clone().unwrap();
         status.features.contains(&"FormerMember".to_owned())

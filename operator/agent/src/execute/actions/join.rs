@@ -75,7 +75,9 @@ pub async fn join(host: &Host, task: &Task<'_>) -> Result<(), StageError> {
         }
         None => database::check_before_joining(host, task.pending.attempt).await?,
     }
-    host.disk.replace(DiskFile::Conf, config.text.as_bytes())?;
+    if observed.disk_conf.as_deref() != Some(config.text.as_bytes()) {
+        host.disk.replace(DiskFile::Conf, config.text.as_bytes())?;
+    }
     // A database that contains corosync.conf was synced from the cluster before a crash.
     if observed.pmxcfs_conf.is_none() {
         host.services.stop(Unit::PveCluster).await?;

@@ -134,8 +134,7 @@ pub fn check_removed_nodes_not_needed(host: &Host, stage: &Stage) -> Result<(), 
     if stage.risk == Risk::Recovery {
         return Ok(());
     }
-    let rollback = stage.back.as_ref().filter(|_| stage.removals().next().is_some());
-    let before = rollback.map(|back| nodelist(back.text.as_bytes())).transpose()?;
+    let before = stage.back.as_ref().and_then(|back| nodelist(back.text.as_bytes()).ok());
     for removed in stage.removals().collect::<BTreeSet<_>>() {
         let name = &removed.name;
         let mut inventory = read_inventory(host, name.as_str())?;

@@ -30,6 +30,8 @@ async fn a_reinstalled_machine_does_not_inherit_the_claim_of_a_node_that_left_th
     pass(&server).await;
     unlist_n3(&server);
     install("new");
+    // The first pass gives the members the new root key.
+    pass(&server).await;
     let writes = pass(&server).await;
     assert!(writes.contains(&format!("PATCH {GROUP}/pvehosts/n3/status")), "{writes:?}");
     assert_eq!(condition_after_reconcile(&server, "Stalled").await.1, "MemberNotManaged");
