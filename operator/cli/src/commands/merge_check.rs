@@ -68,9 +68,9 @@ struct Reports {
 /// Prints the comparison. The exit code is 1 if a conflict is not accepted.
 pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
     let (client, namespace) = connection.connect().await?;
+    let answer = compare(&client, &namespace, &args.old, &args.new).await?;
     let outage = liveness::outage_if_known(&client, None).await;
     liveness::warn(outage.as_deref(), args.output == Format::Text)?;
-    let answer = compare(&client, &namespace, &args.old, &args.new).await?;
     print(args.output, &answer, || render(&answer))?;
     Ok(Verdict::when(answer.open_conflicts() == 0))
 }

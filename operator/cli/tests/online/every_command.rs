@@ -27,6 +27,7 @@ const ARGUMENTS: &[(&str, &[&str])] = &[
     ("host replace", &["n3 --because fire --timeout 0s"]),
     ("hosts", &["", "-o wide", "-o json", "-o yaml"]),
     ("import", &["prod", "prod -o json", "prod --conf corosync.conf"]),
+    ("merge-check", &["n3 prod", "n3 prod -o json"]),
     ("pause", &["prod"]),
     ("plan", &["prod --diff", "prod -f prod.yaml", "-f prod.yaml --conf corosync.conf --diff"]),
     ("recover", &["prod --survivors n1,n2 --dead n3 --because fire --timeout 0s"]),
