@@ -43,7 +43,7 @@ fn freeze(lab: &Lab, unit: &str, source: &str) -> Result<()> {
     n3.sh(&format!("systemctl kill --signal=SIGSTOP {unit}"))?;
     wait_host(lab, "n3 to report the hang", |ready| ready["reason"] == "DoesNotAnswer")?;
     let reported = began.elapsed();
-    let doctor = n3.sh("timeout --signal=KILL 20 pvecm-agent doctor; echo exit code $?")?;
+    let doctor = n3.sh("timeout --signal=KILL 20 pvecm-agent doctor || echo exit code $?")?;
     let doctor_took = began.elapsed().saturating_sub(reported);
     println!("{unit}: reported after {reported:.1?}, doctor took {doctor_took:.1?}\n{doctor}");
     ensure!(doctor.trim_end().ends_with("exit code 1"), "doctor hangs");

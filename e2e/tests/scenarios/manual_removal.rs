@@ -1,5 +1,4 @@
-//! A node with a guest is removed from the nodelist manually. Its guest configuration stays in
-//! /etc/pve.
+//! Nodes are taken out of the cluster manually, as Proxmox VE's guide describes.
 
 use std::time::Duration;
 
@@ -10,8 +9,10 @@ use pvecm_e2e::lab::Lab;
 use pvecm_e2e::wait::wait_until;
 
 use crate::approval::wait_approval_request;
+use crate::full_restart::ask;
+use crate::recovery::wait_votes;
 use crate::removal::{of, wait_standalone};
-use crate::support::{apply, changes, formed, kubectl, wait_ready, wait_stalled};
+use crate::support::{CLUSTER, apply, changes, formed, get, kubectl, wait_ready, wait_stalled};
 
 const LONG: Duration = Duration::from_secs(60);
 const GUEST: &str = "/etc/pve/nodes/n3/qemu-server/100.conf";
@@ -25,7 +26,8 @@ fn a_manually_removed_node_keeps_its_guest_while_pmxcfs_restarts() -> Result<()>
     n3.sh(&format!("mkdir -p $(dirname {GUEST}) && echo 'memory: 512' > {GUEST}"))?;
     n3.sh("echo 'keyboard: de' > /etc/pve/datacenter.cfg")?;
     let count = changes(&lab)?.len();
-    delnode(&lab, &n3)?;
+    n3.run(&["systemctl", "stop", "corosync"])?;
+    delnode(&lab)?;
     apply(&lab, &of(&["n1", "n2"]))?;
     wait_stalled(&lab, "StillReferenced")?;
 
@@ -53,10 +55,55 @@ fn a_manually_removed_node_keeps_its_guest_while_pmxcfs_restarts() -> Result<()>
     restore_backup(&n3)
 }
 
-/// Does what `pvecm delnode n3` does: it ends corosync on the node and shortens the nodelist.
-fn delnode(lab: &Lab, n3: &Host<'_>) -> Result<()> {
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn a_node_that_is_deleted_while_it_is_off_is_forgotten() -> Result<()> {
+    let lab = formed("deloff")?;
+    lab.host("n3")?.crash()?;
+    delnode(&lab)?;
+    apply(&lab, &of(&["n1", "n2"]))?;
+    wait_released(&lab)?;
+    wait_ready(&lab, LONG)?;
+    let status = ask(&lab, &["status", CLUSTER, "--check"])?;
+    ensure!(status.starts_with("PVECM OK"), "{status}");
+    Ok(())
+}
+
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn the_cluster_cleans_up_after_a_manual_separation() -> Result<()> {
+    let lab = formed("byhand")?;
+    let (n1, n3) = (lab.host("n1")?, lab.host("n3")?);
+    n3.sh(&format!("mkdir -p $(dirname {GUEST}) && echo 'memory: 512' > {GUEST}"))?;
+    n3.sh("systemctl stop pve-cluster corosync
+           systemd-run --quiet --unit=local-mode --service-type=forking pmxcfs -l
+           rm -r /etc/pve/corosync.conf /etc/corosync/*
+           systemctl stop local-mode
+           systemctl start pve-cluster")?;
+    let message = wait_stalled(&lab, "HostNotEmpty")?;
+    ensure!(message.contains("n3 was made standalone manually"), "{message}");
+
+    apply(&lab, &of(&["n1", "n2"]))?;
+    wait_released(&lab)?;
+    wait_ready(&lab, LONG)?;
+    wait_votes(&n1, (2, 2))?;
+    n1.sh("test ! -e /etc/pve/nodes/n3 && ! grep root@n3 /etc/pve/priv/authorized_keys")?;
+    ensure!(n3.run(&["cat", GUEST])? == "memory: 512\n", "the guest's configuration changed");
+    Ok(())
+}
+
+/// Waits until the cluster no longer manages n3.
+fn wait_released(lab: &Lab) -> Result<()> {
+    wait_until(LONG, "n3 to be released", || {
+        let host = get(lab, &["pvehost", "n3"]).map_err(|error| format!("{error:#}"))?;
+        let explained = || ask(lab, &["explain", CLUSTER]).unwrap_or_default();
+        if host["status"]["cluster"].is_null() { Ok(()) } else { Err(explained()) }
+    })
+}
+
+/// Shortens the nodelist as `pvecm delnode n3` does.
+fn delnode(lab: &Lab) -> Result<()> {
     let n1 = lab.host("n1")?;
-    n3.run(&["systemctl", "stop", "corosync"])?;
     let old = Document::parse(n1.run(&["cat", "/etc/pve/corosync.conf"])?.as_bytes());
     let version = old.version().context("corosync.conf has no version")?.next();
     let new = edit::set_version(&edit::remove_node(&old, 3.try_into()?)?, version)?;

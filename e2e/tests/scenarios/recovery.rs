@@ -9,12 +9,12 @@ use pvecm_e2e::lab::{Lab, Options};
 use pvecm_e2e::wait::wait_until;
 use serde_json::{Value, json};
 
-use crate::approval::plugin;
+use crate::approval::{plugin, wait_approval_request};
 use crate::boot_check::trust_each_other;
 use crate::full_restart::ask;
 use crate::removal::{Votes, of, undisturbed_but_for, votes, wait_standalone};
 use crate::support::{
-    CLUSTER, apply, apply_sample, changes, condition, get, lab, now_ms, record, wait_ready,
+    CLUSTER, apply, apply_sample, changes, condition, get, kubectl, lab, now_ms, record, wait_ready,
 };
 
 /// Includes the 30 s for which a restarted API server denies status writes of changes.
@@ -225,5 +225,19 @@ fn recovers_a_two_node_cluster_that_waits_for_all() -> Result<()> {
     ensure!(writes(&n1)?, "/etc/pve is read-only");
     let output = flags(&n1)?;
     ensure!(!output.contains("2Node") && output.contains("Quorate:          Yes"), "{output}");
-    Ok(())
+    dissolve_survivor(&lab)
+}
+
+/// The last report of the dead n2 still shows the cluster, which must not block the dissolution.
+fn dissolve_survivor(lab: &Lab) -> Result<()> {
+    let mut cluster = of(&["n1"]);
+    cluster["spec"]["deletionPolicy"] = "Dissolve".into();
+    apply(lab, &cluster)?;
+    let finalizer = "--for=jsonpath={.metadata.finalizers[0]}=pvecm.io/dissolve";
+    kubectl(lab, &["wait", "pvecluster", CLUSTER, finalizer, "--timeout=60s"])?;
+    kubectl(lab, &["delete", "pvecluster", CLUSTER, "--wait=false"])?;
+    wait_approval_request(lab)?;
+    ask(lab, &["approve", CLUSTER])?;
+    kubectl(lab, &["wait", "pvecluster", CLUSTER, "--for=delete", "--timeout=60s"])?;
+    lab.host("n1")?.sh("test ! -e /etc/pve/corosync.conf && touch /etc/pve/own").map(drop)
 }

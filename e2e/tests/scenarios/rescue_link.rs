@@ -85,7 +85,6 @@ fn only_a_pmxcfs_that_hangs_is_restarted() -> Result<()> {
 /// The edit comes up to 20 s after the loss, so it may start an ordinary change. The variable
 /// `PVECM_EDIT_AFTER_SECS` repeats a run.
 #[test]
-#[ignore = "runs with cargo xtask test --all"]
 fn the_only_link_loses_8_percent_of_its_packets() -> Result<()> {
     let chosen =
         std::env::var("PVECM_EDIT_AFTER_SECS").ok().map(|secs| secs.parse()).transpose()?;
