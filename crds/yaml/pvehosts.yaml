@@ -83,6 +83,17 @@ spec:
                 - because
                 - kind
                 type: object
+              acceptedLosses:
+                description: |-
+                  Conflicts that do not stop a join with guests, by the names that the refusal and `kubectl
+                  pvecm merge-check` print, such as `alias/web`. The plan lists each one that applies.
+                items:
+                  maxLength: 256
+                  minLength: 1
+                  type: string
+                maxItems: 256
+                type: array
+                x-kubernetes-list-type: set
               afterRemoval:
                 default: PutAway
                 description: |-
@@ -245,6 +256,96 @@ spec:
                 maxLength: 64
                 nullable: true
                 type: string
+              catalog:
+                description: |-
+                  What /etc/pve defines, and what this machine's guests refer to. It is compared with the
+                  cluster's before a join, and has no secrets.
+                nullable: true
+                properties:
+                  complete:
+                    description: The agent has read the files. The lists are unknown until then.
+                    type: boolean
+                  definitions:
+                    description: The storages, aliases and other things that guests can refer to.
+                    items:
+                      description: Something that a guest can refer to.
+                      properties:
+                        name:
+                          description: Its kind and name.
+                          maxLength: 256
+                          type: string
+                        settings:
+                          description: Its settings, each as `KEY=VALUE`. A digest replaces a long value or a possible secret.
+                          items:
+                            maxLength: 256
+                            type: string
+                          maxItems: 128
+                          type: array
+                      required:
+                      - name
+                      type: object
+                    maxItems: 2048
+                    type: array
+                  error:
+                    description: Why the agent could not read them.
+                    maxLength: 1024
+                    nullable: true
+                    type: string
+                  stale:
+                    description: The jobs, pools and other entries that name guest IDs which no node has, with these IDs.
+                    items:
+                      description: An entry with the guests that it concerns.
+                      properties:
+                        guests:
+                          description: The guest IDs.
+                          items:
+                            format: int32
+                            maximum: 2147483647.0
+                            minimum: 1.0
+                            type: integer
+                          maxItems: 4096
+                          type: array
+                        name:
+                          description: Its kind and name.
+                          maxLength: 256
+                          type: string
+                      required:
+                      - name
+                      type: object
+                    maxItems: 2048
+                    type: array
+                  unimported:
+                    description: Descriptions of the configuration that no join imports, such as users.
+                    items:
+                      maxLength: 512
+                      type: string
+                    maxItems: 64
+                    type: array
+                  uses:
+                    description: The names that this machine refers to, each with the guests that do.
+                    items:
+                      description: An entry with the guests that it concerns.
+                      properties:
+                        guests:
+                          description: The guest IDs.
+                          items:
+                            format: int32
+                            maximum: 2147483647.0
+                            minimum: 1.0
+                            type: integer
+                          maxItems: 4096
+                          type: array
+                        name:
+                          description: Its kind and name.
+                          maxLength: 256
+                          type: string
+                      required:
+                      - name
+                      type: object
+                    maxItems: 2048
+                    type: array
+                type: object
+                x-kubernetes-map-type: atomic
               cluster:
                 description: |-
                   The `PveCluster` that manages this host. Written by the operator. The first `PveCluster` to
