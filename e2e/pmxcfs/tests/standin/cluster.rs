@@ -82,7 +82,11 @@ fn an_older_or_invalid_corosync_conf_is_not_written_to_disk() {
         }
     }
     n1.publish(&conf(6, &[1, 2]).replace("token: 1000", "token: abc"));
-    assert!(n1.log().contains("corosync-cfgtool -R failed with exit code"));
+    // Since corosync 3.1.9, a refused reload exits with 0.
+    let version = "$(dpkg-query --show --showformat='${Version}' corosync)";
+    let is_older =
+        n1.ok(&format!("dpkg --compare-versions {version} lt 3.1.9 && echo yes || true"));
+    assert_eq!(n1.log().contains("corosync-cfgtool -R failed with exit code"), is_older == "yes");
     assert!(
         n2.disk_conf().contains("token: abc"),
         "the file is distributed although the reload fails"

@@ -18,7 +18,8 @@ fn the_parent_returns_when_the_file_system_is_mounted_and_writable() {
     assert_eq!(n1.ok("cat /run/pve/storage.cfg"), "text");
     assert_eq!(n1.ok("readlink /run/pve/local /run/pve/lxc"), "nodes/n1\nnodes/n1/lxc");
     assert_eq!(n1.ok("cat /run/pve/.members"), r#"{"nodename":"n1","version":1}"#);
-    assert_eq!(n1.ok("stat -f -c '%T %b %s' /run/pve"), "fuseblk 32768 4096");
+    // FUSE's magic number, whose name depends on the version of `stat`.
+    assert_eq!(n1.ok("stat -f -c '%t %b %s' /run/pve"), "65735546 32768 4096");
 }
 
 #[test]

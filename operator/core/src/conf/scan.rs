@@ -183,7 +183,8 @@ pub(super) fn is_storable(name: &[u8]) -> bool {
 }
 
 /// Returns whether corosync treats the byte as white space. Its source also lists 0xA0, but
-/// compares it with a signed char, so 3.1.7 on amd64 does not match it (measured).
+/// compares it with a signed char, so 3.1.7 on amd64 does not match it. 3.1.9 does (both measured).
+/// The parser follows 3.1.7, which refuses more files.
 fn is_blank(byte: u8) -> bool {
     matches!(byte, b' ' | b'\t')
 }

@@ -13,7 +13,7 @@ use pvecm_core::conf::{
 };
 use pvecm_core::ids::{ConfigVersion, LinkNumber, NodeId};
 
-use crate::sandbox::Sandbox;
+use crate::sandbox::{Sandbox, trims_byte_a0};
 
 fn link(number: u32) -> LinkNumber {
     LinkNumber::try_from(number).unwrap()
@@ -139,6 +139,10 @@ fn corosync_reports_syntax_errors_on_the_same_line() {
         assert_eq!(code, Some(8), "{text:?}: {messages}");
         let document = Document::parse(&bytes);
         let line = document.problems()[0].line;
+        if bytes.contains(&0xa0) && trims_byte_a0() {
+            assert!(!messages.contains(message), "{text:?}: {messages}");
+            continue;
+        }
         let expected = format!("corosync.conf:{line}: {message}");
         assert!(messages.contains(&expected), "{text:?}: {messages} has no {expected:?}");
     }

@@ -11,6 +11,16 @@ use pvecm_core::conf::{Document, SectionPath};
 
 const COROSYNC: &str = "/usr/sbin/corosync";
 
+/// Whether the installed corosync treats the byte 0xA0 as white space. The parser does not, as
+/// corosync 3.1.7.
+pub fn trims_byte_a0() -> bool {
+    let output = Command::new(COROSYNC).arg("-v").output().unwrap();
+    let output = String::from_utf8_lossy(&output.stdout);
+    let version = output.split('\'').nth(1).expect("`corosync -v` quotes its version");
+    let numbers: Vec<u32> = version.split('.').map_while(|part| part.parse().ok()).collect();
+    numbers > vec![3, 1, 7]
+}
+
 /// A temporary directory with an authkey. It is removed on drop.
 pub struct Sandbox(PathBuf);
 

@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 use pvecm_core::conf::Document;
 use pvecm_core::conf::lint::{Effect, Finding, Reader, lint};
 
-use crate::sandbox::Sandbox;
+use crate::sandbox::{Sandbox, trims_byte_a0};
 use messages::{MESSAGES, Message, VALID};
 
 use files::{Rng, SandboxPaths, bytes, mutate, valid};
@@ -26,6 +26,7 @@ struct Reason {
 
 /// The results of the lints and of corosync for one file.
 struct Results<'a> {
+    file: &'a [u8],
     findings: &'a [Finding],
     is_accepted: bool,
     messages: &'a str,
@@ -51,6 +52,10 @@ const REASONS: &[Reason] = &[
             let mut refusals = both.findings.iter().filter(|found| found.effect == Effect::Refuses);
             both.is_accepted && refusals.all(|found| start.contains(&found.code.name))
         },
+    },
+    Reason {
+        name: "version: the byte 0xA0, which an older corosync refuses",
+        explains: |both| both.is_accepted && both.file.contains(&0xa0) && trims_byte_a0(),
     },
     Reason {
         name: "host: the key file",
@@ -122,7 +127,7 @@ impl Stats {
         let findings = lint(&Document::parse(file), &[Reader::Corosync3]);
         let is_accepted = code == Some(0);
         self.crashed += usize::from(code.is_none());
-        let mut both = Results { findings: &findings, is_accepted, messages: &messages };
+        let mut both = Results { file, findings: &findings, is_accepted, messages: &messages };
         // Every crash must have a finding that predicts it.
         let crash = ["number-aborts-corosync", "nested-section-aborts-corosync"];
         let is_predicted = code.is_some() || both.found(Effect::Breaks, &crash);
