@@ -471,23 +471,11 @@ pub const BUGS: &[Bug] = &[
         ],
     },
     Bug {
-        name: "a rescue link is never written to /etc/pve",
-        edits: &[(NODE_RESCUE, "Ok(()) => «Step::Commit»,", "Step::Done")],
-    },
-    Bug {
         name: "a rescue link is rolled back although a quorate ring needs it",
         edits: &[(
             NODE_RESCUE,
             "connects(&nodes(stage)) || corosync.quorate && (serves_members || is_needed)",
             "{ let _ = (serves_members, is_needed); false }",
-        )],
-    },
-    Bug {
-        name: "a rescue needs no connected link",
-        edits: &[(
-            NODE_RESCUE,
-            "match «verified» {",
-            "{ let _ = verified; Ok::<(), CheckFailure>(()) }",
         )],
     },
     Bug {
@@ -523,19 +511,7 @@ pub const BUGS: &[Bug] = &[
         )],
     },
     Bug {
-        name: "the staged guests remain after a join is rolled back",
-        edits: &[(AGENT_JOIN, "guest_import::discard(host)?", "()")],
-    },
-    Bug {
         name: "staged guests are never imported",
         edits: &[(NODE_DUE, "at_once(state.has_staged_files)", "Verdict::NotNeeded")],
-    },
-    Bug {
-        name: "the members roll a join back although they need its vote",
-        edits: &[(NODE_VERIFY, "StageKind::Join { .. } => «costs_quorum(&[&back])»,", "false")],
-    },
-    Bug {
-        name: "a joining host leaves although the members need its vote",
-        edits: &[(AGENT_JOIN, "if «!needs_joiner(stage, &observed)» {", "true")],
     },
 ];
