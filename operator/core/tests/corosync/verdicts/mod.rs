@@ -111,6 +111,14 @@ const REASONS: &[Reason] = &[
     },
 ];
 
+/// Runs `corosync -t`. A double free is undefined behaviour that a run sometimes survives, so a file
+/// with that finding gets up to five runs.
+fn verdict(sandbox: &Sandbox, file: &[u8], findings: &[Finding]) -> (Option<i32>, String) {
+    let frees_twice = findings.iter().any(|it| it.code.name == "nested-section-aborts-corosync");
+    let mut first_runs = (0..4).take_while(|_| frees_twice).map(|_| sandbox.verdict(file));
+    first_runs.find(|(code, _)| *code != Some(0)).unwrap_or_else(|| sandbox.verdict(file))
+}
+
 /// Counts of the results, and the files with unexplained differences.
 #[derive(Default)]
 struct Stats {
@@ -123,8 +131,8 @@ struct Stats {
 
 impl Stats {
     fn record(&mut self, sandbox: &Sandbox, name: &str, file: &[u8]) {
-        let (code, messages) = sandbox.verdict(file);
         let findings = lint(&Document::parse(file), &[Reader::Corosync3]);
+        let (code, messages) = verdict(sandbox, file, &findings);
         let is_accepted = code == Some(0);
         self.crashed += usize::from(code.is_none());
         let mut both = Results { file, findings: &findings, is_accepted, messages: &messages };
