@@ -8,6 +8,7 @@
 mod link_address;
 mod logging;
 mod migration;
+mod notifications;
 mod quorum;
 mod rollout;
 mod rules;
@@ -20,6 +21,7 @@ use serde::{Deserialize, Serialize};
 pub use link_address::LinkAddress;
 pub use logging::{DebugMessages, Logging, SyslogPriority};
 pub use migration::{Transfer, UnencryptedTraffic};
+pub use notifications::Notifications;
 pub use quorum::{Device, DeviceAlgorithm, DeviceType, Quorum};
 pub use rollout::{Approval, DeletionPolicy, Drift, HighAvailability, MaxRisk, Removal, Rollout};
 pub use status::{
@@ -138,6 +140,16 @@ pub struct PveClusterSpec {
     /// guests. Each of these separations waits for `kubectl pvecm approve`.
     #[serde(default)]
     pub deletion_policy: DeletionPolicy,
+    /// Notifications about problems, which the agents send through Proxmox VE's notification
+    /// system. None are sent if unset.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub notifications: Option<Notifications>,
+    /// The codes of risks that `status.problems` leaves out, such as `SingleLink`. A problem of a
+    /// higher severity is always listed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 32), inner(length(min = 1, max = 64)))]
+    #[x_kube(merge_strategy = ListMerge::Set)]
+    pub accepted_risks: Vec<String>,
 }
 
 impl PveClusterSpec {

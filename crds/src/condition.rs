@@ -14,6 +14,9 @@ pub mod kind {
     pub const HOSTS_CONNECTED: &str = "HostsConnected";
     /// The active configuration differs from the result of the last change.
     pub const DRIFTED: &str = "Drifted";
+    /// The cluster has no problem other than risks. If it is false, the reason is the code of the
+    /// first problem.
+    pub const HEALTHY: &str = "Healthy";
     /// No new change starts.
     pub const PAUSED: &str = "Paused";
     /// On a host: the last stage is applied.

@@ -7,6 +7,7 @@
 
 mod guest_import;
 mod ha;
+mod health;
 mod link;
 mod qdevice;
 mod removal;
@@ -21,6 +22,9 @@ pub use guest_import::{
     CatalogDefinition, CatalogGuests, HostCatalog, HostStorage, PendingImport, StorageScope,
 };
 pub use ha::{DisarmObstacle, HaState, HostHa};
+pub use health::{
+    HostHealth, HostNotifications, LinkOutages, NotificationTest, PathResult, PathTest,
+};
 pub use link::{DuplicateAddress, HostLinkFault, HostMeasured, LinkClass, MeasuredWay};
 pub use qdevice::{
     ConnectedNodes, HostCertificate, HostDevice, HostWitness, IssuedCertificate, ServedCluster,
@@ -138,6 +142,11 @@ pub struct PveHostSpec {
         validation = Rule::new("self >= oldSelf").message("`measure` must never go down")
     )]
     pub measure: i64,
+    /// Change it to make the agent send a test notification. The result appears in
+    /// `status.health.notificationTest`. `kubectl pvecm notify test` does this.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1, max = crate::LARGEST))]
+    pub test_notification: Option<i64>,
 }
 
 /// The role of a machine.

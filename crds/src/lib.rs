@@ -16,6 +16,7 @@ pub mod decode;
 pub mod host;
 pub mod install;
 mod node_reference;
+pub mod problem;
 pub mod reference;
 pub mod restore_detection;
 mod transfer_type;

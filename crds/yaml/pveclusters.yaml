@@ -52,6 +52,17 @@ spec:
               The desired state of the cluster. An unset setting is not managed: it keeps its current value on
               the hosts.
             properties:
+              acceptedRisks:
+                description: |-
+                  The codes of risks that `status.problems` leaves out, such as `SingleLink`. A problem of a
+                  higher severity is always listed.
+                items:
+                  maxLength: 64
+                  minLength: 1
+                  type: string
+                maxItems: 32
+                type: array
+                x-kubernetes-list-type: set
               clusterName:
                 description: |-
                   Name of the cluster in corosync.conf: 1 to 15 letters, digits and inner dashes. Defaults to
@@ -343,6 +354,27 @@ spec:
                 x-kubernetes-list-map-keys:
                 - name
                 x-kubernetes-list-type: map
+              notifications:
+                description: |-
+                  Notifications about problems, which the agents send through Proxmox VE's notification
+                  system. None are sent if unset.
+                nullable: true
+                properties:
+                  delaySeconds:
+                    description: |-
+                      How long a problem must last before it is announced, 10 to 86400 seconds. Defaults to 30.
+                      Lost quorum is always announced after 5 seconds.
+                    format: int32
+                    maximum: 86400.0
+                    minimum: 10.0
+                    nullable: true
+                    type: integer
+                  enabled:
+                    description: Whether the agents send them.
+                    type: boolean
+                required:
+                - enabled
+                type: object
               quorum:
                 description: The QDevice, which provides votes from outside the cluster.
                 nullable: true
@@ -817,7 +849,7 @@ spec:
               conditions:
                 description: |-
                   `Ready`, `Reconciling`, `Stalled`, `Quorate`, `HostsConnected`, `LinksHealthy`, `Drifted`,
-                  `Paused`.
+                  `Paused`, `Healthy`.
                 items:
                   description: Condition contains details for one aspect of the current state of this API Resource.
                   properties:
@@ -1100,6 +1132,146 @@ spec:
                 - sentence
                 type: object
                 x-kubernetes-map-type: atomic
+              problemHistory:
+                description: The last 100 problems that ended within 30 days, the newest first. Risks are left out.
+                items:
+                  description: Something that is wrong, with one next step.
+                  properties:
+                    code:
+                      description: The kind of problem, such as `NodeOffline`. A code never changes, and later versions add more.
+                      maxLength: 64
+                      minLength: 1
+                      type: string
+                    component:
+                      description: The unit, file or name that it is about, or `witness`.
+                      maxLength: 256
+                      nullable: true
+                      type: string
+                    evidence:
+                      description: The values that were seen. Empty in the history.
+                      maxLength: 1024
+                      type: string
+                    headline:
+                      description: One line that names the cause.
+                      maxLength: 256
+                      type: string
+                    link:
+                      description: The link that it is about.
+                      format: int32
+                      maximum: 7.0
+                      minimum: 0.0
+                      nullable: true
+                      type: integer
+                    next:
+                      description: The next step. Commands are between backticks. Empty in the history.
+                      maxLength: 1024
+                      type: string
+                    node:
+                      description: The node that it is about. Absent if it is about a whole link or the cluster.
+                      maxLength: 64
+                      nullable: true
+                      type: string
+                    peer:
+                      description: The other node, if it is about a pair.
+                      maxLength: 64
+                      nullable: true
+                      type: string
+                    severity:
+                      description: |-
+                        `Critical`: the cluster has no quorum because of it, or has a split brain. `Warning`:
+                        something does not work. `Risk`: everything works, but fewer failures are survived.
+                      enum:
+                      - Critical
+                      - Warning
+                      - Risk
+                      type: string
+                    since:
+                      description: When the operator first saw it. Absent in a host's status.
+                      format: date-time
+                      nullable: true
+                      type: string
+                    until:
+                      description: When it ended. Present only in the history.
+                      format: date-time
+                      nullable: true
+                      type: string
+                  required:
+                  - code
+                  - headline
+                  - severity
+                  type: object
+                maxItems: 100
+                type: array
+              problems:
+                description: What is wrong with the cluster, the most urgent first. A cause hides its symptoms.
+                items:
+                  description: Something that is wrong, with one next step.
+                  properties:
+                    code:
+                      description: The kind of problem, such as `NodeOffline`. A code never changes, and later versions add more.
+                      maxLength: 64
+                      minLength: 1
+                      type: string
+                    component:
+                      description: The unit, file or name that it is about, or `witness`.
+                      maxLength: 256
+                      nullable: true
+                      type: string
+                    evidence:
+                      description: The values that were seen. Empty in the history.
+                      maxLength: 1024
+                      type: string
+                    headline:
+                      description: One line that names the cause.
+                      maxLength: 256
+                      type: string
+                    link:
+                      description: The link that it is about.
+                      format: int32
+                      maximum: 7.0
+                      minimum: 0.0
+                      nullable: true
+                      type: integer
+                    next:
+                      description: The next step. Commands are between backticks. Empty in the history.
+                      maxLength: 1024
+                      type: string
+                    node:
+                      description: The node that it is about. Absent if it is about a whole link or the cluster.
+                      maxLength: 64
+                      nullable: true
+                      type: string
+                    peer:
+                      description: The other node, if it is about a pair.
+                      maxLength: 64
+                      nullable: true
+                      type: string
+                    severity:
+                      description: |-
+                        `Critical`: the cluster has no quorum because of it, or has a split brain. `Warning`:
+                        something does not work. `Risk`: everything works, but fewer failures are survived.
+                      enum:
+                      - Critical
+                      - Warning
+                      - Risk
+                      type: string
+                    since:
+                      description: When the operator first saw it. Absent in a host's status.
+                      format: date-time
+                      nullable: true
+                      type: string
+                    until:
+                      description: When it ended. Present only in the history.
+                      format: date-time
+                      nullable: true
+                      type: string
+                  required:
+                  - code
+                  - headline
+                  - severity
+                  type: object
+                maxItems: 64
+                type: array
               quorum:
                 description: Votes, and how many node failures the cluster survives.
                 nullable: true

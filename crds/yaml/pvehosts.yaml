@@ -152,6 +152,15 @@ spec:
                 maxItems: 64
                 type: array
                 x-kubernetes-list-type: set
+              testNotification:
+                description: |-
+                  Change it to make the agent send a test notification. The result appears in
+                  `status.health.notificationTest`. `kubectl pvecm notify test` does this.
+                format: int64
+                maximum: 9007199254740991.0
+                minimum: 1.0
+                nullable: true
+                type: integer
             type: object
           status:
             default:
@@ -456,6 +465,97 @@ spec:
                     maxLength: 253
                     minLength: 1
                     type: string
+                  notifications:
+                    description: Present if the cluster's agents send notifications.
+                    nullable: true
+                    properties:
+                      delaySeconds:
+                        description: How long a problem must last.
+                        format: int32
+                        maximum: 86400.0
+                        minimum: 0.0
+                        type: integer
+                      problems:
+                        description: The problems that only the operator can see, and a change that waits for approval.
+                        items:
+                          description: Something that is wrong, with one next step.
+                          properties:
+                            code:
+                              description: The kind of problem, such as `NodeOffline`. A code never changes, and later versions add more.
+                              maxLength: 64
+                              minLength: 1
+                              type: string
+                            component:
+                              description: The unit, file or name that it is about, or `witness`.
+                              maxLength: 256
+                              nullable: true
+                              type: string
+                            evidence:
+                              description: The values that were seen. Empty in the history.
+                              maxLength: 1024
+                              type: string
+                            headline:
+                              description: One line that names the cause.
+                              maxLength: 256
+                              type: string
+                            link:
+                              description: The link that it is about.
+                              format: int32
+                              maximum: 7.0
+                              minimum: 0.0
+                              nullable: true
+                              type: integer
+                            next:
+                              description: The next step. Commands are between backticks. Empty in the history.
+                              maxLength: 1024
+                              type: string
+                            node:
+                              description: The node that it is about. Absent if it is about a whole link or the cluster.
+                              maxLength: 64
+                              nullable: true
+                              type: string
+                            peer:
+                              description: The other node, if it is about a pair.
+                              maxLength: 64
+                              nullable: true
+                              type: string
+                            severity:
+                              description: |-
+                                `Critical`: the cluster has no quorum because of it, or has a split brain. `Warning`:
+                                something does not work. `Risk`: everything works, but fewer failures are survived.
+                              enum:
+                              - Critical
+                              - Warning
+                              - Risk
+                              type: string
+                            since:
+                              description: When the operator first saw it. Absent in a host's status.
+                              format: date-time
+                              nullable: true
+                              type: string
+                            until:
+                              description: When it ended. Present only in the history.
+                              format: date-time
+                              nullable: true
+                              type: string
+                          required:
+                          - code
+                          - headline
+                          - severity
+                          type: object
+                        maxItems: 32
+                        type: array
+                      quietNodes:
+                        description: The nodes about which nothing is sent, because they are expected to be down.
+                        items:
+                          maxLength: 64
+                          minLength: 1
+                          type: string
+                        maxItems: 64
+                        type: array
+                    required:
+                    - delaySeconds
+                    type: object
                   removedAsDead:
                     description: |-
                       The cluster removed this host as dead. The guests in the host's own database are outdated
@@ -901,6 +1001,193 @@ spec:
                     type: string
                 required:
                 - state
+                type: object
+                x-kubernetes-map-type: atomic
+              health:
+                description: The results of the agent's health checks. An older agent reports none.
+                nullable: true
+                properties:
+                  findings:
+                    description: |-
+                      What the agent finds wrong at this moment. The `PveCluster` lists the findings that last,
+                      and that no other problem explains.
+                    items:
+                      description: Something that is wrong, with one next step.
+                      properties:
+                        code:
+                          description: The kind of problem, such as `NodeOffline`. A code never changes, and later versions add more.
+                          maxLength: 64
+                          minLength: 1
+                          type: string
+                        component:
+                          description: The unit, file or name that it is about, or `witness`.
+                          maxLength: 256
+                          nullable: true
+                          type: string
+                        evidence:
+                          description: The values that were seen. Empty in the history.
+                          maxLength: 1024
+                          type: string
+                        headline:
+                          description: One line that names the cause.
+                          maxLength: 256
+                          type: string
+                        link:
+                          description: The link that it is about.
+                          format: int32
+                          maximum: 7.0
+                          minimum: 0.0
+                          nullable: true
+                          type: integer
+                        next:
+                          description: The next step. Commands are between backticks. Empty in the history.
+                          maxLength: 1024
+                          type: string
+                        node:
+                          description: The node that it is about. Absent if it is about a whole link or the cluster.
+                          maxLength: 64
+                          nullable: true
+                          type: string
+                        peer:
+                          description: The other node, if it is about a pair.
+                          maxLength: 64
+                          nullable: true
+                          type: string
+                        severity:
+                          description: |-
+                            `Critical`: the cluster has no quorum because of it, or has a split brain. `Warning`:
+                            something does not work. `Risk`: everything works, but fewer failures are survived.
+                          enum:
+                          - Critical
+                          - Warning
+                          - Risk
+                          type: string
+                        since:
+                          description: When the operator first saw it. Absent in a host's status.
+                          format: date-time
+                          nullable: true
+                          type: string
+                        until:
+                          description: When it ended. Present only in the history.
+                          format: date-time
+                          nullable: true
+                          type: string
+                      required:
+                      - code
+                      - headline
+                      - severity
+                      type: object
+                    maxItems: 32
+                    type: array
+                  notificationTest:
+                    description: The result of the last test that `spec.testNotification` requested.
+                    nullable: true
+                    properties:
+                      accepted:
+                        description: Whether the host's notification system or mail server accepted it.
+                        type: boolean
+                      message:
+                        description: Where it went, or why it failed.
+                        maxLength: 1024
+                        type: string
+                      request:
+                        description: The value of `spec.testNotification` that requested it.
+                        format: int64
+                        maximum: 9007199254740991.0
+                        minimum: 0.0
+                        type: integer
+                    required:
+                    - accepted
+                    - message
+                    - request
+                    type: object
+                  outages:
+                    description: The links that have gone down and come back at least four times in seven days.
+                    items:
+                      description: The outages of one link to one node, during which both kept their membership.
+                      properties:
+                        count:
+                          description: The number of outages.
+                          format: int32
+                          maximum: 1000.0
+                          minimum: 0.0
+                          type: integer
+                        lastEnded:
+                          description: The end of the last one.
+                          format: date-time
+                          type: string
+                        link:
+                          description: The link's number.
+                          format: int32
+                          maximum: 7.0
+                          minimum: 0.0
+                          type: integer
+                        nodeId:
+                          description: The other node.
+                          format: int64
+                          maximum: 4294967295.0
+                          minimum: 1.0
+                          type: integer
+                        recent:
+                          description: Whether that was less than a minute ago.
+                          type: boolean
+                      required:
+                      - count
+                      - lastEnded
+                      - link
+                      - nodeId
+                      - recent
+                      type: object
+                    maxItems: 512
+                    type: array
+                  pathTests:
+                    description: Tests of the paths on which corosync is not connected, and paths that drop large packets.
+                    items:
+                      description: The result of sending small and large packets to a node's address on a link.
+                      properties:
+                        link:
+                          description: The link's number.
+                          format: int32
+                          maximum: 7.0
+                          minimum: 0.0
+                          type: integer
+                        mtuBytes:
+                          description: 'With `OnlySmall`: the route''s MTU.'
+                          format: int32
+                          maximum: 65535.0
+                          minimum: 0.0
+                          nullable: true
+                          type: integer
+                        nodeId:
+                          description: The other node.
+                          format: int64
+                          maximum: 4294967295.0
+                          minimum: 1.0
+                          type: integer
+                        passingBytes:
+                          description: 'With `OnlySmall`: the largest tested size that was answered.'
+                          format: int32
+                          maximum: 65535.0
+                          minimum: 0.0
+                          nullable: true
+                          type: integer
+                        result:
+                          description: |-
+                            `Answers`: both were answered. `OnlySmall`: packets of the route's MTU were lost. `Silent`:
+                            nothing was answered. `NoRoute`: nothing could be sent.
+                          enum:
+                          - Answers
+                          - OnlySmall
+                          - Silent
+                          - NoRoute
+                          type: string
+                      required:
+                      - link
+                      - nodeId
+                      - result
+                      type: object
+                    maxItems: 512
+                    type: array
                 type: object
                 x-kubernetes-map-type: atomic
               hostname:

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::link_address::LinkAddress;
 use crate::host::{Absence, LinkClass};
+use crate::problem::Problem;
 
 /// The observed state of the cluster.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, KubeSchema)]
@@ -18,7 +19,7 @@ pub struct PveClusterStatus {
     #[schemars(range(min = 0, max = crate::LARGEST))]
     pub observed_generation: Option<i64>,
     /// `Ready`, `Reconciling`, `Stalled`, `Quorate`, `HostsConnected`, `LinksHealthy`, `Drifted`,
-    /// `Paused`.
+    /// `Paused`, `Healthy`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["type".into()]))]
@@ -64,6 +65,14 @@ pub struct PveClusterStatus {
     /// The next planned change, and what it waits for.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub plan: Option<PlanReport>,
+    /// What is wrong with the cluster, the most urgent first. A cause hides its symptoms.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 64))]
+    pub problems: Vec<Problem>,
+    /// The last 100 problems that ended within 30 days, the newest first. Risks are left out.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 100))]
+    pub problem_history: Vec<Problem>,
 }
 
 /// A spec and a corosync.conf that matched each other.

@@ -44,6 +44,8 @@ pub fn adopted(
     let transfer =
         |traffic| desired.datacenter.get(&traffic).copied().map(super::migration::adopted);
     let spec = PveClusterSpec {
+        notifications: None,
+        accepted_risks: Vec::new(),
         cluster_name: Some(desired.name.to_string()).filter(|real| real != name),
         nodes: desired.nodes.iter().map(node).collect(),
         links: desired.links.iter().map(link).collect(),

@@ -8,6 +8,7 @@ use pvecm_core::ids::HostName;
 use pvecm_core::observed::ObservedCluster;
 use pvecm_core::removed_nodes::was_dead;
 
+use super::health::notifications;
 use super::limits::stated_limits;
 use crate::change::StageResult;
 use crate::cluster::PveCluster;
@@ -44,6 +45,7 @@ impl<'a> Claims<'a> {
             root_keys: root_keys.take(384).collect(),
             removed_as_dead: false,
             missed_rollback: None,
+            notifications: notifications(cluster),
         };
         let missed = |host: &&PveHost| Some((host.name_any(), missed_rollback(host, &hosts)?));
         Self { common, missed_rollbacks: hosts.iter().filter_map(missed).collect(), observed }
@@ -70,10 +72,12 @@ impl<'a> Claims<'a> {
             root_keys,
             removed_as_dead,
             missed_rollback,
+            notifications,
         } = stored;
         let common = &self.common;
         (name, uid, limits, root_keys)
             == (&common.name, &common.uid, &common.limits, &common.root_keys)
+            && *notifications == common.notifications
             && *removed_as_dead == self.was_dead(host)
             && missed_rollback.as_ref() == self.missed_rollbacks.get(host.as_str())
     }

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::guest_import::{HostCatalog, HostStorage, PendingImport};
 use super::ha::HostHa;
+use super::health::{HostHealth, HostNotifications};
 use super::link::{HostLinkFault, HostMeasured};
 use super::qdevice::{HostDevice, HostWitness, ServedCluster};
 use super::removal::{NodeRootKey, NodeSetting};
@@ -208,6 +209,9 @@ pub struct PveHostStatus {
     /// When the agent's token expires unless it is renewed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub token_expiry: Option<Time>,
+    /// The results of the agent's health checks. An older agent reports none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub health: Option<HostHealth>,
 }
 
 impl PveHostStatus {
@@ -258,6 +262,9 @@ pub struct HostCluster {
     /// that here if the `PveChange` was lost, as after a restore of the API server.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub missed_rollback: Option<MissedRollback>,
+    /// Present if the cluster's agents send notifications.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub notifications: Option<HostNotifications>,
 }
 
 /// The rollback of a stage on other hosts.

@@ -5,6 +5,7 @@
 
 use std::net::IpAddr;
 use std::path::PathBuf;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use nix::errno::Errno;
@@ -34,6 +35,8 @@ pub struct Cfs {
     state: Mutex<State>,
     /// Notifies waiting threads when the state changes.
     pub(crate) changed: Condvar,
+    /// A write to the database has failed.
+    has_failed: AtomicBool,
 }
 
 #[derive(Debug)]
@@ -80,6 +83,8 @@ pub fn link(host: &str, path: &str) -> Option<String> {
     }
 }
 
+/// A stand-in for pvestatd appends a byte to this file where the real one publishes its task list.
+const TASK_LIST: &str = "/run/pmxcfs-tasklist";
 const LINKS: [&str; 4] = ["local", "qemu-server", "lxc", "openvz"];
 
 impl Cfs {
@@ -89,7 +94,7 @@ impl Cfs {
     pub fn new(setup: Setup, tree: Tree, clustered: bool) -> Self {
         let link = clustered.then(Link::default);
         let state = State { tree, counters: Counters::new(now()), link };
-        Self { setup, state: Mutex::new(state), changed: Condvar::new() }
+        Self { setup, state: Mutex::new(state), changed: Condvar::new(), has_failed: false.into() }
     }
 
     /// Performs an operation. On success, the change is in the tree and in the database.
@@ -117,8 +122,14 @@ impl Cfs {
     pub(crate) fn save(&self, tree: &Tree) -> Result<(), Errno> {
         self.setup.store.save(tree).map_err(|error| {
             tracing::error!("[database] crit: writing the database failed: {error}");
+            self.has_failed.store(true, Ordering::Relaxed);
             Errno::EIO
         })
+    }
+
+    /// Whether this process has given up following the cluster, as pmxcfs does after a failed write.
+    pub(crate) fn has_failed(&self) -> bool {
+        self.has_failed.load(Ordering::Relaxed)
     }
 
     /// Waits until every change made so far is on this host's disk.
@@ -201,7 +212,9 @@ impl Cfs {
             }
             ".version" => {
                 let members = state.link.as_ref().map_or_else(Vec::new, Link::names);
-                state.counters.version(&members)
+                let rounds =
+                    std::fs::metadata(TASK_LIST).ok().map(|file| (&*self.setup.host, file.len()));
+                state.counters.version(&members, rounds)
             }
             ".vmlist" => state.counters.vmlist(&state.tree),
             ".clusterlog" => String::from("{\"data\": []}\n"),

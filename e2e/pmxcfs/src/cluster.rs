@@ -155,6 +155,7 @@ impl Cfs {
         loop {
             let link = state.link.as_mut().filter(|link| link.quorate()).ok_or(Errno::EACCES)?;
             if link.merge.synced()
+                && !self.has_failed()
                 && link.confirmed
                 && let Some(outlet) = link.outlet.clone()
             {
@@ -179,6 +180,9 @@ impl Cfs {
 
     /// Handles an event from corosync. A single thread calls this, in corosync's order.
     fn handle(&self, event: Event) {
+        if self.has_failed() && !matches!(event, Event::Quorum) {
+            return;
+        }
         let mut state = self.state();
         let Some(link) = state.link.as_mut() else { return };
         let mut reply = None;
@@ -205,8 +209,10 @@ impl Cfs {
         }
         drop(state);
         self.changed.notify_all();
-        if let Some(outlet) = outlet {
-            announcement.iter().chain(&reply).for_each(|message| send(&outlet, message));
+        match outlet {
+            Some(outlet) if self.has_failed() => outlet.leave(),
+            Some(outlet) => announcement.iter().chain(&reply).for_each(|it| send(&outlet, it)),
+            None => {}
         }
     }
 
@@ -276,7 +282,7 @@ impl Cfs {
         );
         state.tree = tree;
         state.counters.note_all();
-        // `save` logs errors, and the next change saves again.
+        // `save` logs and records an error.
         let _ = self.save(&state.tree);
     }
 

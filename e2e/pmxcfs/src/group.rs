@@ -16,8 +16,8 @@ use rust_corosync::{CsError, DispatchFlags, NodeId, TrackFlags, cmap, cpg, quoru
 use crate::merge::Member;
 use crate::wire::Message;
 
-/// A separate group name, so that a real pmxcfs never receives these messages.
-const GROUP: &str = "pmxcfs_standin_v1";
+/// The real pmxcfs joins this name with its terminating zero, so it never receives these messages.
+const GROUP: &str = "pve_dcdb_v1";
 /// The delay between attempts to connect to corosync.
 const RETRY: Duration = Duration::from_millis(200);
 /// The cmap prefixes that `.members` needs: the cluster's name, version and nodes.
@@ -113,6 +113,13 @@ impl std::fmt::Debug for Outlet {
 }
 
 impl Outlet {
+    /// Leaves the group for good.
+    pub fn leave(&self) {
+        while cpg::leave(&self.handle, GROUP) == Err(CsError::CsErrTryAgain) {
+            sleep(BUSY);
+        }
+    }
+
     /// Sends a message to all members, including this one. An error means that the connection is
     /// lost.
     pub fn send(&self, message: &Message) -> Result<(), CsError> {

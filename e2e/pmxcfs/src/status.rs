@@ -100,9 +100,10 @@ impl Counters {
         self.clinfo += 1;
     }
 
-    /// Returns the content of `.version`. The members' key-value stores are always empty.
+    /// Returns the content of `.version`. The only key-value store with an entry is that of the
+    /// node in `task_list`, which has the number of its updates.
     #[must_use]
-    pub fn version(&self, members: &[String]) -> String {
+    pub fn version(&self, members: &[String], task_list: Option<(&str, u64)>) -> String {
         let mut all = Map::new();
         all.insert("starttime".into(), self.start.into());
         all.insert("clinfo".into(), self.clinfo.into());
@@ -110,8 +111,9 @@ impl Counters {
         for (name, count) in &self.files {
             all.insert((*name).into(), (*count).into());
         }
-        let stores: Map<String, Value> =
+        let mut stores: Map<String, Value> =
             members.iter().map(|name| (name.clone(), json!({}))).collect();
+        stores.extend(task_list.map(|(name, count)| (name.to_owned(), json!({"tasklist": count}))));
         all.insert("kvstore".into(), Value::Object(stores));
         text(&Value::Object(all))
     }
@@ -203,9 +205,9 @@ mod tests {
     #[test]
     fn a_rename_to_corosync_conf_increments_both_counters() {
         let mut counters = Counters::new(7);
-        let before = read(&counters.version(&[]));
+        let before = read(&counters.version(&[], None));
         counters.note(&Op::Rename { from: "corosync.conf.new".into(), to: "corosync.conf".into() });
-        let after = read(&counters.version(&["n1".into()]));
+        let after = read(&counters.version(&["n1".into()], None));
         for name in ["corosync.conf", "corosync.conf.new"] {
             assert_eq!(after[name].as_u64(), before[name].as_u64().map(|n| n + 1));
         }

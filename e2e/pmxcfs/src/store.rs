@@ -54,7 +54,7 @@ impl Store {
         match fs::read(&self.file) {
             Ok(bytes) => Ok(Some(
                 postcard::from_bytes(&bytes)
-                    .with_context(|| format!("reading {}", self.file.display()))?,
+                    .with_context(|| format!("unable to open database {}", self.file.display()))?,
             )),
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
             Err(error) => Err(error).with_context(|| format!("reading {}", self.file.display())),

@@ -47,7 +47,7 @@ fn freeze(lab: &Lab, unit: &str, source: &str) -> Result<()> {
     let doctor_took = began.elapsed().saturating_sub(reported);
     println!("{unit}: reported after {reported:.1?}, doctor took {doctor_took:.1?}\n{doctor}");
     ensure!(doctor.trim_end().ends_with("exit code 1"), "doctor hangs");
-    let names_it = |line: &str| line.contains(source) && line.contains("no answer within");
+    let names_it = |line: &str| line.contains(source) && line.contains("does not answer");
     ensure!(doctor.lines().any(names_it), "doctor does not name {source}");
     ensure!(reported <= REPORTED_WITHIN, "the hang was reported too late");
     let named = format!("{source} has not answered since 2");

@@ -7,7 +7,7 @@ use pvecm_e2e::lab::Lab;
 use pvecm_e2e::wait::wait_until;
 use serde_json::Value;
 
-use crate::support::{HOSTS, changes, formed, get};
+use crate::support::{HOSTS, assert_no_alarm, changes, formed, get};
 
 const IDLE_PERIOD: Duration = Duration::from_secs(60);
 
@@ -49,6 +49,7 @@ fn an_idle_cluster_writes_only_leases() -> Result<()> {
         let files = files_written(&lab, host)?;
         ensure!(files.is_empty(), "written on {host}: {files:?}");
     }
+    assert_no_alarm(&lab)?;
     assert_a_write_would_be_seen(&lab)
 }
 

@@ -26,6 +26,7 @@ mod guides;
 mod ha;
 mod ha_removal;
 mod ha_standin;
+mod health;
 mod hung_pmxcfs;
 mod idle_writes;
 mod image;

@@ -213,6 +213,21 @@ pub fn record(lab: &Lab, host: &str) -> Result<Record> {
     Record::parse(&lab.host(host)?.run(&["cat", "/var/log/pvecm-recorder.jsonl"])?)
 }
 
+/// The problems other than risks in a list of the cluster's status.
+pub fn faults(lab: &Lab, list: &str) -> Result<Vec<Value>> {
+    let clusters = get(lab, &["pveclusters"])?;
+    let clusters = clusters["items"].as_array().into_iter().flatten();
+    let all = clusters.flat_map(|cluster| cluster["status"][list].as_array().into_iter().flatten());
+    Ok(all.filter(|problem| problem["severity"] != "Risk").cloned().collect())
+}
+
+/// Checks that no problem has ever been listed.
+pub fn assert_no_alarm(lab: &Lab) -> Result<()> {
+    let listed = [faults(lab, "problems")?, faults(lab, "problemHistory")?].concat();
+    ensure!(listed.is_empty(), "a false alarm: {}", json!(listed));
+    Ok(())
+}
+
 /// Checks that every host stayed quorate and writable in the same membership since `from`.
 pub fn assert_undisturbed(lab: &Lab, from: u64) -> Result<()> {
     undisturbed(lab, &lab.hosts().iter().map(pvecm_e2e::Host::name).collect::<Vec<_>>(), from)

@@ -1,6 +1,7 @@
 //! `kubectl pvecm ui` in headless Chromium. The plugin's own tests cover access and escaping.
 
 mod browser;
+mod problems;
 mod screenshots;
 
 use std::ffi::OsStr;

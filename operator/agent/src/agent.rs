@@ -24,6 +24,7 @@ use crate::execute::executor::{Executor, JobResult};
 use crate::identity::Identity;
 use crate::ledger_file::{LedgerError, LedgerFile};
 use crate::monitor::{Monitors, cluster_log, links_connected};
+use crate::notify::Notifications;
 use crate::observe::Observation;
 use crate::ports::{CorosyncEvent, Host, MetricsSink};
 use crate::qnetd::Qnetd;
@@ -79,6 +80,7 @@ pub struct Agent {
     repairs: Repairs,
     monitors: Monitors,
     qnetd: Qnetd,
+    notifications: Notifications,
     publisher: StatusPublisher,
     /// `None` if metrics are disabled.
     metrics: Option<MetricsExporter>,
@@ -104,6 +106,7 @@ impl Agent {
         Self {
             executor: Executor::new(host.clone(), key),
             env: Env::new(host, name, identity),
+            notifications: Notifications::new(&ledger_file),
             ledger_file,
             repairs: Repairs::default(),
             monitors: Monitors::default(),
@@ -156,7 +159,7 @@ impl Agent {
                     self.on_api(update);
                     false
                 }
-                has_changed = background_job_ended(&self.repairs, &self.monitors) => has_changed,
+                has_changed = background_job_ended(&self.repairs, &self.monitors, &self.notifications) => has_changed,
                 () = links_connected(&self.env), if in_group => true,
             };
             if is_outdated {
@@ -203,7 +206,7 @@ impl Agent {
         if is_current {
             repairs.run(env, ledger_file, in_stage)?;
         }
-        monitors.check_loss(env);
+        monitors.check_health(env, in_stage);
         if in_stage {
             return Ok(());
         }
@@ -214,19 +217,41 @@ impl Agent {
         executor.begin_released(env, ledger_file)
     }
 
-    /// Publishes the status and exports the metrics, if they have changed.
+    /// Sends the notification that is due. Publishes the status and exports the metrics, if they
+    /// have changed.
     fn report(
         &mut self,
         out: &watch::Sender<Option<PveHostStatus>>,
         token_expiry: Option<jiff::Timestamp>,
     ) {
         let Self {
-            env, ledger_file, executor, repairs, monitors, qnetd, publisher, metrics, ..
+            env,
+            ledger_file,
+            executor,
+            repairs,
+            monitors,
+            qnetd,
+            notifications,
+            publisher,
+            metrics,
+            ..
         } = self;
         let import_error = repairs.import_error();
-        let ledger = ledger_file.ledger();
-        let sources =
-            Sources { env, ledger, executor, monitors, qnetd, import_error, token_expiry };
+        let findings = &monitors.findings(env, ledger_file.ledger());
+        let in_stage = executor.is_in_stage(ledger_file.ledger());
+        notifications.update(env, ledger_file, monitors, findings, in_stage);
+        let (ledger, notification_test) = (ledger_file.ledger(), notifications.test_result());
+        let sources = Sources {
+            env,
+            ledger,
+            executor,
+            monitors,
+            qnetd,
+            import_error,
+            token_expiry,
+            findings,
+            notification_test,
+        };
         publisher.publish(&sources, out);
         if let Some(metrics) = metrics {
             metrics.export(env, applied(ledger).map(|stage| stage.result));
@@ -305,6 +330,7 @@ impl Agent {
                 self.executor.feed_state(&self.env, &mut self.ledger_file)?;
             }
             CorosyncEvent::Message { from, bytes } => {
+                self.notifications.receive(from, &bytes);
                 self.executor.receive(&self.env, &mut self.ledger_file, from, &bytes)?;
                 return Ok(false);
             }
@@ -314,7 +340,10 @@ impl Agent {
 
     fn on_api(&mut self, update: ApiUpdate) {
         match &update {
-            ApiUpdate::Host(host) => self.publisher.on_stored(host),
+            ApiUpdate::Host(host) => {
+                self.publisher.on_stored(host);
+                self.monitors.on_stored(&self.env, host);
+            }
             ApiUpdate::Changes(changes) => {
                 cluster_log::log_finished(&self.env, self.ledger_file.ledger(), changes);
             }
@@ -326,10 +355,15 @@ impl Agent {
 }
 
 /// Waits for the end of a job outside a stage. Returns whether it may have changed the host.
-async fn background_job_ended(repairs: &Repairs, monitors: &Monitors) -> bool {
+async fn background_job_ended(
+    repairs: &Repairs,
+    monitors: &Monitors,
+    notifications: &Notifications,
+) -> bool {
     tokio::select! {
         biased;
         () = repairs.job_ended() => true,
-        () = monitors.catalog_read() => false,
+        () = monitors.job_ended() => false,
+        () = notifications.job_ended() => false,
     }
 }

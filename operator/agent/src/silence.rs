@@ -52,6 +52,16 @@ impl Silence {
         !self.sources.is_empty()
     }
 
+    /// Whether this source did not answer the last observation.
+    pub fn is_silent(&self, source: Source) -> bool {
+        self.sources.contains_key(&source)
+    }
+
+    /// Whether this source has been silent for long enough to be reported.
+    pub fn has_lasted(&self, source: Source) -> bool {
+        self.sources.get(&source).is_some_and(Since::is_reported)
+    }
+
     /// Whether a part of the host has been unknown since the agent started.
     pub fn has_lasted_since_start(&self) -> bool {
         self.is_any() && !self.has_all_answered_once

@@ -50,7 +50,7 @@ enum Command {
     ///
     /// kubectl 1.26 and later looks for it in the PATH. kubectl's own completion must be set up.
     Completion,
-    /// Check the API server, CRDs, admission policies, operator, versions, hosts and tokens.
+    /// Check the API server, CRDs, admission policies, operator, versions, hosts, tokens and health.
     ///
     /// Prints one line for each, and the fix for each problem. The exit code is 1 if a check
     /// fails, and otherwise 2 if one could not run. Warnings do not affect it.

@@ -131,6 +131,22 @@ pub fn reported(ready: &str, quorate: &str) -> Value {
     cluster
 }
 
+/// `prod` after n3 has died.
+pub fn with_dead_node() -> Value {
+    let mut cluster = reported("HostNotConnected", "Quorate");
+    let status = &mut cluster["status"];
+    status["nodes"][2]["online"] = json!(false);
+    status["nodes"][2]["message"] = json!("the agent is disconnected");
+    status["met"] = json!({"generation": 1, "configDigest": "0".repeat(64)});
+    status["problems"] = json!([
+        {"code": "NodeOffline", "severity": "Warning", "node": "n3", "headline": "n3 is offline",
+         "evidence": "It answers on no link, and its agent is silent.", "next": "switch it on",
+         "since": "2026-01-01T14:02:00Z"},
+        {"code": "SingleLink", "severity": "Risk", "headline": "Link 0 is the only link",
+         "evidence": "If its network fails, every node is isolated.", "next": "add a second link"}]);
+    cluster
+}
+
 /// A change of `prod` with one stage.
 pub fn change(number: i64, risk: &str) -> Value {
     let text = "totem {\n  config_version: 8\n}\n";

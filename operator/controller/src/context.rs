@@ -19,6 +19,7 @@ use crate::leader::Leadership;
 use crate::margins::Margins;
 use crate::metrics::Metrics;
 use crate::object_key::{ClusterKey, HostKey};
+use crate::problem_timers::ProblemTimers;
 use crate::queue::Triggers;
 use crate::recorder::EventRecorder;
 
@@ -43,6 +44,8 @@ pub struct Context {
     pub confirmations: FirstSeen,
     /// The cached quorum predictions.
     pub margins: Margins,
+    /// The timers of the problems that are not listed yet.
+    pub onsets: ProblemTimers,
     /// Counters.
     pub metrics: Arc<Metrics>,
     /// The start times of stages, for traces.
@@ -84,6 +87,7 @@ impl Context {
             outcomes: FirstSeen::default(),
             confirmations: FirstSeen::default(),
             margins: Margins::default(),
+            onsets: ProblemTimers::default(),
             metrics: Arc::default(),
             stages: Mutex::default(),
             recorder: EventRecorder::new(client, reporter),

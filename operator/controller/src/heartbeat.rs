@@ -28,6 +28,9 @@ const MAX_DURATION: Duration = Duration::from_secs(4 * 600);
 /// time for the requests.
 const REPUBLISHED_WITHIN: Duration = Duration::from_secs(20);
 
+/// A heartbeat that is off by this much shows that the host's clock was set.
+const CLOCK_STEP: Duration = Duration::from_secs(20);
+
 /// The state of an agent's heartbeat.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Liveness {
@@ -84,6 +87,8 @@ struct Host {
     restore: Option<Restore>,
     /// The liveness that was last reported.
     reported: Option<Liveness>,
+    /// The clock has become known or was set, and that has not been reported.
+    has_new_clock: bool,
 }
 
 impl Host {
@@ -100,7 +105,7 @@ impl Host {
     }
 
     fn has_flipped(&self, now: Instant) -> bool {
-        self.reported != Some(self.heard(now))
+        self.has_new_clock || self.reported != Some(self.heard(now))
     }
 }
 
@@ -135,6 +140,11 @@ impl Heartbeats {
                 }
                 let moved = known.is_some() || !listed;
                 let prompt = !listed;
+                let expected = known.and_then(|beat| beat.clock(Instant::now()));
+                let is_as_expected =
+                    |at: Timestamp| at.duration_since(renewed).unsigned_abs() < CLOCK_STEP;
+                host.has_new_clock |=
+                    prompt && known.is_some() && !expected.is_some_and(is_as_expected);
                 *known = Some(Beat { renewed, since: Instant::now(), moved, prompt, duration });
             }
         }
@@ -192,7 +202,7 @@ impl Heartbeats {
         let mut hosts = self.0.lock();
         let host = hosts.entry(key.clone()).or_default();
         let heard = host.heard(Instant::now());
-        host.reported.replace(heard) != Some(heard)
+        std::mem::take(&mut host.has_new_clock) | (host.reported.replace(heard) != Some(heard))
     }
 }
 

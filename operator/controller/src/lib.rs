@@ -19,6 +19,7 @@ pub mod leader;
 pub mod margins;
 pub mod metrics;
 pub mod object_key;
+mod problem_timers;
 pub mod queue;
 pub mod recorder;
 pub mod run;

@@ -15,6 +15,7 @@ use prometheus_client::registry::Registry;
 use pvecm_core::rollout::Outcome;
 use pvecm_crds::cluster::PveClusterStatus;
 use pvecm_crds::host::{AbsenceKind, PveHost};
+use pvecm_crds::problem::Problem;
 
 use crate::object_key::ClusterKey;
 
@@ -96,6 +97,16 @@ struct HostLabels {
     host: String,
 }
 
+#[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
+struct ProblemLabels {
+    namespace: String,
+    name: String,
+    code: String,
+    severity: String,
+    node: String,
+    link: String,
+}
+
 /// A host's message as a label value. The encoder escapes nothing.
 fn label_value(message: &str) -> String {
     let safe = |c: char| match c {
@@ -142,6 +153,8 @@ struct ClusterMetrics {
     unshared: Vec<(String, Option<String>)>,
     /// The Unix time at which each host's token expires.
     token_expiry: Vec<(String, i64)>,
+    /// The code, severity, node and link of each problem.
+    problems: Vec<[String; 4]>,
 }
 
 /// All metrics of the operator.
@@ -241,6 +254,12 @@ fn count(number: usize) -> i64 {
     i64::try_from(number).unwrap_or(i64::MAX)
 }
 
+fn problem_labels(problem: &Problem) -> [String; 4] {
+    let (node, link) = (problem.node.as_deref().unwrap_or_default(), problem.link);
+    let link = link.map(|link| link.to_string()).unwrap_or_default();
+    [label_value(&problem.code), format!("{:?}", problem.severity), label_value(node), link]
+}
+
 impl ClusterMetrics {
     fn of(status: &PveClusterStatus, unshared: &[Unshared]) -> Self {
         let condition = |status: &str| match status {
@@ -268,6 +287,7 @@ impl ClusterMetrics {
             link_faults: count(status.links.len()),
             config_version: status.config_version,
             token_expiry: Vec::new(),
+            problems: status.problems.iter().map(problem_labels).collect(),
             unshared: status
                 .nodes
                 .iter()
@@ -289,6 +309,7 @@ struct Gauges {
     config_version: Family<ClusterLabels, Gauge>,
     keys_not_shared: Family<UnsharedLabels, Gauge>,
     token_expiry: Family<HostLabels, Gauge>,
+    problems: Family<ProblemLabels, Gauge>,
 }
 
 impl Gauges {
@@ -325,6 +346,11 @@ impl Gauges {
                 let labels = HostLabels { namespace, name, host: host.clone() };
                 gauges.token_expiry.get_or_create(&labels).set(*time);
             }
+            for [code, severity, node, link] in figures.problems.iter().cloned() {
+                let ClusterLabels { namespace, name } = of.clone();
+                let labels = ProblemLabels { namespace, name, code, severity, node, link };
+                gauges.problems.get_or_create(&labels).inc();
+            }
             for (votes, value) in &figures.votes {
                 let ClusterLabels { namespace, name } = of.clone();
                 let labels = VotesLabels { namespace, name, votes: *votes };
@@ -352,6 +378,11 @@ impl Gauges {
         registry.register("cluster_keys_not_shared", keys, self.keys_not_shared);
         let expiry = "Unix time at which the token of a host's agent expires";
         registry.register("cluster_token_expiry_timestamp_seconds", expiry, self.token_expiry);
+        registry.register(
+            "cluster_problems",
+            "Problems that the health checks list",
+            self.problems,
+        );
     }
 }
 

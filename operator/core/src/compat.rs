@@ -2,6 +2,8 @@
 
 #![allow(deprecated, reason = "keeps the paths of the first release")]
 
+pub(crate) mod diagnosis;
+
 /// The former name of [`crate::rollout::approval`].
 #[deprecated(note = "moved to `rollout::approval`")]
 pub mod approval {

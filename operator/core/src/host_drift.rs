@@ -46,6 +46,14 @@ impl fmt::Display for HostDrift {
 }
 
 impl HostDrift {
+    /// Whether the daemon has another address for a node than the file on disk has.
+    pub(crate) fn is_of_old_address(&self) -> bool {
+        let values = self.running.as_ref().zip(self.disk.as_ref());
+        self.key.starts_with("nodelist.")
+            && self.key.ends_with("_addr")
+            && values.is_some_and(|(running, disk)| running != disk)
+    }
+
     /// Whether the running value differs from /etc/pve for a key that a reload applies.
     #[must_use]
     pub fn is_running(&self) -> bool {

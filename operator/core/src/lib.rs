@@ -15,7 +15,7 @@
 //!   [`removed_nodes`], [`references`], [`node_settings`], [`root_keys`], [`guest_access`],
 //!   [`guest_import`], [`catalog`], [`separation`];
 //! - the decisions of one host, before, during and between stages: [`node`];
-//! - reports for administrators: [`adopt`](mod@adopt), [`diagnosis`], [`drift`], [`whatif`],
+//! - reports for administrators: [`adopt`](mod@adopt), [`health`], [`drift`], [`whatif`],
 //!   [`reason`].
 
 mod absence;
@@ -36,6 +36,7 @@ pub mod guard;
 pub mod guest_access;
 pub mod guest_import;
 pub mod ha;
+pub mod health;
 mod host_drift;
 pub mod ids;
 pub mod inventory;

@@ -182,6 +182,7 @@ pub(crate) async fn pause(shared: &Shared, millis: u64) {
             world.write_to_empty_databases();
             world.check_guests();
             world.check_status();
+            world.check_health();
         });
         left -= now;
     }
@@ -357,6 +358,8 @@ async fn check_steady_state(shared: &Shared) {
     let wait = shared.with(|world| match world.checks.restored_at {
         Some(_) => 32_000,
         None if world.features.has(Feature::Ha) => 30_000,
+        // The end of a problem is announced after 15 s.
+        None if world.checks.health.notified > 0 => 20_000,
         None => 10_000,
     });
     pause(shared, wait).await;

@@ -93,8 +93,12 @@ impl World {
 
     /// Writes the user's spec.
     pub fn apply_spec(&mut self, desired: &DesiredSpec) {
-        let body = json!({"apiVersion": "pvecm.io/v1alpha1", "kind": "PveCluster",
+        let mut body = json!({"apiVersion": "pvecm.io/v1alpha1", "kind": "PveCluster",
             "metadata": {"name": CLUSTER}, "spec": desired.spec()});
+        // The agents store this setting, and the first spec must cause no write.
+        if self.now() > 0 {
+            body["spec"]["notifications"] = json!({"enabled": true});
+        }
         let key = (Kind::Cluster, CLUSTER);
         let write = || Write { key, manager: "user", status: false, body: body.clone() };
         if self.api.apply(write()).is_err() && !self.ends {

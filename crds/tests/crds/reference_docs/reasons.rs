@@ -1,6 +1,7 @@
 //! Generates one page per list of reasons, with the help texts of `kubectl pvecm explain`.
 
 use pvecm_core::guard::Refusal;
+use pvecm_core::health::Code;
 use pvecm_core::plan::Blocker;
 use pvecm_core::reason::Page;
 use pvecm_crds::condition::reason;
@@ -36,6 +37,25 @@ fn the_reason_pages_match_the_help_texts() {
     check_page("reference/blockers.md", &render(BLOCKERS, Blocker::PAGES));
     check_page("reference/guards.md", &render(GUARDS, Refusal::PAGES));
     check_page("reference/reasons.md", &render(OTHERS, reason::PAGES));
+}
+
+const PROBLEMS: &str = "# Problems
+
+These are the codes in `status.problems`, and the reasons of the condition `Healthy`. A warning that \
+                        costs the cluster its quorum is listed as critical.
+[Find out what is wrong](../guides/health.md) shows how to read the list.
+
+| Code | Severity | Meaning |
+|---|---|---|
+";
+
+#[test]
+fn the_page_of_problems_has_every_code() {
+    let row = |code: &Code| {
+        format!("| `{}` | {:?} | {} |\n", code.name(), code.severity(), code.page().means)
+    };
+    let rows: Vec<String> = Code::ALL.iter().map(row).collect();
+    check_page("reference/problems.md", &format!("{PROBLEMS}{}", rows.concat()));
 }
 
 /// Sorts the reasons alphabetically, because readers look them up by name.

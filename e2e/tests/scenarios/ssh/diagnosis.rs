@@ -14,10 +14,10 @@ use crate::support::{HOSTS, now_ms, wait_ready};
 
 const SOON: Duration = Duration::from_secs(120);
 const ADOPT: &str = "adopt root@n1 --package pvecm-agent.deb --yes";
-const OFF: &str = "n3 is switched off or cut off";
+const OFF: &str = "n3 is offline";
 const NEVER_JOINED: &str = "n4 is in the nodelist but has not joined";
-const HALF_REMOVED: &str = "corosync-qdevice is enabled or running on n2";
-const LEFTOVER: &str = "/etc/pve/nodes/old is left from a node that is not in the nodelist; move";
+const HALF_REMOVED: &str = "corosync-qdevice is enabled on n2";
+const LEFTOVER: &str = "/etc/pve/nodes/old is left from a node that is not in the nodelist";
 /// n4 has no vote, so that n1 and n2 keep quorum without it and n3.
 const N4: &str = "  node {\n    name: n4\n    nodeid: 4\n    quorum_votes: 0\n    ring0_addr: \
                   10.50.0.4\n  }\n";
@@ -44,7 +44,7 @@ fn each_problem_is_listed_with_a_repair_that_works() -> Result<()> {
     let doctor = lab.host("n2")?.exec(&["pvecm-agent", "doctor"])?;
     println!("{}", doctor.stdout);
     ensure!(doctor.code == 1 && has_all(&doctor.stdout));
-    expect(&lab, ADOPT, 1, &[&problems[..], &["nothing was changed"]].concat())?;
+    expect(&lab, ADOPT, 1, &[&problems[..], &["the agents only report"]].concat())?;
     ensure!(footprint(&lab, &running)? == before, "the diagnosis changed a file");
 
     repair(&lab, &report)?;
@@ -78,7 +78,7 @@ fn repair(lab: &Lab, report: &str) -> Result<()> {
     n2.sh("cd /etc/pve/nodes && mv old/qemu-server/100.conf n1/qemu-server/")?;
     for problem in [HALF_REMOVED, LEFTOVER] {
         let line = report.lines().find(|line| line.contains(problem)).unwrap_or_default();
-        let command = line.split('`').nth(1).unwrap_or("false");
+        let command = line.split('`').nth_back(1).unwrap_or("false");
         n2.sh(command)?;
     }
     Ok(())

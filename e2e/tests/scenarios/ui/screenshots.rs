@@ -43,11 +43,12 @@ fn the_pages_of_the_manual_can_be_reproduced() -> Result<()> {
     lab.host("n3")?.cut(Network::Net1)?;
     browser.sees("#matrix-1 tbody tr:nth-child(4)", "Broken", SOON)?;
     super::wait_for_every_report_of_the_cut(&mut browser)?;
-    browser.sees("#problems", "n3", SOON)?;
+    browser.sees("#faults", "n3", SOON)?;
     browser.sees("[id='node/n3'] .wire.bad", "Down", SOON)?;
     save(&mut browser, "status")?;
     lab.host("n3")?.heal(Network::Net1)?;
     browser.sees("[id='link:1']", "Connected", SOON)?;
+    browser.sees("#verdict", "Ready", SOON)?;
 
     spec["spec"]["links"][1]["network"] = json!("10.52.0.0/24");
     spec["spec"]["rollout"]["approval"] = json!("Manual");
@@ -61,7 +62,7 @@ fn the_pages_of_the_manual_can_be_reproduced() -> Result<()> {
     browser.assert_no_errors()
 }
 
-fn save(browser: &mut Browser, name: &str) -> Result<()> {
+pub(super) fn save(browser: &mut Browser, name: &str) -> Result<()> {
     browser.sees("#live", "Live", SOON)?;
     let image = browser.screenshot()?;
     let path = repository().join(format!("operator/docs/images/ui-{name}.png"));

@@ -1,5 +1,6 @@
 //! Runs programs with a timeout.
 
+use std::io::Write as _;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
@@ -12,8 +13,15 @@ pub(super) const TIMEOUT: Duration = Duration::from_secs(45);
 /// Builds a command that runs a Proxmox VE tool in a transient unit. These tools exceed the memory
 /// limit of the agent's unit.
 pub(super) fn in_own_unit(program: &Path) -> Command {
+    let mut command = transient_unit();
+    command.arg(program);
+    command
+}
+
+/// The start of such a command, to which options of systemd-run and then the program are added.
+pub(super) fn transient_unit() -> Command {
     let mut command = Command::new("systemd-run");
-    command.args(["--quiet", "--collect", "--wait", "--pipe"]).arg(program);
+    command.args(["--quiet", "--collect", "--wait", "--pipe"]);
     command
 }
 
@@ -24,7 +32,20 @@ pub(super) fn run(command: Command) -> Result<(), CommandError> {
 
 /// Runs a command to completion with this timeout. The error contains the cause from its stderr.
 pub fn run_within(mut command: Command, timeout: Duration) -> Result<(), CommandError> {
-    command.stdout(Stdio::null());
+    command.stdin(Stdio::null()).stdout(Stdio::null());
+    finish(command, timeout).map(drop)
+}
+
+/// Like [`run_within`], with this standard input. That must fit into a pipe's buffer.
+pub(super) fn feed_within(
+    mut command: Command,
+    input: &str,
+    timeout: Duration,
+) -> Result<(), CommandError> {
+    let (reader, mut writer) = std::io::pipe()?;
+    writer.write_all(input.as_bytes())?;
+    drop(writer);
+    command.stdin(reader).stdout(Stdio::null());
     finish(command, timeout).map(drop)
 }
 
@@ -33,14 +54,14 @@ pub(super) fn output_within(
     mut command: Command,
     timeout: Duration,
 ) -> Result<String, CommandError> {
-    command.stdout(Stdio::piped());
+    command.stdin(Stdio::null()).stdout(Stdio::piped());
     let output = finish(command, timeout)?.stdout.map(std::io::read_to_string).transpose()?;
     Ok(output.unwrap_or_default())
 }
 
 /// Runs a command until it has succeeded.
 fn finish(mut command: Command, timeout: Duration) -> Result<Child, CommandError> {
-    let mut child = command.stdin(Stdio::null()).stderr(Stdio::piped()).spawn()?;
+    let mut child = command.stderr(Stdio::piped()).spawn()?;
     let end = Instant::now() + timeout;
     loop {
         match child.try_wait()? {

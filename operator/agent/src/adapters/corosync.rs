@@ -33,6 +33,8 @@ type Counted = BTreeMap<(NodeId, LinkNumber), Pings>;
 /// The default number of samples in knet's latency average.
 const PING_PRECISION: u32 = 2048;
 const GROUP: &str = "pvecm";
+/// The process group in which pmxcfs replicates its database. It leaves after a failed write.
+const PMXCFS_GROUP: &str = "pve_dcdb_v1";
 const ECHO: &[u8] = b"echo";
 /// The cmap prefixes that the agent reads: corosync.conf's sections, the effective values, and the
 /// members.
@@ -515,6 +517,27 @@ impl Corosync for RealCorosync {
 
     fn device(&self) -> Option<DeviceState> {
         self.read(Reader::device)
+    }
+
+    fn pmxcfs_members(&self) -> Option<BTreeSet<NodeId>> {
+        let handle = lock(&GROUP_HANDLE).clone()?;
+        // pmxcfs counts the terminating zero as part of its group's name, so a lookup by name fails.
+        let groups =
+            new_handle(|| cpg::CpgIterStart::new(&handle, "", cpg::CpgIterType::All)).ok()?;
+        let entries: Vec<cpg::CpgIter> = groups.into_iter().collect();
+        // The iterator also ends on an error. The list is complete only if it has this agent.
+        let is_complete =
+            entries.iter().any(|entry| entry.group == GROUP && entry.pid == std::process::id());
+        let members = entries.iter().filter(|entry| entry.group == PMXCFS_GROUP);
+        is_complete.then(|| ids(members.map(|entry| entry.nodeid)))
+    }
+
+    fn retransmits(&self) -> Option<u64> {
+        let reader = lock(&self.reader);
+        match reader.stats.as_ref()?.ask(|stats| cmap::get(stats, "stats.srp.mcast_retx")) {
+            Ok(cmap::Data::UInt64(count)) => Some(count),
+            Ok(_) | Err(_) => None,
+        }
     }
 
     fn send(&self, bytes: &[u8]) -> Result<(), CorosyncError> {

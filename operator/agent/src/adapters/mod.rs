@@ -13,10 +13,12 @@ mod disk;
 mod guest_cleanup;
 mod guest_files;
 mod ha;
+mod inspector;
 mod lock_directory;
 mod netlink;
 mod network;
 mod node_references;
+mod notifier;
 mod nss;
 mod pmxcfs;
 mod qnetd;
@@ -46,7 +48,6 @@ pub use ha::HaManager;
 pub use network::Interfaces;
 pub use pmxcfs::RealPmxcfs;
 pub use qnetd::Qnetd;
-pub use resolver::resolve;
 pub use services::Systemd;
 pub use source_threads::SourceThreads;
 pub use ssh_keys::NodeTrust;
@@ -67,6 +68,8 @@ impl Host {
             ha: Arc::new(HaManager::new("/etc/pve", hostname)),
             disk: Arc::new(RealDisk),
             services: Arc::new(Systemd),
+            inspector: Arc::new(inspector::RealInspector(files.clone())),
+            notifier: Arc::new(notifier::HostNotifier),
             trust: Arc::new(NodeTrust::new(files)),
             certificates: Arc::new(NodeCertificates::default()),
             issuer: Arc::new(Qnetd::default()),

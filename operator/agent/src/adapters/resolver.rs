@@ -73,8 +73,7 @@ fn lock(cache: &Mutex<Cache>) -> std::sync::MutexGuard<'_, Cache> {
 }
 
 /// Resolves a name. The result is empty if the name is unknown or no server answers.
-#[must_use]
-pub fn resolve(name: &str) -> BTreeSet<IpAddr> {
+pub(super) fn resolve(name: &str) -> BTreeSet<IpAddr> {
     let found = (name, 0).to_socket_addrs().into_iter().flatten();
     found.map(|address| address.ip()).collect()
 }

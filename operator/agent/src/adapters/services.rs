@@ -101,7 +101,7 @@ fn journal() -> String {
 }
 
 /// Runs `journalctl` with a timeout, so that it cannot occupy its thread.
-fn journalctl(arguments: &[&str]) -> Option<String> {
+pub(super) fn journalctl(arguments: &[&str]) -> Option<String> {
     let output = Command::new("timeout").args(["5", "journalctl"]).args(arguments).output().ok()?;
     String::from_utf8(output.stdout).ok()
 }
@@ -121,7 +121,7 @@ fn stop_pmxcfs() -> Result<(), HostError> {
     Ok(())
 }
 
-const fn name(unit: Unit) -> &'static str {
+pub(super) const fn name(unit: Unit) -> &'static str {
     match unit {
         Unit::Corosync => "corosync.service",
         Unit::PveCluster => "pve-cluster.service",

@@ -19,7 +19,7 @@ use nix::time::{ClockId, clock_gettime};
 
 use super::command::output_within;
 use super::netlink::{self, Address};
-use super::resolver::Resolver;
+use super::resolver::{Resolver, resolve};
 use super::sshd::RootLogin;
 use super::tcp_probe::TcpProbe;
 use crate::ports::{BootTime, Clock, InterfaceAddress, SystemInfo, Workers};
@@ -57,6 +57,10 @@ impl SystemInfo for RealSystemInfo {
 
     fn resolved(&self, others: &BTreeSet<String>) -> BTreeMap<String, BTreeSet<IpAddr>> {
         self.resolver.resolved(others.iter().cloned().chain([hostname()]).collect())
+    }
+
+    fn resolve(&self, name: &str) -> Option<BTreeSet<IpAddr>> {
+        Some(resolve(name))
     }
 
     fn is_qnetd_unreachable(&self, address: SocketAddr) -> bool {

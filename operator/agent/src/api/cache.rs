@@ -114,6 +114,15 @@ impl ApiCache {
         self.knows_changes
     }
 
+    /// Whether the hosts of this host's cluster have begun a change that has not ended.
+    pub fn has_running_change(&self) -> bool {
+        self.changes.values().any(|change| {
+            self.cluster().is_some_and(|cluster| cluster.uid == change.spec.cluster_ref.uid)
+                && change.outcome().is_none()
+                && change.status.as_ref().is_some_and(|status| status.released_stage > 0)
+        })
+    }
+
     /// The changes with this number, of the cluster with this UID or of any cluster for `None`.
     pub fn numbered<'a>(
         &'a self,

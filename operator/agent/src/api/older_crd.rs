@@ -17,6 +17,7 @@ pub(super) const STEPS_BACK: [fn(&mut PveHostStatus); 2] = [to_485d7cfc, to_c930
 fn to_485d7cfc(status: &mut PveHostStatus) {
     status.corosync_features = None;
     status.catalog = None;
+    status.health = None;
 }
 
 fn to_c930d4d(status: &mut PveHostStatus) {

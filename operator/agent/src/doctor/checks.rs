@@ -1,10 +1,7 @@
 //! Turns the data gathered about this host into the lines that `doctor` prints. No I/O.
 
-use std::fmt::Write as _;
-
 use jiff::SignedDuration;
 use pvecm_core::change::StageResult;
-use pvecm_core::join_requirements::foreign_address;
 use pvecm_core::node::conf_file::ConfFile;
 use pvecm_crds::bootstrap::BOOTSTRAP_PATH;
 use pvecm_crds::host::Role;
@@ -13,8 +10,6 @@ use super::cluster;
 use super::facts::{BootstrapFile, Facts, PROGRAMS, Units};
 use super::line::Line;
 use crate::STATE_FOLDER;
-use crate::ports::{InterfaceAddress, Source};
-use crate::status::conditions::sharing_failure;
 
 /// A token is renewed after a tenth of its lifetime, so this little time left means that renewals
 /// fail.
@@ -27,18 +22,12 @@ pub fn all(facts: &Facts) -> Vec<Line> {
     lines.extend(api_server(facts));
     lines.extend(token(facts));
     lines.extend(facts.sealing_key.map(|key| Line::fine("sealing key", key.to_string())));
-    lines.extend([clock(facts), name(facts)]);
+    lines.push(clock(facts));
     if is_witness(facts) {
         lines.push(witness(facts));
     } else {
-        lines.extend(ssh(facts));
-        lines.extend(root_login(facts));
-        lines.extend(keys(facts));
-        lines.extend([packages(facts), cluster_files(facts), corosync(facts)]);
-        if facts.silent.is_empty() {
-            lines.extend(versions(facts));
-            lines.extend(cluster::problems(facts));
-        }
+        lines.push(packages(facts));
+        lines.extend(cluster::lines(&facts.seen, &facts.problems));
         lines.extend(programs(facts));
     }
     lines.extend(units(facts));
@@ -48,7 +37,10 @@ pub fn all(facts: &Facts) -> Vec<Line> {
 
 fn is_witness(facts: &Facts) -> bool {
     let reached = facts.reach.as_ref().and_then(|reach| reach.as_ref().ok());
-    reached.is_some_and(|reached| reached.host.spec.role == Role::Witness)
+    let has = |package| facts.packages.contains_key(package);
+    reached.map_or(has("corosync-qnetd") && !has("pve-cluster"), |reached| {
+        reached.host.spec.role == Role::Witness
+    })
 }
 
 fn bootstrap(facts: &Facts) -> Line {
@@ -159,55 +151,6 @@ fn clock(facts: &Facts) -> Line {
     }
 }
 
-fn name(facts: &Facts) -> Line {
-    let (what, name) = ("hostname", &facts.seen.hostname);
-    let own: Vec<_> = facts.seen.addresses.iter().filter_map(InterfaceAddress::ip).collect();
-    // A witness (QNetd host) is not a Proxmox VE node, and may be behind NAT.
-    let foreign = foreign_address(&facts.name_addresses, &own).filter(|_| !is_witness(facts));
-    if let Some(address) = foreign {
-        return Line::wrong(
-            what,
-            format!(
-                "{name} resolves to {address}, but no interface has that address: correct \
-                 /etc/hosts, then run `systemctl restart pve-cluster`"
-            ),
-        );
-    }
-    let mut others = facts.name_addresses.iter().filter(|address| !address.is_loopback());
-    if let Some(address) = others.next() {
-        return Line::fine(what, format!("{name} is {address}"));
-    }
-    let seen = if facts.name_addresses.is_empty() {
-        "to no address"
-    } else {
-        "only to a loopback address"
-    };
-    Line::wrong(
-        what,
-        format!(
-            "{name} resolves {seen}; add a line with this host's address and {name} to /etc/hosts"
-        ),
-    )
-}
-
-fn ssh(facts: &Facts) -> Option<Line> {
-    let message = "nothing listens on port 22, which cluster nodes need to reach each other; run \
-                   `systemctl enable --now ssh`";
-    facts.seen.lacks_ssh.then(|| Line::wrong("ssh", message))
-}
-
-fn root_login(facts: &Facts) -> Option<Line> {
-    facts.seen.root_login_refusal.as_ref().map(|refusal| Line::wrong("ssh", refusal))
-}
-
-fn keys(facts: &Facts) -> Option<Line> {
-    let ledger = facts.held.ledger.as_ref().ok().filter(|ledger| ledger.unshared.is_some())?;
-    Some(match &ledger.sharing_error {
-        Some(error) => Line::wrong("keys", sharing_failure(error)),
-        None => Line::note("keys", "the node's certificate and SSH keys are not set up yet"),
-    })
-}
-
 fn packages(facts: &Facts) -> Line {
     let version = |package: &str| facts.packages.get(package);
     match (version("corosync"), version("pve-cluster")) {
@@ -223,89 +166,6 @@ fn packages(facts: &Facts) -> Line {
             Line::fine("packages", format!("corosync {corosync}, pve-cluster {cluster}"))
         }
     }
-}
-
-fn unanswered(what: &'static str, advice: &str) -> Line {
-    Line::wrong(what, format!("no answer within {} s; {advice}", Source::DEADLINE.as_secs()))
-}
-
-fn cluster_files(facts: &Facts) -> Line {
-    let what = "/etc/pve";
-    if facts.silent.contains(&Source::Pmxcfs) {
-        let advice = if facts.seen.quorate() {
-            "if that lasts and no link loses packets, run `systemctl restart pve-cluster`"
-        } else {
-            "it may wait for corosync, so see the next line"
-        };
-        return unanswered(what, advice);
-    }
-    let has_pmxcfs = facts.packages.contains_key("pve-cluster");
-    match (facts.seen.mounted, facts.seen.writable) {
-        (true, true) => Line::fine(what, "mounted, writable"),
-        (true, false) => Line::wrong(
-            what,
-            "read-only because this host has no quorum; see `pvecm status` and the lines below",
-        ),
-        (false, _) if has_pmxcfs => {
-            Line::wrong(what, "not mounted; check `systemctl status pve-cluster`")
-        }
-        (false, _) => Line::note(what, "not mounted, because pmxcfs is not installed"),
-    }
-}
-
-fn corosync(facts: &Facts) -> Line {
-    let what = "corosync";
-    if facts.silent.contains(&Source::Corosync) {
-        return unanswered(what, "look for retransmits in `journalctl -u corosync`");
-    }
-    let Some(running) = &facts.seen.corosync else {
-        return match (facts.idle(), &facts.seen.disk_conf) {
-            (Some(why), _) => Line::wrong(what, format!("{why}; see the members guide")),
-            (None, Some(_)) => Line::wrong(
-                what,
-                "not running although corosync.conf exists; check `systemctl status corosync`",
-            ),
-            (None, None) => Line::note(what, "not running; this host is not in a cluster"),
-        };
-    };
-    let members = running.members.len();
-    if running.quorate {
-        Line::fine(what, format!("quorate, members: {members}"))
-    } else {
-        Line::wrong(
-            what,
-            format!(
-                "no quorum, members: {members}; changes wait until the other nodes and the \
-                 network are back"
-            ),
-        )
-    }
-}
-
-/// Compares corosync.conf on disk, in /etc/pve and in the running corosync.
-fn versions(facts: &Facts) -> Option<Line> {
-    let seen = &facts.seen;
-    let disk = seen.disk_conf.as_ref()?;
-    let display =
-        |version: Option<u64>| version.map_or("none".to_owned(), |version| version.to_string());
-    let of = |file: &ConfFile| file.version().map(|version| version.0);
-    let runs = seen.running_version().map(|version| version.0);
-    let mut text = format!("version {} on disk", display(of(disk)));
-    if let Some(file) = &seen.pmxcfs_conf {
-        let _ = write!(text, ", {} in /etc/pve", display(of(file)));
-    }
-    if seen.corosync.is_some() {
-        let _ = write!(text, ", {} running", display(runs));
-    }
-    let same_file = seen.pmxcfs_conf.as_ref().is_none_or(|file| file == disk);
-    let same_daemon = seen.corosync.is_none() || runs == of(disk);
-    Some(if same_file && same_daemon {
-        Line::fine("conf", text)
-    } else {
-        let advice = "normal for a few seconds during a change; otherwise run `corosync-cfgtool \
-                      -R` on a quorate node to reload";
-        Line::wrong("conf", format!("{text}: {advice}"))
-    })
 }
 
 fn witness(facts: &Facts) -> Line {
@@ -407,7 +267,13 @@ fn state(facts: &Facts) -> Vec<Line> {
         (None, None) => Line::fine("ledger", "no change has run on this host"),
     });
     let is_own = |id: &Option<String>| id.is_some() && *id == facts.machine_id;
-    if ledger.tombstones.iter().any(|gone| is_own(&gone.machine_id)) {
+    // A machine that has joined again has a new node ID.
+    let nodes =
+        facts.seen.disk_conf.iter().filter_map(ConfFile::config).flat_map(|config| &config.nodes);
+    let mut own = nodes.filter(|node| node.name.as_str() == facts.seen.hostname);
+    let is_removed =
+        |id| ledger.tombstones.iter().any(|gone| gone.node_id == id && is_own(&gone.machine_id));
+    if own.any(|node| is_removed(node.id)) {
         lines.push(Line::wrong(
             "removed",
             "this machine was removed from its cluster and can only rejoin as a new node",

@@ -1,82 +1,81 @@
-//! The lines of `doctor` about the cluster as a whole, as this host sees it. No I/O.
+//! The health checks in `doctor`: the problems of this host, and of the cluster as it sees it.
 
 use pvecm_core::adopt::read_alone;
-use pvecm_core::conf::{Config, Node};
-use pvecm_core::diagnosis::{Problem, QdeviceFault};
-use pvecm_core::node::state::{CorosyncView, HostState};
-use pvecm_core::qdevice::{CertificateView, DeviceView};
+use pvecm_core::health::host::{HostFacts, findings};
+use pvecm_core::health::{Problem, Scope, Severity};
+use pvecm_core::node::conf_file::ConfFile;
+use pvecm_core::node::ledger::Ledger;
+use pvecm_core::node::state::HostState;
+use pvecm_crds::PveHost;
+use pvecm_crds::host::{HostHealth, PveHostStatus};
 
-use super::facts::Facts;
 use super::line::Line;
+use crate::identity::Identity;
+use crate::inspect::{PathTests, duplicates, inspect, refusal, test_paths, unloaded_file};
+use crate::observe::Observation;
+use crate::paths::asks;
+use crate::ports::{Host, Source};
+use crate::status::{build, own_view};
 
-/// Returns one line for each problem, with its repair.
-pub(super) fn problems(facts: &Facts) -> Vec<Line> {
-    let seen = &facts.seen;
-    let Some(file) = seen.pmxcfs_conf.as_ref().or(seen.disk_conf.as_ref()) else {
-        return Vec::new();
+/// Runs all checks and tests once. `object` is the host's PveHost, if it could be read.
+pub(super) fn diagnose(
+    host: &Host,
+    Observation { state, silent }: &Observation,
+    ledger: &Ledger,
+    object: Option<&PveHost>,
+) -> Vec<Problem> {
+    let mut inspection = inspect(host, state).inspection;
+    inspection.duplicates = duplicates(host, state);
+    inspection.config_refusal = unloaded_file(state).and_then(|file| refusal(host, file));
+    let tests = test_all_paths(host, state);
+    let mut facts = HostFacts::new(state, &inspection, ledger, &tests);
+    (facts.corosync_hangs, facts.pmxcfs_hangs) =
+        (silent.contains(&Source::Corosync), silent.contains(&Source::Pmxcfs));
+    let found = findings(&facts);
+    let name = facts.node().map_or(state.hostname.as_str(), |node| node.name.as_str());
+    let Ok(name) = name.to_lowercase().parse() else { return found };
+    let stored = object.and_then(|object| object.status.as_ref());
+    let mut scope = Scope::default();
+    scope.namespace = object.and_then(|object| object.metadata.namespace.clone());
+    scope.cluster = stored.and_then(|status| Some(status.cluster.as_ref()?.name.clone()));
+    let status = PveHostStatus {
+        device: build::qdevice(state, &*host.machine),
+        health: Some(HostHealth::new(&found, &tests)),
+        ..build::status(state, &Identity::default(), None)
     };
-    let findings = read_alone(&String::from_utf8_lossy(file)).into_iter();
-    let refusals = findings.filter(|finding| finding.kind.refuses());
-    let mut lines: Vec<_> = refusals.map(|found| Line::wrong("conf", found.sentence)).collect();
-    if let Some((config, corosync)) = file.config().zip(seen.corosync.as_ref()) {
-        let problems = diagnose(seen, config, corosync).into_iter();
-        lines.extend(problems.filter_map(|problem| line(&problem, is_managed(facts))));
-    }
-    lines
+    own_view::problems(&name, state, status, &scope)
 }
 
-fn diagnose(seen: &HostState, config: &Config, corosync: &CorosyncView) -> Vec<Problem> {
-    let (online, offline): (Vec<&Node>, Vec<&Node>) =
-        config.nodes.iter().partition(|node| corosync.members.contains(&node.id));
-    // corosync answers queries a moment before it reports its first membership.
-    if online.is_empty() {
-        return Vec::new();
-    }
-    let has_qdevice = config.quorum.device.is_some();
-    let absent = offline.iter().map(|node| seen.node_directories.absent(&node.name));
-    let mut problems: Vec<_> = absent.collect();
-    if !corosync.quorate && !offline.is_empty() {
-        let votes = online.iter().map(|node| node.votes()).fold(0, u32::saturating_add);
-        problems.push(Problem::NoQuorum { votes, has_qdevice });
-    }
-    let device = device(seen, corosync);
-    problems.extend(Problem::of_qdevice(has_qdevice, [(seen.hostname.as_str(), &device)]));
-    problems.extend(seen.node_directories.leftovers());
-    problems
+fn test_all_paths(host: &Host, state: &HostState) -> PathTests {
+    let paths = || {
+        let config = state.disk_conf.as_ref().and_then(ConfFile::config)?;
+        let me = config.nodes.iter().find(|node| node.name.as_str() == state.hostname)?;
+        Some(asks(config, None, me.id))
+    };
+    test_paths(host, &paths().unwrap_or_default(), &state.addresses)
 }
 
-fn device(seen: &HostState, corosync: &CorosyncView) -> DeviceView {
-    let certificate = seen.certificates.in_use.as_ref().filter(|stored| stored.is_issued());
-    DeviceView {
-        enabled: seen.device_enabled,
-        alive: corosync.device.alive,
-        casts: corosync.device.casts,
-        certificate: certificate.map(|stored| CertificateView {
-            authority: stored.authority,
-            generation: stored.generation,
-        }),
-        ..DeviceView::default()
-    }
-}
-
-fn is_managed(facts: &Facts) -> bool {
-    let reached = facts.reach.as_ref().and_then(|reach| reach.as_ref().ok());
-    let status = reached.and_then(|reached| reached.host.status.as_ref());
-    status.is_some_and(|status| status.cluster.is_some())
-}
-
-fn line(problem: &Problem, is_managed: bool) -> Option<Line> {
-    let operator = "; a PveCluster manages this host, so read `kubectl pvecm explain` first";
-    let message = format!("{problem}{}", if is_managed { operator } else { "" });
-    match problem {
-        Problem::Offline(_) => Some(Line::note("nodes", message)),
-        Problem::NeverJoined(_) => Some(Line::wrong("nodes", message)),
-        Problem::NoQuorum { .. } => Some(Line::wrong("quorum", message)),
-        Problem::LeftoverDirectory { .. } => Some(Line::note("nodes", problem.to_string())),
-        // The operator keeps the certificates while an odd number of nodes needs no QDevice.
-        Problem::Qdevice { fault: QdeviceFault::CertificateLeft, .. } => {
-            (!is_managed).then(|| Line::note("qdevice", message))
+/// One line for each problem, and for each reason why the product cannot read corosync.conf.
+pub(super) fn lines(state: &HostState, problems: &[Problem]) -> Vec<Line> {
+    let line = |problem: &Problem| {
+        let Problem { headline, evidence, next, .. } = problem;
+        let text = format!("{headline}. {evidence}\n{:17}Next: {next}", "");
+        if problem.severity == Severity::Risk {
+            Line::note("risk", text)
+        } else {
+            Line::wrong("health", text)
         }
-        Problem::Qdevice { .. } => Some(Line::wrong("qdevice", message)),
+    };
+    let mut lines: Vec<Line> = problems.iter().map(line).collect();
+    if problems.iter().all(|problem| problem.severity == Severity::Risk) {
+        let members = state.corosync.as_ref().map(|corosync| corosync.members.len());
+        let place = members.map_or("this host is not in a cluster".to_owned(), |count| {
+            format!("quorate, members: {count}")
+        });
+        lines.insert(0, Line::fine("health", format!("no problem found; {place}")));
     }
+    let file = state.pmxcfs_conf.as_ref().or(state.disk_conf.as_ref());
+    let found = file.into_iter().flat_map(|file| read_alone(&String::from_utf8_lossy(file)));
+    lines.extend(found.filter(|it| it.kind.refuses()).map(|it| Line::wrong("conf", it.sentence)));
+    lines
 }

@@ -2,21 +2,21 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
-use std::net::IpAddr;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
 use jiff::Timestamp;
+use pvecm_core::health::Problem;
 use pvecm_core::ids::Fingerprint;
-use pvecm_core::node::boot_check::Idle;
 use pvecm_core::node::ledger::Ledger;
 use pvecm_core::node::state::HostState;
 use pvecm_crds::bootstrap::Bootstrap;
 use tokio::sync::mpsc;
 
-use crate::adapters::{resolve, run_within, watch};
+use super::cluster::diagnose;
+use crate::adapters::{run_within, watch};
 use crate::api::{self, ConnectivityError, ConnectivityInfo};
 use crate::encryption::SealingKey;
 use crate::ledger_file::LedgerFile;
@@ -81,16 +81,14 @@ pub struct Facts {
     pub token_end: Option<Timestamp>,
     /// Whether the clock is synchronized by NTP; `None` if unknown.
     pub clock_held: Option<bool>,
-    /// What the host's own name resolves to.
-    pub name_addresses: BTreeSet<IpAddr>,
     /// Versions of [`PACKAGES`] that are installed.
     pub packages: BTreeMap<&'static str, String>,
     /// Those of [`PROGRAMS`] that are not found.
     pub missing: BTreeSet<&'static str>,
     /// corosync, its files and /etc/pve.
     pub seen: HostState,
-    /// The sources that did not answer. Their part of `seen` is empty.
-    pub silent: BTreeSet<Source>,
+    /// The result of the health checks.
+    pub problems: Vec<Problem>,
     /// The agent's units; `None` without systemd.
     pub units: Option<Units>,
     /// corosync-qnetd runs.
@@ -117,13 +115,18 @@ impl Facts {
             None => None,
         };
         let host = Host::real()?;
-        let Observation { state: mut seen, silent } = observe_once(&host).await;
+        let mut observation = observe_once(&host).await;
+        let Observation { state: seen, silent } = &mut observation;
         if seen.corosync.is_none()
             && !silent.contains(&Source::Corosync)
             && seen.disk_conf.is_some()
         {
             seen.idle = host.services.exit_reason();
         }
+        let held = held(Path::new(STATE_FOLDER));
+        let ledger = held.ledger.as_ref().cloned().unwrap_or_default();
+        let object = reach.as_ref().and_then(|reach| Some(&reach.as_ref().ok()?.host));
+        let problems = diagnose(&host, &observation, &ledger, object);
         let packages = PACKAGES.into_iter();
         let packages =
             packages.filter_map(|package| Some((package, host.machine.package_version(package)?)));
@@ -133,23 +136,16 @@ impl Facts {
             reach,
             token_end: renewed.and_then(|bootstrap| api::token_end(&bootstrap.token)),
             clock_held: clock_held(),
-            name_addresses: resolve(&seen.hostname),
             packages: packages.collect(),
             missing: missing(),
-            seen,
-            silent,
+            seen: observation.state,
+            problems,
             units: units(),
             serves: host.issuer.serves(),
-            held: held(Path::new(STATE_FOLDER)),
+            held,
             sealing_key: sealing_key(Path::new(STATE_FOLDER)),
             machine_id: host.machine.machine_id(),
         })
-    }
-
-    /// Why corosync is not running, if known.
-    #[must_use]
-    pub fn idle(&self) -> Option<String> {
-        self.seen.idle.as_ref().map(Idle::sentence)
     }
 }
 

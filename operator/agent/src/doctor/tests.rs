@@ -3,8 +3,8 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 use pvecm_core::change::{StageResult, Tombstone};
-use pvecm_core::ids::{ChangeNumber, ConfigVersion, Digest};
-use pvecm_core::node::boot_check::{Held as HeldFile, Idle};
+use pvecm_core::health::{Code, Problem, Subject};
+use pvecm_core::ids::{ChangeNumber, Digest};
 use pvecm_core::node::conf_file::ConfFile;
 use pvecm_core::node::ledger::{Last, Ledger};
 use pvecm_core::node::state::HostState;
@@ -14,7 +14,7 @@ use serde_json::json;
 use super::facts::{BootstrapFile, StoredState, Units};
 use super::{Facts, Grade, Line, checks};
 use crate::api::{ConnectivityError, ConnectivityInfo};
-use crate::ports::{Arrival, CorosyncView, InterfaceAddress};
+use crate::ports::{CorosyncView, InterfaceAddress};
 
 /// Three nodes, at version 7.
 const CONF: &str = include_str!("../../../core/src/adopt/tests/single.conf");
@@ -54,7 +54,6 @@ fn healthy() -> Facts {
         token_end: Timestamp::from_second(90 * 24 * 3600).ok(),
         sealing_key: None,
         clock_held: Some(true),
-        name_addresses: BTreeSet::from(["10.0.0.1".parse().unwrap()]),
         packages: packages.map(|(package, version)| (package, version.to_owned())).into(),
         missing: BTreeSet::new(),
         seen: HostState {
@@ -72,7 +71,7 @@ fn healthy() -> Facts {
         },
         units: Some(Units { agent_runs: true, boot_check_enabled: true }),
         serves: false,
-        silent: BTreeSet::new(),
+        problems: Vec::new(),
         held: StoredState { ledger: Ok(Ledger::default()), writable: Ok(()) },
         machine_id: Some("m-1".to_owned()),
     }
@@ -102,9 +101,7 @@ fn a_healthy_member_has_only_ok_lines() {
     assert_eq!(findings(|_| ()), []);
     let lines: Vec<_> = checks::all(&healthy()).iter().map(ToString::to_string).collect();
     assert_eq!(lines[0], "ok    bootstrap  PveHost pve/n1");
-    assert!(
-        lines.contains(&"ok    conf       version 7 on disk, 7 in /etc/pve, 7 running".to_owned())
-    );
+    assert!(lines.contains(&"ok    health     no problem found; quorate, members: 0".to_owned()));
 }
 
 #[test]
@@ -171,48 +168,9 @@ fn a_token_that_the_api_server_limits_to_a_day_is_fine() {
 }
 
 #[test]
-fn a_source_that_does_not_answer_is_not_taken_for_a_stopped_one() {
-    one(Wrong, "corosync: no answer within 3 s", |facts| {
-        facts.seen.corosync = None;
-        facts.silent.insert(crate::ports::Source::Corosync);
-    });
-    one(Wrong, "/etc/pve: no answer within 3 s", |facts| {
-        (facts.seen.mounted, facts.seen.pmxcfs_conf) = (false, None);
-        facts.silent.insert(crate::ports::Source::Pmxcfs);
-    });
-}
-
-#[test]
-fn checks_the_clock_the_hostname_and_ssh() {
+fn checks_the_clock() {
     one(Note, "clock: not synchronized", |facts| facts.clock_held = Some(false));
     one(Note, "clock: systemd does not report", |facts| facts.clock_held = None);
-    one(Wrong, "hostname: n1 resolves to no address", |facts| facts.name_addresses.clear());
-    one(Wrong, "hostname: n1 resolves only to a loopback address", |facts| {
-        facts.name_addresses = BTreeSet::from(["127.0.1.1".parse().unwrap()]);
-    });
-    one(Wrong, "ssh: nothing listens on port 22", |facts| {
-        facts.seen.lacks_ssh = true;
-    });
-}
-
-#[test]
-fn a_foreign_name_address_a_refused_root_login_and_missing_keys_are_reported() {
-    one(Wrong, "hostname: n1 resolves to 192.0.2.7, but no interface", |facts| {
-        facts.name_addresses = BTreeSet::from(["192.0.2.7".parse().unwrap()]);
-    });
-    one(Wrong, "ssh: sshd refuses root's key because of `PermitRootLogin no`", |facts| {
-        facts.seen.root_login_refusal =
-            pvecm_core::join_requirements::root_login_refusal("permitrootlogin no");
-    });
-    let joined = |error: Option<&str>| -> anyhow::Result<Ledger> {
-        let (unshared, sharing_error) = (Some(Arrival::Joined), error.map(str::to_owned));
-        Ok(Ledger { unshared, sharing_error, ..Ledger::default() })
-    };
-    one(Note, "keys: the node's certificate and SSH keys are not", |facts| {
-        facts.held.ledger = joined(None);
-    });
-    let failed = "keys: failed to set up the node's certificate and SSH keys (CA expires)";
-    one(Wrong, failed, |facts| facts.held.ledger = joined(Some("CA expires")));
 }
 
 #[test]
@@ -240,44 +198,6 @@ fn a_plain_corosync_host_gets_only_notes() {
     });
     assert!(findings.iter().all(|(grade, _)| *grade == Note), "{findings:?}");
     assert!(findings[0].1.contains("a plain corosync host"), "{findings:?}");
-}
-
-#[test]
-fn reports_an_unmounted_or_read_only_etc_pve() {
-    one(Wrong, "/etc/pve: not mounted; check `systemctl status pve-cluster`", |facts| {
-        (facts.seen.mounted, facts.seen.writable) = (false, false);
-        facts.seen.pmxcfs_conf = None;
-    });
-    one(Wrong, "/etc/pve: read-only", |facts| facts.seen.writable = false);
-}
-
-#[test]
-fn reports_why_corosync_is_not_running() {
-    let stopped = |facts: &mut Facts| facts.seen.corosync = None;
-    one(Wrong, "corosync: not running although corosync.conf exists", stopped);
-    one(Wrong, "corosync: the boot check blocks corosync: version 9 does not list n1", |facts| {
-        stopped(facts);
-        let because = "version 9 does not list n1".to_owned();
-        facts.seen.idle = Some(Idle::Held(HeldFile { version: ConfigVersion(9), because }));
-    });
-    one(Note, "corosync: not running; this host is not in a cluster", |facts| {
-        stopped(facts);
-        (facts.seen.disk_conf, facts.seen.pmxcfs_conf) = (None, None);
-    });
-    one(Wrong, "corosync: no quorum, members: 0", |facts| {
-        facts.seen.corosync.as_mut().unwrap().quorate = false;
-    });
-}
-
-#[test]
-fn lists_all_versions_when_they_differ() {
-    one(Wrong, "conf: version 8 on disk, 8 in /etc/pve, 7 running: ", |facts| {
-        facts.seen.disk_conf = Some(conf(8));
-        facts.seen.pmxcfs_conf = Some(conf(8));
-    });
-    one(Wrong, "conf: version 7 on disk, 8 in /etc/pve, 7 running: ", |facts| {
-        facts.seen.pmxcfs_conf = Some(conf(8));
-    });
 }
 
 #[test]
@@ -337,40 +257,6 @@ fn reports_the_state_of_the_ledger() {
     });
 }
 
-/// Makes the host an unmanaged member that sees these nodes.
-fn sees(facts: &mut Facts, members: &[u32]) {
-    let ids = members.iter().map(|id| (*id).try_into().unwrap());
-    facts.seen.corosync.as_mut().unwrap().members = ids.collect();
-    facts.reach = None;
-}
-
-#[test]
-fn names_each_missing_node_with_its_repair() {
-    assert_eq!(findings(|facts| sees(facts, &[1, 2, 3])), []);
-    one(Note, "nodes: n3 is switched off or cut off", |facts| sees(facts, &[1, 2]));
-    one(Wrong, "nodes: n3 is in the nodelist but has not joined", |facts| {
-        sees(facts, &[1, 2]);
-        facts.seen.node_directories.never_joined.insert("n3".parse().unwrap());
-    });
-    let alone = findings(|facts| {
-        sees(facts, &[1]);
-        facts.seen.corosync.as_mut().unwrap().quorate = false;
-    });
-    assert!(alone.iter().any(|(_, line)| line.contains("`pvecm expected 1`")), "{alone:?}");
-}
-
-#[test]
-fn reports_a_leftover_directory_and_a_half_removed_qdevice() {
-    one(Note, "nodes: /etc/pve/nodes/old is left from a node", |facts| {
-        sees(facts, &[1, 2, 3]);
-        facts.seen.node_directories.leftover.insert("old".parse().unwrap(), 0);
-    });
-    one(Wrong, "qdevice: the QDevice is half removed: corosync.conf has none", |facts| {
-        sees(facts, &[1, 2, 3]);
-        facts.seen.device_enabled = true;
-    });
-}
-
 #[test]
 fn reports_a_file_that_cannot_be_parsed() {
     let found = findings(|facts| {
@@ -379,4 +265,21 @@ fn reports_a_file_that_cannot_be_parsed() {
     });
     let prefix = "conf: corosync.conf is not understood";
     assert!(found.iter().any(|(_, line)| line.starts_with(prefix)), "{found:?}");
+}
+
+#[test]
+fn a_problem_fails_the_check_and_a_risk_does_not() {
+    let problem = |code| Problem::new(code, Subject::default(), "It").because("So.").then("act");
+    one(Wrong, "health: It. So.\n", |facts| facts.problems = vec![problem(Code::NodeOffline)]);
+    one(Note, "risk: It. So.\n", |facts| facts.problems = vec![problem(Code::SingleLink)]);
+}
+
+#[test]
+fn a_machine_that_was_removed_and_has_joined_again_is_fine() {
+    let tombstone = json!({"name": "n1", "nodeId": 9, "machineId": "m-1"});
+    let tombstones = [serde_json::from_value::<Tombstone>(tombstone).unwrap()].into();
+    assert_eq!(
+        findings(|facts| facts.held.ledger = Ok(Ledger { tombstones, ..Ledger::default() })),
+        []
+    );
 }

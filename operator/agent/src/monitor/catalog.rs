@@ -2,20 +2,16 @@
 //! again at intervals. That is a job, because it opens a file for each guest.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 use std::time::Duration;
 
-use futures::FutureExt;
 use pvecm_core::node::inventory::Inventory;
 use pvecm_core::node::state::HostState;
 use pvecm_crds::host::HostCatalog;
-use tokio::sync::Notify;
-use tokio::sync::oneshot::error::TryRecvError;
-use tokio::sync::oneshot::{Receiver, channel};
 use tokio::time::Instant;
 
 use crate::catalog::read_catalog;
 use crate::env::Env;
+use crate::job::Job;
 
 /// A standalone host is probably being prepared for its join. A member is idle for years.
 const STANDALONE_INTERVAL: Duration = Duration::from_secs(5);
@@ -39,45 +35,36 @@ impl Database {
 #[derive(Debug, Default)]
 pub(super) struct CatalogReader {
     last: Option<(Database, HostCatalog, Instant)>,
-    running: Option<(Database, Receiver<HostCatalog>)>,
-    ended: Arc<Notify>,
+    job: Job<(Database, HostCatalog)>,
 }
 
 impl CatalogReader {
     /// Collects a result, and starts the next read if it is due.
     pub fn update(&mut self, env: &Env) {
-        self.collect();
+        if let Some((database, catalog)) = self.job.collect() {
+            self.last = Some((database, catalog, Instant::now()));
+        }
         let Some(inventory) = env.state.inventory.as_ref().filter(|_| self.is_due(&env.state))
         else {
             return;
         };
         let leftover = env.state.node_directories.leftover.keys();
         let removed: BTreeSet<_> = leftover.map(ToString::to_string).collect();
-        let (host, ended, (sender, answer)) = (env.host.clone(), self.ended.clone(), channel());
-        let job = async move {
-            let _ = sender.send(match read_catalog(&host, &removed) {
+        let is_clustered = env.state.pmxcfs_conf.is_some();
+        let (host, database) =
+            (env.host.clone(), Database { is_clustered, inventory: inventory.clone() });
+        self.job.start(&env.host, async move {
+            let catalog = match read_catalog(&host, &removed) {
                 Ok(catalog) => HostCatalog::from(&catalog),
                 Err(error) => HostCatalog::failed(&error.to_string()),
-            });
-            ended.notify_one();
-        };
-        let is_clustered = env.state.pmxcfs_conf.is_some();
-        self.running = Some((Database { is_clustered, inventory: inventory.clone() }, answer));
-        env.host.workers.spawn(job.boxed());
+            };
+            (database, catalog)
+        });
     }
 
     /// Completes once for each read, when its result can be collected.
     pub async fn ended(&self) {
-        self.ended.notified().await;
-    }
-
-    fn collect(&mut self) {
-        let Some((database, mut answer)) = self.running.take() else { return };
-        match answer.try_recv() {
-            Ok(catalog) => self.last = Some((database, catalog, Instant::now())),
-            Err(TryRecvError::Empty) => self.running = Some((database, answer)),
-            Err(TryRecvError::Closed) => {}
-        }
+        self.job.ended().await;
     }
 
     fn is_due(&self, state: &HostState) -> bool {
@@ -86,7 +73,7 @@ impl CatalogReader {
             let interval = if is_idle { MEMBER_INTERVAL } else { STANDALONE_INTERVAL };
             !database.is_current(state) || read_at.elapsed() >= interval
         };
-        self.running.is_none() && self.last.as_ref().is_none_or(is_outdated)
+        !self.job.is_running() && self.last.as_ref().is_none_or(is_outdated)
     }
 
     /// The catalog, or an incomplete one while the last is of another database. A member's guests

@@ -6,15 +6,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use futures::FutureExt;
 use pvecm_core::ids::{LinkNumber, NodeId};
 use pvecm_core::link_quality::{Limits, Pings};
 use pvecm_crds::host::{HostLinkFault, LinkClass};
-use tokio::sync::oneshot::error::TryRecvError;
-use tokio::sync::oneshot::{Receiver, channel};
 use tokio::time::Instant;
 
 use crate::env::Env;
+use crate::job::Job;
 use crate::paths::{PathRequest, asks, measured};
 use crate::ports::{CorosyncView, Host, InterfaceAddress, Source};
 
@@ -32,7 +30,7 @@ type Losses = BTreeMap<At, String>;
 pub(super) struct LossCheck {
     checked_at: Option<Instant>,
     counters: BTreeMap<At, Pings>,
-    answer: Option<Receiver<Losses>>,
+    job: Job<Losses>,
     lossy: Losses,
 }
 
@@ -43,18 +41,13 @@ impl LossCheck {
             // The loss is kept, because it outlasts a restart of corosync.
             return self.counters.clear();
         };
-        match self.answer.as_mut().map(Receiver::try_recv) {
-            Some(Err(TryRecvError::Empty)) => return,
-            Some(Ok(mut found)) => {
-                // The first figures stay, so that the status is written only once.
-                self.lossy.retain(|at, _| found.contains_key(at));
-                found.append(&mut self.lossy);
-                self.lossy = found;
-            }
-            Some(Err(TryRecvError::Closed)) | None => {}
+        if let Some(mut found) = self.job.collect() {
+            // The first figures stay, so that the status is written only once.
+            self.lossy.retain(|at, _| found.contains_key(at));
+            found.append(&mut self.lossy);
+            self.lossy = found;
         }
-        self.answer = None;
-        if self.checked_at.is_none_or(|at| at.elapsed() >= INTERVAL) {
+        if !self.job.is_running() && self.checked_at.is_none_or(|at| at.elapsed() >= INTERVAL) {
             self.checked_at = Some(Instant::now());
             let mut suspects = self.suspects(env, corosync);
             suspects.extend(self.lossy.keys());
@@ -82,21 +75,17 @@ impl LossCheck {
         let Some((config, me)) = env.config().zip(env.node_id()) else { return };
         let mut paths = asks(config, None, me);
         paths.retain(|path| suspects.contains(&(path.node, path.link)));
-        let (sender, answer) = channel();
-        self.answer = Some(answer);
         let (host, nics) = (env.host.clone(), env.state.addresses.clone());
         let limits = env.api.link_limits();
-        let job = async move {
+        self.job.start(&env.host, async move {
             let mut found = heavy_losses(&host, &paths, &nics, &limits);
             if !found.is_empty() {
                 host.clock.sleep_ms(CONFIRM_AFTER_MS).await;
                 paths.retain(|path| found.contains_key(&(path.node, path.link)));
                 found = heavy_losses(&host, &paths, &nics, &limits);
             }
-            // The receiver is gone only during shutdown.
-            let _ = sender.send(found);
-        };
-        env.host.workers.spawn(job.boxed());
+            found
+        });
     }
 
     /// Adds the lossy paths to the faults that knet's counters show. A link that is down stays so.

@@ -4,32 +4,43 @@ mod catalog;
 pub(crate) mod cluster_log;
 mod drift;
 mod exit_reason;
+mod inspection;
 mod link_quality;
 mod loss_check;
+mod outages;
 mod path_probe;
+mod path_tests;
 mod poll;
 mod running_config;
+mod twin;
 
 use pvecm_core::drift::HostDrift;
+use pvecm_core::health::Problem;
+use pvecm_core::health::host::{HostFacts, findings};
 use pvecm_core::node::conf_file::ConfFile;
-use pvecm_core::node::ledger::Started;
+use pvecm_core::node::ledger::{Ledger, Started};
 use pvecm_core::node::state::HostState;
-use pvecm_crds::host::{HostCatalog, HostLinkFault, HostMeasured};
+use pvecm_crds::PveHost;
+use pvecm_crds::host::{HostCatalog, HostHealth, HostLinkFault, HostMeasured};
 
 use crate::env::Env;
 use crate::ledger_file::{LedgerError, LedgerFile};
 use crate::observe::{Observation, observe_in_time};
-use crate::ports::Clock;
+use crate::ports::{Clock, Source};
 use catalog::CatalogReader;
 use drift::DriftDebouncer;
 use exit_reason::ExitReasonSearch;
+use inspection::Inspections;
 use link_quality::LinkMonitor;
 pub(crate) use link_quality::broken_links;
 use loss_check::LossCheck;
+use outages::OutageCounter;
 use path_probe::PathProbe;
+use path_tests::PathTester;
 use poll::Poller;
 pub(crate) use poll::links_connected;
 use running_config::RunningConfig;
+use twin::TwinWatch;
 
 /// The state of all monitors.
 #[derive(Debug, Default)]
@@ -43,6 +54,10 @@ pub(crate) struct Monitors {
     loss: LossCheck,
     paths: PathProbe,
     catalog: CatalogReader,
+    inspections: Inspections,
+    tests: PathTester,
+    outages: OutageCounter,
+    twin: TwinWatch,
 }
 
 impl Monitors {
@@ -83,9 +98,42 @@ impl Monitors {
             || self.running_config.is_waiting()
     }
 
-    /// Looks for heavy packet loss. Call during stages too, because such loss keeps them from ending.
-    pub fn check_loss(&mut self, env: &Env) {
+    /// Gathers the facts for the health checks. Call during stages and while a source hangs too,
+    /// because packet loss and a wrong MTU cause both.
+    pub fn check_health(&mut self, env: &Env, in_stage: bool) {
         self.loss.update(env);
+        if in_stage || env.api.is_witness() {
+            self.inspections.suspend();
+        } else {
+            self.inspections.update(env);
+        }
+        self.tests.update(env, self.inspections.current(), in_stage);
+        self.outages.update(env, in_stage);
+    }
+
+    /// Call with each version of the PveHost that the API server has stored.
+    pub fn on_stored(&mut self, env: &Env, host: &PveHost) {
+        self.twin.on_stored(env, host);
+    }
+
+    /// What is wrong with this host.
+    pub fn findings(&self, env: &Env, ledger: &Ledger) -> Vec<Problem> {
+        if env.api.is_witness() {
+            return Vec::new();
+        }
+        let mut facts =
+            HostFacts::new(&env.state, self.inspections.current(), ledger, self.tests.results());
+        facts.corosync_hangs = env.silence.has_lasted(Source::Corosync);
+        facts.pmxcfs_hangs = env.silence.has_lasted(Source::Pmxcfs);
+        facts.twin = self.twin.twin();
+        findings(&facts)
+    }
+
+    /// The findings, and the facts about the links that the cluster's checks need.
+    pub fn health(&self, env: &Env, findings: &[Problem]) -> HostHealth {
+        let mut health = HostHealth::new(findings, self.tests.results());
+        health.outages = self.outages.report(env.host.clock.time());
+        health
     }
 
     /// Rates the links, measures the network paths if that is requested, and reads the catalog. Call
@@ -108,9 +156,14 @@ impl Monitors {
         self.catalog.report(state)
     }
 
-    /// Completes when a new catalog can be collected.
-    pub async fn catalog_read(&self) {
-        self.catalog.ended().await;
+    /// Completes when the result of a job can be collected.
+    pub async fn job_ended(&self) {
+        tokio::select! {
+            biased;
+            () = self.catalog.ended() => {}
+            () = self.inspections.ended() => {}
+            () = self.tests.ended() => {}
+        }
     }
 
     /// The drift that has persisted.
@@ -124,10 +177,12 @@ impl Monitors {
     }
 
     /// The links that are down or degraded.
-    pub fn link_faults(&self, state: &HostState) -> Vec<HostLinkFault> {
-        let Some(corosync) = &state.corosync else { return Vec::new() };
+    pub fn link_faults(&self, env: &Env) -> Vec<HostLinkFault> {
+        let Some(corosync) = &env.state.corosync else { return Vec::new() };
         let rated = self.links.as_ref().map(|links| links.faults(corosync));
-        self.loss.add_to(rated.unwrap_or_else(|| broken_links(corosync)), corosync)
+        let mut faults = rated.unwrap_or_else(|| broken_links(corosync));
+        self.tests.explain(&mut faults, env, corosync);
+        self.loss.add_to(faults, corosync)
     }
 
     /// The last measurement of the network paths.

@@ -2,16 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use futures::FutureExt;
 use pvecm_core::conf::Config;
 use pvecm_core::ids::LinkNumber;
 use pvecm_core::link_quality::{Limits, LinkClass, Measured};
 use pvecm_crds::host::{DuplicateAddress, HostMeasured, MeasuredWay};
 use pvecm_crds::limited;
-use tokio::sync::oneshot::error::TryRecvError;
-use tokio::sync::oneshot::{Receiver, channel};
 
 use crate::env::Env;
+use crate::job::Job;
 use crate::paths::{PathError, PathRequest, asks, measured, own_new};
 use crate::ports::{CorosyncView, Host, InterfaceAddress, Reach};
 
@@ -19,7 +17,7 @@ use crate::ports::{CorosyncView, Host, InterfaceAddress, Reach};
 #[derive(Debug, Default)]
 pub(super) struct PathProbe {
     report: Option<HostMeasured>,
-    answer: Option<Receiver<HostMeasured>>,
+    job: Job<HostMeasured>,
 }
 
 /// The input of a measurement.
@@ -38,15 +36,9 @@ impl PathProbe {
         let Some(host) = env.api.host() else { return };
         let request = host.spec.measure;
         let before = host.status.as_ref().and_then(|status| status.measured.as_ref());
-        if let Some(answer) = &mut self.answer {
-            match answer.try_recv() {
-                Ok(found) => *self = Self { report: Some(found), answer: None },
-                Err(TryRecvError::Empty) => return,
-                Err(TryRecvError::Closed) => self.answer = None,
-            }
-        }
+        self.report = self.job.collect().or_else(|| self.report.take());
         let report = self.report.get_or_insert_with(|| before.cloned().unwrap_or_default());
-        if report.request == request {
+        if report.request == request || self.job.is_running() {
             return;
         }
         let config = env.config().cloned();
@@ -59,14 +51,8 @@ impl PathProbe {
             corosync: env.state.corosync.clone(),
             limits: env.api.link_limits(),
         };
-        let (sender, answer) = channel();
-        self.answer = Some(answer);
         let host = env.host.clone();
-        let job = async move {
-            // The receiver is gone only during shutdown.
-            let _ = sender.send(task.measure(&host));
-        };
-        env.host.workers.spawn(job.boxed());
+        self.job.start(&env.host, async move { task.measure(&host) });
     }
 
     /// Returns the last measurement for the status.

@@ -54,6 +54,10 @@ pub trait Corosync: Send + Sync {
     fn pings(&self) -> BTreeMap<(NodeId, LinkNumber), Pings>;
     /// Returns the QDevice's state. corosync sends no event when its vote comes or goes (measured).
     fn device(&self) -> Option<DeviceState>;
+    /// The nodes whose pmxcfs is in the process group that replicates the database.
+    fn pmxcfs_members(&self) -> Option<BTreeSet<NodeId>>;
+    /// How many messages this corosync has sent again.
+    fn retransmits(&self) -> Option<u64>;
     /// Multicasts to the process group of the agents.
     fn send(&self, bytes: &[u8]) -> Result<(), CorosyncError>;
     /// Multicasts a message that only counts in [`Corosync::delivered`].

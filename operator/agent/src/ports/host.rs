@@ -9,8 +9,10 @@ use super::datacenter_file::DatacenterFile;
 use super::disk::Disk;
 use super::guest_files::GuestFiles;
 use super::ha::HighAvailability;
+use super::inspector::Inspector;
 use super::network::Network;
 use super::node_files::NodeFiles;
+use super::notifier::Notifier;
 use super::pmxcfs::Pmxcfs;
 use super::qnetd::QnetdServer;
 use super::services::Services;
@@ -48,6 +50,10 @@ pub struct Host {
     pub machine: Arc<dyn SystemInfo>,
     /// The network paths to the other hosts.
     pub network: Arc<dyn Network>,
+    /// The facts for the health checks.
+    pub inspector: Arc<dyn Inspector>,
+    /// Notifications.
+    pub notifier: Arc<dyn Notifier>,
     /// The clock.
     pub clock: Arc<dyn Clock>,
     /// Where jobs run.
@@ -70,7 +76,7 @@ impl Host {
     where
         P: Corosync + Pmxcfs + DatacenterFile + NodeFiles + HighAvailability + Disk + Services,
         P: Certificates + QnetdServer + SshTrust + SystemInfo + Network + Clock + Workers + 'static,
-        P: GuestFiles + Sources,
+        P: GuestFiles + Sources + Inspector + Notifier,
     {
         Self {
             corosync: own.clone(),
@@ -86,6 +92,8 @@ impl Host {
             issuer: own.clone(),
             machine: own.clone(),
             network: own.clone(),
+            inspector: own.clone(),
+            notifier: own.clone(),
             clock: own.clone(),
             workers: own.clone(),
             sources: own.clone(),

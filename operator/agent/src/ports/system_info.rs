@@ -15,6 +15,8 @@ pub trait SystemInfo: Send + Sync {
     /// Resolves the host's own name and `others`. A name that is missing from the result is not
     /// resolved yet.
     fn resolved(&self, others: &BTreeSet<String>) -> BTreeMap<String, BTreeSet<IpAddr>>;
+    /// Resolves one name, and waits for the answer. `None` if this host has no resolver to ask.
+    fn resolve(&self, name: &str) -> Option<BTreeSet<IpAddr>>;
     /// Whether it is known that nothing listens on port 22.
     fn lacks_ssh(&self) -> bool;
     /// Whether the last attempt to connect to QNetd failed. Calls keep the attempts going, and do

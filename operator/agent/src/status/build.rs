@@ -201,7 +201,7 @@ fn qnetd_address(CorosyncView { values, .. }: &CorosyncView) -> Option<SocketAdd
 }
 
 /// Builds `status.device`, if this host has a QDevice.
-pub(super) fn qdevice(seen: &HostState, machine: &dyn SystemInfo) -> Option<HostDevice> {
+pub(crate) fn qdevice(seen: &HostState, machine: &dyn SystemInfo) -> Option<HostDevice> {
     let corosync = seen.corosync.as_ref();
     let certificate = |kept: &StoredCertificate| HostCertificate {
         authority: kept.authority.to_string(),

@@ -61,6 +61,11 @@ pub(super) fn unanswered(message: String) -> ConditionUpdate {
     ConditionUpdate::wrong(kind::READY, Reason::DoesNotAnswer, message)
 }
 
+/// The condition `Ready` of a host whose /etc/pve only seems to work.
+pub(super) fn not_ready(message: &str) -> ConditionUpdate {
+    ConditionUpdate::wrong(kind::READY, Reason::NotReady, message)
+}
+
 /// The conditions of a witness. It is not a member, so corosync need not run.
 pub(super) fn of_witness(fault: Option<&QnetdFault>) -> Vec<ConditionUpdate> {
     vec![fault.map_or(ConditionUpdate::fine(kind::READY), |fault| {
@@ -132,8 +137,7 @@ pub(super) fn keys_shared(ledger: &Ledger) -> Option<ConditionUpdate> {
     Some(ConditionUpdate::wrong(kind::KEYS_SHARED, reason, limited(&message)))
 }
 
-/// The message of `KeysShared` and of `doctor`.
-pub(crate) fn sharing_failure(error: &str) -> String {
+fn sharing_failure(error: &str) -> String {
     format!(
         "failed to set up the node's certificate and SSH keys ({error}); fix the cause, then run \
          `pvecm updatecerts --force` on the node"

@@ -2,5 +2,6 @@
 
 pub(crate) mod build;
 pub(crate) mod conditions;
+pub(crate) mod own_view;
 pub(crate) mod publisher;
 mod throttle;

@@ -5,10 +5,11 @@ use std::time::Duration;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use pvecm_core::change::StageResult;
+use pvecm_core::health::{Effect, Problem};
 use pvecm_core::node::ledger::Ledger;
 use pvecm_crds::PveHost;
 use pvecm_crds::condition::kind;
-use pvecm_crds::host::{PendingImport, PveHostStatus};
+use pvecm_crds::host::{HostHealth, NotificationTest, PendingImport, PveHostStatus};
 use serde_json::Value;
 use tokio::sync::watch;
 use tokio::time::Instant;
@@ -36,6 +37,9 @@ pub(crate) struct Sources<'a> {
     /// Why the last attempt to import this host's guests failed.
     pub import_error: Option<&'a str>,
     pub token_expiry: Option<jiff::Timestamp>,
+    /// What is wrong with this host.
+    pub findings: &'a [Problem],
+    pub notification_test: Option<&'a NotificationTest>,
 }
 
 /// What has been published, and when.
@@ -65,7 +69,7 @@ impl StatusPublisher {
         }
         let status = if sources.env.silence.has_lasted_since_start() {
             let Some(status) = self.mark_stored(sources.env, host) else { return };
-            status
+            PveHostStatus { health: Some(health(sources)), ..status }
         } else {
             self.assemble(sources, host.metadata.generation)
         };
@@ -94,11 +98,20 @@ impl StatusPublisher {
     }
 
     fn assemble(&mut self, sources: &Sources<'_>, generation: Option<i64>) -> PveHostStatus {
-        let &Sources { env, ledger, executor, monitors, qnetd, import_error, token_expiry } =
-            sources;
+        let &Sources {
+            env,
+            ledger,
+            executor,
+            monitors,
+            qnetd,
+            import_error,
+            token_expiry,
+            findings,
+            ..
+        } = sources;
         let now = Time(env.host.clock.time());
         let known = env.api.cluster().and_then(|cluster| cluster.config_digest.as_deref());
-        let link_faults = monitors.link_faults(&env.state);
+        let link_faults = monitors.link_faults(env);
         let applied = build::applied(ledger);
         let mut all = if env.api.is_witness() {
             conditions::of_witness(qnetd.fault(&env.host))
@@ -113,6 +126,15 @@ impl StatusPublisher {
             all.retain(|condition| condition.kind != kind::READY);
             all.insert(0, conditions::unanswered(message));
             // A write needs both daemons, and the operator starts no change without one.
+            observed.pmxcfs.iter_mut().for_each(|pmxcfs| pmxcfs.writable = false);
+        }
+        // pmxcfs keeps its write bit after it has stopped following the cluster.
+        if let Some(finding) = findings.iter().find(|it| {
+            it.code.effect() == Effect::Files
+                && observed.pmxcfs.as_ref().is_some_and(|it| it.writable)
+        }) {
+            all.retain(|condition| condition.kind != kind::READY);
+            all.insert(0, conditions::not_ready(&finding.headline));
             observed.pmxcfs.iter_mut().for_each(|pmxcfs| pmxcfs.writable = false);
         }
         if let Some(files) = &mut observed.files {
@@ -138,6 +160,7 @@ impl StatusPublisher {
                 .has_staged_files
                 .then(|| PendingImport { error: import_error.map(pvecm_crds::limited) }),
             token_expiry: token_expiry.map(Time),
+            health: Some(health(sources)),
             ..observed
         }
     }
@@ -155,6 +178,12 @@ impl StatusPublisher {
             out.send_modify(|_| ());
         }
     }
+}
+
+fn health(Sources { env, monitors, findings, notification_test, .. }: &Sources<'_>) -> HostHealth {
+    let mut health = monitors.health(env, findings);
+    health.notification_test = notification_test.cloned();
+    health
 }
 
 fn urgent(Sources { env, ledger, .. }: &Sources<'_>) -> Urgent {

@@ -82,6 +82,13 @@ impl Corosync for FakeHost {
         let world = self.world();
         world.corosync_runs.then(|| world.device_state())
     }
+    fn pmxcfs_members(&self) -> Option<std::collections::BTreeSet<NodeId>> {
+        let world = self.world();
+        world.health.has_left_group.then(|| world.others.clone())
+    }
+    fn retransmits(&self) -> Option<u64> {
+        self.world().health.retransmits
+    }
     fn send(&self, bytes: &[u8]) -> Result<(), CorosyncError> {
         self.world().sent.push(bytes.to_vec());
         Ok(())

@@ -4,6 +4,7 @@
 mod corosync;
 mod fault;
 mod guest_files;
+mod health;
 mod pmxcfs;
 mod qdevice;
 
@@ -159,6 +160,7 @@ pub struct World {
     pub asked: Vec<(String, IpAddr)>,
     pub millis: u64,
     pub device: Device,
+    pub health: health::Health,
     /// HA's files, and the commands that its CRM received.
     pub ha: HaFiles,
     pub ha_commands: Vec<&'static str>,
@@ -420,6 +422,9 @@ impl SystemInfo for FakeHost {
     }
     fn resolved(&self, _: &BTreeSet<String>) -> BTreeMap<String, BTreeSet<IpAddr>> {
         self.world().resolved.clone()
+    }
+    fn resolve(&self, name: &str) -> Option<BTreeSet<IpAddr>> {
+        self.world().resolved.get(name).cloned()
     }
     fn ceph_services(&self) -> BTreeSet<String> {
         self.world().ceph_services.clone()

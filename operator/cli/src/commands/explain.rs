@@ -1,17 +1,20 @@
 //! `kubectl pvecm explain`: explains what blocks a cluster, and what to do about it.
 
 use kube::{Client, ResourceExt as _};
+use pvecm_core::health::Code;
 use pvecm_core::reason::Page;
 use pvecm_core::rollout::decide;
 use pvecm_crds::PveCluster;
 use pvecm_crds::condition::{kind, reason};
+use pvecm_crds::problem::Problem;
 use serde::Serialize;
 
 use super::cluster_arg::ClusterArg;
+use super::status::health::{is_symptom, stale};
 use crate::connection::{Connection, online};
 use crate::exit::Verdict;
 use crate::output::{Format, Text, Tone, print};
-use crate::render::absence;
+use crate::render::{absence, problems};
 use crate::source::{live, liveness};
 
 /// The arguments of `explain`.
@@ -19,7 +22,7 @@ use crate::source::{live, liveness};
 pub struct Args {
     #[command(flatten)]
     cluster: ClusterArg,
-    /// Explain this reason of a condition, without reading a cluster.
+    /// Explain this reason of a condition or this code of a problem, without reading a cluster.
     #[arg(long, conflicts_with = "cluster")]
     reason: Option<String>,
     /// The output format.
@@ -32,8 +35,11 @@ pub struct Args {
 #[serde(rename_all = "camelCase")]
 pub struct Explanation {
     pub cluster: String,
-    /// The problems, the most important first.
-    pub matters: Vec<Problem>,
+    /// What the health checks have found, the most urgent first.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub problems: Vec<Problem>,
+    /// The conditions that need an explanation, the most important first.
+    pub matters: Vec<Matter>,
     /// The hosts that an administrator declared away or dead.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub absences: Vec<String>,
@@ -59,7 +65,7 @@ pub struct Expected {
 /// A condition that needs an explanation.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Problem {
+pub struct Matter {
     /// The type of the condition.
     pub condition: &'static str,
     pub reason: String,
@@ -67,10 +73,30 @@ pub struct Problem {
     pub sentence: String,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub page: Option<&'static Page>,
+    /// It only repeats a listed problem, so the text leaves it out.
+    #[serde(skip)]
+    is_symptom: bool,
+}
+
+impl Explanation {
+    /// The conditions that say more than the problems do.
+    pub fn own_matters(&self) -> impl Iterator<Item = &Matter> {
+        self.matters.iter().filter(|matter| !matter.is_symptom)
+    }
+
+    /// The problems other than risks.
+    pub fn faults(&self) -> impl Iterator<Item = &Problem> {
+        self.problems.iter().filter(|problem| problem.is_fault())
+    }
+
+    /// Whether nothing needs attention.
+    pub fn is_fine(&self) -> bool {
+        self.matters.is_empty() && self.faults().next().is_none()
+    }
 }
 
 /// Each condition with the statuses that need an explanation, the most important first.
-const PROBLEMS: [(&str, &[&str]); 8] = [
+const MATTERS: [(&str, &[&str]); 8] = [
     (kind::STALLED, &["True"]),
     (kind::PAUSED, &["True"]),
     (kind::RECONCILING, &["True"]),
@@ -121,7 +147,8 @@ async fn expected(client: &Client, namespace: &str, cluster: PveCluster) -> Opti
 }
 
 fn page(reason: &str, sentence: &str) -> Option<&'static Page> {
-    Page::of(reason, sentence).or_else(|| reason::page(reason))
+    let of_problem = || Code::ALL.iter().map(|code| code.page()).find(|page| page.reason == reason);
+    Page::of(reason, sentence).or_else(|| reason::page(reason)).or_else(of_problem)
 }
 
 /// Explains a cluster. The warning that no operator is running replaces any other doubt about the
@@ -133,8 +160,8 @@ pub fn explain_during(cluster: &PveCluster, outage: Option<String>) -> Explanati
 
 fn explain(cluster: &PveCluster) -> Explanation {
     let status = cluster.status.clone().unwrap_or_default();
-    let mut matters: Vec<Problem> = Vec::new();
-    for (condition, bad) in PROBLEMS {
+    let mut matters: Vec<Matter> = Vec::new();
+    for (condition, bad) in MATTERS {
         let found = status.conditions.iter().find(|c| c.type_ == condition);
         let found = found.filter(|found| {
             bad.contains(&found.status.as_str()) || found.reason == reason::SPLIT_BRAIN
@@ -145,33 +172,26 @@ fn explain(cluster: &PveCluster) -> Explanation {
             continue;
         }
         let (reason, sentence) = (found.reason.clone(), found.message.clone());
-        matters.push(Problem { condition, page: page(&reason, &sentence), reason, sentence });
+        let is_symptom = is_symptom(cluster, condition, &reason);
+        matters.push(Matter {
+            condition,
+            page: page(&reason, &sentence),
+            reason,
+            sentence,
+            is_symptom,
+        });
     }
     let stale = stale(cluster);
     let absences = absence::sentences(&status);
     let waiting_for = status.plan.map(|plan| plan.waiting).unwrap_or_default();
     Explanation {
         cluster: cluster.name_any(),
+        problems: status.problems,
         matters,
         absences,
         waiting_for,
         stale,
         expected: None,
-    }
-}
-
-/// A warning if the status does not describe the current spec.
-pub(super) fn stale(cluster: &PveCluster) -> Option<String> {
-    let seen = cluster.reported().and_then(|status| status.observed_generation);
-    match (seen, cluster.metadata.generation) {
-        (None, _) => Some(
-            "there is no status yet; check that the operator runs and watches this namespace"
-                .to_owned(),
-        ),
-        (Some(seen), Some(now)) if seen < now => Some(format!(
-            "the spec was edited, and this status is for generation {seen}, not {now}"
-        )),
-        (Some(_), _) => None,
     }
 }
 
@@ -181,14 +201,18 @@ pub(super) fn text(cluster: &PveCluster, outage: Option<String>) -> Text {
 }
 
 fn shown(explanation: &Explanation) -> Text {
-    let Explanation { cluster, matters, absences, waiting_for, stale, expected } = explanation;
+    let Explanation { cluster, absences, waiting_for, stale, expected, .. } = explanation;
     let mut text = Text::default();
     if let Some(stale) = stale {
         text.verdict(cluster, Tone::Warning, stale);
-    } else if matters.is_empty() {
+    } else if explanation.is_fine() {
         text.verdict(cluster, Tone::Good, "the cluster matches its spec; there is nothing to do");
     }
-    for Problem { condition, reason, sentence, page } in matters {
+    for problem in explanation.faults() {
+        problems::add(&mut text, [problem], &problems::now());
+        text.indented(format!("{}: {}", problem.code, Code::named(&problem.code).page().means));
+    }
+    for Matter { condition, reason, sentence, page, .. } in explanation.own_matters() {
         text.line(format!("{cluster} {condition}, {reason}: {sentence}"));
         text.facts(&page.map(help).unwrap_or_default());
     }
@@ -202,6 +226,7 @@ fn shown(explanation: &Explanation) -> Text {
     for step in waiting_for {
         text.line(format!("Pending: {step}"));
     }
+    problems::add_risks(&mut text, &explanation.problems);
     text
 }
 
@@ -272,6 +297,15 @@ mod tests {
         let order: Vec<_> = explained.matters.iter().map(|matter| matter.condition).collect();
         assert_eq!(order, ["Stalled", "Paused", "HostsConnected"]);
         assert!(explained.matters.iter().all(|matter| matter.page.is_some()));
+    }
+
+    #[test]
+    fn a_problem_replaces_the_conditions_that_repeat_it_in_the_text_only() {
+        let explained = explain(&serde_json::from_value(fake::with_dead_node()).unwrap());
+        let text = shown(&explained).to_string();
+        assert!(text.starts_with("n3 is offline since") && !text.contains("Stalled"), "{text}");
+        assert_eq!(json!(explained)["matters"][0]["reason"], "HostNotConnected");
+        assert!(page("NodeOffline", "").is_some());
     }
 
     #[test]

@@ -7,7 +7,9 @@ use clap::ValueEnum;
 use jiff::Timestamp;
 use kube::api::ListParams;
 use kube::{Api, Client, ResourceExt as _};
-use pvecm_core::adopt::{Adoption, Finding, Kind, adopt, choose, places, read_alone};
+use pvecm_core::adopt::{
+    Adoption, Finding, Kind, adopt, adopt_with_health, choose, places, read_alone,
+};
 use pvecm_core::ids::HostName;
 use pvecm_core::observed::HostView;
 use pvecm_crds::decode::Decoded;
@@ -119,7 +121,7 @@ impl Import {
         let changes = live::list(&api, &ListParams::default()).await?;
         let changes: Vec<_> = changes.iter().collect();
         let uid = existing.as_ref().and_then(PveCluster::uid).unwrap_or_default();
-        let mut all = BTreeMap::new();
+        let (mut all, mut health) = (BTreeMap::new(), BTreeMap::new());
         for host in &found {
             match host.name_any().parse::<HostName>() {
                 // Convert one host at a time, because the change numbers and `config_version`s of
@@ -128,12 +130,14 @@ impl Import {
                     let one = [(&name, host, live::is_connected(host))];
                     let now = Timestamp::now();
                     all.extend(convert::observed_with_unreadable(one, &changes, &uid, now).hosts);
+                    health.extend(host.status.as_ref().map(|it| (name, convert::host_health(it))));
                 }
                 Err(error) => output::note(format!("warning: a PveHost is skipped: {error}")),
             }
         }
         let hosts = chosen(all, name, members)?;
-        let mut import = Self::of(name, Some(namespace), &hosts, &adopt(&hosts))?;
+        let adoption = adopt_with_health(&hosts, &health, Some(namespace));
+        let mut import = Self::of(name, Some(namespace), &hosts, &adoption)?;
         if existing.is_some() {
             let note =
                 "a PveCluster with this name exists already; applying this replaces its spec";
@@ -147,10 +151,11 @@ impl Import {
         self.object.as_ref()
     }
 
-    /// Makes every change of the cluster wait for approval.
-    pub fn require_approval(&mut self) {
+    /// Makes every change of the cluster wait for approval, and switches notifications on.
+    pub fn use_settings_of_adopt(&mut self) {
         if let Some(object) = &mut self.object {
             object["spec"]["rollout"] = json!({"approval": "Manual"});
+            object["spec"]["notifications"] = json!({"enabled": true});
         }
     }
 
@@ -438,7 +443,7 @@ mod tests {
     async fn uses_only_the_named_hosts_and_reports_a_missing_one() {
         let two = online(&online_hosts(), &args("grown", &["n1", "n2"])).await.unwrap();
         assert_eq!(two.object, None);
-        assert!(two.report.iter().any(|l| l.contains("reports the host name of node n3")));
+        assert!(two.report.iter().any(|l| l.contains("n3 has no agent")));
         let none = online(&online_hosts(), &args("grown", &["n9"])).await.map(drop).unwrap_err();
         assert_eq!(none.to_string(), "there is no PveHost n9");
     }

@@ -14,6 +14,7 @@ mod history;
 pub mod host;
 mod import;
 mod merge_check;
+mod notify;
 mod pause;
 pub mod plan;
 mod recover;
@@ -31,7 +32,7 @@ use crate::exit::Verdict;
 /// The commands for a cluster.
 #[derive(Debug, Subcommand)]
 pub enum ClusterCommand {
-    /// Show the state of a cluster: quorum, nodes, link faults and the current change.
+    /// Show the state of a cluster: its problems, quorum, nodes and the current change.
     Status(status::Args),
     /// Explain what blocks a cluster, and what to do about it.
     Explain(explain::Args),
@@ -75,6 +76,9 @@ pub enum ClusterCommand {
     /// Declares the other hosts dead, shows the plan, asks you to confirm, and approves the plan.
     /// Make sure that those hosts are powered off. If they still run, the cluster splits in two.
     Recover(recover::Args),
+    /// Test the notifications.
+    #[command(subcommand)]
+    Notify(notify::Command),
     /// Collect the objects, their events and the operator's log in an archive for support.
     ///
     /// Secrets are left out, even in encrypted form. Nothing is sent anywhere.
@@ -97,6 +101,7 @@ impl ClusterCommand {
             Self::Whatif(args) => whatif::run(&args, connection),
             Self::MergeCheck(args) => online(merge_check::run(&args, connection)),
             Self::Recover(args) => online(recover::run(&args, connection)),
+            Self::Notify(command) => online(notify::run(&command, connection)),
             Self::Report(args) => online(report::run(&args, connection)),
         }
     }

@@ -5,3 +5,4 @@ pub mod diff;
 pub mod later_changes;
 pub mod plan_output;
 pub mod plan_text;
+pub mod problems;

@@ -156,7 +156,8 @@ pub async fn snapshot_of(
     })
 }
 
-async fn clusters(client: &Client, namespace: &str) -> anyhow::Result<Vec<PveCluster>> {
+/// The clusters of a namespace.
+pub async fn clusters(client: &Client, namespace: &str) -> anyhow::Result<Vec<PveCluster>> {
     let api: Api<Decoded<PveCluster>> = Api::namespaced(client.clone(), namespace);
     list(&api, &ListParams::default()).await
 }

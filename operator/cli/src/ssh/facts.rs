@@ -5,8 +5,7 @@ use std::net::IpAddr;
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
-use pvecm_core::ids::{Digest, HostName, NodeName};
-use pvecm_core::qdevice::{CertificateView, DeviceView};
+use pvecm_core::ids::HostName;
 use serde::Deserialize;
 use serde_json::Value;
 
@@ -18,18 +17,6 @@ impl Reply {
     /// The script sends an empty value for a fact that does not exist.
     pub fn get(&self, key: &str) -> Option<String> {
         self.0.get(key).filter(|value| !value.is_empty()).cloned()
-    }
-
-    fn device(&self) -> DeviceView {
-        let alive = self.get("qdevice-state").as_deref() == Some("active");
-        let certificate = CertificateView { authority: Digest::of(b""), generation: 0 };
-        DeviceView {
-            enabled: self.get("qdevice-enabled").as_deref() == Some("enabled"),
-            alive,
-            casts: alive,
-            certificate: self.get("qdevice-certificate").map(|_| certificate),
-            ..DeviceView::default()
-        }
     }
 
     fn file(&self, key: &str) -> Option<String> {
@@ -55,16 +42,10 @@ pub struct Facts {
     pub has_qnetd: bool,
     /// Whether corosync is installed without corosync-qdevice.
     pub lacks_qdevice: bool,
-    /// /etc/pve/corosync.conf.
+    /// /etc/pve/corosync.conf, or the copy in /etc/corosync if pmxcfs does not work.
     pub conf: Option<String>,
     /// /etc/pve/.members, which pmxcfs generates.
     pub members: Value,
-    /// /etc/pve/.vmlist, which pmxcfs generates.
-    pub guests: Value,
-    /// The directories in /etc/pve/nodes, and whether each has a certificate.
-    pub directories: BTreeMap<NodeName, bool>,
-    /// corosync-qdevice. A running daemon is assumed to vote, and the certificate's CA is unknown.
-    pub device: DeviceView,
     /// Where the host is enrolled.
     pub enrolment: Option<Enrolled>,
 }
@@ -81,11 +62,6 @@ impl Facts {
     pub(super) fn of(reply: &Reply) -> Self {
         let hostname = reply.get("hostname").unwrap_or_default();
         let json = |key| reply.file(key).and_then(|text| serde_json::from_str(&text).ok());
-        let directories = reply.get("directories").unwrap_or_default();
-        let directory = |word: &str| {
-            let (name, certified) = word.rsplit_once(':')?;
-            Some((name.parse().ok()?, certified == "1"))
-        };
         Self {
             hostname: hostname.split('.').next().unwrap_or_default().to_owned(),
             machine_id: reply.get("machine-id"),
@@ -94,29 +70,15 @@ impl Facts {
             agent_runs: reply.get("agent-state").as_deref() == Some("active"),
             has_qnetd: reply.get("qnetd").is_some(),
             lacks_qdevice: reply.get("corosync").is_some() && reply.get("qdevice").is_none(),
-            conf: reply.file("conf"),
+            conf: reply.file("conf").or_else(|| reply.file("own-conf")),
             members: json("members").unwrap_or_default(),
-            guests: json("guests").unwrap_or_default(),
-            directories: directories.split_whitespace().filter_map(directory).collect(),
-            device: reply.device(),
             enrolment: reply.file("enrolment").and_then(|text| pvecm_crds::yaml::read(&text).ok()),
         }
-    }
-
-    /// Whether pmxcfs reports quorum.
-    pub fn is_quorate(&self) -> bool {
-        self.members["cluster"]["quorate"] == 1
     }
 
     /// Whether pmxcfs has a node in its membership.
     pub fn sees(&self, node: &str) -> bool {
         self.members["nodelist"][node]["online"] == 1
-    }
-
-    /// The number of guests in a node's directory.
-    pub fn guests_of(&self, node: &str) -> usize {
-        let guests = self.guests["ids"].as_object().into_iter().flat_map(|ids| ids.values());
-        guests.filter(|guest| guest["node"] == node).count()
     }
 
     /// The address that a node's name resolves to on that node, which is its management address.

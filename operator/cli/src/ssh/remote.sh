@@ -25,22 +25,13 @@ fail() {
 
 # Reading /etc/pve can block while pmxcfs synchronises.
 encoded() {
-    timeout 10 base64 --wrap=0 "$1" 2>/dev/null || true
+    timeout --signal=KILL 10 base64 --wrap=0 "$1" 2>/dev/null || true
 }
 
 # Prints the version of a package if it is completely installed.
 installed_version() {
     dpkg-query --show --showformat="\${db:Status-Status} \${Version}" "$1" 2>/dev/null |
         sed -n 's/^installed //p'
-}
-
-# Prints one word per directory in /etc/pve/nodes: its name, and 1 if it has a certificate.
-node_directories() {
-    timeout 10 find /etc/pve/nodes -mindepth 1 -maxdepth 1 -printf '%f\n' 2>/dev/null |
-        while read -r node; do
-            if [ -e "/etc/pve/nodes/$node/pve-ssl.pem" ]; then certified=1; else certified=0; fi
-            printf '%s:%s ' "$node" "$certified"
-        done
 }
 
 facts() {
@@ -54,12 +45,9 @@ facts() {
     reply qdevice "$(installed_version corosync-qdevice)"
     reply qnetd "$(installed_version corosync-qnetd)"
     reply conf "$(encoded /etc/pve/corosync.conf)"
-    reply members "$(encoded /etc/pve/.members)"
-    reply guests "$(encoded /etc/pve/.vmlist)"
-    reply directories "$(node_directories)"
-    reply qdevice-enabled "$(systemctl is-enabled corosync-qdevice 2>/dev/null)"
-    reply qdevice-state "$(systemctl is-active corosync-qdevice 2>/dev/null)"
-    reply qdevice-certificate "$(ls /etc/corosync/qdevice/net/nssdb/cert9.db 2>/dev/null)"
+    members=$(encoded /etc/pve/.members)
+    reply members "$members"
+    [ -n "$members" ] || reply own-conf "$(encoded /etc/corosync/corosync.conf)"
     # The token stays on the host.
     reply enrolment "$(grep -sE '^(server|namespace|host):' /etc/pvecm-agent/bootstrap.yaml |
         base64 --wrap=0)"

@@ -60,7 +60,7 @@ impl<'a> Mesh<'a> {
     ///
     /// One pulled cable makes every node report a fault. The diagram should point at that cable,
     /// so a fault counts only for the node that has one with all its peers, if there is such a
-    /// node. Faults to a node that is not running count for neither.
+    /// node. A node without a report is down if no other node reaches it.
     pub fn ports(&self, link: i32) -> BTreeMap<i64, Port> {
         let running = self.members.iter().filter(|one| one.report.is_some() || one.node.online);
         let running: BTreeSet<i64> = running.map(|member| member.id).collect();
@@ -73,10 +73,17 @@ impl<'a> Mesh<'a> {
         let with_all_peers = |count: usize| count > 0 && count + 1 >= running.len();
         let causes = faults.iter().filter(|(_, faults)| with_all_peers(faults.len()));
         let causes: BTreeSet<i64> = causes.map(|(member, _)| member.id).collect();
+        let is_lost = |id: i64| {
+            let mut others = self.members.iter().filter(|one| one.report.is_some()).peekable();
+            let is_broken = |one: &Member<'a>| {
+                one.faults(link).get(&id).is_some_and(|it| it.class == LinkClass::Broken)
+            };
+            others.peek().is_some() && others.all(is_broken)
+        };
         let port = |member: &Member<'_>, faults: &BTreeMap<i64, &HostLinkFault>| {
             let is_cause = causes.contains(&member.id);
             if member.report.is_none() {
-                Port::Unknown
+                if is_lost(member.id) { Port::Down } else { Port::Unknown }
             } else if is_cause && faults.values().all(|fault| fault.class == LinkClass::Broken) {
                 Port::Down
             } else if is_cause || faults.keys().any(|peer| !causes.contains(peer)) {
@@ -108,7 +115,7 @@ impl<'a> Member<'a> {
 mod tests {
     use serde_json::{from_value, json};
 
-    use super::Port::{Degraded, Down, Good, Unknown};
+    use super::Port::{Degraded, Down, Good};
     use super::*;
 
     /// The ports of four nodes with these faulty pairs. The node `offline` has no report.
@@ -135,7 +142,7 @@ mod tests {
         assert_eq!(ports("Broken", &[], 0), [Good; 4]);
         assert_eq!(ports("Broken", &of_n4, 0), [Good, Good, Good, Down]);
         assert_eq!(ports("Lossy", &of_n4, 0), [Good, Good, Good, Degraded]);
-        assert_eq!(ports("Broken", &of_n4, 4), [Good, Good, Good, Unknown]);
+        assert_eq!(ports("Broken", &of_n4, 4), [Good, Good, Good, Down]);
         assert_eq!(ports("Broken", &[(1, 2)], 0), [Degraded, Degraded, Good, Good]);
     }
 }

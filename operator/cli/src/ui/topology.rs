@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use pvecm_core::conf::Overview;
 use pvecm_core::conf::overview::NodeView;
+use pvecm_core::health::Code;
 use pvecm_core::whatif::{Asked, Outcome};
 use pvecm_crds::PveCluster;
 use pvecm_crds::cluster::NodeStatus;
@@ -70,6 +71,12 @@ impl Topology {
             mesh.links().into_iter().map(|link| (link, mesh.ports(link))).collect();
         let statuses = cluster.status.iter().flat_map(|status| &status.nodes);
         let has_quorum = statuses.clone().any(|node| node.online);
+        let is_listed_offline = |node: &NodeStatus| {
+            let mut problems = cluster.status.iter().flat_map(|status| &status.problems);
+            problems.any(|it| {
+                it.code == Code::NodeOffline.name() && it.node.as_ref() == Some(&node.name)
+            })
+        };
         let node = |node: &NodeStatus| {
             let port = |link: i32| Some(port_state(*ports.get(&link)?.get(&node.node_id?)?));
             let addresses = node.addresses.iter();
@@ -79,7 +86,7 @@ impl Topology {
                 name: node.name.clone(),
                 id: node.node_id,
                 votes: node.votes.and_then(|votes| votes.try_into().ok()),
-                state: node_state(node, is_running, has_quorum),
+                state: node_state(node, is_running, has_quorum || is_listed_offline(node)),
                 ports: addresses
                     .map(|one| (one.link, (one.address.clone(), port(one.link).unwrap_or(UNKNOWN))))
                     .collect(),
@@ -149,7 +156,7 @@ impl Topology {
 }
 
 /// A node is online if a quorate host sees it. Without quorum no node is, although they may run.
-fn node_state(node: &NodeStatus, is_running: bool, has_quorum: bool) -> State {
+fn node_state(node: &NodeStatus, is_running: bool, is_offline: bool) -> State {
     let absence = node.absence.as_ref().map(|absence| absence.kind);
     let (tone, label) = match absence {
         _ if node.node_id.is_none() => (Tone::Plain, "Not joined"),
@@ -159,7 +166,7 @@ fn node_state(node: &NodeStatus, is_running: bool, has_quorum: bool) -> State {
         Some(AbsenceKind::Away) => (Tone::Warning, "Away"),
         Some(AbsenceKind::Dead) => (Tone::Bad, "Dead"),
         None if is_running => (Tone::Bad, "No quorum"),
-        None if has_quorum => (Tone::Bad, "Offline"),
+        None if is_offline => (Tone::Bad, "Offline"),
         None => return UNKNOWN,
     };
     State::new(tone, label)

@@ -28,12 +28,22 @@ const ARGUMENTS: &[(&str, &[&str])] = &[
     ("hosts", &["", "-o wide", "-o json", "-o yaml"]),
     ("import", &["prod", "prod -o json", "prod --conf corosync.conf"]),
     ("merge-check", &["n3 prod", "n3 prod -o json"]),
+    ("notify test", &["prod --timeout 0s"]),
     ("pause", &["prod"]),
     ("plan", &["prod --diff", "prod -f prod.yaml", "-f prod.yaml --conf corosync.conf --diff"]),
     ("recover", &["prod --survivors n1,n2 --dead n3 --because fire --timeout 0s"]),
     ("report", &["prod"]),
     ("resume", &["prod"]),
-    ("status", &["prod", "prod -o json", "prod --links --measure --timeout 0s", "prod --check"]),
+    (
+        "status",
+        &[
+            "prod",
+            "prod -o json",
+            "prod --links --measure --timeout 0s",
+            "prod --check",
+            "prod --history",
+        ],
+    ),
     ("whatif", &["prod", "--conf corosync.conf"]),
 ];
 
@@ -176,7 +186,10 @@ fn a_wrong_namespace_or_an_unknown_host_gives_one_line() {
 
 /// Appends control characters to each field that contains free text.
 fn poison(value: &mut Value, key: &str) {
-    const FREE_TEXT: [&str; 9] = [
+    const FREE_TEXT: [&str; 12] = [
+        "evidence",
+        "headline",
+        "next",
         "agentVersion",
         "because",
         "corosyncVersion",

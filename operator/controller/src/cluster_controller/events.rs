@@ -4,9 +4,11 @@ use k8s_openapi::api::core::v1::ObjectReference;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::Resource;
 use kube::runtime::events::{Event, EventType};
+use pvecm_core::health;
 use pvecm_core::plan::Blocker;
 use pvecm_core::rollout::Outcome;
 use pvecm_crds::condition::{kind, reason};
+use pvecm_crds::problem::Problem;
 use pvecm_crds::{PveChange, limited};
 
 use super::apply::Applied;
@@ -58,6 +60,10 @@ news! {
     HostsSilent: Warning,
     /// All agents are connected again.
     HostsHeard: Normal,
+    /// The health checks list a new problem.
+    ProblemBegan: Warning,
+    /// A problem is no longer listed.
+    ProblemEnded: Normal,
 }
 
 /// Logs the effect of a reconcile and publishes its event.
@@ -109,6 +115,25 @@ pub async fn moved(seen: &Observation, now: &[Condition], context: &Context) {
         let open = seen.state.open.as_ref().filter(|_| news == ClusterEvent::WaitingForApproval);
         let change = open.map(|change| &change.name);
         publish(seen, news, &condition.message, change, context).await;
+    }
+}
+
+/// Logs the problems that began and ended, and publishes an event for each.
+pub async fn of_problems(
+    seen: &Observation,
+    began: &[&Problem],
+    ended: &[&Problem],
+    context: &Context,
+) {
+    let began = began.iter().map(|it| {
+        (ClusterEvent::ProblemBegan, format!("{}: {}", it.code, health::Problem::from(*it)))
+    });
+    let ended = ended
+        .iter()
+        .map(|it| (ClusterEvent::ProblemEnded, format!("{}: {}", it.code, it.headline)));
+    for (news, note) in began.chain(ended).collect::<Vec<_>>() {
+        tracing::info!(reason = ?news, note, "health changed");
+        publish(seen, news, &note, None, context).await;
     }
 }
 

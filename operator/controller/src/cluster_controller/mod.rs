@@ -173,7 +173,7 @@ fn resync_delay(
         ) => (ReconcileResult::Acted, WAITING),
     };
     context.metrics.passed(outcome);
-    let requeue = decision.requeue.into_iter().chain(status::recheck(seen)).min();
+    let requeue = decision.requeue.into_iter().chain(status::recheck(seen, context)).min();
     requeue.map_or_else(|| spread(period), |requeue| requeue.min(period))
 }
 

@@ -308,7 +308,7 @@ async fn a_spec_that_breaks_a_rule_stalls_and_touches_no_host() {
     assert_eq!(pass(&server).await, [format!("PATCH {GROUP}/pveclusters/prod/status")]);
     let cluster: PveCluster = object(&server, "pveclusters/prod").unwrap();
     let conditions = cluster.status.unwrap().conditions;
-    assert_eq!(conditions.len(), 8);
+    assert_eq!(conditions.len(), 9);
     let stalled = conditions.iter().find(|c| c.type_ == "Stalled").unwrap();
     assert_eq!((stalled.status.as_str(), stalled.reason.as_str()), ("True", "InvalidSpec"));
     assert!(stalled.message.contains("10.0.0.0/24"), "{}", stalled.message);

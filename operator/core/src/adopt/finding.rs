@@ -48,7 +48,7 @@ impl fmt::Display for Kind {
             Self::Refusal => "reasons why it cannot be adopted",
             Self::Difference => "differences to fix first",
             Self::Trap => "lint findings for corosync and Proxmox VE",
-            Self::Risk => "risks",
+            Self::Risk => "other problems and risks",
             Self::Unmanaged => "in the file, and not managed",
         })
     }

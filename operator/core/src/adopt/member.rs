@@ -11,10 +11,3 @@ pub(super) struct Member<'a> {
     pub host: &'a HostName,
     pub view: &'a HostView,
 }
-
-impl Member<'_> {
-    /// Whether the report describes the host as it is now.
-    pub(super) const fn is_current(&self) -> bool {
-        self.view.connected && self.view.unreadable.is_none()
-    }
-}

@@ -5,16 +5,15 @@
 //! adoption is refused if the planner would act or is blocked. Settings that a spec cannot express
 //! stay in the file.
 //!
-//! `choose` selects the hosts, `hosts` compares them, `health` diagnoses the running cluster,
-//! `spec` derives the spec, and `risks` finds weak points.
+//! `choose` selects the hosts, `hosts` compares them, `problems` adds the result of the health
+//! checks, and `spec` derives the spec.
 
 mod choose;
 mod cluster_name;
 mod finding;
-mod health;
 mod hosts;
 mod member;
-mod risks;
+mod problems;
 mod spec;
 
 #[cfg(test)]
@@ -26,10 +25,10 @@ pub use hosts::places;
 
 use std::collections::BTreeMap;
 
-use crate::change::ConfText;
 use crate::conf::lint::{Effect, Reader, lint};
 use crate::conf::{Config, Dialect, Document, objections, obsolete_keys};
 use crate::desired::DesiredCluster;
+use crate::health::{HostHealth, Scope};
 use crate::ids::{Digest, HostName};
 use crate::observed::{HostView, ObservedCluster};
 use crate::plan::qdevice_takeover::{Takeover, advice};
@@ -59,6 +58,16 @@ impl Adoption {
 /// Inspects the hosts of one cluster and derives its spec.
 #[must_use]
 pub fn adopt(hosts: &BTreeMap<HostName, HostView>) -> Adoption {
+    adopt_with_health(hosts, &BTreeMap::new(), None)
+}
+
+/// Like [`adopt`], with the agents' own findings. Commands in the findings name the namespace.
+#[must_use]
+pub fn adopt_with_health(
+    hosts: &BTreeMap<HostName, HostView>,
+    health: &BTreeMap<HostName, HostHealth>,
+    namespace: Option<&str>,
+) -> Adoption {
     let Some(text) = reference(hosts) else {
         let mut found = Findings::default();
         hosts::refuse_unreadable(hosts, &mut found);
@@ -71,12 +80,14 @@ pub fn adopt(hosts: &BTreeMap<HostName, HostView>) -> Adoption {
     let Ok(config) = Config::read(&document) else {
         return Adoption { desired: None, findings: found.sorted() };
     };
-    let conf = ConfText::new(config.version, text.to_owned());
-    let members = hosts::check(hosts, &config, &conf, &mut found);
-    risks::check(&config, &members, &mut found);
+    let observed = ObservedCluster { hosts: hosts.clone(), ..ObservedCluster::default() };
+    let (members, renamed) = hosts::check(hosts, &config, &mut found);
+    let namespace = namespace.map(str::to_owned);
+    let scope = Scope { has_all_reports: true, namespace, ..Scope::default() };
+    let problems = crate::health::diagnose(&config, &observed, health, &scope);
+    problems::add(&problems, &renamed, &mut found);
     let mut desired = spec::describe(&config, &members, &mut found);
     if let Some(desired) = desired.as_mut().filter(|_| !found.refuses()) {
-        let observed = ObservedCluster { hosts: hosts.clone(), ..ObservedCluster::default() };
         check_nothing_changes(desired, &observed, &mut found);
         take_over_qdevice(desired, &config, &observed, &mut found);
     }

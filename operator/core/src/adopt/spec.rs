@@ -163,7 +163,8 @@ fn compression(totem: &mut TotemOptions, found: &mut Findings) {
 /// network, the spec gets only its type.
 fn datacenter(members: &[Member<'_>], found: &mut Findings) -> BTreeMap<Traffic, TransferWish> {
     let mut settings = BTreeMap::new();
-    let mut current = members.iter().filter(|member| member.is_current());
+    let mut current =
+        members.iter().filter(|member| member.view.connected && member.view.unreadable.is_none());
     let Some(file) = current.find_map(|member| member.view.datacenter.as_ref()) else {
         return settings;
     };

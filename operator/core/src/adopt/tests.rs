@@ -245,8 +245,8 @@ fn adopts_a_udpu_cluster_and_explains_the_migration() {
     assert_eq!(desired.totem.transport, Some(Transport::Udpu));
     assert_eq!((desired.totem.cipher, desired.links[0].options.port), (None, Some(5405)));
     let summary = summary(&adoption);
-    assert!(summary.contains("Risk: `transport: udpu`: one link and no encryption"), "{summary}");
-    assert!(!summary.contains("add a second one"), "{summary}");
+    assert!(summary.contains("Risk: The cluster uses the transport udpu"), "{summary}");
+    assert!(!summary.contains("add a second link"), "{summary}");
     let mut world = on_udpu(3);
     world.rewrite(|text| {
         text.replace("    ringnumber", "    knet_link_priority: 1\n    ringnumber")
@@ -259,35 +259,36 @@ fn each_difference_between_hosts_is_named_with_its_host() {
     let disk = refused(Kind::Difference, |world| {
         world.host(2).disk_file.as_mut().unwrap().digest = Digest::of(b"other");
     });
-    assert!(disk.starts_with("n2 has a corosync.conf in /etc/corosync (version 7, "), "{disk}");
+    assert!(disk.starts_with("n2 has its own corosync.conf. "), "{disk}");
     let none = refused(Kind::Difference, |world| world.host(3).disk_file = None);
-    assert!(none.starts_with("n3 has no corosync.conf in /etc/corosync; copy "), "{none}");
+    assert!(none.starts_with("n3 has no corosync.conf in /etc/corosync. "), "{none}");
     let runs = refused(Kind::Difference, |w| w.host(2).running_version = Some(ConfigVersion(6)));
-    assert!(runs.starts_with("n2 runs version 6, the file has version 7; run `"), "{runs}");
+    assert!(runs.contains("n2 has not loaded its corosync.conf. It runs version 6"), "{runs}");
     let key = refused(Kind::Difference, |world| {
         let fingerprint = Fingerprint::of(b"other");
         world.host(3).authkey = Some(KeyView { fingerprint, generation: 0 });
     });
-    assert!(key.starts_with("n3 has a different authkey than n1"), "{key}");
+    assert!(key.starts_with("n3 has another authkey than n1"), "{key}");
 }
 
 #[test]
 fn each_refusal_has_one_message() {
     type Damage = fn(&mut World);
+    const BLOCKED: &str = "the operator would change this cluster or be blocked: ";
     let cases: [(&str, Damage); 9] = [
         ("n2 is already managed by the PveCluster other", |w| {
             w.host(2).claim = Claim::Other("other".to_owned());
         }),
         ("n2 is enrolled as a witness", |w| w.host(2).witness = true),
-        ("the agent on n2 is not connected", |w| w.host(2).connected = false),
-        ("n2 is not quorate", |w| w.host(2).quorate = false),
-        ("n2 sees the nodes 1, 2, corosync.conf lists 1, 2, 3", |w| {
+        ("The agent on n2 does not report", |w| w.host(2).connected = false),
+        (BLOCKED, |w| w.host(2).quorate = false),
+        ("The nodes form separate partitions", |w| {
             w.host(2).members.remove(&id(3));
         }),
-        ("/etc/pve is read-only on n2", |w| w.host(2).pmxcfs_writable = false),
-        ("n1 and n3 are in different memberships", |w| w.host(3).ring = Some("3.1".to_owned())),
-        ("corosync is not running on n2", |w| w.host(2).running_version = None),
-        ("no PveHost reports the host name of node n2; enrol it", |w| {
+        (BLOCKED, |w| w.host(2).pmxcfs_writable = false),
+        (BLOCKED, |w| w.host(3).ring = Some("3.1".to_owned())),
+        ("corosync is stopped on n2", |w| w.host(2).stop()),
+        ("n2 has no agent", |w| {
             w.observed.hosts.remove(&host(2));
         }),
     ];
@@ -377,7 +378,7 @@ fn reports_risks_of_a_working_cluster() {
     world.host(2).addresses.retain(|net| !net.to_string().starts_with("10.0.1."));
     let (_, adoption) = adopted(&world);
     let summary = summary(&adoption);
-    assert!(summary.contains("Risk: link 1 from n1 to n2 is not connected"), "{summary}");
+    assert!(summary.contains("Risk: Link 1 between n1 and n2 is down"), "{summary}");
     assert!(summary.contains("Risk: n3 is paused"), "{summary}");
     assert!(
         summary.contains("Risk: 10.0.1.2, the address of link 1, is on no network interface"),
@@ -386,7 +387,7 @@ fn reports_risks_of_a_working_cluster() {
     let mut expected = World::running(3, &[0, 1]);
     expected.rewrite(|text| text.replace("  provider", "  expected_votes: 3\n  provider"));
     let summary = self::summary(&adopted(&expected).1);
-    assert!(summary.contains("Risk: `expected_votes: 3` overrides"), "{summary}");
+    assert!(summary.contains("Risk: corosync.conf has `expected_votes: 3`"), "{summary}");
 }
 
 #[test]
@@ -400,7 +401,8 @@ fn checks_a_file_without_hosts() {
 fn timers_that_outlast_the_watchdog_are_a_risk_where_ha_is_in_use() {
     let mut world = World::running(3, &[0]);
     world.rewrite(|text| text.replace("totem {\n", "totem {\n  token: 60000\n"));
-    let warns = |world: &World| summary(&adopted(world).1).contains("Risk: HA is in use");
+    let warns =
+        |world: &World| summary(&adopted(world).1).contains("HA is in use, and its watchdog");
     assert!(!warns(&world));
     world.host(2).ha = crate::ha::HaState::Active;
     assert!(warns(&world));
@@ -414,5 +416,5 @@ fn qnetd_on_another_address_of_a_member_is_a_risk() {
     let n2 = world.observed.hosts.get_mut(&host(2)).unwrap();
     n2.addresses.insert("192.0.2.9/24".parse().unwrap());
     let findings = summary(&adopt(&world.observed.hosts));
-    assert!(findings.contains("Risk: the QNetd host 192.0.2.9 is the member n2"), "{findings}");
+    assert!(findings.contains("Risk: The QNetd host 192.0.2.9 is the member n2"), "{findings}");
 }

@@ -20,6 +20,13 @@ pub const DISARM_SINCE: &str = "5.1.3";
 /// 60 s after its last update, and that update can be 10 s old when the stall begins.
 pub const MAX_STALL_MILLIS: u64 = 50_000;
 
+/// Proxmox advises shorter timers if one failure stalls the cluster for longer than this.
+pub(crate) const ADVISED_STALL_MILLIS: u64 = 30_000;
+/// From this stall, Proxmox recommends a change.
+pub(crate) const RECOMMENDED_STALL_MILLIS: u64 = 40_000;
+/// From this stall, Proxmox strongly recommends a change.
+pub(crate) const URGENT_STALL_MILLIS: u64 = 45_000;
+
 /// How to close every watchdog without `disarm-ha`. The LRMs go first, because they need the CRM to
 /// freeze their guests.
 pub(crate) const STOP_BY_HAND: &str = "run `systemctl stop pve-ha-lrm` on all nodes and then \

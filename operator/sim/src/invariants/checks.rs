@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use pvecm_core::ids::Digest;
 
 use crate::invariants::causes::Causes;
+use crate::invariants::health::HealthCheck;
 use crate::invariants::removed_nodes::Tombstones;
 use crate::invariants::status_check::StatusCheck;
 use crate::model::Parsed;
@@ -41,6 +42,8 @@ pub struct Checks {
     pub disarmed_manually: bool,
     /// The comparison of the status with the cluster.
     pub status: StatusCheck,
+    /// The comparison of the listed problems with the cluster.
+    pub health: HealthCheck,
     /// The highest number of a change whose configuration was written.
     newest: i64,
     /// The configuration that agents wrote under each `config_version`.

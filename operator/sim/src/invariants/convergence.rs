@@ -55,8 +55,13 @@ impl World {
         if self.has_open_change() {
             return Err("a change is open".to_owned());
         }
-        let ready = self.condition("Ready");
-        if ready.0 == "True" { Ok(()) } else { Err(format!("Ready is {}", ready.0)) }
+        for kind in ["Ready", "Healthy"] {
+            let (status, why) = self.condition(kind);
+            if status != "True" {
+                return Err(format!("{kind} is {status} ({why})"));
+            }
+        }
+        Ok(())
     }
 
     /// Checks that every powered host is running, and that no finished change keeps its finalizer.

@@ -3,6 +3,7 @@
 pub mod causes;
 pub mod checks;
 pub mod convergence;
+pub mod health;
 pub mod isolated_rollback;
 pub mod removed_nodes;
 pub mod stages;

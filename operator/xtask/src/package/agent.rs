@@ -9,6 +9,8 @@ use crate::notices::Notices;
 
 /// The environment file of the units.
 const SETTINGS: &str = "etc/default/pvecm-agent";
+/// Where Proxmox VE looks for the templates of notifications.
+const TEMPLATES: &str = "usr/share/pve-manager/templates/default";
 
 pub fn stage(build: Build) -> Result<Staging> {
     let profile = match build {
@@ -24,6 +26,10 @@ pub fn stage(build: Build) -> Result<Staging> {
         ("corosync-held.conf", "corosync.service.d/pvecm-agent.conf"),
     ] {
         staging.copy(from, &format!("{UNITS}/{to}"), 0o644)?;
+    }
+    for part in ["subject.txt", "body.txt", "body.html"] {
+        let name = format!("pvecm-{part}.hbs");
+        staging.copy(format!("templates/{name}"), &format!("{TEMPLATES}/{name}"), 0o644)?;
     }
     staging.copy("default", SETTINGS, 0o644)?;
     // A conffile keeps the administrator's edits across upgrades.

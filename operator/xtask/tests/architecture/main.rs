@@ -33,7 +33,8 @@ const AGENT_LAYERS: &[(&str, &[&str])] = &[
     ("repair", &["ports", "observe"]),
     ("monitor", &["ports", "observe"]),
     ("status", &["ports", "observe", "execute", "repair", "monitor"]),
-    ("agent", &["ports", "observe", "execute", "repair", "monitor", "status"]),
+    ("notify", &["ports", "monitor", "status"]),
+    ("agent", &["ports", "observe", "execute", "repair", "monitor", "status", "notify"]),
 ];
 
 /// The crates that the core may use. None of them does I/O, reads a clock or draws random numbers.

@@ -16,7 +16,7 @@ async fn look(agent: &mut Agent, later: Duration) -> Vec<HostLinkFault> {
     agent.step().unwrap();
     // The second step collects a diagnosis.
     agent.step().unwrap();
-    agent.monitors.link_faults(&agent.env.state)
+    agent.monitors.link_faults(&agent.env)
 }
 
 #[tokio::test(start_paused = true)]
@@ -129,7 +129,7 @@ async fn suggests_a_firewall_rule_while_a_link_to_a_reachable_peer_is_down() {
     assert!(message.starts_with("n3 is reachable at 10.1.0.3, but corosync"), "{message}");
     assert!(message.contains("UDP port 5406"), "{message}");
     assert!(!message.contains("not running"), "n3 is a member: {message}");
-    assert_eq!(look(&mut agent, PATIENCE).await, faults);
+    assert_eq!(look(&mut agent, Duration::from_secs(1)).await, faults);
     assert_eq!(fake.world().asked.len(), 2, "asked once");
     fake.world().others = [node(2)].into();
     let message = look(&mut agent, AGAIN).await[1].message.clone().unwrap();

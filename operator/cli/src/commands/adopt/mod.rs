@@ -1,7 +1,6 @@
-//! `kubectl pvecm adopt`: enrols all nodes of a running cluster over SSH, then imports and applies
+//! `kubectl pvecm adopt`: enrols the nodes of a cluster that it can reach over SSH, then imports and applies
 //! its spec. It changes nothing about corosync, and approves no change.
 
-mod diagnosis;
 mod nodes;
 mod spec_file;
 
@@ -111,20 +110,27 @@ fn describe(enroller: &Enroller<'_>, hosts: &[Checked], spec: &Spec) -> Text {
     text.table(["NODE", "LOGIN", "ACTION"], &hosts.iter().map(row).collect::<Vec<_>>());
     text.blank();
     let namespace = &enroller.inventory.namespace;
-    let spec = match spec {
-        Spec::New { name, file } => format!(
-            "write {}, and create PveCluster {namespace}/{name} with approval: Manual",
-            file.display()
-        ),
+    let mut facts = vec![("API server", enroller.settings.server.clone())];
+    match spec {
+        Spec::New { name, file } => facts.extend([
+            (
+                "Spec",
+                format!(
+                    "write {}, and create PveCluster {namespace}/{name} with approval: Manual",
+                    file.display()
+                ),
+            ),
+            ("Notifications", "are switched on, and go to the targets of Proxmox VE".to_owned()),
+        ]),
         Spec::Existing(cluster) => {
-            format!("keep the existing PveCluster {namespace}/{}", cluster.name_any())
+            facts.push((
+                "Spec",
+                format!("keep the existing PveCluster {namespace}/{}", cluster.name_any()),
+            ));
         }
-    };
-    text.facts(&[
-        ("API server", enroller.settings.server.clone()),
-        ("Spec", spec),
-        ("corosync", "is not changed or restarted".to_owned()),
-    ]);
+    }
+    facts.push(("corosync", "is not changed or restarted".to_owned()));
+    text.facts(&facts);
     text.blank();
     text
 }
@@ -167,7 +173,7 @@ impl Spec {
         };
         output::note(format!("importing the cluster {name}"));
         let mut import = import(inventory, &name, hosts).await?;
-        import.require_approval();
+        import.use_settings_of_adopt();
         output::show(&import.findings())?;
         let Some(object) = import.object() else {
             return Ok(Verdict::refused("the agents only report; fix this and run adopt again"));

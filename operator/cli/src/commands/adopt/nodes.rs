@@ -3,10 +3,8 @@
 use pvecm_core::adopt::read_alone;
 use pvecm_core::conf::{Config, Document, Node};
 
-use super::diagnosis;
-use crate::output::note;
 use crate::provision::{Failures, HostError, progress};
-use crate::ssh::{Destination, Facts, Session};
+use crate::ssh::{Destination, Facts, Session, SshError};
 
 /// Why a node keeps its cluster from being adopted.
 #[derive(Debug, thiserror::Error)]
@@ -14,21 +12,16 @@ pub enum NodeError {
     #[error(transparent)]
     Host(#[from] HostError),
     #[error(
-        "it has no /etc/pve/corosync.conf, so it is not in a cluster or pmxcfs is stopped; to \
-         create a cluster, start with `kubectl pvecm host enrol --ssh HOST...`"
+        "it has no corosync.conf, so it is not in a cluster; to create a cluster, \
+         start with `kubectl pvecm host enrol --ssh HOST...`"
     )]
     NoCluster,
     #[error("its cluster cannot be adopted: {0}")]
     Refused(String),
     #[error("it is not in the nodelist of the cluster {0}; name only nodes of one cluster")]
     NotListed(String),
-    #[error("it has no quorum; restore its connection to the other nodes")]
-    NotQuorate,
-    #[error(
-        "its corosync.conf differs from that of {0}; check that the login reaches the right \
-         machine, and that it is part of the cluster"
-    )]
-    OtherConfig(String),
+    #[error("it is not in the same cluster as {0}; check that the login reaches the right machine")]
+    OtherCluster(String),
 }
 
 /// A cluster as the first node describes it.
@@ -52,39 +45,35 @@ impl Cluster {
         Ok(Self { config, first: first.clone() })
     }
 
-    /// Logs in to the nodes that have no session yet. Returns the sessions of the healthy nodes, in
-    /// the order of the nodelist. If a node fails, no agent will report, so it prints what the
-    /// logins show about the cluster.
+    /// Logs in to the nodes that have no session yet, and returns the sessions in the order of the
+    /// nodelist. A node that is off is left out, so that the agents of the others can report why.
     pub async fn log_in(&self, mut given: Vec<Session>, failures: &mut Failures) -> Vec<Session> {
-        let (mut sessions, mut reached) = (Vec::new(), Vec::new());
+        let mut sessions = Vec::new();
         for node in &self.config.nodes {
             let at = given.iter().position(|session| session.facts.hostname == node.name.as_str());
             let session = match at {
                 Some(at) => Ok(given.remove(at)),
-                None => self.open(node).await.map_err(NodeError::from),
+                None => self.open(node).await,
             };
-            reached.extend(session.as_ref().ok().map(|session| session.facts.clone()));
-            let checked = session.and_then(|session| self.check(&session.facts).map(|()| session));
-            sessions.extend(failures.record(&node.name, checked));
+            match session {
+                Err(HostError::Ssh(error @ SshError::Unreachable { .. }))
+                    if !self.first.sees(node.name.as_str()) =>
+                {
+                    progress(&node.name, format!("left out: {error}"));
+                }
+                session => {
+                    let session = session.map_err(NodeError::from);
+                    let checked = session.and_then(|it| self.check(&it.facts).map(|()| it));
+                    sessions.extend(failures.record(&node.name, checked));
+                }
+            }
             given.retain(|session| session.facts.hostname != node.name.as_str());
         }
         for stranger in given {
             let error = NodeError::NotListed(self.config.cluster_name.to_string());
             failures.record(&stranger.facts.hostname, Err::<(), _>(error));
         }
-        if sessions.len() < self.config.nodes.len() {
-            self.print_problems(&reached);
-        }
         sessions
-    }
-
-    fn print_problems(&self, reached: &[Facts]) {
-        let name = &self.config.cluster_name;
-        let is_ours = |host: &&Facts| host.members["cluster"]["name"] == name.as_str();
-        let hosts: Vec<_> = reached.iter().filter(is_ours).collect();
-        for problem in diagnosis::problems(&self.config, &hosts) {
-            note(format!("problem: {problem}"));
-        }
     }
 
     async fn open(&self, node: &Node) -> Result<Session, HostError> {
@@ -103,11 +92,18 @@ impl Cluster {
         Destination::root_at(management.as_ref().or(node.addresses.values().next())?).ok()
     }
 
+    /// The files may differ, which the agents then report.
     fn check(&self, facts: &Facts) -> Result<(), NodeError> {
-        if facts.conf != self.first.conf {
-            return Err(NodeError::OtherConfig(self.first.hostname.clone()));
+        let name = |text: &String| {
+            Config::read(&Document::parse(text.as_bytes())).map(|it| it.cluster_name)
+        };
+        match facts.conf.as_ref().map(name) {
+            Some(Ok(name)) if name != self.config.cluster_name => {
+                Err(NodeError::OtherCluster(self.first.hostname.clone()))
+            }
+            Some(_) => Ok(()),
+            None => Err(NodeError::OtherCluster(self.first.hostname.clone())),
         }
-        if facts.is_quorate() { Ok(()) } else { Err(NodeError::NotQuorate) }
     }
 }
 
@@ -140,12 +136,12 @@ mod tests {
     }
 
     #[test]
-    fn a_node_needs_the_same_configuration_and_quorum() {
+    fn a_node_needs_the_same_cluster_name_but_neither_quorum_nor_the_same_file() {
         let cluster = Cluster::of(&node(CONF)).unwrap();
-        cluster.check(&node(CONF)).unwrap();
-        let other = node(&CONF.replace("10.0.0.", "10.9.0."));
-        assert!(matches!(cluster.check(&other), Err(NodeError::OtherConfig(_))));
-        let isolated = Facts { members: json!({"cluster": {"quorate": 0}}), ..node(CONF) };
-        assert!(matches!(cluster.check(&isolated), Err(NodeError::NotQuorate)));
+        let edited = node(&CONF.replace("10.0.0.", "10.9.0."));
+        cluster.check(&Facts { members: json!({"cluster": {"quorate": 0}}), ..edited }).unwrap();
+        for other in [node(&CONF.replace("cluster_name: ", "cluster_name: x")), Facts::default()] {
+            assert!(matches!(cluster.check(&other), Err(NodeError::OtherCluster(_))));
+        }
     }
 }

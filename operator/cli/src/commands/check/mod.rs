@@ -1,5 +1,6 @@
 //! `kubectl pvecm check`: checks the installation, and names the fix for each problem.
 
+mod clusters;
 mod finding;
 mod hosts;
 mod installation;
@@ -39,6 +40,7 @@ enum Subject {
     Versions,
     Hosts,
     Tokens,
+    Health,
 }
 
 #[derive(Debug, Serialize)]
@@ -87,7 +89,10 @@ impl Report {
         let all = match live::list(&api, &ListParams::default()).await {
             Ok(all) => all,
             Err(error) => {
-                return self.skip(&[Subject::Versions, Subject::Hosts, Subject::Tokens], &error);
+                return self.skip(
+                    &[Subject::Versions, Subject::Hosts, Subject::Tokens, Subject::Health],
+                    &error,
+                );
             }
         };
         let operators = version::operators(client).await;
@@ -96,14 +101,20 @@ impl Report {
         let connections = (!lacks_operator).then(|| hosts::connections(&all, namespace));
         self.add(Subject::Hosts, connections.context("only a running operator can tell"));
         self.add(Subject::Tokens, Ok(hosts::tokens(&all, now)));
+        let found = live::clusters(client, namespace).await;
+        let health = found.map(|found| (!lacks_operator).then(|| clusters::health(&found)));
+        self.add(
+            Subject::Health,
+            health.and_then(|it| it.context("only a running operator can tell")),
+        );
     }
 
     fn add_unreachable(&mut self, error: &anyhow::Error) {
-        use Subject::{Crds, Hosts, Operator, Policies, Tokens, Versions};
+        use Subject::{Crds, Health, Hosts, Operator, Policies, Tokens, Versions};
         let fix = "on a standalone server, `pvecm-server status` shows what is down";
         self.add(Subject::ApiServer, Ok(Finding::failed(describe(error), fix)));
         let reason = anyhow::anyhow!("needs the API server");
-        self.skip(&[Crds, Policies, Operator, Versions, Hosts, Tokens], &reason);
+        self.skip(&[Crds, Policies, Operator, Versions, Hosts, Tokens, Health], &reason);
     }
 
     fn add(&mut self, name: Subject, result: anyhow::Result<Finding>) {
@@ -150,6 +161,7 @@ impl Subject {
             Self::Versions => "Versions",
             Self::Hosts => "Hosts",
             Self::Tokens => "Tokens",
+            Self::Health => "Health",
         }
     }
 }

@@ -7,6 +7,9 @@ use pvecm_crds::cluster::PveClusterStatus;
 use pvecm_crds::condition::{kind, reason};
 
 use crate::output::Tone;
+use crate::render::problems;
+
+const SPLIT_BRAIN: &str = "SPLIT BRAIN";
 
 /// How urgently a cluster needs an administrator.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -49,9 +52,24 @@ impl Health {
         let Some(status) = cluster.reported() else {
             return Self::new(Level::Unknown, "No status yet");
         };
+        let of_conditions = Self::of_conditions(cluster, status);
+        let Some(cause) = problems::cause(status) else { return of_conditions };
+        match of_conditions {
+            split if split.verdict == SPLIT_BRAIN => split,
+            Self { level: Level::Critical, verdict } => {
+                Self::new(Level::Critical, format!("{verdict}, {cause}"))
+            }
+            Self { level: Level::Unknown, .. } => {
+                Self::new(Level::Unknown, format!("Quorum unknown, {cause}"))
+            }
+            Self { .. } => Self::new(Level::Warning, format!("Degraded, {cause}")),
+        }
+    }
+
+    fn of_conditions(cluster: &PveCluster, status: &PveClusterStatus) -> Self {
         let quorate = condition(status, kind::QUORATE);
         match quorate.map(|quorate| (quorate.status.as_str(), quorate.reason.as_str())) {
-            Some(("True", reason::SPLIT_BRAIN)) => Self::new(Level::Critical, "SPLIT BRAIN"),
+            Some(("True", reason::SPLIT_BRAIN)) => Self::new(Level::Critical, SPLIT_BRAIN),
             Some(("False", _)) => Self::new(Level::Critical, "NO QUORUM"),
             _ if status.observed_generation < cluster.metadata.generation => {
                 Self::new(Level::Warning, "Waiting for the operator to read the edited spec")
@@ -109,6 +127,28 @@ pub fn is_progress(code: &str) -> bool {
     [reason::CHANGE_IN_PROGRESS, reason::WAITING_FOR_HOST, reason::KEYS_NOT_SHARED].contains(&code)
 }
 
+/// Whether a condition with this reason only repeats a listed problem. It says more if an edit of
+/// the spec waits because of it.
+pub fn is_symptom(cluster: &PveCluster, kind: &str, code: &str) -> bool {
+    const OF_FAULTS: [&str; 9] = [
+        "AuthkeysDiffer",
+        "ConfigUnknown",
+        "HostAway",
+        "HostNotConnected",
+        "HostsDisagree",
+        "LinkNotConnected",
+        "NodeUnhealthy",
+        "NotQuorate",
+        "ReadOnly",
+    ];
+    let Some(status) = cluster.reported().filter(|it| !problems::faults(it).is_empty()) else {
+        return false;
+    };
+    let is_met = status.met.as_ref().map(|met| met.generation) == cluster.metadata.generation;
+    [kind::QUORATE, kind::HOSTS_CONNECTED, kind::LINKS_HEALTHY].contains(&kind)
+        || is_met && (OF_FAULTS.contains(&code) || code == reason::DEVICE_NOT_VOTING)
+}
+
 /// The condition of this type.
 pub fn condition<'a>(status: &'a PveClusterStatus, kind: &str) -> Option<&'a Condition> {
     status.conditions.iter().find(|condition| condition.type_ == kind)
@@ -118,6 +158,21 @@ pub fn condition<'a>(status: &'a PveClusterStatus, kind: &str) -> Option<&'a Con
 pub fn offline_members(status: &PveClusterStatus) -> Vec<&str> {
     let offline = status.nodes.iter().filter(|node| node.node_id.is_some() && !node.online);
     offline.map(|node| node.name.as_str()).collect()
+}
+
+/// A warning if the status does not describe the current spec.
+pub fn stale(cluster: &PveCluster) -> Option<String> {
+    let seen = cluster.reported().and_then(|status| status.observed_generation);
+    match (seen, cluster.metadata.generation) {
+        (None, _) => Some(
+            "there is no status yet; check that the operator runs and watches this namespace"
+                .to_owned(),
+        ),
+        (Some(seen), Some(now)) if seen < now => Some(format!(
+            "the spec was edited, and this status is for generation {seen}, not {now}"
+        )),
+        (Some(_), _) => None,
+    }
 }
 
 #[cfg(test)]
@@ -147,6 +202,27 @@ mod tests {
             let cluster = serde_json::from_value(fake::reported(ready, quorate)).unwrap();
             assert_eq!(Health::of(&cluster), Health::new(level, verdict), "{ready}, {quorate}");
         }
+    }
+
+    #[test]
+    fn a_listed_problem_is_the_verdict_even_if_the_cluster_matches_its_spec() {
+        let of = |cluster| Health::of(&serde_json::from_value(cluster).unwrap());
+        assert_eq!(
+            of(fake::with_dead_node()),
+            Health::new(Level::Warning, "Degraded, n3 is offline")
+        );
+        let problem = serde_json::json!({"code": "HostKeyChanged", "severity": "Warning", "headline": "Migrations to n3 fail"});
+        let with = |quorate, problems| {
+            let mut cluster = fake::reported("AsWanted", quorate);
+            cluster["status"]["problems"] = problems;
+            of(cluster)
+        };
+        let expected = Health::new(Level::Warning, "Degraded, migrations to n3 fail");
+        assert_eq!(with("Quorate", vec![problem.clone()].into()), expected);
+        let expected = Health::new(Level::Critical, "NO QUORUM, migrations to n3 fail, and 1 more");
+        assert_eq!(with("NotQuorate", vec![problem; 2].into()), expected);
+        let risk = fake::with_dead_node()["status"]["problems"][1].clone();
+        assert_eq!(with("Quorate", vec![risk].into()), Health::new(Level::Healthy, "Ready"));
     }
 
     #[test]

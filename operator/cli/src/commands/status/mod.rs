@@ -25,6 +25,7 @@ use crate::duration;
 use crate::exit::Verdict;
 use crate::failure::describe_chain;
 use crate::output::{self, Format, Text};
+use crate::render::problems;
 use crate::source::{live, liveness};
 
 /// How often `--watch` checks that an operator is still running.
@@ -46,6 +47,9 @@ pub struct Args {
     /// Show the status again whenever it changes, until interrupted.
     #[arg(short, long, conflicts_with = "links")]
     watch: bool,
+    /// List when each problem of the last 30 days began and ended.
+    #[arg(long, conflicts_with_all = ["all_namespaces", "check", "watch", "links"])]
+    history: bool,
     /// Show the state of each link between each pair of nodes.
     #[arg(long)]
     links: bool,
@@ -80,7 +84,12 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
     if args.output != Format::Text {
         liveness::warn(outage.as_deref(), false)?;
     }
-    if args.watch {
+    if args.history {
+        let status = cluster.status.unwrap_or_default();
+        let listed = problems::history(&status, &problems::now());
+        liveness::warn(outage.as_deref().filter(|_| args.output == Format::Text), true)?;
+        output::print(args.output, &listed, || screen::history(&name, &listed))?;
+    } else if args.watch {
         watch(&client, cluster, args.output).await?;
     } else {
         output::print(args.output, &cluster.status, || screen(&cluster, outage.as_deref()))?;

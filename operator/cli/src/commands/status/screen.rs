@@ -1,14 +1,14 @@
-//! The text of `status`: the overall health, a summary, the nodes, and then any problems.
+//! The text of `status`: the verdict, the problems, a summary, the nodes and the risks.
 
 use kube::ResourceExt as _;
 use pvecm_crds::PveCluster;
 use pvecm_crds::cluster::{Drifted, LinkFault, NodeStatus, PveClusterStatus, QuorumStatus};
 use pvecm_crds::condition::kind;
+use pvecm_crds::problem::Problem;
 
 use super::health::{self, Health, condition, offline_members};
-use crate::commands::explain;
 use crate::output::{Text, Tone};
-use crate::render::absence;
+use crate::render::{absence, problems};
 
 /// The state of a cluster in a few words, and their colour.
 pub fn verdict(cluster: &PveCluster) -> (Tone, String) {
@@ -21,7 +21,7 @@ pub fn screen(cluster: &PveCluster, outage: Option<&str>) -> Text {
     let mut text = Text::default();
     let (tone, verdict) = verdict(cluster);
     let Some(status) = cluster.reported() else {
-        let warning = outage.map(str::to_owned).or_else(|| explain::stale(cluster));
+        let warning = outage.map(str::to_owned).or_else(|| health::stale(cluster));
         text.verdict(cluster.name_any(), tone, warning.unwrap_or(verdict));
         return text;
     };
@@ -32,6 +32,11 @@ pub fn screen(cluster: &PveCluster, outage: Option<&str>) -> Text {
     } else {
         text.verdict(cluster.name_any(), tone, verdict);
     }
+    let faults = problems::faults(status);
+    if !faults.is_empty() {
+        text.blank();
+    }
+    problems::add(&mut text, faults, &problems::now());
     facts.extend(progress(cluster, status));
     facts.extend(state(status));
     text.blank();
@@ -42,6 +47,20 @@ pub fn screen(cluster: &PveCluster, outage: Option<&str>) -> Text {
         text.table(["NODE", "ID", "VOTES", "ONLINE", "ADDRESSES"], &rows);
     }
     add_details(&mut text, status);
+    problems::add_risks(&mut text, &status.problems);
+    text
+}
+
+/// The problems of the last 30 days.
+pub fn history(name: &str, listed: &[&Problem]) -> Text {
+    let (mut text, now) = (Text::default(), problems::now());
+    let rows: Vec<_> = listed.iter().map(|problem| problems::history_row(problem, &now)).collect();
+    if rows.is_empty() {
+        text.verdict(name, Tone::Good, "no problem in the last 30 days");
+    } else {
+        let header = problems::HISTORY_HEADER.map(str::to_uppercase);
+        text.table(header.each_ref().map(String::as_str), &rows);
+    }
     text
 }
 
@@ -76,7 +95,10 @@ fn progress(cluster: &PveCluster, status: &PveClusterStatus) -> Vec<(&'static st
         };
         facts.push(("Change", position));
     }
-    if let Some(ready) = condition(status, kind::READY).filter(|ready| ready.status != "True") {
+    let ready = condition(status, kind::READY).filter(|ready| ready.status != "True");
+    if let Some(ready) =
+        ready.filter(|ready| !health::is_symptom(cluster, kind::READY, &ready.reason))
+    {
         let is_running = health::is_progress(&ready.reason);
         facts.push((if is_running { "Now" } else { "Reason" }, ready.message.clone()));
         if !is_running {
@@ -140,7 +162,10 @@ fn add_details(text: &mut Text, status: &PveClusterStatus) {
     let offline = offline_members(status);
     let is_news = |fault: &&LinkFault| fault.message.is_some() || !offline.contains(&&*fault.to);
     let links = status.links.iter().filter(is_news).map(|fault| format!("Link {fault}"));
-    let details: Vec<_> = nodes.chain(absence::sentences(status)).chain(links).collect();
+    // These are the symptoms of the listed problems, if there are any.
+    let is_unexplained = problems::faults(status).is_empty();
+    let symptoms = nodes.chain(links).filter(|_| is_unexplained);
+    let details: Vec<_> = symptoms.chain(absence::sentences(status)).collect();
     if !details.is_empty() {
         text.blank();
         text.styled(Tone::Heading, "Details");
@@ -253,6 +278,23 @@ totem.token             5000   5000       4000   5000      n1, n2
 quorum.expected_votes   -      -          -      9         n2
 ";
         assert_eq!(shown(cluster, None), expected);
+    }
+
+    #[test]
+    fn a_dead_node_is_one_problem_without_its_symptoms() {
+        let screen = shown(fake::with_dead_node(), None);
+        assert!(
+            screen.starts_with("prod: Degraded, n3 is offline\n\nn3 is offline since "),
+            "{screen}"
+        );
+        assert!(screen.contains("  Next: switch it on\n\nQuorum "), "{screen}");
+        assert!(
+            !screen.contains("Details") && screen.contains("only link (SingleLink)."),
+            "{screen}"
+        );
+        let mut edited = fake::with_dead_node();
+        edited["status"]["met"]["generation"] = json!(0);
+        assert!(shown(edited, None).contains("\nReason   the message\n"));
     }
 
     #[test]

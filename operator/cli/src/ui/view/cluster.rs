@@ -2,14 +2,12 @@
 
 use kube::ResourceExt as _;
 use maud::{Markup, html};
-use pvecm_crds::PveCluster;
 use pvecm_crds::cluster::{Drifted, LinkFault, PveClusterStatus};
 
 use super::votes::Votes;
-use super::widgets::{bullets, card, icon, notice, plain, prose, table};
-use super::{changes, diagram, matrix};
-use crate::commands::explain::{Problem, explain_during};
-use crate::commands::status::health::{Health, Level, is_progress, offline_members};
+use super::widgets::{bullets, card, plain, prose, table};
+use super::{changes, diagram, matrix, problems};
+use crate::commands::status::health::offline_members;
 use crate::commands::status::screen::{margin, qdevice};
 use crate::source::live::ClusterSnapshot;
 use crate::ui::mesh::Mesh;
@@ -20,15 +18,17 @@ use crate::ui::topology::Topology;
 /// `link` selects the matrix of a large cluster.
 pub fn view(id: &ClusterId, snapshot: &ClusterSnapshot, link: Option<i32>) -> Markup {
     let cluster = &snapshot.cluster;
-    let Some(status) = cluster.reported() else { return problems(cluster) };
+    let Some(status) = cluster.reported() else { return problems::attention(cluster) };
     let mesh = Mesh::of(snapshot);
     let topology = Topology::of_cluster(cluster, &mesh);
     html! {
+        (problems::faults(status))
         div.columns {
             div.side {
                 (card("quorum", "Quorum", &quorum(status)))
                 (open_change(id, snapshot))
-                (problems(cluster))
+                (problems::attention(cluster))
+                (problems::risks(status))
             }
             div.wide {
                 (card("topology", "Nodes and links", &diagram::view(&topology, None)))
@@ -37,6 +37,7 @@ pub fn view(id: &ClusterId, snapshot: &ClusterSnapshot, link: Option<i32>) -> Ma
                     (card("paths", "Paths", &html! { (paths) (link_faults(status)) }))
                 }
                 (drift(&status.drift))
+                (problems::history(status))
                 (card("details", "Node details", &nodes(&topology, Some(status))))
             }
         }
@@ -76,50 +77,6 @@ fn open_change(id: &ClusterId, snapshot: &ClusterSnapshot) -> Markup {
         a.button href=(id.change_page(change).href()) { "Show the change" }
     };
     card("open-change", "Current change", &content)
-}
-
-/// Everything that `explain` says.
-fn problems(cluster: &PveCluster) -> Markup {
-    let explanation = explain_during(cluster, None);
-    let content = html! {
-        @if let Some(stale) = &explanation.stale {
-            (notice(Tone::Warning, "Not current", stale))
-        } @else if explanation.matters.is_empty() {
-            p { (State::new(Tone::Good, "Nothing. The cluster matches its spec.").inline()) }
-        }
-        @for matter in &explanation.matters { (problem(cluster, matter)) }
-        (bullets(&explanation.absences))
-        @if !explanation.waiting_for.is_empty() {
-            h3 { "Pending" }
-            (bullets(&explanation.waiting_for))
-        }
-    };
-    card("problems", "Needs attention", &content)
-}
-
-fn problem(cluster: &PveCluster, problem: &Problem) -> Markup {
-    let Problem { reason, sentence, page, .. } = problem;
-    let tone = match Health::of(cluster).level {
-        _ if is_progress(reason) => Tone::Busy,
-        Level::Critical => Tone::Bad,
-        Level::Healthy | Level::Changing | Level::Warning | Level::Unknown => Tone::Warning,
-    };
-    let ClusterId { namespace, name } = ClusterId::of(cluster);
-    let arguments = format!("{name} -n {namespace}");
-    html! {
-        article.problem id={ "problem/" (reason) } {
-            h3 { (icon(tone)) (plain(reason)) }
-            p { (prose(sentence)) }
-            @if let Some(page) = page {
-                p.next { strong { "Next step " } (prose(&page.act.replace("CLUSTER", &arguments))) }
-                details {
-                    summary { "Explanation" }
-                    p { (prose(page.means)) }
-                    @if !page.prevents.is_empty() { p { "Prevents: " (prose(page.prevents)) } }
-                }
-            }
-        }
-    }
 }
 
 /// The causes that the hosts know. The matrix has them only as tooltips.

@@ -7,6 +7,7 @@ mod diagram;
 mod file;
 mod matrix;
 mod overview;
+mod problems;
 mod votes;
 mod whatif;
 mod widgets;

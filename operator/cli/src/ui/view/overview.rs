@@ -89,6 +89,8 @@ fn attention(cluster: &PveCluster) -> Option<String> {
         return Some(error.to_string());
     }
     let explanation = explain_during(cluster, None);
-    let problems = explanation.matters.into_iter().map(|problem| problem.sentence);
-    explanation.stale.into_iter().chain(problems).chain(explanation.absences).next()
+    let next = explanation.faults().map(|problem| format!("Next: {}", problem.next));
+    let matters = explanation.own_matters().map(|matter| matter.sentence.clone());
+    let first = next.chain(matters).next();
+    explanation.stale.into_iter().chain(first).chain(explanation.absences).next()
 }

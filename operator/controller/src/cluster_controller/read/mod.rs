@@ -37,6 +37,8 @@ pub struct Observation {
     pub hosts: BTreeMap<HostName, Arc<PveHost>>,
     /// The heartbeat state of these hosts and of the spec's witness.
     pub heard: BTreeMap<HostName, Liveness>,
+    /// How many seconds each host's clock is ahead, as far as its heartbeats show it.
+    pub clocks_ahead: BTreeMap<HostName, i64>,
     /// The cluster's current and former witnesses (QNetd hosts).
     pub witnesses: BTreeMap<HostName, Witness>,
     /// The certificates for an external QNetd, if the spec refers to a Secret.
@@ -114,6 +116,7 @@ pub async fn read(
         key: key.clone(),
         join_deadline: open.as_ref().and_then(|change| join_deadline(reader, change)),
         state: objects.state(open),
+        clocks_ahead: clocks_ahead(reader, &hosts, now),
         cluster: object,
         hosts,
         heard,
@@ -163,6 +166,28 @@ fn with_heartbeats<'a>(
         HostObject { name, object, connected, clock_ahead_secs: ahead }
     });
     (objects.collect(), heard)
+}
+
+/// Compares the hosts' clocks with the median of theirs and the operator's. That one decides between
+/// two hosts, and is outvoted if it is wrong itself.
+fn clocks_ahead(
+    reader: Reader<'_>,
+    hosts: &BTreeMap<HostName, Arc<PveHost>>,
+    now: Timestamp,
+) -> BTreeMap<HostName, i64> {
+    let offset = |name: &HostName| {
+        let clock = reader.context.beats.clock(&reader.host_key(name.as_str()))?;
+        Some((name.clone(), clock.as_second() - now.as_second()))
+    };
+    let mut offsets: BTreeMap<HostName, i64> = hosts.keys().filter_map(offset).collect();
+    let mut all: Vec<i64> = offsets.values().copied().chain([0]).collect();
+    all.sort_unstable();
+    let middle = [all[(all.len() - 1) / 2], all[all.len() / 2]];
+    let usual = middle.into_iter().min_by_key(|offset| offset.abs()).unwrap_or_default();
+    for offset in offsets.values_mut() {
+        *offset -= usual;
+    }
+    offsets
 }
 
 fn witness_object<'a>(name: &HostName, witness: &'a Witness) -> WitnessObject<'a> {

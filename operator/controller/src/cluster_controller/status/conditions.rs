@@ -1,8 +1,9 @@
-//! Builds the eight conditions of a PveCluster. All of them are always present.
+//! Builds the nine conditions of a PveCluster. All of them are always present.
 
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use pvecm_core::drift::Difference;
+use pvecm_core::health::Code;
 use pvecm_core::ids::HostName;
 use pvecm_core::plan::Blocker;
 use pvecm_core::reason::Reason;
@@ -13,6 +14,7 @@ use pvecm_crds::host::{AbsenceKind, LinkClass};
 use pvecm_crds::{PveCluster, limited};
 
 use super::draft::Draft;
+use super::problems::Problems;
 use super::quorate::quorate;
 use crate::cluster_controller::read::Observation;
 use crate::heartbeat::Liveness;
@@ -32,6 +34,8 @@ pub struct Facts<'a> {
     pub device: Option<&'a str>,
     /// The out-of-band edits.
     pub drift: &'a [Difference],
+    /// What is wrong.
+    pub problems: &'a Problems,
     /// The current time.
     pub now: Timestamp,
 }
@@ -47,6 +51,7 @@ pub fn conditions(cluster: &PveCluster, facts: &Facts<'_>) -> Vec<Condition> {
         links_healthy(facts),
         drifted(facts),
         paused(cluster),
+        healthy(cluster, facts.problems),
     ];
     with_times(cluster, drafts, facts.now)
 }
@@ -65,11 +70,12 @@ pub fn unobserved(cluster: &PveCluster, status: &Status, now: Timestamp) -> Vec<
         unknown(kind::LINKS_HEALTHY),
         unknown(kind::DRIFTED),
         paused(cluster),
+        unknown(kind::HEALTHY),
     ];
     with_times(cluster, drafts, now)
 }
 
-fn with_times(cluster: &PveCluster, drafts: [Draft; 8], now: Timestamp) -> Vec<Condition> {
+fn with_times(cluster: &PveCluster, drafts: [Draft; 9], now: Timestamp) -> Vec<Condition> {
     let old = |kind: &str| {
         let conditions = cluster.status.iter().flat_map(|status| &status.conditions);
         conditions.into_iter().find(|old| old.type_ == kind)
@@ -80,7 +86,7 @@ fn with_times(cluster: &PveCluster, drafts: [Draft; 8], now: Timestamp) -> Vec<C
         Condition {
             type_: kind.to_owned(),
             status: status.to_owned(),
-            reason: reason.to_string(),
+            reason: reason.to_owned(),
             message,
             observed_generation: cluster.metadata.generation,
             last_transition_time: since
@@ -281,6 +287,27 @@ fn drifted(facts: &Facts<'_>) -> Draft {
     Draft::new(kind::DRIFTED, "True", Reason::EditedElsewhere, sentence)
 }
 
+/// A finding that has not lasted yet leaves a healthy cluster healthy, but does not make one so.
+fn healthy(cluster: &PveCluster, problems: &Problems) -> Draft {
+    let mut stored = cluster.status.iter().flat_map(|status| &status.conditions);
+    let was_healthy = stored.any(|it| it.type_ == kind::HEALTHY && it.status == "True");
+    let faults: Vec<_> = problems.listed.iter().filter(|it| it.is_fault()).collect();
+    if let Some(first) = faults.first() {
+        let message = named(faults.iter().take(NAMED).map(|it| it.headline.clone()), faults.len());
+        let reason = Code::named(&first.code).name();
+        Draft { kind: kind::HEALTHY, status: "False", reason, message }
+    } else if problems.is_undecided && !(was_healthy && problems.recheck.is_some()) {
+        Draft::new(
+            kind::HEALTHY,
+            "Unknown",
+            Reason::Unknown,
+            "the health checks have no result yet",
+        )
+    } else {
+        Draft::new(kind::HEALTHY, "True", Reason::AsWanted, "the health checks find no problem")
+    }
+}
+
 fn paused(cluster: &PveCluster) -> Draft {
     if cluster.spec.rollout.paused {
         let sentence = "`rollout.paused` is true: no new change is started";
@@ -317,20 +344,20 @@ mod tests {
         };
         let with = |node: NodeStatus| said(&[here.clone(), node], &[fault("n3")]);
         let (status, reason, message) = with(absent(AbsenceKind::Away));
-        assert_eq!((status, reason.as_str()), ("False", "HostAway"));
+        assert_eq!((status, reason), ("False", "HostAway"));
         assert_eq!(
             message,
             "as wanted; n3 is declared away (PDU port 7 off) and will be updated when it returns"
         );
         let (status, reason, message) = with(absent(AbsenceKind::Dead));
-        assert_eq!((status, reason.as_str()), ("False", "NodeUnhealthy"));
+        assert_eq!((status, reason), ("False", "NodeUnhealthy"));
         let left_out = "n3 is declared dead (PDU port 7 off), so changes go ahead without it: remove it from \
              spec.nodes";
         assert_eq!(message, format!("as wanted; {left_out}"));
         let silent = NodeStatus { absence: None, ..absent(AbsenceKind::Dead) };
         assert_eq!(said(&[silent], &[]).2, "n3 is not in the corosync membership");
         let broken = said(std::slice::from_ref(&here), &[fault("n2")]);
-        assert_eq!((broken.0, broken.1.as_str()), ("False", "LinkNotConnected"));
+        assert_eq!((broken.0, broken.1), ("False", "LinkNotConnected"));
         let lossy = LinkFault { class: LinkClass::Lossy, ..fault("n2") };
         assert_eq!(
             said(std::slice::from_ref(&here), &[lossy]).0,
@@ -348,11 +375,11 @@ mod tests {
         let device = Some("the QDevice provides no votes to n1");
         let Draft { status, reason, message, .. } =
             ready(&settled, std::slice::from_ref(&here), &[], device);
-        assert_eq!((status, reason.as_str()), ("False", "DeviceNotVoting"));
+        assert_eq!((status, reason), ("False", "DeviceNotVoting"));
         assert_eq!(Some(message.as_str()), device);
         let sick = NodeStatus { message: Some("not quorate".to_owned()), ..here };
-        assert_eq!(ready(&settled, &[sick], &[], device).reason.as_str(), "NodeUnhealthy");
+        assert_eq!(ready(&settled, &[sick], &[], device).reason, "NodeUnhealthy");
         let working = Status::Progressing(Progress::Proposing("...".to_owned()));
-        assert_eq!(ready(&working, &[], &[], device).reason.as_str(), "ChangeInProgress");
+        assert_eq!(ready(&working, &[], &[], device).reason, "ChangeInProgress");
     }
 }

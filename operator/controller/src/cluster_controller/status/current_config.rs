@@ -2,6 +2,7 @@
 
 use pvecm_core::conf::{Config, Document};
 use pvecm_core::ids::Digest;
+use pvecm_core::observed::HostView;
 
 use crate::cluster_controller::read::Observation;
 
@@ -17,7 +18,17 @@ impl<'a> CurrentConfig<'a> {
     pub fn of(seen: &'a Observation) -> Option<Self> {
         let views = || seen.state.observed.current().map(|(_, view)| view);
         let ranked = views().filter(|view| view.quorate).chain(views());
-        let texts = ranked.filter_map(|view| {
+        Self::first(ranked)
+    }
+
+    /// The file of any report, however old. It only says which nodes are missing.
+    pub fn last_known(seen: &'a Observation) -> Option<Self> {
+        let hosts = seen.state.observed.hosts.iter();
+        Self::first(hosts.filter(|(name, _)| !seen.is_former_member(name)).map(|(_, view)| view))
+    }
+
+    fn first(views: impl Iterator<Item = &'a HostView>) -> Option<Self> {
+        let texts = views.filter_map(|view| {
             let mut files = view.pmxcfs_file.iter().chain(&view.disk_file);
             files.find_map(|file| Some((file.digest, file.text.as_deref()?)))
         });

@@ -6,7 +6,7 @@ use pvecm_core::reason::Reason;
 pub struct Draft {
     pub kind: &'static str,
     pub status: &'static str,
-    pub reason: Reason,
+    pub reason: &'static str,
     pub message: String,
 }
 
@@ -17,6 +17,6 @@ impl Draft {
         reason: Reason,
         message: impl Into<String>,
     ) -> Self {
-        Self { kind, status, reason, message: message.into() }
+        Self { kind, status, reason: reason.as_str(), message: message.into() }
     }
 }

@@ -6,25 +6,32 @@ mod current_config;
 mod draft;
 mod drift;
 mod nodes;
+mod problems;
 mod quorate;
 mod quorum;
 mod ssh_keys;
 
-use jiff::Timestamp;
+use std::time::Duration;
+
 use kube::ResourceExt;
 use pvecm_core::observed::{HostView, KeyView};
 use pvecm_core::rollout::{Decision, Status};
 use pvecm_crds::cluster::{Authkey, ChangeProgress, PlanReport, PveClusterStatus, SpecMet};
+use pvecm_crds::problem::Problem;
 use pvecm_crds::{PveCluster, limited};
 
 use self::current_config::CurrentConfig;
+use self::problems::{Now, Problems};
 use super::events;
 use super::read::Observation;
 use crate::client::{ApiError, MANAGER, Target};
 use crate::context::Context;
-use crate::margins::Margins;
 use crate::object_key::ClusterKey;
-pub use quorate::recheck;
+
+/// When the status changes without a watch event.
+pub fn recheck(seen: &Observation, context: &Context) -> Option<Duration> {
+    quorate::recheck(seen).into_iter().chain(context.onsets.due_in(&seen.key)).min()
+}
 
 /// Writes the status if it changed.
 pub async fn update(
@@ -37,12 +44,13 @@ pub async fn update(
         context.outcomes.forget(&seen.key);
         context.confirmations.forget(&seen.key);
         context.margins.forget(&seen.key);
+        context.onsets.forget(&seen.key);
         return Ok(());
     };
     if too_early(cluster, seen) {
         return Ok(());
     }
-    let status = status(cluster, seen, decision, (context.time)(), &context.margins);
+    let status = status(cluster, seen, decision, context);
     context.metrics.cluster(&seen.key, &status, &ssh_keys::unshared(&cluster.spec, seen));
     let witnesses = seen.witnesses.values().map(|witness| &*witness.host);
     context.metrics.tokens(&seen.key, seen.hosts.values().map(AsRef::as_ref).chain(witnesses));
@@ -55,7 +63,21 @@ pub async fn update(
     }
     write(&seen.key, &status, context).await?;
     events::moved(seen, &status.conditions, context).await;
+    let before = cluster.status.as_ref().map_or(&[][..], |it| &it.problems);
+    events::of_problems(
+        seen,
+        &missing_in(before, &status.problems),
+        &missing_in(&status.problems, before),
+        context,
+    )
+    .await;
     Ok(())
+}
+
+/// The problems in `all`, other than risks, that `other` does not have.
+fn missing_in<'a>(other: &[Problem], all: &'a [Problem]) -> Vec<&'a Problem> {
+    let other: Vec<String> = other.iter().filter(|it| it.is_fault()).map(problems::key).collect();
+    all.iter().filter(|it| it.is_fault() && !other.contains(&problems::key(it))).collect()
 }
 
 /// Replaces the status of a cluster that cannot be observed, so that its last known state does not
@@ -71,6 +93,11 @@ pub async fn update_unobserved(
         conditions: conditions::unobserved(&cluster, failure, (context.time)()),
         cluster_name: Some(cluster_name(&cluster)),
         met: cluster.status.as_ref().and_then(|status| status.met.clone()),
+        problem_history: cluster
+            .status
+            .as_ref()
+            .map(|it| it.problem_history.clone())
+            .unwrap_or_default(),
         plan: Some(PlanReport { sentence: limited(&failure.to_string()), waiting: Vec::new() }),
         ..PveClusterStatus::default()
     };
@@ -125,11 +152,22 @@ fn status(
     cluster: &PveCluster,
     seen: &Observation,
     decision: &Decision,
-    now: Timestamp,
-    margins: &Margins,
+    context: &Context,
 ) -> PveClusterStatus {
+    let (now, margins) = ((context.time)(), &context.margins);
     let active = CurrentConfig::of(seen);
     let config = active.as_ref().map(|active| &active.config);
+    let last_known = config.is_none().then(|| CurrentConfig::last_known(seen)).flatten();
+    let found = problems::find(
+        cluster,
+        seen,
+        &decision.status,
+        config.or(last_known.as_ref().map(|it| &it.config)),
+    );
+    let problems = context.onsets.with(&seen.key, |onsets, monotonic| {
+        let problems = Problems::of(cluster, seen, found, onsets, Now { time: now, monotonic });
+        (problems.recheck, problems)
+    });
     let mut nodes = nodes::nodes(&cluster.spec, config, seen);
     let unshared = ssh_keys::unshared(&cluster.spec, seen);
     ssh_keys::mark(&mut nodes, &unshared);
@@ -147,6 +185,7 @@ fn status(
         links: &links,
         device: device.as_deref(),
         drift: &drift,
+        problems: &problems,
         now,
     };
     PveClusterStatus {
@@ -166,6 +205,8 @@ fn status(
             sentence: limited(&decision.status.to_string()),
             waiting: decision.pending.iter().take(64).map(|s| limited(s)).collect(),
         }),
+        problems: problems.listed,
+        problem_history: problems.history,
     }
 }
 

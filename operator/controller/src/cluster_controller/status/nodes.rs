@@ -83,7 +83,7 @@ fn reported_trouble(view: &HostView) -> Option<String> {
     } else if !view.quorate {
         Some("not quorate".to_owned())
     } else if !view.pmxcfs_writable {
-        Some("/etc/pve is read-only".to_owned())
+        Some("/etc/pve is not writable".to_owned())
     } else {
         None
     }

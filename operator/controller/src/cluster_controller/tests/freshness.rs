@@ -223,5 +223,5 @@ async fn a_cluster_that_cannot_be_observed_does_not_stay_ready() {
     let (ready, _, message) = condition(&status, "Ready");
     assert_eq!((ready, condition(&status, "Quorate").0), ("False", "Unknown"));
     assert!(message.contains("prod-42"), "{message}");
-    assert_eq!((&status.quorum, status.conditions.len()), (&None, 8));
+    assert_eq!((&status.quorum, status.conditions.len()), (&None, 9));
 }

@@ -19,14 +19,14 @@ fn switch_off(world: &mut World, number: u32) {
 #[test]
 fn a_node_that_is_off_is_one_finding_with_its_repairs() {
     let enrolled = refused(Kind::Refusal, |world| switch_off(world, 1));
-    for part in ["n1 is switched off", "`pvecm delnode n1`", "`kubectl pvecm host away n1"] {
+    for part in ["n1 is offline", "`pvecm delnode n1`"] {
         assert!(enrolled.contains(part), "{enrolled}");
     }
     let unknown = refused(Kind::Refusal, |world| {
         switch_off(world, 3);
         world.observed.hosts.remove(&host(3));
     });
-    assert!(unknown.starts_with("n3 is switched off") && unknown.contains("enrol"), "{unknown}");
+    assert!(unknown.starts_with("n3 is offline"), "{unknown}");
 }
 
 #[test]
@@ -35,8 +35,8 @@ fn a_cluster_is_adopted_while_a_node_is_declared_away() {
     let (desired, adoption) = adopted(&world);
     assert_eq!(desired.nodes.len(), 3);
     let findings = summary(&adoption);
-    assert!(findings.contains("Risk: n1 is declared away"), "{findings}");
-    assert!(!findings.contains("is not connected"), "{findings}");
+    assert!(findings.contains("Risk: n1 is away"), "{findings}");
+    assert!(!findings.contains("is down"), "{findings}");
     assert!(places(world.host(1)).starts_with("unknown"), "its last report is history");
 }
 
@@ -56,9 +56,10 @@ fn a_listed_node_that_never_joined_is_one_finding() {
 #[test]
 fn advises_to_lower_the_expected_votes_only_if_no_other_partition_is_known() {
     let mut world = World::running(3, &[0]).without(&[2, 3]);
+    world.observed.hosts.values_mut().for_each(|view| view.absence = None);
     let findings = summary(&adopt(&world.observed.hosts));
-    assert_eq!(findings.matches("Refusal: ").count(), 3, "{findings}");
-    assert!(findings.contains("`pvecm expected 1` before each `pvecm delnode`"), "{findings}");
+    assert_eq!(findings.matches("Refusal: ").count(), 2, "{findings}");
+    assert!(findings.contains("`pvecm expected 1 && pvecm delnode n2`"), "{findings}");
     let n2 = world.host(2);
     (n2.connected, n2.quorate) = (true, false);
     n2.members.retain(|id| id.get() == 2);
@@ -71,9 +72,9 @@ fn leftover_directories_are_reported_and_do_not_prevent_adoption() {
     let leftover = [("old".parse().unwrap(), 2), ("older".parse().unwrap(), 0)];
     world.host(2).node_directories.leftover = leftover.into();
     let findings = summary(&adopted(&world).1);
-    let with_guests = "nodes/old is left from a node that is not in the nodelist; move the guest";
+    let with_guests = "nodes/old is left from a node that is not in the nodelist. It has the configurations of 2 guests. HA recovers its own";
     assert!(findings.contains(with_guests), "{findings}");
-    assert!(findings.contains("nodelist; run `cp -r /etc/pve/nodes/older /root/"), "{findings}");
+    assert!(findings.contains("Next: run `cp -r /etc/pve/nodes/older /root/"), "{findings}");
 }
 
 /// The hosts as `pvecm qdevice setup` leaves them. The operator knows no witness and no Secret.
@@ -87,9 +88,9 @@ fn with_qdevice(nodes: u32, algorithm: AlgorithmWish) -> World {
 fn reports_each_state_of_a_half_removed_qdevice() {
     type Damage = fn(&mut DeviceView);
     let configured: [(&str, Damage); 3] = [
-        ("its certificate is missing on n2; run `pvecm", |device| *device = DeviceView::default()),
-        ("stopped or disabled on n2; run `systemctl enable", |device| device.enabled = false),
-        ("the QDevice gives no vote to n2", |device| device.casts = false),
+        ("n2 has no certificate for the QDevice", |device| *device = DeviceView::default()),
+        ("stopped or disabled on n2", |device| device.enabled = false),
+        ("The QDevice gives no vote to n2", |device| device.casts = false),
     ];
     for (part, damage) in configured {
         let mut world = with_qdevice(2, AlgorithmWish::Auto);
@@ -103,8 +104,8 @@ fn reports_each_state_of_a_half_removed_qdevice() {
     world.host(1).device = DeviceView { enabled: false, alive: false, ..device.clone() };
     world.host(2).device = device;
     let findings = summary(&adopted(&world).1);
-    assert!(findings.contains("former QDevice is left on n1"), "{findings}");
-    assert!(findings.contains("enabled or running on n2; run `systemctl disable"), "{findings}");
+    assert!(findings.contains("n1 has the certificate of a former QDevice"), "{findings}");
+    assert!(findings.contains("corosync-qdevice is enabled on n2"), "{findings}");
 }
 
 /// Applies changes until the cluster matches its spec.

@@ -6,6 +6,7 @@
 //! [`Ledger::end_stage`]. The serialized form is `ledger.json`, which every later agent must read.
 
 mod entries;
+pub(crate) mod notifications;
 #[cfg(test)]
 mod tests;
 
@@ -14,6 +15,7 @@ use std::net::IpAddr;
 
 use serde::{Deserialize, Serialize};
 
+use self::notifications::{Journal, Settings};
 use crate::change::{Action, Course, StageResult, Tombstone};
 use crate::ids::{ChangeNumber, Digest, HostName, NodeId};
 use crate::protocol::{Attempt, Message, Phase};
@@ -87,6 +89,12 @@ pub struct Ledger {
     /// The last value of `spec.paused` that the agent saw.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub paused: bool,
+    /// The settings for notifications, for a start without the API server. `None` sends none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub notifications: Option<Settings>,
+    /// The notifications that this node or another one has sent.
+    #[serde(skip_serializing_if = "Journal::is_empty")]
+    pub notified: Journal,
 }
 
 /// Whether a change may be worked on.

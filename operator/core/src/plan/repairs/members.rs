@@ -10,6 +10,7 @@ use crate::change::StageResult;
 use crate::conf::{Config, Document, Transport, only_adds_links};
 use crate::desired::DesiredNode;
 use crate::freshness::{Freshness, split_brain};
+use crate::host_drift::HostDrift;
 use crate::ids::{Digest, LinkNumber, NodeId};
 use crate::observed::{FileView, HostView, ObservedCluster};
 use crate::plan::baseline::present;
@@ -73,7 +74,11 @@ impl Member<'_> {
         let is_in_stage = self.view.applied.as_ref().is_some_and(|applied| {
             matches!(applied.result, StageResult::Prepared | StageResult::Acting)
         });
-        !is_in_stage && (self.view.running_version.is_some() || self.view.idle.is_some())
+        // Such a daemon refuses every reload, so the rescue would be rolled back again and again.
+        let runs_old_address = self.view.drift.iter().any(HostDrift::is_of_old_address);
+        !is_in_stage
+            && !runs_old_address
+            && (self.view.running_version.is_some() || self.view.idle.is_some())
     }
 }
 

@@ -7,6 +7,7 @@ mod failure;
 mod files;
 mod guest_files;
 mod ha;
+mod health;
 mod qdevice;
 mod services;
 mod view;
@@ -144,6 +145,13 @@ impl Corosync for Port {
     }
     fn device(&self) -> Option<DeviceState> {
         self.inspect(|world| world.hosts[self.at].daemon.as_ref().map(Daemon::device))
+    }
+    /// A pmxcfs that does not follow is simulated as read-only.
+    fn pmxcfs_members(&self) -> Option<BTreeSet<NodeId>> {
+        None
+    }
+    fn retransmits(&self) -> Option<u64> {
+        None
     }
     fn send(&self, bytes: &[u8]) -> Result<(), CorosyncError> {
         self.effect(|world| {
@@ -289,6 +297,9 @@ impl SystemInfo for Port {
     }
     fn resolved(&self, _: &BTreeSet<String>) -> BTreeMap<String, BTreeSet<IpAddr>> {
         BTreeMap::new()
+    }
+    fn resolve(&self, _: &str) -> Option<BTreeSet<IpAddr>> {
+        None
     }
     fn ceph_services(&self) -> BTreeSet<String> {
         BTreeSet::new()

@@ -132,6 +132,14 @@ static LINKS_SHARE_ADDRESS: Code = Code {
                   cluster moves to new addresses.",
     source: "measured on corosync 3.1.7",
 };
+static ADDRESS_IS_LOOPBACK: Code = Code {
+    name: "address-is-loopback",
+    title: "A node address is a loopback address",
+    explanation: "corosync accepts the file. Every other node sends its packets for that address to \
+                  itself, so the node stays alone on that link. The address often comes from a \
+                  line in /etc/hosts that maps the host name to 127.0.1.1.",
+    source: "RFC 1122, section 3.2.1.3; measured with `corosync -t`",
+};
 static ADDRESS_IS_NAME: Code = Code {
     name: "address-is-name",
     title: "An address is a host name",
@@ -158,6 +166,7 @@ pub(super) static CODES: &[&Code] = &[
     &FAMILIES_MIXED,
     &ADDRESS_TWICE,
     &LINKS_SHARE_ADDRESS,
+    &ADDRESS_IS_LOOPBACK,
     &ADDRESS_IS_NAME,
 ];
 
@@ -367,6 +376,15 @@ fn check_addresses(node: &Node<'_>, facts: &Facts<'_, '_>, report: &mut Report) 
                     quoted(address.text)
                 );
                 report.advises(&ADDRESS_IS_NAME, line, message);
+            }
+            Some(host) if host.is_loopback() => {
+                let message = format!(
+                    "{} has the loopback address {} on link {link}, which other nodes cannot \
+                     reach; use an address of one of its network interfaces",
+                    node.label(),
+                    quoted(address.text)
+                );
+                report.advises(&ADDRESS_IS_LOOPBACK, line, message);
             }
             Some(Host::V4(_) | Host::V6(_) | Host::Impossible) => {}
         }

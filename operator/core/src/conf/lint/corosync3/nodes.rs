@@ -140,6 +140,14 @@ impl Host {
         }
     }
 
+    pub(super) const fn is_loopback(self) -> bool {
+        match self {
+            Self::V4(address) => address.is_loopback(),
+            Self::V6(address) => address.is_loopback(),
+            Self::Name | Self::Impossible => false,
+        }
+    }
+
     pub(in super::super) fn is_v6(self) -> bool {
         matches!(self, Self::V6(_))
     }

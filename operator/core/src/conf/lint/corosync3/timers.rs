@@ -7,7 +7,9 @@ use crate::conf::defaults::{
 };
 use crate::conf::lint::Code;
 use crate::conf::lint::report::Report;
-use crate::ha::MAX_STALL_MILLIS;
+use crate::ha::{
+    ADVISED_STALL_MILLIS, MAX_STALL_MILLIS, RECOMMENDED_STALL_MILLIS, URGENT_STALL_MILLIS,
+};
 
 static TIMER_TOO_SHORT: Code = Code {
     name: "timer-too-short",
@@ -43,6 +45,15 @@ static TOKEN_OUTLASTS_WATCHDOG: Code = Code {
                   With a sum above 50 s, one failure can reset every node that runs HA guests.",
     source: "src/watchdog-mux.c and src/PVE/HA/LRM.pm of pve-ha-manager 5.2.0",
 };
+static TOKEN_LONG: Code = Code {
+    name: "token-long",
+    title: "One failure stalls the cluster for longer than Proxmox advises",
+    explanation: "After a node fails, /etc/pve stalls for the token timeout plus `consensus`. \
+                  Proxmox suggests lowering a sum above 30 s, recommends it above 40 s, and \
+                  strongly recommends it above 45 s. With the default timers, a cluster of 19 \
+                  nodes exceeds 30 s. New clusters get `token_coefficient: 125`.",
+    source: "pvecm(1) of Proxmox VE 9",
+};
 static TOKEN_WITHOUT_LINK_0: Code = Code {
     name: "token-without-link-0",
     title: "The token timeout does not grow with the number of nodes",
@@ -65,10 +76,17 @@ pub(in super::super) static CODES: &[&Code] = &[
     &CONSENSUS_BELOW_JOIN,
     &TOKEN_SHORT,
     &TOKEN_OUTLASTS_WATCHDOG,
+    &TOKEN_LONG,
     &TOKEN_WITHOUT_LINK_0,
     &PINGS_TOO_RARE,
 ];
 
+/// Proxmox's thresholds for a stall, the highest first.
+const ADVICE: [(u64, &str); 3] = [
+    (URGENT_STALL_MILLIS, "strongly recommends"),
+    (RECOMMENDED_STALL_MILLIS, "recommends"),
+    (ADVISED_STALL_MILLIS, "suggests"),
+];
 /// The minimum that corosync enforces for timers, in ms.
 const MIN_MILLIS: u32 = 30;
 /// The minimum token hold time in ms: 0.8 times [`MIN_MILLIS`], minus one tick of 10 ms.
@@ -119,6 +137,13 @@ fn check_consensus(facts: &Facts<'_, '_>, token: u32, report: &mut Report) {
         );
         let line = line(facts, &["token", "consensus", "token_coefficient"]);
         report.advises(&TOKEN_OUTLASTS_WATCHDOG, line, message);
+    } else if let Some((limit, verb)) = ADVICE.into_iter().find(|(limit, _)| stall > *limit) {
+        let message = format!(
+            "token and consensus add up to {stall} ms; above {limit} ms, Proxmox {verb} shorter \
+             timers, because HA may reset healthy nodes; lower `token_coefficient` or `token`"
+        );
+        let line = line(facts, &["token", "consensus", "token_coefficient"]);
+        report.advises(&TOKEN_LONG, line, message);
     }
     if consensus < join {
         let message = format!(

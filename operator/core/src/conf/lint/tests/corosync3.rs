@@ -136,6 +136,7 @@ pub(super) const CASES: &[Case] = &[
     case("10.1.0.2", "fd00::2", "families-mixed", Refuses, 24),
     case("10.0.0.2", "10.0.0.1", "address-twice", Breaks, 23),
     case("10.1.0.2", "10.0.0.2", "links-share-address", Advice, 24),
+    case("10.1.0.2", "127.0.1.1", "address-is-loopback", Advice, 24),
     case("10.1.0.2", "n2.example", "address-is-name", Advice, 24),
     case("ring0_addr", "link0_addr", "link-addr-ignored", Misreads, 17),
     // Links and transports.
@@ -191,6 +192,7 @@ pub(super) const CASES: &[Case] = &[
     case("secauth: on", "hold: 13", "timer-too-short", Refuses, 5),
     case("secauth: on", "join: 5000", "consensus-below-join", Refuses, 5),
     case("secauth: on", "token: 300\ntoken_coefficient: 0", "token-short", Advice, 5),
+    case("secauth: on", "token: 14000", "token-long", Advice, 5),
     case("secauth: on", "token: 60000", "token-outlasts-watchdog", Advice, 5),
     case("secauth: on", "consensus: 50000", "token-outlasts-watchdog", Advice, 5),
     case("linknumber: 0", "knet_ping_interval: 1825", "pings-too-rare", Breaks, 7),

@@ -140,7 +140,7 @@ fn codes_are_sorted_unique_and_explained() {
         assert!(!code.title.ends_with('.') && code.explanation.ends_with('.'), "{}", code.name);
         // The evidence that a lint code cites must be verifiable: a measurement, a manual page or
         // an upstream file.
-        let known = ["measured", "exec/", "(5)", "(8)", "src/PVE/", "pmxcfs"];
+        let known = ["measured", "exec/", "(1)", "(5)", "(8)", "src/PVE/", "pmxcfs"];
         assert!(known.iter().any(|word| code.source.contains(word)), "{}", code.name);
         assert!(!code.source.contains(".md"), "{}: {}", code.name, code.source);
     }

@@ -1,0 +1,159 @@
+//! Converts problems, and what a host reports for the health checks.
+
+use std::collections::BTreeMap;
+
+use kube::ResourceExt as _;
+use pvecm_core::health::{self, Code, Outages, PathTest, Subject};
+use pvecm_core::ids::{LinkNumber, NodeId};
+use pvecm_core::link_quality::Large;
+
+use crate::cluster::PveCluster;
+use crate::condition::{kind, reason};
+use crate::host::{self, HostHealth, HostNotifications, LinkClass, PathResult, PveHostStatus};
+use crate::problem::{Problem, Severity};
+
+impl From<&health::Problem> for Problem {
+    fn from(problem: &health::Problem) -> Self {
+        let Subject { node, peer, link, component, .. } = problem.subject.clone();
+        let short = |text: &String, most| text.chars().take(most).collect::<String>();
+        Self {
+            code: problem.code.name().to_owned(),
+            severity: match problem.severity {
+                health::Severity::Critical => Severity::Critical,
+                health::Severity::Warning => Severity::Warning,
+                health::Severity::Risk => Severity::Risk,
+            },
+            node,
+            peer,
+            link: link.map(|link| link.get().into()),
+            component: component.map(|text| short(&text, 256)),
+            headline: short(&problem.headline, 256),
+            evidence: crate::limited(&problem.evidence),
+            next: crate::limited(&problem.next),
+            since: None,
+            until: None,
+        }
+    }
+}
+
+impl From<&Problem> for health::Problem {
+    fn from(stored: &Problem) -> Self {
+        let mut subject = Subject::default();
+        (subject.node, subject.peer) = (stored.node.clone(), stored.peer.clone());
+        (subject.link, subject.component) = (stored.link.and_then(link), stored.component.clone());
+        let problem = Self::new(Code::named(&stored.code), subject, &stored.headline);
+        let mut problem = problem.because(&stored.evidence).then(&stored.next);
+        problem.severity = match stored.severity {
+            Severity::Critical => health::Severity::Critical,
+            Severity::Warning => health::Severity::Warning,
+            Severity::Risk => health::Severity::Risk,
+        };
+        problem
+    }
+}
+
+fn link(number: i32) -> Option<LinkNumber> {
+    u32::try_from(number).ok()?.try_into().ok()
+}
+
+fn path(number: i32, node_id: i64) -> Option<(LinkNumber, NodeId)> {
+    link(number).zip(u32::try_from(node_id).ok()?.try_into().ok())
+}
+
+/// A host's input for the health checks. Invalid entries are skipped, because they only feed advice.
+#[must_use]
+pub fn host_health(status: &PveHostStatus) -> health::HostHealth {
+    let mut health = health::HostHealth::default();
+    let degraded = status.link_faults.iter().filter(|it| it.class != LinkClass::Broken);
+    health.degraded = degraded
+        .filter_map(|it| {
+            let figures = it.message.clone().unwrap_or_else(|| "it exceeds its limit".to_owned());
+            Some((path(it.link, it.node_id)?, (it.class.into(), figures)))
+        })
+        .collect();
+    let Some(reported) = &status.health else { return health };
+    health.checks_itself = true;
+    health.findings = reported.findings.iter().map(Into::into).collect();
+    let test = |it: &host::PathTest| {
+        let bytes = |bytes: Option<i32>| u32::try_from(bytes?).ok();
+        let test = match it.result {
+            PathResult::Answers => PathTest::Answers,
+            PathResult::OnlySmall => PathTest::OnlySmall(Large {
+                mtu: bytes(it.mtu_bytes)?,
+                passes: bytes(it.passing_bytes),
+            }),
+            PathResult::Silent => PathTest::Silent,
+            PathResult::NoRoute => PathTest::NoRoute,
+        };
+        Some((path(it.link, it.node_id)?, test))
+    };
+    health.tests = reported.path_tests.iter().filter_map(test).collect();
+    let outages = |it: &host::LinkOutages| {
+        Some((
+            path(it.link, it.node_id)?,
+            Outages { is_recent: it.recent, count: it.count.try_into().ok()? },
+        ))
+    };
+    health.outages = reported.outages.iter().filter_map(outages).collect();
+    health
+}
+
+impl HostHealth {
+    /// The report of these findings and tests.
+    #[must_use]
+    pub fn new(
+        findings: &[health::Problem],
+        tests: &BTreeMap<(LinkNumber, NodeId), PathTest>,
+    ) -> Self {
+        let test = |((link, node), test): (&(LinkNumber, NodeId), &PathTest)| {
+            let (result, large) = match test {
+                PathTest::Answers => (PathResult::Answers, None),
+                PathTest::OnlySmall(large) => (PathResult::OnlySmall, Some(large)),
+                PathTest::Silent => (PathResult::Silent, None),
+                PathTest::NoRoute => (PathResult::NoRoute, None),
+            };
+            host::PathTest {
+                link: link.get().into(),
+                node_id: node.get().into(),
+                result,
+                mtu_bytes: large.and_then(|large| large.mtu.try_into().ok()),
+                passing_bytes: large.and_then(|large| large.passes?.try_into().ok()),
+            }
+        };
+        Self {
+            findings: findings.iter().take(32).map(Into::into).collect(),
+            path_tests: tests.iter().take(512).map(test).collect(),
+            ..Self::default()
+        }
+    }
+}
+
+/// What the cluster's agents need for notifications, from its spec and its last status. `None` if
+/// they send none.
+pub(super) fn notifications(cluster: &PveCluster) -> Option<HostNotifications> {
+    let delay_seconds = cluster.spec.notifications.as_ref()?.active_delay_seconds()?;
+    let mut notifications = HostNotifications { delay_seconds, ..HostNotifications::default() };
+    let Some(status) = &cluster.status else { return Some(notifications) };
+    let absent = status.nodes.iter().filter(|node| node.absence.is_some());
+    notifications.quiet_nodes = absent.take(64).map(|node| node.name.clone()).collect();
+    let waits = status
+        .conditions
+        .iter()
+        .find(|it| it.type_ == kind::READY && it.reason == reason::WAITING_FOR_APPROVAL);
+    let waiting = waits.zip(status.change.as_ref()).map(|(condition, change)| {
+        let mut subject = Subject::default();
+        subject.component = Some(change.name.clone());
+        let (name, namespace) = (cluster.name_any(), cluster.namespace().unwrap_or_default());
+        let problem = health::Problem::new(
+            Code::ChangeWaiting,
+            subject,
+            format!("The change {} waits for approval", change.name),
+        )
+        .because(format!("{}.", condition.message))
+        .then(format!("review it with `kubectl pvecm plan {name} --diff -n {namespace}`"));
+        Problem::from(&problem)
+    });
+    let own = status.problems.iter().filter(|it| Code::named(&it.code).needs_operator()).cloned();
+    notifications.problems = waiting.into_iter().chain(own).take(32).collect();
+    Some(notifications)
+}

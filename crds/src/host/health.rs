@@ -1,0 +1,120 @@
+//! What a host reports for the health checks, and what it needs to send notifications.
+
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
+use kube::KubeSchema;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::problem::Problem;
+
+/// The results of the agent's own checks.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct HostHealth {
+    /// What the agent finds wrong at this moment. The `PveCluster` lists the findings that last,
+    /// and that no other problem explains.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 32))]
+    pub findings: Vec<Problem>,
+    /// Tests of the paths on which corosync is not connected, and paths that drop large packets.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 512))]
+    pub path_tests: Vec<PathTest>,
+    /// The links that have gone down and come back at least four times in seven days.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 512))]
+    pub outages: Vec<LinkOutages>,
+    /// The result of the last test that `spec.testNotification` requested.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub notification_test: Option<NotificationTest>,
+}
+
+/// The result of sending small and large packets to a node's address on a link.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct PathTest {
+    /// The link's number.
+    #[schemars(range(min = 0, max = 7))]
+    pub link: i32,
+    /// The other node.
+    #[schemars(range(min = 1, max = 4_294_967_295_i64))]
+    pub node_id: i64,
+    /// `Answers`: both were answered. `OnlySmall`: packets of the route's MTU were lost. `Silent`:
+    /// nothing was answered. `NoRoute`: nothing could be sent.
+    pub result: PathResult,
+    /// With `OnlySmall`: the route's MTU.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 0, max = 65_535))]
+    pub mtu_bytes: Option<i32>,
+    /// With `OnlySmall`: the largest tested size that was answered.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 0, max = 65_535))]
+    pub passing_bytes: Option<i32>,
+}
+
+/// What a tested path carries.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub enum PathResult {
+    /// Small and large packets were answered.
+    Answers,
+    /// Packets of the route's MTU were lost.
+    OnlySmall,
+    /// Nothing was answered.
+    Silent,
+    /// Nothing could be sent.
+    NoRoute,
+}
+
+/// The outages of one link to one node, during which both kept their membership.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct LinkOutages {
+    /// The link's number.
+    #[schemars(range(min = 0, max = 7))]
+    pub link: i32,
+    /// The other node.
+    #[schemars(range(min = 1, max = 4_294_967_295_i64))]
+    pub node_id: i64,
+    /// The number of outages.
+    #[schemars(range(min = 0, max = 1000))]
+    pub count: i32,
+    /// The end of the last one.
+    pub last_ended: Time,
+    /// Whether that was less than a minute ago.
+    pub recent: bool,
+}
+
+/// The result of a test notification.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct NotificationTest {
+    /// The value of `spec.testNotification` that requested it.
+    #[schemars(range(min = 0, max = crate::LARGEST))]
+    pub request: i64,
+    /// Whether the host's notification system or mail server accepted it.
+    pub accepted: bool,
+    /// Where it went, or why it failed.
+    #[schemars(length(max = 1024))]
+    pub message: String,
+}
+
+/// What the agents of a cluster need to send notifications.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct HostNotifications {
+    /// How long a problem must last.
+    #[schemars(range(min = 0, max = 86_400))]
+    pub delay_seconds: i32,
+    /// The nodes about which nothing is sent, because they are expected to be down.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 64), inner(length(min = 1, max = 64)))]
+    pub quiet_nodes: Vec<String>,
+    /// The problems that only the operator can see, and a change that waits for approval.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 32))]
+    pub problems: Vec<Problem>,
+}

@@ -1,0 +1,76 @@
+//! A problem of a cluster or of one host, as it appears in a status.
+
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
+use kube::KubeSchema;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// Something that is wrong, with one next step.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct Problem {
+    /// The kind of problem, such as `NodeOffline`. A code never changes, and later versions add more.
+    #[schemars(length(min = 1, max = 64))]
+    pub code: String,
+    /// `Critical`: the cluster has no quorum because of it, or has a split brain. `Warning`:
+    /// something does not work. `Risk`: everything works, but fewer failures are survived.
+    pub severity: Severity,
+    /// The node that it is about. Absent if it is about a whole link or the cluster.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 64))]
+    pub node: Option<String>,
+    /// The other node, if it is about a pair.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 64))]
+    pub peer: Option<String>,
+    /// The link that it is about.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 0, max = 7))]
+    pub link: Option<i32>,
+    /// The unit, file or name that it is about, or `witness`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 256))]
+    pub component: Option<String>,
+    /// One line that names the cause.
+    #[schemars(length(max = 256))]
+    pub headline: String,
+    /// The values that were seen. Empty in the history.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    #[schemars(length(max = 1024))]
+    pub evidence: String,
+    /// The next step. Commands are between backticks. Empty in the history.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    #[schemars(length(max = 1024))]
+    pub next: String,
+    /// When the operator first saw it. Absent in a host's status.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub since: Option<Time>,
+    /// When it ended. Present only in the history.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub until: Option<Time>,
+}
+
+/// How urgent a problem is, the most urgent first.
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
+pub enum Severity {
+    /// The cluster has no quorum because of it, or has a split brain.
+    Critical,
+    /// Something does not work.
+    Warning,
+    /// Everything works, but the cluster survives fewer failures than it could.
+    Risk,
+}
+
+impl Problem {
+    /// How long an ended problem stays in the history, in seconds.
+    pub const HISTORY_SECS: i64 = 30 * 86_400;
+
+    /// Whether something does not work, which is not so for a risk.
+    #[must_use]
+    pub fn is_fault(&self) -> bool {
+        self.severity != Severity::Risk
+    }
+}

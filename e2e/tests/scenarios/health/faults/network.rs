@@ -1,0 +1,121 @@
+//! Faults of a node's own network, and of the paths between nodes.
+
+use std::time::Duration;
+
+use anyhow::Result;
+use pvecm_e2e::network::Network::{Net0, Net1};
+use pvecm_e2e::{Lab, wait_until};
+
+use crate::health::Step::{Call, Cut, Heal, Sh};
+use crate::health::{Fault, SLOW, USUAL};
+use crate::support::{knet, wait_connected};
+
+pub const ALL: &[Fault] = &[
+    Fault {
+        inject: &[Cut("n3", Net1)],
+        causes: &["NoCarrier n3"],
+        says: "Link 1 of n3 is down",
+        repair: &[Heal("n3", Net1)],
+        ..USUAL
+    },
+    Fault {
+        inject: &[Sh("n2", "ip link set net0 down")],
+        causes: &["InterfaceDown n2"],
+        says: "net0 is switched off",
+        ..USUAL
+    },
+    Fault {
+        inject: &[Sh("n3", "ip addr flush dev net0; ip addr add 10.50.0.33/24 dev net0")],
+        causes: &["AddressMissing n3"],
+        says: "n3 is listed as 10.50.0.3 on link 0, but has 10.50.0.33",
+        repair: &[Sh("n3", "ip addr flush dev net0; ip addr add 10.50.0.3/24 dev net0")],
+        ..USUAL
+    },
+    Fault {
+        inject: &[Sh("n1", "ip addr flush dev net0; ip addr add 10.50.0.1/31 dev net0")],
+        causes: &["WrongPrefix n1"],
+        says: "set 10.50.0.1/24",
+        repair: &[Sh("n1", "ip addr flush dev net0; ip addr add 10.50.0.1/24 dev net0")],
+        ..USUAL
+    },
+    Fault {
+        inject: &[Sh("n2", "ip route del 10.51.0.0/24")],
+        causes: &["NoRoute n2"],
+        says: "no route to n1 and n3 on link 1",
+        repair: &[Sh("n2", "ip route add 10.51.0.0/24 dev net1")],
+        ..USUAL
+    },
+    Fault {
+        inject: &[Sh(
+            "n3",
+            "ip link add vmbr0 up type bridge; ip addr flush dev net1; ip addr add 10.51.0.3/24 dev vmbr0",
+        )],
+        causes: &["BridgeWithoutPort n3"],
+        says: "vmbr0 on n3 has no port",
+        repair: &[Sh("n3", "ip link set net1 master vmbr0")],
+        ..USUAL
+    },
+    Fault {
+        inject: &[Sh("w1", "ip addr add 10.51.0.1/24 dev net1")],
+        causes: &["DuplicateAddress n1"],
+        says: "Another machine uses 10.51.0.1",
+        within: SLOW,
+        repair: &[Sh("w1", "ip addr del 10.51.0.1/24 dev net1")],
+    },
+    Fault {
+        inject: &[Sh("n2", "iptables -A INPUT -i net1 -p udp -j DROP")],
+        causes: &["LinkBlocked n2"],
+        says: "UDP port 5406",
+        repair: &[Sh("n2", "iptables -F INPUT")],
+        ..USUAL
+    },
+    Fault {
+        inject: &[Sh("n1", "iptables -A INPUT -i net0 -j DROP")],
+        causes: &["LinkDown n1"],
+        says: "Link 0 of n1 is down",
+        repair: &[Sh("n1", "iptables -F INPUT")],
+        ..USUAL
+    },
+    Fault {
+        inject: &[Sh("n2", "iptables -A INPUT ! -i mgmt -s 10.50.0.0/15 -j DROP")],
+        causes: &["NodeCutOff n2"],
+        says: "n2 is cut off",
+        repair: &[Sh("n2", "iptables -F INPUT")],
+        ..USUAL
+    },
+    Fault {
+        inject: &[Sh(
+            "n3",
+            "iptables -A INPUT -i net0 -m statistic --mode nth --every 10 --packet 0 -j DROP",
+        )],
+        causes: &["LinkLossy n3"],
+        says: "Link 0 of n3 loses packets",
+        within: SLOW,
+        repair: &[Sh("n3", "iptables -F INPUT")],
+    },
+    Fault {
+        inject: &[Call(flap)],
+        causes: &["LinkFlaps n1"],
+        says: "Link 0 of n1 went down",
+        repair: &[Heal("n1", Net0)],
+        ..USUAL
+    },
+];
+
+fn flap(lab: &Lab) -> Result<()> {
+    let n1 = lab.host("n1")?;
+    for _ in 0..4 {
+        n1.cut(Net0)?;
+        wait_until(Duration::from_secs(20), "every agent to see the link down", || {
+            let hosts =
+                crate::support::get(lab, &["pvehosts"]).map_err(|error| error.to_string())?;
+            let hosts = hosts["items"].as_array().into_iter().flatten();
+            let seen = hosts.filter(|host| !host["status"]["linkFaults"].is_null()).count();
+            if seen == 3 { Ok(()) } else { Err(format!("{:?}", knet(lab, "n1", 0, "connected"))) }
+        })?;
+        n1.heal(Net0)?;
+        wait_connected(lab, 0, Duration::from_secs(20))?;
+        crate::support::wait_ready(lab, SLOW)?;
+    }
+    Ok(())
+}

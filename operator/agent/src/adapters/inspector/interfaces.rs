@@ -1,0 +1,100 @@
+//! Reads an interface and what lies below it from /sys/class/net.
+
+use std::fs;
+use std::path::Path;
+
+use pvecm_core::health::host::{Bond, Interface};
+
+/// Proxmox VE names the ports of guests and of their firewalls like this.
+const GUEST_PORTS: [&str; 4] = ["tap", "veth", "fwpr", "fwln"];
+/// A VLAN on a bridge on a VLAN on a bond has five levels.
+const MOST_LEVELS: usize = 8;
+const IFF_UP: u32 = 1;
+
+pub(super) fn read(root: &Path, name: &str) -> Option<Interface> {
+    let flags = value(root, name, "flags")?;
+    let mut interface = Interface::default();
+    interface.is_up = u32::from_str_radix(flags.trim_start_matches("0x"), 16).ok()? & IFF_UP != 0;
+    interface.mtu = value(root, name, "mtu")?.parse().ok()?;
+    descend(root, name, MOST_LEVELS, &mut interface);
+    // A guest's port gives a bridge carrier, although no card has any.
+    interface.has_carrier =
+        interface.cards.iter().any(|card| value(root, card, "carrier").as_deref() == Some("1"));
+    Some(interface)
+}
+
+fn value(root: &Path, name: &str, file: &str) -> Option<String> {
+    Some(fs::read_to_string(root.join(name).join(file)).ok()?.trim().to_owned())
+}
+
+fn descend(root: &Path, name: &str, levels: usize, interface: &mut Interface) {
+    let entries = fs::read_dir(root.join(name)).into_iter().flatten().flatten();
+    let lower = entries
+        .filter_map(|entry| Some(entry.file_name().to_str()?.strip_prefix("lower_")?.to_owned()));
+    let lower: Vec<String> = lower.filter(|port| !is_of_guest(port)).collect();
+    let first_word = |file: &str| Some(value(root, name, file)?.split(' ').next()?.to_owned());
+    if let Some(mode) = first_word("bonding/mode") {
+        let is_lacp_slow = first_word("bonding/lacp_rate").as_deref() == Some("slow");
+        interface.bond = Some(Bond { name: name.to_owned(), mode, is_lacp_slow });
+    }
+    if lower.is_empty() && root.join(name).join("bridge").is_dir() {
+        interface.lacks_port = true;
+    } else if lower.is_empty() || levels == 0 {
+        interface.cards.insert(name.to_owned());
+    } else {
+        for below in lower {
+            descend(root, &below, levels - 1, interface);
+        }
+    }
+}
+
+fn is_of_guest(port: &str) -> bool {
+    let has_id = |rest: &str| rest.bytes().take_while(u8::is_ascii_digit).count() >= 3;
+    GUEST_PORTS.iter().any(|prefix| port.strip_prefix(prefix).is_some_and(has_id))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn sysfs(files: &[(&str, &str)]) -> tempfile::TempDir {
+        let root = tempfile::tempdir().unwrap();
+        for (path, text) in
+            [("vmbr0/flags", "0x1003"), ("vmbr0/mtu", "1500"), ("vmbr0/bridge/stp_state", "0")]
+                .iter()
+                .chain(files)
+        {
+            let path = root.path().join(path);
+            fs::create_dir_all(path.parent().unwrap()).unwrap();
+            fs::write(path, format!("{text}\n")).unwrap();
+        }
+        root
+    }
+
+    #[test]
+    fn finds_the_bond_and_its_cards_below_a_bridge() {
+        let root = sysfs(&[
+            ("vmbr0/lower_bond0", ""),
+            ("bond0/bonding/mode", "802.3ad 4"),
+            ("bond0/bonding/lacp_rate", "slow 0"),
+            ("bond0/lower_eno1", ""),
+            ("bond0/lower_eno2", ""),
+            ("eno1/carrier", "0"),
+            ("eno2/carrier", "1"),
+        ]);
+        let found = read(root.path(), "vmbr0").unwrap();
+        assert!(found.is_up && found.has_carrier && !found.lacks_port);
+        assert_eq!(Vec::from_iter(found.cards), ["eno1", "eno2"]);
+        assert_eq!(
+            found.bond,
+            Some(Bond { name: "bond0".into(), mode: "802.3ad".into(), is_lacp_slow: true })
+        );
+    }
+
+    #[test]
+    fn the_port_of_a_guest_is_no_card() {
+        let root = sysfs(&[("vmbr0/lower_tap100i0", ""), ("tap100i0/carrier", "1")]);
+        let found = read(root.path(), "vmbr0").unwrap();
+        assert!(found.lacks_port && !found.has_carrier);
+    }
+}

@@ -1,0 +1,139 @@
+//! Reads the facts for the health checks from sysfs, systemd and the files of Proxmox VE.
+
+mod interfaces;
+mod trust;
+
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+use nix::sys::statvfs::statvfs;
+use pvecm_core::health::host::{DiskSpace, Interface, TrustFiles, UnitState};
+
+use super::command::output_within;
+use super::pmxcfs::RealPmxcfs;
+use super::services::{is_enabled, journalctl, name};
+use crate::ports::{Inspector, Source, Unit};
+
+const DAEMONS: [&str; 7] = [
+    "pvestatd",
+    "pvedaemon",
+    "pveproxy",
+    "pvescheduler",
+    "pve-firewall",
+    "pve-ha-lrm",
+    "pve-ha-crm",
+];
+
+/// Implements [`Inspector`] for the local machine.
+#[derive(Debug)]
+pub struct RealInspector(pub RealPmxcfs);
+
+impl Inspector for RealInspector {
+    fn interface(&self, name: &str) -> Option<Interface> {
+        interfaces::read(Path::new("/sys/class/net"), name)
+    }
+
+    fn database_disk(&self) -> Option<DiskSpace> {
+        let found = statvfs("/var/lib/pve-cluster").ok()?;
+        let lacks_inodes = found.files() > 0 && found.files_free() == 0;
+        let free = if lacks_inodes { 0 } else { found.blocks_free() * found.fragment_size() };
+        Some(DiskSpace { size: found.blocks() * found.fragment_size(), free })
+    }
+
+    fn has_files_below_mount(&self) -> bool {
+        fs::read_dir(self.0.root())
+            .is_ok_and(|mut entries| entries.next().is_some_and(|it| it.is_ok()))
+    }
+
+    fn stopped_daemons(&self) -> Vec<String> {
+        let is_stopped =
+            |daemon: &&str| is_enabled(&format!("{daemon}.service")) && !is_active(daemon);
+        DAEMONS.into_iter().filter(is_stopped).map(str::to_owned).collect()
+    }
+
+    fn ended_unit(&self, unit: Unit) -> Option<UnitState> {
+        let mut command = Command::new("systemctl");
+        command.args([
+            "show",
+            "--property=LoadState,ActiveState,Result,ExecMainStatus",
+            name(unit),
+        ]);
+        let mut state = unit_state(&output_within(command, Source::DEADLINE).ok()?)?;
+        if state.failure.is_some() {
+            let log = journalctl(&["--unit", name(unit), "--lines=60", "--output=cat", "--quiet"]);
+            state.log = last_run(&log.unwrap_or_default());
+        }
+        Some(state)
+    }
+
+    fn trust_files(&self) -> Option<TrustFiles> {
+        trust::read(&self.0).ok()
+    }
+
+    fn status_rounds(&self) -> Option<u64> {
+        // pvestatd begins each round by publishing the node's task list.
+        let versions = is_active("pvestatd").then(|| self.0.generated(".version"))??;
+        Some(versions["kvstore"][self.0.hostname()]["tasklist"].as_u64().unwrap_or_default())
+    }
+}
+
+/// systemd keeps this link for as long as a unit starts, runs or stops.
+fn is_active(daemon: &str) -> bool {
+    Path::new(&format!("/run/systemd/units/invocation:{daemon}.service")).is_symlink()
+}
+
+/// Parses the output of `systemctl show`.
+fn unit_state(shown: &str) -> Option<UnitState> {
+    let value =
+        |key: &str| shown.lines().find_map(|line| line.strip_prefix(key)?.strip_prefix('='));
+    if value("LoadState")? == "not-found"
+        || !["inactive", "failed"].contains(&value("ActiveState")?)
+    {
+        return None;
+    }
+    let mut state = UnitState::default();
+    state.is_masked = value("LoadState") == Some("masked");
+    state.failure = match (value("Result")?, value("ExecMainStatus")?) {
+        ("success", _) => None,
+        ("signal" | "core-dump", signal) => Some(format!("was killed by signal {signal}")),
+        ("exit-code", status) if status != "0" => Some(format!("exited with status {status}")),
+        (result, _) => Some(format!("failed with the result `{result}`")),
+    };
+    Some(state)
+}
+
+/// The lines since systemd last started the unit.
+fn last_run(log: &str) -> Vec<String> {
+    let lines: Vec<&str> = log.lines().collect();
+    let start = lines.iter().rposition(|line| line.starts_with("Starting ")).unwrap_or(0);
+    lines[start..].iter().map(|line| line.chars().take(256).collect()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn shown(load: &str, active: &str, result: &str, status: u8) -> Option<UnitState> {
+        unit_state(&format!(
+            "Result={result}\nExecMainStatus={status}\nLoadState={load}\nActiveState={active}\n"
+        ))
+    }
+
+    #[test]
+    fn only_an_installed_unit_that_has_ended_has_a_state() {
+        assert_eq!(shown("not-found", "inactive", "success", 0), None);
+        assert_eq!(shown("loaded", "activating", "exit-code", 1), None);
+        assert_eq!(shown("loaded", "inactive", "success", 0), Some(UnitState::default()));
+        assert!(shown("masked", "inactive", "success", 0).unwrap().is_masked);
+        assert_eq!(
+            shown("loaded", "failed", "signal", 9).unwrap().failure.unwrap(),
+            "was killed by signal 9"
+        );
+    }
+
+    #[test]
+    fn an_error_of_an_earlier_run_is_left_out() {
+        assert_eq!(last_run("Starting a...\nold\nStarting a...\nnew\n"), ["Starting a...", "new"]);
+    }
+}

@@ -1,0 +1,75 @@
+//! Reads the SSH keys and the certificates by which the nodes trust each other.
+
+use std::io;
+use std::path::Path;
+
+use pvecm_core::health::host::{Certificate, NodeCertificates, TrustFiles};
+use x509_cert::der::DecodePem as _;
+
+use crate::adapters::cluster_file::read_cluster_file;
+use crate::adapters::pmxcfs::RealPmxcfs;
+
+/// Fails if a file cannot be read, so that it is not taken for a missing one.
+pub(super) fn read(cluster: &RealPmxcfs) -> io::Result<TrustFiles> {
+    let (root, ssh) = (cluster.root(), Path::new("/root/.ssh"));
+    let node = root.join("nodes").join(cluster.hostname());
+    let shared = root.join("priv/authorized_keys");
+    let mut files = TrustFiles::default();
+    files.host_key = text(Path::new("/etc/ssh/ssh_host_rsa_key.pub"))?;
+    files.known_hosts = text(&node.join("ssh_known_hosts"))?;
+    files.root_key = text(&ssh.join("id_rsa.pub"))?;
+    files.cluster_keys = text(&shared)?.unwrap_or_default();
+    let own = ssh.join("authorized_keys");
+    let is_linked = own.read_link().is_ok_and(|target| target == shared);
+    files.accepted_keys =
+        if is_linked { files.cluster_keys.clone() } else { text(&own)?.unwrap_or_default() };
+    if Path::new("/usr/bin/pvecm").exists() {
+        let has_key = node.join("pve-ssl.key").metadata().is_ok_and(|key| key.len() > 0);
+        files.certificates = Some(NodeCertificates {
+            authority: certificate(&root.join("pve-root-ca.pem"))?,
+            node: certificate(&node.join("pve-ssl.pem"))?.filter(|_| has_key),
+            custom: certificate(&node.join("pveproxy-ssl.pem"))?,
+        });
+    }
+    Ok(files)
+}
+
+fn text(path: &Path) -> io::Result<Option<String>> {
+    Ok(read_cluster_file(path)?.map(|bytes| String::from_utf8_lossy(&bytes).into_owned()))
+}
+
+fn certificate(path: &Path) -> io::Result<Option<Certificate>> {
+    Ok(text(path)?.as_deref().and_then(first_certificate))
+}
+
+/// A custom certificate is followed by its chain.
+fn first_certificate(pem: &str) -> Option<Certificate> {
+    const END: &str = "-----END CERTIFICATE-----";
+    let first = pem.get(pem.find("-----BEGIN CERTIFICATE")?..pem.find(END)? + END.len())?;
+    let parsed = x509_cert::Certificate::from_pem(first).ok()?;
+    let fields = parsed.tbs_certificate;
+    let expires_secs = fields.validity.not_after.to_unix_duration().as_secs().try_into().ok()?;
+    Some(Certificate {
+        subject: fields.subject.to_string(),
+        issuer: fields.issuer.to_string(),
+        expires_secs,
+        expires_on: jiff::Timestamp::from_second(expires_secs).ok()?.strftime("%F").to_string(),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn reads_the_first_certificate_of_a_chain() {
+        let (own, authority) = (
+            include_str!("../../certificate/n1.crt"),
+            include_str!("../../certificate/authority.crt"),
+        );
+        let first = first_certificate(&format!("{own}{authority}")).unwrap();
+        assert_eq!(first.issuer, first_certificate(authority).unwrap().subject);
+        assert_ne!(first.subject, first.issuer);
+        assert_eq!(first_certificate(""), None);
+    }
+}

@@ -1,0 +1,119 @@
+//! Sends a notification through Proxmox VE's notification system, or else as mail to root. Both run
+//! in a transient unit, because the agent's sandbox and memory limit suit neither Perl nor sendmail.
+
+use std::path::Path;
+use std::time::Duration;
+
+use pvecm_core::health::Severity;
+use serde_json::json;
+
+use super::command::{feed_within, transient_unit};
+use super::system_info::hostname;
+use crate::ports::{Channel, HostError, Notification, Notifier};
+
+/// Proxmox VE has this template since 8.2.3. Before that, its function had other arguments.
+const OWN_TEMPLATE: &str = "/usr/share/pve-manager/templates/default/test-subject.txt.hbs";
+/// The name of the package's templates, and the field `type` for matchers.
+const NAME: &str = "pvecm";
+/// The arguments arrive as JSON, so no text is ever a part of the program.
+const PERL: &str =
+    "PVE::Cluster::cfs_update(); PVE::Notify::notify(@{decode_json(scalar <STDIN>)})";
+/// A target that does not answer must not hold up the mail for longer.
+const TIMEOUT: Duration = Duration::from_secs(20);
+/// These limits keep the input within a pipe's buffer.
+const MOST_SUBJECT_CHARS: usize = 200;
+const MOST_BODY_CHARS: usize = 12_000;
+
+/// Implements [`Notifier`] for the local machine.
+#[derive(Debug, Clone, Copy)]
+pub struct HostNotifier;
+
+impl Notifier for HostNotifier {
+    fn notify(&self, notification: &Notification) -> Result<Channel, HostError> {
+        if notification.can_read_targets && Path::new(OWN_TEMPLATE).exists() {
+            let perl = ["perl", "-MJSON::PP", "-MPVE::Notify", "-e", PERL];
+            match run(&perl, &arguments(notification, &hostname())) {
+                Ok(()) => return Ok(Channel::Proxmox),
+                Err(error) => tracing::warn!(%error, "the notification is sent as mail instead"),
+            }
+        }
+        run(&["/usr/sbin/sendmail", "-i", "root"], &mail(notification)).map(|()| Channel::Mail)
+    }
+}
+
+fn run(program: &[&str], input: &str) -> Result<(), HostError> {
+    let mut command = transient_unit();
+    // Some mail servers deliver from a child of sendmail.
+    command
+        .arg("--property=KillMode=process")
+        .arg(format!("--property=RuntimeMaxSec={}", TIMEOUT.as_secs()));
+    command.args(program);
+    feed_within(command, input, TIMEOUT * 2).map_err(|error| error.of(program[0]))
+}
+
+/// Printable ASCII cannot end the header, and needs no encoding.
+fn subject(notification: &Notification) -> String {
+    let printable = |c: char| if c.is_ascii_graphic() { c } else { ' ' };
+    let line: String =
+        notification.subject.chars().take(MOST_SUBJECT_CHARS).map(printable).collect();
+    // A mail program would decode an encoded word.
+    line.replace("=?", "= ?")
+}
+
+fn body(notification: &Notification) -> String {
+    let printable = |c: char| if c.is_control() && c != '\n' { ' ' } else { c };
+    notification.body.chars().take(MOST_BODY_CHARS).map(printable).collect()
+}
+
+/// The severity, template, data and fields of `PVE::Notify::notify`.
+fn arguments(notification: &Notification, hostname: &str) -> String {
+    let severity = match notification.severity {
+        Some(Severity::Critical) => "error",
+        Some(Severity::Warning | Severity::Risk) => "warning",
+        None => "info",
+    };
+    let data = json!({"subject": subject(notification), "body": body(notification)});
+    json!([severity, NAME, data, {"type": NAME, "hostname": hostname}]).to_string()
+}
+
+fn mail(notification: &Notification) -> String {
+    format!(
+        "To: root\nSubject: {}\nAuto-Submitted: auto-generated\nMIME-Version: 1.0\nContent-Type: \
+         text/plain; charset=UTF-8\nContent-Transfer-Encoding: 8bit\n\n{}",
+        subject(notification),
+        body(notification)
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn hostile() -> Notification {
+        Notification {
+            severity: Some(Severity::Critical),
+            subject: "n1\r\nBcc: x@example.org =?utf-8?q?a?=".to_owned(),
+            body: "{{x}} \"$HOME\"\u{1b}[2J\r\n.\nend\n".to_owned(),
+            can_read_targets: true,
+        }
+    }
+
+    #[test]
+    fn text_from_a_host_adds_no_header_and_no_control_character() {
+        let mail = mail(&hostile());
+        let (head, body) = mail.split_once("\n\n").unwrap();
+        assert_eq!(head.lines().nth(1), Some("Subject: n1  Bcc: x@example.org = ?utf-8?q?a?="));
+        assert_eq!(head.lines().count(), 6, "{head}");
+        assert_eq!(body, "{{x}} \"$HOME\" [2J \n.\nend\n");
+    }
+
+    #[test]
+    fn the_texts_are_template_data_on_one_line() {
+        let line = arguments(&hostile(), "n1");
+        assert_eq!(line.lines().count(), 1);
+        let parsed: serde_json::Value = serde_json::from_str(&line).unwrap();
+        assert_eq!((&parsed[0], &parsed[1]), (&json!("error"), &json!("pvecm")));
+        assert!(parsed[2]["body"].as_str().unwrap().starts_with("{{x}}"));
+        assert_eq!(parsed[3], json!({"type": "pvecm", "hostname": "n1"}));
+    }
+}

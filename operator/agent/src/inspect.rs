@@ -1,0 +1,148 @@
+//! Reads the ports for the health checks. It may take seconds, but waits for no source that hangs.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
+
+use pvecm_core::conf::{Config, Node};
+use pvecm_core::health::PathTest;
+use pvecm_core::health::host::Inspection;
+use pvecm_core::ids::{LinkNumber, NodeId};
+use pvecm_core::link_quality::{Limits, Measured};
+use pvecm_core::node::conf_file::ConfFile;
+use pvecm_core::node::state::HostState;
+
+use crate::paths::{PathError, PathRequest, measured};
+use crate::ports::{
+    CommandError, Host, HostError, InterfaceAddress, NetworkPath, Reach, Source, Unit,
+};
+
+/// The results of path tests, by link and peer.
+pub type PathTests = BTreeMap<(LinkNumber, NodeId), PathTest>;
+
+/// With more loss than this, in thousandths, large packets may have been lost by chance.
+const MOST_LOSS_FOR_SIZES: u32 = 50;
+
+/// One inspection, with the counters that only a series of them can judge.
+#[derive(Debug, Default)]
+pub struct Reading {
+    /// `has_left_group` says only what is true at this moment.
+    pub inspection: Inspection,
+    pub retransmits: Option<u64>,
+    pub status_rounds: Option<u64>,
+}
+
+/// Reads everything that starts no process on a healthy host and sends no packet.
+pub fn inspect(host: &Host, state: &HostState) -> Reading {
+    let mut reading = Reading::default();
+    let found = &mut reading.inspection;
+    let interfaces = link_addresses(state).map(|(address, _)| &address.interface);
+    found.interfaces = interfaces
+        .filter_map(|name| Some((name.clone(), host.inspector.interface(name)?)))
+        .collect();
+    let listed =
+        config(state).into_iter().flat_map(|it| &it.nodes).flat_map(|node| node.addresses.values());
+    let names = listed.filter(|text| text.parse::<IpAddr>().is_err()).chain([&state.hostname]);
+    found.resolved =
+        names.filter_map(|name| Some((name.clone(), host.machine.resolve(name)?))).collect();
+    found.disk = host.inspector.database_disk();
+    found.stopped_daemons = host.inspector.stopped_daemons();
+    found.now_secs = host.clock.time().as_second();
+    let ended = |unit| host.inspector.ended_unit(unit);
+    if state.corosync.is_none() && (state.disk_conf.is_some() || state.pmxcfs_conf.is_some()) {
+        found.corosync_unit = ended(Unit::Corosync);
+    }
+    if state.mounted {
+        let name = state.hostname.clone();
+        let files = host.ask(Source::Pmxcfs, move |host| {
+            (
+                host.inspector.trust_files(),
+                host.node_files.node_addresses().remove(&name),
+                host.inspector.status_rounds(),
+            )
+        });
+        (found.trust, found.announced_address, reading.status_rounds) = files.unwrap_or_default();
+    } else {
+        found.pmxcfs_unit = ended(Unit::PveCluster);
+        found.has_files_below_mount =
+            found.pmxcfs_unit.is_some() && host.inspector.has_files_below_mount();
+    }
+    if let Some(me) = state.corosync.as_ref().and_then(|corosync| corosync.local) {
+        let asked = host.ask(Source::Corosync, |host| {
+            (host.corosync.pmxcfs_members(), host.corosync.retransmits())
+        });
+        let (members, retransmits) = asked.unwrap_or_default();
+        let is_outside = !state.writable || members.is_some_and(|members| !members.contains(&me));
+        found.has_left_group = is_outside && state.quorate() && state.pmxcfs_conf.is_some();
+        reading.retransmits = retransmits;
+    }
+    reading
+}
+
+fn config(state: &HostState) -> Option<&Config> {
+    state.disk_conf.as_ref().and_then(ConfFile::config)
+}
+
+/// The host's addresses that corosync.conf lists. With a name in the nodelist, any may be listed.
+fn link_addresses(state: &HostState) -> impl Iterator<Item = (&InterfaceAddress, IpAddr)> {
+    let listed = config(state)
+        .into_iter()
+        .flat_map(|it| &it.nodes)
+        .flat_map(|node: &Node| node.addresses.values());
+    let listed: BTreeSet<Option<IpAddr>> = listed.map(|text| text.parse().ok()).collect();
+    let own = state.addresses.iter().filter_map(|address| Some((address, address.ip()?)));
+    own.filter(move |(_, ip)| listed.contains(&Some(*ip)) || listed.contains(&None))
+}
+
+/// The file on disk, if corosync does not run it.
+pub fn unloaded_file(state: &HostState) -> Option<&ConfFile> {
+    state.disk_conf.as_ref().filter(|file| {
+        state.corosync.is_none()
+            || Some(file.version().unwrap_or_default()) != state.running_version()
+    })
+}
+
+/// corosync's reason to refuse a file. Runs a program.
+pub fn refusal(host: &Host, file: &ConfFile) -> Option<String> {
+    match host.corosync.check(&String::from_utf8_lossy(file)) {
+        Err(HostError::ConfigRejected(CommandError::Failed { status, stderr })) => {
+            Some(stderr.unwrap_or_else(|| status.to_string()))
+        }
+        Ok(()) | Err(_) => None,
+    }
+}
+
+/// Asks by ARP whether other machines use the host's link addresses.
+pub fn duplicates(host: &Host, state: &HostState) -> BTreeMap<IpAddr, String> {
+    let path = |(address, ip): (_, IpAddr)| NetworkPath {
+        nic: address,
+        from: ip,
+        address: ip,
+        limits: Limits::default(),
+    };
+    let own: Vec<_> =
+        link_addresses(state).map(|(address, ip)| path((address.interface.as_str(), ip))).collect();
+    let claimed = host.network.survey(&[], &own).claimed;
+    own.iter().zip(claimed).filter_map(|(path, mac)| Some((path.address, mac.ok()??))).collect()
+}
+
+/// Sends small and large packets on these paths. One that cannot be tested has no result.
+pub fn test_paths(host: &Host, paths: &[PathRequest], addresses: &[InterfaceAddress]) -> PathTests {
+    let result = |found: Result<Reach, PathError>| {
+        let large = match found {
+            Ok(Reach::Ping(found) | Reach::Tcp(found)) => {
+                found.large.filter(|_| Measured::lost_per_mille(&found) <= MOST_LOSS_FOR_SIZES)
+            }
+            Ok(Reach::Neighbour(large)) => Some(large),
+            Ok(Reach::Absent | Reach::Unknown) => return Some(PathTest::Silent),
+            Err(PathError::Survey(HostError::NoRoute { .. })) => return Some(PathTest::NoRoute),
+            Err(_) => return None,
+        };
+        Some(
+            large
+                .filter(|large| large.fault().is_some())
+                .map_or(PathTest::Answers, PathTest::OnlySmall),
+        )
+    };
+    let found = paths.iter().zip(measured(host, paths, addresses, &BTreeMap::new()));
+    found.filter_map(|(path, found)| Some(((path.link, path.node), result(found)?))).collect()
+}

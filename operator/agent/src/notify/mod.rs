@@ -1,0 +1,221 @@
+//! Sends notifications about the problems that this host sees, also without the API server.
+//!
+//! The agents of a partition tell each other their findings and what was sent. The lowest node that
+//! can send does so. `pvecm_core::health::notify` decides what is due.
+
+mod test_message;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use pvecm_core::health::notify::{Bulletin, Journal, Message, Schedule, Settings, Situation};
+use pvecm_core::health::{Effect, Problem, Scope};
+use pvecm_core::ids::NodeId;
+use pvecm_crds::host::{NotificationTest, PveHostStatus};
+use serde::{Deserialize, Serialize};
+use tokio::time::Instant;
+
+use self::test_message::TestMessage;
+use crate::env::Env;
+use crate::job::Job;
+use crate::ledger_file::LedgerFile;
+use crate::monitor::Monitors;
+use crate::ports::{Notification, Source};
+use crate::status::{build, own_view};
+
+/// After a failure, another node gets this long to send.
+const RETRY_AFTER: Duration = Duration::from_secs(60);
+
+/// A bulletin on the wire. An older agent ignores it.
+#[derive(Serialize, Deserialize)]
+struct Envelope {
+    health: Bulletin,
+}
+
+/// The state of this host's notifications.
+#[derive(Debug)]
+pub(crate) struct Notifications {
+    /// These two are also in the ledger, but a full disk must not keep a notification from going out.
+    settings: Option<Settings>,
+    journal: Journal,
+    schedule: Schedule,
+    peers: BTreeMap<NodeId, Bulletin>,
+    /// The last bulletin that this agent has sent, and the agents that got it.
+    told: Option<(Bulletin, BTreeSet<NodeId>)>,
+    /// Its result is `None` if sending has failed.
+    job: Job<Option<Journal>>,
+    failed_at: Option<Instant>,
+    started: Instant,
+    test: TestMessage,
+}
+
+impl Notifications {
+    pub fn new(ledger_file: &LedgerFile) -> Self {
+        Self {
+            settings: ledger_file.ledger().notifications.clone(),
+            journal: ledger_file.ledger().notified.clone(),
+            schedule: Schedule::default(),
+            peers: BTreeMap::new(),
+            told: None,
+            job: Job::default(),
+            failed_at: None,
+            started: Instant::now(),
+            test: TestMessage::default(),
+        }
+    }
+
+    /// Takes a message of another agent, if it is a bulletin.
+    pub fn receive(&mut self, from: NodeId, bytes: &[u8]) {
+        if let Ok(Envelope { health }) = serde_json::from_slice(bytes) {
+            self.journal.merge(&health.journal);
+            self.peers.insert(from, health);
+        }
+    }
+
+    pub fn test_result(&self) -> Option<&NotificationTest> {
+        self.test.result()
+    }
+
+    /// Completes when the result of a job can be collected.
+    pub async fn job_ended(&self) {
+        tokio::select! {
+            biased;
+            () = self.job.ended() => {}
+            () = self.test.ended() => {}
+        }
+    }
+
+    /// Sends the message that is due, if that falls to this node.
+    pub fn update(
+        &mut self,
+        env: &Env,
+        ledger_file: &mut LedgerFile,
+        monitors: &Monitors,
+        findings: &[Problem],
+        in_stage: bool,
+    ) {
+        let can_read_targets = env.state.mounted && !env.silence.is_silent(Source::Pmxcfs);
+        self.test.update(env, can_read_targets);
+        match self.job.collect() {
+            Some(Some(sent)) => self.journal.merge(&sent),
+            Some(None) => self.failed_at = Some(Instant::now()),
+            None => {}
+        }
+        self.follow_claim(env);
+        self.store(ledger_file);
+        self.peers.retain(|id, _| env.agents.contains(id) && Some(*id) != env.node_id());
+        if self.settings.is_none() {
+            self.schedule = Schedule::default();
+            return;
+        }
+        let may_try = self.failed_at.is_none_or(|at| at.elapsed() >= RETRY_AFTER);
+        let can_send = may_try && !findings.iter().any(|it| it.code.effect() == Effect::Files);
+        self.tell(
+            env,
+            Bulletin { findings: findings.to_vec(), can_send, journal: self.journal.clone() },
+        );
+        let due = self.due(env, monitors, findings, in_stage);
+        let is_first = self
+            .peers
+            .iter()
+            .all(|(id, peer)| (!can_send, env.node_id()) < (!peer.can_send, Some(*id)));
+        if let Some(message) = due.filter(|_| is_first && may_try && !self.job.is_running()) {
+            self.send(env, message, can_read_targets);
+        }
+    }
+
+    fn follow_claim(&mut self, env: &Env) {
+        let Some(host) = env.api.host() else { return };
+        self.settings = env.api.cluster().and_then(|claim| {
+            let stated = claim.notifications.as_ref()?;
+            let mut settings = Settings::default();
+            settings.namespace = host.metadata.namespace.clone().unwrap_or_default();
+            settings.cluster.clone_from(&claim.name);
+            settings.delay_secs = stated.delay_seconds.try_into().unwrap_or_default();
+            settings.quiet_nodes = stated.quiet_nodes.iter().cloned().collect();
+            Some(settings)
+        });
+        if self.settings.is_none() {
+            self.journal = Journal::default();
+        }
+    }
+
+    fn store(&self, ledger_file: &mut LedgerFile) {
+        let ledger = ledger_file.ledger();
+        if ledger.notifications != self.settings || ledger.notified != self.journal {
+            // The next iteration tries again.
+            let _disk_is_full = ledger_file.change(|ledger| {
+                (ledger.notifications, ledger.notified) =
+                    (self.settings.clone(), self.journal.clone());
+            });
+        }
+    }
+
+    /// Sends the bulletin if it or the group has changed.
+    fn tell(&mut self, env: &Env, bulletin: Bulletin) {
+        let next = Some((bulletin.clone(), env.agents.clone()));
+        if env.agents.len() < 2 || env.silence.is_silent(Source::Corosync) {
+            self.told = None;
+        } else if self.told != next {
+            let bytes = serde_json::to_vec(&Envelope { health: bulletin }).unwrap_or_default();
+            let sent = env.host.ask(Source::Ring, move |host| host.corosync.send(&bytes).is_ok());
+            self.told = next.filter(|_| sent == Ok(true));
+        }
+    }
+
+    fn due(
+        &mut self,
+        env: &Env,
+        monitors: &Monitors,
+        findings: &[Problem],
+        in_stage: bool,
+    ) -> Option<Message> {
+        // A host that has left its cluster has nothing to report about it.
+        let (settings, config) = self.settings.as_ref().zip(env.state.disk_conf.as_ref())?;
+        let mut scope = Scope::default();
+        (scope.namespace, scope.cluster) =
+            (Some(settings.namespace.clone()), Some(settings.cluster.clone()));
+        let of_operator = env.api.cluster().and_then(|claim| claim.notifications.as_ref());
+        scope.relayed = of_operator.iter().flat_map(|it| &it.problems).map(Problem::from).collect();
+        scope.relayed.extend(self.peers.values().flat_map(|peer| peer.findings.clone()));
+        let status = PveHostStatus {
+            link_faults: monitors.link_faults(env),
+            device: build::qdevice(&env.state, &*env.host.machine),
+            health: Some(monitors.health(env, findings)),
+            ..build::status(&env.state, &env.identity, None)
+        };
+        let problems = own_view::problems(&env.name, &env.state, status, &scope);
+        let nodes = config.config().iter().flat_map(|config| &config.nodes).collect::<Vec<_>>();
+        let peers = nodes
+            .iter()
+            .filter(|node| self.peers.contains_key(&node.id))
+            .map(|node| node.name.to_string());
+        let situation = Situation {
+            settings,
+            node: &env.state.hostname,
+            problems: &problems,
+            lacks_quorum: env.state.corosync.is_some() && !env.state.quorate(),
+            is_changing: in_stage || env.api.has_running_change(),
+            heard: &peers.chain([env.state.hostname.clone()]).collect(),
+            now: self.started.elapsed(),
+            now_secs: env.host.clock.time().as_second(),
+        };
+        self.schedule.due(&self.journal, &situation)
+    }
+
+    fn send(
+        &mut self,
+        env: &Env,
+        Message { severity, subject, body, entries }: Message,
+        can_read_targets: bool,
+    ) {
+        let (notifier, notification) =
+            (env.host.notifier.clone(), Notification { severity, subject, body, can_read_targets });
+        self.job.start(&env.host, async move {
+            let sent = notifier.notify(&notification);
+            let result = sent.as_ref().map(ToString::to_string).map_err(ToString::to_string);
+            tracing::info!(subject = notification.subject, ?result, "notification");
+            sent.ok().map(|_| entries)
+        });
+    }
+}

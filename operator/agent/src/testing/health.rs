@@ -1,0 +1,57 @@
+//! The facts for the health checks, and the notifications of the in-memory host.
+
+use pvecm_core::health::host::{DiskSpace, Interface, TrustFiles, UnitState};
+
+use super::{FakeHost, failure};
+use crate::ports::{Channel, HostError, Inspector, Notification, Notifier, Unit};
+
+/// The part of the host that only the health checks read.
+#[derive(Debug, Default)]
+pub struct Health {
+    /// The MTU of every interface. With `None`, nothing is known about them.
+    pub mtu: Option<u32>,
+    pub disk: Option<DiskSpace>,
+    pub status_rounds: Option<u64>,
+    pub has_left_group: bool,
+    pub retransmits: Option<u64>,
+    pub notified: Vec<Notification>,
+    pub cannot_notify: bool,
+}
+
+impl Inspector for FakeHost {
+    fn interface(&self, _: &str) -> Option<Interface> {
+        let mut interface = Interface::default();
+        (interface.is_up, interface.has_carrier, interface.mtu) =
+            (true, true, self.world().health.mtu?);
+        Some(interface)
+    }
+    fn database_disk(&self) -> Option<DiskSpace> {
+        self.world().health.disk
+    }
+    fn has_files_below_mount(&self) -> bool {
+        false
+    }
+    fn stopped_daemons(&self) -> Vec<String> {
+        Vec::new()
+    }
+    fn ended_unit(&self, _: Unit) -> Option<UnitState> {
+        Some(UnitState::default())
+    }
+    fn trust_files(&self) -> Option<TrustFiles> {
+        None
+    }
+    fn status_rounds(&self) -> Option<u64> {
+        self.world().health.status_rounds
+    }
+}
+
+impl Notifier for FakeHost {
+    fn notify(&self, notification: &Notification) -> Result<Channel, HostError> {
+        let health = &mut self.world().health;
+        if health.cannot_notify {
+            return Err(failure("sendmail is missing"));
+        }
+        health.notified.push(notification.clone());
+        Ok(Channel::Mail)
+    }
+}

@@ -1,0 +1,119 @@
+//! `kubectl pvecm notify test`: makes an agent send a test notification, and reports the result.
+
+use std::time::Duration;
+
+use anyhow::Context as _;
+use jiff::SignedDuration;
+use kube::api::{Patch, PatchParams};
+use kube::{Api, Client, ResourceExt as _};
+use pvecm_crds::PveHost;
+use pvecm_crds::decode::Decoded;
+use pvecm_crds::host::NotificationTest;
+use serde_json::json;
+use tokio::time::{Instant, sleep};
+
+use super::cluster_arg::ClusterArg;
+use crate::connection::Connection;
+use crate::duration;
+use crate::exit::Verdict;
+use crate::field_owner::FIELD_MANAGER;
+use crate::output::say;
+use crate::source::live::{self, ClusterSnapshot};
+
+/// The commands for notifications.
+#[derive(Debug, clap::Subcommand)]
+pub enum Command {
+    /// Send a test notification from a node.
+    ///
+    /// The exit code is 1 if the node's notification system or mail server did not accept it.
+    Test(Args),
+}
+
+/// The arguments of `notify test`.
+#[derive(Debug, clap::Args)]
+pub struct Args {
+    #[command(flatten)]
+    cluster: ClusterArg,
+    /// The PveHost that sends it [default: the first one that is connected].
+    #[arg(long, value_name = "HOST")]
+    from: Option<String>,
+    /// How long to wait for the result.
+    #[arg(long, default_value = "1m", value_name = "DURATION", value_parser = duration::parse)]
+    timeout: SignedDuration,
+}
+
+/// Runs `notify test`.
+pub async fn run(
+    Command::Test(args): &Command,
+    connection: &Connection,
+) -> anyhow::Result<Verdict> {
+    let (client, namespace) = connection.connect().await?;
+    let name = live::cluster_name(&client, &namespace, args.cluster.name()).await?;
+    let snapshot = live::snapshot(&client, &namespace, &name).await?;
+    let Some(host) = sender(&snapshot, args.from.as_deref()) else {
+        let who = args.from.as_ref().map_or(format!("no host of {name} has"), |it| {
+            format!("{it} is not a host of {name} with")
+        });
+        return Ok(Verdict::refused(&format!(
+            "{who} a connected agent that can send notifications; see `kubectl pvecm hosts {name} -o wide -n {namespace}`"
+        )));
+    };
+    let (host_name, timeout) = (host.name_any(), args.timeout.unsigned_abs());
+    Ok(match ask(&client, &namespace, host, timeout).await? {
+        Some(NotificationTest { accepted: true, message, .. }) => {
+            say(format!("{host_name} has handed a test notification to {message}"))?;
+            if !snapshot.cluster.spec.notifications.as_ref().is_some_and(|it| it.enabled) {
+                say(format!(
+                    "{name} sends no others until you set `spec.notifications.enabled: true`"
+                ))?;
+            }
+            Verdict::Fine
+        }
+        Some(NotificationTest { message, .. }) => {
+            Verdict::refused(&format!("{host_name} cannot send: {message}"))
+        }
+        None => Verdict::refused(&format!(
+            "{host_name} has reported no result within {} s; run `pvecm-agent doctor` there",
+            timeout.as_secs()
+        )),
+    })
+}
+
+/// An agent that reports no health is too old.
+fn sender<'a>(snapshot: &'a ClusterSnapshot, wanted: Option<&str>) -> Option<&'a PveHost> {
+    let can_send = |host: &&PveHost| {
+        live::is_connected(host)
+            && host.status.as_ref().is_some_and(|status| status.health.is_some())
+    };
+    snapshot
+        .hosts
+        .values()
+        .filter(can_send)
+        .find(|host| wanted.is_none_or(|it| host.name_any() == it))
+}
+
+async fn ask(
+    client: &Client,
+    namespace: &str,
+    host: &PveHost,
+    timeout: Duration,
+) -> anyhow::Result<Option<NotificationTest>> {
+    let result = |host: PveHost| host.status?.health?.notification_test;
+    let last = result(host.clone()).map(|test| test.request).max(host.spec.test_notification);
+    let (name, request) = (host.name_any(), last.unwrap_or(0) + 1);
+    let api = Api::<Decoded<PveHost>>::namespaced(client.clone(), namespace);
+    let params =
+        PatchParams { field_manager: Some(FIELD_MANAGER.to_owned()), ..PatchParams::default() };
+    let patch = Patch::Merge(json!({"spec": {"testNotification": request}}));
+    let patched = api.patch(&name, &params, &patch).await;
+    patched.with_context(|| format!("cannot set `spec.testNotification` of {name}"))?;
+    let deadline = Instant::now() + timeout;
+    loop {
+        let answer =
+            live::get(&api, &name).await?.and_then(result).filter(|it| it.request >= request);
+        if answer.is_some() || Instant::now() >= deadline {
+            return Ok(answer);
+        }
+        sleep(Duration::from_millis(500)).await;
+    }
+}

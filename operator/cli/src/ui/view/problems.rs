@@ -1,0 +1,104 @@
+//! The problems of a cluster, its risks and their history.
+
+use maud::{Markup, html};
+use pvecm_crds::PveCluster;
+use pvecm_crds::cluster::PveClusterStatus;
+use pvecm_crds::problem::{Problem, Severity};
+
+use super::widgets::{bullets, card, icon, notice, plain, prose, table};
+use crate::commands::explain::{Matter, explain_during};
+use crate::commands::status::health::{Health, Level, is_progress};
+use crate::render::problems as words;
+use crate::ui::page::ClusterId;
+use crate::ui::state::{State, Tone};
+
+/// What does not work. It stands above everything else.
+pub fn faults(status: &PveClusterStatus) -> Markup {
+    list("faults", "Problems", &words::faults(status))
+}
+
+pub fn risks(status: &PveClusterStatus) -> Markup {
+    list("risks", "Risks", &status.problems.iter().filter(|it| !it.is_fault()).collect::<Vec<_>>())
+}
+
+fn list(id: &str, heading: &str, problems: &[&Problem]) -> Markup {
+    let now = words::now();
+    let tone = |problem: &Problem| match problem.severity {
+        Severity::Critical => Tone::Bad,
+        Severity::Warning => Tone::Warning,
+        Severity::Risk => Tone::Plain,
+    };
+    let content = html! {
+        @for problem in problems {
+            article.problem {
+                h3 { (icon(tone(problem))) span { (prose(&problem.headline)) (words::since(problem, &now)) } }
+                p { (prose(&problem.evidence)) }
+                p.next { strong { "Next step " } (prose(&problem.next)) }
+            }
+        }
+    };
+    html! { @if !problems.is_empty() { (card(id, heading, &content)) } }
+}
+
+pub fn history(status: &PveClusterStatus) -> Markup {
+    let now = words::now();
+    let listed = words::history(status, &now);
+    let rows = html! {
+        @for problem in &listed {
+            tr { @for cell in words::history_row(problem, &now) { td { (plain(&cell)) } } }
+        }
+    };
+    let content = table(&words::HISTORY_HEADER, &rows);
+    html! { @if !listed.is_empty() { (card("history", "Problems of the last 30 days", &content)) } }
+}
+
+/// What `explain` says beyond the problems.
+pub fn attention(cluster: &PveCluster) -> Markup {
+    let explanation = explain_during(cluster, None);
+    let has_more = explanation.own_matters().next().is_some()
+        || explanation.stale.is_some()
+        || !explanation.absences.is_empty()
+        || !explanation.waiting_for.is_empty();
+    if !has_more && !explanation.is_fine() {
+        return html! {};
+    }
+    let content = html! {
+        @if let Some(stale) = &explanation.stale {
+            (notice(Tone::Warning, "Not current", stale))
+        } @else if explanation.is_fine() {
+            p { (State::new(Tone::Good, "Nothing. The cluster matches its spec.").inline()) }
+        }
+        @for matter in explanation.own_matters() { (condition(cluster, matter)) }
+        (bullets(&explanation.absences))
+        @if !explanation.waiting_for.is_empty() {
+            h3 { "Pending" }
+            (bullets(&explanation.waiting_for))
+        }
+    };
+    card("problems", "Needs attention", &content)
+}
+
+fn condition(cluster: &PveCluster, matter: &Matter) -> Markup {
+    let Matter { reason, sentence, page, .. } = matter;
+    let tone = match Health::of(cluster).level {
+        _ if is_progress(reason) => Tone::Busy,
+        Level::Critical => Tone::Bad,
+        Level::Healthy | Level::Changing | Level::Warning | Level::Unknown => Tone::Warning,
+    };
+    let ClusterId { namespace, name } = ClusterId::of(cluster);
+    let arguments = format!("{name} -n {namespace}");
+    html! {
+        article.problem id={ "problem/" (reason) } {
+            h3 { (icon(tone)) (plain(reason)) }
+            p { (prose(sentence)) }
+            @if let Some(page) = page {
+                p.next { strong { "Next step " } (prose(&page.act.replace("CLUSTER", &arguments))) }
+                details {
+                    summary { "Explanation" }
+                    p { (prose(page.means)) }
+                    @if !page.prevents.is_empty() { p { "Prevents: " (prose(page.prevents)) } }
+                }
+            }
+        }
+    }
+}

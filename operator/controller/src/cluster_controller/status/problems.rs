@@ -1,0 +1,157 @@
+//! The problems of a cluster, their history, and the condition `Healthy`.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use jiff::Timestamp;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
+use pvecm_core::change::Stage;
+use pvecm_core::conf::Config;
+use pvecm_core::health::{self, Code, Onsets, Scope, Severity, WaitingRepair, diagnose};
+use pvecm_core::rollout::{Status, WaitReason};
+use pvecm_crds::PveCluster;
+use pvecm_crds::convert::host_health;
+use pvecm_crds::problem::Problem;
+
+use crate::cluster_controller::read::Observation;
+
+const MOST_LISTED: usize = 64;
+const MOST_IN_HISTORY: usize = 100;
+
+/// The list for the status.
+#[derive(Debug, Default)]
+pub struct Problems {
+    pub listed: Vec<Problem>,
+    pub history: Vec<Problem>,
+    /// The checks could not run, or have found something that has not lasted yet.
+    pub is_undecided: bool,
+    /// When the next of those is due.
+    pub recheck: Option<Duration>,
+}
+
+/// Runs the health checks. `None` if no host reports a corosync.conf, and none ever did.
+pub fn find(
+    cluster: &PveCluster,
+    seen: &Observation,
+    status: &Status,
+    config: Option<&Config>,
+) -> Option<Vec<health::Problem>> {
+    let reports = seen
+        .hosts
+        .iter()
+        .filter_map(|(name, host)| Some((name.clone(), host_health(host.status.as_ref()?))));
+    let mut scope = Scope::default();
+    scope.has_all_reports = true;
+    (scope.namespace, scope.cluster) =
+        (Some(seen.key.namespace.clone()), Some(seen.key.name.clone()));
+    scope.clocks_ahead.clone_from(&seen.clocks_ahead);
+    scope.repair = waiting_repair(seen, status);
+    let mut found = diagnose(config?, &seen.state.observed, &reports.collect(), &scope);
+    let is_accepted = |code: Code| cluster.spec.accepted_risks.iter().any(|it| it == code.name());
+    found.retain(|it| it.severity != Severity::Risk || !is_accepted(it.code));
+    Some(found)
+}
+
+fn waiting_repair(seen: &Observation, status: &Status) -> Option<WaitingRepair> {
+    let Status::Waiting(WaitReason::Approval(request)) = status else { return None };
+    let stages = &seen.state.open.as_ref()?.stages;
+    let hosts = stages.iter().filter(|stage| stage.repairs()).flat_map(Stage::hosts);
+    let nodes: BTreeSet<_> = hosts
+        .filter_map(|host| Some(seen.state.observed.hosts.get(host)?.hostname.clone()))
+        .collect();
+    (!nodes.is_empty()).then(|| WaitingRepair { nodes, command: request.command.clone() })
+}
+
+/// The two clocks of a reconcile.
+#[derive(Debug, Clone, Copy)]
+pub struct Now {
+    pub time: Timestamp,
+    pub monotonic: Duration,
+}
+
+impl Problems {
+    /// Compares what was found with the stored list. A new problem is listed once it has lasted.
+    pub fn of(
+        cluster: &PveCluster,
+        seen: &Observation,
+        found: Option<Vec<health::Problem>>,
+        onsets: &mut Onsets,
+        now: Now,
+    ) -> Self {
+        let (stored, history) = cluster
+            .status
+            .as_ref()
+            .map_or((&[][..], &[][..]), |it| (&it.problems, &it.problem_history));
+        let mut stored: BTreeMap<String, &Problem> =
+            stored.iter().map(|it| (key(it), it)).collect();
+        let mut problems = Self { is_undecided: found.is_none(), ..Self::default() };
+        // After its start, the operator needs a heartbeat to tell a silent agent from a running one.
+        let is_sure = !seen.state.awaits_heartbeats;
+        let is_changing = seen.state.open.as_ref().is_some_and(|change| change.released > 0);
+        let mut found = found.unwrap_or_default();
+        found.retain(|it| is_sure || it.code != Code::AgentSilent);
+        onsets.update(
+            found.iter().filter(|it| !stored.contains_key(&it.key())).map(health::Problem::key),
+            now.monotonic,
+        );
+        let mut pending = Vec::new();
+        for problem in &found {
+            let (before, age) =
+                (stored.remove(&problem.key()), onsets.age(&problem.key(), now.monotonic));
+            let left = problem.delay(is_changing).saturating_sub(age);
+            if before.is_some() || left.is_zero() {
+                let mut listed = Problem::from(problem);
+                listed.since =
+                    before.map_or_else(|| Some(seconds(now.time, age)), |it| it.since.clone());
+                problems.listed.push(listed);
+            } else {
+                problems.recheck = Some(problems.recheck.map_or(left, |other| other.min(left)));
+                problems.is_undecided |= problem.severity != Severity::Risk;
+                pending.push(problem);
+            }
+        }
+        // A node that gets another diagnosis has not recovered in between.
+        let stays = |it: &&Problem| {
+            let is_followed = it
+                .node
+                .as_ref()
+                .is_some_and(|node| pending.iter().any(|next| next.subject.concerns(node)));
+            it.is_fault() && (is_followed || !is_sure)
+        };
+        let (kept, ended): (Vec<&Problem>, Vec<&Problem>) = stored.into_values().partition(stays);
+        problems.listed.extend(kept.into_iter().cloned());
+        problems.listed.sort_by_key(|it| it.severity);
+        problems.listed.truncate(MOST_LISTED);
+        problems.history = with_ended(history, &ended, now.time);
+        problems
+    }
+}
+
+/// Identifies a stored problem for as long as it lasts.
+pub fn key(problem: &Problem) -> String {
+    health::Problem::from(problem).key()
+}
+
+/// The API server stores whole seconds.
+fn seconds(now: Timestamp, ago: Duration) -> Time {
+    let time = now.checked_sub(ago).unwrap_or(now);
+    Time(Timestamp::from_second(time.as_second()).unwrap_or(time))
+}
+
+/// Old entries are dropped only together with an addition, so that an idle cluster is not written.
+fn with_ended(history: &[Problem], ended: &[&Problem], now: Timestamp) -> Vec<Problem> {
+    let entry = |problem: &&Problem| {
+        let mut entry = (*problem).clone();
+        (entry.evidence, entry.next) = Default::default();
+        entry.until = Some(seconds(now, Duration::ZERO));
+        entry
+    };
+    let mut all: Vec<Problem> = ended.iter().filter(|it| it.is_fault()).map(entry).collect();
+    if all.is_empty() {
+        return history.to_vec();
+    }
+    let is_recent = |until: &Time| now.as_second() - until.0.as_second() < Problem::HISTORY_SECS;
+    all.extend(history.iter().filter(|it| it.until.as_ref().is_some_and(is_recent)).cloned());
+    all.truncate(MOST_IN_HISTORY);
+    all
+}

@@ -1,0 +1,138 @@
+//! What the nodes must have in common: authkey, corosync.conf and time.
+
+use std::cmp::Reverse;
+
+use super::view::{Cluster, Member};
+use crate::health::code::Code;
+use crate::health::host::copy_authkey;
+use crate::health::problem::{Problem, Subject};
+use crate::host_drift::HostDrift;
+use crate::observed::HostView;
+
+const COPY: &str = "cp /etc/pve/corosync.conf /etc/corosync/";
+/// A smaller offset does no harm, and a slow API server can feign one.
+const CLOCK_TOLERANCE_SECS: u64 = 60;
+/// Proxmox VE rejects a ticket that seems to be this far in the future.
+const TICKET_TOLERANCE_SECS: u64 = 300;
+
+pub(super) fn check(cluster: &Cluster<'_>) -> Vec<Problem> {
+    let mut found = authkeys(cluster);
+    for member in &cluster.members {
+        found.extend(clock(cluster, *member));
+        let Some(view) = member.view else { continue };
+        found.extend(old_addresses(cluster, *member, view));
+        found.extend(files(*member, view));
+    }
+    found
+}
+
+/// The right key is the one of a quorate node, or else the most common one.
+fn authkeys(cluster: &Cluster<'_>) -> Vec<Problem> {
+    let members = cluster.members.iter().filter(|_| !cluster.config.key_elsewhere);
+    let keys: Vec<_> = members
+        .filter_map(|it| Some((*it, it.view?.authkey?.fingerprint, it.view?.quorate)))
+        .collect();
+    let count = |key| keys.iter().filter(|(_, other, _)| *other == key).count();
+    let right = keys.iter().min_by_key(|(_, key, quorate)| (!quorate, Reverse(count(*key))));
+    let Some((source, right, _)) = right else { return Vec::new() };
+    let address = source.node.addresses.values().next().map_or("", String::as_str);
+    let differs = keys.iter().filter(|(_, key, _)| key != right).map(|(member, _, is_quorate)| {
+        let (name, other) = (member.name(), source.name());
+        let (evidence, restart) = if *is_quorate {
+            ("corosync still uses the old key. Its next reload or start locks the node out.", "")
+        } else {
+            ("The other nodes cannot decrypt its packets.", " && systemctl restart corosync")
+        };
+        Problem::new(
+            Code::AuthkeyDiffers,
+            Subject::node(name),
+            format!("{name} has another authkey than {other}"),
+        )
+        .because(evidence)
+        .then_run(&format!("{}{restart}", copy_authkey(other, address)))
+    });
+    differs.collect()
+}
+
+/// corosync refuses a reload that changes an address, but a restart applies it.
+fn old_addresses(cluster: &Cluster<'_>, member: Member<'_>, view: &HostView) -> Option<Problem> {
+    fn edited(view: &HostView) -> Option<&HostDrift> {
+        view.drift.iter().find(|it| it.is_of_old_address())
+    }
+    let (HostDrift { key, disk, running, .. }, name) = (edited(view)?, member.name());
+    let digest = |view: &HostView| view.disk_file.as_ref().map(|file| file.digest);
+    let runs_file = |other: &HostView| {
+        digest(other) == digest(view)
+            && other.running_version == other.disk_file.as_ref().and_then(|file| file.version)
+    };
+    let (restarted, _) =
+        cluster.running().find(|(_, other)| runs_file(other) && edited(other).is_none())?;
+    let (old, new) = running.as_ref().zip(disk.as_ref())?;
+    let problem = Problem::new(
+        Code::RunsOldAddresses,
+        Subject::node(name),
+        format!("corosync on {name} runs other addresses than on {}", restarted.name()),
+    );
+    let evidence =
+        format!("It still has {old} for {key}. Its file has {new}, which only a restart applies.");
+    Some(problem.because(evidence).then_run("systemctl restart corosync"))
+}
+
+fn files(member: Member<'_>, view: &HostView) -> Option<Problem> {
+    let name = member.name();
+    let Some(disk) = &view.disk_file else {
+        let problem = Problem::new(
+            Code::ConfigDiffers,
+            Subject::node(name),
+            format!("{name} has no corosync.conf in /etc/corosync"),
+        );
+        let problem = problem.because("corosync runs, but would not start again.").then_run(COPY);
+        return view
+            .running_version
+            .and(view.pmxcfs_file.as_ref())
+            .map(|_| problem.tentative(true));
+    };
+    let version = |file: &crate::observed::FileView| file.version.unwrap_or_default();
+    // Without quorum, /etc/pve may be the older copy.
+    if let Some(shared) =
+        view.pmxcfs_file.as_ref().filter(|it| view.quorate && it.digest != disk.digest)
+    {
+        let problem = Problem::new(
+            Code::ConfigDiffers,
+            Subject::node(name),
+            format!("{name} has its own corosync.conf"),
+        );
+        let evidence = format!(
+            "/etc/corosync has version {}, and /etc/pve has another file with version {}.",
+            version(disk),
+            version(shared)
+        );
+        return Some(problem.because(evidence).then_run(COPY).tentative(true));
+    }
+    let running = view.running_version.filter(|running| *running != version(disk))?;
+    let problem = Problem::new(
+        Code::ConfigNotLoaded,
+        Subject::node(name),
+        format!("corosync on {name} has not loaded its corosync.conf"),
+    );
+    let evidence =
+        format!("It runs version {running}, and the file has version {}.", version(disk));
+    // The agent repeats a missed reload by itself.
+    Some(problem.because(evidence).then_run("corosync-cfgtool -R").tentative(true))
+}
+
+fn clock(cluster: &Cluster<'_>, member: Member<'_>) -> Option<Problem> {
+    let ahead = *cluster.scope.clocks_ahead.get(member.host?.0)?;
+    let (name, secs) = (member.name(), ahead.unsigned_abs());
+    (secs >= CLOCK_TOLERANCE_SECS).then(|| {
+        let (minutes, direction) = ((secs + 30) / 60, if ahead > 0 { "ahead" } else { "behind" });
+        let evidence = if secs > TICKET_TOLERANCE_SECS {
+            "Logins fail between it and the other nodes, because tickets allow a difference of 5 minutes."
+        } else {
+            "From a difference of 5 minutes, logins fail between it and the other nodes."
+        };
+        Problem::new(Code::ClockOffset, Subject::node(name), format!("The clock of {name} is {minutes} min {direction}"))
+            .because(evidence)
+            .then_run("systemctl restart chrony")
+    })
+}

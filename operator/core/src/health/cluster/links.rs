@@ -1,0 +1,270 @@
+//! Faults of the paths between nodes. One pulled cable makes every node report a fault, so the
+//! faulty pairs are reduced to a node, the whole link, or the pairs that remain.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
+
+use ipnet::IpNet;
+
+use super::view::{Cluster, Member};
+use crate::health::code::{Code, Severity};
+use crate::health::problem::{Problem, Subject, listed};
+use crate::health::report::{HostHealth, PathTest};
+use crate::ids::LinkNumber;
+use crate::link_quality::{Large, LinkClass, Passage};
+
+/// With more faulty pairs than this, the link as a whole is the subject.
+const MOST_PAIRS: usize = 3;
+
+/// Where on a link a fault is, with one pair that has it.
+struct Place<'a, T> {
+    subject: Subject,
+    /// The link with its place, such as `link 1 of n3`.
+    words: String,
+    /// What to inspect, such as `n3`.
+    ends: String,
+    pair: (Member<'a>, Member<'a>),
+    detail: T,
+}
+
+impl<T> Place<'_, T> {
+    fn problem(&self, code: Code, state: &str) -> Problem {
+        let words = self.words.replacen("link", "Link", 1);
+        Problem::new(code, self.subject.clone(), format!("{words} {state}"))
+    }
+}
+
+/// Finds the places of the pairs among `nodes` for which `fault` returns a detail in either
+/// direction.
+fn places<'a, T: Clone>(
+    nodes: &[Member<'a>],
+    link: LinkNumber,
+    fault: impl Fn(Member<'a>, Member<'a>) -> Option<T>,
+) -> Vec<Place<'a, T>> {
+    let all = (0..nodes.len()).flat_map(|a| (a + 1..nodes.len()).map(move |b| (a, b)));
+    let of_pair = |(a, b): (usize, usize)| {
+        Some(((a, b), fault(nodes[a], nodes[b]).or_else(|| fault(nodes[b], nodes[a]))?))
+    };
+    let mut pairs: BTreeMap<(usize, usize), T> = all.filter_map(of_pair).collect();
+    let place = |((a, b), detail): (&(usize, usize), &T),
+                 subject: Subject,
+                 words: String,
+                 ends: String| Place {
+        subject: subject.on(link),
+        words: format!("link {link}{words}"),
+        ends,
+        pair: (nodes[*a], nodes[*b]),
+        detail: detail.clone(),
+    };
+    let degree = |at: usize| pairs.keys().filter(|(a, b)| *a == at || *b == at).count();
+    let causes: Vec<usize> =
+        (0..nodes.len()).filter(|at| nodes.len() > 2 && degree(*at) + 1 == nodes.len()).collect();
+    let mut found = Vec::new();
+    if causes.len() < nodes.len() {
+        for at in causes.iter().copied() {
+            let name = nodes[at].name();
+            let example = pairs.iter().find(|((a, b), _)| *a == at || *b == at);
+            found.extend(
+                example.map(|it| {
+                    place(it, Subject::node(name), format!(" of {name}"), name.to_owned())
+                }),
+            );
+        }
+        pairs.retain(|(a, b), _| !causes.contains(a) && !causes.contains(b));
+    }
+    if pairs.len() > MOST_PAIRS || causes.len() == nodes.len() {
+        let names: BTreeSet<&str> =
+            pairs.keys().flat_map(|(a, b)| [nodes[*a].name(), nodes[*b].name()]).collect();
+        found.extend(
+            pairs
+                .iter()
+                .next()
+                .map(|it| place(it, Subject::default(), String::new(), listed(names))),
+        );
+        return found;
+    }
+    for pair @ ((a, b), _) in &pairs {
+        let (a, b) = (nodes[*a].name(), nodes[*b].name());
+        let subject = Subject { peer: Some(b.to_owned()), ..Subject::node(a) };
+        found.push(place(pair, subject, format!(" between {a} and {b}"), format!("{a} and {b}")));
+    }
+    found
+}
+
+/// The problems of links between nodes that run corosync and have no other known cause.
+pub(super) fn check(cluster: &Cluster<'_>) -> Vec<Problem> {
+    let mut found = Vec::new();
+    for link in cluster.config.links() {
+        let runs = |it: &Member<'_>| it.running().is_some() || cluster.is_seen(it.node.id);
+        let nodes = cluster.members.iter().copied().filter(runs);
+        let nodes: Vec<_> = nodes
+            .filter(|it| !cluster.is_broken(*it, link) && !is_locked_out(cluster, *it))
+            .collect();
+        found.extend(disconnected(cluster, &nodes, link));
+        found.extend(degraded(&nodes, link));
+        found.extend(flapping(&nodes, link));
+    }
+    merge_cut_off(cluster, found)
+}
+
+/// Whether a known problem keeps the node out of the main partition, and so breaks all its links.
+fn is_locked_out(cluster: &Cluster<'_>, member: Member<'_>) -> bool {
+    let is_inside =
+        |view: &crate::observed::HostView| view.quorate && view.members.contains(&member.node.id);
+    cluster.is_explained(member) && !cluster.main_partition().is_some_and(is_inside)
+}
+
+fn disconnected(cluster: &Cluster<'_>, nodes: &[Member<'_>], link: LinkNumber) -> Vec<Problem> {
+    let is_down = |from: Member<'_>, to: Member<'_>| {
+        from.running().is_some_and(|view| view.link_faults.contains(&(link, to.node.id)))
+    };
+    let tests = |a: Member<'_>, b: Member<'_>| [a.test(link, b.node.id), b.test(link, a.node.id)];
+    let answers = |a: Member<'_>, b: Member<'_>| tests(a, b).contains(&Some(PathTest::Answers));
+    let silent = places(nodes, link, |a, b| {
+        (is_down(a, b) && !answers(a, b)).then(|| tests(a, b) != [None; 2])
+    });
+    let silent = silent.into_iter().map(|place| {
+        let evidence = if place.detail {
+            "Neither corosync's packets nor ping get through."
+        } else {
+            "corosync's packets do not get through."
+        };
+        let next =
+            format!("check the cables, switch ports and VLANs of {} on link {link}", place.ends);
+        place
+            .problem(Code::LinkDown, "is down")
+            .because(evidence)
+            .then(next)
+            .tentative(!place.detail)
+    });
+    let blocked = places(nodes, link, |a, b| (is_down(a, b) && answers(a, b)).then_some(()));
+    let blocked = blocked.into_iter().map(|place| {
+        let address = |it: Member<'_>| it.node.addresses.get(&link).cloned().unwrap_or_default();
+        let (one, other) = place.pair;
+        let port = cluster.config.port(link);
+        let network = network_of(one, link).or_else(|| network_of(other, link));
+        let [enters, leaves] = Passage { port, own: address(one), other: address(other), network }.rules();
+        // knet needs some seconds to use a path again, and a test in that time is answered too.
+        place
+            .problem(Code::LinkBlocked, "is blocked")
+            .because(format!("Ping gets through and corosync runs on both ends, but its packets to UDP port {port} do not arrive."))
+            .then(format!("allow them in the firewall of {}, with the rules `{enters}` and `{leaves}`", place.ends))
+            .tentative(true)
+    });
+    silent.chain(blocked).collect()
+}
+
+fn degraded(nodes: &[Member<'_>], link: LinkNumber) -> Vec<Problem> {
+    let kinds = [
+        (LinkClass::Lossy, Code::LinkLossy, "loses packets"),
+        (LinkClass::Slow, Code::LinkSlow, "is slow"),
+    ];
+    let of_kind = |(class, code, state): (LinkClass, Code, &str)| {
+        let figures = |from: Member<'_>, to: Member<'_>| {
+            let (found, figures) = from.health?.degraded.get(&(link, to.node.id))?;
+            (*found == class).then(|| format!("From {} to {}, {figures}.", from.name(), to.name()))
+        };
+        let problem = |place: Place<'_, String>| {
+            let next = format!(
+                "check the cables and switch ports of {} on link {link}, and other traffic on them",
+                place.ends
+            );
+            place.problem(code, state).because(&place.detail).then(next)
+        };
+        places(nodes, link, figures).into_iter().map(problem).collect::<Vec<_>>()
+    };
+    kinds.into_iter().flat_map(of_kind).collect()
+}
+
+fn flapping(nodes: &[Member<'_>], link: LinkNumber) -> Vec<Problem> {
+    let outages =
+        |from: Member<'_>, to: Member<'_>| from.health?.outages.get(&(link, to.node.id)).copied();
+    let problem = |place: Place<'_, crate::health::report::Outages>| {
+        let problem = place
+            .problem(Code::LinkFlaps, &format!("went down {} times this week", place.detail.count))
+            .because("It came back each time, and no node was restarted.")
+            .then(format!(
+                "replace the cable, or check the switch port, of {} on link {link}",
+                place.ends
+            ));
+        Problem {
+            severity: if place.detail.is_recent { Severity::Warning } else { Severity::Risk },
+            ..problem
+        }
+    };
+    places(nodes, link, outages).into_iter().map(problem).collect()
+}
+
+/// Replaces the problems of a node whose links are all down by one.
+fn merge_cut_off(cluster: &Cluster<'_>, mut found: Vec<Problem>) -> Vec<Problem> {
+    for name in cluster.members.iter().map(Member::name) {
+        let is_own = |it: &Problem| {
+            it.code == Code::LinkDown && it.subject.peer.is_none() && it.subject.concerns(name)
+        };
+        if found.iter().filter(|it| is_own(it)).count() == cluster.config.links().len() {
+            let is_tentative = found.iter().any(|it| is_own(it) && it.is_tentative);
+            found.retain(|it| !is_own(it));
+            let problem = Problem::new(
+                Code::NodeCutOff,
+                Subject::node(name),
+                format!("{name} is cut off"),
+            )
+            .because("It runs and its interfaces have carrier, but no packet passes on any link.")
+            .then(format!("check the switch ports and VLANs of {name}"));
+            found.push(problem.tentative(is_tentative));
+        }
+    }
+    found
+}
+
+/// Paths that drop large packets. corosync may not even answer then, so any agent's test counts.
+pub(super) fn packet_sizes(cluster: &Cluster<'_>) -> Vec<Problem> {
+    let of_link = |link: LinkNumber| {
+        let only_small = |from: Member<'_>, to: Member<'_>| match from.test(link, to.node.id)? {
+            PathTest::OnlySmall(large) => Some(large),
+            PathTest::Answers | PathTest::Silent | PathTest::NoRoute => None,
+        };
+        let problem = move |place: Place<'_, Large>| {
+            let Large { mtu, passes } = place.detail;
+            let size = passes
+                .map_or("Large packets".to_owned(), |bytes| format!("Packets above {bytes} bytes"));
+            let lower = passes.map_or("a lower MTU".to_owned(), |bytes| format!("`mtu {bytes}`"));
+            Problem::new(Code::PathMtu, place.subject, format!("{size} are dropped on {}", place.words))
+                .because(format!("The interface has an MTU of {mtu} bytes, which a switch or another node does not accept."))
+                .then(format!("allow {mtu} bytes on the whole network, or set {lower} in /etc/network/interfaces on {}", place.ends))
+        };
+        places(&cluster.members, link, only_small).into_iter().map(problem)
+    };
+    let has_tests = |health: &HostHealth| !health.tests.is_empty();
+    if !cluster.members.iter().any(|member| member.health.is_some_and(has_tests)) {
+        return Vec::new();
+    }
+    cluster.config.links().into_iter().flat_map(of_link).collect()
+}
+
+fn network_of(member: Member<'_>, link: LinkNumber) -> Option<IpNet> {
+    let ip: IpAddr = member.node.addresses.get(&link)?.parse().ok()?;
+    member.view?.addresses.iter().find(|net| net.addr() == ip).copied()
+}
+
+/// A node whose subnet is too small sends its packets for a neighbour to the gateway.
+pub(super) fn prefixes(cluster: &Cluster<'_>) -> Vec<Problem> {
+    let mut found = Vec::new();
+    for (member, view) in cluster.running() {
+        found.extend(view.link_faults.iter().filter_map(|(link, id)| {
+            let peer = *cluster.members.iter().find(|peer| peer.node.id == *id)?;
+            let (own, other) = network_of(member, *link).zip(network_of(peer, *link))?;
+            let (name, bits) = (member.name(), other.prefix_len());
+            (!own.contains(&other.addr()) && other.contains(&own.addr())).then(|| {
+                let headline = format!("{name} has the wrong prefix length on link {link}");
+                Problem::new(Code::WrongPrefix, Subject::node(name).on(*link), headline)
+                    .because(format!("It has {own}, which excludes {} at {other}.", peer.name()))
+                    .then(format!(
+                        "set {}/{bits} in /etc/network/interfaces, and run `ifreload -a` on {name}",
+                        own.addr()
+                    ))
+            })
+        }));
+    }
+    found
+}

@@ -1,0 +1,190 @@
+//! Nodes that are in no membership, and members without an agent.
+
+use super::view::{Cluster, Member};
+use crate::health::code::Code;
+use crate::health::problem::{Problem, Subject, listed};
+use crate::health::report::PathTest;
+use crate::ids::LinkNumber;
+use crate::observed::HostView;
+
+pub(super) fn check(cluster: &Cluster<'_>) -> Vec<Problem> {
+    let mut found = Vec::new();
+    for member in cluster.members.iter().filter(|member| !cluster.is_explained(**member)) {
+        let is_seen = cluster.is_seen(member.node.id);
+        found.extend(match member.view {
+            Some(view) if view.members.is_empty() => not_running(cluster, *member, view),
+            Some(_) => None,
+            None if is_seen || cluster.running().next().is_none() => {
+                without_agent(cluster, *member)
+            }
+            None => absent(cluster, *member),
+        });
+    }
+    alone(cluster, &found).map_or(found, |problem| vec![problem])
+}
+
+fn problem(member: Member<'_>, code: Code, state: &str) -> Problem {
+    Problem::new(code, Subject::node(member.name()), format!("{} {state}", member.name()))
+}
+
+/// A node whose agent reports no membership, and no finding that says why.
+fn not_running(cluster: &Cluster<'_>, member: Member<'_>, view: &HostView) -> Option<Problem> {
+    if view.is_empty() {
+        return Some(never_joined(cluster, member));
+    }
+    let name = member.name();
+    let evidence = view
+        .idle
+        .as_ref()
+        .map_or("Its agent does not know why.".to_owned(), |why| format!("Its agent says: {why}."));
+    let stopped = Problem::new(
+        Code::CorosyncStopped,
+        Subject::node(name),
+        format!("corosync is stopped on {name}"),
+    );
+    let will_explain = member.health.is_some_and(|health| health.checks_itself);
+    let stopped =
+        stopped.because(evidence).then_run("systemctl start corosync").tentative(will_explain);
+    view.running_version.is_none().then_some(stopped)
+}
+
+fn never_joined(cluster: &Cluster<'_>, member: Member<'_>) -> Problem {
+    let name = member.name();
+    let next = match &cluster.scope.cluster {
+        Some(own) => {
+            format!("see what the join waits for with {}", cluster.plugin(&format!("plan {own}")))
+        }
+        None => format!("run `pvecm delnode {name}` on a member, and join it again if you need it"),
+    };
+    problem(member, Code::NodeNeverJoined, "is in the nodelist but has not joined")
+        .because("Its vote is missing.")
+        .then(next)
+}
+
+fn without_agent(cluster: &Cluster<'_>, member: Member<'_>) -> Option<Problem> {
+    let name = member.name();
+    let state = if cluster.is_seen(member.node.id) {
+        "The node is a member"
+    } else {
+        "No other node can tell whether it runs"
+    };
+    let problem = match member.host {
+        None => problem(member, Code::NotEnrolled, "has no agent")
+            .because(format!("{state}, and no PveHost reports its host name."))
+            .then(format!("run {}", cluster.plugin(&format!("host enrol --ssh {name}")))),
+        // The cluster is stalled for an invalid status, with the field that cannot be read.
+        Some((_, view)) if !view.connected && view.unreadable.is_none() => Problem::new(
+            Code::AgentSilent,
+            Subject::node(name),
+            format!("The agent on {name} does not report"),
+        )
+        .because(format!("{state}. Its health is unknown, and changes wait."))
+        .then_run("systemctl restart pvecm-agent; pvecm-agent doctor"),
+        Some(_) => return None,
+    };
+    cluster.scope.has_all_reports.then(|| problem.tentative(true))
+}
+
+/// A node without a current report, which no running node has in its membership.
+fn absent(cluster: &Cluster<'_>, member: Member<'_>) -> Option<Problem> {
+    let name = member.name();
+    let can_see =
+        |link: &LinkNumber| cluster.running().any(|(other, _)| !cluster.is_broken(other, *link));
+    if !member.node.addresses.keys().any(can_see) {
+        return without_agent(cluster, member);
+    }
+    if let Some(absence) = member.host.and_then(|(_, view)| view.absence.as_ref()) {
+        let (state, next) = if absence.is_dead {
+            (
+                "is declared dead",
+                "approve its removal if that waits, and remove it from `spec.nodes`",
+            )
+        } else {
+            ("is away", "switch it on when the work on it is done")
+        };
+        let evidence = format!("The administrator's reason is: {}.", absence.because);
+        return Some(problem(member, Code::NodeAway, state).because(evidence).then(next));
+    }
+    if cluster
+        .running()
+        .any(|(_, view)| view.node_directories.never_joined.contains(&member.node.name))
+    {
+        return Some(never_joined(cluster, member));
+    }
+    let tests = cluster.tests_of(member);
+    let agent = if cluster.scope.has_all_reports { ", and its agent is silent" } else { "" };
+    if tests.iter().any(|test| matches!(test, PathTest::Answers | PathTest::OnlySmall(_))) {
+        let evidence = format!(
+            "It answers ping{agent}. Either its corosync does not run, or a firewall or another key keeps it out."
+        );
+        let problem =
+            problem(member, Code::NodeNotConnected, "is not in the cluster").because(evidence);
+        // A node that boots, or whose corosync hangs, reports its own cause a little later.
+        return Some(problem.then(format!("run `pvecm-agent doctor` on {name}")).tentative(true));
+    }
+    let evidence =
+        if tests.is_empty() { "corosync reaches it on no link" } else { "It answers on no link" };
+    let next = format!("switch it on. If it is gone for good: {}", give_up(cluster, member));
+    let offline =
+        problem(member, Code::NodeOffline, "is offline").because(format!("{evidence}{agent}."));
+    Some(offline.then(next).tentative(tests.is_empty()))
+}
+
+/// The command that removes a node that has failed permanently.
+fn give_up(cluster: &Cluster<'_>, member: Member<'_>) -> String {
+    let host = |member: &Member<'_>| {
+        member.host.map_or(member.name().to_lowercase(), |(host, _)| host.to_string())
+    };
+    let main = cluster.main_partition();
+    match (&cluster.scope.cluster, main.filter(|view| !view.quorate)) {
+        (Some(_), None) => {
+            cluster.plugin(&format!("host dead {} --because \"...\"", host(&member)))
+        }
+        (None, None) => format!("`pvecm delnode {}`", member.name()),
+        (Some(name), Some(_)) => {
+            let hosts = |is_seen| {
+                let those =
+                    cluster.members.iter().filter(|it| cluster.is_seen(it.node.id) == is_seen);
+                those.map(host).collect::<Vec<_>>().join(",")
+            };
+            cluster.plugin(&format!(
+                "recover {name} --survivors {} --dead {} --because \"...\"",
+                hosts(true),
+                hosts(false)
+            ))
+        }
+        // Lowering the expected votes in one of several partitions could cause a split brain.
+        (None, Some(main)) if cluster.running().any(|(_, view)| view.members != main.members) => {
+            "first reconnect the nodes that still run".to_owned()
+        }
+        (None, Some(main)) => {
+            let seen = cluster.members.iter().filter(|it| main.members.contains(&it.node.id));
+            let votes = seen.map(|it| it.node.votes()).fold(0, u32::saturating_add);
+            // corosync expects the votes of a registered QDevice on top of any lowered value.
+            let first = if cluster.config.quorum.device.is_some() {
+                "systemctl stop corosync-qdevice; "
+            } else {
+                ""
+            };
+            format!("`{first}pvecm expected {votes} && pvecm delnode {}`", member.name())
+        }
+    }
+}
+
+/// A node that knows only itself and reaches no other cannot tell whether they are all off.
+fn alone(cluster: &Cluster<'_>, found: &[Problem]) -> Option<Problem> {
+    let (member, _) = cluster.running().next().filter(|_| !cluster.scope.has_all_reports)?;
+    let offline = found.iter().filter(|it| it.code == Code::NodeOffline);
+    let others: Vec<&String> = offline.filter_map(|it| it.subject.node.as_ref()).collect();
+    (others.len() > 1 && others.len() + 1 == cluster.members.len()).then(|| {
+        problem(member, Code::NodeCutOff, "reaches no other node")
+            .because(format!(
+                "{} answer on no link. Either they are off, or this node is cut off.",
+                listed(&others)
+            ))
+            .then(format!(
+                "check the cables and switches of {}, and that the other nodes have power",
+                member.name()
+            ))
+    })
+}

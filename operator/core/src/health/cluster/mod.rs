@@ -1,0 +1,57 @@
+//! The checks that compare the reports of several hosts, with one file for each subject.
+
+mod agreement;
+mod links;
+mod membership;
+mod qdevice;
+mod quorum;
+mod risks;
+mod view;
+
+use std::collections::BTreeMap;
+
+pub use view::{Scope, WaitingRepair};
+
+use self::view::Cluster;
+use super::code::{Code, Effect};
+use super::problem::{Problem, without_symptoms};
+use super::report::HostHealth;
+use crate::conf::Config;
+use crate::ids::HostName;
+use crate::observed::ObservedCluster;
+
+/// Lists what is wrong with the cluster that `config` describes, the most urgent problem first.
+#[must_use]
+pub fn diagnose(
+    config: &Config,
+    observed: &ObservedCluster,
+    health: &BTreeMap<HostName, HostHealth>,
+    scope: &Scope,
+) -> Vec<Problem> {
+    let mut cluster = Cluster::new(config, observed, health, scope);
+    // A node's own findings and these comparisons explain its absence and its broken links.
+    cluster.found.extend(agreement::check(&cluster));
+    cluster.found.extend(links::prefixes(&cluster));
+    cluster.found.extend(links::packet_sizes(&cluster));
+    cluster.found.extend(membership::check(&cluster));
+    cluster.found.extend(links::check(&cluster));
+    cluster.found.extend(qdevice::check(&cluster));
+    cluster.found.extend(risks::check(&cluster));
+    let mut problems = without_symptoms(std::mem::take(&mut cluster.found));
+    quorum::rate(&cluster, &mut problems);
+    if let Some(repair) = &scope.repair {
+        for problem in &mut problems {
+            offer(repair, problem);
+        }
+    }
+    problems
+}
+
+/// A repair that the operator has planned is safer than the manual one.
+fn offer(WaitingRepair { nodes, command }: &WaitingRepair, problem: &mut Problem) {
+    let is_about_config = matches!(problem.code, Code::ConfigNotLoaded | Code::ConfigDiffers);
+    let is_repaired = problem.subject.node.as_ref().is_none_or(|node| nodes.contains(node));
+    if is_repaired && (is_about_config || problem.code.effect() == Effect::Absence) {
+        problem.next = format!("approve the repair with `{command}`");
+    }
+}

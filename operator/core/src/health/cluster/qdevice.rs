@@ -1,0 +1,94 @@
+//! The QDevice, and HA's master.
+
+use super::view::{Cluster, Member};
+use crate::diagnosis::QdeviceFault;
+use crate::ha::DisarmObstacle;
+use crate::health::code::{Code, Effect};
+use crate::health::problem::{Problem, Subject, listed};
+use crate::observed::HostView;
+
+pub(super) fn check(cluster: &Cluster<'_>) -> Vec<Problem> {
+    let Some(main) = cluster.main_partition() else { return Vec::new() };
+    // QNetd rightly gives no vote to a node outside the main partition.
+    let inside = || cluster.running().filter(|(_, view)| view.members == main.members);
+    let mut found: Vec<_> =
+        inside().filter_map(|(member, view)| of_node(cluster, member, view)).collect();
+    let cut_off: Vec<&str> =
+        inside().filter(|(_, view)| view.device.unreachable).map(|(it, _)| it.name()).collect();
+    found.extend(unreachable(cluster, &cut_off, cut_off.len() == inside().count()));
+    found.extend(ha_master(cluster, main));
+    found
+}
+
+fn of_node(cluster: &Cluster<'_>, member: Member<'_>, view: &HostView) -> Option<Problem> {
+    let name = member.name();
+    let problem = |code, headline: String| Problem::new(code, Subject::node(name), headline);
+    Some(match QdeviceFault::of(cluster.config.quorum.device.is_some(), &view.device)? {
+        QdeviceFault::NoCertificate => problem(Code::QdeviceNoCertificate, format!("{name} has no certificate for the QDevice"))
+            .because("corosync.conf expects the QDevice's vote, but corosync-qdevice cannot start.")
+            .then(match cluster.scope.cluster {
+                Some(_) => "raise `quorum.device.certificateGeneration` in the spec",
+                None => "run `pvecm qdevice remove` while all nodes are online, and set it up again if you need it",
+            }),
+        QdeviceFault::Stopped => problem(Code::QdeviceStopped, format!("corosync-qdevice is stopped or disabled on {name}"))
+            .because("The node does not count the QDevice's vote.")
+            .then_run("systemctl enable --now corosync-qdevice")
+            .tentative(view.device.enabled),
+        // It has no vote for some seconds after each change of the membership.
+        QdeviceFault::NoVote => problem(Code::QdeviceNoVote, format!("The QDevice gives no vote to {name}"))
+            .because("corosync-qdevice runs there. QNetd may refuse its certificate, or vote for another partition.")
+            .then_run("systemctl restart corosync-qdevice; corosync-qdevice-tool -s")
+            .tentative(true),
+        QdeviceFault::DaemonLeft => problem(Code::QdeviceLeftover, format!("corosync-qdevice is enabled on {name}"))
+            .because("corosync.conf has no QDevice, so it was only half removed.")
+            .then_run("systemctl disable --now corosync-qdevice && rm -rf /etc/corosync/qdevice"),
+        // The operator keeps the certificates while an odd number of nodes needs no QDevice.
+        QdeviceFault::CertificateLeft if cluster.scope.cluster.is_some() => return None,
+        QdeviceFault::CertificateLeft => problem(Code::QdeviceLeftover, format!("{name} has the certificate of a former QDevice"))
+            .because("It would get in the way of `pvecm qdevice setup`.")
+            .then_run("rm -rf /etc/corosync/qdevice"),
+    })
+}
+
+fn unreachable(cluster: &Cluster<'_>, nodes: &[&str], is_all: bool) -> Option<Problem> {
+    let address =
+        cluster.config.quorum.device.as_ref()?.host.as_ref().filter(|_| !nodes.is_empty())?;
+    let problem = |subject: Subject, headline| {
+        Problem::new(Code::QnetdUnreachable, subject.part("witness"), headline)
+    };
+    let evidence = format!("TCP port 5403 does not answer to {}.", listed(nodes));
+    let witness = cluster.observed.witness.as_ref().filter(|witness| witness.connected);
+    Some(match witness.map(|witness| witness.serves) {
+        Some(false) => problem(
+            Subject::default(),
+            format!("corosync-qnetd is stopped on the witness {address}"),
+        )
+        .because(format!("{evidence} The cluster lacks its vote."))
+        .then(
+            "run `systemctl unmask corosync-qnetd; systemctl start corosync-qnetd` on the witness",
+        ),
+        None if is_all => {
+            problem(Subject::default(), format!("The witness {address} gives no vote"))
+                .because(evidence)
+                .then("switch the witness on, and check that corosync-qnetd runs there")
+        }
+        Some(true) | None => {
+            let subject = if let [only] = nodes { Subject::node(only) } else { Subject::default() };
+            problem(subject, format!("{} cannot reach the witness {address}", listed(nodes)))
+                .because(evidence)
+                .then("check the network and the firewall between them")
+        }
+    })
+}
+
+/// A new master takes over two minutes after the old one has failed.
+fn ha_master(cluster: &Cluster<'_>, main: &HostView) -> Option<Problem> {
+    let lacks_master = main.fitness.disarm_obstacle == Some(DisarmObstacle::CrmStopped);
+    let has_cause =
+        cluster.found.iter().any(|it| matches!(it.code.effect(), Effect::Absence | Effect::Files));
+    (lacks_master && main.quorate && !has_cause).then(|| {
+        Problem::new(Code::HaWithoutMaster, Subject::default(), "HA has no master")
+            .because("There are HA resources, but no CRM has been active for a minute. No guest is recovered.")
+            .then("run `systemctl restart pve-ha-crm` on each node")
+    })
+}

@@ -1,0 +1,171 @@
+//! Weak points of a cluster that works. `conf lint` covers single lines of the file.
+
+use std::collections::BTreeMap;
+
+use super::view::{Cluster, Member};
+use crate::conf::{Config, Node};
+use crate::ha::{ADVISED_STALL_MILLIS, URGENT_STALL_MILLIS};
+use crate::health::code::{Code, Severity};
+use crate::health::problem::{Problem, Subject, listed};
+use crate::watchdog::stall_millis;
+
+pub(super) fn check(cluster: &Cluster<'_>) -> Vec<Problem> {
+    let config = cluster.config;
+    let single = [
+        links(config),
+        votes(config),
+        expected_votes(config),
+        timers(cluster),
+        qnetd_on_member(cluster),
+    ];
+    let mut found: Vec<Problem> = single.into_iter().flatten().collect();
+    found.extend(versions(cluster));
+    found.extend(leftover_directories(cluster));
+    found
+}
+
+fn risk(code: Code, headline: impl Into<String>) -> Problem {
+    Problem::new(code, Subject::default(), headline)
+}
+
+fn links(config: &Config) -> Option<Problem> {
+    let (transport, links) = (config.transport(), config.links());
+    if !transport.is_knet() {
+        let problem = risk(
+            Code::OldTransport,
+            format!("The cluster uses the transport {transport}"),
+        )
+        .because("It has one link and no encryption, and a default build of corosync 3.2 lacks it.")
+        .then("set `totem.transport: Knet` in the spec, which stops corosync on all nodes at once");
+        return Some(problem);
+    }
+    let only = links.first().filter(|_| links.len() == 1 && config.nodes.len() > 1)?;
+    let problem = risk(Code::SingleLink, format!("Link {only} is the only link"));
+    Some(
+        problem
+            .because("If its network fails, every node is isolated.")
+            .then("add a second link on another network"),
+    )
+}
+
+fn total_votes(config: &Config) -> u32 {
+    config.nodes.iter().map(Node::votes).fold(0, u32::saturating_add)
+}
+
+fn votes(config: &Config) -> Option<Problem> {
+    let (quorum, sum) = (&config.quorum, total_votes(config));
+    if quorum.two_node {
+        let problem = risk(Code::TwoNodeOption, "corosync.conf has `two_node: 1`")
+            .because(
+                "A single node stays quorate, so guests may run twice if the nodes lose contact.",
+            )
+            .then("add a QDevice or a third node, which also removes the option");
+        return Some(problem);
+    }
+    (quorum.device.is_none() && sum.is_multiple_of(2)).then(|| {
+        let failure = if sum == 2 { "The loss of one node" } else { "A split into equal halves" };
+        risk(Code::NoMargin, format!("The cluster has {sum} votes and no QDevice"))
+            .because(format!("{failure} leaves no node with quorum."))
+            .then("add a QDevice")
+    })
+}
+
+fn expected_votes(config: &Config) -> Option<Problem> {
+    let problem = risk(
+        Code::ExpectedVotesSet,
+        format!("corosync.conf has `expected_votes: {}`", config.quorum.expected_votes?),
+    )
+    .because(format!("It overrides the nodelist's total of {}.", total_votes(config)))
+    .then("remove it from /etc/pve/corosync.conf, and raise `config_version`");
+    Some(problem)
+}
+
+/// Only the hosts' reports show whether HA is in use, which makes long timers a fencing risk.
+fn timers(cluster: &Cluster<'_>) -> Option<Problem> {
+    let stall = stall_millis(cluster.config);
+    let uses_ha = cluster.running().any(|(_, view)| view.ha.is_in_use());
+    (uses_ha && stall > ADVISED_STALL_MILLIS).then(|| {
+        let problem = risk(Code::TimersTooLong, format!("One failed node stalls the cluster for {} s", stall / 1000))
+            .because("HA is in use, and its watchdog may then reset the other nodes. Proxmox advises at most 30 s.")
+            .then("lower `totem.tokenCoefficientMillis` or `totem.tokenMillis` in the spec");
+        Problem { severity: if stall > URGENT_STALL_MILLIS { Severity::Warning } else { Severity::Risk }, ..problem }
+    })
+}
+
+fn qnetd_on_member(cluster: &Cluster<'_>) -> Option<Problem> {
+    let qnetd = cluster.config.quorum.device.as_ref()?.host.as_ref()?;
+    let is_there = |member: &&Member<'_>| {
+        member.node.addresses.values().any(|address| address == qnetd)
+            || member.view.is_some_and(|view| {
+                view.addresses.iter().any(|net| qnetd.parse() == Ok(net.addr()))
+            })
+    };
+    let name = cluster.members.iter().find(is_there)?.name();
+    let problem = Problem::new(
+        Code::QnetdOnMember,
+        Subject::node(name),
+        format!("The QNetd host {qnetd} is the member {name}"),
+    );
+    Some(
+        problem
+            .because("The QDevice's vote is lost when that node fails.")
+            .then("run corosync-qnetd on a machine outside the cluster"),
+    )
+}
+
+/// Compares corosync's upstream versions, and the major versions of pve-cluster.
+fn versions(cluster: &Cluster<'_>) -> Vec<Problem> {
+    let of_package = |(package, ends): (&str, &[char])| {
+        let mut releases: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+        for (member, view) in cluster.running() {
+            let version = if package == "corosync" {
+                &view.fitness.corosync_version
+            } else {
+                &view.fitness.pmxcfs_version
+            };
+            if let Some(release) = version.as_ref().and_then(|it| it.split(ends).next()) {
+                releases.entry(release).or_default().push(member.name());
+            }
+        }
+        let each =
+            releases.iter().map(|(release, nodes)| format!("{release} on {}", listed(nodes)));
+        (releases.len() > 1).then(|| {
+            Problem::new(
+                Code::MixedVersions,
+                Subject::default().part(package),
+                format!("The nodes run different releases of {package}"),
+            )
+            .because(format!(
+                "They have {}. That is meant only for the time of an upgrade.",
+                each.collect::<Vec<_>>().join("; ")
+            ))
+            .then("upgrade the remaining nodes, one at a time")
+        })
+    };
+    [("corosync", &['-'][..]), ("pve-cluster", &['.'][..])]
+        .into_iter()
+        .filter_map(of_package)
+        .collect()
+}
+
+/// A host without quorum may have old files.
+fn leftover_directories(cluster: &Cluster<'_>) -> Vec<Problem> {
+    let quorate = cluster.running().filter(|(_, view)| view.quorate);
+    let leftover = quorate.flat_map(|(_, view)| &view.node_directories.leftover);
+    let problem = |(node, guests): (&crate::ids::NodeName, &usize)| {
+        let path = format!("/etc/pve/nodes/{node}");
+        let remove = format!("run `cp -r {path} /root/ && rm -r {path}` on a member");
+        let problem = Problem::new(
+            Code::LeftoverDirectory,
+            Subject::default().part(node),
+            format!("{path} is left from a node that is not in the nodelist"),
+        );
+        if *guests == 0 {
+            return problem.because("The web interface may still show that node.").then(remove);
+        }
+        problem.because(format!("It has the configurations of {guests} guests. HA recovers its own guests, so never move those.")).then(format!(
+            "move the others that you need to a member's directory, then {remove}"
+        ))
+    };
+    leftover.map(problem).collect()
+}

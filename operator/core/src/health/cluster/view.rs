@@ -1,0 +1,177 @@
+//! The nodelist together with the reports that can be trusted.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::conf::{Config, Node};
+use crate::freshness::Freshness;
+use crate::health::code::{Code, Effect};
+use crate::health::problem::Problem;
+use crate::health::report::{HostHealth, PathTest};
+use crate::ids::{HostName, LinkNumber, NodeId};
+use crate::observed::{HostView, ObservedCluster};
+
+/// Whose reports a diagnosis has, and how its commands name the cluster.
+#[derive(Debug, Clone, Default)]
+#[non_exhaustive]
+pub struct Scope {
+    /// The reports of all enrolled agents are there, so a missing one is a fact.
+    pub has_all_reports: bool,
+    /// The namespace of the `PveHost` objects, if it is known.
+    pub namespace: Option<String>,
+    /// The name of the PveCluster, if one manages the hosts.
+    pub cluster: Option<String>,
+    /// Problems that others have found and passed on.
+    pub relayed: Vec<Problem>,
+    /// How many seconds each host's clock is ahead of the others.
+    pub clocks_ahead: BTreeMap<HostName, i64>,
+    /// The repair that waits for approval.
+    pub repair: Option<WaitingRepair>,
+}
+
+/// A repair that the operator has planned.
+#[derive(Debug, Clone)]
+pub struct WaitingRepair {
+    /// The nodes on which it acts.
+    pub nodes: BTreeSet<String>,
+    /// The command that approves it.
+    pub command: String,
+}
+
+/// A node of the nodelist.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Member<'a> {
+    pub node: &'a Node,
+    /// Its PveHost and last report, which may be history.
+    pub host: Option<(&'a HostName, &'a HostView)>,
+    /// The report, if it is current.
+    pub view: Option<&'a HostView>,
+    /// The findings and tests, if the agent is connected.
+    pub health: Option<&'a HostHealth>,
+}
+
+impl<'a> Member<'a> {
+    pub fn name(&self) -> &'a str {
+        self.node.name.as_str()
+    }
+
+    /// The current report of a node that is in some membership.
+    pub fn running(&self) -> Option<&'a HostView> {
+        self.view.filter(|view| !view.members.is_empty())
+    }
+
+    pub fn test(&self, link: LinkNumber, peer: NodeId) -> Option<PathTest> {
+        self.health?.tests.get(&(link, peer)).copied()
+    }
+}
+
+#[derive(Debug)]
+pub(super) struct Cluster<'a> {
+    pub config: &'a Config,
+    pub observed: &'a ObservedCluster,
+    pub scope: &'a Scope,
+    pub members: Vec<Member<'a>>,
+    /// The problems so far.
+    pub found: Vec<Problem>,
+}
+
+impl<'a> Cluster<'a> {
+    pub fn new(
+        config: &'a Config,
+        observed: &'a ObservedCluster,
+        health: &'a BTreeMap<HostName, HostHealth>,
+        scope: &'a Scope,
+    ) -> Self {
+        let member = |node: &'a Node| {
+            let (name, mut hosts) = (node.name.as_str(), observed.hosts.iter());
+            let host = hosts.clone().find(|(_, view)| view.hostname == name);
+            let host =
+                host.or_else(|| hosts.find(|(host, _)| host.as_str().eq_ignore_ascii_case(name)));
+            let is_current = |view: &&HostView| observed.freshness(view) == Freshness::Current;
+            let view = host.map(|(_, view)| view).filter(is_current);
+            let health =
+                host.filter(|(_, view)| view.connected).and_then(|(host, _)| health.get(host));
+            Member { node, host, view, health }
+        };
+        let members = config.nodes.iter().map(member).collect();
+        let mut cluster = Self { config, observed, scope, members, found: scope.relayed.clone() };
+        for at in 0..cluster.members.len() {
+            let findings = cluster.findings(cluster.members[at]);
+            // Such a report is old apart from the findings.
+            let is_old =
+                |it: &Problem| matches!(it.code, Code::CorosyncHangs | Code::DuplicateIdentity);
+            if findings.iter().any(is_old) {
+                cluster.members[at].view = None;
+            }
+            cluster.found.extend(findings);
+        }
+        cluster
+    }
+
+    /// A node that lost power stays connected for three heartbeats, with its last findings. They
+    /// count only while its ring is current or it still answers.
+    fn findings(&self, member: Member<'_>) -> Vec<Problem> {
+        let is_alive =
+            member.view.is_some() || self.is_seen(member.node.id) || !self.is_silent(member);
+        let findings = member.health.iter().filter(|_| is_alive).flat_map(|it| &it.findings);
+        let named = |finding: &Problem| {
+            let mut problem = finding.clone();
+            problem.subject.node = problem.subject.node.map(|_| member.name().to_owned());
+            problem
+        };
+        findings.map(named).collect()
+    }
+
+    /// The nodes that have a current report and are in some membership.
+    pub fn running(&self) -> impl Iterator<Item = (Member<'a>, &'a HostView)> + Clone + '_ {
+        self.members.iter().filter_map(|member| Some((*member, member.running()?)))
+    }
+
+    /// Whether a running node has this one in its membership.
+    pub fn is_seen(&self, id: NodeId) -> bool {
+        self.running().any(|(_, view)| view.members.contains(&id))
+    }
+
+    /// The results of all tests of a node's addresses, by nodes whose own end of the link works.
+    pub fn tests_of(&self, member: Member<'_>) -> Vec<PathTest> {
+        let of = |(tester, _): (Member<'_>, _)| {
+            let links = member.node.addresses.keys().filter(|link| !self.is_broken(tester, **link));
+            links.filter_map(|link| tester.test(*link, member.node.id)).collect::<Vec<_>>()
+        };
+        self.running().flat_map(of).collect()
+    }
+
+    fn is_silent(&self, member: Member<'_>) -> bool {
+        let tests = self.tests_of(member);
+        !tests.is_empty() && tests.iter().all(|test| *test == PathTest::Silent)
+    }
+
+    /// Whether a known problem breaks this node's end of a link.
+    pub fn is_broken(&self, member: Member<'_>, link: LinkNumber) -> bool {
+        self.found.iter().any(|it| {
+            it.code.effect() == Effect::Link
+                && it.subject.link == Some(link)
+                && (it.subject.node.is_none() || it.subject.concerns(member.name()))
+        })
+    }
+
+    /// Whether a known problem keeps this node out of the membership.
+    pub fn is_explained(&self, member: Member<'_>) -> bool {
+        let keeps_out = |it: &Problem| {
+            it.code.effect() == Effect::Absence || it.code == Code::DuplicateIdentity
+        };
+        self.found.iter().any(|it| keeps_out(it) && it.subject.concerns(member.name()))
+            || member.node.addresses.keys().all(|link| self.is_broken(member, *link))
+    }
+
+    /// The membership with quorum, or else the largest one.
+    pub fn main_partition(&self) -> Option<&'a HostView> {
+        let rank = |view: &&HostView| (!view.quorate, std::cmp::Reverse(view.members.len()));
+        self.running().map(|(_, view)| view).min_by_key(rank)
+    }
+
+    /// A command of the plugin, with the namespace if it is known.
+    pub fn plugin(&self, words: &str) -> String {
+        let namespace = self.scope.namespace.as_ref().map(|name| format!(" -n {name}"));
+        format!("`kubectl pvecm {words}{}`", namespace.unwrap_or_default())
+    }
+}

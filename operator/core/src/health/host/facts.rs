@@ -1,0 +1,208 @@
+//! The input of a host's own checks. `None` and an empty list mean that a fact is unknown or was
+//! not needed, and never cause a finding.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
+
+use crate::conf::{Config, Node};
+use crate::health::code::Code;
+use crate::health::problem::{Problem, Subject};
+use crate::health::report::PathTest;
+use crate::ids::{LinkNumber, NodeId};
+use crate::node::conf_file::ConfFile;
+use crate::node::ledger::Ledger;
+use crate::node::state::{HostState, InterfaceAddress};
+
+/// Everything that one host knows about itself.
+#[derive(Debug, Clone, Copy)]
+#[non_exhaustive]
+pub struct HostFacts<'a> {
+    /// The last observation.
+    pub state: &'a HostState,
+    /// What is read only for these checks.
+    pub inspection: &'a Inspection,
+    /// The agent's persistent state.
+    pub ledger: &'a Ledger,
+    /// The tests of the paths to other nodes.
+    pub tests: &'a BTreeMap<(LinkNumber, NodeId), PathTest>,
+    /// corosync has not answered for some time.
+    pub corosync_hangs: bool,
+    /// /etc/pve has not answered for some time.
+    pub pmxcfs_hangs: bool,
+    /// The host name of another machine that writes this host's status.
+    pub twin: Option<&'a str>,
+}
+
+impl<'a> HostFacts<'a> {
+    /// The facts of a host on which nothing hangs.
+    #[must_use]
+    pub const fn new(
+        state: &'a HostState,
+        inspection: &'a Inspection,
+        ledger: &'a Ledger,
+        tests: &'a BTreeMap<(LinkNumber, NodeId), PathTest>,
+    ) -> Self {
+        let (corosync_hangs, pmxcfs_hangs) = (false, false);
+        Self { state, inspection, ledger, tests, corosync_hangs, pmxcfs_hangs, twin: None }
+    }
+
+    /// The configuration that corosync starts with.
+    pub(super) fn config(&self) -> Option<&'a Config> {
+        self.state.disk_conf.as_ref().and_then(ConfFile::config)
+    }
+
+    /// This host's entry in the nodelist. A renamed host is found by its address.
+    #[must_use]
+    pub fn node(&self) -> Option<&'a Node> {
+        let nodes = &self.config()?.nodes;
+        let is_own = |text: &String| text.parse().is_ok_and(|ip| self.interface_of(ip).is_some());
+        let named = nodes.iter().find(|node| node.name.as_str() == self.state.hostname);
+        named.or_else(|| nodes.iter().find(|node| node.addresses.values().any(is_own)))
+    }
+
+    pub(super) fn name(&self) -> &'a str {
+        self.node().map_or(&self.state.hostname, |node| node.name.as_str())
+    }
+
+    pub(super) fn interface_of(&self, ip: IpAddr) -> Option<&'a InterfaceAddress> {
+        self.state.addresses.iter().find(|address| address.ip() == Some(ip))
+    }
+
+    pub(super) fn problem(&self, code: Code, headline: String) -> Problem {
+        Problem::new(code, Subject::node(self.name()), headline)
+    }
+
+    /// Whether the files in /etc/pve are the cluster's current ones.
+    pub(super) const fn has_current_files(&self) -> bool {
+        self.state.writable && !self.pmxcfs_hangs && !self.inspection.has_left_group
+    }
+}
+
+/// The facts that no decision about a change needs.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[non_exhaustive]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts about one host")]
+pub struct Inspection {
+    /// The interfaces that have an address, by name.
+    pub interfaces: BTreeMap<String, Interface>,
+    /// The MAC addresses of other machines that use one of the node's link addresses.
+    pub duplicates: BTreeMap<IpAddr, String>,
+    /// What the host's own name and the names in `ringX_addr` resolve to.
+    pub resolved: BTreeMap<String, BTreeSet<IpAddr>>,
+    /// corosync's unit, if corosync does not run.
+    pub corosync_unit: Option<UnitState>,
+    /// corosync's reason to refuse the file on disk, if it does not run that file.
+    pub config_refusal: Option<String>,
+    /// corosync has kept retransmitting messages.
+    pub retransmits: bool,
+    /// The unit pve-cluster, if /etc/pve is not mounted.
+    pub pmxcfs_unit: Option<UnitState>,
+    /// The directory /etc/pve has files, although nothing is mounted on it.
+    pub has_files_below_mount: bool,
+    /// The host has quorum, but its pmxcfs is not in the process group that replicates the database.
+    pub has_left_group: bool,
+    /// The file system of config.db.
+    pub disk: Option<DiskSpace>,
+    /// This node's address in /etc/pve/.members.
+    pub announced_address: Option<IpAddr>,
+    /// The SSH keys and certificates.
+    pub trust: Option<TrustFiles>,
+    /// The units of Proxmox VE that are enabled and do not run.
+    pub stopped_daemons: Vec<String>,
+    /// pvestatd runs, but has not published its task list for several of its rounds.
+    pub is_status_stuck: bool,
+    /// The host's clock, in seconds since 1970.
+    pub now_secs: i64,
+}
+
+/// A network interface with what lies below it.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Interface {
+    /// It is switched on.
+    pub is_up: bool,
+    /// At least one of its cards has a signal.
+    pub has_carrier: bool,
+    /// The largest packet in bytes.
+    pub mtu: u32,
+    /// It is a bridge, or a VLAN of one, without a port other than those of guests.
+    pub lacks_port: bool,
+    /// The network cards that carry its traffic.
+    pub cards: BTreeSet<String>,
+    /// The bond between the interface and its cards.
+    pub bond: Option<Bond>,
+}
+
+/// The settings of a bond.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Bond {
+    /// Its interface.
+    pub name: String,
+    /// Its mode, such as `802.3ad`.
+    pub mode: String,
+    /// Its LACP rate is `slow`.
+    pub is_lacp_slow: bool,
+}
+
+/// A systemd unit whose daemon does not work.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct UnitState {
+    /// It is masked.
+    pub is_masked: bool,
+    /// How its last run ended, such as `was killed by signal 9`. `None` after a normal stop.
+    pub failure: Option<String>,
+    /// The log lines of that run, if it failed.
+    pub log: Vec<String>,
+}
+
+/// The size of a file system.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct DiskSpace {
+    /// Its size in bytes.
+    pub size: u64,
+    /// The bytes that root can still write. 0 if there is no free inode.
+    pub free: u64,
+}
+
+/// The files by which the nodes trust each other.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct TrustFiles {
+    /// The public RSA host key.
+    pub host_key: Option<String>,
+    /// This node's `ssh_known_hosts` in /etc/pve, which pve-cluster has since 8.0.6.
+    pub known_hosts: Option<String>,
+    /// Root's public key.
+    pub root_key: Option<String>,
+    /// `/etc/pve/priv/authorized_keys`.
+    pub cluster_keys: String,
+    /// Root's `authorized_keys`.
+    pub accepted_keys: String,
+    /// The certificates, on a host that has Proxmox VE's tools.
+    pub certificates: Option<NodeCertificates>,
+}
+
+/// The certificates of a node. One that is missing or damaged is `None`.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct NodeCertificates {
+    /// pve-root-ca.pem.
+    pub authority: Option<Certificate>,
+    /// pve-ssl.pem, if its key exists too.
+    pub node: Option<Certificate>,
+    /// pveproxy-ssl.pem, which the web interface prefers.
+    pub custom: Option<Certificate>,
+}
+
+/// The parts of a certificate that are checked.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Certificate {
+    /// Its subject.
+    pub subject: String,
+    /// The subject of the certificate that signed it.
+    pub issuer: String,
+    /// Its end in seconds since 1970.
+    pub expires_secs: i64,
+    /// The date of its end.
+    pub expires_on: String,
+}

@@ -1,0 +1,30 @@
+//! The checks that one host runs on its own facts, with one file for each subject.
+
+mod corosync;
+mod daemons;
+mod facts;
+mod names;
+mod network;
+mod pmxcfs;
+mod trust;
+
+pub use facts::{
+    Bond, Certificate, DiskSpace, HostFacts, Inspection, Interface, NodeCertificates, TrustFiles,
+    UnitState,
+};
+
+pub(super) use corosync::copy_authkey;
+
+use super::problem::{Problem, without_symptoms};
+
+/// What is wrong with this host. It need not be a member.
+#[must_use]
+pub fn findings(facts: &HostFacts<'_>) -> Vec<Problem> {
+    let mut found = network::check(facts);
+    found.extend(names::check(facts));
+    found.extend(corosync::check(facts));
+    found.extend(pmxcfs::check(facts));
+    found.extend(trust::check(facts));
+    found.extend(daemons::check(facts));
+    without_symptoms(found)
+}

@@ -1,0 +1,172 @@
+//! The host's own end of each link: address, interface, carrier, route and what lies below.
+
+use std::collections::BTreeMap;
+use std::net::IpAddr;
+
+use ipnet::IpNet;
+
+use super::facts::{Bond, HostFacts, Interface};
+use crate::conf::Node;
+use crate::health::code::Code;
+use crate::health::problem::{Problem, Subject, listed};
+use crate::health::report::PathTest;
+use crate::ids::LinkNumber;
+use crate::node::state::InterfaceAddress;
+
+/// With these modes a failed card cuts only some pairs of nodes, and HA may fence the others.
+const BALANCING_MODES: [&str; 4] = ["balance-rr", "balance-xor", "balance-tlb", "balance-alb"];
+
+/// One link of this node.
+struct End<'a> {
+    facts: &'a HostFacts<'a>,
+    node: &'a Node,
+    link: LinkNumber,
+    ip: IpAddr,
+}
+
+pub(super) fn check(facts: &HostFacts<'_>) -> Vec<Problem> {
+    let Some(node) = facts.node() else { return Vec::new() };
+    let resolve = |text: &String| {
+        text.parse().ok().or_else(|| facts.inspection.resolved.get(text)?.first().copied())
+    };
+    let ends = node.addresses.iter().filter_map(|(link, text)| {
+        let ip = resolve(text).filter(|ip: &IpAddr| !ip.is_loopback())?;
+        Some(End { facts, node, link: *link, ip })
+    });
+    let (mut found, mut cards) = (Vec::new(), BTreeMap::<&str, Vec<LinkNumber>>::new());
+    for end in ends {
+        let Some(address) = facts.interface_of(end.ip) else {
+            found.push(end.missing_address());
+            continue;
+        };
+        found.extend(end.duplicate().into_iter().chain(end.route(address)));
+        let Some(interface) = facts.inspection.interfaces.get(&address.interface) else { continue };
+        found.extend(end.interface(&address.interface, interface));
+        found.extend(interface.bond.as_ref().and_then(|bond| end.bond(bond)));
+        if let (Some(card), 1) = (interface.cards.first(), interface.cards.len()) {
+            cards.entry(card).or_default().push(end.link);
+        }
+    }
+    let shared = cards.iter().find(|(_, links)| links.len() == node.addresses.len().max(2));
+    found.extend(shared.map(|(card, links)| {
+        let headline = format!("Links {} of {} use the same card", listed(links), node.name);
+        let problem = facts.problem(Code::SharedCard, headline);
+        problem
+            .because(format!("If {card} or its cable fails, {} loses all of them.", node.name))
+            .then("move one link to a network on another card")
+    }));
+    found
+}
+
+impl End<'_> {
+    fn problem(&self, code: Code, headline: String) -> Problem {
+        Problem::new(code, Subject::node(&self.node.name).on(self.link), headline)
+    }
+
+    fn missing_address(&self) -> Problem {
+        let Self { link, ip, .. } = self;
+        let name = &self.node.name;
+        let headline = match self.successor() {
+            Some(new) => format!("{name} is listed as {ip} on link {link}, but has {new}"),
+            None => format!("{name} is listed as {ip} on link {link}, but lacks that address"),
+        };
+        let own = self.facts.state.addresses.iter();
+        let own = listed(own.map(|it| format!("{} on {}", it.cidr, it.interface)));
+        let own = if own.is_empty() { "no address".to_owned() } else { own };
+        self.problem(Code::AddressMissing, headline).because(format!("It has {own}.")).then(
+            format!("restore {ip} in /etc/network/interfaces, and run `ifreload -a` on {name}"),
+        )
+    }
+
+    /// The address that has replaced the listed one, if only one can have.
+    fn successor(&self) -> Option<IpAddr> {
+        let is_listed = |ip: IpAddr| self.node.addresses.values().any(|it| it.parse() == Ok(ip));
+        let own = self.facts.state.addresses.iter().filter_map(|it| it.cidr.parse::<IpNet>().ok());
+        let spare: Vec<IpNet> = own
+            .filter(|net| net.addr().is_ipv4() == self.ip.is_ipv4() && !is_listed(net.addr()))
+            .collect();
+        let near: Vec<IpNet> = spare.iter().filter(|net| net.contains(&self.ip)).copied().collect();
+        match (&near[..], &spare[..]) {
+            ([only], _) | ([], [only]) => Some(only.addr()),
+            _ => None,
+        }
+    }
+
+    fn duplicate(&self) -> Option<Problem> {
+        let Self { link, ip, .. } = self;
+        let mac = self.facts.inspection.duplicates.get(ip)?;
+        let headline =
+            format!("Another machine uses {ip}, the address of {} on link {link}", self.node.name);
+        let problem = self.problem(Code::DuplicateAddress, headline);
+        Some(
+            problem
+                .because(format!("It has the MAC address {mac}."))
+                .then("give that machine another address"),
+        )
+    }
+
+    fn route(&self, address: &InterfaceAddress) -> Option<Problem> {
+        let (name, link) = (&self.node.name, self.link);
+        let lacks =
+            |peer: &&Node| self.facts.tests.get(&(link, peer.id)) == Some(&PathTest::NoRoute);
+        let peers: Vec<&Node> = self.facts.config()?.nodes.iter().filter(lacks).collect();
+        let (first, InterfaceAddress { interface, cidr }) = (peers.first()?, address);
+        let names = listed(peers.iter().map(|peer| &peer.name));
+        let problem =
+            self.problem(Code::NoRoute, format!("{name} has no route to {names} on link {link}"));
+        let far = first.addresses.get(&link)?;
+        Some(problem.because(format!("It has {cidr} on {interface}, and {} has {far}.", first.name)).then(format!(
+            "correct the prefix length or the routes of {interface} in /etc/network/interfaces, \
+             and run `ifreload -a` on {name}"
+        )))
+    }
+
+    fn interface(&self, interface: &str, state: &Interface) -> Option<Problem> {
+        let (name, link) = (&self.node.name, self.link);
+        let down = format!("Link {link} of {name} is down");
+        if state.lacks_port {
+            let problem =
+                self.problem(Code::BridgeWithoutPort, format!("{interface} on {name} has no port"));
+            Some(problem.because(format!("{down}. An upgrade or new hardware can rename a network card.")).then(format!(
+                "write the card's present name into `bridge-ports` in /etc/network/interfaces, \
+                 and run `ifreload -a` on {name}"
+            )))
+        } else if !state.is_up {
+            let problem = self.problem(Code::InterfaceDown, down);
+            let problem = problem.because(format!("Its interface {interface} is switched off."));
+            Some(problem.then_run(&format!("ip link set {interface} up")))
+        } else if !state.has_carrier {
+            let cards =
+                if state.cards.is_empty() { interface.to_owned() } else { listed(&state.cards) };
+            let problem = self
+                .problem(Code::NoCarrier, down)
+                .because(format!("There is no carrier on {cards}."));
+            Some(problem.then(format!("check the cable and the switch port of {cards} on {name}")))
+        } else {
+            None
+        }
+    }
+
+    fn bond(&self, Bond { name: bond, mode, is_lacp_slow }: &Bond) -> Option<Problem> {
+        let (name, link) = (&self.node.name, self.link);
+        let (setting, evidence, fix) = if BALANCING_MODES.contains(&mode.as_str()) {
+            let evidence = "If one card fails silently, only some nodes reach each other, and HA may fence the wrong ones.";
+            (format!("the mode {mode}"), evidence, "bond-mode active-backup")
+        } else if mode == "802.3ad" && *is_lacp_slow {
+            let evidence =
+                "It takes 90 s to give up a failed card, and HA fences a node after 60 s.";
+            ("the slow LACP rate".to_owned(), evidence, "bond-lacp-rate fast")
+        } else {
+            return None;
+        };
+        let problem = self.problem(
+            Code::BondMode,
+            format!("Link {link} of {name} runs over a bond with {setting}"),
+        );
+        Some(
+            problem
+                .because(evidence)
+                .then(format!("set `{fix}` for {bond} in /etc/network/interfaces on {name}")),
+        )
+    }
+}

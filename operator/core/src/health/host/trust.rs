@@ -1,0 +1,141 @@
+//! SSH between the nodes as Proxmox VE calls it, and the certificates. Keys and files are compared,
+//! because a login would leave a trail in the logs.
+
+use super::facts::{Certificate, HostFacts, NodeCertificates, TrustFiles};
+use crate::health::code::Code;
+use crate::health::problem::{Problem, Subject, listed};
+use crate::root_keys::key_data;
+
+const DAY: i64 = 86_400;
+const UPDATE: &str = "pvecm updatecerts";
+const RENEW: &str = "pvecm updatecerts --force && systemctl reload-or-restart pveproxy";
+
+pub(super) fn check(facts: &HostFacts<'_>) -> Vec<Problem> {
+    let mut found: Vec<_> = sshd(facts).into_iter().collect();
+    // A new member is still setting these files up.
+    let is_set_up = facts.ledger.unshared.is_none() || facts.ledger.sharing_error.is_some();
+    let is_member = facts.config().is_some_and(|config| config.nodes.len() > 1);
+    let trust = facts.inspection.trust.as_ref().filter(|_| is_set_up && facts.has_current_files());
+    if let Some(trust) = trust {
+        if is_member {
+            let keys =
+                [host_key(facts, trust), root_key(facts, trust), accepted_keys(facts, trust)];
+            found.extend(keys.into_iter().flatten());
+        }
+        found.extend(trust.certificates.iter().flat_map(|files| certificates(facts, files)));
+    }
+    found
+}
+
+fn migrations_fail(facts: &HostFacts<'_>, code: Code) -> Problem {
+    facts.problem(code, format!("Migrations to {} fail", facts.name()))
+}
+
+fn sshd(facts: &HostFacts<'_>) -> Option<Problem> {
+    if facts.state.lacks_ssh {
+        let problem =
+            migrations_fail(facts, Code::SshStopped).because("Nothing listens on its port 22.");
+        return Some(problem.then_run("systemctl enable --now ssh"));
+    }
+    let (cause, fix) = facts.state.root_login_refusal.as_ref()?.split_once(": ")?;
+    let problem = migrations_fail(facts, Code::RootLoginRefused).because(format!("Its {cause}."));
+    Some(problem.then(format!("{fix} on {}", facts.name())))
+}
+
+fn has_key(keys: &str, key: &str) -> bool {
+    keys.lines().any(|line| key_data(line) == Some(key))
+}
+
+fn host_key(facts: &HostFacts<'_>, trust: &TrustFiles) -> Option<Problem> {
+    let (key, known) = (key_data(trust.host_key.as_ref()?)?, trust.known_hosts.as_ref()?);
+    (!has_key(known, key)).then(|| {
+        let evidence = format!(
+            "Its SSH host key is not the one in /etc/pve/nodes/{}/ssh_known_hosts.",
+            facts.name()
+        );
+        migrations_fail(facts, Code::HostKeyChanged).because(evidence).then_run(UPDATE)
+    })
+}
+
+fn root_key(facts: &HostFacts<'_>, trust: &TrustFiles) -> Option<Problem> {
+    (!has_key(&trust.cluster_keys, key_data(trust.root_key.as_ref()?)?)).then(|| {
+        let problem =
+            facts.problem(Code::RootKeyUnknown, format!("Migrations from {} fail", facts.name()));
+        problem
+            .because("Its /root/.ssh/id_rsa.pub is not in /etc/pve/priv/authorized_keys.")
+            .then_run(UPDATE)
+    })
+}
+
+/// Root's file is normally a link to the cluster's.
+fn accepted_keys(facts: &HostFacts<'_>, trust: &TrustFiles) -> Option<Problem> {
+    let is_refused = |name: &&str| {
+        let of_node =
+            trust.cluster_keys.lines().filter(|line| line.ends_with(&format!(" root@{name}")));
+        let mut keys = of_node.filter_map(key_data).peekable();
+        *name != facts.name()
+            && keys.peek().is_some()
+            && !keys.any(|key| has_key(&trust.accepted_keys, key))
+    };
+    let names = facts.config()?.nodes.iter().map(|node| node.name.as_str());
+    let refused = Some(listed(names.filter(is_refused))).filter(|names| !names.is_empty())?;
+    let evidence = format!("Its /root/.ssh/authorized_keys lacks root's key of {refused}.");
+    Some(migrations_fail(facts, Code::ClusterKeysRefused).because(evidence).then_run(UPDATE))
+}
+
+fn certificates(facts: &HostFacts<'_>, files: &NodeCertificates) -> Vec<Problem> {
+    let name = facts.name();
+    let NodeCertificates { authority, node, custom } = files;
+    let fails = |why: &str| {
+        let problem =
+            facts.problem(Code::CertificateMissing, format!("The web interface of {name} fails"));
+        let error = facts
+            .ledger
+            .sharing_error
+            .as_ref()
+            .map(|error| format!(" The last attempt to create it failed: {error}."));
+        problem
+            .because(format!("Its certificate pve-ssl.pem {why}.{}", error.unwrap_or_default()))
+            .then_run(RENEW)
+    };
+    let of_node = match (node, authority) {
+        (None, _) => Some(fails("or its key is missing or damaged")),
+        (Some(node), Some(authority)) if node.issuer != authority.subject => {
+            Some(fails("is from another certificate authority"))
+        }
+        // Proxmox VE renews it by itself in its last two weeks.
+        (Some(node), _) => expiry(facts, node, "pve-ssl.pem").map(|it| it.then_run(RENEW)),
+    };
+    let of_custom = custom.as_ref().and_then(|custom| expiry(facts, custom, "pveproxy-ssl.pem"));
+    let of_custom = of_custom.map(|it| {
+        it.then(format!("renew it under System, Certificates of {name} in the web interface"))
+    });
+    let authority =
+        authority.as_ref().filter(|it| it.expires_secs < facts.inspection.now_secs + 30 * DAY);
+    let of_authority = authority.map(|authority| {
+        let headline = format!(
+            "The cluster's certificate authority is valid only until {}",
+            authority.expires_on
+        );
+        Problem::new(Code::AuthorityExpires, Subject::default(), headline)
+            .because("It signs no certificate in its last two weeks, so joins and renewals fail.")
+            .then(format!(
+                "move /etc/pve/pve-root-ca.pem away, then run `{RENEW}` on each node in turn"
+            ))
+    });
+    [of_node, of_custom, of_authority].into_iter().flatten().collect()
+}
+
+fn expiry(facts: &HostFacts<'_>, certificate: &Certificate, file: &str) -> Option<Problem> {
+    let (name, left) = (facts.name(), certificate.expires_secs - facts.inspection.now_secs);
+    (left < 7 * DAY).then(|| {
+        let state = if left < 0 { "has expired" } else { "expires soon" };
+        let subject = Subject::node(name).part(file);
+        Problem::new(
+            Code::CertificateExpired,
+            subject,
+            format!("The certificate of {name} {state}"),
+        )
+        .because(format!("{file} is valid until {}.", certificate.expires_on))
+    })
+}

@@ -1,0 +1,21 @@
+//! What is wrong with a cluster, and what the administrator should do (ADR 26).
+//!
+//! [`host::findings`] judges one host's own facts. [`diagnose`] combines the reports of any number
+//! of hosts into one list, in which a cause hides its symptoms. Neither needs a spec. [`Onsets`]
+//! holds a problem back until it has lasted, and [`notify`] decides what to send.
+
+mod cluster;
+mod code;
+pub mod host;
+pub mod notify;
+mod onsets;
+mod problem;
+mod report;
+#[cfg(test)]
+mod tests;
+
+pub use cluster::{Scope, WaitingRepair, diagnose};
+pub use code::{Code, Effect, Severity};
+pub use onsets::Onsets;
+pub use problem::{Problem, Subject, without_symptoms};
+pub use report::{HostHealth, Outages, PathTest};

@@ -1,0 +1,213 @@
+//! Decides which notifications a partition sends.
+//!
+//! Each agent keeps a [`Journal`] of what was sent, and the agents of a partition exchange theirs.
+//! So a message is not sent again after a restart, or by the node that takes over as the sender.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::code::{Code, Effect, Severity};
+use super::onsets::Onsets;
+use super::problem::Problem;
+use crate::node::ledger::notifications::Entry;
+pub use crate::node::ledger::notifications::{Journal, Settings};
+
+const QUORUM: &str = "quorum";
+/// HA resets a host a minute after it has lost quorum. A restart of corosync is shorter than this.
+const QUORUM_DELAY: Duration = Duration::from_secs(5);
+/// A change may take quorum away on purpose, and its stages end within these times.
+const QUORUM_DELAY_IN_CHANGE: Duration = Duration::from_secs(30);
+const DELAY_IN_CHANGE: Duration = Duration::from_secs(120);
+/// An agent that has just started needs some seconds to learn of a problem that still exists.
+const END_DELAY: Duration = Duration::from_secs(15);
+/// A problem of a link is announced this often within [`FLAP_WINDOW_SECS`].
+const MOST_PER_LINK: usize = 3;
+const FLAP_WINDOW_SECS: i64 = 86_400;
+
+/// What one node knows at one moment.
+#[derive(Debug, Clone, Copy)]
+pub struct Situation<'a> {
+    /// The cluster's settings.
+    pub settings: &'a Settings,
+    /// This node.
+    pub node: &'a str,
+    /// The problems that it sees.
+    pub problems: &'a [Problem],
+    /// corosync runs here without quorum.
+    pub lacks_quorum: bool,
+    /// A change is running.
+    pub is_changing: bool,
+    /// The nodes whose agents share their findings with this one, which is among them.
+    pub heard: &'a BTreeSet<String>,
+    /// The time on a monotonic clock.
+    pub now: Duration,
+    /// The time in seconds since 1970.
+    pub now_secs: i64,
+}
+
+/// One notification.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Message {
+    /// The worst problem that begins, or `None` if problems only end.
+    pub severity: Option<Severity>,
+    /// One line.
+    pub subject: String,
+    /// The problems with their next steps.
+    pub body: String,
+    /// The entries to merge into the journal once it is sent.
+    pub entries: Journal,
+}
+
+/// The timers of the topics that have begun or ended.
+#[derive(Debug, Default)]
+pub struct Schedule {
+    present: Onsets,
+    absent: Onsets,
+}
+
+impl Schedule {
+    /// Updates the timers, and returns the message that is due. It stays due until its entries are
+    /// in the journal.
+    pub fn due(&mut self, journal: &Journal, situation: &Situation<'_>) -> Option<Message> {
+        let (topics, now) = (situation.topics(), situation.now);
+        self.present.update(topics.keys().cloned(), now);
+        let open = journal.0.iter().filter(|(_, entry)| entry.is_open());
+        let gone =
+            open.filter(|(topic, it)| !topics.contains_key(*topic) && situation.can_judge(it));
+        self.absent.update(gone.clone().map(|(topic, _)| topic.clone()), now);
+        let ended: Vec<_> =
+            gone.filter(|(topic, _)| self.absent.age(topic, now) >= END_DELAY).collect();
+        let mut begun = Vec::new();
+        for (topic, problems) in &topics {
+            let before = journal.0.get(topic).cloned().unwrap_or_default();
+            if !before.is_open()
+                && situation.announces(topic, problems, &before, self.present.age(topic, now))
+            {
+                begun.push((topic, situation.entry(topic, problems, before), problems));
+            }
+        }
+        begun.sort_by_key(|(topic, ..)| *topic != QUORUM);
+        let problems: Vec<&Problem> =
+            begun.iter().flat_map(|(_, _, problems)| problems.iter().copied()).collect();
+        let endings: Vec<&str> = ended.iter().map(|(_, entry)| entry.ending.as_str()).collect();
+        let closed = ended.iter().map(|(topic, it)| {
+            ((*topic).clone(), Entry { messages: it.messages + 1, ..(*it).clone() })
+        });
+        let opened = begun.iter().map(|(topic, entry, _)| ((*topic).clone(), entry.clone()));
+        let entries = Journal(closed.chain(opened).collect());
+        (!entries.is_empty()).then(|| situation.message(&problems, &endings, entries))
+    }
+}
+
+impl<'a> Situation<'a> {
+    /// Groups the problems. The cause of a node's absence may change, and that is no new message.
+    fn topics(&self) -> BTreeMap<String, Vec<&'a Problem>> {
+        let mut topics: BTreeMap<String, Vec<&Problem>> = BTreeMap::new();
+        if self.lacks_quorum {
+            topics.insert(QUORUM.to_owned(), Vec::new());
+        }
+        for problem in self.problems.iter().filter(|it| it.severity != Severity::Risk) {
+            let topic = match &problem.subject.node {
+                _ if self.lacks_quorum && problem.severity == Severity::Critical => {
+                    QUORUM.to_owned()
+                }
+                Some(node) if problem.code.effect() == Effect::Absence => format!("node/{node}"),
+                Some(_) | None => problem.key(),
+            };
+            topics.entry(topic).or_default().push(problem);
+        }
+        topics
+    }
+
+    /// A problem that is hidden or cannot be seen has not ended.
+    fn can_judge(&self, entry: &Entry) -> bool {
+        let is_absent = |node: &String| {
+            self.problems
+                .iter()
+                .any(|it| it.code.effect() == Effect::Absence && it.subject.concerns(node))
+        };
+        let is_unknown =
+            |node: &String| is_absent(node) || entry.needs_agent && !self.heard.contains(node);
+        !self.lacks_quorum
+            && !is_absent(&self.node.to_owned())
+            && !entry.nodes.iter().any(is_unknown)
+    }
+
+    fn announces(&self, topic: &str, problems: &[&Problem], before: &Entry, age: Duration) -> bool {
+        let Settings { delay_secs, quiet_nodes, .. } = self.settings;
+        let delay = match (topic == QUORUM, self.is_changing) {
+            (true, false) => QUORUM_DELAY,
+            (true, true) => QUORUM_DELAY_IN_CHANGE,
+            (false, false) => Duration::from_secs((*delay_secs).into()),
+            (false, true) => DELAY_IN_CHANGE.max(Duration::from_secs((*delay_secs).into())),
+        };
+        let is_quiet = |it: &&Problem| quiet_nodes.iter().any(|node| it.subject.concerns(node));
+        let recent = before.began.iter().filter(|at| self.now_secs - **at < FLAP_WINDOW_SECS);
+        let flaps =
+            problems.iter().any(|it| it.subject.link.is_some()) && recent.count() >= MOST_PER_LINK;
+        let is_wanted = if topic == QUORUM {
+            !quiet_nodes.contains(self.node)
+        } else {
+            !flaps && !problems.iter().all(is_quiet)
+        };
+        age >= delay && is_wanted
+    }
+
+    fn entry(&self, topic: &str, problems: &[&Problem], before: Entry) -> Entry {
+        let mut began = before.began;
+        began.push(self.now_secs);
+        began.drain(..began.len().saturating_sub(MOST_PER_LINK));
+        let entry = Entry { messages: before.messages + 1, began, ..Entry::default() };
+        match (topic.strip_prefix("node/"), problems.first().filter(|_| topic != QUORUM)) {
+            (_, None) => Entry { ending: "quorum is back".to_owned(), ..entry },
+            (Some(node), _) => Entry { ending: format!("{node} is back"), ..entry },
+            (None, Some(problem)) => Entry {
+                ending: match problem.code {
+                    Code::ChangeWaiting => "no change waits for approval any more".to_owned(),
+                    _ => format!("resolved: {}", problem.headline),
+                },
+                nodes: problem.subject.node.iter().chain(&problem.subject.peer).cloned().collect(),
+                needs_agent: problem.code.effect() != Effect::Link,
+                ..entry
+            },
+        }
+    }
+
+    fn message(&self, problems: &[&Problem], endings: &[&str], entries: Journal) -> Message {
+        let has_lost_quorum = entries.0.get(QUORUM).is_some_and(Entry::is_open);
+        let mut lines: Vec<String> = problems.iter().map(|it| it.headline.clone()).collect();
+        lines.extend(endings.iter().map(|&line| line.to_owned()));
+        let mut subject: Vec<String> =
+            has_lost_quorum.then(|| format!("NO QUORUM on {}", self.node)).into_iter().collect();
+        subject.extend(lines.first().cloned());
+        subject.extend(lines.len().checked_sub(2).map(|more| format!("and {} more", more + 1)));
+        let begun = problems
+            .iter()
+            .map(|it| format!("{}. {}\n  Next: {}", it.headline, it.evidence, it.next));
+        let mut parts: Vec<String> =
+            begun.chain(endings.iter().map(|line| format!("{line}."))).collect();
+        let Settings { namespace, cluster, .. } = self.settings;
+        parts.push(format!("Sent by {}. For the current state, run `kubectl pvecm status {cluster} -n {namespace}`.", self.node));
+        let worst = problems.iter().map(|it| it.severity).min();
+        Message {
+            severity: if has_lost_quorum { Some(Severity::Critical) } else { worst },
+            subject: format!("{cluster}: {}", subject.join(", ")),
+            body: parts.join("\n\n") + "\n",
+            entries,
+        }
+    }
+}
+
+/// What an agent tells the other agents of its partition.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Bulletin {
+    /// Its own findings.
+    pub findings: Vec<Problem>,
+    /// Whether it expects to be able to send.
+    pub can_send: bool,
+    /// What it knows to have been sent.
+    pub journal: Journal,
+}

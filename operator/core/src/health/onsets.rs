@@ -1,0 +1,49 @@
+//! Holds back what has not lasted. A restart or a change looks like a fault for some seconds.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use super::code::Severity;
+use super::problem::Problem;
+
+/// When each of the current states was first seen, by key. Times are on any monotonic clock.
+#[derive(Debug, Clone, Default)]
+pub struct Onsets(BTreeMap<String, Duration>);
+
+impl Onsets {
+    /// Forgets the keys that are gone, and notes the new ones.
+    pub fn update(&mut self, keys: impl IntoIterator<Item = String>, now: Duration) {
+        let onset = |key: String| {
+            let since = self.0.get(&key).copied().unwrap_or(now);
+            (key, since)
+        };
+        self.0 = keys.into_iter().map(onset).collect();
+    }
+
+    /// How long a key has been there without a gap.
+    #[must_use]
+    pub fn age(&self, key: &str, now: Duration) -> Duration {
+        self.0.get(key).map_or(Duration::ZERO, |since| now.saturating_sub(*since))
+    }
+
+    /// Whether there is no key.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+}
+
+impl Problem {
+    /// How long the problem must last before the status lists it. A change stops daemons, lists
+    /// nodes before they start and adds links before they connect, and most of its stages end
+    /// within a minute.
+    #[must_use]
+    pub const fn delay(&self, is_changing: bool) -> Duration {
+        Duration::from_secs(match self.severity {
+            _ if is_changing => 60,
+            Severity::Risk => 0,
+            _ if self.is_tentative => 15,
+            Severity::Critical | Severity::Warning => 5,
+        })
+    }
+}

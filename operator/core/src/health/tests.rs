@@ -1,0 +1,134 @@
+//! What the lab cannot inject, and the rules for symptoms, delays and notifications. The scenarios
+//! in `e2e/tests/scenarios/health` inject the other faults.
+
+mod host;
+mod notify;
+
+use std::collections::BTreeMap;
+
+use super::{Code, HostHealth, Outages, PathTest, Problem, Scope, Severity, Subject, diagnose};
+use crate::ids::HostName;
+use crate::plan::tests::world::{World, host, id, link};
+
+type Reports = BTreeMap<HostName, HostHealth>;
+
+fn problems(world: &World, health: &Reports) -> Vec<Problem> {
+    let (namespace, cluster) = (Some("pve".to_owned()), Some("prod".to_owned()));
+    let scope = Scope { has_all_reports: true, namespace, cluster, ..Scope::default() };
+    diagnose(&world.text(), &world.observed, health, &scope)
+}
+
+fn headlines(world: &World, health: &Reports) -> Vec<String> {
+    let faults = problems(world, health).into_iter().filter(|it| it.severity != Severity::Risk);
+    faults.map(|it| it.headline).collect()
+}
+
+/// These nodes have lost power, and nobody has declared that.
+fn crashed(nodes: u32, off: &[u32]) -> World {
+    let mut world = World::running(nodes, &[0, 1]).without(off);
+    for number in off {
+        world.host(*number).absence = None;
+    }
+    world
+}
+
+fn report(number: u32, edit: impl FnOnce(&mut HostHealth)) -> Reports {
+    let mut health = HostHealth { checks_itself: true, ..HostHealth::default() };
+    edit(&mut health);
+    [(host(number), health)].into()
+}
+
+#[test]
+fn a_healthy_cluster_has_only_its_risks() {
+    assert_eq!(problems(&World::running(3, &[0, 1]), &Reports::new()), []);
+    let codes = problems(&World::running(2, &[0]), &Reports::new()).into_iter().map(|it| it.code);
+    assert_eq!(codes.collect::<Vec<_>>(), [Code::NoMargin, Code::SingleLink]);
+}
+
+#[test]
+fn a_dead_node_is_one_problem_before_and_after_its_heartbeat_expires() {
+    let silent =
+        report(1, |it| it.tests = [0, 1].map(|n| ((link(n), id(3)), PathTest::Silent)).into());
+    let mut world = crashed(3, &[3]);
+    for is_connected in [true, false] {
+        world.host(3).connected = is_connected;
+        let found = problems(&world, &silent).iter().map(Problem::to_string).collect::<Vec<_>>();
+        let expected = "n3 is offline. It answers on no link, and its agent is silent. Next: switch it on. \
+                        If it is gone for good: `kubectl pvecm host dead n3 --because \"...\" -n pve`";
+        assert_eq!(found, [expected]);
+    }
+}
+
+#[test]
+fn a_missing_node_that_answers_ping_is_not_called_offline() {
+    let answers = report(1, |it| it.tests = [((link(0), id(3)), PathTest::Answers)].into());
+    assert_eq!(headlines(&crashed(3, &[3]), &answers), ["n3 is not in the cluster"]);
+}
+
+#[test]
+fn lost_quorum_makes_its_causes_critical_and_is_not_listed() {
+    let found = problems(&crashed(3, &[2, 3]), &Reports::new());
+    let kinds: Vec<_> = found.iter().map(|it| (it.code, it.severity)).collect();
+    assert_eq!(kinds, [(Code::NodeOffline, Severity::Critical); 2]);
+    assert!(found[0].next.contains("recover prod --survivors n1 --dead n2,n3"), "{}", found[0]);
+}
+
+#[test]
+fn faulty_paths_are_reduced_to_a_node_a_pair_or_the_link() {
+    let with = |pairs: &[(u32, u32)]| {
+        let mut world = World::running(4, &[0, 1]);
+        for (from, to) in pairs {
+            world.host(*from).link_faults.insert((link(1), id(*to)));
+        }
+        headlines(&world, &Reports::new())
+    };
+    assert_eq!(with(&[(1, 3), (2, 3), (3, 4)]), ["Link 1 of n3 is down"]);
+    assert_eq!(with(&[(1, 3), (3, 1)]), ["Link 1 between n1 and n3 is down"]);
+    assert_eq!(with(&[(1, 3), (1, 4), (2, 3), (2, 4)]), ["Link 1 is down"]);
+}
+
+#[test]
+fn a_link_that_has_stopped_flapping_is_a_risk() {
+    let with = |is_recent| {
+        let outages = [1, 2].map(|peer| ((link(1), id(peer)), Outages { is_recent, count: 14 }));
+        let found =
+            problems(&World::running(3, &[0, 1]), &report(3, |it| it.outages = outages.into()));
+        found.into_iter().map(|it| (it.headline, it.severity)).collect::<Vec<_>>()
+    };
+    let headline = || "Link 1 of n3 went down 14 times this week".to_owned();
+    assert_eq!(with(true), [(headline(), Severity::Warning)]);
+    assert_eq!(with(false), [(headline(), Severity::Risk)]);
+}
+
+#[test]
+fn a_cause_hides_symptoms_only_on_its_own_node() {
+    let of = |code, node| Problem::new(code, Subject::node(node), format!("{code:?} {node}"));
+    let all =
+        vec![of(Code::PmxcfsHangs, "n1"), of(Code::PmxcfsHangs, "n2"), of(Code::DiskFull, "n2")];
+    let kept = super::without_symptoms(all).into_iter().map(|it| it.headline);
+    assert_eq!(kept.collect::<Vec<_>>(), ["DiskFull n2", "PmxcfsHangs n1"]);
+}
+
+#[test]
+fn no_two_codes_hide_each_other() {
+    for code in Code::ALL {
+        let hides =
+            |cause: &Code, symptom| <[_; 2]>::from(cause.symptoms()).concat().contains(symptom);
+        let mutual = Code::ALL.iter().find(|other| hides(code, *other) && hides(other, code));
+        assert_eq!(mutual, None, "{code:?}");
+        assert_eq!(Code::named(code.name()), *code);
+    }
+}
+
+#[test]
+fn different_releases_are_a_risk_and_different_builds_are_not() {
+    let with = |version: &str| {
+        let mut world = World::running(3, &[0, 1]);
+        for (number, version) in [(1, "3.1.9-pve1"), (2, "3.1.9-pve1"), (3, version)] {
+            world.host(number).fitness.corosync_version = Some(version.to_owned());
+        }
+        problems(&world, &Reports::new()).into_iter().map(|it| it.code).collect::<Vec<_>>()
+    };
+    assert_eq!(with("3.1.9-pve2"), []);
+    assert_eq!(with("3.2.0-pve1"), [Code::MixedVersions]);
+}

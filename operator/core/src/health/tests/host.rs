@@ -1,0 +1,91 @@
+//! The checks of one host that need hardware or time which the lab lacks.
+
+use std::collections::BTreeMap;
+
+use crate::health::Code;
+use crate::health::host::{
+    Bond, Certificate, HostFacts, Inspection, Interface, NodeCertificates, TrustFiles, findings,
+};
+use crate::node::conf_file::ConfFile;
+use crate::node::ledger::Ledger;
+use crate::node::state::{HostState, InterfaceAddress};
+use crate::plan::tests::world::World;
+
+/// The findings of n1, whose links use the interfaces `a` and `b`.
+fn codes(edit: impl FnOnce(&mut Inspection)) -> Vec<Code> {
+    let text = World::running(3, &[0, 1]).host(1).disk_file.clone().unwrap().text.unwrap();
+    let address = |(interface, cidr): (&str, &str)| InterfaceAddress {
+        interface: interface.into(),
+        cidr: cidr.into(),
+    };
+    let state = HostState {
+        hostname: "n1".into(),
+        disk_conf: Some(ConfFile::from(text.into_bytes())),
+        addresses: [("a", "10.0.0.1/24"), ("b", "10.0.1.1/24")].map(address).into(),
+        authkey: Some(crate::ids::Fingerprint::of(b"key")),
+        mounted: true,
+        writable: true,
+        ..HostState::default()
+    };
+    let mut inspection = Inspection::default();
+    edit(&mut inspection);
+    let found =
+        findings(&HostFacts::new(&state, &inspection, &Ledger::default(), &BTreeMap::new()));
+    found.iter().map(|problem| problem.code).collect()
+}
+
+fn on(cards: &[&str]) -> Interface {
+    let cards = cards.iter().map(|&card| card.to_owned()).collect();
+    Interface { is_up: true, has_carrier: true, cards, ..Interface::default() }
+}
+
+#[test]
+fn unknown_facts_cause_no_finding() {
+    assert_eq!(codes(|_| ()), []);
+}
+
+#[test]
+fn links_on_one_card_are_a_risk_unless_a_bond_has_another() {
+    let with = |cards: &[&str]| {
+        codes(|it| it.interfaces = [("a".into(), on(cards)), ("b".into(), on(cards))].into())
+    };
+    assert_eq!(with(&["eno1"]), [Code::SharedCard]);
+    assert_eq!(with(&["eno1", "eno2"]), []);
+}
+
+#[test]
+fn only_some_bond_modes_are_a_risk() {
+    for (mode, is_lacp_slow, is_risk) in [
+        ("balance-rr", false, true),
+        ("802.3ad", true, true),
+        ("802.3ad", false, false),
+        ("active-backup", true, false),
+    ] {
+        let bond = Some(Bond { name: "bond0".into(), mode: mode.into(), is_lacp_slow });
+        let found = codes(|it| {
+            it.interfaces = [("a".into(), Interface { bond, ..on(&["eno1", "eno2"]) })].into();
+        });
+        assert_eq!(found == [Code::BondMode], is_risk, "{mode}");
+    }
+}
+
+#[test]
+fn an_expiring_authority_is_the_cause_of_an_expired_certificate() {
+    let valid = |days: i64| {
+        let (subject, issuer) = ("ca".to_owned(), "ca".to_owned());
+        Some(Certificate {
+            subject,
+            issuer,
+            expires_secs: days * 86_400,
+            expires_on: String::new(),
+        })
+    };
+    let with = |authority, node| {
+        let certificates =
+            Some(NodeCertificates { authority: valid(authority), node: valid(node), custom: None });
+        codes(|it| it.trust = Some(TrustFiles { certificates, ..TrustFiles::default() }))
+    };
+    assert_eq!(with(900, 10), []);
+    assert_eq!(with(900, -1), [Code::CertificateExpired]);
+    assert_eq!(with(10, -1), [Code::AuthorityExpires]);
+}

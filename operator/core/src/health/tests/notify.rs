@@ -1,0 +1,93 @@
+//! Which notifications are sent, and when.
+
+use std::time::Duration;
+
+use crate::health::notify::{Journal, Schedule, Settings, Situation};
+use crate::health::{Code, Problem, Subject};
+use crate::plan::tests::world::link;
+
+/// The agent of n1.
+#[derive(Default)]
+struct Sender {
+    schedule: Schedule,
+    journal: Journal,
+    quiet: Option<&'static str>,
+    lacks_quorum: bool,
+    now: u32,
+}
+
+impl Sender {
+    /// The subjects of these seconds, each with its delay.
+    fn during(&mut self, secs: u32, problems: &[Problem]) -> Vec<String> {
+        let quiet_nodes = self.quiet.iter().map(|&node| node.to_owned()).collect();
+        let settings =
+            Settings { cluster: "prod".into(), delay_secs: 30, quiet_nodes, ..Settings::default() };
+        let second = |delay| {
+            self.now += 1;
+            let situation = Situation {
+                settings: &settings,
+                node: "n1",
+                problems,
+                lacks_quorum: self.lacks_quorum,
+                is_changing: false,
+                heard: &["n1".to_owned()].into(),
+                now: Duration::from_secs(self.now.into()),
+                now_secs: self.now.into(),
+            };
+            let message = self.schedule.due(&self.journal, &situation)?;
+            self.journal.merge(&message.entries);
+            Some(format!("{delay} s: {}", message.subject))
+        };
+        (0..secs).filter_map(second).collect()
+    }
+}
+
+const NONE: [&str; 0] = [];
+
+fn of_n3(code: Code) -> [Problem; 1] {
+    [Problem::new(code, Subject::node("n3"), code.name())]
+}
+
+#[test]
+fn a_problem_is_announced_once_whatever_its_cause_becomes_and_whoever_sends() {
+    let mut sender = Sender::default();
+    assert_eq!(sender.during(29, &of_n3(Code::NodeOffline)), NONE);
+    assert_eq!(sender.during(60, &[]), NONE);
+    assert_eq!(sender.during(60, &of_n3(Code::NodeOffline)), ["30 s: prod: NodeOffline"]);
+    let mut next = Sender { journal: sender.journal, ..Sender::default() };
+    assert_eq!(next.during(10, &[]), NONE);
+    assert_eq!(next.during(60, &of_n3(Code::NodeNotConnected)), NONE);
+    assert_eq!(next.during(60, &[]), ["15 s: prod: n3 is back"]);
+}
+
+#[test]
+fn lost_quorum_is_announced_at_once() {
+    let mut sender = Sender { lacks_quorum: true, ..Sender::default() };
+    assert_eq!(sender.during(60, &[]), ["5 s: prod: NO QUORUM on n1"]);
+    sender.lacks_quorum = false;
+    assert_eq!(sender.during(60, &[]), ["15 s: prod: quorum is back"]);
+}
+
+#[test]
+fn nothing_is_sent_for_a_node_that_is_away_or_for_a_risk() {
+    let mut sender = Sender { quiet: Some("n3"), ..Sender::default() };
+    assert_eq!(sender.during(60, &of_n3(Code::NodeOffline)), NONE);
+    assert_eq!(Sender::default().during(60, &of_n3(Code::BondMode)), NONE);
+}
+
+#[test]
+fn a_flapping_link_is_announced_three_times_a_day() {
+    let (mut sender, down) = (
+        Sender::default(),
+        [Problem::new(Code::LinkDown, Subject::node("n3").on(link(1)), "down")],
+    );
+    let flap = |_| sender.during(40, &down).len() + sender.during(40, &[]).len();
+    assert_eq!((0..5).map(flap).collect::<Vec<_>>(), [2, 2, 2, 0, 0]);
+}
+
+#[test]
+fn the_problem_of_an_agent_that_is_not_heard_has_not_ended() {
+    let mut sender = Sender::default();
+    assert_eq!(sender.during(40, &of_n3(Code::DiskFull)).len(), 1);
+    assert_eq!(sender.during(60, &[]), NONE);
+}

@@ -1,0 +1,69 @@
+//! What an agent stores for notifications, so that it can send them without the API server.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+const MOST_ENTRIES: usize = 64;
+
+/// The cluster's settings for notifications.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+#[non_exhaustive]
+pub struct Settings {
+    /// The namespace of the PveCluster.
+    pub namespace: String,
+    /// Its name.
+    pub cluster: String,
+    /// How long a problem must last.
+    pub delay_secs: u32,
+    /// The nodes about which nothing is sent, because they are expected to be down.
+    pub quiet_nodes: BTreeSet<String>,
+}
+
+/// The last message on each topic. A topic is a problem, a missing node or the quorum.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Journal(pub(crate) BTreeMap<String, Entry>);
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub(crate) struct Entry {
+    /// The number of messages. It is odd while the problem lasts, and the higher one is newer.
+    pub messages: u32,
+    /// The line that announces the end.
+    pub ending: String,
+    /// The nodes that the problem is about.
+    pub nodes: Vec<String>,
+    /// The problem is seen only by the agent of its node.
+    pub needs_agent: bool,
+    /// The times of the last beginnings, in seconds since 1970.
+    pub began: Vec<i64>,
+}
+
+impl Entry {
+    pub(crate) const fn is_open(&self) -> bool {
+        self.messages % 2 == 1
+    }
+}
+
+impl Journal {
+    /// Takes over the newer entries of another journal.
+    pub fn merge(&mut self, other: &Self) {
+        for (topic, entry) in &other.0 {
+            if self.0.get(topic).is_none_or(|own| own < entry) {
+                self.0.insert(topic.clone(), entry.clone());
+            }
+        }
+        while self.0.len() > MOST_ENTRIES {
+            let oldest = self.0.iter().min_by_key(|(_, it)| (it.is_open(), it.began.last()));
+            let Some(topic) = oldest.map(|(topic, _)| topic.clone()) else { break };
+            self.0.remove(&topic);
+        }
+    }
+
+    /// Whether nothing was ever sent.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+}

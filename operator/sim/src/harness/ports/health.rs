@@ -1,0 +1,47 @@
+//! The facts for the health checks, and notifications. Interfaces, disks, keys and Proxmox VE's
+//! daemons are not simulated, so they are unknown.
+
+use pvecm_agent::ports::{Channel, HostError, Inspector, Notification, Notifier, Unit};
+use pvecm_core::health::host::{DiskSpace, Interface, TrustFiles, UnitState};
+
+use super::Port;
+use crate::model::Mode;
+
+impl Inspector for Port {
+    fn interface(&self, _: &str) -> Option<Interface> {
+        None
+    }
+    fn database_disk(&self) -> Option<DiskSpace> {
+        None
+    }
+    fn has_files_below_mount(&self) -> bool {
+        false
+    }
+    fn stopped_daemons(&self) -> Vec<String> {
+        Vec::new()
+    }
+    fn ended_unit(&self, unit: Unit) -> Option<UnitState> {
+        self.inspect(|world| {
+            let host = &world.hosts[self.at];
+            let has_ended = if unit == Unit::Corosync {
+                host.daemon.is_none()
+            } else {
+                host.mode == Mode::Down
+            };
+            has_ended.then(UnitState::default)
+        })
+    }
+    fn trust_files(&self) -> Option<TrustFiles> {
+        None
+    }
+    fn status_rounds(&self) -> Option<u64> {
+        None
+    }
+}
+
+impl Notifier for Port {
+    fn notify(&self, notification: &Notification) -> Result<Channel, HostError> {
+        self.effect(|world| world.watch_notification(self.at, notification));
+        Ok(Channel::Mail)
+    }
+}

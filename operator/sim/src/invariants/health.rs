@@ -1,0 +1,105 @@
+//! Invariant: the list of problems names every lasting failure of a node, and nothing that is not
+//! so. A run without a fault has no problem and no notification.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use pvecm_agent::ports::Notification;
+use serde_json::Value;
+
+use crate::model::api::Kind;
+use crate::model::{Host, Mode, World};
+use crate::setup::CLUSTER;
+
+/// How long the list may be wrong. During a change a problem is held back for a minute, and an
+/// expired Lease and a new leader each take about 25 s.
+const WRONG_MS: u64 = 120_000;
+
+/// A way in which the list is wrong about the host with this index.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+enum Mistake {
+    /// The member is down, and no problem is about it.
+    Missed(usize),
+    /// The problem with this code is listed, and is not so.
+    Invented(usize, String),
+}
+
+/// The state of the invariant.
+#[derive(Debug, Default)]
+pub struct HealthCheck {
+    since: BTreeMap<Mistake, u64>,
+    /// The number of notifications.
+    pub notified: usize,
+}
+
+impl World {
+    /// Compares the problems with the cluster. Called once per second.
+    pub fn check_health(&mut self) {
+        let (now, problems) = (self.now(), self.listed_faults());
+        if let Some(problem) = problems.first().filter(|_| self.checks.disturbed_at == 0) {
+            return self.broken(format!("a false alarm: {}", problem["headline"]));
+        }
+        let is_hindered = self.leader().is_none() || self.rates.api > 0 || self.rates.api_slow > 0;
+        let mistakes = if is_hindered { BTreeSet::new() } else { self.mistakes(&problems) };
+        let since = &mut self.checks.health.since;
+        since.retain(|mistake, _| mistakes.contains(mistake));
+        for mistake in mistakes {
+            since.entry(mistake).or_insert(now);
+        }
+        if let Some((mistake, _)) = since.iter().find(|(_, since)| now > **since + WRONG_MS) {
+            let why =
+                format!("the problems have been wrong for {} s: {mistake:?}", WRONG_MS / 1_000);
+            self.broken(why);
+        }
+    }
+
+    /// Records a notification.
+    pub fn watch_notification(&mut self, at: usize, notification: &Notification) {
+        self.note("notifies", at, || notification.subject.clone());
+        self.checks.health.notified += 1;
+        if self.checks.disturbed_at == 0 && !notification.subject.contains("approval") {
+            self.broken(format!("a false notification: {}", notification.subject));
+        }
+    }
+
+    fn cluster_status(&self, list: &str) -> impl Iterator<Item = &Value> {
+        let cluster = self.api.get(Kind::Cluster, CLUSTER);
+        cluster.and_then(|it| it.value["status"][list].as_array()).into_iter().flatten()
+    }
+
+    fn listed_faults(&self) -> Vec<Value> {
+        self.cluster_status("problems").filter(|it| it["severity"] != "Risk").cloned().collect()
+    }
+
+    fn mistakes(&self, problems: &[Value]) -> BTreeSet<Mistake> {
+        let mut mistakes = BTreeSet::new();
+        for (at, host) in self.hosts.iter().enumerate() {
+            let is_about = |it: &&Value| it["node"] == host.name || it["peer"] == host.name;
+            let own: Vec<&str> =
+                problems.iter().filter(is_about).filter_map(|it| it["code"].as_str()).collect();
+            let is_member = |it: &Value| it["name"] == host.name && !it["nodeId"].is_null();
+            if own.is_empty() && !works(host) && self.cluster_status("nodes").any(is_member) {
+                mistakes.insert(Mistake::Missed(at));
+            }
+            let invented = own.iter().filter(|code| !can_be_so(code, host));
+            mistakes.extend(invented.map(|code| Mistake::Invented(at, (*code).to_owned())));
+        }
+        mistakes
+    }
+}
+
+fn works(host: &Host) -> bool {
+    host.up && host.daemon.is_some() && host.mode != Mode::Down
+}
+
+/// A host that the operator cannot hear may be in any state.
+fn can_be_so(code: &str, host: &Host) -> bool {
+    let is_unheard = !host.up || host.agent.is_none() || host.api_cut;
+    match code {
+        "NodeOffline" | "NodeAway" | "NodeNotConnected" | "AgentSilent" => is_unheard,
+        "CorosyncStopped" | "CorosyncHeld" | "CorosyncOutdated" => host.daemon.is_none(),
+        "PmxcfsStopped" => host.mode == Mode::Down,
+        // Nothing of this kind is simulated.
+        "DuplicateIdentity" | "DatabaseDamaged" | "DiskFull" | "NoCarrier" | "PathMtu" => false,
+        _ => true,
+    }
+}
