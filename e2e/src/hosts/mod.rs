@@ -159,7 +159,8 @@ impl<'lab> Host<'lab> {
             // others.
             script.push(format!("echo 0 > {}/cgroup.procs", dir.display()));
         }
-        script.push("exec systemd-nspawn \"$@\"".to_owned());
+        // nspawn mounts /sys before it enters the namespace, and /sys/class/net must have its NICs.
+        script.push(format!("exec nsenter --net=/run/netns/{name} systemd-nspawn \"$@\""));
         let script = script.join(" && ");
         let mut argv: Vec<String> = ["sh", "-c", &script, "sh"].map(String::from).to_vec();
         argv.extend(self.nspawn_arguments());

@@ -191,11 +191,24 @@ pub fn run(lab: &Lab, steps: &[Step], next: &str) -> Result<()> {
         }
         Step::Cut(host, network) => lab.host(host)?.cut(network),
         Step::Heal(host, network) => lab.host(host)?.heal(network),
-        Step::Crash(host) => lab.host(host)?.crash(),
-        Step::Boot(host) => lab.host(host)?.boot(),
+        Step::Crash(host) => crash(lab, host),
+        Step::Boot(host) => boot(lab, host),
         Step::Call(function) => function(lab),
         Step::Next => follow(lab, next).with_context(|| format!("following: {next}")),
     })
+}
+
+/// Cuts a host's power and its cables, because its network namespace would still answer ping.
+pub fn crash(lab: &Lab, name: &str) -> Result<()> {
+    let host = lab.host(name)?;
+    host.crash()?;
+    Network::ALL.into_iter().try_for_each(|network| host.cut(network))
+}
+
+pub fn boot(lab: &Lab, name: &str) -> Result<()> {
+    let host = lab.host(name)?;
+    Network::ALL.into_iter().try_for_each(|network| host.heal(network))?;
+    host.boot()
 }
 
 fn follow(lab: &Lab, next: &str) -> Result<()> {

@@ -6,7 +6,7 @@ use anyhow::{Result, ensure};
 use pvecm_e2e::network::Network::{Net0, Net1};
 use pvecm_e2e::{Lab, wait_until};
 
-use super::{say, three_nodes};
+use super::{boot, crash, say, three_nodes};
 use crate::support::{CLUSTER, HOSTS};
 
 /// Longer than any delay, so that a second message would have been sent.
@@ -30,10 +30,10 @@ fn a_crash_its_end_and_lost_quorum_are_each_announced_once() -> Result<()> {
     )?;
 
     lab.control_plane()?.stop_api_server()?;
-    inbox.after(|| lab.host("n1")?.crash(), 60, &["n2: n1 is offline"])?;
+    inbox.after(|| crash(&lab, "n1"), 60, &["n2: n1 is offline"])?;
     lab.host("n2")?.sh("systemctl restart pvecm-agent")?;
     inbox.stays_quiet()?;
-    inbox.after(|| lab.host("n1")?.boot(), 60, &["n1: n1 is back"])?;
+    inbox.after(|| boot(&lab, "n1"), 60, &["n1: n1 is back"])?;
     inbox.stays_quiet()?;
 
     let cables = || HOSTS.into_iter().flat_map(|host| [(host, Net0), (host, Net1)]);

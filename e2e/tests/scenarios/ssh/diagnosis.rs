@@ -9,6 +9,7 @@ use super::workstation::{allow_login, expect, lab_with_chart};
 use crate::adoption::{
     adopt_nodes, each_survives_a_restart, edit_by_hand, footprint, form, import, plain,
 };
+use crate::health::{boot, crash};
 use crate::qdevice::kept_quorum;
 use crate::support::{HOSTS, now_ms, wait_ready};
 
@@ -28,9 +29,9 @@ fn each_problem_is_listed_with_a_repair_that_works() -> Result<()> {
     let lab = lab_with_chart("trouble")?;
     build_troubled_cluster(&lab)?;
     lab.install_agents()?;
-    let (n3, running) = (lab.host("n3")?, ["n1", "n2"]);
+    let running = ["n1", "n2"];
     let (before, began) = (footprint(&lab, &running)?, now_ms());
-    n3.power_off()?;
+    crash(&lab, "n3")?;
 
     let problems = [OFF, NEVER_JOINED, HALF_REMOVED, LEFTOVER];
     let has_all = |text: &str| problems.iter().all(|problem| text.contains(problem));
@@ -48,7 +49,7 @@ fn each_problem_is_listed_with_a_repair_that_works() -> Result<()> {
     ensure!(footprint(&lab, &running)? == before, "the diagnosis changed a file");
 
     repair(&lab, &report)?;
-    n3.boot()?;
+    boot(&lab, "n3")?;
     adopt_nodes(&lab, &HOSTS, "applying it unedited changes nothing")?;
     let (_, report) = import(&lab)?;
     ensure!(!problems.iter().any(|problem| report.contains(problem)), "{report}");

@@ -21,10 +21,10 @@ fn the_first_screen_has_the_problem_and_its_next_step() -> Result<()> {
     lab.host("n2")?.sh("rm /var/lib/pve-cluster/filler; systemctl restart pve-cluster")?;
     browser.sees("#verdict", "Ready", SOON)?;
 
-    lab.host("n3")?.crash()?;
+    health::crash(&lab, "n3")?;
     first_screen(&mut browser, "n3 is offline since", "dead-node")?;
     browser.sees("[id='node/n3'] .wire.bad", "Down", SOON)?;
-    lab.host("n2")?.crash()?;
+    health::crash(&lab, "n2")?;
     browser.sees("#faults", "n2 is offline since", SOON)?;
     first_screen(&mut browser, "has no quorum", "no-quorum")?;
     browser.sees("#history", "The disk of config.db on n2 is full", SOON)?;

@@ -91,15 +91,15 @@ fn freeze_pvestatd(lab: &Lab) -> Result<()> {
 }
 
 /// All hosts share the machine's clock, so libfaketime shifts only the time that the agent reads.
-/// A restart of chrony ends that, as it would step a real clock.
+/// A stand-in for chrony ends that when it starts, as chrony would step a real clock.
 fn set_clock_back(lab: &Lab) -> Result<()> {
     const AGENT: &str = "[Service]\nEnvironment=LD_PRELOAD=/usr/$LIB/faketime/libfaketimeMT.so.1 \
                          FAKETIME_CACHE_DURATION=1 FAKETIME_DONT_FAKE_MONOTONIC=1\n";
-    const CHRONY: &str = "[Unit]\nConditionCapability=\n[Service]\nExecStartPre=+sh -c 'echo +0 > /etc/faketimerc'\n";
+    const CHRONY: &str = "[Service]\nType=oneshot\nExecStart=sh -c 'echo +0 > /etc/faketimerc'\n";
     let n2 = lab.host("n2")?;
     n2.apt_install(&["libfaketime"])?;
     n2.write_file("/etc/systemd/system/pvecm-agent.service.d/time.conf", AGENT.as_bytes(), 0o644)?;
-    n2.write_file("/etc/systemd/system/chrony.service.d/time.conf", CHRONY.as_bytes(), 0o644)?;
+    n2.write_file("/etc/systemd/system/chrony.service", CHRONY.as_bytes(), 0o644)?;
     n2.sh("echo -15m > /etc/faketimerc; systemctl daemon-reload; systemctl restart pvecm-agent")
         .map(drop)
 }

@@ -130,7 +130,10 @@ pub fn is_progress(code: &str) -> bool {
 /// Whether a condition with this reason only repeats a listed problem. It says more if an edit of
 /// the spec waits because of it.
 pub fn is_symptom(cluster: &PveCluster, kind: &str, code: &str) -> bool {
-    const OF_FAULTS: [&str; 9] = [
+    const OF_FAULTS: [&str; 12] = [
+        "AddressMissing",
+        "AddressNotOnHost",
+        "NameMismatch",
         "AuthkeysDiffer",
         "ConfigUnknown",
         "HostAway",
@@ -141,12 +144,18 @@ pub fn is_symptom(cluster: &PveCluster, kind: &str, code: &str) -> bool {
         "NotQuorate",
         "ReadOnly",
     ];
-    let Some(status) = cluster.reported().filter(|it| !problems::faults(it).is_empty()) else {
-        return false;
-    };
-    let is_met = status.met.as_ref().map(|met| met.generation) == cluster.metadata.generation;
-    [kind::QUORATE, kind::HOSTS_CONNECTED, kind::LINKS_HEALTHY].contains(&kind)
-        || is_met && (OF_FAULTS.contains(&code) || code == reason::DEVICE_NOT_VOTING)
+    let has_faults = cluster.reported().is_some_and(|status| !problems::faults(status).is_empty());
+    has_faults && [kind::QUORATE, kind::HOSTS_CONNECTED, kind::LINKS_HEALTHY].contains(&kind)
+        || only_has_faults(cluster)
+            && (OF_FAULTS.contains(&code) || code == reason::DEVICE_NOT_VOTING)
+}
+
+/// Whether problems are listed, and the spec has not been edited since it was last met.
+pub fn only_has_faults(cluster: &PveCluster) -> bool {
+    cluster.reported().is_some_and(|status| {
+        let met = status.met.as_ref().map(|met| met.generation);
+        met == cluster.metadata.generation && !problems::faults(status).is_empty()
+    })
 }
 
 /// The condition of this type.

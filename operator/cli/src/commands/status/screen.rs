@@ -107,7 +107,12 @@ fn progress(cluster: &PveCluster, status: &PveClusterStatus) -> Vec<(&'static st
             facts.push(("Help", format!("`kubectl pvecm explain {name} -n {namespace}`")));
         }
     }
-    let later = status.plan.iter().flat_map(|plan| &plan.waiting).enumerate();
+    let later = status
+        .plan
+        .iter()
+        .filter(|_| !health::only_has_faults(cluster))
+        .flat_map(|plan| &plan.waiting)
+        .enumerate();
     facts.extend(later.map(|(index, step)| (if index == 0 { "Later" } else { "" }, step.clone())));
     let paused = condition(status, kind::PAUSED).filter(|paused| paused.status == "True");
     facts.extend(paused.map(|paused| ("Paused", paused.message.clone())));

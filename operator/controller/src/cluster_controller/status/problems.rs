@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
-use pvecm_core::change::Stage;
+use pvecm_core::change::{Action, Stage};
 use pvecm_core::conf::Config;
 use pvecm_core::health::{self, Code, Onsets, Scope, Severity, WaitingRepair, diagnose};
 use pvecm_core::rollout::{Status, WaitReason};
@@ -55,11 +55,17 @@ pub fn find(
 fn waiting_repair(seen: &Observation, status: &Status) -> Option<WaitingRepair> {
     let Status::Waiting(WaitReason::Approval(request)) = status else { return None };
     let stages = &seen.state.open.as_ref()?.stages;
-    let hosts = stages.iter().filter(|stage| stage.repairs()).flat_map(Stage::hosts);
+    let starts_qdevice = stages.iter().any(|stage| stage.has_action(&Action::StartDevice {}));
+    let hosts =
+        stages.iter().filter(|stage| starts_qdevice || stage.repairs()).flat_map(Stage::hosts);
     let nodes: BTreeSet<_> = hosts
         .filter_map(|host| Some(seen.state.observed.hosts.get(host)?.hostname.clone()))
         .collect();
-    (!nodes.is_empty()).then(|| WaitingRepair { nodes, command: request.command.clone() })
+    (!nodes.is_empty()).then(|| WaitingRepair {
+        nodes,
+        starts_qdevice,
+        command: request.command.clone(),
+    })
 }
 
 /// The two clocks of a reconcile.

@@ -48,10 +48,15 @@ pub fn diagnose(
 }
 
 /// A repair that the operator has planned is safer than the manual one.
-fn offer(WaitingRepair { nodes, command }: &WaitingRepair, problem: &mut Problem) {
+fn offer(WaitingRepair { nodes, starts_qdevice, command }: &WaitingRepair, problem: &mut Problem) {
     let is_about_config = matches!(problem.code, Code::ConfigNotLoaded | Code::ConfigDiffers);
     let is_repaired = problem.subject.node.as_ref().is_none_or(|node| nodes.contains(node));
-    if is_repaired && (is_about_config || problem.code.effect() == Effect::Absence) {
+    let fits = if *starts_qdevice {
+        matches!(problem.code, Code::QdeviceStopped | Code::QdeviceNoCertificate)
+    } else {
+        is_about_config || problem.code.effect() == Effect::Absence
+    };
+    if is_repaired && fits {
         problem.next = format!("approve the repair with `{command}`");
     }
 }

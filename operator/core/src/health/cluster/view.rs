@@ -33,6 +33,8 @@ pub struct Scope {
 pub struct WaitingRepair {
     /// The nodes on which it acts.
     pub nodes: BTreeSet<String>,
+    /// It starts the QDevice. Any other repair is about corosync.conf or the authkey.
+    pub starts_qdevice: bool,
     /// The command that approves it.
     pub command: String,
 }
