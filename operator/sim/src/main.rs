@@ -47,6 +47,9 @@ struct Args {
     /// Stop at the first seed that violates an invariant.
     #[arg(long)]
     first: bool,
+    /// Print the summary of every seed, with its trace hash. A refactoring changes no hash.
+    #[arg(long)]
+    hashes: bool,
     /// Simulate only the agents' voting protocol, which is faster and injects more faults.
     #[arg(long)]
     agreement: bool,
@@ -157,6 +160,9 @@ fn many(args: &Args) -> ExitCode {
                 return;
             }
             let report = run(seed, options(args, false));
+            if args.hashes {
+                println!("{}", summary(seed, &report));
+            }
             if args.first && report.broken.is_some() {
                 next.store(end, Ordering::Relaxed);
             }

@@ -125,7 +125,7 @@ impl Monitors {
             HostFacts::new(&env.state, self.inspections.current(), ledger, self.tests.results());
         facts.corosync_hangs = env.silence.has_lasted(Source::Corosync);
         facts.pmxcfs_hangs = env.silence.has_lasted(Source::Pmxcfs);
-        facts.twin = self.twin.twin();
+        facts.twin = self.twin.twin().map(|other| (env.name.as_str(), other));
         findings(&facts)
     }
 

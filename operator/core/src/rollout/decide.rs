@@ -158,6 +158,10 @@ fn open_change(state: &ClusterState, change: &OpenChange) -> Decision {
         Next::Release(1) | Next::Ask(_) if is_obsolete_rescue(state, change) => {
             finish(Ending::Superseded(SupersededBy::FaultChanged))
         }
+        // Somebody has repaired by hand what the change was to repair.
+        Next::Ask(_) if change.released == 0 && is_settled(state) => {
+            finish(Ending::Superseded(SupersededBy::FaultChanged))
+        }
         Next::Release(1) | Next::Ask(_) | Next::Wait(_) if blocks_rescue(state, change) => {
             finish(Ending::Superseded(SupersededBy::QuorumLost))
         }
@@ -175,6 +179,10 @@ fn open_change(state: &ClusterState, change: &OpenChange) -> Decision {
         Next::Ask(need) => ask(state, change, need),
         Next::Wait(wait) => waiting(state, change, wait),
     }
+}
+
+fn is_settled(state: &ClusterState) -> bool {
+    state.desired().is_some_and(|desired| state.planned(desired).report.state == State::Settled)
 }
 
 /// Whether a rescue that has not started is no longer the planner's proposal, as after the old link

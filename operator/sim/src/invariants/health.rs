@@ -27,6 +27,8 @@ enum Mistake {
 #[derive(Debug, Default)]
 pub struct HealthCheck {
     since: BTreeMap<Mistake, u64>,
+    /// A host was cut off from the API server, which counts as no disturbance elsewhere.
+    was_cut_off: bool,
     /// The number of notifications.
     pub notified: usize,
 }
@@ -34,8 +36,9 @@ pub struct HealthCheck {
 impl World {
     /// Compares the problems with the cluster. Called once per second.
     pub fn check_health(&mut self) {
+        self.checks.health.was_cut_off |= self.hosts.iter().any(|host| host.api_cut);
         let (now, problems) = (self.now(), self.listed_faults());
-        if let Some(problem) = problems.first().filter(|_| self.checks.disturbed_at == 0) {
+        if let Some(problem) = problems.first().filter(|_| self.has_had_no_fault()) {
             return self.broken(format!("a false alarm: {}", problem["headline"]));
         }
         let is_hindered = self.leader().is_none() || self.rates.api > 0 || self.rates.api_slow > 0;
@@ -56,9 +59,13 @@ impl World {
     pub fn watch_notification(&mut self, at: usize, notification: &Notification) {
         self.note("notifies", at, || notification.subject.clone());
         self.checks.health.notified += 1;
-        if self.checks.disturbed_at == 0 && !notification.subject.contains("approval") {
+        if self.has_had_no_fault() && !notification.subject.contains("approval") {
             self.broken(format!("a false notification: {}", notification.subject));
         }
+    }
+
+    const fn has_had_no_fault(&self) -> bool {
+        self.checks.disturbed_at == 0 && !self.checks.health.was_cut_off
     }
 
     fn cluster_status(&self, list: &str) -> impl Iterator<Item = &Value> {

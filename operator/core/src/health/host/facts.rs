@@ -29,8 +29,8 @@ pub struct HostFacts<'a> {
     pub corosync_hangs: bool,
     /// /etc/pve has not answered for some time.
     pub pmxcfs_hangs: bool,
-    /// The host name of another machine that writes this host's status.
-    pub twin: Option<&'a str>,
+    /// The name of the `PveHost`, and the host name of another machine that writes its status.
+    pub twin: Option<(&'a str, &'a str)>,
 }
 
 impl<'a> HostFacts<'a> {

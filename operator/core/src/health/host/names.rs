@@ -16,7 +16,7 @@ pub(super) fn check(facts: &HostFacts<'_>) -> Vec<Problem> {
 }
 
 fn twin(facts: &HostFacts<'_>) -> Option<Problem> {
-    let (name, own, other) = (facts.name(), &facts.state.hostname, facts.twin?);
+    let (own, (name, other)) = (&facts.state.hostname, facts.twin?);
     let problem =
         facts.problem(Code::DuplicateIdentity, format!("Two machines use the identity of {name}"));
     let (first, second) = (own.as_str().min(other), own.as_str().max(other));
