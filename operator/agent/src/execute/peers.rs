@@ -2,13 +2,14 @@
 //! the results that the operator relays through the API for a host that corosync no longer connects
 //! to the others. `pvecm_core::protocol` decides what follows.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
-use pvecm_core::change::{Stage, StageKind, StageResult};
+use pvecm_core::change::{StageKind, StageResult};
 use pvecm_core::ids::{Digest, HostName, NodeId};
 use pvecm_core::node::ledger::{Ledger, Pending};
-use pvecm_core::protocol::{Attempt, Event, Message, Phase};
-use pvecm_crds::change::StageResult::{Failed, Refused, RolledBack};
+use pvecm_core::protocol::{
+    Attempt, Event, Message, Phase, Report, Vote, deciding_votes, relayed_rollback,
+};
 use pvecm_crds::change::{Action, HostProgress};
 use pvecm_crds::host::MissedRollback;
 use pvecm_crds::{PveChange, decode};
@@ -122,39 +123,35 @@ fn removal(change: &PveChange, pending: &Pending, me: &HostName) -> Option<Event
     is_removed.then(|| Event::GivenUp(REMOVED_MEANWHILE.to_owned()))
 }
 
-/// Returns an event if a member has rolled the stage back, or if the change has ended with this
-/// host marked as failed.
-fn outcome(change: &PveChange, pending: &Pending, me: &HostName) -> Option<Event> {
-    let Pending { attempt, stage, .. } = pending;
-    let status = change.status.as_ref()?;
-    let is_this = |host: &&HostProgress| u32::try_from(host.stage) == Ok(attempt.stage);
-    let own = status.hosts.iter().filter(is_this).find(|host| host.host == me.as_str());
-    let is_over = status.outcome.is_some();
-    if let Some(own) = own.filter(|own| is_over && own.result == Failed) {
-        return Some(Event::GivenUp(own.message.clone()));
-    }
-    let voted = || rollback_votes(change, pending).into_values().next();
-    if stage.kind().forms() {
-        let outcome = formation_outcome(status.hosts.iter().filter(is_this), stage);
-        return outcome.or_else(|| voted().map(Event::Told));
-    }
-    let rolled_back = status.hosts.iter().filter(is_this).find(|host| {
-        let is_member = stage.group.values().any(|member| member.as_str() == host.host);
-        is_member && StageResult::from(host.result).is_against()
-    });
-    rolled_back.map(|member| member.message.clone()).or_else(voted).map(Event::Told)
+/// The rollback votes and the outcomes other than a commit that the hosts have reported.
+fn reports<'a>(change: &'a PveChange, pending: &Pending) -> Vec<Report<NodeId, &'a HostProgress>> {
+    let hosts = change.status.iter().flat_map(|status| &status.hosts);
+    let of_stage = hosts.filter(|host| u32::try_from(host.stage) == Ok(pending.attempt.stage));
+    let report = |host: &'a HostProgress| {
+        let vote = match StageResult::from(host.result) {
+            StageResult::RolledBack => Vote::RolledBack,
+            StageResult::Refused => Vote::Unwritten,
+            StageResult::Failed => Vote::Failed,
+            other => other.is_rollback_vote(&host.message).then_some(Vote::RollingBack)?,
+        };
+        let voter = pending.stage.group.iter().find(|(_, name)| name.as_str() == host.host);
+        Some(Report { voter: voter.map(|(id, _)| *id), vote, message: host })
+    };
+    of_stage.filter_map(report).collect()
 }
 
-/// Returns the reasons of the members that have voted to roll the stage back, if they are enough to
-/// decide it.
-fn rollback_votes(change: &PveChange, pending: &Pending) -> BTreeMap<NodeId, String> {
-    let stage = i32::try_from(pending.attempt.stage).unwrap_or(i32::MAX);
-    let vote = |host: &HostName| change.status.as_ref()?.rollback_vote(host.as_str(), stage);
-    if !pending.stage.is_voted_down(|host| vote(host).is_some()) {
-        return BTreeMap::new();
-    }
-    let group = pending.stage.group.iter();
-    group.filter_map(|(id, host)| Some((*id, vote(host)?.to_owned()))).collect()
+/// Returns an event if the stage is rolled back, or if the operator has given up this host or the
+/// first node of a new cluster.
+fn outcome(change: &PveChange, pending: &Pending, me: &HostName) -> Option<Event> {
+    let (reports, forms) = (reports(change, pending), pending.stage.kind().forms());
+    let is_over = change.status.as_ref()?.outcome.is_some();
+    let failed = reports.iter().filter(|report| report.vote == Vote::Failed);
+    let own = failed.clone().find(|report| is_over && report.message.host == me.as_str());
+    let first = failed.clone().find(|report| forms && report.voter.is_some());
+    let given_up =
+        |report: &Report<_, &HostProgress>| Event::GivenUp(report.message.message.clone());
+    let told = relayed_rollback(&reports, pending.stage.group.len(), forms);
+    own.map(given_up).or(told.map(|host| Event::Told(host.message.clone()))).or(first.map(given_up))
 }
 
 /// Returns the deciding votes that corosync cannot deliver, for a member that has voted to commit a
@@ -165,28 +162,14 @@ pub(crate) fn relayed_votes(env: &Env, pending: &Pending, digest: Option<Digest>
         return Vec::new();
     }
     let changes = env.api.numbered(pending.attempt.change, None);
-    changes
-        .filter(|change| digest == Some(change.spec.plan.digest()))
-        .flat_map(|change| rollback_votes(change, pending))
-        .filter(|(from, _)| !env.agents.contains(from))
-        .map(|(from, sentence)| {
-            Message::bare(pending.attempt, from, Phase::RollingBack { sentence })
-        })
-        .map(Event::Delivered)
-        .collect()
-}
-
-/// In a new cluster, any host's rollback decides for all. `Failed` does not, because the operator
-/// also records it for a dead host, which may have committed.
-fn formation_outcome<'a>(
-    mut results: impl Iterator<Item = &'a HostProgress> + Clone,
-    stage: &Stage,
-) -> Option<Event> {
-    let rolled_back = results.clone().find(|host| matches!(host.result, RolledBack | Refused));
-    let is_first = |host: &HostProgress| stage.group.values().any(|own| own.as_str() == host.host);
-    let failed = results.find(|host| host.result == Failed && is_first(host));
-    let told = rolled_back.map(|host| Event::Told(host.message.clone()));
-    told.or_else(|| failed.map(|host| Event::GivenUp(host.message.clone())))
+    let changes = changes.filter(|change| digest == Some(change.spec.plan.digest()));
+    let reports: Vec<_> = changes.flat_map(|change| reports(change, pending)).collect();
+    let votes = deciding_votes(&reports, pending.stage.group.len()).into_iter();
+    let delivered = |(from, host): (NodeId, &&HostProgress)| {
+        let phase = Phase::RollingBack { sentence: host.message.clone() };
+        Event::Delivered(Message::bare(pending.attempt, from, phase))
+    };
+    votes.filter(|(from, _)| !env.agents.contains(from)).map(delivered).collect()
 }
 
 #[cfg(test)]

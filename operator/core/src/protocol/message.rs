@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::vote::Vote;
 use crate::ids::{ChangeNumber, Fingerprint, NodeId};
 
 /// One host's progress in one attempt at a stage. It is persisted before it is sent.
@@ -58,21 +59,25 @@ pub enum Phase {
 }
 
 impl Phase {
+    pub(super) const fn vote(&self) -> Vote {
+        match self {
+            Self::Prepared { .. } => Vote::Prepared,
+            Self::GaveUp { .. } => Vote::GaveUp,
+            Self::Going => Vote::Going,
+            Self::Holds => Vote::Holds,
+            Self::Sealed => Vote::Sealed,
+            Self::RollingBack { .. } => Vote::RollingBack,
+            Self::Unwritten { .. } => Vote::Unwritten,
+            Self::Confirmed => Vote::Confirmed,
+            Self::RolledBack { .. } => Vote::RolledBack,
+            Self::Failed { .. } => Vote::Failed,
+        }
+    }
+
     /// Whether this phase is final.
     #[must_use]
     pub const fn is_outcome(&self) -> bool {
-        match self {
-            Self::Prepared { .. }
-            | Self::GaveUp { .. }
-            | Self::Going
-            | Self::Holds
-            | Self::Sealed
-            | Self::RollingBack { .. } => false,
-            Self::Unwritten { .. }
-            | Self::Confirmed
-            | Self::RolledBack { .. }
-            | Self::Failed { .. } => true,
-        }
+        self.vote().is_outcome()
     }
 
     /// Returns the reason, or an empty string if the phase has none.

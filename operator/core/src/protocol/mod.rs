@@ -2,6 +2,7 @@
 //!
 //! A [`Machine`] is the state machine of one host in one [`Attempt`]. It does no I/O and reads no
 //! clock: it consumes [`Event`]s and returns [`Effect`]s. `Local` stages need no machine.
+//! `vote` and `outcome` make its decisions, and a model checker explores them.
 //!
 //! # Voting
 //!
@@ -152,15 +153,19 @@
 mod event;
 mod machine;
 mod message;
+mod outcome;
 mod setup;
 mod tally;
 #[cfg(test)]
 mod tests;
+mod vote;
 
 pub use event::{Effect, Event, Outcome, View};
 pub use machine::Machine;
 pub use message::{Attempt, AuthkeyState, Key, Keys, Message, Phase, Record};
+pub use outcome::{Report, deciding_votes, relayed_rollback};
 pub use setup::{Setup, WhichConfig};
+pub use vote::Vote;
 
 #[allow(deprecated, reason = "keeps the paths of the first release")]
 #[doc(hidden)]

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::message::{Attempt, Keys, Record};
+use super::vote::Role;
 use crate::change::Course;
 use crate::ids::{HostName, NodeId};
 
@@ -37,26 +38,33 @@ pub struct Setup {
     pub recovered: Option<Record>,
 }
 
-/// The part that a host plays in a stage.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Role {
-    /// A member whose agent votes on the stage.
-    Voter,
-    /// A host that starts corosync to join. It acts without waiting for the votes.
-    Joiner,
-    /// A member that restarts corosync once the others have voted to start.
-    Restarter,
-}
-
 impl Setup {
-    pub(super) fn role(&self) -> Role {
-        if self.group.contains(&self.me) {
+    pub(super) fn role(&self, host: NodeId) -> Role {
+        if self.group.contains(&host) {
             Role::Voter
         } else if self.course == Course::Restart {
             Role::Restarter
         } else {
             Role::Joiner
         }
+    }
+
+    /// Whether hosts join in the stage, or form a new cluster.
+    pub(super) fn starts_hosts(&self) -> bool {
+        self.course == Course::Start
+    }
+
+    pub(super) fn restarts_all(&self) -> bool {
+        self.course == Course::Outage
+    }
+
+    pub(super) fn edits_datacenter(&self) -> bool {
+        self.course == Course::Datacenter
+    }
+
+    /// Whether the stage writes a file to /etc/pve.
+    pub(super) fn writes_file(&self) -> bool {
+        self.course == Course::Write || self.restarts_all() || self.edits_datacenter()
     }
 
     /// Returns a host's name for messages.

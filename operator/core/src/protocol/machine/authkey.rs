@@ -6,6 +6,7 @@ use crate::ids::NodeId;
 use crate::protocol::event::Effect;
 use crate::protocol::message::{AuthkeyState, Key, Keys, Phase};
 use crate::protocol::setup::WhichConfig;
+use crate::protocol::vote::Vote;
 
 /// How long the host that writes corosync.conf waits for all hosts to install the new key. During
 /// this time the keys differ, and a manual reload would split the cluster.
@@ -53,7 +54,7 @@ impl Machine {
         match self.phase {
             Some(Phase::Going | Phase::Holds) => Some(Key::New),
             Some(Phase::RollingBack { .. })
-                if self.tally.rolls_back() && self.all_members_undo() =>
+                if self.tally.votes.rolls_back() && self.all_members_undo() =>
             {
                 Some(Key::Old)
             }
@@ -146,7 +147,9 @@ impl Machine {
     /// and it has not written yet.
     fn waits_for_keys(&self) -> bool {
         let writes = self.writer == Some(self.setup.me) && !self.write.has_started();
-        writes && self.setup.in_force == WhichConfig::Parent && self.tally.all_voted_to_start()
+        writes
+            && self.setup.in_force == WhichConfig::Parent
+            && self.tally.votes.all_voted_to_start()
     }
 
     /// Records a failure if a host does not install the new key in time.
@@ -173,7 +176,7 @@ impl Machine {
         if self.waits_for_keys() && !self.has_lock() {
             return false;
         }
-        if self.tally.all_voted_to_start() && self.tally.asks_for(Key::New) {
+        if self.tally.votes.all_voted_to_start() && self.tally.asks_for(Key::New) {
             self.install(Key::New, Effect::Lay);
         }
         self.tally.without(Key::New).is_none()
@@ -187,7 +190,7 @@ impl Machine {
         }
         let unwritten = !over_parent && self.setup.in_force == WhichConfig::Parent;
         // Install at once if nothing was written, or if the old key was already requested.
-        let others = self.tally.any(|p| matches!(p, Phase::RolledBack { .. }));
+        let others = self.tally.votes.any(|vote| vote == Vote::RolledBack);
         let is_back = |(id, state, against): (NodeId, AuthkeyState, bool)| {
             id != self.setup.me && against && state.lies == Some(Key::Old) && self.is_member(id)
         };

@@ -8,8 +8,8 @@ use super::state::{Formation, FormationStep};
 use super::{ALONE_MS, LEADER_SILENT_MS, Machine};
 use crate::protocol::event::Effect;
 use crate::protocol::message::Phase;
-use crate::protocol::setup::Role;
-use crate::protocol::tally::is_against;
+use crate::protocol::outcome::{Learned, learn_in_formation};
+use crate::protocol::vote::{Cast, Role, Vote};
 
 impl Machine {
     /// Continues after a restart of the agent.
@@ -62,7 +62,7 @@ impl Machine {
         }
         if let Some(why) = self.rollback_elsewhere() {
             self.abort_formation(why);
-        } else if holds && self.view.quorate && self.tally.unheld().is_none() {
+        } else if self.next_vote(false) == Some(Cast::Commit) {
             self.enter(Phase::Sealed);
         } else if self.fault.is_some() || self.past(0) {
             self.abort_formation(self.loss_or_deadline());
@@ -70,7 +70,7 @@ impl Machine {
     }
 
     fn step_forming_joiner(&mut self) {
-        if self.tally.stays() {
+        if learn_in_formation(&self.tally.votes, self.role) == Some(Learned::Committed) {
             self.finish(&Phase::Confirmed);
         } else if let Some(why) = self.rollback_elsewhere().or_else(|| self.own_reason_to_abort()) {
             self.abort_formation(why);
@@ -86,17 +86,22 @@ impl Machine {
     /// Whether the first node's pmxcfs serves its database to this host's ring. An empty database
     /// that starts now is replaced before it can accept a write.
     fn first_node_is_ready(&self) -> bool {
-        self.tally.any(|phase| *phase == Phase::Holds) && self.sees_first_node()
+        self.tally.votes.any(|vote| vote == Vote::Holds) && self.sees_first_node()
     }
 
     fn sees_first_node(&self) -> bool {
         self.view.quorate && self.setup.group.is_subset(&self.view.members)
     }
 
-    /// Returns why another host rolls back. One is enough, because the commit needs all.
+    /// Returns why another host rolls back.
     fn rollback_elsewhere(&self) -> Option<String> {
-        let heard = self.tally.reason(is_against).or_else(|| self.tally.joiner_against());
-        heard.map(str::to_owned).or_else(|| self.relayed.clone())
+        let reason = |role| self.tally.reason(role, Vote::is_against);
+        let heard = learn_in_formation(&self.tally.votes, self.role) == Some(Learned::RollBack);
+        if heard {
+            reason(Role::Voter).or_else(|| reason(Role::Joiner))
+        } else {
+            self.relayed.clone()
+        }
     }
 
     /// Returns why a joiner rolls back without hearing from the others.

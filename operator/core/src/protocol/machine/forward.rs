@@ -2,11 +2,11 @@
 
 use super::state::ForwardWrite;
 use super::{ALONE_MS, LEADER_SILENT_MS, Machine, PREPARE_MS};
-use crate::change::Course;
 use crate::protocol::event::Effect;
 use crate::protocol::message::Phase;
-use crate::protocol::setup::{Role, WhichConfig};
-use crate::protocol::tally::{has_aborted, has_gone, is_against};
+use crate::protocol::outcome::{Learned, learn};
+use crate::protocol::setup::WhichConfig;
+use crate::protocol::vote::{Cast, Local, Role, Vote};
 
 impl Machine {
     /// Takes steps until the phase is stable. This terminates because phases only advance.
@@ -31,38 +31,95 @@ impl Machine {
         !self.phase.as_ref().is_some_and(Phase::is_outcome)
     }
 
+    pub(super) fn vote(&self) -> Option<Vote> {
+        self.phase.as_ref().map(Phase::vote)
+    }
+
     fn step(&mut self) {
         if self.adopt() || self.give_up() {
             return;
         }
-        match self.phase {
-            Some(Phase::Prepared { .. }) => self.step_prepared(),
-            Some(Phase::GaveUp { .. }) if self.tally.begins() || self.was_written() => self.go(),
-            Some(Phase::Going | Phase::Holds) => self.step_acting(),
-            Some(Phase::RollingBack { .. }) => self.step_rollback(),
-            Some(Phase::Sealed) => self.try_keys(),
-            Some(_) | None => {}
+        let is_acting = matches!(self.vote(), Some(Vote::Going | Vote::Holds));
+        if is_acting {
+            self.notice_late_keys();
+            self.stop_if_all_voted();
+        }
+        if self.cast(self.reason_to_undo()) {
+            return;
+        }
+        match self.vote() {
+            Some(Vote::RollingBack) => self.step_rollback(),
+            Some(Vote::Sealed) => self.try_keys(),
+            _ if is_acting && self.new_key_is_on_disk() => self.write_if_ready(),
+            _ => {}
         }
     }
 
-    /// Follows the agents' joint decision on the stage, regardless of how this agent voted.
-    fn adopt(&mut self) -> bool {
-        if self.tally.never_begins() {
-            let reason = self.tally.reason(has_aborted).or(self.tally.stays_up());
-            let sentence = reason.unwrap_or_default().to_owned();
-            self.finish(&Phase::Unwritten { sentence });
-        } else if self.tally.stays() {
-            self.finish(&Phase::Confirmed);
-        } else if self.tally.any(|p| matches!(p, Phase::Failed { .. })) && !self.is_writing() {
-            let failed = |p: &Phase| matches!(p, Phase::Failed { .. });
-            let sentence = self.tally.reason(failed).unwrap_or_default().to_owned();
-            self.finish(&Phase::Failed { sentence });
-        } else if self.tally.rolls_back() && !self.phase.as_ref().is_some_and(is_against) {
-            self.follow_rollback();
-        } else {
+    /// Follows the agents' joint decision on the stage. Returns whether there is one to follow.
+    pub(super) fn adopt(&mut self) -> bool {
+        let Some(learned) = learn(&self.tally.votes, self.role, self.vote(), self.is_writing())
+        else {
             return false;
+        };
+        let reason = |matches: fn(Vote) -> bool| self.tally.reason(Role::Voter, matches);
+        let outcome = match learned {
+            Learned::Committed => Phase::Confirmed,
+            Learned::Aborted => {
+                let refusal = || self.tally.reason(Role::Restarter, |vote| vote == Vote::Unwritten);
+                Phase::Unwritten {
+                    sentence: reason(Vote::has_aborted).or_else(refusal).unwrap_or_default(),
+                }
+            }
+            Learned::RolledBack => {
+                Phase::RolledBack { sentence: reason(Vote::is_against).unwrap_or_default() }
+            }
+            Learned::Failed => {
+                Phase::Failed { sentence: reason(|vote| vote == Vote::Failed).unwrap_or_default() }
+            }
+            Learned::RollBack => {
+                self.follow_rollback();
+                return true;
+            }
+        };
+        self.finish(&outcome);
+        true
+    }
+
+    /// Casts the vote that is due, and returns whether one is. `failure` is this host's own reason
+    /// to roll back.
+    pub(super) fn cast(&mut self, failure: Option<String>) -> bool {
+        let Some(cast) = self.next_vote(failure.is_some()) else { return false };
+        match cast {
+            Cast::First => self.begin(),
+            Cast::Start => self.go(),
+            Cast::Abort => {
+                let late = |id| format!("{} was not prepared in time", self.setup.name(id));
+                let sentence = self.tally.votes.unprepared().map(late);
+                let sentence =
+                    sentence.unwrap_or_else(|| "no host was able to write to /etc/pve".to_owned());
+                self.enter(Phase::GaveUp { sentence });
+            }
+            Cast::AbortToo => {
+                let sentence = self.tally.reason(Role::Voter, |vote| vote == Vote::GaveUp);
+                self.enter(Phase::GaveUp { sentence: sentence.unwrap_or_default() });
+            }
+            Cast::Commit => self.enter(Phase::Sealed),
+            Cast::RollBack => self.vote_rollback(failure.unwrap_or_default()),
+            Cast::RollBackToo => self.follow_rollback(),
         }
         true
+    }
+
+    pub(super) fn next_vote(&self, has_failed: bool) -> Option<Cast> {
+        let local = Local {
+            is_quorate: self.view.quorate,
+            was_written: self.setup.writes_file()
+                && !self.is_outage()
+                && self.setup.in_force == WhichConfig::New,
+            is_late: self.now >= self.prepared_at + PREPARE_MS,
+            has_failed,
+        };
+        self.tally.votes.next(self.role, self.vote()?, local)
     }
 
     /// Fails the stage after the operator ended the change without this host. Either the other
@@ -77,30 +134,12 @@ impl Machine {
         let deadline = self.deadline.unwrap_or(self.prepared_at + PREPARE_MS);
         let group = &self.setup.group;
         let present = || 2 * group.intersection(&self.view.members).count();
-        let are_few = || present() < group.len() + usize::from(self.setup.course == Course::Start);
+        let are_few = || present() < group.len() + usize::from(self.setup.starts_hosts());
         let is_alone = self.now >= deadline + ALONE_MS && (!self.view.quorate || are_few());
         let why = self.given_up.clone().filter(|_| is_alone && !self.is_writing());
         let Some(sentence) = why else { return false };
         self.finish(&Phase::Failed { sentence });
         true
-    }
-
-    fn step_prepared(&mut self) {
-        if self.was_written() || self.tally.any(has_gone) {
-            self.go();
-        } else if self.tally.any(|p| matches!(p, Phase::GaveUp { .. })) {
-            let gave_up = |p: &Phase| matches!(p, Phase::GaveUp { .. });
-            let sentence = self.tally.reason(gave_up).unwrap_or_default().to_owned();
-            self.enter(Phase::GaveUp { sentence });
-        } else if self.now >= self.prepared_at + PREPARE_MS {
-            let sentence = match self.tally.unprepared() {
-                Some(id) => format!("{} was not prepared in time", self.setup.name(id)),
-                None => "no host was able to write to /etc/pve".to_owned(),
-            };
-            self.enter(Phase::GaveUp { sentence });
-        } else if self.tally.unprepared().is_none() {
-            self.begin();
-        }
     }
 
     /// Casts this agent's vote on starting the stage, once all hosts are prepared.
@@ -112,41 +151,12 @@ impl Machine {
         }
     }
 
-    /// Whether the new file is in place. If so, the agents agreed to start the stage, even if this
-    /// host missed their messages.
-    fn was_written(&self) -> bool {
-        let writes = matches!(self.setup.course, Course::Write | Course::Datacenter);
-        writes && self.setup.in_force == WhichConfig::New
-    }
-
-    /// Whether this stage writes a file to /etc/pve.
-    pub(super) fn writes_file(&self) -> bool {
-        matches!(self.setup.course, Course::Write | Course::Outage | Course::Datacenter)
-    }
-
     pub(super) fn is_writing(&self) -> bool {
         self.write == ForwardWrite::InFlight
     }
 
     fn may_begin(&self) -> bool {
         self.writer == Some(self.setup.me) && self.view.quorate && self.view.writable
-    }
-
-    fn step_acting(&mut self) {
-        self.notice_late_keys();
-        self.stop_if_all_voted();
-        if self.tally.any(is_against) {
-            self.follow_rollback();
-        } else if let Some(why) = self.reason_to_undo() {
-            self.vote_rollback(why);
-        } else if matches!(self.phase, Some(Phase::Holds))
-            && self.view.quorate
-            && self.tally.unheld().is_none()
-        {
-            self.enter(Phase::Sealed);
-        } else if self.new_key_is_on_disk() {
-            self.write_if_ready();
-        }
     }
 
     /// Returns a reason for this agent to vote for a rollback. Only the host that leads rollbacks
@@ -162,9 +172,10 @@ impl Machine {
     }
 
     pub(super) fn loss_or_deadline(&self) -> String {
-        let late = || match (&self.unheld, self.tally.unheld()) {
+        let late = || match (&self.unheld, self.tally.votes.unheld()) {
             (Some(why), _) => format!("{}: timed out: {why}", self.me()),
-            (None, Some(id)) => match self.tally.missed_by(id) {
+            (None, Some(id)) => match self.tally.of(id).and_then(|message| message.unheld.as_ref())
+            {
                 Some(why) => format!("{}: timed out: {why}", self.setup.name(id)),
                 None => format!("timed out waiting for the probes on {}", self.setup.name(id)),
             },
@@ -174,11 +185,11 @@ impl Machine {
     }
 
     fn write_if_ready(&mut self) {
-        let ready = self.writes_file()
+        let ready = self.setup.writes_file()
             && self.may_write_file()
             && !self.write.has_started()
             && self.setup.in_force == WhichConfig::Parent
-            && self.tally.begins()
+            && self.tally.votes.begins()
             && self.may_begin();
         if ready {
             self.write = ForwardWrite::InFlight;

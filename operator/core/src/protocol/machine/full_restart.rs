@@ -66,7 +66,7 @@ impl Machine {
     /// have voted to start the stage, because any other host would be left behind.
     pub(super) fn stop_if_all_voted(&mut self) {
         let ready = matches!(self.phase, Some(Phase::Going))
-            && self.tally.all_voted_to_start()
+            && self.tally.votes.all_voted_to_start()
             && !self.past(0);
         let Some(outage) = self.outage.as_mut().filter(|outage| ready && !outage.stopped) else {
             return;
@@ -127,7 +127,7 @@ impl Machine {
             Phase::RollingBack { .. } if self.alone_too_long() => {
                 Some(self.turn(WhichConfig::Back, WhichConfig::New))
             }
-            Phase::RollingBack { .. } if self.tally.rolls_back() => {
+            Phase::RollingBack { .. } if self.tally.votes.rolls_back() => {
                 touched.then_some(WhichConfig::Back)
             }
             Phase::RolledBack { .. } => touched.then_some(WhichConfig::Back),

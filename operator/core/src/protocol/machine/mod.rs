@@ -2,9 +2,10 @@
 
 use super::event::{Effect, Event, Outcome, View};
 use super::message::{Message, Phase, Record};
-use super::setup::{Role, Setup, WhichConfig};
-use super::tally::{Tally, has_gone};
-use crate::change::{Course, Risk, Stage, StageKind};
+use super::setup::{Setup, WhichConfig};
+use super::tally::Tally;
+use super::vote::{Role, Vote};
+use crate::change::{Risk, Stage, StageKind};
 use crate::conf::{Config, Document};
 use crate::ids::NodeId;
 use crate::quorum::Votes;
@@ -106,10 +107,10 @@ impl Machine {
     fn at_record(setup: Setup, now_ms: u64) -> Self {
         let recovered = setup.recovered.clone();
         let stopped = recovered.as_ref().is_some_and(|record| record.stopped);
-        let stops = setup.course == Course::Outage;
+        let stops = setup.restarts_all();
         Self {
             phase: recovered.as_ref().map(|record| record.phase.clone()),
-            role: setup.role(),
+            role: setup.role(setup.me),
             tally: Tally::new(&setup),
             view: View::default(),
             now: now_ms,
@@ -118,7 +119,9 @@ impl Machine {
             writer: recovered.as_ref().and_then(|record| record.writer),
             restored: recovered.as_ref().is_some_and(|record| record.restored),
             write: ForwardWrite::NotStarted {
-                maybe_pending: recovered.as_ref().is_some_and(|record| has_gone(&record.phase)),
+                maybe_pending: recovered
+                    .as_ref()
+                    .is_some_and(|record| record.phase.vote().has_gone()),
             },
             write_back: RollbackWrite::Idle { not_before: now_ms },
             unable_until: now_ms,
@@ -168,7 +171,7 @@ impl Machine {
     /// Whether every host in the stage has reported an outcome.
     #[must_use]
     pub fn all_know(&self) -> bool {
-        self.tally.all_know()
+        self.tally.votes.all_know()
     }
 
     /// Handles an event and returns the effects to run.
@@ -188,7 +191,7 @@ impl Machine {
             }
             Event::Acted(result) => self.on_acted(result.err()),
             Event::WrittenBack(result) => self.on_written_back(result.ok()),
-            Event::MustStay if self.setup.course == Course::Start => self.postpone_rollback(),
+            Event::MustStay if self.setup.starts_hosts() => self.postpone_rollback(),
             Event::MustStay => self.must_stay(),
             Event::Undone(result) => self.on_rolled_back(result.err()),
             Event::Locked(result) => self.locked(result.err()),
@@ -298,12 +301,13 @@ impl Machine {
             self.say();
         }
         if matches!(self.phase, Some(Phase::Going | Phase::Holds)) {
-            let gave_up = self.tally.joiner_against();
-            let gave_up = gave_up.map(|what| Fault { what: what.to_owned(), local_only: false });
+            let roles = [Role::Joiner, Role::Restarter];
+            let gave_up = roles.into_iter().find_map(|it| self.tally.reason(it, Vote::is_against));
+            let gave_up = gave_up.map(|what| Fault { what, local_only: false });
             self.fault = self.fault.take().or(gave_up);
         }
-        if self.writer.is_none() && self.tally.unprepared().is_none() {
-            self.writer = self.tally.first_writable();
+        if self.writer.is_none() && self.tally.votes.unprepared().is_none() {
+            self.writer = self.tally.first_writable;
         }
     }
 
@@ -355,9 +359,7 @@ impl Machine {
     /// checks (probes) is ignored.
     fn on_acted(&mut self, failure: Option<String>) {
         if let (Some(Phase::Going), Some(why)) = (&self.phase, failure) {
-            let sentence = format!("{}: {why}", self.me());
-            self.enter(Phase::RollingBack { sentence });
-            self.undo();
+            self.vote_rollback(format!("{}: {why}", self.me()));
         }
     }
 
@@ -469,12 +471,7 @@ impl Machine {
             Phase::RolledBack { .. } => Outcome::RolledBack(why),
             Phase::Unwritten { .. } => Outcome::Refused(why),
             Phase::Failed { .. } => Outcome::Failed(why),
-            Phase::Prepared { .. }
-            | Phase::GaveUp { .. }
-            | Phase::Going
-            | Phase::Holds
-            | Phase::Sealed
-            | Phase::RollingBack { .. } => return,
+            _unfinished => return,
         };
         self.out.push(Effect::Done(outcome));
     }

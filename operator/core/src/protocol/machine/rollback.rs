@@ -2,11 +2,11 @@
 
 use super::state::RollbackWrite;
 use super::{ALONE_MS, LEADER_SILENT_MS, Machine, RETRY_MS};
-use crate::change::{Course, Risk};
+use crate::change::Risk;
 use crate::protocol::event::Effect;
 use crate::protocol::message::Phase;
-use crate::protocol::setup::{Role, WhichConfig};
-use crate::protocol::tally::{has_aborted, is_against};
+use crate::protocol::setup::WhichConfig;
+use crate::protocol::vote::{Role, Vote};
 use crate::quorum::{Votes, expected, is_quorate};
 
 /// The end of a host's message while it postpones the rollback of a join.
@@ -16,8 +16,9 @@ const POSTPONED: &str = "; the rollback waits, because quorum depends on the joi
 impl Machine {
     pub(super) fn follow_rollback(&mut self) {
         // A joining host also rolls back if the members have aborted the stage.
-        let why = self.tally.reason(is_against).or_else(|| self.tally.reason(has_aborted));
-        self.vote_rollback(why.unwrap_or_default().to_owned());
+        let reason = |matches: fn(Vote) -> bool| self.tally.reason(Role::Voter, matches);
+        let why = reason(Vote::is_against).or_else(|| reason(Vote::has_aborted));
+        self.vote_rollback(why.unwrap_or_default());
     }
 
     /// Casts this agent's vote to roll back, unless it is still writing the new file. The others
@@ -29,6 +30,9 @@ impl Machine {
             // disk now.
             self.deadline.get_or_insert(self.now);
             self.enter(Phase::RollingBack { sentence });
+            if self.role != Role::Voter {
+                self.undo();
+            }
         }
     }
 
@@ -41,7 +45,7 @@ impl Machine {
             self.out.push(Effect::RestoreOwnDisk);
         }
         self.try_keys();
-        if !self.tally.rolls_back() {
+        if !self.tally.votes.rolls_back() {
             return;
         }
         let over_parent = self.over_parent();
@@ -77,7 +81,7 @@ impl Machine {
             is_quorate(present.map(|(_, votes)| u64::from(*votes)).sum(), expected(votes))
         };
         self.setup.has_back
-            && self.setup.course != Course::Datacenter
+            && !self.setup.edits_datacenter()
             && self.risk != Risk::Recovery
             && self.votes_without_joiner.as_ref().is_none_or(gives_quorum)
     }
@@ -118,7 +122,7 @@ impl Machine {
     }
 
     pub(super) fn settled(&self, over_parent: bool) -> bool {
-        let others = self.tally.any(|p| matches!(p, Phase::RolledBack { .. }));
+        let others = self.tally.votes.any(|vote| vote == Vote::RolledBack);
         match self.setup.in_force {
             WhichConfig::Back => true,
             // After a full restart began, the rollback version must be written, as it is the
@@ -131,7 +135,8 @@ impl Machine {
     }
 
     pub(super) fn over_parent(&self) -> bool {
-        self.writes_file() && (self.tally.over_parent(self.writer) || self.must_write_over_parent())
+        self.setup.writes_file()
+            && (self.tally.over_parent(self.writer) || self.must_write_over_parent())
     }
 
     /// Whether this host cannot trust that the file is still the one from before the stage. A
@@ -167,29 +172,17 @@ impl Machine {
     }
 
     pub(super) fn step_joining(&mut self) {
-        let no = self.tally.rolls_back() || self.tally.never_begins();
-        let member = self.view.quorate && self.view.members.contains(&self.setup.me);
-        let undoing = self.phase.as_ref().is_some_and(is_against);
-        if matches!(self.phase, Some(Phase::Prepared { .. })) {
-            return self.step_restarting();
+        let is_member = self.view.quorate && self.view.members.contains(&self.setup.me);
+        let timeout = (self.past(0) && !is_member)
+            .then(|| "timed out waiting to become a quorate member".to_owned());
+        if self.adopt() || self.cast(timeout) {
+            return;
         }
-        if self.tally.stays() && !undoing {
-            self.finish(&Phase::Confirmed);
-        } else if undoing && self.may_write_back() {
-            self.undo();
-        } else if undoing || self.phase.is_none() {
-        } else if no {
-            self.follow_rollback();
-            self.undo();
-        } else if matches!(self.phase, Some(Phase::Going)) && self.past(0) && !member {
-            let sentence = "timed out waiting to become a quorate member".to_owned();
-            self.enter(Phase::RollingBack { sentence });
-            self.undo();
-        } else if let Some(sentence) = self.relayed_reason() {
-            self.enter(Phase::RollingBack { sentence });
-            self.undo();
-        } else if self.role == Role::Restarter {
-            self.give_up();
+        match (self.vote(), self.relayed_reason()) {
+            (Some(Vote::RollingBack), _) if self.may_write_back() => self.undo(),
+            (None | Some(Vote::RollingBack), _) => {}
+            (Some(_), Some(sentence)) => self.vote_rollback(sentence),
+            (Some(_), None) => _ = self.role == Role::Restarter && self.give_up(),
         }
     }
 
@@ -199,22 +192,6 @@ impl Machine {
     fn relayed_reason(&self) -> Option<String> {
         let is_cut_off = self.role == Role::Joiner && self.alone_too_long();
         self.relayed.clone().or_else(|| self.given_up.clone()).filter(|_| is_cut_off)
-    }
-
-    /// Advances a member that has yet to restart corosync. It waits until the agents have voted to
-    /// start the stage, because it receives no messages while it is down.
-    fn step_restarting(&mut self) {
-        if self.tally.never_begins() {
-            let sentence = self.tally.reason(has_aborted).unwrap_or_default().to_owned();
-            self.finish(&Phase::Unwritten { sentence });
-        } else if self.tally.rolls_back() {
-            let sentence = self.tally.reason(is_against).unwrap_or_default().to_owned();
-            self.finish(&Phase::RolledBack { sentence });
-        } else if self.tally.begins() && self.view.quorate && !self.tally.any(is_against) {
-            self.go();
-        } else {
-            self.give_up();
-        }
     }
 
     pub(super) fn undo(&mut self) {
