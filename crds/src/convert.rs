@@ -20,6 +20,7 @@ mod plan;
 mod qdevice;
 mod temporary_votes;
 mod unreadable;
+mod variants;
 
 use pvecm_core::ids::IdError;
 

@@ -9,14 +9,13 @@ use kube::CustomResourceExt as _;
 use pvecm_core::conf::{self, LoggingOptions, TotemOptions};
 use pvecm_core::datacenter::Traffic;
 use pvecm_core::desired::{DesiredCluster, DesiredLink, DesiredNode};
-use pvecm_core::qdevice::{AlgorithmWish, DesiredDevice, DeviceWish, Voter};
+use pvecm_core::qdevice::{DesiredDevice, DeviceWish, Voter};
 use serde_json::Value;
 
 use super::ConvertError;
 use crate::cluster::{
-    Cipher, Compression, CompressionModel, Crypto, DebugMessages, DeletionPolicy, Device,
-    DeviceAlgorithm, DeviceType, Hash, IpVersion, Link, LinkAddress, LinkMode, Logging, Node,
-    PveCluster, PveClusterSpec, Quorum, Rollout, SyslogPriority, Totem, Transport,
+    Compression, Crypto, DeletionPolicy, Device, DeviceType, Link, LinkAddress, Logging, Node,
+    PveCluster, PveClusterSpec, Quorum, Rollout, SyslogPriority, Totem,
 };
 use crate::reference::{HostRef, SecretRef};
 
@@ -145,11 +144,7 @@ fn device(wish: &DeviceWish) -> Device {
         return none;
     };
     let common = Device {
-        algorithm: Some(match algorithm {
-            AlgorithmWish::Auto => DeviceAlgorithm::Auto,
-            AlgorithmWish::FfSplit => DeviceAlgorithm::FFSplit,
-            AlgorithmWish::Lms => DeviceAlgorithm::LMS,
-        }),
+        algorithm: Some((*algorithm).into()),
         certificate_generation: (*generation > 0).then(|| number(*generation)),
         ..none
     };
@@ -171,19 +166,18 @@ fn device(wish: &DeviceWish) -> Device {
 
 fn totem(options: &TotemOptions) -> Totem {
     let crypto = options.cipher.zip(options.hash);
-    let crypto = crypto
-        .map(|(cipher, hash)| Crypto { cipher: self::cipher(cipher), hash: self::hash(hash) });
+    let crypto = crypto.map(|(cipher, hash)| Crypto { cipher: cipher.into(), hash: hash.into() });
     Totem {
-        transport: options.transport.map(transport),
+        transport: options.transport.map(Into::into),
         token_millis: options.token_millis.map(number),
         token_coefficient_millis: options.token_coefficient_millis.map(number),
         consensus_millis: options.consensus_millis.map(number),
-        link_mode: options.link_mode.map(link_mode),
-        ip_version: options.ip_version.map(ip_version),
+        link_mode: options.link_mode.map(Into::into),
+        ip_version: options.ip_version.map(Into::into),
         mtu_bytes: options.mtu_bytes.map(number),
         crypto,
         compression: options.compression.map(|model| Compression {
-            model: compression(model),
+            model: model.into(),
             threshold_bytes: options.compression_threshold_bytes.map(number),
             level: options.compression_level,
         }),
@@ -192,72 +186,10 @@ fn totem(options: &TotemOptions) -> Totem {
     }
 }
 
-const fn transport(transport: conf::Transport) -> Transport {
-    match transport {
-        conf::Transport::Knet => Transport::Knet,
-        conf::Transport::Udp => Transport::Udp,
-        conf::Transport::Udpu => Transport::Udpu,
-    }
-}
-
-const fn link_mode(mode: conf::LinkMode) -> LinkMode {
-    match mode {
-        conf::LinkMode::Passive => LinkMode::Passive,
-        conf::LinkMode::Active => LinkMode::Active,
-        conf::LinkMode::RoundRobin => LinkMode::RoundRobin,
-    }
-}
-
-const fn ip_version(version: conf::IpVersion) -> IpVersion {
-    match version {
-        conf::IpVersion::Ipv4 => IpVersion::IPv4,
-        conf::IpVersion::Ipv6 => IpVersion::IPv6,
-        conf::IpVersion::Ipv4Then6 => IpVersion::IPv4Then6,
-        conf::IpVersion::Ipv6Then4 => IpVersion::IPv6Then4,
-    }
-}
-
-const fn cipher(cipher: conf::Cipher) -> Cipher {
-    match cipher {
-        conf::Cipher::None => Cipher::None,
-        conf::Cipher::Aes128 => Cipher::AES128,
-        conf::Cipher::Aes192 => Cipher::AES192,
-        conf::Cipher::Aes256 => Cipher::AES256,
-    }
-}
-
-const fn hash(hash: conf::Hash) -> Hash {
-    match hash {
-        conf::Hash::None => Hash::None,
-        conf::Hash::Md5 => Hash::MD5,
-        conf::Hash::Sha1 => Hash::SHA1,
-        conf::Hash::Sha256 => Hash::SHA256,
-        conf::Hash::Sha384 => Hash::SHA384,
-        conf::Hash::Sha512 => Hash::SHA512,
-    }
-}
-
-const fn compression(model: conf::Compression) -> CompressionModel {
-    match model {
-        conf::Compression::None => CompressionModel::None,
-        conf::Compression::Zlib => CompressionModel::Zlib,
-        conf::Compression::Lz4 => CompressionModel::Lz4,
-        conf::Compression::Lz4hc => CompressionModel::Lz4hc,
-        conf::Compression::Lzo2 => CompressionModel::Lzo2,
-        conf::Compression::Lzma => CompressionModel::Lzma,
-        conf::Compression::Bzip2 => CompressionModel::Bzip2,
-        conf::Compression::Zstd => CompressionModel::Zstd,
-    }
-}
-
 fn logging(options: LoggingOptions) -> Logging {
     let LoggingOptions { debug, syslog_priority, to_syslog } = options;
     Logging {
-        debug: debug.map(|debug| match debug {
-            conf::Debugging::Off => DebugMessages::Disabled,
-            conf::Debugging::On => DebugMessages::Enabled,
-            conf::Debugging::Trace => DebugMessages::Trace,
-        }),
+        debug: debug.map(Into::into),
         to_syslog: to_syslog.map(|switch| match switch {
             conf::Switch::Yes | conf::Switch::On => true,
             conf::Switch::No | conf::Switch::Off => false,

@@ -5,11 +5,11 @@ use std::fmt::Display;
 use kube::ResourceExt as _;
 use pvecm_core::change::StageResult;
 use pvecm_core::ids::ChangeNumber;
-use pvecm_core::rollout::{self, ChangeRecord, OpenChange, Relayed};
+use pvecm_core::rollout::{ChangeRecord, OpenChange, Relayed};
 
 use super::plan::plan_stages;
 use crate::CHANGE_FINALIZER;
-use crate::change::{Action, CertificateFor, Outcome, PveChange, PveChangeStatus, SealedFor};
+use crate::change::{Action, CertificateFor, PveChange, PveChangeStatus, SealedFor};
 use crate::cluster::PveCluster;
 
 /// An object with a value that its schema should have rejected.
@@ -88,28 +88,6 @@ pub(super) fn change_record(change: &PveChange, cluster: Option<&PveCluster>) ->
 /// Whether a change belongs to this cluster and not to an earlier one with the same name.
 fn is_own(change: &PveChange, cluster: Option<&PveCluster>) -> bool {
     cluster.and_then(|cluster| cluster.metadata.uid.as_ref()) == Some(&change.spec.cluster_ref.uid)
-}
-
-impl From<Outcome> for rollout::Outcome {
-    fn from(outcome: Outcome) -> Self {
-        match outcome {
-            Outcome::Succeeded => Self::Succeeded,
-            Outcome::RolledBack => Self::RolledBack,
-            Outcome::Superseded => Self::Superseded,
-            Outcome::Failed => Self::Failed,
-        }
-    }
-}
-
-impl From<rollout::Outcome> for Outcome {
-    fn from(outcome: rollout::Outcome) -> Self {
-        match outcome {
-            rollout::Outcome::Succeeded => Self::Succeeded,
-            rollout::Outcome::RolledBack => Self::RolledBack,
-            rollout::Outcome::Superseded => Self::Superseded,
-            rollout::Outcome::Failed => Self::Failed,
-        }
-    }
 }
 
 impl From<SealedFor> for Relayed {

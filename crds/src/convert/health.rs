@@ -10,7 +10,7 @@ use pvecm_core::link_quality::Large;
 use crate::cluster::PveCluster;
 use crate::condition::{kind, reason};
 use crate::host::{self, HostHealth, HostNotifications, LinkClass, PathResult, PveHostStatus};
-use crate::problem::{Problem, Severity};
+use crate::problem::Problem;
 
 impl From<&health::Problem> for Problem {
     fn from(problem: &health::Problem) -> Self {
@@ -18,11 +18,7 @@ impl From<&health::Problem> for Problem {
         let short = |text: &String, most| text.chars().take(most).collect::<String>();
         Self {
             code: problem.code.name().to_owned(),
-            severity: match problem.severity {
-                health::Severity::Critical => Severity::Critical,
-                health::Severity::Warning => Severity::Warning,
-                health::Severity::Risk => Severity::Risk,
-            },
+            severity: problem.severity.into(),
             node,
             peer,
             link: link.map(|link| link.get().into()),
@@ -43,11 +39,7 @@ impl From<&Problem> for health::Problem {
         (subject.link, subject.component) = (stored.link.and_then(link), stored.component.clone());
         let problem = Self::new(Code::named(&stored.code), subject, &stored.headline);
         let mut problem = problem.because(&stored.evidence).then(&stored.next);
-        problem.severity = match stored.severity {
-            Severity::Critical => health::Severity::Critical,
-            Severity::Warning => health::Severity::Warning,
-            Severity::Risk => health::Severity::Risk,
-        };
+        problem.severity = stored.severity.into();
         problem
     }
 }

@@ -13,12 +13,9 @@ use super::limits::{limits_from_core, limits_to_core};
 use super::migration::{write_from_core, write_to_core};
 use super::{ConvertError, counter, id, id_number, number};
 use crate::change::{
-    Action, ConfigText, Course, HostActions, Member, Parent, Plan, Probe, Receiver, Risk, Stage,
-    StageResult, Tombstone,
+    Action, ConfigText, HostActions, Member, Parent, Plan, Probe, Receiver, Stage, Tombstone,
 };
-use crate::host::{
-    DisarmObstacle, HaState, LinkClass, Reference, ReferenceKind, SettingKind, StorageScope,
-};
+use crate::host::Reference;
 
 /// Converts a plan to its API form, whether or not it has passed the safety checks (guards).
 pub fn plan_from_core<State>(plan: &core::Plan<State>) -> Result<Plan, ConvertError> {
@@ -472,40 +469,3 @@ impl From<&core::Probe> for Probe {
         }
     }
 }
-
-/// Implements `From` in both directions for two enums with the same unit variants.
-macro_rules! same_variants {
-    ($wire:ty, $core:ty: $($variant:ident),+) => {
-        impl From<$core> for $wire {
-            fn from(value: $core) -> Self {
-                match value { $(<$core>::$variant => Self::$variant),+ }
-            }
-        }
-        impl From<$wire> for $core {
-            fn from(value: $wire) -> Self {
-                match value { $(<$wire>::$variant => Self::$variant),+ }
-            }
-        }
-    };
-}
-
-same_variants!(Risk, core::Risk: Live, NodeRestart, Outage, Recovery, Dissolution);
-same_variants!(LinkClass, pvecm_core::link_quality::LinkClass: Good, Slow, Lossy, Broken);
-same_variants!(DisarmObstacle, pvecm_core::ha::DisarmObstacle:
-    LrmStopped, CrmStopped, ResourcesBusy
-);
-same_variants!(HaState, pvecm_core::ha::HaState: Absent, Idle, Active, Disarmed, Unknown);
-same_variants!(
-    ReferenceKind, references::ReferenceKind:
-    ReplicationJob, HaRule, HaGroup, Storage, BackupJob, HaResource, CephService
-);
-same_variants!(
-    SettingKind, pvecm_core::node_settings::SettingKind:
-    SdnZone, SdnExitNode, SdnController, SdnFabric, PciMapping, UsbMapping, DirectoryMapping,
-    CronBackupJob
-);
-same_variants!(StorageScope, pvecm_core::guest_import::storage::StorageScope: Local, Shared, Ceph);
-same_variants!(Course, core::Course: Local, Write, Start, Restart, Outage, Datacenter);
-same_variants!(
-    StageResult, core::StageResult: Prepared, Acting, Confirmed, RolledBack, Refused, Failed
-);

@@ -1,7 +1,7 @@
 //! Finds extra quorum votes that a change gave to a node temporarily, and left behind when it was
 //! interrupted. A spec without `votes` would never remove them.
 
-use pvecm_core::conf::{Config, Document};
+use pvecm_core::conf::Config;
 use pvecm_core::observed::ObservedCluster;
 use pvecm_core::quorum::Votes;
 
@@ -53,6 +53,6 @@ fn planned(text: &ConfigText) -> Option<Votes> {
 }
 
 fn votes(text: &str) -> Option<Votes> {
-    let config = Config::read(&Document::parse(text.as_bytes())).ok()?;
+    let config = Config::parse(text).ok()?;
     Some(config.nodes.iter().map(|node| (node.id, node.votes())).collect())
 }

@@ -10,7 +10,8 @@ use pvecm_e2e::lab::Lab;
 
 use crate::removal::authorizes;
 use crate::support::{
-    HOSTS, apply_sample, changes, current_conf, get, kubectl, lab, now_ms, record, wait_ready,
+    HOSTS, apply_sample, assert_no_alarm, changes, current_conf, get, kubectl, lab, now_ms, record,
+    wait_ready,
 };
 
 const GUEST: &str = "/etc/pve/nodes/n1/qemu-server/100.conf";
@@ -38,7 +39,8 @@ fn one_apply_forms_a_quorate_cluster() -> Result<()> {
         assert_quorum_kept(&lab, host.name())?;
     }
     authorizes(&lab, "n1", &HOSTS)?;
-    assert_second_apply_changes_nothing(&lab)
+    assert_second_apply_changes_nothing(&lab)?;
+    assert_no_alarm(&lab)
 }
 
 fn create_guest(lab: &Lab) -> Result<()> {

@@ -11,8 +11,8 @@ use serde_json::{Value, json};
 use crate::approval::{plugin, wait_approval_request};
 use crate::rolling_restart::{away, daemons};
 use crate::support::{
-    CLUSTER, HOSTS, apply, changes, cmap, current_conf, formed, now_ms, record, wait_ready,
-    with_links,
+    CLUSTER, HOSTS, apply, assert_no_alarm, changes, cmap, current_conf, formed, now_ms, record,
+    wait_ready, with_links,
 };
 
 const SOON: Duration = Duration::from_secs(90);
@@ -47,7 +47,8 @@ fn changes_the_ip_version_with_an_approved_outage() -> Result<()> {
         ensure!(on_disk(&lab, host)? == file, "the disk of {host} has another file");
     }
     ensure!(changes(&lab)?.last().is_some_and(|c| c["status"]["outcome"] == "Succeeded"));
-    one_outage(&lab, began)
+    one_outage(&lab, began)?;
+    assert_no_alarm(&lab)
 }
 
 #[test]

@@ -8,8 +8,8 @@ use pvecm_e2e::wait::wait_until;
 use serde_json::json;
 
 use crate::support::{
-    HOSTS, apply, apply_sample, assert_undisturbed, current_conf, formed, get, knet, now_ms,
-    wait_connected, wait_ready, wait_stalled, with_links,
+    HOSTS, apply, apply_sample, assert_no_alarm, assert_undisturbed, current_conf, formed, get,
+    knet, now_ms, wait_connected, wait_ready, wait_stalled, with_links,
 };
 
 const SOON: Duration = Duration::from_secs(30);
@@ -39,7 +39,8 @@ fn a_link_is_added_preferred_and_removed_without_a_membership_change() -> Result
     wait_ready(&lab, SOON)?;
     let conf = current_conf(&lab)?;
     ensure!(!conf.contains("ring1_addr"), "link 1 is still in the file:\n{conf}");
-    assert_undisturbed(&lab, began)
+    assert_undisturbed(&lab, began)?;
+    assert_no_alarm(&lab)
 }
 
 #[test]

@@ -9,7 +9,7 @@ use pvecm_e2e::wait::wait_until;
 use serde_json::{Value, json};
 
 use crate::removal::{edit, follows, of, undisturbed_but_for, votes};
-use crate::support::{apply, changes, get, kubectl, now_ms, record, wait_ready};
+use crate::support::{apply, assert_no_alarm, changes, get, kubectl, now_ms, record, wait_ready};
 
 const LONG: Duration = Duration::from_secs(120);
 /// The time that the hosts have to confirm a stage, plus the time for its rollback.
@@ -49,7 +49,7 @@ fn adds_two_members_and_removes_two_with_one_edit_each() -> Result<()> {
         tombstones.as_array().is_some_and(|all| all.len() == 2),
         "n5 has the tombstones {tombstones}"
     );
-    Ok(())
+    assert_no_alarm(&lab)
 }
 
 /// Detects the first step of a join, which only involves the joining host.

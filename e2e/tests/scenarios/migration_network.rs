@@ -12,8 +12,8 @@ use serde_json::{Value, json};
 use crate::drift::{shown, wait_reverted, watch_drift};
 use crate::full_restart::ask;
 use crate::support::{
-    CLUSTER, ForeignLock, HOSTS, apply, assert_undisturbed, changes, condition, current_conf,
-    formed, get, now_ms, wait_ready, wait_stalled, with_links,
+    CLUSTER, ForeignLock, HOSTS, apply, assert_no_alarm, assert_undisturbed, changes, condition,
+    current_conf, formed, get, now_ms, wait_ready, wait_stalled, with_links,
 };
 
 const SOON: Duration = Duration::from_secs(60);
@@ -68,7 +68,8 @@ fn sets_changes_and_removes_the_migration_network() -> Result<()> {
     ensure!(current_conf(&lab)? == corosync, "corosync.conf was touched");
     let all = changes(&lab)?;
     println!("{} changes", all.len());
-    assert_undisturbed(&lab, began)
+    assert_undisturbed(&lab, began)?;
+    assert_no_alarm(&lab)
 }
 
 /// A host with two addresses in the network, or none, blocks the change until that is fixed.

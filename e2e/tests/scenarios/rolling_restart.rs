@@ -10,8 +10,8 @@ use serde_json::json;
 
 use crate::approval::{plugin, wait_approval_request};
 use crate::support::{
-    CLUSTER, HOSTS, apply, changes, cmap, current_conf, formed, now_ms, record, wait_ready,
-    with_links,
+    CLUSTER, HOSTS, apply, assert_no_alarm, changes, cmap, current_conf, formed, now_ms, record,
+    wait_ready, with_links,
 };
 
 /// The time limit for one host's restart.
@@ -53,7 +53,8 @@ fn changes_the_link_mode_with_an_approved_rolling_restart() -> Result<()> {
         ensure!(cmap(&lab, host, "totem.link_mode")? == "rr", "{host} shows the old mode");
     }
     ensure!(changes(&lab)?.last().is_some_and(|c| c["status"]["outcome"] == "Succeeded"));
-    one_at_a_time(&lab, began)
+    one_at_a_time(&lab, began)?;
+    assert_no_alarm(&lab)
 }
 
 /// Returns when a host first lost quorum and last regained it, and checks that this took at most 15

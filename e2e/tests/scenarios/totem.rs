@@ -8,8 +8,8 @@ use pvecm_e2e::lab::Lab;
 use serde_json::{Value, json};
 
 use crate::support::{
-    HOSTS, apply, assert_all_followed_or_one_was_late, assert_undisturbed, cmap, formed, now_ms,
-    wait_ready, with_links,
+    HOSTS, apply, assert_all_followed_or_one_was_late, assert_no_alarm, assert_undisturbed, cmap,
+    formed, now_ms, wait_ready, with_links,
 };
 
 const SOON: Duration = Duration::from_secs(60);
@@ -52,7 +52,8 @@ fn changes_logging_live_and_keeps_unmanaged_keys() -> Result<()> {
     wait_ready(&lab, SOON)?;
     expect(&lab, "logging.debug", "off")?;
     expect(&lab, "logging.syslog_priority", "notice")?;
-    assert_undisturbed(&lab, began)
+    assert_undisturbed(&lab, began)?;
+    assert_no_alarm(&lab)
 }
 
 fn apply_totem(lab: &Lab, totem: &Value) -> Result<()> {

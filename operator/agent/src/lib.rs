@@ -2,7 +2,7 @@
 //! the other hosts' agents, it runs each stage of a change once the operator releases it. It leaves
 //! the host unchanged when the API server is unreachable.
 //!
-//! Start with [`agent`] (the loop), [`execute`] (one stage), [`ports`] (traits for host access),
+//! Start with [`agent`] (the loop), [`execute`] (one stage), [`kinds`] (its actions), [`ports`] (traits for host access),
 //! [`ledger_file`] (persistent state) and [`boot_check`] (runs before corosync at boot).
 //! `pvecm_core::protocol` makes the decisions about a stage.
 
@@ -24,6 +24,7 @@ pub mod identity;
 mod inspect;
 pub mod inventory;
 mod job;
+pub mod kinds;
 pub mod ledger_file;
 mod memory;
 mod monitor;
@@ -35,6 +36,7 @@ pub mod ports;
 mod qnetd;
 mod repair;
 mod silence;
+pub mod stage;
 mod status;
 mod systemd;
 mod telemetry;

@@ -10,7 +10,8 @@
 //!   [`datacenter`] (datacenter.cfg), [`qdevice`] (the QDevice), [`ha`], [`watchdog`], [`quorum`];
 //! - a change: [`plan`](mod@plan) creates it, [`change`] defines its types, [`guard`](mod@guard)
 //!   checks it, [`rollout`] decides when each stage starts, and the hosts agree on each stage with
-//!   [`protocol`]; [`feature`] lists the parts that older agents lack;
+//!   [`protocol`]; [`feature`] lists the parts that older agents lack. Each kind of change has
+//!   its planner, guards and checks in one folder of the private module `kinds`;
 //! - members that join and leave: [`join_requirements`], [`link_quality`], [`inventory`],
 //!   [`removed_nodes`], [`references`], [`node_settings`], [`root_keys`], [`guest_access`],
 //!   [`guest_import`], [`catalog`], [`separation`];
@@ -33,6 +34,7 @@ pub mod encoding;
 pub mod feature;
 pub mod freshness;
 pub mod guard;
+mod guarding;
 pub mod guest_access;
 pub mod guest_import;
 pub mod ha;
@@ -41,11 +43,13 @@ mod host_drift;
 pub mod ids;
 pub mod inventory;
 pub mod join_requirements;
+mod kinds;
 pub mod link_quality;
 pub mod node;
 pub mod node_settings;
 pub mod observed;
 pub mod plan;
+mod planning;
 pub mod protocol;
 pub mod qdevice;
 pub mod quorum;

@@ -13,7 +13,7 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::change::{Departure, Tombstone};
-use crate::conf::{Config, Document};
+use crate::conf::Config;
 use crate::desired::{DesiredCluster, DesiredNode};
 use crate::feature::Feature;
 use crate::ids::Fingerprint;
@@ -140,7 +140,7 @@ pub fn is_off_and_unlisted(view: &HostView, observed: &ObservedCluster) -> bool 
         && view.unreadable.is_none()
         && observed
             .file_in_force()
-            .and_then(|file| read(file.text.as_deref()?))
+            .and_then(|file| Config::parse(file.text.as_deref()?).ok())
             .is_some_and(lacks_it)
 }
 
@@ -185,7 +185,8 @@ pub fn has_left(node: &DesiredNode, observed: &ObservedCluster) -> bool {
         return false;
     };
     let files: Vec<_> = view.pmxcfs_file.iter().chain(&view.disk_file).collect();
-    let old: Option<Vec<Config>> = files.iter().map(|file| read(file.text.as_deref()?)).collect();
+    let old: Option<Vec<Config>> =
+        files.iter().map(|file| Config::parse(file.text.as_deref()?).ok()).collect();
     let Some(old) = old.filter(|old| !old.is_empty()) else { return false };
     let saw = |member: &HostView, gone: &Tombstone| {
         let is_of = |config: &Config| {
@@ -200,10 +201,6 @@ pub fn has_left(node: &DesiredNode, observed: &ObservedCluster) -> bool {
     observed.hosts.values().any(|member| member.tombstones.iter().any(|gone| saw(member, gone)))
 }
 
-fn read(text: &str) -> Option<Config> {
-    Config::read(&Document::parse(text.as_bytes())).ok()
-}
-
 /// Whether any known corosync.conf lists a node of this name. A join that ended before corosync
 /// started leaves a listed host without cluster files, whose vote is expected but missing.
 #[must_use]
@@ -214,6 +211,6 @@ pub fn is_listed(observed: &ObservedCluster, name: &str) -> bool {
     let any = any.flat_map(|view| view.pmxcfs_file.iter().chain(&view.disk_file));
     let files = in_force.into_iter().chain(any.filter(|_| in_force.is_none()));
     let texts: BTreeSet<&str> = files.filter_map(|file| file.text.as_deref()).collect();
-    let mut configs = texts.into_iter().filter_map(read);
+    let mut configs = texts.into_iter().filter_map(|text| Config::parse(text).ok());
     configs.any(|config| config.nodes.iter().any(|node| node.name.as_str() == name))
 }

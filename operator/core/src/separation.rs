@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use crate::change::{Departure, Tombstone};
-use crate::conf::{Config, Document};
+use crate::conf::Config;
 use crate::desired::{DesiredCluster, DesiredNode};
 use crate::ids::NodeId;
 use crate::observed::{HostView, ObservedCluster};
@@ -60,7 +60,7 @@ pub(crate) fn own_tombstones<'a>(
 pub(crate) fn own_ids(view: &HostView) -> BTreeSet<NodeId> {
     let files = view.pmxcfs_file.iter().chain(&view.disk_file);
     let texts = files.filter_map(|file| file.text.as_deref());
-    let configs = texts.filter_map(|text| Config::read(&Document::parse(text.as_bytes())).ok());
+    let configs = texts.filter_map(|text| Config::parse(text).ok());
     let nodes = configs.flat_map(|config| config.nodes);
     nodes.filter(|node| node.name.as_str() == view.hostname).map(|node| node.id).collect()
 }

@@ -4,7 +4,7 @@
 mod outcome;
 mod stage;
 #[path = "../../core/src/protocol/vote.rs"]
-#[expect(dead_code, unfulfilled_lint_expectations, reason = "a part of the core's public API")]
+#[allow(dead_code, reason = "a part of the core's public API")]
 mod vote;
 
 use std::process::ExitCode;

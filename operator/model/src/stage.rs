@@ -205,9 +205,9 @@ impl Stage {
             (self.roles[host], state.last(host)?, self.hosts(Role::Voter).count());
         let follows = if own == Vote::Sealed && !self.forms {
             let mut ballots = self.ballots(state, &[]);
-            deciding_votes(reports, voters)
-                .iter()
-                .for_each(|(from, ())| ballots.record(*from, Vote::RollingBack));
+            for (from, ()) in deciding_votes(reports, voters) {
+                ballots.record(from, Vote::RollingBack);
+            }
             learn(&ballots, role, Some(own), false) == Some(Learned::RollBack)
         } else {
             let listens =
@@ -276,17 +276,20 @@ impl Model for Stage {
             Property::always("a refused stage has written nothing", |_, state: &State| {
                 state.write == Write::NotStarted || !state.any(Vote::Unwritten)
             }),
-            Property::always("no member starts before all are prepared", |stage: &Self, state: &State| {
-                let members = || {
-                    stage
-                        .hosts(Role::Voter)
-                        .chain(stage.hosts(Role::Restarter))
-                        .map(|it| &state.votes[it])
-                };
-                stage.forms
-                    || members().all(|it| it.contains(&Vote::Prepared))
-                    || !members().any(|it| it.contains(&Vote::Going))
-            }),
+            Property::always(
+                "no member starts before all are prepared",
+                |stage: &Self, state: &State| {
+                    let members = || {
+                        stage
+                            .hosts(Role::Voter)
+                            .chain(stage.hosts(Role::Restarter))
+                            .map(|it| &state.votes[it])
+                    };
+                    stage.forms
+                        || members().all(|it| it.contains(&Vote::Prepared))
+                        || !members().any(|it| it.contains(&Vote::Going))
+                },
+            ),
             Property::always("a commit needs the probes of all hosts", |_, state: &State| {
                 !state.any(Vote::Confirmed)
                     || state.votes.iter().all(|votes| votes.contains(&Vote::Holds))
@@ -298,10 +301,13 @@ impl Model for Stage {
                     .iter()
                     .all(|votes| votes.iter().collect::<BTreeSet<_>>().len() == votes.len())
             }),
-            Property::always("without faults, some host can go on", |stage: &Self, state: &State| {
-                (0..stage.roles.len()).all(|host| state.is_decided(host))
-                    || !stage.steps(state, Faults::Stopped).is_empty()
-            }),
+            Property::always(
+                "without faults, some host can go on",
+                |stage: &Self, state: &State| {
+                    (0..stage.roles.len()).all(|host| state.is_decided(host))
+                        || !stage.steps(state, Faults::Stopped).is_empty()
+                },
+            ),
             Property::sometimes("a commit", |_, state: &State| state.any(Vote::Confirmed)),
             Property::sometimes("a rollback", |_, state: &State| state.any(Vote::RolledBack)),
         ]

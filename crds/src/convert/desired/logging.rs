@@ -1,24 +1,16 @@
 //! Maps `spec.logging` to corosync.conf values.
 
-use pvecm_core::conf::{Debugging, LoggingOptions, Priority, Switch};
+use pvecm_core::conf::{LoggingOptions, Priority, Switch};
 
-use crate::cluster::{DebugMessages, Logging, SyslogPriority};
+use crate::cluster::{Logging, SyslogPriority};
 
 /// Where corosync accepts two spellings of a value, this uses the one that Proxmox VE writes.
 pub(super) fn options(logging: Logging) -> LoggingOptions {
     let Logging { debug, to_syslog, syslog_priority } = logging;
     LoggingOptions {
-        debug: debug.map(debug_value),
+        debug: debug.map(Into::into),
         syslog_priority: syslog_priority.map(priority_value),
         to_syslog: to_syslog.map(|on| if on { Switch::Yes } else { Switch::No }),
-    }
-}
-
-const fn debug_value(debug: DebugMessages) -> Debugging {
-    match debug {
-        DebugMessages::Disabled => Debugging::Off,
-        DebugMessages::Enabled => Debugging::On,
-        DebugMessages::Trace => Debugging::Trace,
     }
 }
 

@@ -7,7 +7,7 @@ use pvecm_core::ids::IdError;
 use pvecm_core::qdevice::{AlgorithmWish, DesiredDevice, DeviceWish, Voter};
 
 use super::numbers::optional;
-use crate::cluster::{Device, DeviceAlgorithm, DeviceType};
+use crate::cluster::{Device, DeviceType};
 
 /// Validates and converts the QDevice settings.
 pub(super) fn desired_device(device: &Device) -> Result<DeviceWish, InvalidSpec> {
@@ -16,11 +16,7 @@ pub(super) fn desired_device(device: &Device) -> Result<DeviceWish, InvalidSpec>
     let generation = optional("spec.quorum.device.certificateGeneration", generation)?;
     Ok(DeviceWish::Present(DesiredDevice {
         voter,
-        algorithm: match device.algorithm {
-            None | Some(DeviceAlgorithm::Auto) => AlgorithmWish::Auto,
-            Some(DeviceAlgorithm::FFSplit) => AlgorithmWish::FfSplit,
-            Some(DeviceAlgorithm::LMS) => AlgorithmWish::Lms,
-        },
+        algorithm: device.algorithm.map_or(AlgorithmWish::Auto, Into::into),
         generation: generation.unwrap_or(0),
     }))
 }

@@ -20,12 +20,13 @@ use anyhow::Context;
 use futures::{Stream, StreamExt};
 use pvecm_core::node::boot_check::{Own, Peer, Said, Verdict, Weight};
 
-pub use retry::{NoAnswer, Sources, answers};
-
 use crate::adapters::{FileStore, StartBlock};
 use crate::ledger_file::LedgerFile;
 use crate::ports::{BlockRecord, DiskFile, Host};
+use crate::stage::conf_file;
 use crate::{STATE_FOLDER, api};
+
+pub use retry::{NoAnswer, Sources, answers};
 
 /// The longest wait for carrier. A bond with slow LACP needs up to 30 s.
 const CARRIER: Duration = Duration::from_secs(30);
@@ -188,7 +189,7 @@ fn act(
                 ));
             }
             block.keep(disk).context("cannot back up the old corosync.conf")?;
-            host.disk.replace(DiskFile::Conf, text.as_bytes())?;
+            conf_file::install(host, text.as_bytes())?;
             Ok(format!("corosync.conf is refreshed from {by}"))
         }
     }

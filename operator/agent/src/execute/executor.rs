@@ -13,22 +13,25 @@ use pvecm_core::node::rescue::may_interrupt;
 use pvecm_core::node::verify::which;
 use pvecm_core::protocol::{Attempt, Event, Message, WhichConfig};
 use pvecm_crds::decode;
-use tokio::sync::mpsc::{self, UnboundedReceiver, UnboundedSender};
+use tokio::sync::mpsc;
+use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender};
 use tracing::Instrument as _;
 
-use super::actions::authkey;
-use super::error::ActionError;
 use super::group::{GroupRun, JobEvent, Jobs, progress};
 use super::local::run as run_actions;
-use super::peers::{self, EarlyMessages};
+use super::peers;
+use super::peers::EarlyMessages;
 use super::select::{Choice, Released, change_number, newest, select};
-use super::task::{EncryptedSecrets, Task};
 use crate::api::claim::facts_of;
 use crate::encryption::SealingKey;
 use crate::env::Env;
+use crate::kinds::authkey;
 use crate::ledger_file::{LedgerError, LedgerFile};
 use crate::ports::Host;
-use crate::telemetry::spans::{self, stage_span};
+use crate::stage::error::ActionError;
+use crate::stage::task::{EncryptedSecrets, Task};
+use crate::telemetry::spans;
+use crate::telemetry::spans::stage_span;
 
 type LocalResult = Result<EncryptedSecrets, ActionError>;
 

@@ -22,17 +22,17 @@ use pvecm_core::protocol::{
 use tokio::sync::mpsc::UnboundedSender;
 use tracing::{Instrument as _, Span};
 
-use super::actions::authkey;
-use super::actions::authkey::Exchange;
-use super::daemon_lock::DaemonLock;
-use super::error::StageError;
 use super::job::Job;
-use super::path_check::with_firewall_hint;
 use crate::encryption::SealingKey;
 use crate::guest_import;
+use crate::kinds::authkey;
+use crate::kinds::authkey::Exchange;
 use crate::ledger_file::{LedgerError, LedgerFile};
 use crate::observe::observe;
 use crate::ports::{CorosyncError, Host, Source};
+use crate::stage::daemon_lock::DaemonLock;
+use crate::stage::error::StageError;
+use crate::stage::path_check::with_firewall_hint;
 use crate::telemetry::spans::{Step, step};
 
 /// A job's result, with the attempt that it belongs to.

@@ -7,34 +7,45 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use futures::future::OptionFuture;
-use pvecm_core::change::{Stage, StageKind};
+use pvecm_core::change::{Kind, StageKind};
 use pvecm_core::ids::{HostName, NodeId};
+use pvecm_core::node::failure::CheckFailure;
 use pvecm_core::node::ledger::Pending;
 use pvecm_core::node::precheck::check_member;
-use pvecm_core::node::removal::check_removed_nodes_stopped;
 use pvecm_core::node::verify::must_stay;
 use pvecm_core::protocol::{Effect, Event, WhichConfig};
 
-use super::actions::authkey::Exchange;
-use super::actions::config::{
-    check_disk_writable, restore_own_disk, take_cluster_file, write, write_back,
-};
-use super::actions::create::roll_back_form;
-use super::actions::ha::check_watchdog;
-use super::actions::join::{check_import_requested, join, keep_voting, may_join, roll_back_join};
-use super::actions::leave::check_removed_nodes_not_needed;
-use super::actions::restart::{restart, start_with};
-use super::actions::{authkey, datacenter, formation};
-use super::daemon_lock::DaemonTicket;
-use super::error::StageError;
-use super::path_check::check_new_paths;
-use super::task::Task;
 use crate::encryption::SealingKey;
+use crate::kinds::authkey::Exchange;
+use crate::kinds::form::roll_back_form;
+use crate::kinds::ha::check_watchdog;
+use crate::kinds::join::{check_import_requested, join, keep_voting, may_join, roll_back_join};
+use crate::kinds::restart::{restart, start_with};
+use crate::kinds::{authkey, datacenter, form, reload, restart};
 use crate::observe::observe;
 use crate::ports::Host;
+use crate::stage::conf_file::{restore_own_disk, take_cluster_file, write, write_back};
+use crate::stage::daemon_lock::DaemonTicket;
+use crate::stage::error::StageError;
+use crate::stage::task::Task;
 
 /// The lock timeout before an authkey rotation. It is short because the other hosts wait too.
 const LOCK_TIMEOUT_MS: u64 = 5_000;
+
+/// What this host does in a stage that the members run together.
+enum Part {
+    FirstNode,
+    /// Another host of a new cluster.
+    Founder,
+    Joiner,
+    /// A member during a join.
+    Watches,
+    Reloads,
+    Restarts,
+    EditsDatacenter,
+    /// In this kind of change each host acts alone.
+    None,
+}
 
 /// The context of one effect.
 pub(super) struct Job {
@@ -80,7 +91,7 @@ impl Job {
             Effect::TryKey(key) => Event::Laid(exchange.try_key(host, keys, key).map_err(message)),
             Effect::Act => Event::Acted(self.act().await.map_err(message)),
             Effect::FetchDatabase => {
-                Event::Acted(formation::fetch_database(host, &self.task()).await.map_err(message))
+                Event::Acted(form::fetch_database(host, &self.task()).await.map_err(message))
             }
             Effect::Undo if keep_voting(host, stage).await => Event::MustStay,
             Effect::Undo => Event::Undone(self.roll_back().await.map_err(message)),
@@ -107,37 +118,49 @@ impl Job {
         let (host, pending, me) = (&self.host, &self.pending, self.me);
         let stage = &pending.stage;
         check_watchdog(host, stage)?;
-        match (stage.kind().forms(), stage.kind().joins(me)) {
-            (true, true) => return formation::check_joiner(host, &self.task()),
-            (true, false) => return formation::check_first_node(host, stage),
-            (false, true) => {
+        let as_member = || {
+            let observed = observe(host);
+            check_member(pending, me, &observed).map(|()| observed)
+        };
+        match self.part() {
+            Part::FirstNode => form::check_first_node(host, stage),
+            Part::Founder => form::check_joiner(host, &self.task()),
+            Part::Joiner => {
                 check_import_requested(pending)?;
-                return may_join(host, stage);
+                may_join(host, stage)
             }
-            (false, false) => {}
+            Part::Reloads => reload::check(host, pending, me, &as_member()?),
+            Part::Restarts => {
+                as_member()?;
+                restart::check(host, stage, me)
+            }
+            Part::EditsDatacenter => {
+                Ok(pvecm_core::node::datacenter::checks(pending, &as_member()?)?)
+            }
+            Part::Watches => Ok(as_member().map(drop)?),
+            Part::None => Err(CheckFailure::NotInStage.into()),
         }
-        let observed = observe(host);
-        check_member(pending, me, &observed)?;
-        match stage.kind() {
-            StageKind::Reload { rotates_authkey, .. } => {
-                host.corosync.check(&stage.config.text)?;
-                check_removed_nodes_stopped(stage, observed.corosync.as_ref())?;
-                check_removed_nodes_not_needed(host, stage)?;
-                if rotates_authkey {
-                    authkey::set_aside(host, pending.keys.as_ref())?;
-                }
-                Ok(check_new_paths(host, stage, pending.parent.as_deref(), me)?)
-            }
-            // This host will restart with the new configuration.
-            StageKind::RestartOne { restarting } if restarting.contains_key(&me) => {
-                Ok(host.corosync.check(&stage.config.text)?)
-            }
-            StageKind::Datacenter => Ok(pvecm_core::node::datacenter::checks(pending, &observed)?),
-            StageKind::RestartAll => starts_with_both(host, stage),
-            StageKind::Join { .. }
-            | StageKind::Form { .. }
-            | StageKind::RestartOne { .. }
-            | StageKind::Local => Ok(()),
+    }
+
+    fn part(&self) -> Part {
+        let stage = &self.pending.stage;
+        match (stage.change_kind(), stage.joining.contains_key(&self.me)) {
+            (Kind::Form, false) => Part::FirstNode,
+            (Kind::Form, true) => Part::Founder,
+            (Kind::Join, true) => Part::Joiner,
+            (Kind::Join, false) => Part::Watches,
+            (Kind::Reload | Kind::Authkey | Kind::Remove | Kind::Recover, _) => Part::Reloads,
+            (Kind::Restart, _) => Part::Restarts,
+            (Kind::Datacenter, _) => Part::EditsDatacenter,
+            (
+                Kind::Restore
+                | Kind::Rejoin
+                | Kind::Rescue
+                | Kind::Qdevice
+                | Kind::Ha
+                | Kind::Refresh,
+                _,
+            ) => Part::None,
         }
     }
 
@@ -188,24 +211,25 @@ impl Job {
 
     /// Starts the daemons on a host that joins, restarts or forms a cluster.
     async fn act(&self) -> Result<(), StageError> {
-        let (host, task, kind) = (&self.host, &self.task(), self.pending.stage.kind());
-        match (kind.forms(), kind.joins(self.me)) {
-            (true, true) => formation::start_joiner(host, task).await,
-            (true, false) => formation::start_first_node(host, task).await,
-            (false, true) => join(host, task).await,
-            (false, false) => restart(host, task).await,
+        let (host, task) = (&self.host, &self.task());
+        match self.part() {
+            Part::FirstNode => form::start_first_node(host, task).await,
+            Part::Founder => form::start_joiner(host, task).await,
+            Part::Joiner => join(host, task).await,
+            Part::Restarts => restart(host, task).await,
+            Part::Reloads | Part::EditsDatacenter | Part::Watches | Part::None => Ok(()),
         }
     }
 
     /// Rolls back [`Self::act`].
     async fn roll_back(&self) -> Result<(), StageError> {
-        let Self { host, pending, me, .. } = self;
-        let Pending { stage, parent, attempt, .. } = pending;
-        match (stage.kind().forms(), stage.kind().joins(*me)) {
-            (true, true) => formation::roll_back_joiner(host, *attempt).await,
-            (true, false) => roll_back_form(host, pending).await,
-            (false, true) => roll_back_join(host, *attempt).await,
-            (false, false) => start_with(host, stage, parent.as_deref(), WhichConfig::Back).await,
+        let (host, pending @ Pending { stage, parent, attempt, .. }) = (&self.host, &self.pending);
+        match self.part() {
+            Part::FirstNode => roll_back_form(host, pending).await,
+            Part::Founder => form::roll_back_joiner(host, *attempt).await,
+            Part::Joiner => roll_back_join(host, *attempt).await,
+            Part::Restarts => start_with(host, stage, parent.as_deref(), WhichConfig::Back).await,
+            Part::Reloads | Part::EditsDatacenter | Part::Watches | Part::None => Ok(()),
         }
     }
 }
@@ -216,13 +240,4 @@ fn logged(result: Result<(), StageError>) -> Option<Event> {
         tracing::warn!(%error, "an action of the stage failed");
     }
     None
-}
-
-/// Checks that corosync accepts the new and the rollback configuration, and that the disk is
-/// writable. While corosync restarts on all nodes at once, a host cannot get a working file from
-/// the others.
-fn starts_with_both(host: &Host, stage: &Stage) -> Result<(), StageError> {
-    let configs = [Some(&stage.config), stage.back.as_ref()];
-    configs.into_iter().flatten().try_for_each(|text| host.corosync.check(&text.text))?;
-    check_disk_writable(host, stage)
 }

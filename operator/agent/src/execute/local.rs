@@ -3,19 +3,19 @@
 
 use pvecm_core::change::Action;
 
-use super::actions::authkey_handoff::{make_authkey, receive_authkey, seal_authkey, stage_authkey};
-use super::actions::create::form;
-use super::actions::join::{check_import, join};
-use super::actions::qdevice::CertificateSubject;
-use super::actions::refresh::{refresh_stale_config, reload};
-use super::actions::rejoin::rejoin;
-use super::actions::rescue::{add_rescue_link, check_rescue_link};
-use super::actions::restart::restart;
-use super::actions::restore::{restore_cluster_config, restore_local_config};
-use super::actions::{cleanup, expected_votes, formation, ha, leave, qdevice, separate};
-use super::error::{ActionError, StageError, not_started};
-use super::task::{EncryptedSecrets, Task};
+use crate::kinds::authkey::{make_authkey, receive_authkey, seal_authkey, stage_authkey};
+use crate::kinds::form::form;
+use crate::kinds::join::{check_import, join};
+use crate::kinds::qdevice::CertificateSubject;
+use crate::kinds::refresh::{refresh_stale_config, reload};
+use crate::kinds::rejoin::rejoin;
+use crate::kinds::rescue::{add_rescue_link, check_rescue_link};
+use crate::kinds::restart::restart;
+use crate::kinds::restore::{restore_cluster_config, restore_local_config};
+use crate::kinds::{form, ha, qdevice, recover, remove};
 use crate::ports::Host;
+use crate::stage::error::{ActionError, StageError, not_started};
+use crate::stage::task::{EncryptedSecrets, Task};
 
 /// Runs this host's actions in order.
 pub async fn run(
@@ -24,7 +24,7 @@ pub async fn run(
     actions: &[Action],
 ) -> Result<EncryptedSecrets, ActionError> {
     if task.pending.stage.prepares_formation() {
-        return formation::prepare(host, &task.pending.stage, actions).map_err(not_started);
+        return form::prepare(host, &task.pending.stage, actions).map_err(not_started);
     }
     let mut sealed = EncryptedSecrets::new();
     for action in actions {
@@ -71,20 +71,20 @@ async fn run_action(
         Action::DisarmHa {} => ha::disarm(host, task.deadline_ms).await?,
         Action::ArmHa {} => ha::arm(host, task.deadline_ms).await?,
         Action::RestartCorosync {} => restart(host, task).await.map_err(ActionError::Failed)?,
-        Action::StopCorosync {} => leave::stop(host, task, None).await?,
-        Action::LeaveCluster {} => leave::archive(host, task).await?,
+        Action::StopCorosync {} => remove::stop(host, task, None).await?,
+        Action::LeaveCluster {} => remove::archive(host, task).await?,
         Action::StopToSeparate { shared_storages } => {
-            leave::stop(host, task, Some(shared_storages)).await?;
+            remove::stop(host, task, Some(shared_storages)).await?;
         }
         Action::Separate { shared_storages } => {
-            separate::separate(host, task, shared_storages).await?;
+            remove::separate(host, task, shared_storages).await?;
         }
         Action::SetExpectedVotes { votes, dead } => {
-            expected_votes::lower(host, task, *votes, dead).await?;
+            recover::lower(host, task, *votes, dead).await?;
         }
-        Action::Sweep(gone) => cleanup::sweep(host, task, gone).await?,
+        Action::Sweep(gone) => remove::sweep(host, task, gone).await?,
         Action::CleanReferences { node, references } => {
-            cleanup::clean(host, task, node, references).await?;
+            remove::clean(host, task, node, references).await?;
         }
         Action::WriteDatacenterConfig(_) => return Err(needs_group("changing datacenter.cfg")),
         Action::RequestCertificate { cluster, authority, witness, generation } => {

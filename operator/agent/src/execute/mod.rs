@@ -2,21 +2,15 @@
 //!
 //! - Starting, resuming and finishing it: `executor`. Late and relayed messages: [`peers`].
 //! - Choosing the stage: [`select`].
-//! - Checks before and after it: [`pvecm_core::node`], [`path_check`].
-//! - Single-host stages: [`local`]. What a stage does: [`actions`].
-//! - The voting protocol between the agents: [`group`], [`daemon_lock`].
+//! - Single-host stages: [`local`]. The voting protocol between the agents: [`group`].
+//! - What a stage does: [`crate::kinds`].
 
-pub mod actions;
-pub mod daemon_lock;
-pub mod error;
 pub(crate) mod executor;
 pub mod group;
 mod job;
 pub mod local;
-pub mod path_check;
 pub mod peers;
 pub mod select;
-pub mod task;
 
 #[cfg(test)]
 mod tests;

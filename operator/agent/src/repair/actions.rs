@@ -15,6 +15,7 @@ use crate::operations::{
     expect_nodelist_votes, remove_authkey_copies, request_reload, stop_corosync,
 };
 use crate::ports::{CorosyncError, DiskFile, Host, HostError, Source, Unit};
+use crate::stage::conf_file;
 
 /// Why corosync was not restarted.
 #[derive(Debug, thiserror::Error)]
@@ -182,7 +183,7 @@ fn replace_refused_file(Env { host, state, .. }: &Env) {
     if state.disk_conf.as_ref() == Some(cluster) || cluster.version() < state.running_version() {
         return;
     }
-    let written = host.disk.replace(DiskFile::Conf, cluster);
+    let written = conf_file::install(host, cluster);
     let old = state.disk_conf.as_deref().unwrap_or_default();
     tracing::warn!(
         ?written,

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use jiff::{SignedDuration, Timestamp};
 use kube::{Client, ResourceExt as _};
-use pvecm_core::conf::{Config, Document, Quorum};
+use pvecm_core::conf::{Config, Quorum};
 use pvecm_core::desired::DesiredCluster;
 use pvecm_core::quorum::is_quorate;
 use pvecm_crds::change::{Plan, Risk};
@@ -239,7 +239,7 @@ fn quorum(snapshot: &ClusterSnapshot) -> Quorum {
     let observed = snapshot.observed();
     let hosts = observed.current().map(|(_, view)| view).chain(observed.hosts.values());
     let mut texts = hosts.filter_map(|view| view.pmxcfs_file.as_ref()?.text.as_ref());
-    let config = texts.find_map(|text| Config::read(&Document::parse(text.as_bytes())).ok());
+    let config = texts.find_map(|text| Config::parse(text).ok());
     config.map(|config| config.quorum).unwrap_or_default()
 }
 

@@ -12,7 +12,7 @@ use jiff::Timestamp;
 use kube::ResourceExt as _;
 use pvecm_core::catalog::Catalogs;
 use pvecm_core::change::ConfText;
-use pvecm_core::conf::{Config, Document, Node};
+use pvecm_core::conf::{Config, Node};
 use pvecm_core::datacenter::DatacenterView;
 use pvecm_core::desired::{DesiredCluster, DesiredNode};
 use pvecm_core::feature::Feature;
@@ -88,7 +88,7 @@ pub fn known(file: &Input) -> anyhow::Result<Facts> {
 /// The nodes of a corosync.conf as healthy members, each with the report of the host of that name.
 /// `None` if the file cannot be parsed.
 pub fn members(text: &str, facts: &Facts) -> Option<Facts> {
-    let config = Config::read(&Document::parse(text.as_bytes())).ok()?;
+    let config = Config::parse(text).ok()?;
     let current = CurrentConfig::of(&config, text, facts);
     let member = |listed: &Node| {
         let name = listed.name.as_str();
@@ -159,7 +159,7 @@ fn plan(
     if let Some(refusal) = refuse_to_form(desired, facts).filter(|_| conf.is_none()) {
         return Ok(refusal);
     }
-    let config = conf.map(|text| Config::read(&Document::parse(text.as_bytes()))).transpose();
+    let config = conf.map(Config::parse).transpose();
     let config = config.context("cannot use the corosync.conf")?;
     let current = config.as_ref().zip(conf);
     let mut current = current.map(|(config, text)| CurrentConfig::of(config, text, facts));

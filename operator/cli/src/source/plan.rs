@@ -5,7 +5,7 @@ use std::net::IpAddr;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::ResourceExt as _;
 use pvecm_core::catalog::Catalogs;
-use pvecm_core::conf::{Config, Document};
+use pvecm_core::conf::Config;
 use pvecm_core::desired::DesiredCluster;
 use pvecm_core::ids::Digest;
 use pvecm_core::observed::{HostView, ObservedCluster};
@@ -181,7 +181,7 @@ fn external(desired: &DesiredCluster) -> Option<(&str, IpAddr)> {
 fn authority_in_use(address: IpAddr, observed: &ObservedCluster) -> Authority {
     let votes_there = |host: &&HostView| {
         let text = host.pmxcfs_file.as_ref().and_then(|file| file.text.as_ref());
-        let config = text.and_then(|text| Config::read(&Document::parse(text.as_bytes())).ok());
+        let config = text.and_then(|text| Config::parse(text).ok());
         let device = config.and_then(|config| config.quorum.device);
         device.and_then(|device| device.host).is_some_and(|host| host == address.to_string())
     };

@@ -5,6 +5,7 @@ use std::net::IpAddr;
 
 use serde::{Deserialize, Serialize};
 
+use super::kind::Kind;
 use super::tombstone::Tombstone;
 use crate::datacenter::DatacenterWrite;
 use crate::feature::Feature;
@@ -191,43 +192,50 @@ impl Action {
         matches!(self, Self::LeaveCluster {} | Self::Separate { .. })
     }
 
+    /// The kind of change that this action belongs to, and whether it has that kind's risk. The
+    /// other actions stop no corosync of a member.
+    pub(crate) const fn kind(&self) -> (Kind, bool) {
+        match self {
+            Self::RestoreLocalConfig { .. } | Self::RestoreClusterConfig { .. } => {
+                (Kind::Restore, true)
+            }
+            Self::RejoinCluster { .. } => (Kind::Rejoin, true),
+            Self::CheckRescueLink {} => (Kind::Rescue, false),
+            Self::AddRescueLink {} => (Kind::Rescue, true),
+            Self::FormCluster {} => (Kind::Form, true),
+            Self::Join { .. } | Self::CheckImport(_) | Self::ImportGuests(_) => (Kind::Join, true),
+            Self::StopCorosync {} | Self::StopToSeparate { .. } => (Kind::Remove, true),
+            Self::LeaveCluster {}
+            | Self::Separate { .. }
+            | Self::Bury(_)
+            | Self::Sweep(_)
+            | Self::CleanReferences { .. } => (Kind::Remove, false),
+            Self::SetExpectedVotes { .. } => (Kind::Recover, true),
+            Self::RequestCertificate { .. }
+            | Self::TakeCertificate {}
+            | Self::ImportCertificate { .. }
+            | Self::StartDevice {}
+            | Self::StopDevice {}
+            | Self::PutDeviceAway {} => (Kind::Qdevice, true),
+            Self::RestartCorosync {} => (Kind::Restart, true),
+            Self::SealAuthkey { .. }
+            | Self::ReceiveAuthkey { .. }
+            | Self::MakeAuthkey { .. }
+            | Self::LayAuthkey {} => (Kind::Authkey, false),
+            Self::ExchangeAuthkey { .. } => (Kind::Authkey, true),
+            Self::WriteDatacenterConfig(_) => (Kind::Datacenter, true),
+            Self::DisarmHa {} | Self::ArmHa {} => (Kind::Ha, true),
+            Self::RefreshStaleConfig {} | Self::Reload {} => (Kind::Refresh, true),
+        }
+    }
+
     /// The feature that an agent needs to read a change with this action.
     #[must_use]
     pub const fn feature(&self) -> Option<Feature> {
-        match self {
-            Self::ImportCertificate { .. } => Some(Feature::CertificateImport),
-            Self::RestoreLocalConfig { .. } | Self::RestoreClusterConfig { .. } => {
-                Some(Feature::ConfigRestore)
-            }
-            Self::RejoinCluster { .. } => Some(Feature::MemberRejoin),
-            Self::CheckRescueLink {} | Self::AddRescueLink {} => Some(Feature::RescueLink),
-            Self::CheckImport(_) | Self::ImportGuests(_) => Some(Feature::GuestImport),
-            Self::FormCluster {}
-            | Self::SealAuthkey { .. }
-            | Self::MakeAuthkey { .. }
-            | Self::ReceiveAuthkey { .. }
-            | Self::LayAuthkey {}
-            | Self::ExchangeAuthkey { .. }
-            | Self::Join { .. }
-            | Self::RefreshStaleConfig {}
-            | Self::Reload {}
-            | Self::DisarmHa {}
-            | Self::ArmHa {}
-            | Self::RestartCorosync {}
-            | Self::StopCorosync {}
-            | Self::LeaveCluster {}
-            | Self::StopToSeparate { .. }
-            | Self::Separate { .. }
-            | Self::SetExpectedVotes { .. }
-            | Self::Bury(_)
-            | Self::Sweep(_)
-            | Self::CleanReferences { .. }
-            | Self::WriteDatacenterConfig(_)
-            | Self::RequestCertificate { .. }
-            | Self::TakeCertificate {}
-            | Self::StartDevice {}
-            | Self::StopDevice {}
-            | Self::PutDeviceAway {} => None,
+        match (self, self.kind().0) {
+            (Self::ImportCertificate { .. }, _) => Some(Feature::CertificateImport),
+            (Self::CheckImport(_) | Self::ImportGuests(_), _) => Some(Feature::GuestImport),
+            (_, kind) => kind.feature(),
         }
     }
 
@@ -236,38 +244,7 @@ impl Action {
         let (one, several) = match self {
             Self::SealAuthkey { to, recipient } => (Some((to, recipient)), None),
             Self::MakeAuthkey { receivers } => (None, Some(receivers)),
-            Self::FormCluster {}
-            | Self::ReceiveAuthkey { .. }
-            | Self::LayAuthkey {}
-            | Self::ExchangeAuthkey { .. }
-            | Self::Join { .. }
-            | Self::RefreshStaleConfig {}
-            | Self::Reload {}
-            | Self::DisarmHa {}
-            | Self::ArmHa {}
-            | Self::RestartCorosync {}
-            | Self::StopCorosync {}
-            | Self::LeaveCluster {}
-            | Self::StopToSeparate { .. }
-            | Self::Separate { .. }
-            | Self::SetExpectedVotes { .. }
-            | Self::Bury(_)
-            | Self::Sweep(_)
-            | Self::CleanReferences { .. }
-            | Self::WriteDatacenterConfig(_)
-            | Self::RequestCertificate { .. }
-            | Self::TakeCertificate {}
-            | Self::ImportCertificate { .. }
-            | Self::CheckImport(_)
-            | Self::ImportGuests(_)
-            | Self::RestoreLocalConfig { .. }
-            | Self::RestoreClusterConfig { .. }
-            | Self::RejoinCluster { .. }
-            | Self::CheckRescueLink {}
-            | Self::AddRescueLink {}
-            | Self::StartDevice {}
-            | Self::StopDevice {}
-            | Self::PutDeviceAway {} => (None, None),
+            _other => (None, None),
         };
         one.into_iter().chain(several.into_iter().flatten())
     }

@@ -6,6 +6,7 @@
 //! process group (CPG).
 
 mod action;
+mod classify;
 mod kind;
 mod plan;
 mod probe;
@@ -13,7 +14,8 @@ mod stage;
 mod tombstone;
 
 pub use action::Action;
-pub use kind::StageKind;
+pub use classify::StageKind;
+pub use kind::Kind;
 pub use plan::{MOST_RESTARTS, Parent, Plan, Proposed, Proven};
 pub use probe::Probe;
 pub use stage::{ConfText, Course, Risk, Stage, StageResult};

@@ -143,16 +143,6 @@ impl Stage {
         of_actions.chain(self.prepares_formation().then_some(Feature::JointFormation)).collect()
     }
 
-    /// Whether the hosts of a new cluster only check that they can form it, while the first node
-    /// sends the authkey. The others have no action, which distinguishes this stage.
-    ///
-    /// Neither stage of a formation has a type or an action of its own. An older operator or agent
-    /// could not read the cluster's history then.
-    #[must_use]
-    pub fn prepares_formation(&self) -> bool {
-        self.course == Course::Local && self.actions.values().any(Vec::is_empty)
-    }
-
     /// Whether any host has this action in the stage.
     #[must_use]
     pub fn has_action(&self, action: &Action) -> bool {
@@ -168,7 +158,7 @@ impl Stage {
     /// a stage.
     #[must_use]
     pub fn restores_votes(&self) -> bool {
-        self.course == Course::Start && !self.has_action(&Action::FormCluster {})
+        self.starts_hosts() && !self.has_action(&Action::FormCluster {})
             || self.risk == Risk::Recovery && !self.rescues()
             || self.has_action(&Action::StartDevice {})
             || self.removals().next().is_some()
@@ -186,47 +176,11 @@ impl Stage {
     /// cleanup of a manually removed host has its risk only because it needs approval.
     pub(crate) fn may_stall(&self) -> bool {
         let mut actions = self.actions.values().flatten().peekable();
-        let only_cleans = self.course == Course::Local
+        let only_cleans = self.is_local()
             && self.risk == Risk::NodeRestart
             && actions.peek().is_some()
             && actions.all(Action::leaves_for_good);
         self.risk > Risk::Live && !only_cleans
-    }
-
-    /// Whether the members rotate their authkey in this stage.
-    #[must_use]
-    pub fn exchanges_authkey(&self) -> bool {
-        let exchanges = |action: &Action| matches!(action, Action::ExchangeAuthkey { .. });
-        self.actions.values().flatten().any(exchanges)
-    }
-
-    /// Whether this stage replaces a corosync.conf that corosync has not loaded.
-    #[must_use]
-    pub fn restores_config(&self) -> bool {
-        self.actions.values().flatten().any(|action| {
-            matches!(
-                action,
-                Action::RestoreLocalConfig { .. } | Action::RestoreClusterConfig { .. }
-            )
-        })
-    }
-
-    /// Whether this stage brings back a member that is locked out.
-    #[must_use]
-    pub fn rejoins(&self) -> bool {
-        self.actions.values().flatten().any(|action| matches!(action, Action::RejoinCluster { .. }))
-    }
-
-    /// Whether this stage checks or adds a link while the existing ones fail.
-    #[must_use]
-    pub fn rescues(&self) -> bool {
-        self.has_action(&Action::CheckRescueLink {}) || self.has_action(&Action::AddRescueLink {})
-    }
-
-    /// Whether this stage belongs to a repair that starts without a consistent cluster.
-    #[must_use]
-    pub fn repairs(&self) -> bool {
-        self.restores_config() || self.rejoins() || self.rescues()
     }
 
     /// The host that joins with its guests in this stage, and what it brings along.

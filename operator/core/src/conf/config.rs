@@ -125,6 +125,11 @@ impl Config {
     pub fn read(document: &Document) -> Result<Self, ConfError> {
         Self::read_as(document)
     }
+
+    /// Parses the contents of a corosync.conf, and reads them like [`Self::read`].
+    pub fn parse(file: &(impl AsRef<[u8]> + ?Sized)) -> Result<Self, ConfError> {
+        Self::read(&Document::parse(file.as_ref()))
+    }
 }
 
 impl<'d> Config<&'d str> {

@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 use super::config::Config;
-use super::document::Document;
 use super::logging::{Debugging, LoggingOptions, Switch};
 use super::options::{LinkOptions, TotemOptions};
 use super::values::{ConfError, check_writable};
@@ -91,7 +90,7 @@ pub fn form(formation: &Formation) -> Result<Vec<u8>, ConfError> {
         check_writable(address_key(*link), address)?;
     }
     let text = write(formation);
-    let config = Config::read(&Document::parse(text.as_bytes()))?;
+    let config = Config::parse(&text)?;
     // Reject a link without node addresses, which would leave an orphaned interface section.
     for (node, link) in
         config.nodes.iter().flat_map(|n| formation.links.keys().map(move |l| (n, l)))

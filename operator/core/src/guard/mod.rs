@@ -5,45 +5,21 @@
 //! outage that it prevents, and a [`Refusal`] reports which one failed. Guards never repair a plan.
 //! They refuse it as a whole.
 //!
-//! Start with `input`, which parses the plan once. The guards are grouped into modules by topic.
-//! `change_kind` lists them all, and those that each kind of repair waives.
-
-mod actions;
-mod authkey;
-mod away_nodes;
-mod change_kind;
-mod config;
-mod datacenter;
-mod formation;
-mod guest_import;
-mod ha;
-mod hosts;
-mod input;
-mod links;
-mod lint;
-mod qdevice;
-mod quorum_options;
-mod recovery;
-mod refusal;
-mod removal;
-mod repairs;
-mod rescue;
-mod separation;
-mod totem;
-mod transport;
-mod votes;
+//! Each kind of change has its guards in `kinds`, and the others are in `guarding`.
 
 #[cfg(test)]
 mod tests;
 
-pub use refusal::Refusal;
+pub use crate::guarding::refusal::Refusal;
 
-use crate::change::{Plan, Proposed, Proven};
+use crate::change::{Kind, Plan, Proposed, Proven, Stage};
 use crate::desired::DesiredCluster;
+use crate::guarding::input::GuardInput;
+use crate::guarding::{actions, away_nodes, config, hosts, lint, quorum_options, votes};
+use crate::kinds::definition::{Guard, guards};
+use crate::kinds::list::definition;
 use crate::observed::ObservedCluster;
 use crate::removed_nodes::{in_effect, leaving};
-use change_kind::ChangeKind;
-use input::GuardInput;
 
 /// Runs all guards on a plan. Returns the verified plan, or the first guard's refusal.
 pub fn guard(
@@ -54,8 +30,54 @@ pub fn guard(
     let desired = &*in_effect(desired, observed);
     let leaving = leaving(desired, observed);
     let case = GuardInput::read(&plan, desired, &leaving, observed)?;
-    ChangeKind::of(&plan.stages).check(&case)?;
+    let repair = plan.stages.iter().map(Stage::change_kind).filter(|kind| kind.is_repair()).min();
+    let waived = repair.map_or(&[][..], |kind| definition(kind).waives);
+    let name = |guard: &Guard| guard.path.rsplit([':', ' ']).next();
+    let kinds = Kind::ALL.iter().copied().filter(|kind| !kind.is_repair() || Some(*kind) == repair);
+    let all = kinds.flat_map(|kind| common_before(kind).iter().chain(definition(kind).guards));
+    let mut applying = all.filter(|guard| waived.iter().all(|other| name(other) != name(guard)));
+    applying.try_for_each(|guard| (guard.check)(&case))?;
     Ok(plan.proven())
+}
+
+/// The guards of no single kind. The first refusal is reported, so the basic ones come first.
+const fn common_before(kind: Kind) -> &'static [Guard] {
+    match kind {
+        Kind::Form => guards![
+            config::check_digests,
+            config::check_cluster_name,
+            config::check_versions_increase,
+            check_rollback_configs,
+            hosts::check_host_states,
+            hosts::check_node_names
+        ],
+        Kind::Recover => guards![away_nodes::check_away_nodes_not_needed],
+        Kind::Qdevice => guards![
+            hosts::check_stage_groups,
+            hosts::check_addresses_exist,
+            hosts::check_addresses_unique,
+            votes::check_quorum_options,
+            quorum_options::check_option_removal,
+            votes::check_quorum_kept,
+            votes::check_quorum_after_reload,
+            votes::check_majorities_overlap
+        ],
+        Kind::Authkey => guards![actions::check_actions_allowed],
+        Kind::Ha => guards![actions::check_changes_probed],
+        Kind::Refresh => guards![
+            actions::check_required_restarts,
+            actions::check_declared_risks,
+            lint::check_no_new_lint_errors
+        ],
+        _other => &[],
+    }
+}
+
+/// Prevents a failed stage from ending in an unverified state. Hosts may be isolated when they roll
+/// back, so the stage must carry the configuration for that.
+fn check_rollback_configs(case: &GuardInput<'_>) -> Result<(), Refusal> {
+    let mut steps = case.steps.iter().filter(|step| !step.stage.is_local());
+    steps.try_for_each(|step| (definition(step.stage.change_kind()).rollback.check)(case, step))
 }
 
 impl Refusal {

@@ -161,7 +161,7 @@ codes! {
     NodeNeverJoined: Warning, Absence, [], [],
         "A node is in the nodelist, but has no cluster configuration.";
     NodeNotConnected: Warning, Absence, [], [],
-        "A node answers ping, but corosync is not connected to it. Only that node can tell why.";
+        "A node answers on the network, but corosync is not connected to it. Only that node can tell why.";
     CorosyncMasked: Warning, Absence, [], [],
         "corosync cannot start on a node, because its unit is masked.";
     CorosyncHeld: Warning, Absence, [], [],
@@ -184,7 +184,7 @@ codes! {
         "A node runs, but reaches no other node on any link.";
 
     LinkBlocked: Warning, Link, [], [],
-        "The nodes answer ping on a link, but corosync's packets do not arrive.";
+        "The nodes reach each other on a link, but corosync's packets do not arrive.";
     LinkDown: Warning, Link, [LinkFlaps], [],
         "No packet passes between running nodes on a link.";
     LinkLossy: Warning, Link, [LinkSlow, LinkFlaps], [Retransmits, CorosyncHangs, PmxcfsHangs],

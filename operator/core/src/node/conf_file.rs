@@ -62,7 +62,7 @@ impl ConfFile {
     /// Returns the configuration, if it is valid.
     #[must_use]
     pub fn config(&self) -> Option<&Config> {
-        let read = || Config::read(&Document::parse(&self.0.bytes)).ok();
+        let read = || Config::parse(&self.0.bytes).ok();
         self.0.config.get_or_init(read).as_ref()
     }
 

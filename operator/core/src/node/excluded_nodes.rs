@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 use super::failure::CheckFailure;
 use super::state::CorosyncView;
 use crate::change::Stage;
-use crate::conf::{Config, Document};
+use crate::conf::Config;
 use crate::ids::NodeId;
 
 /// The nodes that are listed both before and after a stage but do not take part in it.
@@ -19,7 +19,7 @@ use crate::ids::NodeId;
 pub fn left_out(stage: &Stage, parent: Option<&str>) -> BTreeSet<NodeId> {
     let ids = |text: &str| -> BTreeSet<NodeId> {
         // Other checks reject a configuration that cannot be parsed.
-        let config = Config::read(&Document::parse(text.as_bytes()));
+        let config = Config::parse(text);
         config.map(|config| config.nodes.iter().map(|node| node.id).collect()).unwrap_or_default()
     };
     let before = LazyCell::new(|| parent.map(ids).unwrap_or_default());

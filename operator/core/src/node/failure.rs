@@ -6,7 +6,7 @@ use std::net::IpAddr;
 
 use ipnet::IpNet;
 
-use super::stage_check::Violation;
+use super::violation::Violation;
 use crate::conf::ConfError;
 use crate::datacenter::{Traffic, WriteError};
 use crate::ids::{ConfigVersion, HostName, LinkNumber, NodeId, NodeName};

@@ -3,70 +3,15 @@
 use std::collections::BTreeMap;
 
 use super::conf_file::ConfFile;
-use super::datacenter;
-use super::excluded_nodes::check_excluded_nodes_offline;
 use super::failure::{CheckFailure, ManagedFile};
-use super::ledger::Pending;
-use super::removal::check_removed_nodes_stopped;
-use super::running_config::check_addresses_loaded;
-use super::stage_check::{CurrentState, check};
 use super::state::{CorosyncView, HostState};
-use super::verify::{runs, which};
-use crate::change::{Parent, Probe, Risk, Stage, StageKind};
-use crate::conf::{Config, Document};
+use super::verify::runs;
+use crate::change::{Parent, Probe, Risk, Stage};
+use crate::conf::Config;
 use crate::ha::Ha;
-use crate::ids::{Digest, HostName, LinkNumber, NodeId};
-use crate::protocol::{Phase, WhichConfig};
+use crate::ids::{HostName, LinkNumber};
 
-/// Runs the checks of a member that all group stages share. The active configuration must be the
-/// one that the plan starts from. A manual edit requires a new plan, even if all hosts agree on it.
-pub fn check_member(
-    pending: &Pending,
-    me: NodeId,
-    observed: &HostState,
-) -> Result<(), CheckFailure> {
-    let (stage, expects) = (&pending.stage, pending.expects.as_ref());
-    parent_is_active(expects, observed)?;
-    check_addresses_loaded(observed)?;
-    links_are_connected(stage, observed.corosync.as_ref())?;
-    check_excluded_nodes_offline(stage, pending.parent.as_deref(), observed.corosync.as_ref())?;
-    let found = pending.parent.as_ref().map(|text| Digest::of(text.as_bytes()));
-    if found != expects.map(|parent| parent.digest) {
-        return Err(CheckFailure::ChangedBeforeStage(ManagedFile::ClusterConf));
-    }
-    let name = stage.group.get(&me).or_else(|| stage.joining.get(&me));
-    verify_stage(stage, name.ok_or(CheckFailure::NotInStage)?, observed)
-}
-
-/// Checks that a stage does what it declares on this host, without trusting the operator.
-pub fn verify_stage(
-    stage: &Stage,
-    host: &HostName,
-    observed: &HostState,
-) -> Result<(), CheckFailure> {
-    let conf = if stage.restores_config() { &observed.running_conf } else { &observed.pmxcfs_conf };
-    let conf = conf.as_deref().or(observed.disk_conf.as_deref());
-    let quorate = observed.corosync.as_ref().filter(|corosync| corosync.quorate);
-    let quorate_members = quorate.map_or(0, |corosync| corosync.members.len());
-    Ok(check(stage, CurrentState { host, conf, quorate_members })?)
-}
-
-/// While a host that has passed its checks waits for the others, checks that no file was edited and
-/// that no removed node came online. The stage's write would overwrite such an edit.
-pub fn check_still_prepared(pending: &Pending, observed: &HostState) -> Result<(), CheckFailure> {
-    let Pending { stage, parent, record, .. } = pending;
-    if !record.as_ref().is_some_and(|record| matches!(record.phase, Phase::Prepared { .. })) {
-        return Ok(());
-    }
-    let on_disk = which(stage, parent.as_deref(), observed.disk_conf.as_deref());
-    if !matches!(stage.kind(), StageKind::Join { .. }) && on_disk == WhichConfig::Other {
-        return Err(CheckFailure::ChangedAfterChecks(ManagedFile::LocalConf));
-    }
-    if datacenter::which(pending, observed.datacenter.as_deref()) == Some(WhichConfig::Other) {
-        return Err(CheckFailure::ChangedAfterChecks(ManagedFile::Datacenter));
-    }
-    check_removed_nodes_stopped(stage, observed.corosync.as_ref())
-}
+pub use crate::kinds::checks::{check_member, check_still_prepared, verify_stage};
 
 /// Checks that the configuration from before the stage (its parent) is fully applied and that this
 /// host is quorate.
@@ -171,7 +116,7 @@ pub fn check_standalone(observed: &HostState) -> Result<(), CheckFailure> {
 /// offline node could be this host.
 #[must_use]
 pub fn may_be_listed(text: &str, host: &HostName, observed: &HostState) -> bool {
-    let Ok(config) = Config::read(&Document::parse(text.as_bytes())) else { return true };
+    let Ok(config) = Config::parse(text) else { return true };
     let members = observed.corosync.as_ref().map(|corosync| &corosync.members);
     let is_online = |id| members.is_some_and(|members| members.contains(&id));
     config.nodes.iter().any(|node| node.name.as_str() == host.as_str() || !is_online(node.id))

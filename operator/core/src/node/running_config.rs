@@ -72,7 +72,7 @@ pub fn check_addresses_loaded(state: &HostState) -> Result<(), CheckFailure> {
 }
 
 /// Checks that a configuration has the daemon's address wherever both have one.
-pub(super) fn check_addresses(
+pub(crate) fn check_addresses(
     config: &Config,
     corosync: &CorosyncView,
 ) -> Result<(), CheckFailure> {

@@ -5,16 +5,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::baseline::{Baseline, Member, MemberState};
-use super::context::PlanContext;
-use super::managed_keys::{ManagedKeys, node_key};
-use super::members::votes;
-use super::settings::{full_restart, logging, rolling_restart, totem};
-use super::{links, qdevice};
 use crate::change::ConfText;
 use crate::conf::{Config, Document, LINK_MODE};
 use crate::desired::DesiredCluster;
+use crate::kinds::qdevice;
+use crate::kinds::reload::{links, logging, totem, votes};
+use crate::kinds::restart::{full_restart, rolling_restart};
 use crate::observed::ObservedCluster;
+use crate::planning::baseline::{Baseline, Member, MemberState};
+use crate::planning::context::PlanContext;
+use crate::planning::managed_keys::{ManagedKeys, node_key};
 
 /// Returns the keys in which a configuration differs from the spec. Empty if it cannot be parsed.
 #[must_use]
@@ -47,7 +47,11 @@ pub fn wishes(
         });
         keys.extend(named);
     }
-    keys.extend(qdevice::differing_keys(PlanContext { desired, observed, baseline: &baseline }));
+    keys.extend(qdevice::plan::differing_keys(PlanContext {
+        desired,
+        observed,
+        baseline: &baseline,
+    }));
     keys
 }
 

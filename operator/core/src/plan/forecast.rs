@@ -4,16 +4,16 @@
 //! The same planner and safety checks (guards) that will run later run now, on the cluster state
 //! that [`super::projection`] predicts.
 
-use super::members::join_review::JoinReview;
 use super::next::{Next, decide};
 use super::pending::Motive;
 use super::projection;
-use super::report::{Blocker, Class, Obstacle, Report};
 use crate::catalog::Catalogs;
 use crate::change::{Action, Plan, Proposed, Stage};
 use crate::desired::DesiredCluster;
 use crate::guard::guard;
+use crate::kinds::join::review::JoinReview;
 use crate::observed::ObservedCluster;
+use crate::planning::report::{Blocker, Class, Obstacle, Report};
 use crate::removed_nodes::in_effect;
 
 /// Bounds the loop. A cluster has at most 64 nodes, and each takes one change to leave or to join.

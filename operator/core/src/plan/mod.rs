@@ -15,57 +15,39 @@
 //! Where to read next:
 //! - the choice: `next` (repairs first), `pending` (the order above), `forecast` (plans all
 //!   remaining changes), `projection` (the state after a plan);
-//! - the starting point: `baseline` (whether anything can be planned, and the state of each
-//!   member), `context` (the input of every planner);
-//! - the planners: `members`, `links`, `settings`, `qdevice` (removed while members or votes
-//!   change), `refresh` (a host differs from /etc/pve), `repairs` (no consistent baseline exists);
-//! - stages: `builder` (version numbers), `vote_steps` (temporary votes), `ha` (disarms HA around
-//!   stages that may stall the cluster).
+//! - the planners: `crate::kinds`, and what they share in `crate::planning`.
 
-mod baseline;
-mod builder;
-mod context;
-mod corosync_build;
 mod differing_keys;
 mod forecast;
-mod ha;
-mod links;
-mod managed_keys;
 pub(crate) mod manual_edits;
-mod members;
 mod next;
 mod pending;
 mod projection;
-mod qdevice;
-pub(crate) mod qdevice_takeover;
-mod quorum_options;
-mod refresh;
-mod repairs;
-mod report;
-mod settings;
-mod vote_steps;
 
 #[cfg(test)]
 pub(crate) mod tests;
 
+pub use crate::planning::managed_keys::{ManagedKeys, is_managed};
+pub use crate::planning::name_resolution::name_warnings;
+pub use crate::planning::report::{Blocker, Class, Report, State};
 pub use differing_keys::wishes;
 pub use forecast::{Forecast, forecast, forecast_with_catalogs};
-pub use managed_keys::{ManagedKeys, is_managed};
-pub use members::name_resolution::name_warnings;
-pub use report::{Blocker, Class, Report, State};
 
 use crate::catalog::Catalogs;
 use crate::change::{Plan, Proposed};
 use crate::desired::DesiredCluster;
+use crate::kinds::datacenter;
+use crate::kinds::join::guest_import;
+use crate::kinds::join::review::JoinReview;
+use crate::kinds::qdevice;
+use crate::kinds::reload::links::shared_nic;
 use crate::observed::ObservedCluster;
+use crate::planning::baseline::{away_nodes, host_list};
+use crate::planning::preflight;
+use crate::planning::report::Obstacle;
+use crate::planning::{baseline, corosync_build, quorum_options};
 use crate::removed_nodes::in_effect;
-use baseline::{away_nodes, host_list};
-use links::shared_nic;
-use members::join_review::JoinReview;
-use members::{guest_import, preflight};
 use next::{Next, decide};
-use report::Obstacle;
-use settings::datacenter;
 
 #[allow(deprecated, reason = "keeps the paths of the first release")]
 #[doc(hidden)]
@@ -96,8 +78,8 @@ pub(crate) fn plan_with_catalogs(
     let mut planned = report_next(JoinReview { desired, present: observed, catalogs });
     planned.report.waiting_for.extend(baseline::remarks(desired, observed));
     planned.report.waiting_for.extend(away_nodes::remarks(desired, observed));
-    planned.report.waiting_for.extend(datacenter::remarks(desired, observed));
-    planned.report.waiting_for.extend(qdevice::remarks(desired));
+    planned.report.waiting_for.extend(datacenter::plan::remarks(desired, observed));
+    planned.report.waiting_for.extend(qdevice::plan::remarks(desired));
     planned.report.waiting_for.extend(quorum_options::remark(observed));
     let has_plan = planned.plan.is_some();
     planned.report.waiting_for.extend(corosync_build::remark(desired, observed, has_plan));

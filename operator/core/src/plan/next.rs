@@ -1,16 +1,17 @@
 //! Chooses the next change of a cluster, without looking at the changes after it.
 
-use super::baseline::{self, MemberState, StartingState, away_nodes};
-use super::context::PlanContext;
-use super::members::{create, join, preflight, recover, remove};
-use super::pending::{self, Motive};
-use super::repairs::{rejoin, rescue, restore};
-use super::report::{Blocker, Obstacle};
-use super::settings::{authkey, transport};
-use super::{ha, qdevice, refresh};
+use super::pending;
+use super::pending::Motive;
 use crate::change::{Plan, Proposed};
 use crate::desired::{DesiredCluster, Drift};
+use crate::kinds::{
+    authkey, form, ha, join, qdevice, recover, refresh, rejoin, remove, rescue, restore,
+};
 use crate::observed::ObservedCluster;
+use crate::planning::baseline::{MemberState, StartingState, away_nodes};
+use crate::planning::context::PlanContext;
+use crate::planning::report::{Blocker, Obstacle};
+use crate::planning::{baseline, preflight, transport};
 use crate::removed_nodes::leaving;
 
 /// A plan and the summaries of the changes after it.
@@ -57,13 +58,13 @@ fn repair(desired: &DesiredCluster, observed: &ObservedCluster) -> Result<Option
     let corrects = desired.rollout.drift == Drift::Correct;
     let repair = |plan| Next::new(plan, Motive::Repair, Vec::new());
     let of_drift = |plan| Next { reverts_drift: true, ..repair(plan) };
-    if let Some(plan) = corrects.then(|| rejoin::plan(desired, observed)).flatten() {
+    if let Some(plan) = corrects.then(|| rejoin::plan::plan(desired, observed)).flatten() {
         return Ok(Some(of_drift(plan)));
     }
-    if let Some(plan) = rescue::plan(desired, observed)? {
+    if let Some(plan) = rescue::plan::plan(desired, observed)? {
         return Ok(Some(repair(plan)));
     }
-    Ok(restore::plan(desired, observed)?.map(of_drift))
+    Ok(restore::plan::plan(desired, observed)?.map(of_drift))
 }
 
 fn from_baseline(
@@ -74,12 +75,12 @@ fn from_baseline(
     let next = match baseline::establish(desired, &leaving, observed)? {
         StartingState::Empty(_) if desired.dissolves => None,
         StartingState::Empty(nodes) => {
-            let (plan, later) = create::plan(desired, observed, &nodes)?;
+            let (plan, later) = form::plan::plan(desired, observed, &nodes)?;
             Some(Next::new(plan, Motive::Spec, later))
         }
         StartingState::Cluster(baseline) => {
             let context = PlanContext { desired, observed, baseline: &baseline };
-            authkey::refuse_differing(context)?;
+            authkey::plan::refuse_differing(context)?;
             let next = of_cluster(context)?;
             next.iter().try_for_each(|next| preflight::refuse_mixed(&baseline, &next.plan))?;
             next
@@ -91,11 +92,15 @@ fn from_baseline(
 /// Plans the next change of an existing cluster. Lost quorum and missing votes are repaired first.
 fn of_cluster(context: PlanContext<'_>) -> Result<Option<Next>, Obstacle> {
     let PlanContext { desired, baseline, .. } = context;
-    let removals = || remove::later(baseline, None);
+    let removals = || remove::plan::later(baseline, None);
     if baseline.needs_recovery() {
-        return Ok(Some(Next::new(recover::plan(context)?, Motive::Repair, recover::later())));
+        return Ok(Some(Next::new(
+            recover::plan::plan(context)?,
+            Motive::Repair,
+            recover::plan::later(),
+        )));
     }
-    if let Some(plan) = qdevice::start_for_quorum(context)? {
+    if let Some(plan) = qdevice::plan::start_for_quorum(context)? {
         return Ok(Some(Next::new(plan, Motive::Repair, Vec::new())));
     }
     if transport::is_old(baseline) {
@@ -104,20 +109,20 @@ fn of_cluster(context: PlanContext<'_>) -> Result<Option<Next>, Obstacle> {
         return with_ha_stages(next, context);
     }
     if !baseline.drifted.is_empty() && !baseline.has(MemberState::NotStarted) {
-        let next = Next::new(refresh::plan(context)?, Motive::Repair, Vec::new());
+        let next = Next::new(refresh::plan::plan(context)?, Motive::Repair, Vec::new());
         return Ok(Some(Next { reverts_drift: true, ..next }));
     }
     if let Some(gone) = baseline.gone.first().filter(|_| desired.dissolves) {
-        let plan = remove::finish_removal(context, *gone)?;
+        let plan = remove::plan::finish_removal(context, *gone)?;
         return Ok(Some(Next::new(plan, Motive::Spec, removals())));
     }
-    if remove::is_due(baseline) {
+    if remove::plan::is_due(baseline) {
         return removal(context);
     }
     let next = match baseline.not_started() {
         Some((id, joiner)) => {
-            away_nodes::refuse(baseline, &join::summary(joiner.node))?;
-            Some(Next::new(join::resume(context, id, joiner)?, Motive::Repair, removals()))
+            away_nodes::refuse(baseline, &join::plan::summary(joiner.node))?;
+            Some(Next::new(join::plan::resume(context, id, joiner)?, Motive::Repair, removals()))
         }
         None => change(context)?,
     };
@@ -127,18 +132,19 @@ fn of_cluster(context: PlanContext<'_>) -> Result<Option<Next>, Obstacle> {
 fn removal(context: PlanContext<'_>) -> Result<Option<Next>, Obstacle> {
     let baseline = context.baseline;
     away_nodes::refuse(baseline, "Remove a member")?;
-    let leaver = remove::next(baseline).map(|(id, _)| id);
+    let leaver = remove::plan::next(baseline).map(|(id, _)| id);
     let motive = match leaver.and_then(|id| baseline.state(id)) {
         Some(MemberState::Dead) => Motive::Repair,
         Some(MemberState::Stopped) => Motive::ResumedRemoval,
         _still_running => Motive::Spec,
     };
-    Ok(remove::plan(context)?.map(|plan| Next::new(plan, motive, remove::later(baseline, leaver))))
+    Ok(remove::plan::plan(context)?
+        .map(|plan| Next::new(plan, motive, remove::plan::later(baseline, leaver))))
 }
 
 fn with_ha_stages(next: Option<Next>, context: PlanContext<'_>) -> Result<Option<Next>, Obstacle> {
     let extended = |next: Next| {
-        let plan = ha::with_ha_stages(next.plan, context.desired, context.baseline)?;
+        let plan = ha::plan::with_ha_stages(next.plan, context.desired, context.baseline)?;
         Ok(Next { plan, ..next })
     };
     next.map(extended).transpose()

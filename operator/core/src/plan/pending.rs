@@ -3,19 +3,18 @@
 
 use std::collections::BTreeSet;
 
-use super::baseline::{Baseline, Member, away_nodes};
-use super::context::PlanContext;
 use super::manual_edits::{is_only_edited, only_edited};
-use super::members::{join, remove, votes};
-use super::report::Obstacle;
-use super::settings::{
-    authkey, datacenter, full_restart, logging, obsolete_keys, rolling_restart, totem, transport,
-};
-use super::{corosync_build, links, qdevice};
 use crate::change::{Plan, Proposed};
 use crate::conf::{LoggingOptions, TotemOptions};
 use crate::datacenter::Traffic;
 use crate::desired::DesiredNode;
+use crate::kinds::reload::{links, logging, obsolete_keys, totem, votes};
+use crate::kinds::restart::{full_restart, rolling_restart};
+use crate::kinds::{authkey, datacenter, join, qdevice, remove};
+use crate::planning::baseline::{Baseline, Member, away_nodes};
+use crate::planning::context::PlanContext;
+use crate::planning::report::Obstacle;
+use crate::planning::{corosync_build, transport};
 use crate::quorum::Votes;
 
 /// One difference, which gets a plan of its own.
@@ -29,7 +28,7 @@ pub(super) enum PendingChange<'a> {
     Key(u32),
     Join(&'a DesiredNode),
     Votes(Votes),
-    Device(qdevice::Goal<'a>),
+    Device(qdevice::plan::Goal<'a>),
     Datacenter(BTreeSet<Traffic>),
     Restarts(rolling_restart::Goal),
     Outage(full_restart::Goal),
@@ -76,15 +75,15 @@ pub(super) fn all(context: PlanContext<'_>) -> Result<Vec<PendingChange<'_>>, Ob
     all.extend((logging != LoggingOptions::default()).then_some(PendingChange::Logging(logging)));
     all.extend(obsolete_keys::is_pending(desired, baseline).then_some(PendingChange::ObsoleteKeys));
     all.extend((crypto != TotemOptions::default()).then_some(PendingChange::Totem(crypto)));
-    all.extend(authkey::goal(context).map(PendingChange::Key));
+    all.extend(authkey::plan::goal(context).map(PendingChange::Key));
     all.extend(joiners.map(PendingChange::Join));
     all.extend((!votes.is_empty()).then_some(PendingChange::Votes(votes)));
     // The QDevice depends on the final set of nodes, so it waits for all joins.
     let has_joins = all.iter().any(|change| matches!(change, PendingChange::Join(_)));
     if !has_joins {
-        all.extend(qdevice::goal(context).map(PendingChange::Device));
+        all.extend(qdevice::plan::goal(context).map(PendingChange::Device));
     }
-    let datacenter = datacenter::goal(desired, baseline);
+    let datacenter = datacenter::plan::goal(desired, baseline);
     all.extend((!datacenter.is_empty()).then_some(PendingChange::Datacenter(datacenter)));
     all.extend(rolling_restart::goal(desired, baseline).map(PendingChange::Restarts));
     all.extend(outage.map(PendingChange::Outage));
@@ -123,7 +122,7 @@ pub(super) fn transport_first<'a>(
         pending[..=at].rotate_right(1);
         return Ok(pending);
     }
-    let leaves = || remove::later(baseline, None).into_iter().next();
+    let leaves = || remove::plan::later(baseline, None).into_iter().next();
     let waits = pending
         .first()
         .and_then(PendingChange::summary)
@@ -150,13 +149,13 @@ impl PendingChange<'_> {
             Self::Logging(goal) => Some(logging::summary(*goal)),
             Self::ObsoleteKeys => Some(obsolete_keys::SUMMARY.to_owned()),
             Self::Key(_) => Some("Rotate the authkey".to_owned()),
-            Self::Join(node) => Some(join::summary(node)),
+            Self::Join(node) => Some(join::plan::summary(node)),
             Self::Votes(_) => Some("Adjust the votes".to_owned()),
             Self::Device(goal) => Some(goal.summary()),
-            Self::Datacenter(goal) => Some(datacenter::summary(goal)),
+            Self::Datacenter(goal) => Some(datacenter::plan::summary(goal)),
             Self::Restarts(goal) => Some(goal.summary()),
             Self::Outage(goal) => Some(goal.summary()),
-            Self::FinishRemoval(gone) => Some(remove::finish_summary(*gone)),
+            Self::FinishRemoval(gone) => Some(remove::plan::finish_summary(*gone)),
         }
     }
 
@@ -227,22 +226,22 @@ impl PendingChange<'_> {
             Self::Totem(goal) => totem::plan(context, goal),
             Self::Logging(goal) => logging::plan(context, goal),
             Self::ObsoleteKeys => obsolete_keys::plan(context),
-            Self::Key(generation) => authkey::plan(context, generation),
+            Self::Key(generation) => authkey::plan::plan(context, generation),
             Self::Join(node) => {
                 match context.baseline.gone.iter().find(|gone| gone.node.host == node.host) {
                     Some(gone) => {
-                        let plan = remove::finish_removal(context, *gone)?;
-                        return Ok((plan, vec![join::summary(node)]));
+                        let plan = remove::plan::finish_removal(context, *gone)?;
+                        return Ok((plan, vec![join::plan::summary(node)]));
                     }
-                    None => join::plan(context, node),
+                    None => join::plan::plan(context, node),
                 }
             }
             Self::Votes(goal) => votes::plan(context, &goal),
-            Self::Device(goal) => qdevice::plan(context, &goal),
-            Self::Datacenter(goal) => datacenter::plan(context, &goal),
+            Self::Device(goal) => qdevice::plan::plan(context, &goal),
+            Self::Datacenter(goal) => datacenter::plan::plan(context, &goal),
             Self::Restarts(goal) => rolling_restart::plan(context, &goal),
             Self::Outage(goal) => full_restart::plan(context, goal),
-            Self::FinishRemoval(gone) => remove::finish_removal(context, gone),
+            Self::FinishRemoval(gone) => remove::plan::finish_removal(context, gone),
         };
         Ok((plan?, Vec::new()))
     }

@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use crate::change::{Action, ConfText, Probe, Stage, StageKind};
-use crate::conf::{Config, Document, values_at_start};
+use crate::conf::{Config, values_at_start};
 use crate::datacenter::{DatacenterView, DatacenterWrite};
 use crate::guest_import::storage;
 use crate::ha::HaState;
@@ -18,7 +18,7 @@ use crate::qdevice::{Authority, CertificateView, DeviceView, SecretView, StagedC
 /// Applies confirmed stages to the hosts' reports.
 pub(super) fn apply(observed: &mut ObservedCluster, stages: &[Stage]) {
     let Some(last) = stages.last() else { return };
-    let Some(config) = parse(&last.config.text) else { return };
+    let Ok(config) = Config::parse(&last.config.text) else { return };
     take_back_lent_votes(observed, &config);
     for stage in stages {
         apply_stage(observed, stage);
@@ -27,17 +27,14 @@ pub(super) fn apply(observed: &mut ObservedCluster, stages: &[Stage]) {
     observed.left = Some(last.config.clone());
 }
 
-fn parse(text: &str) -> Option<Config> {
-    Config::read(&Document::parse(text.as_bytes())).ok()
-}
-
 /// Updates the count of temporary extra votes. When a node's votes drop, its temporary votes count
 /// as removed first.
 fn take_back_lent_votes(observed: &mut ObservedCluster, after: &Config) {
     if observed.lent.is_empty() {
         return;
     }
-    let before = observed.file_in_force().and_then(|file| parse(file.text.as_deref()?));
+    let before =
+        observed.file_in_force().and_then(|file| Config::parse(file.text.as_deref()?).ok());
     let before = before.as_ref().map(Config::node_votes).unwrap_or_default();
     let after = after.node_votes();
     observed.lent.retain(|id, lent| {
@@ -122,7 +119,7 @@ fn rejoin(view: &mut HostView, conf: &ConfText, member: Option<&HostView>) {
 
 fn start(view: &mut HostView, conf: &ConfText) {
     install(view, conf);
-    view.started_with = parse(&conf.text).as_ref().map(values_at_start).unwrap_or_default();
+    view.started_with = Config::parse(&conf.text).as_ref().map(values_at_start).unwrap_or_default();
     view.idle = None;
 }
 

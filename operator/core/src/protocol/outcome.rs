@@ -24,16 +24,16 @@ pub(crate) fn learn<Id: Copy + Eq>(
     is_writing: bool,
 ) -> Option<Learned> {
     let is_against = own.is_some_and(Vote::is_against);
-    let is_waiting = own == Some(Vote::Prepared);
+    let is_prepared = own == Some(Vote::Prepared);
     Some(match role {
         Role::Voter if ballots.never_begins() => Learned::Aborted,
         Role::Voter if ballots.is_committed() => Learned::Committed,
         Role::Voter if ballots.any(|vote| vote == Vote::Failed) && !is_writing => Learned::Failed,
         Role::Voter if ballots.rolls_back() && !is_against => Learned::RollBack,
         Role::Voter => return None,
-        _ if is_waiting && ballots.never_begins() => Learned::Aborted,
-        _ if is_waiting && ballots.rolls_back() => Learned::RolledBack,
-        _ if is_waiting || is_against => return None,
+        _ if is_prepared && ballots.never_begins() => Learned::Aborted,
+        _ if is_prepared && ballots.rolls_back() => Learned::RolledBack,
+        _ if is_prepared || is_against => return None,
         _ if ballots.is_committed() => Learned::Committed,
         _ if own.is_some() && (ballots.rolls_back() || ballots.never_begins()) => Learned::RollBack,
         _ => return None,
@@ -70,9 +70,9 @@ pub fn deciding_votes<Id: Copy + Ord, M>(
     voters: usize,
 ) -> Vec<(Id, &M)> {
     let against = reports.iter().filter(|report| report.vote == Vote::RollingBack);
-    let mut votes: Vec<_> = against.filter_map(|it| Some((it.voter?, &it.message))).collect();
-    votes.sort_by_key(|(id, _)| *id);
-    if blocks(votes.len(), voters) { votes } else { Vec::new() }
+    let mut cast: Vec<_> = against.filter_map(|it| Some((it.voter?, &it.message))).collect();
+    cast.sort_by_key(|(id, _)| *id);
+    if blocks(cast.len(), voters) { cast } else { Vec::new() }
 }
 
 /// The reason why the stage can no longer be committed, for a host that corosync does not connect
@@ -88,6 +88,6 @@ pub fn relayed_rollback<Id: Copy + Ord, M>(
         Vote::Failed => !forms && report.voter.is_some(),
         _ => false,
     };
-    let voted = || deciding_votes(reports, voters).first().map(|(_, message)| *message);
-    reports.iter().find(decides).map(|report| &report.message).or_else(voted)
+    let by_votes = || deciding_votes(reports, voters).first().map(|(_, message)| *message);
+    reports.iter().find(decides).map(|report| &report.message).or_else(by_votes)
 }

@@ -5,7 +5,7 @@
 
 /// A host's [`Phase`](super::Phase) without its details.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-#[expect(missing_docs, reason = "each variant is the phase of the same name")]
+#[allow(missing_docs, reason = "each variant is the phase of the same name")]
 pub enum Vote {
     Prepared,
     GaveUp,
@@ -176,6 +176,7 @@ impl<Id: Copy + Eq> Ballots<Id> {
     }
 
     /// The vote that a host casts next. Ask [`super::outcome::learn`] first.
+    #[expect(clippy::match_same_arms, reason = "the order of the rules matters")]
     pub fn next(&self, role: Role, own: Vote, local: Local) -> Option<Cast> {
         let Local { is_quorate, was_written, is_late, has_failed } = local;
         Some(match (role, own) {

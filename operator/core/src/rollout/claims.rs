@@ -5,7 +5,7 @@
 
 use super::state::{ClusterRecord, ClusterState, Deletion, HostRecord};
 use crate::change::StageResult;
-use crate::conf::{Config, Document};
+use crate::conf::Config;
 use crate::ids::HostName;
 use crate::observed::{Claim, HostView};
 use crate::removed_nodes::{
@@ -117,7 +117,7 @@ fn lists_claimed_host(state: &ClusterState, view: &HostView) -> bool {
 
 fn configs(view: &HostView) -> impl Iterator<Item = Config> {
     let texts = view.pmxcfs_file.iter().chain(&view.disk_file).filter_map(|f| f.text.as_ref());
-    texts.filter_map(|text| Config::read(&Document::parse(text.as_bytes())).ok())
+    texts.filter_map(|text| Config::parse(text).ok())
 }
 
 /// Returns whether to add (`true`) or remove (`false`) the finalizer of the `PveCluster`, or `None`

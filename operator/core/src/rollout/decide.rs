@@ -7,19 +7,19 @@
 use std::time::Duration;
 
 use super::advance::{AdvanceContext, Next, advance};
-use super::approval::{self, ApprovalRequest, Need};
+use super::approval::{ApprovalRequest, Need};
 use super::effect::{Effect, Registration};
 use super::ending::{Ending, SupersededBy};
-use super::retry::{self, Delay};
+use super::retry::Delay;
 use super::state::{ClusterRecord, ClusterState, OpenChange};
 use super::status::{PauseReason, Progress, StallReason, Status, WaitReason};
 use super::wait::{StageWait, Unready};
 use super::witness::witness_registration;
-use super::{certificates, claims, handoff, progress};
+use super::{approval, certificates, claims, handoff, progress, retry};
 use crate::change::{Plan, Risk, Stage, StageResult};
 use crate::desired::{DesiredCluster, HighAvailability};
 use crate::guard::{Refusal, guard};
-use crate::node::rescue::may_interrupt;
+use crate::kinds::rescue::host::may_interrupt;
 use crate::observed::HostView;
 use crate::plan::{Blocker, Class, Planned, Report, State};
 

@@ -107,7 +107,7 @@ fn refused(state: &ClusterState, witness: &Witness) -> Vec<String> {
 fn active_config(view: &ObservedCluster) -> Option<Config> {
     let mut quorate = view.current().filter(|(_, host)| host.quorate);
     let text = quorate.find_map(|(_, host)| host.pmxcfs_file.as_ref()?.text.as_ref())?;
-    Config::read(&Document::parse(text.as_bytes())).ok()
+    Config::parse(text).ok()
 }
 
 /// Whether a node of the cluster may be using the witness, now or during the open change.

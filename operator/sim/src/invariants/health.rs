@@ -65,7 +65,9 @@ impl World {
     }
 
     const fn has_had_no_fault(&self) -> bool {
-        self.checks.disturbed_at == 0 && !self.checks.health.was_cut_off
+        self.checks.disturbed_at == 0
+            && self.checks.restored_at.is_none()
+            && !self.checks.health.was_cut_off
     }
 
     fn cluster_status(&self, list: &str) -> impl Iterator<Item = &Value> {

@@ -196,9 +196,8 @@ impl World {
         let has_file = |host: &Host| {
             let Some(daemon) = &host.daemon else { return false };
             let version = ConfigVersion(daemon.version());
-            let is_running = |bytes: &[u8]| {
-                Config::read(&Document::parse(bytes)).is_ok_and(|config| config.version == version)
-            };
+            let is_running =
+                |bytes: &[u8]| Config::parse(bytes).is_ok_and(|config| config.version == version);
             let ledger = host.ledger.as_ref();
             let ledger = ledger.and_then(|bytes| serde_json::from_slice::<Ledger>(bytes).ok());
             let stored = ledger.and_then(|ledger| ledger.running_config);

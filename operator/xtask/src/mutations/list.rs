@@ -11,48 +11,47 @@ pub struct Bug {
 }
 
 const AGENT_CHANGE_HISTORY: &str = "operator/agent/src/api/change_history.rs";
-const AGENT_CONFIG: &str = "operator/agent/src/execute/actions/config.rs";
+const AGENT_CONFIG: &str = "operator/agent/src/stage/conf_file.rs";
 const AGENT_EXECUTOR: &str = "operator/agent/src/execute/executor.rs";
 const AGENT_GROUP: &str = "operator/agent/src/execute/group.rs";
-const AGENT_JOIN: &str = "operator/agent/src/execute/actions/join.rs";
-const AGENT_LEAVE: &str = "operator/agent/src/execute/actions/leave.rs";
-const AGENT_REJOIN: &str = "operator/agent/src/execute/actions/rejoin.rs";
-const AGENT_RESTORE: &str = "operator/agent/src/execute/actions/restore.rs";
-const AGENT_SEPARATE: &str = "operator/agent/src/execute/actions/separate.rs";
+const AGENT_JOIN: &str = "operator/agent/src/kinds/join.rs";
+const AGENT_LEAVE: &str = "operator/agent/src/kinds/remove.rs";
+const AGENT_REJOIN: &str = "operator/agent/src/kinds/rejoin.rs";
+const AGENT_RESTORE: &str = "operator/agent/src/kinds/restore.rs";
 const CONTROLLER_APPLY: &str = "operator/controller/src/cluster_controller/apply.rs";
 const CONTROLLER_HOST_CONTROLLER: &str = "operator/controller/src/host_controller.rs";
 const CONTROLLER_LEADER: &str = "operator/controller/src/leader.rs";
 const CONTROLLER_STORE: &str = "operator/controller/src/cache/store.rs";
 const CRDS_ABSENCE: &str = "crds/src/convert/absence.rs";
-const GUARD_HA: &str = "operator/core/src/guard/ha.rs";
-const GUARD_HOSTS: &str = "operator/core/src/guard/hosts.rs";
-const GUARD_INPUT: &str = "operator/core/src/guard/input.rs";
-const GUARD_REMOVAL: &str = "operator/core/src/guard/removal.rs";
-const GUARD_SEPARATION: &str = "operator/core/src/guard/separation.rs";
-const GUARD_VOTES: &str = "operator/core/src/guard/votes.rs";
+const GUARD_HA: &str = "operator/core/src/kinds/ha/guard.rs";
+const GUARD_HOSTS: &str = "operator/core/src/guarding/hosts.rs";
+const GUARD_INPUT: &str = "operator/core/src/guarding/input.rs";
+const GUARD_REMOVAL: &str = "operator/core/src/kinds/remove/guard.rs";
+const GUARD_VOTES: &str = "operator/core/src/guarding/votes.rs";
 const HA_STATUS: &str = "operator/core/src/ha/status.rs";
+const KIND_CHECKS: &str = "operator/core/src/kinds/checks.rs";
 const NODE_BOOT_CHECK: &str = "operator/core/src/node/boot_check/mod.rs";
 const NODE_DUE: &str = "operator/core/src/node/repair/due.rs";
 const NODE_EXCLUDED_NODES: &str = "operator/core/src/node/excluded_nodes.rs";
 const NODE_LEDGER: &str = "operator/core/src/node/ledger/mod.rs";
-const NODE_PRECHECK: &str = "operator/core/src/node/precheck.rs";
-const NODE_REMOVAL: &str = "operator/core/src/node/removal.rs";
-const NODE_RESCUE: &str = "operator/core/src/node/rescue.rs";
+const NODE_REMOVAL: &str = "operator/core/src/kinds/remove/host.rs";
+const NODE_RESCUE: &str = "operator/core/src/kinds/rescue/host.rs";
 const NODE_SELECT: &str = "operator/core/src/node/select.rs";
 const NODE_VERIFY: &str = "operator/core/src/node/verify.rs";
 const PLAN: &str = "operator/core/src/plan/mod.rs";
-const PLAN_ADD_REMOVE: &str = "operator/core/src/plan/links/add_remove.rs";
-const PLAN_AUTHKEY: &str = "operator/core/src/plan/settings/authkey.rs";
-const PLAN_AWAY_NODES: &str = "operator/core/src/plan/baseline/away_nodes.rs";
-const PLAN_BUILDER: &str = "operator/core/src/plan/builder.rs";
-const PLAN_ESTABLISH: &str = "operator/core/src/plan/baseline/establish.rs";
-const PLAN_JOIN: &str = "operator/core/src/plan/members/join.rs";
-const PLAN_REMOVAL_CHECKS: &str = "operator/core/src/plan/members/removal_checks.rs";
+const PLAN_ADD_REMOVE: &str = "operator/core/src/kinds/reload/links/add_remove.rs";
+const PLAN_AUTHKEY: &str = "operator/core/src/kinds/authkey/plan.rs";
+const PLAN_AWAY_NODES: &str = "operator/core/src/planning/baseline/away_nodes.rs";
+const PLAN_BUILDER: &str = "operator/core/src/planning/builder.rs";
+const PLAN_ESTABLISH: &str = "operator/core/src/planning/baseline/establish.rs";
+const PLAN_JOIN: &str = "operator/core/src/kinds/join/plan.rs";
+const PLAN_REMOVAL_CHECKS: &str = "operator/core/src/kinds/remove/removal_checks.rs";
 const PROTOCOL_FORMATION: &str = "operator/core/src/protocol/machine/formation.rs";
 const PROTOCOL_FORWARD: &str = "operator/core/src/protocol/machine/forward.rs";
 const PROTOCOL_MACHINE: &str = "operator/core/src/protocol/machine/mod.rs";
 const PROTOCOL_ROLLBACK: &str = "operator/core/src/protocol/machine/rollback.rs";
-const PROTOCOL_TALLY: &str = "operator/core/src/protocol/tally.rs";
+pub const PROTOCOL_OUTCOME: &str = "operator/core/src/protocol/outcome.rs";
+pub const PROTOCOL_VOTE: &str = "operator/core/src/protocol/vote.rs";
 const REMOVED_NODES: &str = "operator/core/src/removed_nodes.rs";
 const ROLLOUT_ADVANCE: &str = "operator/core/src/rollout/advance.rs";
 const ROLLOUT_APPROVAL: &str = "operator/core/src/rollout/approval.rs";
@@ -68,34 +67,42 @@ pub const BUGS: &[Bug] = &[
     Bug {
         name: "one vote is enough to start",
         edits: &[(
-            PROTOCOL_TALLY,
-            "2 * self.votes(has_gone) > self.group.len()",
-            "self.votes(has_gone) > 0",
+            PROTOCOL_VOTE,
+            "self.count(Vote::has_gone, carries)",
+            "self.any(Vote::has_gone)",
         )],
     },
     Bug {
         name: "one vote is enough to commit",
         edits: &[(
-            PROTOCOL_TALLY,
-            "2 * self.votes(|phase| matches!(phase, Phase::Sealed)) > self.group.len()",
-            "self.votes(|phase| matches!(phase, Phase::Sealed)) > 0",
+            PROTOCOL_VOTE,
+            "self.count(|vote| vote == Vote::Sealed, carries)",
+            "self.any(|vote| vote == Vote::Sealed)",
+        )],
+    },
+    Bug {
+        name: "a tie decides nothing",
+        edits: &[(
+            PROTOCOL_VOTE,
+            "«self.count(Vote::is_against, blocks)»",
+            "self.count(Vote::is_against, carries)",
         )],
     },
     Bug {
         name: "hosts vote to commit when only one host has verified",
         edits: &[(
-            PROTOCOL_TALLY,
-            "self.group.iter().chain(&self.joining).copied().find(|id| !held(id))",
-            "self.group.first().copied().filter(|_| !self.group.iter().any(held))",
+            PROTOCOL_VOTE,
+            "self.0.iter().find(|it| !it.has_held).map(|it| it.id)",
+            "self.0.first().filter(|_| !self.0.iter().any(|it| it.has_held)).map(|it| it.id)",
         )],
     },
     Bug {
         name: "a stage starts before all hosts are prepared",
-        edits: &[(
-            PROTOCOL_TALLY,
-            "self.group.iter().chain(&self.restarting).copied().find(|id| !prepared(id))",
-            "{ let _ = prepared; None::<NodeId> }",
-        )],
+        edits: &[(PROTOCOL_VOTE, "it.role != Role::Joiner && !it.was_prepared", "false")],
+    },
+    Bug {
+        name: "a joiner follows one relayed vote to roll back",
+        edits: &[(PROTOCOL_OUTCOME, "blocks(cast.len(), voters)", "true")],
     },
     Bug {
         name: "a stage is verified although its probes fail",
@@ -172,11 +179,11 @@ pub const BUGS: &[Bug] = &[
     },
     Bug {
         name: "the writer overwrites any configuration",
-        edits: &[(AGENT_CONFIG, "before == target || !over(before)", "before == target")],
+        edits: &[(AGENT_CONFIG, "|| «!may_replace(before.as_deref())?»", "false")],
     },
     Bug {
         name: "the writer does not check the parent configuration",
-        edits: &[(NODE_PRECHECK, "parent_is_active(expects, observed)?", "()")],
+        edits: &[(KIND_CHECKS, "parent_is_active(expects, observed)?", "()")],
     },
     Bug {
         name: "the probes ignore the running configuration",
@@ -219,11 +226,7 @@ pub const BUGS: &[Bug] = &[
     },
     Bug {
         name: "the joiner's corosync.conf remains after a rollback",
-        edits: &[(
-            AGENT_JOIN,
-            "stop(Unit::Corosync).await?;\n    «host.disk.remove(DiskFile::Conf)?»;\n    host.disk",
-            "()",
-        )],
+        edits: &[(AGENT_JOIN, "conf_file::uninstall(host)?", "()")],
     },
     Bug {
         name: "a join adds no temporary vote",
@@ -339,7 +342,7 @@ pub const BUGS: &[Bug] = &[
             (GUARD_HOSTS, "view.members != case.members", "!case.members.is_subset(&view.members)"),
             (
                 GUARD_REMOVAL,
-                "dead.connected || votes || authkey::members(case).into_values().any(sees)",
+                "dead.connected || votes || members(case).into_values().any(sees)",
                 "{ let _ = sees; false }",
             ),
             (NODE_REMOVAL, "corosync.sees(removed.node_id)", "false"),
@@ -396,7 +399,7 @@ pub const BUGS: &[Bug] = &[
     Bug {
         name: "a host that becomes standalone loses its database",
         edits: &[(
-            AGENT_SEPARATE,
+            AGENT_LEAVE,
             "host.disk.copy_database_aside(attempt)",
             "host.disk.set_database_aside(attempt)",
         )],
@@ -404,7 +407,7 @@ pub const BUGS: &[Bug] = &[
     Bug {
         name: "a host that becomes standalone keeps the other nodes' guests",
         edits: &[(
-            AGENT_SEPARATE,
+            AGENT_LEAVE,
             "host.node_files.archive_other_nodes(&peers, &task.pending.claim.root_keys)",
             "{ let _ = (&peers, task); Ok::<(), std::io::Error>(()) }",
         )],
@@ -417,7 +420,7 @@ pub const BUGS: &[Bug] = &[
                 "inventory.shared_storages.difference(accepted).cloned().collect()",
                 "Vec::<String>::new()",
             ),
-            (GUARD_SEPARATION, "unsaid.next()", "{ let _ = &mut unsaid; None::<&String> }"),
+            (GUARD_REMOVAL, "unsaid.next()", "{ let _ = &mut unsaid; None::<&String> }"),
             (
                 NODE_REMOVAL,
                 "inventory.shared_storages.difference(accepted).next()",
@@ -466,7 +469,7 @@ pub const BUGS: &[Bug] = &[
     Bug {
         name: "a joiner's database wins, because it starts without the first node",
         edits: &[
-            (PROTOCOL_FORMATION, "self.tally.any(|phase| *phase == Phase::Holds)", "true"),
+            (PROTOCOL_FORMATION, "self.tally.votes.any(|vote| vote == Vote::Holds)", "true"),
             (PROTOCOL_FORMATION, "self.setup.group.is_subset(&self.view.members)", "true"),
         ],
     },
@@ -480,15 +483,11 @@ pub const BUGS: &[Bug] = &[
     },
     Bug {
         name: "a restore leaves the rejected file in /etc/pve",
-        edits: &[(AGENT_RESTORE, "if «is_restored().is_ok()» {", "true")],
+        edits: &[(AGENT_RESTORE, "|bytes| «is_restored(bytes).is_ok()»", "true")],
     },
     Bug {
         name: "a restore writes an empty file to the disks",
-        edits: &[(
-            AGENT_RESTORE,
-            "host.disk.replace(DiskFile::Conf, «text.as_bytes()»)",
-            "&b\"\"[..]",
-        )],
+        edits: &[(AGENT_RESTORE, "conf_file::install(host, «text.as_bytes()»)", "&b\"\"[..]")],
     },
     Bug {
         name: "a locked-out member keeps its own authkey",
@@ -496,11 +495,7 @@ pub const BUGS: &[Bug] = &[
     },
     Bug {
         name: "a locked-out member keeps its own corosync.conf",
-        edits: &[(
-            AGENT_REJOIN,
-            "host.disk.replace(DiskFile::Conf, config.text.as_bytes())?",
-            "()",
-        )],
+        edits: &[(AGENT_REJOIN, "conf_file::install(host, config.text.as_bytes())?", "()")],
     },
     Bug {
         name: "a join replaces the database without staging the guests",

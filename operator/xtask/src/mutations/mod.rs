@@ -1,4 +1,4 @@
-//! Mutation tests: the simulation must detect each deliberate bug in the production code.
+//! Mutation tests: the simulation or the model checker must detect each deliberate bug in the production code.
 //!
 //! The bugs are never in the real sources. All of them are inserted into a copy of the workspace in
 //! the target directory, and an environment variable enables one at a time. One build therefore
@@ -15,7 +15,7 @@ use anyhow::{Context as _, Result, ensure};
 
 use crate::cargo::{command, root, target};
 use crate::step::step;
-use list::{BUGS, Bug};
+use list::{BUGS, Bug, PROTOCOL_OUTCOME, PROTOCOL_VOTE};
 
 /// The arguments for the full simulation, which must detect a bug within these seeds.
 const FULL: &[&str] = &["--first", "--seeds", "3000"];
@@ -26,7 +26,9 @@ const PROTOCOL_ONLY: &[&str] = &["--first", "--seeds", "20000", "--agreement"];
 const MANIFEST: &str = "Cargo.toml";
 /// The variable that enables a mutation by its number.
 const AWAKE: &str = "PVECM_PLANTED";
-/// The code that is appended to the copy of `operator/core/src/lib.rs`.
+/// The roots of the crates that compile mutated files of the core.
+const ROOTS: [&str; 2] = ["operator/core/src/lib.rs", "operator/model/src/main.rs"];
+/// The code that is appended to their copies.
 const SWITCH: &str = r#"
 /// Whether this mutation is enabled.
 #[must_use]
@@ -39,14 +41,19 @@ pub fn planted(number: u32) -> bool {
 
 /// Runs the simulation once per mutation. Fails if one is not detected.
 pub fn run() -> Result<ExitCode> {
-    let program = step("building the simulation with mutations", build)?;
+    let [program, model] = step("building the simulation with mutations", build)?;
+    ensure!(check_model(&model, 0)?.is_none(), "the model fails without a mutation");
     let mut undetected = Vec::new();
     for (number, bug) in numbered() {
         let agrees = bug.edits.iter().any(|(path, ..)| path.contains("/protocol/"));
-        let alone = if agrees { detect(&program, number, PROTOCOL_ONLY)? } else { None };
-        let first = match alone {
-            Some(first) => Some(first),
-            None => detect(&program, number, FULL)?,
+        let is_rule =
+            bug.edits.iter().all(|(path, ..)| [PROTOCOL_VOTE, PROTOCOL_OUTCOME].contains(path));
+        let first = if is_rule {
+            check_model(&model, number)?
+        } else if agrees && let Some(first) = detect(&program, number, PROTOCOL_ONLY)? {
+            Some(first)
+        } else {
+            detect(&program, number, FULL)?
         };
         println!("{number:>3} {}: {}", bug.name, first.as_deref().unwrap_or("not detected"));
         if first.is_none() {
@@ -80,6 +87,17 @@ fn detect(program: &Path, number: usize, arguments: &[&str]) -> Result<Option<St
     Ok(Some(first.chars().take(160).collect()))
 }
 
+/// Runs the model checker with a mutation enabled. Returns the property that it breaks.
+fn check_model(program: &Path, number: usize) -> Result<Option<String>> {
+    let done = Command::new(program).env(AWAKE, number.to_string()).output();
+    let output = done.context("cannot start the model checker")?.stdout;
+    let output = String::from_utf8_lossy(&output);
+    Ok(output
+        .lines()
+        .find(|line| line.contains("not so"))
+        .map(|line| line.chars().take(160).collect()))
+}
+
 fn numbered() -> impl Iterator<Item = (usize, &'static Bug)> {
     BUGS.iter().enumerate().map(|(index, bug)| (index + 1, bug))
 }
@@ -90,12 +108,14 @@ pub fn check() -> Result<()> {
     step("compiling the mutations", || compile(&["check", "--workspace", "--test=sim"]))
 }
 
-fn build() -> Result<PathBuf> {
-    compile(&["build", "--profile", "sim", "--package", "pvecm-sim"])?;
-    // A build of the real sources overwrites the same path, so copy the binary.
-    let program = target().join("planted/pvecm-sim");
-    fs::copy(target().join("sim/pvecm-sim"), &program)?;
-    Ok(program)
+fn build() -> Result<[PathBuf; 2]> {
+    compile(&["build", "--profile", "sim", "--package", "pvecm-sim", "--package", "pvecm-model"])?;
+    // A build of the real sources overwrites the same paths, so copy the binaries.
+    let copy = |name: &str| {
+        let program = target().join("planted").join(name);
+        fs::copy(target().join("sim").join(name), &program).map(|_| program)
+    };
+    Ok([copy("pvecm-sim")?, copy("pvecm-model")?])
 }
 
 /// Runs cargo on a copy of the sources that contains all mutations.
@@ -134,10 +154,11 @@ fn with_own_version(manifest: &str) -> Result<String> {
 
 /// Returns the mutated source files, by path.
 fn planted(root: &Path) -> Result<BTreeMap<&'static str, String>> {
-    const CORE: &str = "operator/core/src/lib.rs";
     let mut texts: BTreeMap<&'static str, String> = BTreeMap::new();
     let read = |path: &str| fs::read_to_string(root.join(path)).with_context(|| path.to_owned());
-    texts.insert(CORE, read(CORE)? + SWITCH);
+    for root in ROOTS {
+        texts.insert(root, read(root)? + SWITCH);
+    }
     for (number, bug) in numbered() {
         for (path, before, after) in bug.edits {
             let text = match texts.get(path) {
@@ -181,7 +202,7 @@ fn copy_tree(from: &Path, to: &Path) -> Result<()> {
         } else {
             let planted =
                 numbered().flat_map(|(_, bug)| bug.edits).any(|(path, _, _)| from.ends_with(path));
-            if !planted && !from.ends_with("operator/core/src/lib.rs") {
+            if !planted && !ROOTS.iter().any(|root| from.ends_with(root)) {
                 write_if_different(&to, &fs::read(&from)?)?;
             }
         }

@@ -24,18 +24,39 @@ const SHIPPED: &[&str] = &[
     "operator/telemetry",
 ];
 
-/// The agent's layers, each with the layers that it may use. Other modules are not restricted.
-const AGENT_LAYERS: &[(&str, &[&str])] = &[
-    ("ports", &[]),
-    ("adapters", &["ports"]),
-    ("observe", &["ports"]),
-    ("execute", &["ports", "observe"]),
-    ("repair", &["ports", "observe"]),
-    ("monitor", &["ports", "observe"]),
-    ("status", &["ports", "observe", "execute", "repair", "monitor"]),
-    ("notify", &["ports", "monitor", "status"]),
-    ("agent", &["ports", "observe", "execute", "repair", "monitor", "status", "notify"]),
+/// The agent's modules by layer, from the bottom up. A module may use its own layer and those below.
+const AGENT_LAYERS: &[&[&str]] = &[
+    &["certificate", "memory", "systemd", "watchdog"],
+    &["ports"],
+    &[
+        "backoff",
+        "catalog",
+        "encryption",
+        "guest_import",
+        "identity",
+        "inspect",
+        "inventory",
+        "job",
+        "ledger_file",
+        "observe",
+        "operations",
+        "paths",
+        "silence",
+    ],
+    &["stage"],
+    &["kinds"],
+    &["adapters", "api"],
+    &["env", "telemetry"],
+    &["execute", "monitor", "qnetd", "repair"],
+    &["status"],
+    &["notify"],
+    &["agent", "boot_check", "doctor", "enrol"],
+    &["cli"],
 ];
+
+/// The agent's components. They use no other one, and reach the host only through the ports.
+const COMPONENTS: &[&str] = &["execute", "monitor", "qnetd", "repair"];
+const USE_ADAPTERS: &[&str] = &["api", "boot_check", "cli", "doctor", "enrol"];
 
 /// The crates that the core may use. None of them does I/O, reads a clock or draws random numbers.
 const PURE_CRATES: &[&str] =
@@ -113,18 +134,65 @@ fn modules_have_no_import_cycles() {
 #[test]
 fn the_layers_of_the_agent_depend_one_way() {
     let agent = &CRATES["operator/agent"][0];
-    for (layer, _) in AGENT_LAYERS {
-        assert!(agent.0.contains_key(&vec![(*layer).to_owned()]), "no module {layer}");
-    }
-    let layer = |module: &[String]| {
-        AGENT_LAYERS.iter().find(|(layer, _)| module.first().is_some_and(|top| top == layer))
-    };
+    let modules = agent.0.keys().filter_map(|path| path.first().map(String::as_str));
+    assert_eq!(modules.collect::<BTreeSet<_>>(), AGENT_LAYERS.concat().into_iter().collect());
     let is_forbidden = |Dependency { from, to, .. }: &Dependency| {
-        let layers = layer(from).zip(layer(to));
-        layers.is_some_and(|((from, allowed), (to, _))| from != to && !allowed.contains(to))
+        let Some((from, to)) = from.first().zip(to.first()).filter(|(from, to)| from != to) else {
+            return false;
+        };
+        let layer = |module: &str| AGENT_LAYERS.iter().position(|layer| layer.contains(&module));
+        layer(from) < layer(to)
+            || COMPONENTS.contains(&from.as_str()) && COMPONENTS.contains(&to.as_str())
+            || to == "adapters" && !USE_ADAPTERS.contains(&from.as_str())
     };
     let forbidden = agent.dependencies().into_iter().filter(is_forbidden);
     assert_none("these uses cross the layers", forbidden.map(|found| found.to_string()));
+}
+
+#[test]
+fn a_guard_uses_no_planner() {
+    let is_guard = |path: &[String]| match path {
+        [top, _, file, ..] if top == "kinds" => file == "guard",
+        path => path.first().is_some_and(|top| top == "guard" || top == "guarding"),
+    };
+    let is_planner = |path: &[String]| match path {
+        [top, _, file, ..] if top == "kinds" => file != "guard" && file != "host",
+        path => path.first().is_some_and(|top| top == "plan" || top == "planning"),
+    };
+    let all = CRATES["operator/core"][0].dependencies();
+    assert!(all.iter().any(|it| is_guard(&it.from)) && all.iter().any(|it| is_planner(&it.to)));
+    let forbidden = all.iter().filter(|it| is_guard(&it.from) && is_planner(&it.to));
+    assert_none("a guard derives its own view", forbidden.map(ToString::to_string));
+}
+
+/// The source files of a crate whose code outside of tests contains one of these texts.
+fn files_with(directory: &str, texts: &[&str]) -> Vec<String> {
+    let sources = workspace().join(directory).join("src");
+    let has_text = |module: &&Vec<String>| {
+        let base = sources.join(module.join("/"));
+        let read = |path| std::fs::read_to_string(path).ok();
+        let source = read(base.with_extension("rs"))
+            .or_else(|| read(base.join("mod.rs")))
+            .unwrap_or_default();
+        let code = source.split("#[cfg(test)]\nmod tests {").next().unwrap();
+        texts.iter().any(|text| code.contains(text))
+    };
+    CRATES[directory][0].0.keys().filter(has_text).map(|module| name(module)).collect()
+}
+
+#[test]
+fn one_module_of_the_agent_writes_corosync_conf() {
+    let writes = [".replace_conf(", ".replace(DiskFile::Conf", ".remove(DiskFile::Conf"];
+    assert_eq!(files_with("operator/agent", &writes), ["stage::conf_file"]);
+}
+
+#[test]
+fn the_stored_type_of_a_stage_is_read_in_one_place() {
+    // The others create stages, or get the type without a stage.
+    let expected =
+        ["change::classify", "kinds::form::plan", "planning::builder", "protocol::setup"];
+    assert_eq!(files_with("operator/core", &["Course::"]), expected);
+    assert_eq!(files_with("operator/agent", &["Course::"]), [""; 0]);
 }
 
 fn impurities(module: &Module) -> Vec<String> {

@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use anyhow::Result;
-use pvecm_e2e::network::Network::{Net0, Net1};
-use pvecm_e2e::{Lab, wait_until};
+use pvecm_e2e::network::Network::{self, Net0, Net1};
+use pvecm_e2e::{Lab, command, wait_until};
 
 use crate::health::Step::{Call, Cut, Heal, Sh};
 use crate::health::{Fault, SLOW, USUAL};
-use crate::support::{knet, wait_connected};
+use crate::support::{get, wait_ready};
 
 pub const ALL: &[Fault] = &[
     Fault {
@@ -70,17 +70,17 @@ pub const ALL: &[Fault] = &[
         ..USUAL
     },
     Fault {
-        inject: &[Sh("n1", "iptables -A INPUT -i net0 -j DROP")],
+        inject: &[Call(|lab| in_vlan(lab, "n1", &[Net0], false))],
         causes: &["LinkDown n1"],
         says: "Link 0 of n1 is down",
-        repair: &[Sh("n1", "iptables -F INPUT")],
+        repair: &[Call(|lab| in_vlan(lab, "n1", &[Net0], true))],
         ..USUAL
     },
     Fault {
-        inject: &[Sh("n2", "iptables -A INPUT ! -i mgmt -s 10.50.0.0/15 -j DROP")],
+        inject: &[Call(|lab| in_vlan(lab, "n2", &[Net0, Net1], false))],
         causes: &["NodeCutOff n2"],
         says: "n2 is cut off",
-        repair: &[Sh("n2", "iptables -F INPUT")],
+        repair: &[Call(|lab| in_vlan(lab, "n2", &[Net0, Net1], true))],
         ..USUAL
     },
     Fault {
@@ -107,15 +107,22 @@ fn flap(lab: &Lab) -> Result<()> {
     for _ in 0..4 {
         n1.cut(Net0)?;
         wait_until(Duration::from_secs(20), "every agent to see the link down", || {
-            let hosts =
-                crate::support::get(lab, &["pvehosts"]).map_err(|error| error.to_string())?;
+            let hosts = get(lab, &["pvehosts"]).map_err(|error| error.to_string())?;
             let hosts = hosts["items"].as_array().into_iter().flatten();
             let seen = hosts.filter(|host| !host["status"]["linkFaults"].is_null()).count();
-            if seen == 3 { Ok(()) } else { Err(format!("{:?}", knet(lab, "n1", 0, "connected"))) }
+            if seen == 3 { Ok(()) } else { Err(format!("{seen} agents")) }
         })?;
         n1.heal(Net0)?;
-        wait_connected(lab, 0, Duration::from_secs(20))?;
-        crate::support::wait_ready(lab, SLOW)?;
+        wait_ready(lab, SLOW)?;
     }
     Ok(())
+}
+
+/// Moves a host's switch ports into their VLANs or out of them. The host keeps its carrier.
+fn in_vlan(lab: &Lab, host: &str, networks: &[Network], is_in: bool) -> Result<()> {
+    networks.iter().try_for_each(|network| {
+        let setting = if is_in { format!("master br-{network}") } else { "nomaster".to_owned() };
+        let arguments = format!("link set {host}-{network} {setting}");
+        command::run(lab.supervisor().enter("ip").args(arguments.split(' '))).map(drop)
+    })
 }

@@ -121,7 +121,7 @@ fn the_lrm_status_of_a_removed_node_stays_until_the_crm_has_forgotten_the_node()
     let removed = json!({"name": "n3", "nodeId": 3});
     let removed: pvecm_core::change::Tombstone = serde_json::from_value(removed).unwrap();
     fake.world().ha.manager_status = Some(r#"{"node_status":{"n3":"gone"}}"#.to_owned());
-    crate::execute::actions::ha::keep_lrm_status(&fake.host(), &removed.name);
+    crate::kinds::ha::keep_lrm_status(&fake.host(), &removed.name);
     agent.ledger_file.change(|ledger| ledger.tombstones.extend([removed])).unwrap();
     step(&mut agent);
     assert_eq!(fake.world().kept_lrm_statuses.len(), 1);

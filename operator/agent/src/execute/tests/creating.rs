@@ -1,8 +1,7 @@
 //! Tests of creating a cluster.
 
 use super::*;
-use crate::execute::actions::create::roll_back_form;
-use crate::execute::actions::formation::prepare;
+use crate::kinds::form::{prepare, roll_back_form};
 
 #[test]
 fn creating_a_cluster_is_idempotent() {

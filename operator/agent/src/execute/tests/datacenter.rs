@@ -5,7 +5,7 @@ use pvecm_core::ids::Digest;
 use pvecm_core::node::datacenter::{checks, which};
 
 use super::*;
-use crate::execute::actions::datacenter::{write, write_back};
+use crate::kinds::datacenter::{write, write_back};
 use crate::ports::InterfaceAddress;
 
 const OLD: &str = "# ours\r\nkeyboard: de\r\nodd line\nmigration: insecure\r\n";

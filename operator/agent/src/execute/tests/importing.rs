@@ -6,8 +6,8 @@ use pvecm_core::guest_import::storage::storages;
 use pvecm_core::references::ReferenceKind;
 
 use super::*;
-use crate::execute::actions::join::{check_import, check_import_requested};
 use crate::guest_import::{check_references, check_staged, import};
+use crate::kinds::join::{check_import, check_import_requested};
 
 const TANK: &str = "zfspool: tank\n\tpool tank\n";
 const NAS: &str = "nfs: nas\n\tserver s\n";

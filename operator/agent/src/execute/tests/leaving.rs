@@ -6,9 +6,9 @@ use pvecm_core::node::removal::check_removed_nodes_stopped;
 use pvecm_core::references::ReferenceKind;
 
 use super::*;
-use crate::execute::actions::config::{write, write_back};
-use crate::execute::actions::leave::check_removed_nodes_not_needed;
+use crate::kinds::remove::check_removed_nodes_not_needed;
 use crate::ports::Arrival;
+use crate::stage::conf_file::{write, write_back};
 
 pub(super) fn listing(version: u64, nodes: &[u32]) -> ConfText {
     let node = |id: &u32| {

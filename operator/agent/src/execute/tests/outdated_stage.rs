@@ -5,7 +5,7 @@ use pvecm_core::node::boot_check::Held;
 use pvecm_core::protocol::WhichConfig;
 
 use super::*;
-use crate::execute::actions::config::{take_cluster_file, write_back};
+use crate::stage::conf_file::{take_cluster_file, write_back};
 
 /// The host was removed. The boot check blocks corosync's start only for the current local
 /// corosync.conf, so the stage must not replace that file.

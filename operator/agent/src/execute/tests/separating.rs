@@ -7,7 +7,7 @@ use pvecm_core::references::ReferenceKind;
 
 use super::leaving::{listing, member, node};
 use super::*;
-use crate::execute::actions::leave::check_removed_nodes_not_needed;
+use crate::kinds::remove::check_removed_nodes_not_needed;
 
 fn act(fake: &FakeHost, config: ConfText, action: Action) -> Result<(), ActionError> {
     let ConfText { version, digest, text: _ } = listing(1, &[1, 2]);

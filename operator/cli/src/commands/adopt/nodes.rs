@@ -1,7 +1,7 @@
 //! Finds the nodes of a cluster from one of them, and logs in to all.
 
 use pvecm_core::adopt::read_alone;
-use pvecm_core::conf::{Config, Document, Node};
+use pvecm_core::conf::{Config, Node};
 
 use crate::provision::{Failures, HostError, progress};
 use crate::ssh::{Destination, Facts, Session, SshError};
@@ -40,8 +40,7 @@ impl Cluster {
         if !refusals.is_empty() {
             return Err(NodeError::Refused(refusals.join("; ")));
         }
-        let config = Config::read(&Document::parse(text.as_bytes()))
-            .map_err(|error| NodeError::Refused(error.to_string()))?;
+        let config = Config::parse(text).map_err(|error| NodeError::Refused(error.to_string()))?;
         Ok(Self { config, first: first.clone() })
     }
 
@@ -94,9 +93,7 @@ impl Cluster {
 
     /// The files may differ, which the agents then report.
     fn check(&self, facts: &Facts) -> Result<(), NodeError> {
-        let name = |text: &String| {
-            Config::read(&Document::parse(text.as_bytes())).map(|it| it.cluster_name)
-        };
+        let name = |text: &String| Config::parse(text).map(|it| it.cluster_name);
         match facts.conf.as_ref().map(name) {
             Some(Ok(name)) if name != self.config.cluster_name => {
                 Err(NodeError::OtherCluster(self.first.hostname.clone()))

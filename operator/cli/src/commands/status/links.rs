@@ -8,7 +8,7 @@ use std::time::Duration;
 use anyhow::Context as _;
 use kube::api::{Patch, PatchParams};
 use kube::{Api, Client, ResourceExt as _};
-use pvecm_core::conf::{Config, Document, LinkMode};
+use pvecm_core::conf::{Config, LinkMode};
 use pvecm_core::ids::LinkNumber;
 use pvecm_core::link_quality::advice::{LinkFigures, sentence};
 use pvecm_crds::PveHost;
@@ -357,7 +357,7 @@ fn advice(snapshot: &ClusterSnapshot, measured: &[Measurement]) -> anyhow::Resul
     let observed = snapshot.observed();
     let mut files = observed.current().filter_map(|(_, view)| view.pmxcfs_file.as_ref());
     let text = files.find_map(|file| file.text.as_deref());
-    let config = text.and_then(|text| Config::read(&Document::parse(text.as_bytes())).ok());
+    let config = text.and_then(|text| Config::parse(text).ok());
     let Some(config) = config.filter(|config| config.link_mode() == LinkMode::Passive) else {
         return Ok(None);
     };

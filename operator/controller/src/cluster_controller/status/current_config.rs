@@ -1,6 +1,6 @@
 //! Finds the corosync.conf that the status describes.
 
-use pvecm_core::conf::{Config, Document};
+use pvecm_core::conf::Config;
 use pvecm_core::ids::Digest;
 use pvecm_core::observed::HostView;
 
@@ -33,7 +33,7 @@ impl<'a> CurrentConfig<'a> {
             files.find_map(|file| Some((file.digest, file.text.as_deref()?)))
         });
         let mut read = texts.map(|(digest, text)| {
-            let config = Config::read(&Document::parse(text.as_bytes())).ok()?;
+            let config = Config::parse(text).ok()?;
             Some(Self { digest, text, config })
         });
         read.find_map(|read| read)

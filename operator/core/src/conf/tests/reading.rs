@@ -37,7 +37,7 @@ fn reads_qdevice_and_quorum_options() {
         "provider: corosync_votequorum\n two_node: 1\n expected_votes: 4\n device {\n model: \
          net\n votes: 1\n }\n",
     );
-    let quorum = Config::read(&Document::parse(text.as_bytes())).unwrap().quorum;
+    let quorum = Config::parse(&text).unwrap().quorum;
     assert_eq!((quorum.two_node, quorum.expected_votes), (true, Some(4)));
     assert_eq!(quorum.device.unwrap().votes, Some(1));
 }
@@ -96,7 +96,7 @@ fn reports_totem_errors_with_their_line() {
 fn derives_encryption_from_three_keys() {
     let with = |keys: &str| {
         let text = as_text(&formed(&three_nodes())).replace("  secauth: on\n", keys);
-        Config::read(&Document::parse(text.as_bytes())).unwrap().crypto()
+        Config::parse(&text).unwrap().crypto()
     };
     let crypto = |cipher, hash| Crypto { cipher, hash };
     assert_eq!(with("  secauth: on\n"), crypto(Cipher::Aes256, Hash::Sha256));

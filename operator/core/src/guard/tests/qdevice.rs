@@ -4,10 +4,12 @@ use super::{edited, proposed, verdict};
 use crate::change::{Action, ConfText, Course, Parent, Plan, Proposed, Stage};
 use crate::conf::edit::{remove_device, remove_node, set, set_device, set_version};
 use crate::conf::{Document, LinkMode, QuorumDevice, SectionPath};
-use crate::guard::input::GuardInput;
-use crate::guard::qdevice::{check_qdevice_stopped_for_change, check_quorum_without_qdevice};
-use crate::guard::votes::check_quorum_options;
 use crate::guard::{Refusal, guard};
+use crate::guarding::input::GuardInput;
+use crate::guarding::votes::check_quorum_options;
+use crate::kinds::qdevice::guard::{
+    check_qdevice_stopped_for_change, check_quorum_without_qdevice,
+};
 use crate::plan::plan;
 use crate::plan::tests::qdevice::widowed;
 use crate::plan::tests::world::{World, host, id, read};

@@ -2,9 +2,7 @@
 
 use super::{adding, edited, rewrite, verdict};
 use crate::change::{Action, Course, Probe, Risk, Stage};
-use crate::conf::{
-    Cipher, Config, Debugging, Document, Hash, IP_VERSION, IpVersion, LINK_MODE, LinkMode,
-};
+use crate::conf::{Cipher, Config, Debugging, Hash, IP_VERSION, IpVersion, LINK_MODE, LinkMode};
 use crate::conf::{TotemOptions, edit, values_at_start};
 use crate::guard::Refusal;
 use crate::ids::NodeId;
@@ -288,9 +286,7 @@ fn refuses_a_reload_where_a_full_restart_is_needed() {
 fn refuses_a_needless_full_restart() {
     refuses!(timing(), Refusal::OutageNotNeeded { stage: 1 }, |stages| {
         (stages[0].course, stages[0].risk) = (Course::Outage, Risk::Outage);
-        let started = values_at_start(
-            &Config::read(&Document::parse(stages[0].config.text.as_bytes())).unwrap(),
-        );
+        let started = values_at_start(&Config::parse(&stages[0].config.text).unwrap());
         let started = started.into_iter();
         stages[0].probes.extend(started.map(|(key, value)| Probe::StartedWith { key, value }));
     });

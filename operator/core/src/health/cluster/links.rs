@@ -125,7 +125,7 @@ fn disconnected(cluster: &Cluster<'_>, nodes: &[Member<'_>], link: LinkNumber) -
     });
     let silent = silent.into_iter().map(|place| {
         let evidence = if place.detail {
-            "Neither corosync's packets nor ping get through."
+            "No packet gets through."
         } else {
             "corosync's packets do not get through."
         };
@@ -147,7 +147,7 @@ fn disconnected(cluster: &Cluster<'_>, nodes: &[Member<'_>], link: LinkNumber) -
         // knet needs some seconds to use a path again, and a test in that time is answered too.
         place
             .problem(Code::LinkBlocked, "is blocked")
-            .because(format!("Ping gets through and corosync runs on both ends, but its packets to UDP port {port} do not arrive."))
+            .because(format!("The nodes reach each other and corosync runs on both ends, but its packets to UDP port {port} do not arrive."))
             .then(format!("allow them in the firewall of {}, with the rules `{enters}` and `{leaves}`", place.ends))
             .tentative(true)
     });

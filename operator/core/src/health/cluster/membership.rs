@@ -115,7 +115,7 @@ fn absent(cluster: &Cluster<'_>, member: Member<'_>) -> Option<Problem> {
     let agent = if cluster.scope.has_all_reports { ", and its agent is silent" } else { "" };
     if tests.iter().any(|test| matches!(test, PathTest::Answers | PathTest::OnlySmall(_))) {
         let evidence = format!(
-            "It answers ping{agent}. Either its corosync does not run, or a firewall or another key keeps it out."
+            "It answers on the network{agent}. Either its corosync does not run, or a firewall or another key keeps it out."
         );
         let problem =
             problem(member, Code::NodeNotConnected, "is not in the cluster").because(evidence);

@@ -107,7 +107,7 @@ impl Own {
     /// not list this host. The boot check does not apply then.
     #[must_use]
     pub fn read<'a>(copies: impl IntoIterator<Item = &'a [u8]>, hostname: &str) -> Option<Self> {
-        let read = |bytes| Config::read(&Document::parse(bytes)).ok();
+        let read = |bytes| Config::parse(bytes).ok();
         let config = copies.into_iter().filter_map(read).max_by_key(|config| config.version)?;
         let me = config.nodes.iter().find(|node| node.name.as_str() == hostname)?.clone();
         Some(Self { config, me })
@@ -176,7 +176,7 @@ impl Own {
     /// Returns `None` for an invalid file or one of another cluster. The name is not enough to
     /// decide that, because a recreated cluster has the old name but none of the old nodes.
     fn parse_answer<'a>(&self, said: &'a Said) -> Option<Answer<'a>> {
-        let config = Config::read(&Document::parse(said.text.as_bytes())).ok()?;
+        let config = Config::parse(&said.text).ok()?;
         let is_shared = |node: &Node| node.id != self.me.id && has(&config, node);
         let is_same = config.cluster_name == self.config.cluster_name
             && self.config.nodes.iter().any(is_shared);

@@ -16,7 +16,7 @@ use std::net::IpAddr;
 use serde::{Deserialize, Serialize};
 
 use self::notifications::{Journal, Settings};
-use crate::change::{Action, Course, StageResult, Tombstone};
+use crate::change::{Action, StageResult, Tombstone};
 use crate::ids::{ChangeNumber, Digest, HostName, NodeId};
 use crate::protocol::{Attempt, Message, Phase};
 pub use entries::{
@@ -208,7 +208,7 @@ impl Ledger {
         }
         self.record_staged_key(me, change, &pending);
         self.note_lowering(me, change, &pending);
-        if pending.stage.course != Course::Local {
+        if !pending.stage.is_local() {
             self.archive_ended(me, all_know_last_outcome);
         }
         self.pending = Some(pending);
@@ -361,7 +361,7 @@ impl Ledger {
     /// change.
     fn note_end(&mut self, result: StageResult, now: BootTime) {
         let ended = self.pending.take();
-        self.ended = ended.filter(|p| p.stage.course != Course::Local).or(self.ended.take());
+        self.ended = ended.filter(|p| !p.stage.is_local()).or(self.ended.take());
         let overdue = result != StageResult::Confirmed;
         if let Some(note) = &mut self.lowered {
             (note.since, note.overdue) = (now.clone(), overdue);

@@ -1,6 +1,7 @@
 use serde_json::json;
 
 use super::*;
+use crate::change::Course;
 use crate::change::Stage;
 use crate::protocol::Record;
 

@@ -5,9 +5,10 @@ use crate::change::{Action, Plan, Proposed, Risk, Stage};
 use crate::desired::HighAvailability;
 use crate::guard::guard;
 use crate::ha::HaState;
-use crate::plan::baseline::{StartingState, establish};
-use crate::plan::report::Obstacle;
-use crate::plan::{Blocker, ha, plan};
+use crate::kinds::ha;
+use crate::plan::{Blocker, plan};
+use crate::planning::baseline::{StartingState, establish};
+use crate::planning::report::Obstacle;
 
 /// Three nodes whose links are swapped in two stages; high availability is active on n2.
 fn active(rollout: HighAvailability) -> World {
@@ -31,7 +32,7 @@ fn with_ha_stages(world: &World, risks: [Risk; 2]) -> Result<Plan<Proposed>, Obs
     else {
         panic!("no cluster")
     };
-    ha::with_ha_stages(plain, &world.desired, &baseline)
+    ha::plan::with_ha_stages(plain, &world.desired, &baseline)
 }
 
 fn shape(plan: &Plan<Proposed>) -> String {

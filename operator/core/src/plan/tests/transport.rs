@@ -2,7 +2,7 @@
 
 use super::goldens::{round, settles};
 use super::world::{World, host, id, link, wanted_link};
-use crate::conf::{Cipher, Config, Document, Hash, IP_VERSION, IpVersion, TRANSPORT, Transport};
+use crate::conf::{Cipher, Config, Hash, IP_VERSION, IpVersion, TRANSPORT, Transport};
 use crate::ids::Digest;
 use crate::plan::{Blocker, State, plan, wishes};
 
@@ -268,6 +268,6 @@ fn the_rollback_config_differs_from_the_old_one_only_in_its_version() {
     let old = world.observed.hosts[&host(1)].pmxcfs_file.clone().unwrap().text.unwrap();
     let back = stage.back.unwrap();
     assert_eq!(back.text, old.replace("config_version: 7", "config_version: 9"));
-    let config = Config::read(&Document::parse(back.text.as_bytes())).unwrap();
+    let config = Config::parse(&back.text).unwrap();
     assert_eq!(config.transport(), Transport::Udpu);
 }

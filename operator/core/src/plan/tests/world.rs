@@ -4,8 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::change::{Action, ConfText, Course, Plan, Risk, Stage};
 use crate::conf::{
-    Config, Document, Formation, LinkOptions, LoggingOptions, NodeEntry, TotemOptions, form,
-    values_at_start,
+    Config, Formation, LinkOptions, LoggingOptions, NodeEntry, TotemOptions, form, values_at_start,
 };
 use crate::datacenter::{DatacenterView, Traffic};
 use crate::desired::{
@@ -41,7 +40,7 @@ pub(crate) fn host(number: u32) -> HostName {
 }
 
 pub(crate) fn read(conf: &ConfText) -> Config {
-    Config::read(&Document::parse(conf.text.as_bytes())).unwrap()
+    Config::parse(&conf.text).unwrap()
 }
 
 impl World {
@@ -401,7 +400,7 @@ impl World {
     /// Returns the current configuration.
     pub fn text(&self) -> Config {
         let file = self.observed.hosts.values().find_map(|view| view.pmxcfs_file.clone()).unwrap();
-        Config::read(&Document::parse(file.text.unwrap().as_bytes())).unwrap()
+        Config::parse(&file.text.unwrap()).unwrap()
     }
 
     /// Asserts that `up` has quorum. The QDevice's votes count only if all of these nodes receive

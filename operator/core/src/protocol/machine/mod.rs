@@ -6,9 +6,10 @@ use super::setup::{Setup, WhichConfig};
 use super::tally::Tally;
 use super::vote::{Role, Vote};
 use crate::change::{Risk, Stage, StageKind};
-use crate::conf::{Config, Document};
+use crate::conf::Config;
 use crate::ids::NodeId;
 use crate::quorum::Votes;
+use state::{Exchange, Fault, Formation, ForwardWrite, FullRestart, RollbackWrite};
 
 mod authkey;
 mod formation;
@@ -16,8 +17,6 @@ mod forward;
 mod full_restart;
 mod rollback;
 mod state;
-
-use state::{Exchange, Fault, Formation, ForwardWrite, FullRestart, RollbackWrite};
 
 /// How long a prepared host waits for the others.
 const PREPARE_MS: u64 = 10_000;
@@ -163,7 +162,7 @@ impl Machine {
     #[must_use]
     pub fn with_votes_of(self, stage: &Stage) -> Self {
         let back = stage.back.as_ref().filter(|_| matches!(stage.kind(), StageKind::Join { .. }));
-        let back = back.and_then(|back| Config::read(&Document::parse(back.text.as_bytes())).ok());
+        let back = back.and_then(|back| Config::parse(&back.text).ok());
         let votes = |back: Config| back.nodes.iter().map(|node| (node.id, node.votes())).collect();
         Self { votes_without_joiner: back.map(votes), ..self }
     }
@@ -212,7 +211,7 @@ impl Machine {
     }
 
     /// Fails the stage without the other agents, and returns the effects to run. Nothing is rolled
-    /// back, so the caller has to check [`crate::node::rescue::may_interrupt`].
+    /// back, so the caller has to check [`crate::kinds::rescue::host::may_interrupt`].
     #[must_use]
     pub fn interrupt(&mut self, why: String, now_ms: u64) -> Vec<Effect> {
         self.now = now_ms;

@@ -7,12 +7,12 @@ use crate::inventory::InventoryState;
 use crate::join_requirements::root_login_refusal;
 use crate::observed::Claim;
 use crate::plan::Blocker;
-use crate::plan::qdevice_takeover::Takeover;
 use crate::plan::tests::forecast::with_corosync;
 use crate::plan::tests::inventory::removed_manually;
 use crate::plan::tests::quorum_options::growing;
 use crate::plan::tests::restore::file;
 use crate::plan::tests::world::{World, host, id, link, wanted_link};
+use crate::planning::qdevice_takeover::Takeover;
 use crate::qdevice::{AlgorithmWish, DeviceWish};
 
 pub(super) fn cases() -> Vec<Case> {

@@ -1,0 +1,136 @@
+//! Joins a cluster, and rolls a join back.
+
+use pvecm_core::change::Stage;
+use pvecm_core::guest_import::GuestImport;
+use pvecm_core::node::failure::CheckFailure;
+use pvecm_core::node::ledger::Pending;
+use pvecm_core::node::precheck::may_form;
+use pvecm_core::node::removal::check_daemons_stopped;
+use pvecm_core::node::verify::{check_applied, needs_joiner};
+use pvecm_core::protocol::Attempt;
+
+use crate::guest_import;
+use crate::guest_import::ImportError;
+use crate::inventory::read_inventory;
+use crate::kinds::{authkey, qdevice};
+use crate::observe::observe;
+use crate::ports::{DiskFile, Host, Unit};
+use crate::stage::daemons::end_local_pmxcfs;
+use crate::stage::error::StageError;
+use crate::stage::task::{Task, wait, wait_for_quorum};
+use crate::stage::{conf_file, database};
+
+/// The number of attempts to roll back a join, and the pause between them.
+const ROLLBACK_ATTEMPTS: usize = 3;
+const ROLLBACK_PAUSE_MS: u64 = 2_000;
+
+/// Checks that this host can join, while it can still refuse the stage.
+pub fn may_join(host: &Host, stage: &Stage) -> Result<(), StageError> {
+    let observed = observe(host);
+    if check_applied(&stage.config, &observed).is_ok() {
+        return Ok(());
+    }
+    may_form(&observed, stage.config.text.as_bytes())?;
+    // The operator may have seen no guests only because pmxcfs was down.
+    let inventory = read_inventory(host, &observed.hostname)?;
+    if let Some((_, planned)) = stage.guest_import() {
+        check_own_guests(host, planned)?;
+    } else if let Some(guest) = inventory.guests.first() {
+        return Err(CheckFailure::GuestWouldBeLost(*guest).into());
+    }
+    authkey::read(host, DiskFile::Authkey)?.ok_or(StageError::AuthkeyNotReceived)?;
+    Ok(host.corosync.check(&stage.config.text)?)
+}
+
+/// Checks that the administrator, and not only the operator, has asked for the stage's import.
+pub fn check_import_requested(pending: &Pending) -> Result<(), ImportError> {
+    let is_allowed = pending.stage.guest_import().is_none() || pending.claim.imports_guests;
+    is_allowed.then_some(()).ok_or(ImportError::NotRequested)
+}
+
+/// Checks an import before anything is written, on the joining host or on a member.
+pub fn check_import(host: &Host, planned: &GuestImport) -> Result<(), StageError> {
+    let is_member = host.pmxcfs.read_conf().map_err(StageError::DatabaseUnreadable)?.is_some();
+    let check = if is_member { guest_import::check_ids_free } else { check_own_guests };
+    Ok(check(host, planned)?)
+}
+
+fn check_own_guests(host: &Host, planned: &GuestImport) -> Result<(), ImportError> {
+    if !host.guest_files.staged()?.is_empty() {
+        return Err(ImportError::Unfinished);
+    }
+    guest_import::collect(host, planned).map(drop)
+}
+
+/// Joins the cluster. Writes the files, waits until corosync is quorate, and only then starts
+/// pmxcfs with an empty database. In this order /etc/pve is writable after 2.4 s (facts/pmxcfs.md
+/// 1).
+pub async fn join(host: &Host, task: &Task<'_>) -> Result<(), StageError> {
+    let config = &task.pending.stage.config;
+    let observed = observe(host);
+    if check_applied(config, &observed).is_ok() {
+        return Ok(());
+    }
+    match task.pending.stage.guest_import() {
+        Some((_, planned)) => {
+            database::stage_before_joining(host, task.pending.attempt, planned).await?;
+        }
+        None => database::check_before_joining(host, task.pending.attempt).await?,
+    }
+    if observed.disk_conf.as_deref() != Some(config.text.as_bytes()) {
+        conf_file::install(host, config.text.as_bytes())?;
+    }
+    // A database that contains corosync.conf was synced from the cluster before a crash.
+    if observed.pmxcfs_conf.is_none() {
+        host.services.stop(Unit::PveCluster).await?;
+        end_local_pmxcfs(host).await?;
+        host.disk.set_database_aside(task.pending.attempt)?;
+    }
+    host.services.start(Unit::Corosync).await?;
+    wait_for_quorum(host, task).await?;
+    host.services.start(Unit::PveCluster).await?;
+    wait(host, task, |observed| check_applied(config, observed)).await
+}
+
+/// Returns whether the rollback must wait, because the members need this host's vote. The wait may
+/// be long, so pmxcfs is started if the join did not get that far.
+pub async fn keep_voting(host: &Host, stage: &Stage) -> bool {
+    let observed = observe(host);
+    if !needs_joiner(stage, &observed) {
+        return false;
+    }
+    if !observed.mounted
+        && let Err(error) = host.services.start(Unit::PveCluster).await
+    {
+        tracing::warn!(%error, "failed to start pve-cluster while the rollback of the join waits");
+    }
+    true
+}
+
+/// Rolls back a complete or partial join and restores the host's own database. Retries if a daemon
+/// does not stop in time, because a half-joined host could never join again.
+pub async fn roll_back_join(host: &Host, attempt: Attempt) -> Result<(), StageError> {
+    for _ in 1..ROLLBACK_ATTEMPTS {
+        match restore_standalone(host, attempt).await {
+            Ok(()) => return Ok(()),
+            Err(error) => tracing::warn!(%error, "failed to roll back the join; retrying"),
+        }
+        host.clock.sleep_ms(ROLLBACK_PAUSE_MS).await;
+    }
+    restore_standalone(host, attempt).await
+}
+
+async fn restore_standalone(host: &Host, attempt: Attempt) -> Result<(), StageError> {
+    // This comes first, so that a failed rollback imports nothing. The backup has the same files.
+    guest_import::discard(host)?;
+    host.services.stop(Unit::PveCluster).await?;
+    end_local_pmxcfs(host).await?;
+    host.services.stop(Unit::Corosync).await?;
+    conf_file::uninstall(host)?;
+    host.disk.remove(DiskFile::Authkey)?;
+    // An administrator may have started a daemon again while the other one stopped.
+    check_daemons_stopped(&observe(host))?;
+    host.disk.bring_database_back(attempt)?;
+    host.services.start(Unit::PveCluster).await?;
+    qdevice::decommission(host, attempt).await
+}

@@ -1,0 +1,16 @@
+//! What each kind of change does to this host: its checks, its actions and its rollback.
+
+pub mod authkey;
+pub mod datacenter;
+pub mod form;
+pub mod ha;
+pub mod join;
+pub mod qdevice;
+pub mod recover;
+pub mod refresh;
+pub mod rejoin;
+pub mod reload;
+pub mod remove;
+pub mod rescue;
+pub mod restart;
+pub mod restore;

@@ -1,0 +1,98 @@
+//! The last check before this host's configuration database is replaced: it must not contain
+//! guests, unless they are staged for an import.
+//!
+//! The operator's information may be outdated, or missing because pmxcfs was down, so the agent
+//! checks the database itself.
+
+use std::collections::BTreeSet;
+
+use pvecm_core::guest_import::GuestImport;
+use pvecm_core::protocol::Attempt;
+
+use super::error::StageError;
+use crate::catalog::keep_storage_keys;
+use crate::guest_import;
+use crate::inventory::read_inventory;
+use crate::ports::{FileOperation, Host, Unit};
+
+/// The contents of a pmxcfs database that decide whether it may be replaced.
+struct Contents {
+    /// This host's guests.
+    guests: BTreeSet<u32>,
+    /// The database contains a corosync.conf.
+    is_clustered: bool,
+}
+
+/// Checks the database of a host that has left the cluster.
+pub(crate) async fn check_before_leaving(host: &Host) -> Result<(), StageError> {
+    refuse_guests(host, &with_database(host, read).await?.guests).await
+}
+
+/// Checks the database of a host that joins. After an interrupted join it may already be a copy of
+/// the cluster's, whose guests are safe on the other members.
+pub(crate) async fn check_before_joining(host: &Host, attempt: Attempt) -> Result<(), StageError> {
+    let read_and_keep = |host: &Host| {
+        let contents = read(host)?;
+        if !contents.is_clustered {
+            keep_keys(host, attempt)?;
+        }
+        Ok(contents)
+    };
+    let Contents { guests, is_clustered } = with_database(host, read_and_keep).await?;
+    if is_clustered { Ok(()) } else { refuse_guests(host, &guests).await }
+}
+
+/// Stages the guests of a host that joins with them. If an interrupted join has set its own
+/// database aside already, they are staged, and the current database is another one.
+pub(crate) async fn stage_before_joining(
+    host: &Host,
+    attempt: Attempt,
+    planned: &GuestImport,
+) -> Result<(), StageError> {
+    if host.disk.has_database_backup(attempt)? {
+        return check_before_joining(host, attempt).await;
+    }
+    let stage = |host: &Host| {
+        keep_keys(host, attempt)?;
+        Ok(guest_import::stage(host, planned)?)
+    };
+    with_database(host, stage).await
+}
+
+fn keep_keys(host: &Host, attempt: Attempt) -> Result<(), StageError> {
+    let kept = keep_storage_keys(host, attempt);
+    Ok(kept.map_err(FileOperation::Write.of("the copies of the keys in /etc/pve/priv/storage"))?)
+}
+
+async fn refuse_guests(host: &Host, guests: &BTreeSet<u32>) -> Result<(), StageError> {
+    let Some(guest) = guests.first() else { return Ok(()) };
+    // The guests need /etc/pve. Reading the database may also have made a concurrent start of
+    // pmxcfs fail.
+    if !host.pmxcfs.mounted()
+        && let Err(error) = host.services.start(Unit::PveCluster).await
+    {
+        tracing::warn!(%error, "failed to start pve-cluster after checking its database");
+    }
+    Err(StageError::DatabaseHasGuest(*guest))
+}
+
+/// If pmxcfs is down, it is started in local mode for the read. In that mode it does not contact
+/// corosync.
+async fn with_database<T>(
+    host: &Host,
+    read: impl FnOnce(&Host) -> Result<T, StageError>,
+) -> Result<T, StageError> {
+    if host.pmxcfs.mounted() {
+        return read(host);
+    }
+    host.services.start_local_pmxcfs().await.map_err(StageError::LocalPmxcfs)?;
+    let contents = read(host);
+    host.services.stop_local_pmxcfs().await?;
+    contents
+}
+
+fn read(host: &Host) -> Result<Contents, StageError> {
+    let conf = host.pmxcfs.read_conf().map_err(StageError::DatabaseUnreadable)?;
+    let guests = read_inventory(host, &host.machine.hostname())?.guests;
+    Ok(Contents { guests, is_clustered: conf.is_some() })
+}

@@ -1,0 +1,272 @@
+//! The errors of a stage on this host. Each message includes its cause, because it is stored and
+//! reported as one line.
+
+use std::io;
+use std::net::SocketAddr;
+use std::str::Utf8Error;
+
+use pvecm_core::conf::ConfError;
+use pvecm_core::ha::{Arming, DisarmObstacle, Ha};
+use pvecm_core::node::boot_check::Idle;
+use pvecm_core::node::failure::CheckFailure;
+use pvecm_core::references::OnlyNode;
+
+use super::path_check::PathFault;
+use crate::encryption::SealError;
+use crate::guest_import::ImportError;
+use crate::inventory::InventoryError;
+use crate::ports::{CorosyncError, HostError, NoAnswer};
+
+/// The failure of an action, classified by the state in which it leaves the host.
+#[derive(Debug, thiserror::Error)]
+pub enum ActionError {
+    /// Nothing was changed.
+    #[error(transparent)]
+    NotStarted(StageError),
+    /// Something was changed and then rolled back.
+    #[error(transparent)]
+    RolledBack(StageError),
+    /// Something was changed and could not be rolled back.
+    #[error(transparent)]
+    Failed(StageError),
+}
+
+impl ActionError {
+    /// The failure without its class.
+    pub(crate) fn into_cause(self) -> StageError {
+        let (Self::NotStarted(cause) | Self::RolledBack(cause) | Self::Failed(cause)) = self;
+        cause
+    }
+
+    /// Classifies a failure by the result of the `step` that was to roll the action back.
+    pub(crate) fn after(
+        cause: StageError,
+        step: &'static str,
+        rollback: Result<(), StageError>,
+    ) -> Self {
+        match rollback {
+            Ok(()) => Self::RolledBack(cause),
+            Err(error) => Self::Failed(StageError::RollbackFailed {
+                cause: Box::new(cause),
+                step,
+                source: Box::new(error),
+            }),
+        }
+    }
+}
+
+/// A failure before anything was changed.
+pub(crate) fn not_started(error: impl Into<StageError>) -> ActionError {
+    ActionError::NotStarted(error.into())
+}
+
+/// Why a check, an action or a rollback failed.
+#[derive(Debug, thiserror::Error)]
+pub enum StageError {
+    /// The host is not in the state that the stage needs.
+    #[error(transparent)]
+    Check(#[from] CheckFailure),
+    /// An operation on the host failed.
+    #[error(transparent)]
+    Host(#[from] HostError),
+    /// A request to corosync failed.
+    #[error(transparent)]
+    Corosync(#[from] CorosyncError),
+    /// The guests of a node are unknown.
+    #[error(transparent)]
+    Inventory(#[from] InventoryError),
+    /// The guests of a joining host cannot be imported.
+    #[error(transparent)]
+    Import(#[from] ImportError),
+    /// A secret could not be encrypted or decrypted.
+    #[error(transparent)]
+    Seal(#[from] SealError),
+    /// A new network path is unusable.
+    #[error(transparent)]
+    Path(#[from] PathFault),
+    /// A corosync.conf is invalid.
+    #[error(transparent)]
+    Config(#[from] Box<ConfError>),
+    /// An action failed, and so did its rollback.
+    #[error("{cause}; {step} failed too: {source}")]
+    RollbackFailed {
+        /// Why the action failed.
+        cause: Box<Self>,
+        /// What the rollback does.
+        step: &'static str,
+        /// Why the rollback failed.
+        source: Box<Self>,
+    },
+    /// A single-host stage contains this action of a group stage.
+    #[error("{0} needs a group stage, not a local one")]
+    NeedsGroupStage(&'static str),
+    /// Another host took the lock on this file.
+    #[error("lost the lock on {0}")]
+    LostLock(&'static str),
+
+    // corosync.conf and corosync
+    /// The stage cannot be rolled back.
+    #[error("the stage has no rollback configuration")]
+    NoRollbackConfig,
+    /// The stage lacks the configuration that corosync is to start with.
+    #[error("the stage has no such configuration")]
+    NoSuchConfig,
+    /// The cluster's file cannot be copied to the disk.
+    #[error("/etc/pve/corosync.conf does not exist")]
+    NoClusterConf,
+    /// Only the boot check can give this host a file that corosync may start with.
+    #[error("{}", .0.sentence())]
+    MustStayDown(Idle),
+    /// corosync ended while the stage waited for it.
+    #[error("corosync exited after it was started")]
+    CorosyncExited,
+    /// corosync or /etc/pve hangs.
+    #[error(transparent)]
+    NoAnswer(#[from] NoAnswer),
+    /// A rescue link did not connect. The message has the rule that a firewall needs.
+    #[error("{0}")]
+    RescueLinkDown(String),
+    /// A rescue did not succeed for this reason, and was not rolled back.
+    #[error("{0}; the new link stays, because it connects other members")]
+    RescueLinkStays(#[source] Box<Self>),
+    /// corosync did not accept the survivors' votes.
+    #[error("cannot lower the expected votes: {0}")]
+    VotesNotLowered(#[source] CorosyncError),
+
+    // Creating, joining and leaving a cluster
+    /// The plan both expects a cluster and creates one.
+    #[error("cannot create a cluster in a change that starts from an existing one")]
+    ClusterExists,
+    /// `pvecm create` was faster.
+    #[error("another program created /etc/pve/corosync.conf in the meantime")]
+    CreatedMeanwhile,
+    /// The rollback of a new cluster would remove another program's file.
+    #[error("found a corosync.conf that this stage did not write")]
+    ForeignConf,
+    /// Replacing the database would lose this guest.
+    #[error(
+        "the configuration database was not replaced because it contains guest {0}; back up and \
+         remove the guests of this host first"
+    )]
+    DatabaseHasGuest(u32),
+    /// The database could not be opened for the check.
+    #[error(
+        "failed to start `pmxcfs -l` to check the configuration database for guests ({0}); check \
+         `journalctl -t pmxcfs`"
+    )]
+    LocalPmxcfs(#[source] HostError),
+    /// It is unknown whether the database belongs to a cluster.
+    #[error("failed to read /etc/pve/corosync.conf: {0}")]
+    DatabaseUnreadable(#[source] io::Error),
+    /// A file with references to nodes is not text.
+    #[error("{file}: {source}")]
+    NotUtf8 {
+        /// The file.
+        file: &'static str,
+        /// The cause.
+        source: Utf8Error,
+    },
+    /// Removing the node would leave a list empty.
+    #[error(transparent)]
+    OnlyNode(#[from] OnlyNode),
+
+    // Keys
+    /// The change's status has no secret for this host.
+    #[error("no secret was encrypted for this host")]
+    NoSecret,
+    /// A member has no key to hand over.
+    #[error("this host has no authkey")]
+    NoAuthkey,
+    /// A joining host lacks the cluster's key.
+    #[error("this host has no authkey yet")]
+    AuthkeyNotReceived,
+    /// A received key would replace one that is in use.
+    #[error("corosync is already running on this host with a different authkey")]
+    RunsWithOtherAuthkey,
+    /// A rotation began without a new key.
+    #[error("no new authkey is staged on this host")]
+    NoStagedAuthkey,
+    /// The ledger has no fingerprints for the rotation.
+    #[error("the stage has no record of the old and the new authkey")]
+    NoKeyRecord,
+    /// The key changed between the start of a rotation and its checks.
+    #[error("the authkey was replaced just before the stage")]
+    AuthkeyReplacedBefore,
+    /// The installed key is neither the old nor the new one.
+    #[error("this host's authkey was replaced outside the operator")]
+    AuthkeyReplacedOutside,
+    /// The key to install is gone.
+    #[error("the saved copy of the authkey is missing or was changed")]
+    AuthkeyCopyChanged,
+
+    // HA
+    /// HA did not release its watchdogs before the deadline.
+    #[error(
+        "high availability was not disarmed in time{}; {}",
+        suffix(source.as_ref()),
+        why_not_disarmed(*ha)
+    )]
+    NotDisarmed {
+        /// The state of HA at the deadline.
+        ha: Ha,
+        /// The last error of `ha-manager`.
+        source: Option<HostError>,
+    },
+    /// HA was not armed before the deadline. Has the last error of `ha-manager`.
+    #[error("high availability is still disarmed{}; this host keeps retrying", suffix(.0.as_ref()))]
+    NotArmed(#[source] Option<HostError>),
+
+    // QDevice
+    /// The stage needs this package.
+    #[error("the package {0} is not installed on this host")]
+    PackageMissing(&'static str),
+    /// QNetd does not accept a connection.
+    #[error(
+        "cannot reach the witness at {at}/tcp ({source}); check that corosync-qnetd runs there; if \
+         the Proxmox VE firewall is on, add the rule `OUT ACCEPT -dest {ip} -p tcp -dport {port}` \
+         on the nodes and `IN ACCEPT -p tcp -dport {port}` on the witness",
+        ip = at.ip(),
+        port = at.port()
+    )]
+    WitnessUnreachable {
+        /// QNetd's address.
+        at: SocketAddr,
+        /// The cause.
+        source: HostError,
+    },
+    /// The change's status has no certificate for this host.
+    #[error("no certificate was issued for this host")]
+    CertificateNotIssued,
+}
+
+impl From<io::Error> for StageError {
+    fn from(error: io::Error) -> Self {
+        Self::Host(error.into())
+    }
+}
+
+impl From<ConfError> for StageError {
+    fn from(error: ConfError) -> Self {
+        Self::Config(Box::new(error))
+    }
+}
+
+fn suffix(error: Option<&HostError>) -> String {
+    error.map(|error| format!(": {error}")).unwrap_or_default()
+}
+
+const fn why_not_disarmed(ha: Ha) -> &'static str {
+    match (ha.obstacle, ha.arming) {
+        (Some(DisarmObstacle::LrmStopped), _) => "pve-ha-lrm is not running on this host",
+        (Some(DisarmObstacle::ResourcesBusy), _) => {
+            "an HA resource is migrating or waits for recovery, see `ha-manager status`"
+        }
+        (Some(DisarmObstacle::CrmStopped), _) | (None, Arming::Armed) => {
+            "no CRM master has processed the command, see `ha-manager status`"
+        }
+        (None, Arming::Disarming) => {
+            "the LRM of a node has not entered disarm mode, see `ha-manager status`"
+        }
+        (None, Arming::Disarmed) => "the LRM of this host has not closed its watchdog",
+    }
+}

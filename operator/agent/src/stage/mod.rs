@@ -1,0 +1,9 @@
+//! What the kinds of change share.
+
+pub mod conf_file;
+pub mod daemon_lock;
+pub mod daemons;
+pub mod database;
+pub mod error;
+pub mod path_check;
+pub mod task;

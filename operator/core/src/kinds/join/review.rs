@@ -1,0 +1,163 @@
+//! Compares the database of each host that a plan joins with the cluster's. It refuses an import
+//! with conflicts, and writes into the plan what each host loses.
+
+use std::collections::BTreeSet;
+
+use crate::catalog::{
+    CatalogReport, Catalogs, Conflict, HostCatalog, Node, join_conflicts, losses, notes,
+};
+use crate::change::{Action, Plan, Proposed, Stage};
+use crate::desired::DesiredCluster;
+use crate::guest_import::listed;
+use crate::ids::HostName;
+use crate::observed::{HostView, ObservedCluster};
+use crate::planning::preflight::guests_unknown;
+use crate::planning::report::{Blocker, Obstacle};
+
+/// The limit of a message or summary in the API, less room for its ending.
+const MOST_CHARS: usize = 950;
+
+/// The reports that every planned join is compared with.
+#[derive(Clone, Copy)]
+pub struct JoinReview<'a> {
+    pub desired: &'a DesiredCluster,
+    /// The present state. A host that is a member only in a forecast still has its own catalog.
+    pub present: &'a ObservedCluster,
+    pub catalogs: &'a Catalogs,
+}
+
+impl JoinReview<'_> {
+    /// Reviews a plan that starts from `observed`.
+    pub fn review(
+        self,
+        plan: &mut Plan<Proposed>,
+        observed: &ObservedCluster,
+    ) -> Result<(), Obstacle> {
+        let joins = |actions: &[Action]| actions.iter().any(|it| matches!(it, Action::Join { .. }));
+        let Some(at) = plan.stages.iter().position(|it| it.actions.values().any(|all| joins(all)))
+        else {
+            return Ok(());
+        };
+        let start = &plan.stages[at];
+        let members = self.members(start);
+        let members: Vec<_> = members.filter_map(|host| self.node(host, observed)).collect();
+        let mut remarks = Vec::new();
+        for (host, _) in start.actions.iter().filter(|(_, actions)| joins(actions)) {
+            // In a forecast, a host may join after it has left. Its database then is another one.
+            let leaves_first = self.present.hosts.get(host).is_some_and(|view| !view.is_empty());
+            let Some(joiner) = self.node(host, observed).filter(|_| !leaves_first) else {
+                continue;
+            };
+            if joiner.view.import.is_requested {
+                remarks.extend(self.check_import(host, joiner, &members)?);
+            }
+            remarks.extend(self.describe(host, joiner, members.first()));
+        }
+        // The stage that starts an importing host has a long summary already.
+        let at = plan.stages.iter().position(Stage::checks_import).unwrap_or(at);
+        append(&mut plan.stages[at].summary, &remarks, MOST_CHARS);
+        Ok(())
+    }
+
+    /// The members of a stage. The first one has the database that the cluster keeps.
+    fn members(&self, stage: &Stage) -> impl Iterator<Item = &HostName> {
+        let hosts = self.desired.nodes.iter().map(|node| &node.host);
+        let mut hosts: Vec<_> =
+            hosts.filter(|host| stage.group.values().any(|member| member == *host)).collect();
+        hosts.sort_by_key(|host| self.present.hosts.get(*host).is_none_or(HostView::is_empty));
+        hosts.into_iter()
+    }
+
+    fn node<'a>(&'a self, host: &'a HostName, observed: &'a ObservedCluster) -> Option<Node<'a>> {
+        let catalog = self.catalogs.get(host).and_then(HostCatalog::catalog);
+        Some(Node::new(host.as_str(), observed.hosts.get(host)?, catalog))
+    }
+
+    /// Refuses the conflicts that are not accepted, and describes the others.
+    fn check_import(
+        self,
+        host: &HostName,
+        joiner: Node<'_>,
+        members: &[Node<'_>],
+    ) -> Result<Option<String>, Obstacle> {
+        let involved =
+            |name: &HostName| name == host || members.iter().any(|it| it.host == name.as_str());
+        for (name, _) in self.present.hosts.iter().filter(|(name, _)| involved(name)) {
+            let member = members.iter().find(|member| member.host == name.as_str());
+            if let Some(member) = member.filter(|member| member.view.inventory().is_none()) {
+                return Err(guests_unknown(name, member.view));
+            }
+            self.catalogs.get(name).map_or(Ok(()), |known| refuse_unknown(host, name, known))?;
+        }
+        let nothing = BTreeSet::new();
+        let accepted = self.catalogs.get(host).map_or(&nothing, |known| &known.accepted);
+        let (accepted, open): (Vec<_>, Vec<_>) =
+            join_conflicts(joiner, members).into_iter().partition(|it| it.is_accepted(accepted));
+        if !open.is_empty() {
+            return Obstacle::stop(Blocker::ImportConflict, refusal(host, &open));
+        }
+        let names = listed(accepted.iter().filter_map(|conflict| conflict.name.as_ref()));
+        Ok((!names.is_empty()).then(|| format!("accepted losses: {names}")))
+    }
+
+    fn describe(self, host: &HostName, joiner: Node<'_>, member: Option<&Node<'_>>) -> Vec<String> {
+        let Some((own, cluster)) = joiner.catalog.zip(member.and_then(|member| member.catalog))
+        else {
+            let unknown = format!("the settings that {host} loses are not known");
+            return self.catalogs.contains_key(host).then_some(unknown).into_iter().collect();
+        };
+        let node = &joiner.view.hostname;
+        let lost = losses(own, cluster, node, joiner.view.import.is_requested);
+        let mut remarks = notes(own, cluster, node);
+        remarks.extend(lost.iter().enumerate().map(|(at, loss)| match at {
+            0 => format!("{host} loses its {loss}"),
+            _ => format!("its {loss}"),
+        }));
+        remarks
+    }
+}
+
+fn refuse_unknown(joiner: &HostName, host: &HostName, known: &HostCatalog) -> Result<(), Obstacle> {
+    let (blocker, why) = match &known.report {
+        CatalogReport::Read(_) => return Ok(()),
+        CatalogReport::Unsupported => (
+            Blocker::AgentTooOld,
+            format!(
+                "{host} does not report what guests refer to; upgrade the CRDs if they are older \
+                 than the operator, and pvecm-agent on {host}"
+            ),
+        ),
+        CatalogReport::Pending => {
+            (Blocker::ImportPending, format!("the agent of {host} is still reading /etc/pve"))
+        }
+        CatalogReport::Unreadable(error) => {
+            (Blocker::GuestsUnknown, format!("the agent of {host} cannot read /etc/pve: {error}"))
+        }
+    };
+    Obstacle::stop(blocker, format!("{joiner} cannot join with its guests yet: {why}"))
+}
+
+/// Names the conflicts, and the way out of the first.
+fn refusal(host: &HostName, conflicts: &[Conflict]) -> String {
+    let Some((first, others)) = conflicts.split_first() else { return String::new() };
+    let accept = first.name.as_ref().map(|name| {
+        format!(", or accept the loss by adding {name} to `spec.acceptedLosses` of PveHost {host}")
+    });
+    let step = format!("; next step: {}{}", first.remedy, accept.unwrap_or_default());
+    let mut message = format!("{host} cannot join with its guests: {}", first.problem);
+    let others: Vec<_> = others.iter().map(|conflict| conflict.problem.clone()).collect();
+    append(&mut message, &others, MOST_CHARS.saturating_sub(step.len()));
+    message + &step
+}
+
+/// Appends as many parts as fit, and counts the others.
+fn append(text: &mut String, parts: &[String], limit: usize) {
+    for (at, part) in parts.iter().enumerate() {
+        if text.len() + part.len() > limit {
+            let left = parts.len() - at;
+            text.push_str(&format!("; and {left} more (see `kubectl pvecm merge-check`)"));
+            return;
+        }
+        text.extend(["; ", part]);
+    }
+}

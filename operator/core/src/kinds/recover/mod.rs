@@ -1,0 +1,19 @@
+//! Restores quorum without dead nodes. It is always rolled back, as there was no quorum before (ADR 11).
+
+pub(crate) mod guard;
+pub mod host;
+pub(crate) mod plan;
+
+use super::definition::{Definition, Rollback, guards};
+use crate::change::Risk;
+
+pub(super) const DEFINITION: Definition = Definition {
+    risk: Risk::Recovery,
+    guards: guards![
+        guard::check_recovery_needed,
+        guard::check_witness_cannot_vote,
+        guard::check_only_dead_nodes_lose_votes
+    ],
+    waives: &[],
+    rollback: Rollback { must_stay: |_, _, _| false, ..Rollback::PREVIOUS_FILE },
+};

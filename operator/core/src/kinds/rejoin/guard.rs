@@ -1,0 +1,86 @@
+//! The guard of a rejoin.
+
+use std::net::IpAddr;
+
+use crate::change::{Action, Risk};
+use crate::conf::Node;
+use crate::guarding::input::{GuardInput, ParsedConfig, Step};
+use crate::guarding::refusal::Refusal;
+use crate::guarding::repairs::{check_common, first_fault, listed, only_action};
+use crate::ids::HostName;
+use crate::observed::HostView;
+
+/// Prevents a removed node from getting the authkey or a place in the cluster, and a member with
+/// quorum from being restarted without the usual checks.
+pub(crate) fn check_rejoin(case: &GuardInput<'_>) -> Result<(), Refusal> {
+    let parent = check_common(case)?;
+    if let Some(step) = case.steps.iter().find(|step| step.config.conf != parent.conf) {
+        return Err(Refusal::OtherText { stage: step.number });
+    }
+    let Some((last, before)) = case.steps.split_last() else { return Err(Refusal::EmptyPlan) };
+    let (host, Action::RejoinCluster { generation }) = only_action(last)? else {
+        return Err(Refusal::WrongGroup { stage: last.number });
+    };
+    if last.stage.risk < Risk::NodeRestart {
+        return Err(Refusal::RiskHidden { stage: last.number });
+    }
+    let (node, view) = listed(case, parent, host)?;
+    check_locked_out(case, parent, host, node, view)?;
+    match (before, generation) {
+        ([], None) => Ok(()),
+        ([seal], Some(_)) => check_sealed_for(case, parent, seal, host, view),
+        _other => Err(Refusal::ActionMisplaced { stage: last.number, host: host.clone() }),
+    }
+}
+
+fn check_locked_out(
+    case: &GuardInput<'_>,
+    parent: &ParsedConfig,
+    host: &HostName,
+    node: &Node,
+    view: &HostView,
+) -> Result<(), Refusal> {
+    let is_wanted = case.desired.nodes.iter().any(|it| it.name == node.name && it.host == *host);
+    let was_removed = case.observed.tombstones().any(|gone| gone.node_id == node.id);
+    let mut members = case.observed.hosts.values().filter(|other| runs(other, parent));
+    let is_missed = members.any(|member| !member.members.contains(&node.id));
+    let has = |ip: IpAddr| view.addresses.iter().any(|net| net.addr() == ip);
+    let has_addresses = node.addresses.values().all(|it| it.parse().ok().is_none_or(has));
+    first_fault(
+        host,
+        &[
+            (!is_wanted || was_removed, "was removed from the cluster"),
+            (view.idle.is_some(), "must not start corosync before its boot check has passed"),
+            (view.quorate || view.pmxcfs_writable, "is not locked out"),
+            (!is_missed, "is not missing from a quorate cluster that runs this corosync.conf"),
+            (!has_addresses, "lacks an address that corosync.conf lists for it"),
+        ],
+    )
+}
+
+/// Checks that a quorate member encrypts the authkey for this host alone.
+fn check_sealed_for(
+    case: &GuardInput<'_>,
+    parent: &ParsedConfig,
+    step: &Step<'_>,
+    host: &HostName,
+    view: &HostView,
+) -> Result<(), Refusal> {
+    let (sender, action) = only_action(step)?;
+    let (_, of_sender) = listed(case, parent, sender)?;
+    match action {
+        Action::SealAuthkey { to, recipient } if runs(of_sender, parent) => {
+            if to == host && view.sealing_key.as_ref() == Some(recipient) {
+                return Ok(());
+            }
+            Err(Refusal::WrongRecipient { stage: step.number, to: to.clone() })
+        }
+        _other => Err(Refusal::ActionMisplaced { stage: step.number, host: sender.clone() }),
+    }
+}
+
+/// Whether a host is quorate and runs the configuration that the plan starts from.
+fn runs(view: &HostView, parent: &ParsedConfig) -> bool {
+    let loaded = view.loaded_file().map(|file| file.digest);
+    view.connected && view.quorate && loaded == Some(parent.conf.digest)
+}

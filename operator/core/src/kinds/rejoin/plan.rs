@@ -1,0 +1,131 @@
+//! Brings back a member that its own corosync.conf or authkey locks out, while the others have
+//! quorum (ADR 0022). Nothing changes on the others.
+
+use std::net::IpAddr;
+
+use crate::change::{Action, ConfText, Parent, Plan, Proposed, Risk, Stage, StageResult};
+use crate::conf::{Config, Node};
+use crate::desired::DesiredCluster;
+use crate::feature::Feature;
+use crate::observed::{Claim, FileView, HostView, KeyView, ObservedCluster};
+use crate::planning::baseline::{Member, present};
+use crate::planning::repair_stage::local;
+
+/// The members that have quorum, and what they all run.
+#[derive(Debug)]
+struct Quorate<'a> {
+    first: Member<'a>,
+    conf: ConfText,
+    config: Config,
+    authkey: Option<KeyView>,
+}
+
+/// Plans the return of the first member that is locked out. Without a plan, the baseline names the
+/// member as missing.
+pub(crate) fn plan(desired: &DesiredCluster, observed: &ObservedCluster) -> Option<Plan<Proposed>> {
+    let is_outside = |view: &HostView| !view.quorate && view.pmxcfs_file.is_some();
+    if !observed.hosts.values().any(is_outside) {
+        return None;
+    }
+    let connected = desired.nodes.iter().filter_map(|node| present(node, observed).ok());
+    let connected: Vec<Member<'_>> = connected.collect();
+    let quorate = Quorate::find(desired, &connected)?;
+    let mut outside = connected.iter().filter(|member| is_outside(member.view));
+    outside.find_map(|member| {
+        let listed = quorate.config.nodes.iter().find(|node| node.name == member.node.name)?;
+        let was_removed = observed.tombstones().any(|gone| gone.node_id == listed.id);
+        if was_removed || !quorate.admits(listed, member.view) {
+            return None;
+        }
+        quorate.plan(desired, *member)
+    })
+}
+
+fn read(file: Option<&FileView>) -> Option<Config> {
+    Config::parse(file?.text.as_deref()?).ok()
+}
+
+impl<'a> Quorate<'a> {
+    fn find(desired: &DesiredCluster, connected: &[Member<'a>]) -> Option<Self> {
+        let members = || connected.iter().filter(|member| member.view.quorate);
+        // An agent that restarted during the edit may know only the running version.
+        let first = *members().find(|member| member.view.loaded_file().is_some())?;
+        let (file, authkey) = (first.view.loaded_file()?, first.view.authkey);
+        let agrees = |Member { view, .. }: &Member<'_>| {
+            view.ring == first.view.ring
+                && view.running_version == file.version
+                && view.loaded_file().is_none_or(|other| other.digest == file.digest)
+                && view.authkey.map(|key| key.fingerprint) == authkey.map(|key| key.fingerprint)
+        };
+        let config = read(Some(file)).filter(|config| config.cluster_name == desired.name)?;
+        let conf = ConfText::new(config.version, file.text.clone()?);
+        members().all(agrees).then_some(Self { first, conf, config, authkey })
+    }
+
+    /// Whether a host outside the membership is this node, and can safely come back.
+    fn admits(&self, listed: &Node, view: &HostView) -> bool {
+        // Node IDs are never reused, so a machine that was removed under this name has another one.
+        let own = read(view.pmxcfs_file.as_ref()).or_else(|| read(view.disk_file.as_ref()));
+        let is_this_node = own.is_none_or(|own| {
+            own.cluster_name == self.config.cluster_name
+                && own.node(listed.id).is_some_and(|node| node.name == listed.name)
+        });
+        // A newer file was written without quorum, and the host's database could replace the
+        // cluster's.
+        let version = |view: &HostView| view.pmxcfs_file.as_ref().and_then(|file| file.version);
+        let is_ahead = version(view) > version(self.first.view).max(Some(self.conf.version));
+        let has = |ip: IpAddr| view.addresses.iter().any(|net| net.addr() == ip);
+        let is_in_stage = view.applied.as_ref().is_some_and(|applied| {
+            matches!(applied.result, StageResult::Prepared | StageResult::Acting)
+        });
+        is_this_node
+            && !is_ahead
+            && !is_in_stage
+            && view.claim == Claim::Ours
+            && view.idle.is_none()
+            && !view.pmxcfs_writable
+            && view.fitness.supports(Feature::MemberRejoin)
+            && !self.first.view.members.contains(&listed.id)
+            && listed.addresses.values().all(|address| address.parse().ok().is_none_or(has))
+    }
+
+    /// Whether the host's own file, or the one that its daemon started with, keeps it out. A file
+    /// that is only outdated does not count, because the agent fetches the newer one by itself.
+    fn has_wrong_file(&self, view: &HostView) -> bool {
+        if view.disk_file.as_ref().is_some_and(|file| file.digest == self.conf.digest) {
+            let mut nodelist = view.drift.iter().filter(|it| it.key.starts_with("nodelist."));
+            return nodelist.any(|drift| drift.running.is_some() && drift.running != drift.disk);
+        }
+        read(view.disk_file.as_ref()).is_none_or(|own| own.version >= self.conf.version)
+    }
+
+    fn plan(&self, desired: &DesiredCluster, member: Member<'_>) -> Option<Plan<Proposed>> {
+        let (host, view) = (&member.node.host, member.view);
+        let own = view.authkey.map(|key| key.fingerprint);
+        let needed_key = self.authkey.filter(|key| Some(key.fingerprint) != own);
+        let what = match (self.has_wrong_file(view), needed_key.is_some()) {
+            (true, true) => "corosync.conf and authkey",
+            (true, false) => "corosync.conf",
+            (false, true) => "authkey",
+            (false, false) => return None,
+        };
+        let mut stages = Vec::new();
+        if needed_key.is_some() {
+            let Member { node: sender, view: of_sender } = self.first;
+            // The sender has to read the change, and acts only on the file that it runs.
+            let can_send = of_sender.fitness.supports(Feature::MemberRejoin)
+                && of_sender.running_file.is_none();
+            let recipient = view.sealing_key.clone().filter(|_| can_send)?;
+            let seal = Action::SealAuthkey { to: host.clone(), recipient };
+            let summary = format!("Encrypt the authkey for {host} on {}", sender.host);
+            stages.push(local(desired, summary, &self.conf, [&sender.host], &seal));
+        }
+        let rejoin = Action::RejoinCluster { generation: needed_key.map(|key| key.generation) };
+        let summary = format!("Install the cluster's {what} on {host}, and restart corosync");
+        let stage = local(desired, summary, &self.conf, [host], &rejoin);
+        stages.push(Stage { risk: Risk::NodeRestart, ..stage });
+        let ConfText { version, digest, .. } = self.conf;
+        let summary = format!("Bring back {host}, which is locked out by its {what}");
+        Some(Plan::proposed(Some(Parent { version, digest }), desired.generation, summary, stages))
+    }
+}

@@ -1,0 +1,7 @@
+//! Plans that change the links of a running cluster.
+
+mod add_remove;
+mod migrate;
+pub mod shared_nic;
+
+pub use self::add_remove::{Goal, Planned, additions, goal, list, plan, wanted_links};

@@ -1,0 +1,273 @@
+//! Plans the removal of a member. It stops, the others remove it from the nodelist, and it archives
+//! its cluster files.
+//!
+//! The order matters. Removing a running node from the nodelist stalls all nodes for seconds
+//! (corosync.md 5.1). A node that archived its files first could not resume after a rollback. Once
+//! the node has stopped, its votes are expected but missing. So the others first get temporary
+//! votes if they would be left with only half.
+//!
+//! A host that becomes standalone ([`crate::separation`]) keeps its guests. It removes the cluster
+//! from its own database instead of archiving that database.
+
+use std::collections::BTreeSet;
+
+use super::manual_removal;
+use super::removal_checks::{
+    orphaned_guests, refuse_references, refuse_settings, refuse_shared, refuse_unrecovered,
+    truncated_list,
+};
+use crate::change::{Action, Departure, Plan, Proposed, Risk, Tombstone};
+use crate::desired::{DesiredCluster, Removal};
+use crate::ids::{HostName, NodeId};
+use crate::kinds::{authkey, ha, qdevice};
+use crate::observed::HostView;
+use crate::planning::baseline::{Baseline, Member, MemberState, host_list};
+use crate::planning::builder::PlanBuilder;
+use crate::planning::context::PlanContext;
+use crate::planning::preflight::guests_unknown;
+use crate::planning::report::{Blocker, Obstacle};
+use crate::planning::{quorum_options, vote_steps};
+use crate::references::Reference;
+use crate::removed_nodes::{
+    lacks_inventory, was_dead, was_removed_by_operator, was_separated_manually,
+};
+use crate::separation::{outlasts_removal, own_tombstones, separates};
+
+/// Whether a removal comes next. An interrupted join is finished first, because its vote is already
+/// missing. If a second vote is missing too, [`refuse`] reports that.
+pub fn is_due(baseline: &Baseline<'_>) -> bool {
+    baseline.stopped().next().is_some()
+        || baseline.has(MemberState::Leaving) && !baseline.has(MemberState::NotStarted)
+}
+
+/// Describes the pending removals for the report. A plan's summary starts with the same words.
+pub fn later(baseline: &Baseline<'_>, now: Option<NodeId>) -> Vec<String> {
+    let others = baseline.leaving().rev().filter(|(id, _)| Some(**id) != now);
+    others.map(|(_, member)| format!("Remove {} from the cluster", member.node.host)).collect()
+}
+
+/// Returns the node to remove next. A stopped node goes first, because its vote is already missing.
+/// Otherwise the highest ID goes, because the lowest IDs write corosync.conf and lead rollbacks.
+pub fn next<'a>(baseline: &Baseline<'a>) -> Option<(NodeId, Member<'a>)> {
+    let next = baseline.stopped().next().or_else(|| baseline.leaving().next_back());
+    next.map(|(id, member)| (*id, *member))
+}
+
+/// Plans the removal of one member. Returns `None` if no member is leaving.
+pub fn plan(context: PlanContext<'_>) -> Result<Option<Plan<Proposed>>, Obstacle> {
+    let PlanContext { desired, observed, baseline } = context;
+    let Some((id, Member { node, view })) = next(baseline) else { return Ok(None) };
+    refuse(context)?;
+    if lacks_inventory(view, observed) {
+        return Err(guests_unknown(&node.host, view));
+    }
+    if baseline.members().count() == 1 {
+        return dissolve(context, Member { node, view }).map(Some);
+    }
+    let alone = separates(desired, node, observed);
+    let cleaned = cleaned(desired, view);
+    let is_standalone = was_separated_manually(view, observed);
+    let keeps_guests = is_standalone || alone.is_some();
+    refuse_leftovers(Member { node, view }, &cleaned, is_standalone, keeps_guests)?;
+    refuse_shared(&node.host, view, alone.as_ref())?;
+
+    let mut builder = PlanBuilder::new(context)?;
+    let is_dead = view.declared_dead().is_some();
+    let with_device = is_dead && qdevice::plan::is_removed_with_dead_nodes(&builder, &node.host)?;
+    if with_device {
+        // The QDevice only returns after the last dead node is removed, so check all of them first.
+        for (_, Member { node, view }) in baseline.stopped() {
+            refuse_references(&node.host, view, &self::cleaned(desired, view), false)?;
+            refuse_settings(&node.host, view, false)?;
+        }
+    } else {
+        qdevice::plan::suspend(&mut builder)?;
+    }
+    let host = &node.host;
+    vote_steps::lower_to_one(&mut builder, id)?;
+    // No vote is ever missing if the node is removed together with the QDevice or `two_node`.
+    let lacks_vote = !with_device && !quorum_options::is_two_node_with_one_dead(baseline);
+    let lent = lacks_vote.then(|| vote_steps::lend_without(&mut builder, id)).transpose()?;
+    if !cleaned.is_empty() {
+        builder.clean(id, &node.name, cleaned);
+    }
+    let acts = !view.is_empty() && !is_dead;
+    if acts {
+        builder.stop(id, host, alone.clone());
+    }
+    let departure = match (is_dead, keeps_guests) {
+        (true, _) => Departure::Dead { authkey_generation: authkey::plan::generation(baseline) },
+        (false, true) => Departure::Separated,
+        (false, false) => Departure::Removed,
+    };
+    let tombstone = Tombstone::new(node.name.clone(), id, view.machine_id.clone(), departure);
+    if with_device {
+        builder.remove_with_device(&tombstone)?;
+        qdevice::plan::stop(&mut builder);
+    } else {
+        builder.remove(&tombstone)?;
+    }
+    // Revoke the node's SSH key before its own cleanup. It may never answer again, and would then
+    // keep access to all other nodes.
+    builder.sweep(&tombstone);
+    if acts {
+        leave(&mut builder, host, alone.as_ref());
+    }
+    // A single remaining node keeps its temporary vote. Removing it would briefly cost quorum (see
+    // `votes`), it does no harm, and the next join needs it again.
+    if let Some(lent) = lent.filter(|_| builder.config().nodes.len() > 1) {
+        vote_steps::take_back(&mut builder, lent)?;
+    }
+    qdevice::plan::restore(&mut builder)?;
+    let plan = builder.finish(summary(host, desired, is_dead, alone.as_ref()));
+    ha::plan::with_ha_stages(plan, desired, baseline).map(Some)
+}
+
+/// The plan's summary. A node that leaves to run standalone has `shared_storages`.
+fn summary(
+    host: &HostName,
+    desired: &DesiredCluster,
+    is_dead: bool,
+    shared_storages: Option<&BTreeSet<String>>,
+) -> String {
+    // The controller counts failures by summary. A different summary keeps failures from before the
+    // host was declared dead from delaying its removal.
+    let dead = if is_dead { " (declared dead)" } else { "" };
+    let names = shared_storages.map(|names| names.iter().cloned().collect::<Vec<_>>());
+    let standalone = match names.as_deref() {
+        None => String::new(),
+        Some([]) => " and make it standalone".to_owned(),
+        Some(some) => {
+            format!(" and make it standalone (shared storages: {})", truncated_list(some))
+        }
+    };
+    format!("Remove {host} from the cluster {}{dead}{standalone}", desired.name)
+}
+
+/// Plans the dissolution of a cluster with one member left. No other node can be affected.
+fn dissolve(
+    context: PlanContext<'_>,
+    Member { node, view }: Member<'_>,
+) -> Result<Plan<Proposed>, Obstacle> {
+    if view.running_version.is_none() {
+        let message = format!("corosync is not running on {}, the last member", node.host);
+        return Obstacle::stop(Blocker::NotQuorate, message);
+    }
+    let mut builder = PlanBuilder::new(context)?;
+    let shared = view.inventory().map(|known| known.shared_storages.clone()).unwrap_or_default();
+    leave(&mut builder, &node.host, Some(&shared));
+    let message =
+        format!("Dissolve the cluster {} and make {} standalone", context.desired.name, node.host);
+    Ok(builder.finish(message))
+}
+
+/// Refuses a removal that would leave guests, references or settings of the node in the cluster.
+/// `is_standalone`: the host was separated manually.
+fn refuse_leftovers(
+    Member { node, view }: Member<'_>,
+    cleaned: &BTreeSet<Reference>,
+    is_standalone: bool,
+    keeps_guests: bool,
+) -> Result<(), Obstacle> {
+    // Such a host's view has only those guests of the cluster that its own database lacks.
+    if is_standalone && !view.guests.is_empty() {
+        return Err(orphaned_guests(&node.host, view));
+    }
+    if is_standalone || !view.has_own_database() {
+        refuse_references(&node.host, view, cleaned, keeps_guests)?;
+        refuse_settings(&node.host, view, keeps_guests)?;
+    }
+    Ok(())
+}
+
+/// Plans the rest of a removal that ended after the nodelist changed, because it was done manually
+/// or the host failed.
+pub fn finish_removal(
+    context: PlanContext<'_>,
+    gone: Member<'_>,
+) -> Result<Plan<Proposed>, Obstacle> {
+    let (PlanContext { desired, observed, .. }, Member { node, view }) = (context, gone);
+    if lacks_inventory(view, observed) {
+        return Err(guests_unknown(&node.host, view));
+    }
+    let alone = separates(desired, node, observed);
+    let is_standalone = view.is_empty();
+    if !is_standalone && !was_dead(view, observed) {
+        let obsolete = view.references.iter().filter(|reference| !outlasts_removal(reference));
+        refuse_references(&node.host, view, &obsolete.cloned().collect(), alone.is_some())?;
+    }
+    refuse_shared(&node.host, view, alone.as_ref())?;
+    let mut builder = PlanBuilder::new(context)?;
+    let is_manual = !was_removed_by_operator(view, observed);
+    if is_manual {
+        manual_removal::clean_up_cluster(&mut builder, gone, is_standalone || alone.is_some())?;
+    }
+    if !is_standalone {
+        leave(&mut builder, &node.host, alone.as_ref());
+    }
+    // The removal may have ended before it revoked the node's keys. This comes last, because a
+    // failure to clean up must not keep the host from leaving.
+    if let Some(tombstone) = own_tombstones(view, observed).find(|it| !it.departure().is_dead()) {
+        builder.sweep(tombstone);
+    }
+    let mut plan = builder.finish(finish_summary(gone));
+    // With this risk the stage always waits for approval: see `approval::need_of_stages`.
+    for stage in plan.stages.iter_mut().filter(|stage| is_manual && stage.concerns(&node.host)) {
+        stage.risk = Risk::NodeRestart;
+    }
+    Ok(plan)
+}
+
+/// Describes the rest of an unfinished removal.
+pub fn finish_summary(gone: Member<'_>) -> String {
+    format!("Finish the removal of {} (no longer in the nodelist)", gone.node.host)
+}
+
+fn leave(builder: &mut PlanBuilder<'_>, host: &HostName, alone: Option<&BTreeSet<String>>) {
+    let (summary, action) = match alone {
+        None => (format!("Archive the cluster files on {host}"), Action::LeaveCluster {}),
+        Some(shared_storages) => (
+            format!("Remove the cluster and the other nodes from the database of {host}"),
+            Action::Separate { shared_storages: shared_storages.clone() },
+        ),
+    };
+    builder.leave(summary, host, action);
+}
+
+/// Returns the references that the operator removes before the node stops: those that also name
+/// other nodes. An empty node list would mean all nodes, and an entry for this node alone may still
+/// be needed.
+fn cleaned(desired: &DesiredCluster, view: &HostView) -> BTreeSet<Reference> {
+    let references = view.inventory().into_iter().flat_map(|inventory| inventory.references);
+    let references = references.filter(|reference| reference.names_others);
+    match desired.rollout.removal {
+        Removal::CleanReferences => references.cloned().collect(),
+        Removal::RefuseIfReferenced => BTreeSet::new(),
+    }
+}
+
+fn refuse(context: PlanContext<'_>) -> Result<(), Obstacle> {
+    let PlanContext { desired, baseline, .. } = context;
+    quorum_options::refuse(context)?;
+    if baseline.leaving().count() == baseline.members().count() && !desired.dissolves {
+        let message =
+            "the spec keeps none of the current members; keep one until a new node has joined";
+        return Obstacle::stop(Blocker::NobodyStays, message);
+    }
+    let missing = baseline.stopped().chain(baseline.in_state(MemberState::NotStarted));
+    let missing: Vec<_> = missing.map(|(_, member)| member.node).collect();
+    // Removing a dead node costs no vote, however many of them are listed. A reinstalled node
+    // starts after they are removed.
+    if missing.len() > 1 && baseline.has(MemberState::Stopped) {
+        let hosts = host_list(missing.into_iter());
+        let message = format!(
+            "a member cannot be removed while {hosts} are in the nodelist but not running; start \
+             all except one leaving node, or declare lost hosts dead (`kubectl pvecm host dead`)"
+        );
+        return Obstacle::stop(Blocker::NotQuorate, message);
+    }
+    // This comes before the advice to stop HA, which would keep it from recovering these guests.
+    let mut dead = baseline.in_state(MemberState::Dead);
+    dead.try_for_each(|(_, Member { node, view })| refuse_unrecovered(&node.host, view))?;
+    ha::plan::refuse_removal(desired, baseline)
+}

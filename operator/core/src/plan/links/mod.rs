@@ -1,8 +1,0 @@
-//! Plans that change the links of a running cluster.
-
-mod add_remove;
-pub mod addresses;
-mod migrate;
-pub mod shared_nic;
-
-pub use add_remove::{Goal, Planned, additions, goal, list, plan, wanted_links};
