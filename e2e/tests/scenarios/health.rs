@@ -73,6 +73,12 @@ fn faults_of_the_network_are_named() -> Result<()> {
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
+fn a_link_that_flaps_is_named() -> Result<()> {
+    check_all(&three_nodes("health-flap")?, faults::network::FLAPS)
+}
+
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
 fn faults_of_corosync_and_of_names_are_named() -> Result<()> {
     check_all(&three_nodes("health-coro")?, faults::corosync::ALL)
 }

@@ -8,8 +8,8 @@ use pvecm_e2e::network::Network;
 use serde_json::{Value, json};
 
 use crate::support::{
-    apply, assert_undisturbed, cluster_of, current_conf, formed, formed_of, now_ms, wait_connected,
-    wait_ready, with_links,
+    apply, assert_no_alarm, assert_undisturbed, cluster_of, current_conf, formed, formed_of,
+    now_ms, wait_connected, wait_ready, with_links,
 };
 
 const SOON: Duration = Duration::from_secs(90);
@@ -18,7 +18,9 @@ const A_LOSS_WOULD_SHOW: Duration = Duration::from_secs(9);
 
 #[test]
 fn moves_the_cluster_to_another_subnet() -> Result<()> {
-    move_to_net2(&formed("subnet")?)
+    let lab = formed("subnet")?;
+    move_to_net2(&lab)?;
+    assert_no_alarm(&lab)
 }
 
 #[test]

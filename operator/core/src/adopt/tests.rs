@@ -373,15 +373,15 @@ fn distinguishes_no_cluster_from_unreported_content() {
 #[test]
 fn reports_risks_of_a_working_cluster() {
     let mut world = grown();
-    world.host(1).link_faults.insert((link(1), id(2)));
+    world.host(1).link_faults.insert((link(1), id(3)));
     world.host(3).paused = true;
     world.host(2).addresses.retain(|net| !net.to_string().starts_with("10.0.1."));
     let (_, adoption) = adopted(&world);
     let summary = summary(&adoption);
-    assert!(summary.contains("Risk: Link 1 between n1 and n2 is down"), "{summary}");
+    assert!(summary.contains("Risk: Link 1 between n1 and n3 is down"), "{summary}");
     assert!(summary.contains("Risk: n3 is paused"), "{summary}");
     assert!(
-        summary.contains("Risk: 10.0.1.2, the address of link 1, is on no network interface"),
+        summary.contains("Risk: n2 is listed as 10.0.1.2 on link 1, but lacks that address"),
         "{summary}"
     );
     let mut expected = World::running(3, &[0, 1]);

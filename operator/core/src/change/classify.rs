@@ -104,25 +104,29 @@ impl Stage {
     /// Whether this stage replaces a corosync.conf that corosync has not loaded.
     #[must_use]
     pub fn restores_config(&self) -> bool {
-        self.change_kind() == Kind::Restore
+        self.has_action_of(Kind::Restore)
     }
 
     /// Whether this stage brings back a member that is locked out.
     #[must_use]
     pub fn rejoins(&self) -> bool {
-        self.change_kind() == Kind::Rejoin
+        self.has_action_of(Kind::Rejoin)
     }
 
     /// Whether this stage checks or adds a link while the existing ones fail.
     #[must_use]
     pub fn rescues(&self) -> bool {
-        self.change_kind() == Kind::Rescue
+        self.has_action_of(Kind::Rescue)
     }
 
     /// Whether this stage belongs to a repair that starts without a consistent cluster.
     #[must_use]
     pub fn repairs(&self) -> bool {
         self.change_kind().is_repair()
+    }
+
+    pub(crate) fn has_action_of(&self, kind: Kind) -> bool {
+        self.actions.values().flatten().any(|action| action.kind().0 == kind)
     }
 
     pub(crate) fn is_local(&self) -> bool {

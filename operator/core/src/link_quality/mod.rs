@@ -16,4 +16,5 @@ pub use loss::Loss;
 pub use path::{Large, Measured, RoundTrips};
 pub use refusal::UNFIT;
 pub(crate) use refusal::reports_unfit_path;
+pub(crate) use watch::KEEPS_GOING_DOWN;
 pub use watch::{LinkWatch, Pings};

@@ -12,6 +12,8 @@ use super::limits::Limits;
 use super::loss::Loss;
 use super::path::millis;
 
+/// How the verdict on a link that flaps begins.
+pub(crate) const KEEPS_GOING_DOWN: &str = "the link keeps going down";
 /// knet's counters for a link to one node, since corosync started.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Pings {
@@ -132,7 +134,7 @@ impl LinkWatch {
         self.outages <<= 1;
         let count = (outages & FLAPPING_POLLS).count_ones();
         if count >= OUTAGES && self.reported.class != LinkClass::Lossy {
-            let because = Some(format!("the link keeps going down, {count} times so far"));
+            let because = Some(format!("{KEEPS_GOING_DOWN}, {count} times so far"));
             self.reported = Judged { class: LinkClass::Lossy, because };
         }
         self.reported.class == LinkClass::Lossy && outages & QUIET_POLLS != 0

@@ -93,14 +93,16 @@ pub const ALL: &[Fault] = &[
         within: SLOW,
         repair: &[Sh("n3", "iptables -F INPUT")],
     },
-    Fault {
-        inject: &[Call(flap)],
-        causes: &["LinkFlaps n1"],
-        says: "Link 0 of n1 went down",
-        repair: &[Heal("n1", Net0)],
-        ..USUAL
-    },
 ];
+
+/// The outages of the other rows would count too, so this one has its own cluster.
+pub const FLAPS: &[Fault] = &[Fault {
+    inject: &[Call(flap)],
+    causes: &["LinkFlaps n1"],
+    says: "Link 0 of n1 went down",
+    repair: &[Heal("n1", Net0)],
+    ..USUAL
+}];
 
 fn flap(lab: &Lab) -> Result<()> {
     let n1 = lab.host("n1")?;

@@ -8,10 +8,11 @@ use ipnet::IpNet;
 
 use super::view::{Cluster, Member};
 use crate::health::code::{Code, Severity};
+use crate::health::host::missing_address;
 use crate::health::problem::{Problem, Subject, listed};
 use crate::health::report::{HostHealth, PathTest};
 use crate::ids::LinkNumber;
-use crate::link_quality::{Large, LinkClass, Passage};
+use crate::link_quality::{KEEPS_GOING_DOWN, Large, LinkClass, Passage};
 
 /// With more faulty pairs than this, the link as a whole is the subject.
 const MOST_PAIRS: usize = 3;
@@ -162,14 +163,18 @@ fn degraded(nodes: &[Member<'_>], link: LinkNumber) -> Vec<Problem> {
     let of_kind = |(class, code, state): (LinkClass, Code, &str)| {
         let figures = |from: Member<'_>, to: Member<'_>| {
             let (found, figures) = from.health?.degraded.get(&(link, to.node.id))?;
-            (*found == class).then(|| format!("From {} to {}, {figures}.", from.name(), to.name()))
+            // The count of outages names a link that flaps.
+            (*found == class && !figures.starts_with(KEEPS_GOING_DOWN))
+                .then(|| format!("From {} to {}, {figures}.", from.name(), to.name()))
         };
         let problem = |place: Place<'_, String>| {
             let next = format!(
                 "check the cables and switch ports of {} on link {link}, and other traffic on them",
                 place.ends
             );
-            place.problem(code, state).because(&place.detail).then(next)
+            // The fault may be at one end, whose other paths have too few samples so far.
+            let may_spread = place.subject.peer.is_some() && nodes.len() > 2;
+            place.problem(code, state).because(&place.detail).then(next).tentative(may_spread)
         };
         places(nodes, link, figures).into_iter().map(problem).collect::<Vec<_>>()
     };
@@ -265,6 +270,21 @@ pub(super) fn prefixes(cluster: &Cluster<'_>) -> Vec<Problem> {
                     ))
             })
         }));
+    }
+    found
+}
+
+/// The listed addresses that a host lacks, if its agent is too old to report that itself.
+pub(super) fn missing_addresses(cluster: &Cluster<'_>) -> Vec<Problem> {
+    let mut found = Vec::new();
+    for (member, view) in cluster.running() {
+        if member.health.is_some_and(|it| it.checks_itself) || view.addresses.is_empty() {
+            continue;
+        }
+        let listed = member.node.addresses.iter();
+        let listed = listed.filter_map(|(link, text)| Some((*link, text.parse::<IpAddr>().ok()?)));
+        let lacking = listed.filter(|(link, _)| network_of(member, *link).is_none());
+        found.extend(lacking.map(|(link, ip)| missing_address(member.name(), link, ip, None)));
     }
     found
 }

@@ -31,6 +31,7 @@ pub fn diagnose(
     let mut cluster = Cluster::new(config, observed, health, scope);
     // A node's own findings and these comparisons explain its absence and its broken links.
     cluster.found.extend(agreement::check(&cluster));
+    cluster.found.extend(links::missing_addresses(&cluster));
     cluster.found.extend(links::prefixes(&cluster));
     cluster.found.extend(links::packet_sizes(&cluster));
     cluster.found.extend(membership::check(&cluster));

@@ -14,6 +14,7 @@ pub use facts::{
 };
 
 pub(super) use corosync::copy_authkey;
+pub(super) use network::missing_address;
 
 use super::problem::{Problem, without_symptoms};
 

@@ -58,24 +58,31 @@ pub(super) fn check(facts: &HostFacts<'_>) -> Vec<Problem> {
     found
 }
 
+/// The problem of a node that lacks the address `ip`, and may have another one in its place.
+pub fn missing_address(
+    name: &str,
+    link: LinkNumber,
+    ip: IpAddr,
+    successor: Option<IpAddr>,
+) -> Problem {
+    let instead = successor.map_or("lacks that address".to_owned(), |new| format!("has {new}"));
+    let headline = format!("{name} is listed as {ip} on link {link}, but {instead}");
+    Problem::new(Code::AddressMissing, Subject::node(name).on(link), headline)
+        .because("None of its interfaces has the listed address.")
+        .then(format!("restore {ip} in /etc/network/interfaces, and run `ifreload -a` on {name}"))
+}
+
 impl End<'_> {
     fn problem(&self, code: Code, headline: String) -> Problem {
         Problem::new(code, Subject::node(&self.node.name).on(self.link), headline)
     }
 
     fn missing_address(&self) -> Problem {
-        let Self { link, ip, .. } = self;
-        let name = &self.node.name;
-        let headline = match self.successor() {
-            Some(new) => format!("{name} is listed as {ip} on link {link}, but has {new}"),
-            None => format!("{name} is listed as {ip} on link {link}, but lacks that address"),
-        };
         let own = self.facts.state.addresses.iter();
         let own = listed(own.map(|it| format!("{} on {}", it.cidr, it.interface)));
         let own = if own.is_empty() { "no address".to_owned() } else { own };
-        self.problem(Code::AddressMissing, headline).because(format!("It has {own}.")).then(
-            format!("restore {ip} in /etc/network/interfaces, and run `ifreload -a` on {name}"),
-        )
+        missing_address(self.node.name.as_str(), self.link, self.ip, self.successor())
+            .because(format!("It has {own}."))
     }
 
     /// The address that has replaced the listed one, if only one can have.
