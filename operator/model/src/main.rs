@@ -45,6 +45,6 @@ fn holds_for(hosts: usize) -> bool {
 }
 
 #[test]
-fn two_hosts_agree_and_decide() {
-    assert!(holds_for(2));
+fn two_and_three_hosts_agree_and_decide() {
+    assert!((2..=HOSTS).all(holds_for));
 }
