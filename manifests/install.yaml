@@ -222,6 +222,8 @@ spec:
                                     - stopDevice
                                   - required:
                                     - putDeviceAway
+                                  - required:
+                                    - repair
                                   properties:
                                     addRescueLink:
                                       description: |-
@@ -572,6 +574,137 @@ spec:
                                     reload:
                                       description: Reload corosync on all members
                                         until this host's daemon matches its file.
+                                      type: object
+                                    repair:
+                                      description: Repair a problem that the health
+                                        checks have found.
+                                      oneOf:
+                                      - required:
+                                        - restartPmxcfs
+                                      - required:
+                                        - replaceDatabase
+                                      - required:
+                                        - correctHosts
+                                      - required:
+                                        - announceAddress
+                                      - required:
+                                        - updateTrust
+                                      - required:
+                                        - checkReunion
+                                      - required:
+                                        - reunite
+                                      - required:
+                                        - detach
+                                      - required:
+                                        - trustMachine
+                                      properties:
+                                        announceAddress:
+                                          description: Restart pve-cluster, which
+                                            reads the node's address at its start,
+                                            and renew its certificate.
+                                          type: object
+                                        checkReunion:
+                                          description: Check that corosync accepts
+                                            `config`, and that the other nodes answer
+                                            at its addresses.
+                                          type: object
+                                        correctHosts:
+                                          description: Correct lines of /etc/hosts.
+                                          properties:
+                                            moves:
+                                              description: The nodes whose addresses
+                                                have changed.
+                                              items:
+                                                description: A node whose name has
+                                                  to resolve to another address.
+                                                properties:
+                                                  from:
+                                                    description: The IP address that
+                                                      it no longer has.
+                                                    maxLength: 45
+                                                    minLength: 2
+                                                    type: string
+                                                  node:
+                                                    description: The node's name.
+                                                    maxLength: 63
+                                                    minLength: 1
+                                                    type: string
+                                                  to:
+                                                    description: Its new IP address.
+                                                    maxLength: 45
+                                                    minLength: 2
+                                                    type: string
+                                                required:
+                                                - from
+                                                - node
+                                                - to
+                                                type: object
+                                              maxItems: 64
+                                              minItems: 1
+                                              type: array
+                                          required:
+                                          - moves
+                                          type: object
+                                        detach:
+                                          description: Become standalone without quorum.
+                                          properties:
+                                            sharedStorages:
+                                              description: Storages that the administrator
+                                                allows both sides to keep using.
+                                              items:
+                                                maxLength: 128
+                                                minLength: 1
+                                                type: string
+                                              maxItems: 64
+                                              type: array
+                                            withAll:
+                                              description: Every other node becomes
+                                                standalone too.
+                                              type: boolean
+                                          required:
+                                          - withAll
+                                          type: object
+                                        replaceDatabase:
+                                          description: Back up a database that pmxcfs
+                                            cannot open, and fetch the other members'
+                                            copy.
+                                          type: object
+                                        restartPmxcfs:
+                                          description: Restart pve-cluster.
+                                          type: object
+                                        reunite:
+                                          description: Restart corosync with `config`,
+                                            and write it to /etc/pve once there is
+                                            quorum.
+                                          type: object
+                                        trustMachine:
+                                          description: Accept another public key for
+                                            a host that was reinstalled.
+                                          properties:
+                                            host:
+                                              description: The name of its `PveHost`.
+                                              maxLength: 63
+                                              minLength: 1
+                                              type: string
+                                            recipient:
+                                              description: Its `sealingKey` (age recipient).
+                                              maxLength: 128
+                                              minLength: 1
+                                              type: string
+                                          required:
+                                          - host
+                                          - recipient
+                                          type: object
+                                        updateTrust:
+                                          description: Run `pvecm updatecerts`.
+                                          properties:
+                                            renewsCertificate:
+                                              description: Also replace the node's
+                                                certificate.
+                                              type: boolean
+                                          required:
+                                          - renewsCertificate
+                                          type: object
                                       type: object
                                     requestCertificate:
                                       description: |-
@@ -1778,6 +1911,27 @@ spec:
                     - message: '`certificateGeneration` needs `type` Managed or External'
                       rule: self.type != 'None' || !has(self.certificateGeneration)
                 type: object
+              repairs:
+                description: |-
+                  Repairs of pmxcfs, SSH keys, certificates and changed addresses, the return of a reinstalled
+                  node, and separation without quorum. None are planned if unset.
+                nullable: true
+                properties:
+                  chosenConfig:
+                    description: |-
+                      The corosync.conf that counts if the nodes have no quorum and their files differ: the first
+                      12 or more digits of its SHA-256.
+                    maxLength: 64
+                    minLength: 12
+                    nullable: true
+                    type: string
+                  enabled:
+                    description: Whether the operator plans them. Each is a `PveChange`
+                      that waits for approval.
+                    type: boolean
+                required:
+                - enabled
+                type: object
               replication:
                 description: |-
                   Network and encryption for storage replication: the `replication` line in
@@ -2338,6 +2492,47 @@ spec:
                   type: object
                 maxItems: 256
                 type: array
+              maintenance:
+                description: The permission for one node to go down, which the annotation
+                  `pvecm.io/maintenance=NODE` requests.
+                nullable: true
+                properties:
+                  message:
+                    description: What the operator waits for.
+                    maxLength: 1024
+                    type: string
+                  movesHaGuests:
+                    default: false
+                    description: Whether the node is put into the maintenance mode
+                      of HA.
+                    type: boolean
+                  node:
+                    description: The node.
+                    maxLength: 63
+                    type: string
+                  since:
+                    description: When this state began.
+                    format: date-time
+                    type: string
+                  state:
+                    description: |-
+                      `Refused`: the node must stay up for now. `Checking`: its agent has not answered yet.
+                      `Evacuating`: HA moves its guests. `Granted`: it may go down. `Returning`: the request was
+                      withdrawn, and the node is not healthy yet. `Overdue`: that has lasted 15 minutes.
+                    enum:
+                    - Refused
+                    - Checking
+                    - Evacuating
+                    - Granted
+                    - Returning
+                    - Overdue
+                    type: string
+                required:
+                - node
+                - since
+                - state
+                type: object
+                x-kubernetes-map-type: atomic
               met:
                 description: |-
                   The last spec and corosync.conf that matched each other. Any later difference that the
@@ -3132,6 +3327,15 @@ spec:
                       type: object
                     maxItems: 8
                     type: array
+                  maintenance:
+                    description: What the operator asks the agent of a node in maintenance.
+                    enum:
+                    - Check
+                    - Evacuate
+                    - Return
+                    - ReturnToHa
+                    nullable: true
+                    type: string
                   missedRollback:
                     description: |-
                       Other hosts have rolled back the stage that this host still works on. A joining host learns
@@ -3869,6 +4073,52 @@ spec:
                       - severity
                       type: object
                     maxItems: 32
+                    type: array
+                  maintenance:
+                    description: The answer to `status.cluster.maintenance`.
+                    nullable: true
+                    properties:
+                      obstacle:
+                        description: Why the task is not done. Absent if it is.
+                        maxLength: 1024
+                        nullable: true
+                        type: string
+                      task:
+                        description: The task in `status.cluster.maintenance`.
+                        enum:
+                        - Check
+                        - Evacuate
+                        - Return
+                        - ReturnToHa
+                        type: string
+                    required:
+                    - task
+                    type: object
+                  newestGuests:
+                    description: |-
+                      While the host misses other nodes: the guests in its /etc/pve whose configurations were
+                      written last. They show whether several partitions have changed guests.
+                    items:
+                      description: When a guest's configuration was written.
+                      properties:
+                        id:
+                          description: The guest's ID.
+                          format: int64
+                          maximum: 4294967295
+                          minimum: 0
+                          type: integer
+                        writtenSeconds:
+                          description: The time, in seconds since 1970.
+                          format: int64
+                          maximum: 9007199254740991
+                          minimum: 0
+                          type: integer
+                      required:
+                      - id
+                      - writtenSeconds
+                      type: object
+                    maxItems: 64
+                    nullable: true
                     type: array
                   notificationTest:
                     description: The result of the last test that `spec.testNotification`

@@ -6,6 +6,7 @@
 )]
 
 mod plan;
+mod repair;
 mod status;
 
 use kube::{CustomResource, KubeSchema};
@@ -16,6 +17,7 @@ pub use plan::{
     Action, ConfigText, Course, DatacenterLine, GuestImport, HostActions, Member, Parent, Plan,
     Probe, Receiver, Risk, Stage, StageLimits,
 };
+pub use repair::{MovedName, RepairAction};
 pub use status::{CertificateFor, HostProgress, Outcome, PveChangeStatus, SealedFor, StageResult};
 
 use crate::reference::ClusterRef;

@@ -10,6 +10,7 @@ mod logging;
 mod migration;
 mod notifications;
 mod quorum;
+mod repairs;
 mod rollout;
 mod rules;
 mod status;
@@ -23,6 +24,7 @@ pub use logging::{DebugMessages, Logging, SyslogPriority};
 pub use migration::{Transfer, UnencryptedTraffic};
 pub use notifications::Notifications;
 pub use quorum::{Device, DeviceAlgorithm, DeviceType, Quorum};
+pub use repairs::Repairs;
 pub use rollout::{Approval, DeletionPolicy, Drift, HighAvailability, MaxRisk, Removal, Rollout};
 pub use status::{
     Authkey, ChangeProgress, Drifted, LinkFault, NodeStatus, PlanReport, PveClusterStatus,
@@ -33,6 +35,7 @@ pub use totem::{
     Transport,
 };
 
+use crate::maintenance::{Maintenance, NODE_ANNOTATION};
 use crate::reference::HostRef;
 pub use crate::transfer_type::TransferType;
 
@@ -144,6 +147,10 @@ pub struct PveClusterSpec {
     /// system. None are sent if unset.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub notifications: Option<Notifications>,
+    /// Repairs of pmxcfs, SSH keys, certificates and changed addresses, the return of a reinstalled
+    /// node, and separation without quorum. None are planned if unset.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub repairs: Option<Repairs>,
     /// The codes of risks that `status.problems` leaves out, such as `SingleLink`. A problem of a
     /// higher severity is always listed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -153,6 +160,12 @@ pub struct PveClusterSpec {
 }
 
 impl PveClusterSpec {
+    /// Whether the operator plans repairs.
+    #[must_use]
+    pub fn plans_repairs(&self) -> bool {
+        self.repairs.as_ref().is_some_and(|repairs| repairs.enabled)
+    }
+
     /// The name of the `PveHost` that runs QNetd (the witness).
     #[must_use]
     pub fn witness(&self) -> Option<&str> {
@@ -167,6 +180,18 @@ impl PveClusterSpec {
 }
 
 impl PveCluster {
+    /// The node for which the permission to go down is requested.
+    #[must_use]
+    pub fn maintenance_request(&self) -> Option<&str> {
+        self.annotations().get(NODE_ANNOTATION).map(String::as_str)
+    }
+
+    /// The state of the current maintenance.
+    #[must_use]
+    pub fn maintenance(&self) -> Option<&Maintenance> {
+        self.status.as_ref()?.maintenance.as_ref()
+    }
+
     /// The name that the cluster has in corosync.
     #[must_use]
     pub fn effective_name(&self) -> String {

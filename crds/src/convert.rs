@@ -18,6 +18,7 @@ mod name_conflict;
 mod observed;
 mod plan;
 mod qdevice;
+mod repair;
 mod temporary_votes;
 mod unreadable;
 mod variants;

@@ -23,7 +23,8 @@ pub use guest_import::{
 };
 pub use ha::{DisarmObstacle, HaState, HostHa};
 pub use health::{
-    HostHealth, HostNotifications, LinkOutages, NotificationTest, PathResult, PathTest,
+    GuestWritten, HostHealth, HostNotifications, LinkOutages, NotificationTest, PathResult,
+    PathTest,
 };
 pub use link::{DuplicateAddress, HostLinkFault, HostMeasured, LinkClass, MeasuredWay};
 pub use qdevice::{

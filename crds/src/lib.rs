@@ -15,6 +15,7 @@ pub mod convert;
 pub mod decode;
 pub mod host;
 pub mod install;
+pub mod maintenance;
 mod node_reference;
 pub mod problem;
 pub mod reference;

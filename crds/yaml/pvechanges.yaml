@@ -208,6 +208,8 @@ spec:
                                     - stopDevice
                                   - required:
                                     - putDeviceAway
+                                  - required:
+                                    - repair
                                   properties:
                                     addRescueLink:
                                       description: |-
@@ -520,6 +522,121 @@ spec:
                                       type: object
                                     reload:
                                       description: Reload corosync on all members until this host's daemon matches its file.
+                                      type: object
+                                    repair:
+                                      description: Repair a problem that the health checks have found.
+                                      oneOf:
+                                      - required:
+                                        - restartPmxcfs
+                                      - required:
+                                        - replaceDatabase
+                                      - required:
+                                        - correctHosts
+                                      - required:
+                                        - announceAddress
+                                      - required:
+                                        - updateTrust
+                                      - required:
+                                        - checkReunion
+                                      - required:
+                                        - reunite
+                                      - required:
+                                        - detach
+                                      - required:
+                                        - trustMachine
+                                      properties:
+                                        announceAddress:
+                                          description: Restart pve-cluster, which reads the node's address at its start, and renew its certificate.
+                                          type: object
+                                        checkReunion:
+                                          description: Check that corosync accepts `config`, and that the other nodes answer at its addresses.
+                                          type: object
+                                        correctHosts:
+                                          description: Correct lines of /etc/hosts.
+                                          properties:
+                                            moves:
+                                              description: The nodes whose addresses have changed.
+                                              items:
+                                                description: A node whose name has to resolve to another address.
+                                                properties:
+                                                  from:
+                                                    description: The IP address that it no longer has.
+                                                    maxLength: 45
+                                                    minLength: 2
+                                                    type: string
+                                                  node:
+                                                    description: The node's name.
+                                                    maxLength: 63
+                                                    minLength: 1
+                                                    type: string
+                                                  to:
+                                                    description: Its new IP address.
+                                                    maxLength: 45
+                                                    minLength: 2
+                                                    type: string
+                                                required:
+                                                - from
+                                                - node
+                                                - to
+                                                type: object
+                                              maxItems: 64
+                                              minItems: 1
+                                              type: array
+                                          required:
+                                          - moves
+                                          type: object
+                                        detach:
+                                          description: Become standalone without quorum.
+                                          properties:
+                                            sharedStorages:
+                                              description: Storages that the administrator allows both sides to keep using.
+                                              items:
+                                                maxLength: 128
+                                                minLength: 1
+                                                type: string
+                                              maxItems: 64
+                                              type: array
+                                            withAll:
+                                              description: Every other node becomes standalone too.
+                                              type: boolean
+                                          required:
+                                          - withAll
+                                          type: object
+                                        replaceDatabase:
+                                          description: Back up a database that pmxcfs cannot open, and fetch the other members' copy.
+                                          type: object
+                                        restartPmxcfs:
+                                          description: Restart pve-cluster.
+                                          type: object
+                                        reunite:
+                                          description: Restart corosync with `config`, and write it to /etc/pve once there is quorum.
+                                          type: object
+                                        trustMachine:
+                                          description: Accept another public key for a host that was reinstalled.
+                                          properties:
+                                            host:
+                                              description: The name of its `PveHost`.
+                                              maxLength: 63
+                                              minLength: 1
+                                              type: string
+                                            recipient:
+                                              description: Its `sealingKey` (age recipient).
+                                              maxLength: 128
+                                              minLength: 1
+                                              type: string
+                                          required:
+                                          - host
+                                          - recipient
+                                          type: object
+                                        updateTrust:
+                                          description: Run `pvecm updatecerts`.
+                                          properties:
+                                            renewsCertificate:
+                                              description: Also replace the node's certificate.
+                                              type: boolean
+                                          required:
+                                          - renewsCertificate
+                                          type: object
                                       type: object
                                     requestCertificate:
                                       description: |-

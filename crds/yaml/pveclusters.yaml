@@ -471,6 +471,26 @@ spec:
                     - message: '`certificateGeneration` needs `type` Managed or External'
                       rule: self.type != 'None' || !has(self.certificateGeneration)
                 type: object
+              repairs:
+                description: |-
+                  Repairs of pmxcfs, SSH keys, certificates and changed addresses, the return of a reinstalled
+                  node, and separation without quorum. None are planned if unset.
+                nullable: true
+                properties:
+                  chosenConfig:
+                    description: |-
+                      The corosync.conf that counts if the nodes have no quorum and their files differ: the first
+                      12 or more digits of its SHA-256.
+                    maxLength: 64
+                    minLength: 12
+                    nullable: true
+                    type: string
+                  enabled:
+                    description: Whether the operator plans them. Each is a `PveChange` that waits for approval.
+                    type: boolean
+                required:
+                - enabled
+                type: object
               replication:
                 description: |-
                   Network and encryption for storage replication: the `replication` line in
@@ -984,6 +1004,45 @@ spec:
                   type: object
                 maxItems: 256
                 type: array
+              maintenance:
+                description: The permission for one node to go down, which the annotation `pvecm.io/maintenance=NODE` requests.
+                nullable: true
+                properties:
+                  message:
+                    description: What the operator waits for.
+                    maxLength: 1024
+                    type: string
+                  movesHaGuests:
+                    default: false
+                    description: Whether the node is put into the maintenance mode of HA.
+                    type: boolean
+                  node:
+                    description: The node.
+                    maxLength: 63
+                    type: string
+                  since:
+                    description: When this state began.
+                    format: date-time
+                    type: string
+                  state:
+                    description: |-
+                      `Refused`: the node must stay up for now. `Checking`: its agent has not answered yet.
+                      `Evacuating`: HA moves its guests. `Granted`: it may go down. `Returning`: the request was
+                      withdrawn, and the node is not healthy yet. `Overdue`: that has lasted 15 minutes.
+                    enum:
+                    - Refused
+                    - Checking
+                    - Evacuating
+                    - Granted
+                    - Returning
+                    - Overdue
+                    type: string
+                required:
+                - node
+                - since
+                - state
+                type: object
+                x-kubernetes-map-type: atomic
               met:
                 description: |-
                   The last spec and corosync.conf that matched each other. Any later difference that the

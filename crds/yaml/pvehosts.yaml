@@ -399,6 +399,15 @@ spec:
                       type: object
                     maxItems: 8
                     type: array
+                  maintenance:
+                    description: What the operator asks the agent of a node in maintenance.
+                    enum:
+                    - Check
+                    - Evacuate
+                    - Return
+                    - ReturnToHa
+                    nullable: true
+                    type: string
                   missedRollback:
                     description: |-
                       Other hosts have rolled back the stage that this host still works on. A joining host learns
@@ -1078,6 +1087,52 @@ spec:
                       - severity
                       type: object
                     maxItems: 32
+                    type: array
+                  maintenance:
+                    description: The answer to `status.cluster.maintenance`.
+                    nullable: true
+                    properties:
+                      obstacle:
+                        description: Why the task is not done. Absent if it is.
+                        maxLength: 1024
+                        nullable: true
+                        type: string
+                      task:
+                        description: The task in `status.cluster.maintenance`.
+                        enum:
+                        - Check
+                        - Evacuate
+                        - Return
+                        - ReturnToHa
+                        type: string
+                    required:
+                    - task
+                    type: object
+                  newestGuests:
+                    description: |-
+                      While the host misses other nodes: the guests in its /etc/pve whose configurations were
+                      written last. They show whether several partitions have changed guests.
+                    items:
+                      description: When a guest's configuration was written.
+                      properties:
+                        id:
+                          description: The guest's ID.
+                          format: int64
+                          maximum: 4294967295.0
+                          minimum: 0.0
+                          type: integer
+                        writtenSeconds:
+                          description: The time, in seconds since 1970.
+                          format: int64
+                          maximum: 9007199254740991.0
+                          minimum: 0.0
+                          type: integer
+                      required:
+                      - id
+                      - writtenSeconds
+                      type: object
+                    maxItems: 64
+                    nullable: true
                     type: array
                   notificationTest:
                     description: The result of the last test that `spec.testNotification` requested.

@@ -5,6 +5,7 @@ use pvecm_core::ids::Digest;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::repair::RepairAction;
 use crate::node_reference::Reference;
 use crate::transfer_type::TransferType;
 
@@ -43,6 +44,15 @@ impl Plan {
     pub fn adds_rescue_link(&self) -> bool {
         let hosts = self.stages.iter().flat_map(|stage| &stage.actions);
         hosts.flat_map(|host| &host.actions).any(|action| *action == Action::AddRescueLink {})
+    }
+
+    /// Whether the hosts only check the new corosync.conf before the last stage, which they run
+    /// without quorum.
+    #[must_use]
+    pub fn reconnects(&self) -> bool {
+        let hosts = self.stages.iter().flat_map(|stage| &stage.actions);
+        let reunite = Action::Repair(RepairAction::Reunite {});
+        self.adds_rescue_link() || hosts.flat_map(|host| &host.actions).any(|it| *it == reunite)
     }
 }
 
@@ -402,6 +412,8 @@ pub enum Action {
     StopDevice {},
     /// Move all QDevice certificates to a backup directory.
     PutDeviceAway {},
+    /// Repair a problem that the health checks have found.
+    Repair(RepairAction),
 }
 
 /// A line of datacenter.cfg.

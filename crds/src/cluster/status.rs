@@ -73,6 +73,9 @@ pub struct PveClusterStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 100))]
     pub problem_history: Vec<Problem>,
+    /// The permission for one node to go down, which the annotation `pvecm.io/maintenance=NODE` requests.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub maintenance: Option<crate::maintenance::Maintenance>,
 }
 
 /// A spec and a corosync.conf that matched each other.
@@ -254,4 +257,9 @@ pub struct PlanReport {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64), inner(length(max = 1024)))]
     pub waiting: Vec<String>,
+}
+
+impl NodeStatus {
+    /// The message of a node whose corosync runs without quorum.
+    pub const NOT_QUORATE: &str = "not quorate";
 }

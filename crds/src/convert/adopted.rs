@@ -44,6 +44,7 @@ pub fn adopted(
         |traffic| desired.datacenter.get(&traffic).copied().map(super::migration::adopted);
     let spec = PveClusterSpec {
         notifications: None,
+        repairs: None,
         accepted_risks: Vec::new(),
         cluster_name: Some(desired.name.to_string()).filter(|real| real != name),
         nodes: desired.nodes.iter().map(node).collect(),

@@ -13,6 +13,7 @@ use super::limits::stated_limits;
 use crate::change::StageResult;
 use crate::cluster::PveCluster;
 use crate::host::{AppliedStage, HostCluster, MissedRollback, PveHost};
+use crate::maintenance::MaintenanceTask;
 
 /// The claims that the hosts of one cluster should have.
 #[derive(Debug)]
@@ -21,6 +22,8 @@ pub struct Claims<'a> {
     common: HostCluster,
     /// By the name of the host that missed them.
     missed_rollbacks: BTreeMap<String, MissedRollback>,
+    /// The host in maintenance, and its task.
+    maintenance: Option<(String, MaintenanceTask)>,
     observed: &'a ObservedCluster,
 }
 
@@ -46,9 +49,18 @@ impl<'a> Claims<'a> {
             removed_as_dead: false,
             missed_rollback: None,
             notifications: notifications(cluster),
+            maintenance: None,
         };
+        let maintenance = cluster.maintenance().and_then(|it| {
+            Some((cluster.spec.nodes.iter().find(|node| node.name == it.node)?.host(), it.task()?))
+        });
         let missed = |host: &&PveHost| Some((host.name_any(), missed_rollback(host, &hosts)?));
-        Self { common, missed_rollbacks: hosts.iter().filter_map(missed).collect(), observed }
+        Self {
+            common,
+            missed_rollbacks: hosts.iter().filter_map(missed).collect(),
+            maintenance,
+            observed,
+        }
     }
 
     /// The claim that this host should have.
@@ -57,6 +69,7 @@ impl<'a> Claims<'a> {
         HostCluster {
             removed_as_dead: self.was_dead(host),
             missed_rollback: self.missed_rollbacks.get(host.as_str()).cloned(),
+            maintenance: self.task(host),
             ..self.common.clone()
         }
     }
@@ -73,13 +86,19 @@ impl<'a> Claims<'a> {
             removed_as_dead,
             missed_rollback,
             notifications,
+            maintenance,
         } = stored;
         let common = &self.common;
         (name, uid, limits, root_keys)
             == (&common.name, &common.uid, &common.limits, &common.root_keys)
             && *notifications == common.notifications
+            && *maintenance == self.task(host)
             && *removed_as_dead == self.was_dead(host)
             && missed_rollback.as_ref() == self.missed_rollbacks.get(host.as_str())
+    }
+
+    fn task(&self, host: &HostName) -> Option<MaintenanceTask> {
+        self.maintenance.as_ref().filter(|(name, _)| name == host.as_str()).map(|(_, task)| *task)
     }
 
     fn was_dead(&self, host: &HostName) -> bool {

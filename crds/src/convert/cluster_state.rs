@@ -24,11 +24,13 @@ use super::history::texts;
 use super::name_conflict::first_of_name;
 use super::observed::{met, observed_with_unreadable};
 use super::qdevice::Holder;
+use super::repair::symptoms;
 use super::unreadable::witness_view_or_unreadable;
 use crate::CLUSTER_FINALIZER;
 use crate::change::{PveChange, StageResult};
 use crate::cluster::{DeletionPolicy, Node, PveCluster};
 use crate::host::{AppliedStage, PveHost, ServedCluster};
+use crate::maintenance::{Maintenance, MaintenanceState};
 
 /// The objects of one cluster, and what their reader knows besides.
 #[derive(Debug, Default)]
@@ -94,6 +96,9 @@ impl ClusterObjects<'_> {
         let record =
             |host: &HostObject<'_>| (host.name.clone(), host_record(host, claims.as_ref()));
         let catalog = |host: &HostObject<'_>| (host.name.clone(), host_catalog(host.object));
+        let named = self.hosts.iter().map(|host| (host.name, host.object));
+        let symptoms = self.cluster.and_then(|cluster| symptoms(cluster, named));
+        let maintained = self.cluster.and_then(|cluster| self.maintained(cluster, open.is_some()));
         ClusterState {
             namespace: self.namespace.to_owned(),
             cluster: self.cluster.map(|cluster| cluster_record(cluster, &self.other_clusters)),
@@ -104,9 +109,29 @@ impl ClusterObjects<'_> {
             known_digest: active.filter(is_stored),
             outcome_age: self.outcome_age,
             awaits_heartbeats: self.awaits_heartbeats,
-            plan: PlanCache::new(self.hosts.iter().map(catalog).collect()),
+            plan: PlanCache::new(self.hosts.iter().map(catalog).collect())
+                .repairing(symptoms)
+                .held_for(maintained),
             observed,
         }
+    }
+
+    /// The node that holds back changes: from its request until it is seen running again afterwards.
+    fn maintained(&self, cluster: &PveCluster, has_open_change: bool) -> Option<String> {
+        let is_back = |of: &Maintenance| {
+            let answers = self.hosts.iter().filter_map(|host| {
+                host.object.status.as_ref()?.health.as_ref()?.maintenance.as_ref()
+            });
+            answers.filter(|it| it.obstacle.is_none()).any(|it| Some(it.task) == of.task())
+        };
+        let may_be_down = cluster.maintenance().filter(|it| match it.state {
+            MaintenanceState::Evacuating | MaintenanceState::Granted => true,
+            MaintenanceState::Returning => !is_back(it),
+            _other => false,
+        });
+        // A change that exists already keeps a request from being granted, so it must go on.
+        let requested = cluster.maintenance_request().filter(|_| !has_open_change);
+        may_be_down.map(|it| it.node.as_str()).or(requested).map(str::to_owned)
     }
 
     /// Only the planner's input.

@@ -10,6 +10,7 @@ use pvecm_core::link_quality::Large;
 use crate::cluster::PveCluster;
 use crate::condition::{kind, reason};
 use crate::host::{self, HostHealth, HostNotifications, LinkClass, PathResult, PveHostStatus};
+use crate::maintenance::MaintenanceState;
 use crate::problem::Problem;
 
 impl From<&health::Problem> for Problem {
@@ -126,7 +127,11 @@ pub(super) fn notifications(cluster: &PveCluster) -> Option<HostNotifications> {
     let delay_seconds = cluster.spec.notifications.as_ref()?.active_delay_seconds()?;
     let mut notifications = HostNotifications { delay_seconds, ..HostNotifications::default() };
     let Some(status) = &cluster.status else { return Some(notifications) };
-    let absent = status.nodes.iter().filter(|node| node.absence.is_some());
+    let is_expected =
+        |state| matches!(state, MaintenanceState::Granted | MaintenanceState::Returning);
+    let maintained = cluster.maintenance().filter(|it| is_expected(it.state)).map(|it| &it.node);
+    let absent =
+        status.nodes.iter().filter(|node| node.absence.is_some() || Some(&node.name) == maintained);
     notifications.quiet_nodes = absent.take(64).map(|node| node.name.clone()).collect();
     let waits = status
         .conditions

@@ -63,7 +63,7 @@ pub(super) fn released(change: &PveChange, before: usize) -> Option<&Stage> {
     let released = change.status.as_ref().map_or(0, |status| status.released_stage);
     let released = usize::try_from(released).unwrap_or(0).min(stages.len());
     let index = released.checked_sub(before + 1)?;
-    let prepares = (plan.parent.is_none() || plan.adds_rescue_link()) && index + 1 < stages.len();
+    let prepares = (plan.parent.is_none() || plan.reconnects()) && index + 1 < stages.len();
     stages.get(index).filter(|stage| !(prepares && stage.course == Course::Local))
 }
 

@@ -12,6 +12,10 @@ use pvecm_core::observed::{HostView, LastSynced, ObservedCluster};
 use pvecm_core::quorum::Votes;
 use pvecm_core::removed_nodes::was_separated_manually;
 
+use pvecm_core::conf::Config;
+use pvecm_core::ids::Digest;
+use pvecm_core::observed::FileView;
+
 use super::counters::CounterLimits;
 use super::history::{left, read, texts};
 use super::temporary_votes::lent;
@@ -82,6 +86,7 @@ pub fn observed_with_unreadable<'a>(
         views.insert(name.clone(), view);
         ledgers.extend(host.status.as_ref().and_then(|status| status.ledger.as_ref()));
     }
+    name_hosts_without_agent(&mut views);
     for view in views.values_mut() {
         use_members_inventory(view, &missing);
     }
@@ -113,6 +118,31 @@ pub fn observed_with_unreadable<'a>(
 pub fn met(cluster: &PveCluster) -> Option<LastSynced> {
     let SpecMet { generation, config_digest } = cluster.status.as_ref()?.met.as_ref()?;
     Some(LastSynced { generation: *generation, digest: config_digest.parse().ok()? })
+}
+
+/// A node that was off when its cluster was adopted has never reported. Once it is declared away or
+/// dead, it counts as the listed node of its name, with a corosync.conf that is unknown.
+fn name_hosts_without_agent(views: &mut BTreeMap<HostName, HostView>) {
+    let is_unknown = |view: &HostView| {
+        view.absence.is_some() && view.hostname.is_empty() && view.unreadable.is_none()
+    };
+    if !views.values().any(is_unknown) {
+        return;
+    }
+    let files =
+        views.values().filter(|view| view.connected).filter_map(|view| view.pmxcfs_file.as_ref());
+    let newest = files.filter(|file| file.text.is_some()).max_by_key(|file| file.version);
+    let Some(config) = newest.and_then(|file| Config::parse(file.text.as_ref()?).ok()) else {
+        return;
+    };
+    for (host, view) in views.iter_mut().filter(|(_, view)| is_unknown(view)) {
+        let mut names = config.nodes.iter().map(|node| node.name.as_str());
+        if let Some(name) = names.find(|name| name.eq_ignore_ascii_case(host.as_str())) {
+            name.clone_into(&mut view.hostname);
+            view.disk_file =
+                Some(FileView { version: None, digest: Digest::of(b"unknown"), text: None });
+        }
+    }
 }
 
 /// A dead node's last report is outdated, and a node whose pmxcfs is down cannot list its guests

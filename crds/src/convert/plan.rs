@@ -11,6 +11,7 @@ use pvecm_core::references;
 use super::guest_import::import_to_core;
 use super::limits::{limits_from_core, limits_to_core};
 use super::migration::{write_from_core, write_to_core};
+use super::repair::repair_to_core;
 use super::{ConvertError, counter, id, id_number, number};
 use crate::change::{
     Action, ConfigText, HostActions, Member, Parent, Plan, Probe, Receiver, Stage, Tombstone,
@@ -190,6 +191,7 @@ fn action_to_core(action: &Action) -> Result<core::Action, ConvertError> {
         Action::RejoinCluster { generation } => core::Action::RejoinCluster {
             generation: generation.map(|it| number("rejoinCluster.generation", it)).transpose()?,
         },
+        Action::Repair(action) => core::Action::Repair(repair_to_core(action)?),
         Action::CheckRescueLink {} => core::Action::CheckRescueLink {},
         Action::AddRescueLink {} => core::Action::AddRescueLink {},
         Action::Reload {} => core::Action::Reload {},
@@ -349,6 +351,7 @@ impl From<&core::Action> for Action {
             core::Action::RejoinCluster { generation: of } => {
                 Self::RejoinCluster { generation: of.map(generation) }
             }
+            core::Action::Repair(action) => Self::Repair(action.clone().into()),
             core::Action::CheckRescueLink {} => Self::CheckRescueLink {},
             core::Action::AddRescueLink {} => Self::AddRescueLink {},
             core::Action::Reload {} => Self::Reload {},

@@ -25,9 +25,17 @@ pub struct HostHealth {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 512))]
     pub outages: Vec<LinkOutages>,
+    /// While the host misses other nodes: the guests in its /etc/pve whose configurations were
+    /// written last. They show whether several partitions have changed guests.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 64))]
+    pub newest_guests: Option<Vec<GuestWritten>>,
     /// The result of the last test that `spec.testNotification` requested.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub notification_test: Option<NotificationTest>,
+    /// The answer to `status.cluster.maintenance`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub maintenance: Option<crate::maintenance::MaintenanceAnswer>,
 }
 
 /// The result of sending small and large packets to a node's address on a link.
@@ -117,4 +125,16 @@ pub struct HostNotifications {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 32))]
     pub problems: Vec<Problem>,
+}
+
+/// When a guest's configuration was written.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct GuestWritten {
+    /// The guest's ID.
+    #[schemars(range(min = 0, max = 4_294_967_295_i64))]
+    pub id: i64,
+    /// The time, in seconds since 1970.
+    #[schemars(range(min = 0, max = crate::LARGEST))]
+    pub written_seconds: i64,
 }

@@ -265,6 +265,10 @@ pub struct HostCluster {
     /// Present if the cluster's agents send notifications.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub notifications: Option<HostNotifications>,
+    /// What the agent has to do for this node's maintenance. `Check`: ask Ceph. `Evacuate`: also let HA move its
+    /// guests. `Return`: confirm that the machine is not shutting down. `ReturnToHa`: also end HA's maintenance mode.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub maintenance: Option<crate::maintenance::MaintenanceTask>,
 }
 
 /// The rollback of a stage on other hosts.

@@ -1,7 +1,6 @@
 //! A change that needs approval waits until an authorised user approves it.
 
 use std::path::{Path, PathBuf};
-use std::process::Command;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
@@ -12,8 +11,8 @@ use pvecm_e2e::wait::wait_until;
 use serde_json::{Value, json};
 
 use crate::support::{
-    CLUSTER, apply, assert_undisturbed, changes, condition, current_conf, formed, kubectl, now_ms,
-    wait_ready, with_links,
+    CLUSTER, apply, assert_undisturbed, changes, condition, current_conf, formed, in_lab, kubectl,
+    now_ms, wait_ready, with_links,
 };
 use crate::threat_model::{Account, denied};
 
@@ -167,10 +166,7 @@ pub(crate) fn inside(
     account: &Path,
     arguments: &[&str],
 ) -> Result<Output> {
-    let mut command = Command::new("nsenter");
-    command.args(["-t", &lab.supervisor().pid().to_string(), "-n", "--"]);
-    command.arg(program).args(arguments).env("KUBECONFIG", account);
-    command::output(&mut command)
+    command::output(in_lab(lab, program).args(arguments).env("KUBECONFIG", account))
 }
 
 /// Checks that the approval policy, and no other rule, denied the request.

@@ -36,6 +36,8 @@ fn every_documented_command_works() -> Result<()> {
         adopts,
         approves,
         applies,
+        edits,
+        maintains,
         upgrades,
         loses_one,
         loses_two,
@@ -151,6 +153,39 @@ fn applies(reader: &mut Reader<'_>) -> Result<()> {
     Ok(())
 }
 
+fn edits(reader: &mut Reader<'_>) -> Result<()> {
+    reader.sees("10.1.0.0/24 --dry-run", "Add link 1")?;
+    let steps = [
+        ("link add 10.1.0.0/24", "ring1_addr: 10.51.0.1", true),
+        ("undo prod-7", "ring1_addr", false),
+        ("link add 10.1.0.0/24", "ring1_addr: 10.51.0.1", true),
+        ("link prefer 1", "knet_link_priority: 18", true),
+        ("link move 0", "ring0_addr: 10.52.0.1", true),
+        ("pvecm undo", "ring0_addr: 10.50.0.1", true),
+        ("link remove 1", "ring1_addr", false),
+    ];
+    for (words, line, is_there) in steps {
+        reader.answers(words, &["y"])?;
+        let conf = on_disk(reader.lab, "n1")?;
+        ensure!(conf.contains(line) == is_there, "after `{words}`:\n{conf}");
+    }
+    reader.answers("migration set", &["y"])?;
+    reader.sees("edit prod", "unchanged")?;
+    reader.types("export prod")?;
+    let exported = fs::read_to_string(reader.desk().join(format!("{CLUSTER}.yaml")))?;
+    ensure!(exported.contains("10.52.0.0/24"), "{exported}");
+    Ok(())
+}
+
+fn maintains(reader: &mut Reader<'_>) -> Result<()> {
+    reader.types("maintenance begin n1")?;
+    reader.sees("status prod", "n1, Granted")?;
+    reader.sees("maintenance end", "has ended")?;
+    reader.types("status prod --history")?;
+    reader.sees("repair prod", "Healthy")?;
+    reader.sees("pvecm repair", "Healthy")
+}
+
 fn upgrades(reader: &mut Reader<'_>) -> Result<()> {
     let lab = reader.lab;
     let rollout = || get(lab, &["pvecluster", CLUSTER]).map(|it| it["spec"]["rollout"].clone());
@@ -202,11 +237,7 @@ fn replaces(reader: &mut Reader<'_>) -> Result<()> {
 
 /// `guest_import::` tests the merge itself.
 fn prepares_a_merge(reader: &mut Reader<'_>) -> Result<()> {
-    let steps = [
-        (r#"{"importGuests""#, "PutAway", true),
-        (r#"["nas"]"#, "LiveAlone", true),
-        ("PutAway", "PutAway", false),
-    ];
+    let steps = [(r#"["nas"]"#, "LiveAlone", true), ("PutAway", "PutAway", false)];
     for (words, after_removal, imports) in steps {
         reader.types(words)?;
         let spec = get(reader.lab, &["pvehost", "n3"])?["spec"].take();
@@ -218,13 +249,16 @@ fn prepares_a_merge(reader: &mut Reader<'_>) -> Result<()> {
 
 fn trades_a_node_for_a_witness(reader: &mut Reader<'_>) -> Result<()> {
     let lab = reader.lab;
-    reader.types(r#"["backup"]"#)?;
+    reader.answers("--share-storage backup", &["y"])?;
     reader.types_on("w1", "apt install corosync-qnetd")?;
     lab.host("w1")?.sh(&reader.types("host enrol w1")?)?;
     lab.install_qdevice_packages()?;
     patch_spec(lab, &with_qdevice(lab, &["n1", "n2"], "w1", "Auto")?)?;
     wait_standalone(lab, "n3")?;
     wait_ready(lab, LONG)?;
+    reader.answers("qdevice remove", &["y"])?;
+    wait_votes(&lab.host("n1")?, (2, 2))?;
+    reader.answers("pvecm undo", &["y"])?;
     wait_votes(&lab.host("n1")?, (3, 3))
 }
 

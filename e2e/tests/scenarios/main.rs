@@ -40,6 +40,7 @@ mod libqb_handles;
 mod link_migration;
 mod link_quality;
 mod links;
+mod maintenance;
 mod manual_removal;
 mod membership;
 mod migration_network;

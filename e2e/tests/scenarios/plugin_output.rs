@@ -13,7 +13,7 @@ use pvecm_e2e::lab::Lab;
 use pvecm_e2e::wait::wait_until;
 
 use crate::approval::plugin;
-use crate::support::{CLUSTER, HOSTS, apply_sample, formed, wait_ready};
+use crate::support::{CLUSTER, HOSTS, apply_sample, formed, in_lab, wait_ready};
 
 const SOON: Duration = Duration::from_secs(30);
 
@@ -39,9 +39,7 @@ fn watch_follows_a_change_and_the_report_has_no_secrets() -> Result<()> {
 /// Checks that `status --watch` shows each state exactly once while a link is added.
 fn follows(lab: &Lab) -> Result<()> {
     let seen = lab.state().join("watched.txt");
-    let mut watching = Command::new("nsenter");
-    watching.args(["-t", &lab.supervisor().pid().to_string(), "-n", "--"]);
-    watching.arg(binaries::find("kubectl-pvecm")?);
+    let mut watching = in_lab(lab, binaries::find("kubectl-pvecm")?);
     watching.args(["status", CLUSTER, "--namespace", "pve", "--watch"]);
     watching.env("KUBECONFIG", lab.control_plane()?.kubeconfig());
     let mut watching =
@@ -111,9 +109,8 @@ fn completed(lab: &Lab) -> Result<()> {
         &mut made.open(dir.join("kubectl_complete-pvecm"))?,
         program.as_bytes(),
     )?;
-    let mut shell = Command::new("nsenter");
-    shell.args(["-t", &lab.supervisor().pid().to_string(), "-n", "--"]);
-    shell.args(["kubectl", "__complete", "pvecm", "-n", "pve", "status", "th"]);
+    let mut shell = in_lab(lab, "kubectl");
+    shell.args(["__complete", "pvecm", "-n", "pve", "status", "th"]);
     let path = std::env::var("PATH").unwrap_or_default();
     shell.env("PATH", format!("{}:{path}", dir.display())).env("KUBECONFIG", &admin);
     let offered = command::run(&mut shell)?;

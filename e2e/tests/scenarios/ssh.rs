@@ -2,7 +2,9 @@
 
 mod agents;
 mod diagnosis;
+mod everyday;
 mod faults;
 mod first_run;
+mod repairs;
 mod token_watch;
 mod workstation;

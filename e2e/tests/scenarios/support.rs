@@ -2,8 +2,9 @@
 //! and membership.
 
 use std::collections::BTreeMap;
+use std::ffi::OsStr;
 use std::io::{BufRead as _, BufReader};
-use std::process::{Child, Stdio};
+use std::process::{Child, Command, Stdio};
 use std::sync::mpsc::{Receiver, channel};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
@@ -19,6 +20,13 @@ pub const CLUSTER: &str = "three-nodes";
 
 /// The hosts of the samples.
 pub const HOSTS: [&str; 3] = ["n1", "n2", "n3"];
+
+/// A command that runs in the lab's control network.
+pub fn in_lab(lab: &Lab, program: impl AsRef<OsStr>) -> Command {
+    let mut command = Command::new("nsenter");
+    command.args(["-t", &lab.supervisor().pid().to_string(), "-n", "--"]).arg(program);
+    command
+}
 
 /// A complete lab of three hosts: operator running, agents enrolled, no cluster yet.
 pub fn lab(name: &str) -> Result<Lab> {

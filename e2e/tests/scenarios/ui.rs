@@ -4,7 +4,6 @@ mod browser;
 mod problems;
 mod screenshots;
 
-use std::ffi::OsStr;
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::net::{TcpListener, TcpStream};
 use std::path::Path;
@@ -18,7 +17,9 @@ use serde_json::{Value, json};
 
 use self::browser::Browser;
 use crate::approval::{account, plugin, wait_approval_request};
-use crate::support::{CLUSTER, apply, changes, current_conf, formed, two_links, wait_ready};
+use crate::support::{
+    CLUSTER, apply, changes, current_conf, formed, in_lab, two_links, wait_ready,
+};
 
 const SOON: Duration = Duration::from_secs(60);
 const CHANGE_LINK: &str = "#open-change a";
@@ -109,7 +110,7 @@ fn the_page_says_when_its_data_is_old_and_recovers() -> Result<()> {
         let can_approve = format!("document.querySelector('{APPROVE}').checkVisibility()");
         ensure!(browser.evaluate(&can_approve)? == false, "old data can be approved");
         control_plane.start_api_server()?;
-        browser.sees("#live", "Live", SOON)?;
+        browser.sees("#live", "Connected", SOON)?;
         browser.sees(APPROVE, "Approve", SOON)?;
         lab.operator()?.kill()?;
         browser.sees("#no-operator", "no operator is running", SOON)?;
@@ -207,13 +208,6 @@ fn without_reload(
     work(browser)?;
     ensure!(browser.evaluate("performance.timeOrigin")? == loaded, "the page was reloaded");
     Ok(())
-}
-
-/// A command that runs in the lab's control network.
-fn in_lab(lab: &Lab, program: impl AsRef<OsStr>) -> Command {
-    let mut command = Command::new("nsenter");
-    command.args(["-t", &lab.supervisor().pid().to_string(), "-n", "--"]).arg(program);
-    command
 }
 
 /// A running `kubectl pvecm ui`. It is killed on drop.

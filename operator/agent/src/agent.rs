@@ -11,6 +11,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context;
+use pvecm_core::change::Kind;
 use pvecm_core::ids::HostName;
 use pvecm_core::node::conf_file::ConfFile;
 use pvecm_crds::host::PveHostStatus;
@@ -26,6 +27,7 @@ use crate::ledger_file::{LedgerError, LedgerFile};
 use crate::monitor::{Monitors, cluster_log, links_connected};
 use crate::notify::Notifications;
 use crate::observe::Observation;
+use crate::ports::Source;
 use crate::ports::{CorosyncEvent, Host, MetricsSink};
 use crate::qnetd::Qnetd;
 use crate::repair::Repairs;
@@ -181,7 +183,7 @@ impl Agent {
     ) -> Result<(), LedgerError> {
         self.observe()?;
         // A stage is not resumed on facts that are unknown.
-        while self.env.silence.has_lasted_since_start() && !self.is_in_rescue() {
+        while self.env.silence.has_lasted_since_start() && !self.may_restart_daemon() {
             inputs.beat.beat();
             while let Ok(update) = inputs.wanted.try_recv() {
                 self.on_api(update);
@@ -268,9 +270,12 @@ impl Agent {
         Ok(())
     }
 
-    /// Whether the ledger has an unfinished stage of a rescue, which copes with silent sources.
-    fn is_in_rescue(&self) -> bool {
-        self.ledger_file.ledger().pending.as_ref().is_some_and(|pending| pending.stage.rescues())
+    /// Whether the agent is in a stage that restarts the daemon which hangs, or is free to begin one.
+    fn may_restart_daemon(&self) -> bool {
+        match &self.ledger_file.ledger().pending {
+            Some(pending) => pending.stage.rescues() || pending.stage.change_kind() == Kind::Pmxcfs,
+            None => !self.env.silence.is_silent(Source::Corosync),
+        }
     }
 
     /// The factor by which observations are spaced out in a large cluster.
@@ -327,6 +332,7 @@ impl Agent {
             CorosyncEvent::Down => self.env.agents.clear(),
             CorosyncEvent::Group(members) => {
                 self.env.agents = members;
+                self.notifications.on_group_change();
                 self.executor.feed_state(&self.env, &mut self.ledger_file)?;
             }
             CorosyncEvent::Message { from, bytes } => {

@@ -102,7 +102,7 @@ fn read(text: &str, hostname: &str, other_name: bool) -> anyhow::Result<Bootstra
     let understood = serde_yaml::from_str::<Bootstrap>(text);
     let bootstrap = understood.map_err(|why| {
         unchanged(format!(
-            "the input is not the complete output of `kubectl pvecm host enrol` ({why})"
+            "the input is not the complete output of `kubectl pvecm host enrol NAME` ({why})"
         ))
     })?;
     let (own, named) = (hostname.to_lowercase(), bootstrap.host.as_str());

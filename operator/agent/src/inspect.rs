@@ -10,6 +10,7 @@ use pvecm_core::ids::{LinkNumber, NodeId};
 use pvecm_core::link_quality::{Limits, Measured};
 use pvecm_core::node::conf_file::ConfFile;
 use pvecm_core::node::state::HostState;
+use pvecm_core::plan::Symptoms;
 
 use crate::paths::{PathError, PathRequest, measured};
 use crate::ports::{
@@ -46,6 +47,7 @@ pub fn inspect(host: &Host, state: &HostState) -> Reading {
         names.filter_map(|name| Some((name.clone(), host.machine.resolve(name)?))).collect();
     found.disk = host.inspector.database_disk();
     found.stopped_daemons = host.inspector.stopped_daemons();
+    found.kernels = host.inspector.kernels();
     found.now_secs = host.clock.time().as_second();
     let ended = |unit| host.inspector.ended_unit(unit);
     if state.corosync.is_none() && (state.disk_conf.is_some() || state.pmxcfs_conf.is_some()) {
@@ -61,6 +63,7 @@ pub fn inspect(host: &Host, state: &HostState) -> Reading {
             )
         });
         (found.trust, found.announced_address, reading.status_rounds) = files.unwrap_or_default();
+        found.newest_guests = newest_guests(host, state);
     } else {
         found.pmxcfs_unit = ended(Unit::PveCluster);
         found.has_files_below_mount =
@@ -76,6 +79,16 @@ pub fn inspect(host: &Host, state: &HostState) -> Reading {
         reading.retransmits = retransmits;
     }
     reading
+}
+
+/// Only a host that misses other nodes can have a database that differs from theirs.
+fn newest_guests(host: &Host, state: &HostState) -> Option<BTreeMap<u32, i64>> {
+    let members = state.corosync.as_ref().map_or(1, |corosync| corosync.members.len());
+    config(state).filter(|config| config.nodes.len() > members)?;
+    let all = host.ask(Source::Pmxcfs, |host| host.inspector.guests_written()).ok()??;
+    let mut all = Vec::from_iter(all);
+    all.sort_by_key(|(_, written)| std::cmp::Reverse(*written));
+    Some(all.into_iter().take(Symptoms::MOST_GUESTS).collect())
 }
 
 fn config(state: &HostState) -> Option<&Config> {

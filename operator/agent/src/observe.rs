@@ -150,3 +150,9 @@ fn others(host: &Host, own: &str) -> BTreeMap<String, IpAddr> {
     nodes.remove(own);
     nodes
 }
+
+/// Observes the host, and leaves out what a silent source knows.
+#[must_use]
+pub fn observe_known(host: &Host) -> Observation {
+    observe_in_time(host, &HostState::default())
+}

@@ -7,6 +7,7 @@ use pvecm_crds::host::AbsenceKind;
 
 use crate::commands::conf::Conf;
 use crate::commands::host::{absence, enrol, list, replace, upgrade};
+use crate::commands::spec::SpecCommand;
 use crate::commands::{ClusterCommand, adopt, check, version};
 use crate::connection::{Connection, online};
 use crate::exit::Verdict;
@@ -28,12 +29,15 @@ pub struct Args {
 enum Command {
     #[command(flatten)]
     Cluster(ClusterCommand),
-    /// Start managing a running cluster: install and enrol its agents over SSH, and import it.
+    /// Start managing an existing cluster: enrol its nodes over SSH, and import it.
     ///
     /// Logs in to every node as root, checks it, shows what it will do, and asks. It writes the
-    /// spec to a file and applies it with `approval: Manual`. corosync is not changed. After a
-    /// failure, run it again. The exit code is 1 if the cluster was not adopted or is not Ready.
+    /// spec to a file and applies it with `approval: Manual`. corosync is not changed. A cluster
+    /// with problems is adopted too, without the nodes that are off. Run it again to add those, or
+    /// after a failure. The exit code is 1 if the cluster was not adopted or is not Ready.
     Adopt(adopt::Args),
+    #[command(flatten)]
+    Spec(SpecCommand),
     /// List the hosts with their cluster, connection, configuration version and problems.
     Hosts(list::Args),
     /// Enrol, upgrade or replace a host, or declare that it is powered off.
@@ -50,7 +54,7 @@ enum Command {
     ///
     /// kubectl 1.26 and later looks for it in the PATH. kubectl's own completion must be set up.
     Completion,
-    /// Check the API server, CRDs, admission policies, operator, versions, hosts, tokens and health.
+    /// Check the installation, the versions, the hosts, their tokens and health.
     ///
     /// Prints one line for each, and the fix for each problem. The exit code is 1 if a check
     /// fails, and otherwise 2 if one could not run. Warnings do not affect it.
@@ -130,6 +134,7 @@ impl Args {
             Command::Adopt(args) => online(adopt::run(&args, connection)),
             Command::Check(args) => online(check::run(&args, connection)),
             Command::Cluster(command) => command.run(connection),
+            Command::Spec(command) => online(command.run(connection)),
             Command::Hosts(args) => online(list::run(&args, connection)),
             Command::Host(command) => online(command.run(connection)),
             Command::Conf(command) => command.run(),

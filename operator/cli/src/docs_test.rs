@@ -41,6 +41,49 @@ fn every_inline_command_uses_existing_subcommands_and_flags() {
     assert!(seen > 40, "the docs name only {seen} commands");
 }
 
+/// The values of a message stand in braces in its source.
+#[test]
+fn every_command_that_a_message_suggests_parses() {
+    let (mut faults, mut seen) = (Vec::new(), 0);
+    let sources = [
+        "crds/src",
+        "operator/core/src",
+        "operator/controller/src",
+        "operator/agent/src",
+        "operator/cli/src",
+        "operator/server/src",
+    ];
+    for (file, text) in files(&sources, "rs").into_iter().filter(|(file, _)| !file.contains("test"))
+    {
+        let code = text.split("#[cfg(test)]\nmod tests").next().unwrap_or_default().lines();
+        let code = code
+            .map(str::trim)
+            .filter(|line| !line.starts_with("//"))
+            .collect::<Vec<_>>()
+            .join("\n");
+        let code = code.replace("\\\n", "").replace("\\\"", "'");
+        for (at, _) in code.match_indices(CALLS[0]) {
+            let command = code[at..].split(['`', '"', '\n']).next().unwrap_or_default();
+            // A value in the place of the subcommand can be any, and only the shell calls `__complete`.
+            if !command[CALLS[0].len()..].starts_with(['{', '_']) && command != CALLS[0] {
+                seen += 1;
+                let filled: String = command
+                    .split(['{', '}'])
+                    .enumerate()
+                    .map(|(at, it)| if at % 2 == 0 { it } else { "1" })
+                    .collect();
+                let wrong = parse(
+                    &filled.replace("CLUSTER", "prod").replace("HOST", "n1").replace("NAME", "n1"),
+                );
+                let wrong = wrong.filter(|(kind, _)| *kind != ErrorKind::DisplayHelp);
+                faults.extend(wrong.map(|(kind, _)| format!("{file}: `{command}`: {kind}")));
+            }
+        }
+    }
+    assert!(faults.is_empty(), "{}", faults.join("\n"));
+    assert!(seen > 100, "the messages name only {seen} commands");
+}
+
 #[test]
 fn commands_are_extracted_and_wrong_ones_are_reported() {
     let block =
@@ -61,13 +104,18 @@ fn commands_are_extracted_and_wrong_ones_are_reported() {
 
 /// The path and contents of the README and of every page.
 fn pages() -> Vec<(String, String)> {
+    files(&["README.md", "operator/docs"], "md")
+}
+
+/// The path and contents of the files with this extension below these paths.
+fn files(paths: &[&str], wanted: &str) -> Vec<(String, String)> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
-    let mut paths = vec![root.join("README.md"), root.join("operator/docs")];
+    let mut paths = paths.iter().map(|path| root.join(path)).collect::<Vec<_>>();
     let mut pages = Vec::new();
     while let Some(path) = paths.pop() {
         if path.is_dir() {
             paths.extend(fs::read_dir(path).unwrap().map(|entry| entry.unwrap().path()));
-        } else if path.extension().is_some_and(|extension| extension == "md") {
+        } else if path.extension().is_some_and(|extension| extension == wanted) {
             pages.push((path.display().to_string(), fs::read_to_string(&path).unwrap()));
         }
     }
@@ -89,7 +137,8 @@ fn commands(block: &str) -> Vec<String> {
 pub fn call(line: &str) -> Option<String> {
     let at = CALLS.iter().filter_map(|call| line.find(call)).min()?;
     let ends = [" | ", " > ", " #", " && ", "; "];
-    let end = ends.iter().filter_map(|end| line[at..].find(end)).min();
+    let is_unquoted = |end: &usize| line[at..at + end].matches('"').count().is_multiple_of(2);
+    let end = ends.iter().filter_map(|end| line[at..].find(end)).filter(is_unquoted).min();
     Some(line[at..end.map_or(line.len(), |end| at + end)].trim().to_owned())
 }
 

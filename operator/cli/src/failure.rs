@@ -4,12 +4,16 @@
 
 use std::error::Error;
 use std::iter::successors;
+use std::path::Path;
 use std::time::Duration;
 
 use kube::client::AuthError;
 use kube::config::{KubeconfigError, LoadDataError};
 use kube::core::Status;
 use kube::runtime::watcher;
+
+/// It exists on a machine with pvecm-server.
+pub const SERVER_SETTINGS: &str = "/etc/pvecm-server";
 
 /// A proxy or a load balancer may answer with a whole web page.
 const MAX_FOREIGN_CHARS: usize = 80;
@@ -41,9 +45,17 @@ impl RequestError {
         let cause = root.split(" (os error").next().unwrap_or_default();
         let (summary, advice) = tls_error(error)
             .and_then(tls_advice)
-            .unwrap_or((None, "check the network, and the context with `kubectl cluster-info`"));
+            .unwrap_or((None, network_advice(Path::new(SERVER_SETTINGS).exists())));
         let cause = summary.unwrap_or(cause);
         Self::Unreachable { route: route.to_owned(), cause: cause.to_owned(), advice }
+    }
+}
+
+const fn network_advice(has_server: bool) -> &'static str {
+    if has_server {
+        "if that is this machine, run `systemctl start pvecm-server`"
+    } else {
+        "check the network, and the context with `kubectl cluster-info`"
     }
 }
 

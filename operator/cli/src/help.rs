@@ -18,6 +18,25 @@ Exit codes:
 const EXAMPLES: &[(&str, &str)] = &[
     ("Adopt the cluster of the node pve1", "adopt root@pve1"),
     ("The same with the Helm chart", "adopt root@pve1 -n pve --package pvecm-agent.deb"),
+    ("Create a cluster of three hosts", "create prod root@pve1 root@pve2 root@pve3"),
+    ("Let a new host join", "node add root@pve4"),
+    ("Let a host join with its guests", "node add root@pve4 --with-guests"),
+    ("Remove a running node", "node remove pve4"),
+    ("Remove a node that has failed for good", "node remove pve4 --dead"),
+    ("Add a second link", "link add 10.52.0.0/24"),
+    ("Print the edited spec for a repository", "link add 10.52.0.0/24 --dry-run -o yaml"),
+    ("Move link 0 to another network", "link move 0 10.53.0.0/24"),
+    ("Remove link 1", "link remove 1"),
+    ("Use link 1 whenever it is connected", "link prefer 1"),
+    ("Use another machine as the witness", "qdevice add root@witness"),
+    ("Use this machine", "qdevice add localhost"),
+    ("Remove the QDevice of the cluster prod", "qdevice remove --in prod"),
+    ("Migrate guests over their own network", "migration set --network 10.53.0.0/24"),
+    ("Change a setting that has no command", "edit prod"),
+    ("Save the spec", "export prod > prod.yaml"),
+    ("Undo the last edit", "undo"),
+    ("Undo the edit that led to a change", "undo prod-7"),
+    ("Try again after you have fixed the cause", "retry prod"),
     ("Check the installation", "check"),
     ("The same for a program", "check -o json"),
     ("Show a cluster", "status prod"),
@@ -37,10 +56,18 @@ const EXAMPLES: &[(&str, &str)] = &[
     ("The same in a script", "apply -f prod.yaml --yes --timeout 30m"),
     ("Approve the change that `plan` or `history` showed", "approve prod-7"),
     ("Approve the change that is waiting now", "approve prod"),
-    ("Pause before you upgrade and reboot hosts", "pause prod"),
-    ("Resume after the last host is back", "resume prod"),
+    ("Ask before you reboot a node", "maintenance begin pve1"),
+    ("Let HA move its guests first", "maintenance begin pve1 --ha"),
+    ("Wait until the node is healthy again", "maintenance end"),
+    (
+        "Upgrade and reboot all nodes",
+        "maintenance each -- ssh root@{} \"apt -y full-upgrade && reboot\"",
+    ),
+    ("Keep changes from starting", "pause prod"),
+    ("Allow them again", "resume prod"),
     ("List the changes and their outcomes", "history prod"),
-    ("Also show generations and approvals", "history prod -o wide"),
+    ("Show the old and new values of one change", "history prod-7"),
+    ("Also show generations and who approved", "history prod -o wide"),
     ("Import from the enrolled hosts", "import prod > prod.yaml"),
     ("Import from a file", "import prod --conf corosync.conf"),
     ("Check every single failure", "whatif prod"),
@@ -58,6 +85,9 @@ const EXAMPLES: &[(&str, &str)] = &[
     ("Create an archive for a bug report", "report prod -o report.tar.gz"),
     ("Show all clusters in a browser", "ui"),
     ("Open one cluster, on a fixed port for an SSH tunnel", "ui prod --port 8080"),
+    ("Repair what can be repaired", "repair prod"),
+    ("Follow a renumbered network without questions", "repair prod --network 10.60.0.0/24 --yes"),
+    ("Make a node standalone, also without quorum", "repair prod --standalone pve3"),
     ("Look at a file, offline", "ui --conf corosync.conf"),
     ("List the hosts of a namespace", "hosts -n pve"),
     ("List the hosts of a cluster, with versions and token expiry", "hosts prod -o wide"),
@@ -81,11 +111,59 @@ const EXAMPLES: &[(&str, &str)] = &[
         "Preview adding a second link",
         "conf edit corosync.conf --add-link 1 --network 10.1.0.0/24 --diff",
     ),
+    ("Follow a renumbered network", "conf edit corosync.conf --move-link 0 --network 10.60.0.0/24"),
     ("Edit the file in place", "conf edit corosync.conf --set totem.token=5000 --write"),
     ("Convert from udpu to knet", "conf convert corosync.conf --to knet > corosync.conf.new"),
     ("Install the script", "completion | install /dev/stdin ~/.local/bin/kubectl_complete-pvecm"),
     ("Compare the versions before an upgrade", "version -n pve"),
 ];
+
+/// The commands by task, in the order of `--help`.
+const GROUPS: [(&str, &str); 7] = [
+    ("Start", "adopt status create ui"),
+    ("Change the cluster", "node link qdevice migration edit undo approve retry history"),
+    ("Reboot and upgrade", "maintenance whatif pause resume"),
+    ("Find and repair problems", "explain repair recover notify check report"),
+    ("Hosts", "hosts host merge-check"),
+    ("Files", "export plan apply import conf"),
+    ("Other", "completion version"),
+];
+
+/// The subcommands of Proxmox VE's `pvecm`, each with its purpose and its equivalent.
+const PVECM_WORDS: [(&str, &str, &str); 7] = [
+    ("add", "add a node", "node add root@HOST"),
+    ("addnode", "add a node", "node add root@HOST"),
+    ("delnode", "remove a node", "node remove NODE"),
+    ("nodes", "list the nodes", "status"),
+    ("expected", "get quorum back", "repair"),
+    ("updatecerts", "repair SSH keys and certificates", "repair"),
+    ("keygen", "replace the authkey, raise `totem.keyGeneration`", "edit"),
+];
+
+/// The advice for a word of `pvecm`.
+pub fn equivalent(word: &str) -> Option<String> {
+    let (_, purpose, words) = PVECM_WORDS.iter().find(|(known, ..)| *known == word)?;
+    Some(format!(
+        "`{word}` is a command of Proxmox VE's pvecm. To {purpose}: kubectl pvecm {words}"
+    ))
+}
+
+/// Lists the top-level commands by task. clap has only one heading for them.
+pub fn grouped(command: Command) -> Command {
+    let (header, literal) = (command.get_styles().get_header(), command.get_styles().get_literal());
+    let mut text = String::from("{about-with-newline}\n{usage-heading} {usage}\n");
+    for (title, names) in GROUPS {
+        let _ = write!(text, "\n{header}{title}:{header:#}\n");
+        for (name, about) in names
+            .split(' ')
+            .filter_map(|name| Some((name, command.find_subcommand(name)?.get_about()?)))
+        {
+            let _ = writeln!(text, "  {literal}{name:12}{literal:#} {about}");
+        }
+    }
+    let _ = write!(text, "\n{header}Options:{header:#}\n{{options}}{{after-help}}");
+    command.help_template(text)
+}
 
 /// Adds the examples to a top-level command, or to its subcommands.
 pub fn with_examples(command: Command) -> Command {
@@ -122,6 +200,27 @@ mod tests {
         let help = command.clone().render_help().to_string();
         let examples = help.split_once("\nExamples:\n").unwrap_or_default().1;
         vec![(command.get_name().to_owned(), examples.lines().filter_map(call).collect())]
+    }
+
+    #[test]
+    fn every_command_is_in_one_group() {
+        let mut grouped: Vec<_> = GROUPS.iter().flat_map(|(_, names)| names.split(' ')).collect();
+        let command = Args::command();
+        let mut all: Vec<_> = command.get_subcommands().map(Command::get_name).collect();
+        assert_eq!(grouped[..2], ["adopt", "status"]);
+        grouped.sort_unstable();
+        all.sort_unstable();
+        assert_eq!(grouped, all);
+        let help = super::grouped(command).render_help().to_string();
+        assert_eq!(help.lines().find(|line| line.len() > crate::output::WIDTH), None);
+    }
+
+    #[test]
+    fn each_word_of_pvecm_has_an_equivalent_that_parses() {
+        for (word, ..) in PVECM_WORDS {
+            assert!(parse(&format!("pvecm {word}")).is_some(), "{word} is a command");
+            assert_eq!(parse(&call(&equivalent(word).unwrap()).unwrap()), None);
+        }
     }
 
     #[test]

@@ -27,9 +27,11 @@ mod source;
 mod ssh;
 mod ui;
 
+use std::ffi::OsString;
 use std::process::ExitCode;
 
-use clap::{CommandFactory as _, Parser as _};
+use clap::error::ContextKind;
+use clap::{CommandFactory as _, FromArgMatches as _};
 
 use crate::exit::Verdict;
 
@@ -42,10 +44,14 @@ fn run() -> anyhow::Result<Verdict> {
         output::print_bytes(completion::candidates(cli::Args::command(), words)?.as_bytes())?;
         return Ok(Verdict::Fine);
     }
-    match cli::Args::try_parse() {
+    match parse(std::env::args_os()) {
         Ok(args) => args.run(),
         Err(error) => usage(error),
     }
+}
+
+fn parse(words: impl IntoIterator<Item: Into<OsString> + Clone>) -> Result<cli::Args, clap::Error> {
+    cli::Args::from_arg_matches(&help::grouped(cli::Args::command()).try_get_matches_from(words)?)
 }
 
 /// Prints a usage error, or the help or version that clap also returns as an error.
@@ -53,7 +59,11 @@ fn usage(error: clap::Error) -> anyhow::Result<Verdict> {
     // clap quotes a wrong argument verbatim, so the message comes from the escaped arguments.
     let words = std::env::args_os().map(|word| output::escape::line(&word.to_string_lossy()));
     let words: Vec<_> = words.collect();
-    let error = cli::Args::try_parse_from(&words).err().unwrap_or(error);
+    let error = parse(&words).err().unwrap_or(error);
+    let unknown = error.get(ContextKind::InvalidSubcommand).map(ToString::to_string);
+    if let Some(advice) = unknown.and_then(|word| help::equivalent(&word)) {
+        anyhow::bail!(advice);
+    }
     if error.use_stderr()
         && ["status", "--check"].iter().all(|word| words.iter().any(|w| w == word))
     {

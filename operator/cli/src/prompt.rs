@@ -10,9 +10,21 @@ use crate::output;
 /// Asks a question and returns the reply; `None` if there is no terminal.
 pub type Ask<'a> = &'a mut dyn FnMut(&str) -> anyhow::Result<Option<String>>;
 
+/// Whether questions can be asked.
+pub fn has_terminal() -> bool {
+    stdin().is_terminal()
+}
+
+/// The user's login on this machine, also under sudo.
+pub fn login() -> String {
+    std::env::var("SUDO_USER")
+        .or_else(|_| std::env::var("USER"))
+        .unwrap_or_else(|_| "root".to_owned())
+}
+
 /// The [`Ask`] that reads standard input.
 pub fn ask(question: &str) -> anyhow::Result<Option<String>> {
-    if !stdin().is_terminal() {
+    if !has_terminal() {
         return Ok(None);
     }
     output::prompt(format!("{question}: "))?;
@@ -34,4 +46,14 @@ pub fn require_consent(question: &str) -> anyhow::Result<Option<Verdict>> {
         Some(false) => Some(Verdict::refused("nothing was changed")),
         None => Some(Verdict::refused("nothing was changed: no terminal to ask on; pass --yes")),
     })
+}
+
+/// Asks for one of these options, by its number or its text. `None` without a terminal or a valid reply.
+pub fn choose(question: &str, options: &[String]) -> anyhow::Result<Option<usize>> {
+    let numbered: Vec<_> =
+        (1..).zip(options).map(|(number, it)| format!("{number}: {it}")).collect();
+    let reply = ask(&format!("{question} [{}]", numbered.join(", ")))?;
+    Ok(reply.and_then(|reply| {
+        (0..options.len()).find(|at| reply == options[*at] || reply == (at + 1).to_string())
+    }))
 }

@@ -68,7 +68,7 @@ function receive(update) {
   document.title = update.title ?? "";
   outage.hidden = true;
   setText(element("outage-reason"), "");
-  setText(element("live"), "Live");
+  setText(element("live"), "Connected");
 }
 
 /** @param {string} reason */

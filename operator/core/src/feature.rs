@@ -37,6 +37,8 @@ pub enum Feature {
     /// The host was a member and has no corosync.conf, although no change took it out of its
     /// cluster. An agent lists it only then.
     FormerMember,
+    /// The repairs of pmxcfs, trust and addresses, and separation without quorum.
+    Repairs,
 }
 
 impl Feature {
@@ -50,6 +52,7 @@ impl Feature {
         Self::GuestImport,
         Self::PackageCheck,
         Self::Qdevice,
+        Self::Repairs,
     ];
 
     const OF_COROSYNC: &[Self] = &[
@@ -76,6 +79,7 @@ impl Feature {
             Self::PackageCheck => "PackageCheck",
             Self::Qdevice => "Qdevice",
             Self::FormerMember => "FormerMember",
+            Self::Repairs => "Repairs",
         }
     }
 

@@ -70,7 +70,7 @@ impl World {
         let mut spec = json!({});
         if qnetd.is_some() {
             spec["role"] = json!("Witness");
-        } else if self.scenario == Scenario::Separation {
+        } else if self.scenario == Scenario::Separation || self.detached == Some(at) {
             spec["afterRemoval"] = json!("LiveAlone");
         }
         if qnetd.is_none() && self.features.has(Feature::Imports) {

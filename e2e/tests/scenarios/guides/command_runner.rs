@@ -12,7 +12,7 @@ use pvecm_e2e::operator::repository;
 use pvecm_e2e::{Lab, binaries, command};
 use tempfile::TempDir;
 
-use crate::support::{CLUSTER, changes};
+use crate::support::{CLUSTER, changes, in_lab};
 
 /// Other tests run the lines that contain these strings. `tour` and `install` run the lab's
 /// commands, and the plugin's tests run the offline ones. `manual_removal` runs the scripts with
@@ -31,6 +31,10 @@ const ELSEWHERE: [&str; 11] = [
     "pvecm host upgrade",
     "pvecm ui",
 ];
+
+/// `ssh::everyday`, `ssh::repairs` and `health::notifications` run these commands, with their own
+/// names. They need SSH, a fourth node, a broken cluster or a mail server.
+const NEED_MORE: [&str; 4] = [" root@", "node remove n4", "repair --standalone ", "notify test"];
 
 /// The database of the pmxcfs stand-in is not in the format of the real one, so a script with this
 /// command cannot run.
@@ -119,14 +123,15 @@ impl<'lab> Reader<'lab> {
             line = line.replace(CHANGE, newest["metadata"]["name"].as_str().unwrap_or_default());
         }
         let line = line.replace("pvehost n4 ", "pvehost n3 ");
+        let line = line.replace("10.1.0.0/", "10.51.0.0/").replace("10.2.0.0/", "10.52.0.0/");
         Ok(line.replace("prod", CLUSTER).replace("CLUSTER", CLUSTER).replace("NAMESPACE", "pve"))
     }
 
     fn at_desk(&self) -> Result<Command> {
         let others = binaries::path_with_own()?;
         let dirs = [self.desk().to_owned()].into_iter().chain(env::split_paths(&others));
-        let mut command = Command::new("nsenter");
-        command.args(["-t", &self.lab.supervisor().pid().to_string(), "-n", "--"]);
+        let mut command = in_lab(self.lab, "env");
+        command.env("VISUAL", "true");
         command.env("PATH", env::join_paths(dirs)?).current_dir(self.desk());
         command.env("KUBECONFIG", self.desk().join("kubeconfig"));
         Ok(command)
@@ -165,7 +170,8 @@ fn lines_of(block: &str) -> Vec<String> {
     lines
         .map(|line| line.trim().to_owned())
         .filter(|line| {
-            !(line.is_empty() || has_any(line, &ELSEWHERE) || has_any(line, &NOT_IN_A_LAB))
+            let lists: [&[&str]; 3] = [&ELSEWHERE, &NEED_MORE, &NOT_IN_A_LAB];
+            !(line.is_empty() || lists.iter().any(|words| has_any(line, words)))
         })
         .collect()
 }

@@ -26,7 +26,10 @@ fn twenty_minutes_under_cpu_load_raise_no_alarm() -> Result<()> {
     let per_mille = (ticks(&n1)? - before) * 10 / began.elapsed().as_secs();
     let memory = agent(&n1, "grep -E 'VmRSS|RssAnon' status")?;
     println!("the agent of n1 used {per_mille} thousandths of a core\n{memory}");
-    let others: Vec<_> = written.iter().filter(|key| !key.contains("leases/")).collect();
+    // The API server compacts etcd, and Kubernetes notes that the lab runs no pods.
+    let expected = ["leases/", "compact_rev_key", "/registry/deployments/"];
+    let others: Vec<_> =
+        written.iter().filter(|key| !expected.iter().any(|it| key.contains(it))).collect();
     ensure!(others.is_empty(), "written while idle: {others:?}");
     assert_nothing_was_sent(&lab)?;
     assert_no_alarm(&lab)

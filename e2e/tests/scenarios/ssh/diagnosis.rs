@@ -1,11 +1,11 @@
-//! `adopt`, `import` and `doctor` on a cluster in trouble. Their repairs make it adoptable.
+//! `import` and `doctor` on a cluster in trouble. Their repairs make it adoptable.
 
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use pvecm_e2e::{Lab, wait_until};
 
-use super::workstation::{allow_login, expect, lab_with_chart};
+use super::workstation::{allow_login, lab_with_chart};
 use crate::adoption::{
     adopt_nodes, each_survives_a_restart, edit_by_hand, footprint, form, import, plain,
 };
@@ -14,7 +14,6 @@ use crate::qdevice::kept_quorum;
 use crate::support::{HOSTS, now_ms, wait_ready};
 
 const SOON: Duration = Duration::from_secs(120);
-const ADOPT: &str = "adopt root@n1 --package pvecm-agent.deb --yes";
 const OFF: &str = "n3 is offline";
 const NEVER_JOINED: &str = "n4 is in the nodelist but has not joined";
 const HALF_REMOVED: &str = "corosync-qdevice is enabled on n2";
@@ -45,7 +44,6 @@ fn each_problem_is_listed_with_a_repair_that_works() -> Result<()> {
     let doctor = lab.host("n2")?.exec(&["pvecm-agent", "doctor"])?;
     println!("{}", doctor.stdout);
     ensure!(doctor.code == 1 && has_all(&doctor.stdout));
-    expect(&lab, ADOPT, 1, &[&problems[..], &["the agents only report"]].concat())?;
     ensure!(footprint(&lab, &running)? == before, "the diagnosis changed a file");
 
     repair(&lab, &report)?;

@@ -14,7 +14,12 @@ pub const PACKAGE: &str = "/root/pvecm-agent.deb";
 
 /// Starts the chart's operator, and a workstation with the plugin. The hosts have no agent.
 pub fn lab_with_chart(name: &str) -> Result<Lab> {
-    let options = Options { level: Level::Bare, witnesses: 1, ..Options::scenario(name) };
+    hosts_with_chart(name, 3)
+}
+
+/// Like [`lab_with_chart`], with this many hosts.
+pub fn hosts_with_chart(name: &str, hosts: u8) -> Result<Lab> {
+    let options = Options { level: Level::Bare, hosts, witnesses: 1, ..Options::scenario(name) };
     let lab = Lab::up(options, &mut |_| ())?;
     lab.operator()?.install()?;
     lab.operator()?.start()?;

@@ -13,7 +13,7 @@ use pvecm_e2e::{Lab, wait_until};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use super::in_lab;
+use crate::support::in_lab;
 
 const TIMEOUT: Duration = Duration::from_secs(60);
 

@@ -63,7 +63,7 @@ fn the_pages_of_the_manual_can_be_reproduced() -> Result<()> {
 }
 
 pub(super) fn save(browser: &mut Browser, name: &str) -> Result<()> {
-    browser.sees("#live", "Live", SOON)?;
+    browser.sees("#live", "Connected", SOON)?;
     let image = browser.screenshot()?;
     let path = repository().join(format!("operator/docs/images/ui-{name}.png"));
     if std::env::var_os("UPDATE_SCREENSHOTS").is_some() {

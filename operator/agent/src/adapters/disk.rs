@@ -78,6 +78,7 @@ impl RealDisk {
             DiskFile::Authkey => (Path::new("/etc/corosync/authkey"), 0o400),
             DiskFile::NewAuthkey => (Path::new("/etc/corosync/authkey.new"), 0o400),
             DiskFile::OldAuthkey => (Path::new("/etc/corosync/authkey.old"), 0o400),
+            DiskFile::Hosts => (Path::new("/etc/hosts"), 0o644),
         }
     }
 }
@@ -111,6 +112,7 @@ impl Disk for RealDisk {
             Rejected::ClusterConf => "rejected-pve-corosync.conf",
             Rejected::LocalConf => "rejected-local-corosync.conf",
             Rejected::Authkey => "rejected-authkey",
+            Rejected::Hosts => "rejected-hosts",
         };
         make_backups()?;
         replace_file(Path::new(&format!("{}.{name}", prefix(attempt))), bytes, 0o400)

@@ -76,6 +76,10 @@ impl HighAvailability for HaManager {
         async { crm_command(&["arm-ha"]) }.boxed()
     }
 
+    fn set_maintenance(&self, node: &str, is_on: bool) -> Result<(), HostError> {
+        crm_command(&["node-maintenance", if is_on { "enable" } else { "disable" }, node])
+    }
+
     fn stop_daemons(&self) -> BoxFuture<'_, Result<(), HostError>> {
         async {
             for (unit, program) in DAEMONS {

@@ -81,7 +81,7 @@ pub enum ConnectivityError {
     /// The ServiceAccount lacks RBAC permissions.
     #[error(
         "the host's ServiceAccount may not read PveHost {host}: {why}; run `kubectl pvecm host \
-         enrol` to recreate its Role"
+         enrol {host}` to recreate its Role"
     )]
     Forbidden {
         /// Namespace and name.

@@ -59,7 +59,7 @@ fn bootstrap(facts: &Facts) -> Line {
             what,
             format!(
                 "the token in {BOOTSTRAP_PATH} is not restricted to root (mode {mode:o}); run \
-                 `chmod 600 {BOOTSTRAP_PATH}`, and `kubectl pvecm host enrol --renew` if it may \
+                 `chmod 600 {BOOTSTRAP_PATH}`, and `kubectl pvecm host enrol --renew NAME` if it may \
                  have leaked"
             ),
         ),
@@ -123,7 +123,7 @@ fn crds(reported_version: Option<&str>) -> Option<Line> {
 fn token(facts: &Facts) -> Option<Line> {
     let end = facts.token_end?;
     let left = end.duration_since(facts.now);
-    let renew = "run `kubectl pvecm host enrol --renew` and paste its output here";
+    let renew = "run `kubectl pvecm host enrol --renew NAME` and paste its output here";
     Some(if left <= SignedDuration::ZERO {
         Line::wrong("token", format!("expired at {end}; {renew}"))
     } else if left < ENDS_SOON {

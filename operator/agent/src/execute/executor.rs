@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use futures::FutureExt;
-use pvecm_core::change::{StageKind, StageResult};
+use pvecm_core::change::{Kind, StageKind, StageResult};
 use pvecm_core::ids::NodeId;
 use pvecm_core::node::ledger::{Last, Ledger, Pending, StageEnd, StageStart};
 use pvecm_core::node::precheck::verify_stage;
@@ -158,8 +158,12 @@ impl Executor {
         match select(&env.name, host, env.api.changes(), ledger_file.ledger()) {
             Choice::Nothing => self.refusal = None,
             Choice::Refuse(why) => self.refusal = Some(why.to_string()),
-            // Only a rescue begins on a host whose state is partly unknown.
-            Choice::Work(released) if env.silence.is_any() && !released.stage.rescues() => {
+            // Only what restarts a stuck daemon begins on a host whose state is partly unknown.
+            Choice::Work(released)
+                if env.silence.is_any()
+                    && !released.stage.rescues()
+                    && released.stage.change_kind() != Kind::Pmxcfs =>
+            {
                 self.must_select = true;
             }
             Choice::Work(released) => {

@@ -156,6 +156,10 @@ impl Job {
                 Kind::Restore
                 | Kind::Rejoin
                 | Kind::Rescue
+                | Kind::Reunite
+                | Kind::Detach
+                | Kind::Pmxcfs
+                | Kind::Trust
                 | Kind::Qdevice
                 | Kind::Ha
                 | Kind::Refresh,

@@ -1,18 +1,18 @@
 //! Runs a stage in which each host acts alone. Each action is idempotent, so it can be repeated
 //! after a crash.
 
-use pvecm_core::change::Action;
+use pvecm_core::change::{Action, RepairAction};
 
 use crate::kinds::authkey::{make_authkey, receive_authkey, seal_authkey, stage_authkey};
 use crate::kinds::form::form;
-use crate::kinds::join::{check_import, join};
+use crate::kinds::join::{check_import, check_replaced, join};
 use crate::kinds::qdevice::CertificateSubject;
 use crate::kinds::refresh::{refresh_stale_config, reload};
 use crate::kinds::rejoin::rejoin;
 use crate::kinds::rescue::{add_rescue_link, check_rescue_link};
 use crate::kinds::restart::restart;
 use crate::kinds::restore::{restore_cluster_config, restore_local_config};
-use crate::kinds::{form, ha, qdevice, recover, remove};
+use crate::kinds::{detach, form, ha, pmxcfs, qdevice, recover, remove, reunite, trust};
 use crate::ports::Host;
 use crate::stage::error::{ActionError, StageError, not_started};
 use crate::stage::task::{EncryptedSecrets, Task};
@@ -99,9 +99,32 @@ async fn run_action(
         Action::StartDevice {} => qdevice::start(host, task).await?,
         Action::StopDevice {} => qdevice::stop(host, task).await?,
         Action::PutDeviceAway {} => qdevice::archive(host, task).await?,
+        Action::Repair(action) => repair(host, task, action).await?,
         Action::Bury(_) => return Err(needs_group("recording a node's removal")),
     }
     Ok(())
+}
+
+async fn repair(host: &Host, task: &Task<'_>, action: &RepairAction) -> Result<(), ActionError> {
+    match action {
+        RepairAction::RestartPmxcfs {} => pmxcfs::restart(host, task).await,
+        RepairAction::ReplaceDatabase {} => pmxcfs::replace_database(host, task).await,
+        RepairAction::CorrectHosts { moves } => trust::correct_hosts(host, task, moves),
+        RepairAction::AnnounceAddress {} => trust::announce_address(host, task).await,
+        RepairAction::UpdateTrust { renews_certificate } => {
+            trust::update(host, task, *renews_certificate).await
+        }
+        RepairAction::CheckReunion {} => {
+            reunite::check(host, &task.pending.stage).map_err(not_started)
+        }
+        RepairAction::Reunite {} => reunite::reunite(host, task).await,
+        RepairAction::Detach { shared_storages, .. } => {
+            detach::detach(host, task, shared_storages).await
+        }
+        RepairAction::TrustMachine { host: replaced, .. } => {
+            check_replaced(host, replaced).map_err(not_started)
+        }
+    }
 }
 
 fn needs_group(what: &'static str) -> ActionError {

@@ -2,6 +2,7 @@
 
 use pvecm_core::change::Stage;
 use pvecm_core::guest_import::GuestImport;
+use pvecm_core::ids::HostName;
 use pvecm_core::node::failure::CheckFailure;
 use pvecm_core::node::ledger::Pending;
 use pvecm_core::node::precheck::may_form;
@@ -133,4 +134,21 @@ async fn restore_standalone(host: &Host, attempt: Attempt) -> Result<(), StageEr
     host.disk.bring_database_back(attempt)?;
     host.services.start(Unit::PveCluster).await?;
     qdevice::decommission(host, attempt).await
+}
+
+/// Checks that the machine which a reinstalled one replaces is not running. The ledger then records the
+/// new key.
+pub fn check_replaced(host: &Host, replaced: &HostName) -> Result<(), StageError> {
+    let observed = observe(host);
+    let nodes = observed.disk_conf.iter().filter_map(|file| file.config()).flat_map(|it| &it.nodes);
+    let corosync = observed.corosync.as_ref().ok_or(CheckFailure::CorosyncNotRunning)?;
+    let (seen, unseen): (Vec<_>, Vec<_>) =
+        nodes.partition(|node| corosync.local == Some(node.id) || corosync.sees(node.id));
+    // A node's name can differ from its PveHost's, so any node that is off could be this host.
+    let is_named =
+        seen.iter().any(|node| node.name.as_str().eq_ignore_ascii_case(replaced.as_str()));
+    if is_named || unseen.is_empty() {
+        return Err(StageError::OldMachineRuns(replaced.clone()));
+    }
+    Ok(())
 }

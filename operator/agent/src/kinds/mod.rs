@@ -2,9 +2,11 @@
 
 pub mod authkey;
 pub mod datacenter;
+pub mod detach;
 pub mod form;
 pub mod ha;
 pub mod join;
+pub mod pmxcfs;
 pub mod qdevice;
 pub mod recover;
 pub mod refresh;
@@ -14,3 +16,5 @@ pub mod remove;
 pub mod rescue;
 pub mod restart;
 pub mod restore;
+pub mod reunite;
+pub mod trust;

@@ -237,6 +237,15 @@ pub async fn separate(
     accepted: &BTreeSet<String>,
 ) -> Result<(), ActionError> {
     check_may_separate(&task.pending.stage, &host.machine.hostname()).map_err(not_started)?;
+    become_standalone(host, task, accepted).await
+}
+
+/// The steps of [`separate`] after its check.
+pub(super) async fn become_standalone(
+    host: &Host,
+    task: &Task<'_>,
+    accepted: &BTreeSet<String>,
+) -> Result<(), ActionError> {
     let alone = match stop_and_back_up(host, task).await {
         Ok(()) => remove_cluster(host, task, accepted).await,
         Err(why) => Err(why),

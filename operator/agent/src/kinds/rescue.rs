@@ -14,13 +14,12 @@ use pvecm_core::node::rescue::{
     nodes,
 };
 use pvecm_core::node::stall::{PmxcfsProgress, Sample, StallWatch, Stuck};
-use pvecm_core::node::state::HostState;
 use pvecm_core::node::verify::check_contents;
 use tokio::sync::oneshot;
 use tokio::sync::oneshot::error::TryRecvError;
 use tracing::Instrument as _;
 
-use crate::observe::{Observation, observe, observe_in_time};
+use crate::observe::{Observation, observe, observe_known};
 use crate::operations::request_reload;
 use crate::paths::asks;
 use crate::ports::{FileOperation, Host, HostError, NoAnswer, Source, Unit};
@@ -77,11 +76,6 @@ fn write_local_file(host: &Host, stage: &Stage, observed: &Observation) -> Resul
     why_stopped(host, observed)?;
     tracing::warn!("adding a rescue link in /etc/corosync/corosync.conf");
     Ok(conf_file::install(host, stage.config.text.as_bytes())?)
-}
-
-/// Observes the host, and leaves out what a silent source knows.
-fn observe_known(host: &Host) -> Observation {
-    observe_in_time(host, &HostState::default())
 }
 
 /// Whether corosync is known not to run. One that does not answer still runs.

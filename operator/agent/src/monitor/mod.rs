@@ -7,6 +7,7 @@ mod exit_reason;
 mod inspection;
 mod link_quality;
 mod loss_check;
+mod maintenance;
 mod outages;
 mod path_probe;
 mod path_tests;
@@ -21,6 +22,7 @@ use pvecm_core::node::conf_file::ConfFile;
 use pvecm_core::node::ledger::{Ledger, Started};
 use pvecm_core::node::state::HostState;
 use pvecm_crds::PveHost;
+use pvecm_crds::host::GuestWritten;
 use pvecm_crds::host::{HostCatalog, HostHealth, HostLinkFault, HostMeasured};
 
 use crate::env::Env;
@@ -34,6 +36,7 @@ use inspection::Inspections;
 use link_quality::LinkMonitor;
 pub(crate) use link_quality::broken_links;
 use loss_check::LossCheck;
+use maintenance::MaintenanceWork;
 use outages::OutageCounter;
 use path_probe::PathProbe;
 use path_tests::PathTester;
@@ -58,6 +61,7 @@ pub(crate) struct Monitors {
     tests: PathTester,
     outages: OutageCounter,
     twin: TwinWatch,
+    maintenance: MaintenanceWork,
 }
 
 impl Monitors {
@@ -109,6 +113,7 @@ impl Monitors {
         }
         self.tests.update(env, self.inspections.current(), in_stage);
         self.outages.update(env, in_stage);
+        self.maintenance.update(env);
     }
 
     /// Call with each version of the PveHost that the API server has stored.
@@ -133,6 +138,13 @@ impl Monitors {
     pub fn health(&self, env: &Env, findings: &[Problem]) -> HostHealth {
         let mut health = HostHealth::new(findings, self.tests.results());
         health.outages = self.outages.report(env.host.clock.time());
+        health.maintenance = self.maintenance.answer();
+        let written = |(id, at): (&u32, &i64)| GuestWritten {
+            id: (*id).into(),
+            written_seconds: (*at).max(0),
+        };
+        let guests = self.inspections.current().newest_guests.as_ref();
+        health.newest_guests = guests.map(|guests| guests.iter().map(written).collect());
         health
     }
 
@@ -163,6 +175,7 @@ impl Monitors {
             () = self.catalog.ended() => {}
             () = self.inspections.ended() => {}
             () = self.tests.ended() => {}
+            () = self.maintenance.ended() => {}
         }
     }
 

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use pvecm_core::health::Outages;
+use pvecm_core::ids::NodeId;
 use pvecm_crds::host::LinkOutages;
 
 use crate::env::Env;
@@ -21,8 +22,9 @@ type At = (i32, i64);
 #[derive(Debug, Default)]
 pub(super) struct OutageCounter {
     ended: BTreeMap<At, Vec<Timestamp>>,
-    ring: String,
-    /// The links that were connected at some time in this ring, and those of them that are not now.
+    /// Not the ring's ID: the failure of the active link can form a new ring of the same members.
+    members: BTreeSet<NodeId>,
+    /// The links that were connected at some time with these members, and those of them that are not now.
     was_up: BTreeSet<At>,
     down: BTreeSet<At>,
     has_resumed: bool,
@@ -32,10 +34,9 @@ impl OutageCounter {
     pub fn update(&mut self, env: &Env, in_stage: bool) {
         self.resume(env);
         let corosync = env.state.corosync.as_ref().filter(|_| !in_stage);
-        let ring = corosync.map_or("", |corosync| &corosync.ring);
-        if ring != self.ring {
-            (self.ring, self.was_up, self.down) =
-                (ring.to_owned(), BTreeSet::new(), BTreeSet::new());
+        let members = corosync.map(|corosync| corosync.members.clone()).unwrap_or_default();
+        if members != self.members {
+            (self.members, self.was_up, self.down) = (members, BTreeSet::new(), BTreeSet::new());
         }
         let now = Timestamp::from_second(env.host.clock.time().as_second()).unwrap_or_default();
         for ((node, link), is_up) in corosync.iter().flat_map(|corosync| &corosync.links) {

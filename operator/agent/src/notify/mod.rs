@@ -5,7 +5,7 @@
 
 mod test_message;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use pvecm_core::health::notify::{Bulletin, Journal, Message, Schedule, Settings, Situation};
@@ -40,8 +40,8 @@ pub(crate) struct Notifications {
     journal: Journal,
     schedule: Schedule,
     peers: BTreeMap<NodeId, Bulletin>,
-    /// The last bulletin that this agent has sent, and the agents that got it.
-    told: Option<(Bulletin, BTreeSet<NodeId>)>,
+    /// The bulletin that every agent of the group has got from this one.
+    told: Option<Bulletin>,
     /// Its result is `None` if sending has failed.
     job: Job<Option<Journal>>,
     failed_at: Option<Instant>,
@@ -70,6 +70,11 @@ impl Notifications {
             self.journal.merge(&health.journal);
             self.peers.insert(from, health);
         }
+    }
+
+    /// An agent that has left and joined again has lost the bulletin, although the group looks the same.
+    pub fn on_group_change(&mut self) {
+        self.told = None;
     }
 
     pub fn test_result(&self) -> Option<&NotificationTest> {
@@ -153,7 +158,7 @@ impl Notifications {
 
     /// Sends the bulletin if it or the group has changed.
     fn tell(&mut self, env: &Env, bulletin: Bulletin) {
-        let next = Some((bulletin.clone(), env.agents.clone()));
+        let next = Some(bulletin.clone());
         if env.agents.len() < 2 || env.silence.is_silent(Source::Corosync) {
             self.told = None;
         } else if self.told != next {

@@ -17,6 +17,8 @@ pub enum DiskFile {
     NewAuthkey,
     /// /etc/corosync/authkey.old, mode 0400: the previous key.
     OldAuthkey,
+    /// /etc/hosts, mode 0644.
+    Hosts,
 }
 
 /// A file that a repair replaces.
@@ -28,6 +30,8 @@ pub enum Rejected {
     LocalConf,
     /// /etc/corosync/authkey.
     Authkey,
+    /// /etc/hosts.
+    Hosts,
 }
 
 /// The host's own disk.

@@ -16,6 +16,8 @@ pub trait HighAvailability: Send + Sync {
     fn disarm(&self) -> BoxFuture<'_, Result<(), HostError>>;
     /// Requests that HA is re-armed.
     fn arm(&self) -> BoxFuture<'_, Result<(), HostError>>;
+    /// Requests that a node enters or leaves the maintenance mode, in which HA moves its guests away.
+    fn set_maintenance(&self, node: &str, is_on: bool) -> Result<(), HostError>;
     /// Stops this host's LRM and then its CRM, if they are installed. Each releases its lock.
     fn stop_daemons(&self) -> BoxFuture<'_, Result<(), HostError>>;
     /// Starts this host's CRM and LRM, if they are enabled.

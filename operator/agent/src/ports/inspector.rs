@@ -1,5 +1,7 @@
 //! The facts that only the health checks need. No call changes the host or writes to its logs.
 
+use std::collections::BTreeMap;
+
 use pvecm_core::health::host::{DiskSpace, Interface, TrustFiles, UnitState};
 
 use super::services::Unit;
@@ -14,10 +16,18 @@ pub trait Inspector: Send + Sync {
     fn has_files_below_mount(&self) -> bool;
     /// The units of Proxmox VE that are enabled and do not run. No process is started.
     fn stopped_daemons(&self) -> Vec<String>;
+    /// The running kernel and the one that would boot, if they differ.
+    fn kernels(&self) -> Option<(String, String)>;
+    /// Whether the machine is starting or shutting down. Runs a program.
+    fn is_in_transition(&self) -> bool;
+    /// Why Ceph cannot do without these services of one kind, such as `osd`. Runs a program.
+    fn ceph_objection(&self, kind: &str, ids: &[&str]) -> Option<String>;
     /// How an installed unit has ended. `None` while it starts or runs. Runs programs.
     fn ended_unit(&self, unit: Unit) -> Option<UnitState>;
     /// The SSH keys and certificates. Reads /etc/pve.
     fn trust_files(&self) -> Option<TrustFiles>;
+    /// When each guest's configuration was written, in seconds since 1970. Reads /etc/pve.
+    fn guests_written(&self) -> Option<BTreeMap<u32, i64>>;
     /// A counter that grows with each round of pvestatd, while that runs. Reads /etc/pve.
     fn status_rounds(&self) -> Option<u64>;
 }

@@ -2,11 +2,12 @@
 //! reported as one line.
 
 use std::io;
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::str::Utf8Error;
 
 use pvecm_core::conf::ConfError;
 use pvecm_core::ha::{Arming, DisarmObstacle, Ha};
+use pvecm_core::ids::{HostName, NodeName};
 use pvecm_core::node::boot_check::Idle;
 use pvecm_core::node::failure::CheckFailure;
 use pvecm_core::references::OnlyNode;
@@ -169,6 +170,31 @@ pub enum StageError {
     /// Removing the node would leave a list empty.
     #[error(transparent)]
     OnlyNode(#[from] OnlyNode),
+
+    // Repairs
+    /// pve-cluster was started, and /etc/pve is not usable at the deadline.
+    #[error(
+        "/etc/pve does not work although pve-cluster was started; see `journalctl -u pve-cluster`"
+    )]
+    PmxcfsDoesNotWork,
+    /// The pmxcfs of a member takes no writes.
+    #[error("a write to /etc/pve does not end, so pve-cluster may hang on another node")]
+    WriteBlocks,
+    /// The database may be in order.
+    #[error("pmxcfs has not failed to open its database, so that is not replaced")]
+    DatabaseNotDamaged,
+    /// The damaged database may be the only copy.
+    #[error("no other pmxcfs is in a quorate ring with this host, so its database is not replaced")]
+    NoOtherDatabase,
+    /// /etc/hosts would lead to another machine.
+    #[error("{0} is not an address of a listed node {1}")]
+    NotAddressOf(IpAddr, NodeName),
+    /// The nodes that stay would recover this guest.
+    #[error("HA on the other nodes would start {0} a second time")]
+    GuestUnderHa(String),
+    /// Two machines would be the same node.
+    #[error("corosync still reaches the old machine of {0}; power it off")]
+    OldMachineRuns(HostName),
 
     // Keys
     /// The change's status has no secret for this host.

@@ -47,6 +47,12 @@ impl Task<'_> {
         self.deadline_ms.saturating_sub(host.clock.now().millis)
     }
 
+    /// A deadline that starts now. A repair that a reboot has interrupted is finished, because the
+    /// state before it was broken.
+    pub(crate) fn renewed_deadline_ms(&self, host: &Host) -> u64 {
+        host.clock.now().millis + u64::from(self.pending.stage.confirm_timeout_secs) * 1000
+    }
+
     /// Checks that the configuration from before the stage is active.
     pub(crate) fn check_parent(&self, observed: &HostState) -> Result<(), ActionError> {
         parent_is_active(self.pending.expects.as_ref(), observed).map_err(not_started)

@@ -112,7 +112,7 @@ fn features(identity: &Identity) -> Vec<String> {
 /// a change that takes the host out of its cluster clears them.
 pub fn former_member(seen: &HostState, ledger: &Ledger) -> Option<String> {
     let has_no_cluster = seen.pmxcfs_conf.is_none() && seen.disk_conf.is_none();
-    let was_member = !ledger.node_addresses.is_empty();
+    let was_member = ledger.detached || !ledger.node_addresses.is_empty();
     (has_no_cluster && was_member).then(|| Feature::FormerMember.name().to_owned())
 }
 
@@ -160,7 +160,7 @@ pub(super) fn file_view(file: &ConfFile, known: Option<&str>) -> FileView {
     FileView { version, digest, text }
 }
 
-fn membership(corosync: &CorosyncView) -> Option<Membership> {
+pub(super) fn membership(corosync: &CorosyncView) -> Option<Membership> {
     // corosync answers queries a moment before it reports its first membership.
     if corosync.ring.is_empty() {
         return None;
@@ -172,7 +172,7 @@ fn membership(corosync: &CorosyncView) -> Option<Membership> {
     })
 }
 
-fn quorum(corosync: &CorosyncView) -> Option<HostQuorum> {
+pub(super) fn quorum(corosync: &CorosyncView) -> Option<HostQuorum> {
     let votes = corosync.votes?;
     Some(HostQuorum {
         quorate: corosync.quorate,

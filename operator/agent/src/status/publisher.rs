@@ -68,7 +68,7 @@ impl StatusPublisher {
             return;
         }
         let status = if sources.env.silence.has_lasted_since_start() {
-            let Some(status) = self.mark_stored(sources.env, host) else { return };
+            let Some(status) = self.mark_stored(sources, host) else { return };
             PveHostStatus { health: Some(health(sources)), ..status }
         } else {
             self.assemble(sources, host.metadata.generation)
@@ -86,7 +86,8 @@ impl StatusPublisher {
 
     /// Returns the report of the agent's last run in this boot, marked as old. Without one there is
     /// nothing to publish, because a host without files would look empty.
-    fn mark_stored(&mut self, env: &Env, host: &PveHost) -> Option<PveHostStatus> {
+    fn mark_stored(&mut self, sources: &Sources<'_>, host: &PveHost) -> Option<PveHostStatus> {
+        let Sources { env, ledger, .. } = sources;
         let stored = own_part(host.status.as_ref());
         let mut status = stored.filter(|it| it.boot_id.as_ref() == Some(&env.identity.boot_id))?;
         let (ready, now) = (conditions::unanswered(env.silence.message()?), env.host.clock.time());
@@ -94,6 +95,12 @@ impl StatusPublisher {
         status.conditions.retain(|condition| condition.type_ != kind::READY);
         status.conditions.splice(..0, ready);
         status.pmxcfs.iter_mut().for_each(|pmxcfs| pmxcfs.writable = false);
+        // The operator plans no restart of pmxcfs for a host whose report is of an earlier ring.
+        if let Some(corosync) = &env.state.corosync {
+            (status.membership, status.quorum) =
+                (build::membership(corosync), build::quorum(corosync));
+        }
+        status.applied = build::applied(ledger);
         Some(status)
     }
 

@@ -16,6 +16,7 @@ pub struct Health {
     pub retransmits: Option<u64>,
     pub notified: Vec<Notification>,
     pub cannot_notify: bool,
+    pub maintenance_commands: Vec<String>,
 }
 
 impl Inspector for FakeHost {
@@ -34,10 +35,22 @@ impl Inspector for FakeHost {
     fn stopped_daemons(&self) -> Vec<String> {
         Vec::new()
     }
+    fn kernels(&self) -> Option<(String, String)> {
+        None
+    }
+    fn is_in_transition(&self) -> bool {
+        false
+    }
+    fn ceph_objection(&self, _: &str, _: &[&str]) -> Option<String> {
+        None
+    }
     fn ended_unit(&self, _: Unit) -> Option<UnitState> {
         Some(UnitState::default())
     }
     fn trust_files(&self) -> Option<TrustFiles> {
+        None
+    }
+    fn guests_written(&self) -> Option<std::collections::BTreeMap<u32, i64>> {
         None
     }
     fn status_rounds(&self) -> Option<u64> {

@@ -188,6 +188,11 @@ impl HighAvailability for FakeHost {
         self.ask_crm("arm-ha", "");
         ready(Ok(())).boxed()
     }
+    fn set_maintenance(&self, node: &str, is_on: bool) -> Result<(), HostError> {
+        let verb = if is_on { "enable" } else { "disable" };
+        self.world().health.maintenance_commands.push(format!("{verb} {node}"));
+        Ok(())
+    }
     fn stop_daemons(&self) -> BoxFuture<'_, Result<(), HostError>> {
         let mut world = self.world();
         if world.has(Fault::HaDaemonsDoNotStop) {

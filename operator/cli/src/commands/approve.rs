@@ -8,12 +8,13 @@ use pvecm_crds::decode::Decoded;
 use pvecm_crds::{PveChange, PveCluster};
 use serde_json::{Value, json};
 
+use super::history::{self, APPROVED_BY};
 use crate::connection::Connection;
 use crate::exit::Verdict;
 use crate::field_owner::FIELD_MANAGER;
 use crate::output::say;
 use crate::source::live;
-use crate::{completion, object_name};
+use crate::{completion, object_name, output, prompt};
 
 /// The arguments of `approve`.
 #[derive(Debug, clap::Args)]
@@ -24,6 +25,9 @@ pub struct Args {
     name: Option<String>,
     /// The number of the change, if NAME is a PveCluster.
     number: Option<i64>,
+    /// Do not show the change and ask. Without a terminal, the command never does.
+    #[arg(short, long)]
+    yes: bool,
 }
 
 /// Approves a change.
@@ -40,7 +44,21 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
         }
         (None, _) => format!("pvecluster/{}", live::cluster_name(&client, &namespace, None).await?),
     };
-    approve(&client, &namespace, &name).await
+    if args.yes || !prompt::has_terminal() {
+        return approve(&client, &namespace, &name).await;
+    }
+    let change = match find(&client, &namespace, &name).await? {
+        ApprovalTarget::Change(change) => change,
+        ApprovalTarget::Nothing(why) => return Ok(Verdict::refused(&why)),
+    };
+    if change.outcome().is_none() && !change.spec.approved {
+        output::show(&history::details(&change))?;
+        if let Some(refusal) = prompt::require_consent(&format!("Approve {}?", change.name_any()))?
+        {
+            return Ok(refusal);
+        }
+    }
+    report(&client, &namespace, &change).await
 }
 
 pub(super) async fn approve(
@@ -52,8 +70,13 @@ pub(super) async fn approve(
         ApprovalTarget::Change(change) => change,
         ApprovalTarget::Nothing(why) => return Ok(Verdict::refused(&why)),
     };
+    report(client, namespace, &change).await
+}
+
+/// Approves a change, and prints the result.
+async fn report(client: &Client, namespace: &str, change: &PveChange) -> anyhow::Result<Verdict> {
     let (name, summary) = (change.name_any(), &change.spec.plan.summary);
-    match approve_change(client, namespace, &change).await? {
+    match approve_change(client, namespace, change).await? {
         Approval::Granted => say(format!("{name} approved: {summary}"))?,
         Approval::AlreadyGranted => say(format!("{name} is already approved: {summary}"))?,
         Approval::Ended(outcome) => {
@@ -110,7 +133,7 @@ pub(super) async fn grant(
 fn approval(change: &PveChange) -> Value {
     json!({
         "apiVersion": PveChange::api_version(&()), "kind": PveChange::kind(&()),
-        "metadata": {"name": change.name_any(), "uid": change.uid()},
+        "metadata": {"name": change.name_any(), "uid": change.uid(), "annotations": {APPROVED_BY: prompt::login()}},
         "spec": {"approved": true},
     })
 }
@@ -192,7 +215,10 @@ mod tests {
         let [(query, body)] = writes.as_slice() else { panic!("{writes:?}") };
         assert!(query.contains("fieldManager=pvecm"), "{query}");
         assert_eq!(body["spec"], json!({"approved": true}));
-        assert_eq!(body["metadata"], json!({"name": "prod-7", "uid": "c-7"}));
+        assert_eq!(
+            body["metadata"],
+            json!({"name": "prod-7", "uid": "c-7", "annotations": {APPROVED_BY: prompt::login()}})
+        );
     }
 
     #[tokio::test]

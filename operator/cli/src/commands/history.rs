@@ -3,22 +3,28 @@
 use std::cmp::Reverse;
 
 use jiff::Timestamp;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::FieldsV1;
 use kube::api::ListParams;
-use kube::{Api, ResourceExt as _};
-use pvecm_crds::PveChange;
+use kube::{Api, Client, ResourceExt as _};
 use pvecm_crds::change::Outcome;
+use pvecm_crds::{PveChange, PveCluster};
 
-use super::cluster_arg::ClusterArg;
 use crate::connection::Connection;
 use crate::exit::Verdict;
 use crate::output::{Listing, Text, Tone, age, print_listing, select_columns};
+use crate::render::diff::unified;
 use crate::source::live;
+use crate::{completion, object_name};
+
+/// The annotation with the login that has approved a change. The approver writes it, so it is no proof.
+pub(super) const APPROVED_BY: &str = "pvecm.io/approved-by";
 
 /// The arguments of `history`.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    #[command(flatten)]
-    cluster: ClusterArg,
+    /// The PveCluster [default: the only one in the namespace], or a PveChange to show in full.
+    #[arg(add = completion::clusters_and_changes())]
+    cluster: Option<String>,
     /// List the changes of all clusters in every namespace.
     #[arg(short = 'A', long, conflicts_with = "cluster")]
     all_namespaces: bool,
@@ -30,13 +36,19 @@ pub struct Args {
 /// Prints the changes, newest first.
 pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
     let (client, namespace) = connection.connect().await?;
+    let given = args.cluster.as_deref();
+    if let Some(change) = named_change(&client, &namespace, given).await? {
+        print_listing(args.output, std::slice::from_ref(&change), |_| details(&change))?;
+        return Ok(Verdict::Fine);
+    }
+    let given = given.map(object_name::parse::<PveCluster>).transpose()?;
     let (cluster, changes) = if args.all_namespaces {
         let mut changes =
             live::list::<PveChange>(&Api::all(client), &ListParams::default()).await?;
         changes.sort_by_key(|change| Reverse((change.creation_timestamp(), change.spec.number)));
         (None, changes)
     } else {
-        let name = live::cluster_name(&client, &namespace, args.cluster.name()).await?;
+        let name = live::cluster_name(&client, &namespace, given.as_deref()).await?;
         live::cluster(&client, &namespace, &name).await?;
         let mut changes = live::changes_or_partial(&client, &namespace, &name).await?;
         changes.reverse();
@@ -45,6 +57,72 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
     let (changes, now) = (live::readable(changes), Timestamp::now());
     print_listing(args.output, &changes, |wide| text(cluster.as_deref(), &changes, wide, now))?;
     Ok(Verdict::Fine)
+}
+
+/// A cluster's name takes precedence.
+async fn named_change(
+    client: &Client,
+    namespace: &str,
+    given: Option<&str>,
+) -> anyhow::Result<Option<PveChange>> {
+    let Some(Ok(name)) = given.map(object_name::parse::<PveChange>) else { return Ok(None) };
+    let is_cluster = live::get::<PveCluster>(&Api::namespaced(client.clone(), namespace), &name)
+        .await?
+        .is_some();
+    if is_cluster {
+        Ok(None)
+    } else {
+        live::get(&Api::namespaced(client.clone(), namespace), &name).await
+    }
+}
+
+/// Who has approved a change: the login that the plugin has recorded, or else the program that did it.
+fn approver(change: &PveChange) -> String {
+    let recorded = change.annotations().get(APPROVED_BY).cloned();
+    let approves = |fields: &FieldsV1| fields.0.pointer("/f:spec/f:approved").is_some();
+    let program = || {
+        change
+            .managed_fields()
+            .iter()
+            .find(|it| it.fields_v1.as_ref().is_some_and(approves))?
+            .manager
+            .clone()
+    };
+    if change.spec.approved {
+        recorded.or_else(program).unwrap_or_else(|| "yes".to_owned())
+    } else {
+        "-".to_owned()
+    }
+}
+
+/// One change with its stages, and the old and new lines of corosync.conf.
+pub(super) fn details(change: &PveChange) -> Text {
+    let (mut text, plan) = (Text::default(), &change.spec.plan);
+    let [_, name, outcome, risk, _, age, _, _, approver, summary] = row(change, Timestamp::now());
+    text.verdict(name, verdict(Some(change)).0, summary);
+    let mut facts =
+        vec![("Outcome", outcome), ("Risk", risk), ("Age", age), ("Approved by", approver)];
+    let stages = (1..).zip(&plan.stages).map(|(number, stage)| {
+        (if number == 1 { "Stages" } else { "" }, format!("{number}. {}", stage.summary))
+    });
+    facts.extend(stages);
+    text.facts(&facts);
+    if let Some((first, last)) = plan.stages.first().zip(plan.stages.last()) {
+        // A change stores only the file of its rollback, which is the old one with a later version.
+        let back = first.back.as_ref().unwrap_or(&first.config);
+        let line = |version| format!("config_version: {version}\n");
+        let before = plan.parent.as_ref().map_or_else(String::new, |parent| {
+            back.text.replace(&line(back.version), &line(parent.config_version))
+        });
+        if before != last.config.text {
+            text.blank();
+            text.file(&unified(
+                ("corosync.conf (old)", &before),
+                ("corosync.conf (new)", &last.config.text),
+            ));
+        }
+    }
+    text
 }
 
 const COLUMNS: [&str; 10] = [
@@ -119,7 +197,7 @@ fn row(change: &PveChange, now: Timestamp) -> [String; 10] {
         age(created.map_or(0, |created| now.as_second() - created.0.as_second())),
         change.spec.number.to_string(),
         plan.generation.to_string(),
-        if change.spec.approved { "yes" } else { "-" }.to_owned(),
+        approver(change),
         why.map_or_else(|| plan.summary.clone(), |why| format!("{} ({why})", plan.summary)),
     ]
 }
@@ -159,5 +237,21 @@ pve         prod-3   InProgress   Live   1/1      3h    3        1            ye
 ";
         assert_eq!(text(None, &changes[..2], true, now).to_string(), expected);
         assert_eq!(text(Some("prod"), &[], false, now).to_string(), "prod: No changes\n");
+    }
+
+    #[test]
+    fn one_change_shows_its_old_and_new_lines_and_its_approver() {
+        let mut change = fake::change(7, "Live");
+        change["metadata"]["annotations"] = json!({APPROVED_BY: "admin"});
+        change["spec"]["approved"] = json!(true);
+        let plan = &mut change["spec"]["plan"];
+        plan["parent"] = json!({"configVersion": 7, "digest": ""});
+        plan["stages"][0]["back"] = json!({"version": 9, "digest": "", "text": "totem {\n  config_version: 9\n  token: 1\n}\n"});
+        let shown = details(&serde_json::from_value(change).unwrap()).to_string();
+        assert!(
+            shown.contains("Approved by   admin")
+                && shown.contains("config_version: 7\n-  token: 1\n"),
+            "{shown}"
+        );
     }
 }

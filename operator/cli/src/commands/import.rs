@@ -8,7 +8,7 @@ use jiff::Timestamp;
 use kube::api::ListParams;
 use kube::{Api, Client, ResourceExt as _};
 use pvecm_core::adopt::{
-    Adoption, Finding, Kind, adopt, adopt_with_health, choose, places, read_alone,
+    Adoption, Finding, Kind, adopt, adopt_broken, adopt_with_health, choose, places, read_alone,
 };
 use pvecm_core::ids::HostName;
 use pvecm_core::observed::HostView;
@@ -20,7 +20,7 @@ use crate::connection::{Connection, online};
 use crate::exit::Verdict;
 use crate::input::{Input, Validator};
 use crate::output::{self, Format, Text, escape};
-use crate::source::{files, live};
+use crate::source::{files, live, preview};
 
 /// The arguments of `import`.
 #[derive(Debug, clap::Args)]
@@ -66,7 +66,7 @@ pub fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
         Some(conf) => of_file(&args.name, conf, args.known.as_ref())?,
         None => online(async {
             let (client, namespace) = connection.connect().await?;
-            Import::live(&client, &namespace, &args.name, &args.hosts).await
+            Import::live(&client, &namespace, &args.name, &args.hosts, false).await
         })?,
     };
     import.print(args.output)?;
@@ -104,12 +104,14 @@ fn of_file(name: &str, conf: &Input, known: Option<&Input>) -> anyhow::Result<Im
 }
 
 impl Import {
-    /// Imports from the enrolled hosts. Without `members`, it chooses them by the cluster name.
+    /// Imports from the enrolled hosts. Without `members`, it chooses them by the cluster name. With
+    /// `is_broken`, the cluster's problems do not prevent the import.
     pub async fn live(
         client: &Client,
         namespace: &str,
         name: &str,
         members: &[HostName],
+        is_broken: bool,
     ) -> anyhow::Result<Self> {
         let clusters: Api<Decoded<PveCluster>> = Api::namespaced(client.clone(), namespace);
         let existing = live::get(&clusters, name).await?;
@@ -136,9 +138,21 @@ impl Import {
             }
         }
         let hosts = chosen(all, name, members)?;
-        let adoption = adopt_with_health(&hosts, &health, Some(namespace));
+        let adoption = if is_broken {
+            adopt_broken(&hosts)
+        } else {
+            adopt_with_health(&hosts, &health, Some(namespace))
+        };
         let mut import = Self::of(name, Some(namespace), &hosts, &adoption)?;
-        if existing.is_some() {
+        if is_broken && import.object.is_some() {
+            import.report[0] = format!(
+                "PveCluster {name}: the cluster has problems. No change starts without approval."
+            );
+        }
+        if let Some(existing) = &existing {
+            if let Some(object) = &mut import.object {
+                keep_settings(&mut object["spec"], &preview::spec_for_file(existing)?);
+            }
             let note =
                 "a PveCluster with this name exists already; applying this replaces its spec";
             import.report.push(note.to_owned());
@@ -151,11 +165,10 @@ impl Import {
         self.object.as_ref()
     }
 
-    /// Makes every change of the cluster wait for approval, and switches notifications on.
+    /// Gives the spec the settings of [`use_settings_of_adopt`].
     pub fn use_settings_of_adopt(&mut self) {
         if let Some(object) = &mut self.object {
-            object["spec"]["rollout"] = json!({"approval": "Manual"});
-            object["spec"]["notifications"] = json!({"enabled": true});
+            use_settings_of_adopt(&mut object["spec"]);
         }
     }
 
@@ -235,6 +248,45 @@ impl Import {
         }
         Ok(text)
     }
+}
+
+/// The spec that describes a corosync.conf on these hosts.
+pub fn spec_of(text: &str, hosts: &files::Facts) -> anyhow::Result<Value> {
+    let desired = files::members(text, hosts).and_then(|members| adopt_broken(&members).desired);
+    let desired = desired.context("no spec describes this corosync.conf")?;
+    Ok(serde_json::to_value(convert::adopted(desired.name.as_str(), &desired)?.0.spec)?)
+}
+
+/// Takes from the stored spec what no file on the hosts says.
+pub fn keep_settings(spec: &mut Value, stored: &Value) {
+    for key in ["rollout", "deletionPolicy", "notifications", "repairs", "acceptedRisks", "quorum"]
+    {
+        if let Some(value) = stored.get(key) {
+            spec[key] = value.clone();
+        }
+    }
+    for key in
+        ["keyGeneration", "obsoleteKeys"].into_iter().filter(|key| !stored["totem"][key].is_null())
+    {
+        spec["totem"][key] = stored["totem"][key].clone();
+    }
+    for link in spec.get_mut("links").and_then(Value::as_array_mut).into_iter().flatten() {
+        let known = stored["links"]
+            .as_array()
+            .into_iter()
+            .flatten()
+            .find(|it| it["number"] == link["number"]);
+        if let Some(limits) = known.and_then(|it| it.get("limits")) {
+            link["limits"] = limits.clone();
+        }
+    }
+}
+
+/// Makes every change of a cluster wait for approval, and switches notifications and repairs on.
+pub fn use_settings_of_adopt(spec: &mut Value) {
+    spec["rollout"] = json!({"approval": "Manual"});
+    spec["notifications"] = json!({"enabled": true});
+    spec["repairs"] = json!({"enabled": true});
 }
 
 /// The reasons for which the API server would refuse the `PveCluster`.
@@ -420,7 +472,8 @@ mod tests {
 
     async fn online(objects: &[Value], args: &Args) -> anyhow::Result<Import> {
         let server = fake::server(objects);
-        let import = Import::live(&fake::client(&server), "pve", &args.name, &args.hosts).await;
+        let import =
+            Import::live(&fake::client(&server), "pve", &args.name, &args.hosts, false).await;
         assert_eq!(server.lock().unwrap().writes, [], "an import writes nothing");
         import
     }
@@ -482,5 +535,14 @@ mod tests {
         };
         assert_eq!(networks(Some(&Input::File(known.path().into()))), "10.0.1.0/24");
         assert_eq!(networks(None), Value::Null);
+    }
+
+    #[test]
+    fn a_managed_cluster_keeps_its_approval_and_its_witness() {
+        let stored =
+            json!({"rollout": {"approval": "Manual"}, "quorum": {"device": {"type": "Managed"}}});
+        let mut spec = json!({"quorum": {"device": {"type": "External"}}});
+        keep_settings(&mut spec, &stored);
+        assert_eq!(spec, stored);
     }
 }

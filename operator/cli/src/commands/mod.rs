@@ -9,16 +9,20 @@ pub mod approve;
 pub mod check;
 mod cluster_arg;
 pub mod conf;
+mod editor;
 pub mod explain;
 mod history;
 pub mod host;
 mod import;
+mod maintenance;
 mod merge_check;
 mod notify;
 mod pause;
 pub mod plan;
 mod recover;
+mod repair;
 mod report;
+pub mod spec;
 pub mod status;
 pub mod version;
 pub mod whatif;
@@ -36,6 +40,11 @@ pub enum ClusterCommand {
     Status(status::Args),
     /// Explain what blocks a cluster, and what to do about it.
     Explain(explain::Args),
+    /// Show each problem with its repair, ask, and follow it.
+    ///
+    /// Goes on until the cluster is healthy, or until no further repair is known. In that case the
+    /// exit code is 1, and each remaining problem is printed with its next step.
+    Repair(repair::Args),
     /// Show the changes that a spec leads to: their stages, risks, interruptions and diffs.
     ///
     /// Writes nothing. With a cluster name and --file, it plans the file against the live hosts.
@@ -50,6 +59,9 @@ pub enum ClusterCommand {
     Approve(approve::Args),
     /// List the changes of a cluster, newest first.
     History(history::Args),
+    /// Reboot or upgrade nodes, one at a time.
+    #[command(subcommand)]
+    Maintenance(maintenance::Command),
     /// Stop new changes from starting.
     ///
     /// A running change stops after a stage at which no vote is missing.
@@ -66,7 +78,7 @@ pub enum ClusterCommand {
     /// is 1 if a failure leaves no partition with quorum, or two. It is also 1 if corosync.conf
     /// allows any split in which two partitions keep quorum.
     Whatif(whatif::Args),
-    /// List what would stop a cluster's nodes, or one host, from joining with their guests.
+    /// List what would stop nodes from joining a cluster with their guests.
     ///
     /// Compares guest IDs, storages and everything that the guests refer to, and prints a way out
     /// of each conflict. Changes nothing. The exit code is 1 if a conflict is not accepted.
@@ -91,10 +103,12 @@ impl ClusterCommand {
         match self {
             Self::Status(args) => online(status::run(&args, connection)),
             Self::Explain(args) => explain::run(&args, connection),
+            Self::Repair(args) => online(repair::run(&args, connection)),
             Self::Plan(args) => plan::run(&args, connection),
             Self::Apply(args) => online(apply::run(&args, connection)),
             Self::Approve(args) => online(approve::run(&args, connection)),
             Self::History(args) => online(history::run(&args, connection)),
+            Self::Maintenance(command) => online(command.run(connection)),
             Self::Pause(cluster) => online(pause::run(cluster.name(), true, connection)),
             Self::Resume(cluster) => online(pause::run(cluster.name(), false, connection)),
             Self::Import(args) => import::run(&args, connection),

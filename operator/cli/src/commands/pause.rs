@@ -32,12 +32,26 @@ async fn set(
     name: &str,
     paused: bool,
 ) -> anyhow::Result<Verdict> {
+    if let Some(refusal) = write(client, namespace, name, paused).await? {
+        return Ok(refusal);
+    }
+    let state = if paused { "paused: no new change starts" } else { "no longer paused" };
+    say(format!("{name} is {state}")).map(|()| Verdict::Fine)
+}
+
+/// Sets the field. Returns the command's verdict if another tool manages it.
+pub(super) async fn write(
+    client: &Client,
+    namespace: &str,
+    name: &str,
+    paused: bool,
+) -> anyhow::Result<Option<Verdict>> {
     let cluster = live::cluster(client, namespace, name).await?;
     if let Some(owner) = owner(&cluster, &PAUSED) {
-        return Ok(Verdict::refused(&format!(
+        return Ok(Some(Verdict::refused(&format!(
             "`spec.rollout.paused` of {name} is managed by {owner}, which would revert it; set it \
              to {paused} there"
-        )));
+        ))));
     }
     let api: Api<PveCluster> = Api::namespaced(client.clone(), namespace);
     // The creator of the object owns the field through its default, so the apply must be forced.
@@ -48,14 +62,11 @@ async fn set(
         applied.map(drop).with_context(|| format!("cannot set `spec.rollout.paused` of {name}"))
     };
     apply(json!({"paused": paused})).await?;
-    if paused {
-        say(format!("{name} is paused: no new change starts"))?;
-    } else {
+    if !paused {
         // Give up ownership, so that another tool can apply the field without a conflict.
         apply(json!({})).await?;
-        say(format!("{name} is no longer paused"))?;
     }
-    Ok(Verdict::Fine)
+    Ok(None)
 }
 
 /// The UID keeps the apply from recreating a cluster that was deleted meanwhile.

@@ -140,7 +140,7 @@ async fn recover(
         || ask(&format!("Type {} to approve it", args.cluster))?.as_ref() == Some(&args.cluster);
     if !is_agreed {
         return Ok(Verdict::refused(&format!(
-            "not approved; withdraw the declarations with `kubectl pvecm host back`, or approve \
+            "not approved; withdraw the declarations with `kubectl pvecm host back NAME`, or approve \
              the plan with `{}`",
             plan::approve_command(change)
         )));
@@ -309,7 +309,7 @@ async fn proposed(
 }
 
 fn offered(snapshot: &ClusterSnapshot) -> Option<&PveChange> {
-    let recovers = |plan: &Plan| plan.risk == Risk::Recovery && !plan.adds_rescue_link();
+    let recovers = |plan: &Plan| plan.risk == Risk::Recovery && !plan.reconnects();
     snapshot.open().filter(|change| recovers(&change.spec.plan))
 }
 
@@ -368,7 +368,7 @@ mod tests {
             asked.push(question.to_owned());
             Ok(answers.next().map(|word| (*word).to_owned()))
         };
-        let verdict = recover(&client(&server), "pve", args, &mut ask).await.unwrap();
+        let verdict = Box::pin(recover(&client(&server), "pve", args, &mut ask)).await.unwrap();
         let writes = server.lock().unwrap().writes.clone();
         (verdict, asked, writes.into_iter().map(|(_, body)| body["spec"].clone()).collect())
     }

@@ -39,7 +39,7 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
     let now = Timestamp::now();
     let name = &live::cluster_name(&client, &namespace, args.cluster.name()).await?;
     let stem = format!("pvecm-report-{name}-{}", now.strftime("%Y%m%dT%H%M%SZ"));
-    let bundle = gather(&client, &namespace, name).await?;
+    let bundle = Box::pin(gather(&client, &namespace, name)).await?;
     let path = args.output.clone().unwrap_or_else(|| format!("{stem}.tar.gz").into());
     let at = || format!("cannot write {}", path.display());
     let file = OpenOptions::new().write(true).create_new(true).open(&path).with_context(at)?;

@@ -1,13 +1,14 @@
 //! Finds and merges kubeconfig files by kubectl's rules, and applies the flags to them.
 
 use std::env;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result, bail, ensure};
 use kube::Config;
 use kube::config::Kubeconfig;
 
 use super::flags::Connection;
+use crate::failure::SERVER_SETTINGS;
 use crate::input::Input;
 
 /// The settings of the selected context.
@@ -25,6 +26,11 @@ pub fn select(flags: &Connection) -> Result<Selected> {
             config: Config::incluster().context("cannot use the ServiceAccount of this pod")?,
             proxy_url: None,
         },
+        None if Path::new(SERVER_SETTINGS).exists() => {
+            bail!(
+                "only root can use the pvecm-server of this machine; run the command with `sudo -i`"
+            )
+        }
         None => {
             let paths: Vec<_> = paths().iter().map(|path| path.display().to_string()).collect();
             bail!(

@@ -1,6 +1,6 @@
 //! Reads Kubernetes objects from a file, and validates the `PveCluster`s and `PveHost`s among them.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::process::ExitCode;
 
@@ -25,6 +25,9 @@ pub struct Document {
     pub json: Value,
     /// The file, and the line at which the object or its list starts.
     pub origin: String,
+    file: String,
+    /// The lines of its fields, by their path with a leading dot.
+    lines: BTreeMap<String, usize>,
 }
 
 impl Document {
@@ -40,13 +43,27 @@ impl Document {
 
     fn describe(&self, violations: &[Violation]) -> Vec<String> {
         let object = format!("{} {}", shortened(self.kind()), shortened(self.name()));
-        let prefix = format!("{}: {}", self.origin, object.trim_end());
+        let object = object.trim_end();
         let shown = violations.iter().take(MAX_MESSAGES);
-        let mut lines: Vec<_> = shown.map(|violation| format!("{prefix}: {violation}")).collect();
+        let mut lines: Vec<_> =
+            shown.map(|it| format!("{}: {object}: {it}", self.place(&it.path))).collect();
         if violations.len() > MAX_MESSAGES {
-            lines.push(format!("{prefix}: {} more", violations.len() - MAX_MESSAGES));
+            lines.push(format!(
+                "{}: {object}: {} more",
+                self.origin,
+                violations.len() - MAX_MESSAGES
+            ));
         }
         lines
+    }
+
+    /// The file, and the line of a field or of its nearest parent.
+    fn place(&self, path: &str) -> String {
+        let path = format!(".{path}");
+        let ends =
+            std::iter::once(path.len()).chain(path.rmatch_indices(['.', '[']).map(|(at, _)| at));
+        let line = ends.into_iter().find_map(|end| self.lines.get(&path[..end]));
+        line.map_or_else(|| self.origin.clone(), |line| format!("{}:{line}", self.file))
     }
 
     /// Finds a mistake in `apiVersion` or `kind` that would hide one of our objects.
@@ -79,14 +96,25 @@ pub fn documents(input: &Input) -> Result<Vec<Document>> {
         ));
     }
     let mut documents = Vec::new();
-    for (line, json) in parsed.documents {
+    let starts: Vec<usize> = parsed.documents.iter().map(|(line, _)| *line).collect();
+    for (at, (line, json)) in parsed.documents.into_iter().enumerate() {
         let origin = format!("{input}:{line}");
+        let from = |line: usize| parsed.places.partition_point(|(_, of)| *of < line);
+        let places = &parsed.places
+            [from(line)..starts.get(at + 1).map_or(parsed.places.len(), |next| from(*next))];
+        // The items of a list are reported at its first line.
+        let places = if json.get("items").is_some() { &[] } else { places };
         for json in items(json) {
             ensure!(
                 json["kind"].as_str().is_some_and(|kind| !kind.is_empty()),
                 "{origin}: this is not a Kubernetes object, because it has no `kind`"
             );
-            documents.push(Document { json, origin: origin.clone() });
+            documents.push(Document {
+                json,
+                origin: origin.clone(),
+                file: input.to_string(),
+                lines: places.iter().cloned().collect(),
+            });
         }
     }
     Ok(documents)

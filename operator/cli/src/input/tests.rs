@@ -141,3 +141,13 @@ fn every_file_argument_is_in_the_list_that_the_limit_tests_run() {
         assert!(argument.ends_with(": output"), "{argument} must have the type Input");
     }
 }
+
+#[test]
+fn a_schema_error_names_the_line_of_its_field() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let text = "apiVersion: pvecm.io/v1alpha1\nkind: PveCluster\nmetadata: {name: prod}\nspec:\n  nodes: [{name: n1}]\n  \
+                links:\n  - number: 0\n    network: 10.51.0.1/24\n";
+    std::fs::write(&file, text).unwrap();
+    let error = Manifests::read(&Input::File(file.path().to_owned())).unwrap_err().to_string();
+    assert!(error.contains(":8: PveCluster prod: spec.links[0].network"), "{error}");
+}

@@ -20,12 +20,17 @@ const MAX_COPIED: usize = 100_000;
 const MAPPING_SIZE: usize = 10;
 const BYTES_PER_UNIT: usize = 64;
 const MAX_DEPTH: usize = 64;
+/// Errors beyond these limits are reported at the line of a parent.
+const MAX_PLACES: usize = 20_000;
+const MAX_PATH_BYTES: usize = 128;
 
 /// The contents of a file.
 #[derive(Debug, Default)]
 pub struct Parsed {
     /// Each document that is not empty, with the number of its first line.
     pub documents: Vec<(usize, Value)>,
+    /// The path and line of each key and list item, in the order of the file.
+    pub places: Vec<(String, usize)>,
     /// Each key whose value was replaced, with the number of the line that replaced it.
     pub overridden: Vec<(usize, String)>,
     size: usize,
@@ -56,7 +61,14 @@ impl Parsed {
             options.emit_comments = false;
             options.disallow_directives = true;
             let events = Parser::new_from_str_with_options(part, options);
-            Composer { events, lines_before, anchors: HashMap::new(), parsed: self }.documents()?;
+            Composer {
+                events,
+                lines_before,
+                anchors: HashMap::new(),
+                path: String::new(),
+                parsed: self,
+            }
+            .documents()?;
             lines_before += part.matches('\n').count();
             rest = after;
         }
@@ -105,6 +117,8 @@ struct Composer<'a> {
     lines_before: usize,
     /// The value and the size of each complete anchor.
     anchors: HashMap<usize, (Value, usize)>,
+    /// The path of the value that is being read.
+    path: String,
     parsed: &'a mut Parsed,
 }
 
@@ -158,6 +172,18 @@ impl<'a> Composer<'a> {
         Ok(value)
     }
 
+    /// Reads a field or an item, and records its place.
+    fn child(&mut self, step: &str, line: usize, start: &Event<'_>, depth: usize) -> Result<Value> {
+        let length = self.path.len();
+        self.path.push_str(step);
+        if self.path.len() <= MAX_PATH_BYTES && self.parsed.places.len() < MAX_PLACES {
+            self.parsed.places.push((self.path.clone(), line));
+        }
+        let value = self.node(start, depth);
+        self.path.truncate(length);
+        value
+    }
+
     fn alias(&mut self, anchor: usize) -> Result<Value> {
         let found = self.anchors.get(&anchor);
         let (value, size) = found.context("an alias must follow the end of its anchor's value")?;
@@ -172,7 +198,12 @@ impl<'a> Composer<'a> {
         loop {
             match self.event()? {
                 Event::SequenceEnd => return Ok(items.into()),
-                event => items.push(self.node(&event, depth)?),
+                event => items.push(self.child(
+                    &format!("[{}]", items.len()),
+                    self.parsed.line,
+                    &event,
+                    depth,
+                )?),
             }
         }
     }
@@ -188,7 +219,7 @@ impl<'a> Composer<'a> {
             let line = self.parsed.line;
             let key = key(self.node(&event, depth)?)?;
             let start = self.event()?;
-            let value = self.node(&start, depth)?;
+            let value = self.child(&format!(".{key}"), line, &start, depth)?;
             let is_merge = event.scalar() == Some(("<<", ScalarStyle::Plain));
             let entries = if is_merge { merged(value)? } else { Map::from_iter([(key, value)]) };
             // Replacing a merged value is the purpose of a merge. Replacing any other is a mistake.

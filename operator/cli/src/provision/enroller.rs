@@ -5,13 +5,15 @@ use std::collections::BTreeSet;
 use anyhow::Context as _;
 use futures::future::join_all;
 use jiff::Timestamp;
+use kube::ResourceExt as _;
 use pvecm_core::ids::HostName;
 use pvecm_crds::host::Role;
 
-use super::identity::identify;
+use super::identity::{Identity, identify};
 use super::{Failures, HostError, Inventory, Package, progress};
 use crate::enrolment::{Enrolment, Request, Settings, enrol, lifetime_warning};
 use crate::exit::Verdict;
+use crate::source::live::is_connected;
 use crate::ssh::{Installed, Session};
 
 /// Enrols machines with the same settings.
@@ -23,10 +25,13 @@ pub struct Enroller<'a> {
     pub witness: bool,
     /// Replace the tokens, also those of connected hosts.
     pub renew: bool,
+    /// A machine without a cluster may take the `PveHost` of a silent one with its name.
+    pub replaces: bool,
 }
 
 /// A host that has passed the checks, with the steps that it needs.
 #[derive(Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "independent steps")]
 pub struct Checked {
     pub session: Session,
     pub name: HostName,
@@ -36,6 +41,8 @@ pub struct Checked {
     /// The version to install.
     needs_agent: Option<String>,
     needs_enrolment: bool,
+    /// The `PveHost` belongs to the machine before its reinstallation.
+    replaces: bool,
 }
 
 impl Checked {
@@ -49,7 +56,11 @@ impl Checked {
         let qnetd = self.needs_qnetd.then(|| "install corosync-qnetd".to_owned());
         let agent = self.needs_agent.as_ref().map(|it| format!("install pvecm-agent {it}"));
         let qdevice = self.wants_qdevice.then(|| "install corosync-qdevice if possible".to_owned());
-        let enrolment = if self.needs_enrolment { "enrol" } else { "already enrolled" };
+        let enrolment = match (self.replaces, self.needs_enrolment) {
+            (true, _) => "enrol in place of the old machine",
+            (false, true) => "enrol",
+            (false, false) => "already enrolled",
+        };
         let steps = [qnetd, agent, qdevice, Some(enrolment.to_owned())];
         steps.into_iter().flatten().collect::<Vec<_>>().join(", ")
     }
@@ -98,7 +109,19 @@ impl Enroller<'_> {
 
     async fn check_one(&self, mut session: Session) -> Result<Checked, HostError> {
         let Inventory { hosts, namespace, .. } = self.inventory;
-        let identity = identify(&session.facts, hosts, &self.settings.server, namespace)?;
+        let (identity, replaces) =
+            match identify(&session.facts, hosts, &self.settings.server, namespace) {
+                Err(HostError::NameTaken(name))
+                    if self.replaces && session.facts.conf.is_none() =>
+                {
+                    let object = hosts.iter().find(|host| host.name_any() == name.as_str());
+                    if object.is_some_and(is_connected) {
+                        return Err(HostError::NameTaken(name));
+                    }
+                    (Identity { name, object, is_connected: false }, true)
+                }
+                identity => (identity?, false),
+            };
         let role = identity.object.map(|host| host.spec.role);
         if self.witness && role == Some(Role::Member) {
             return Err(HostError::NotWitness(identity.name));
@@ -112,7 +135,15 @@ impl Enroller<'_> {
         let needs_agent = if needs_enrolment { self.prepare(&mut session).await? } else { None };
         let wants_qdevice = !is_witness && needs_agent.is_some() && session.facts.lacks_qdevice;
         let name = identity.name;
-        Ok(Checked { session, name, needs_qnetd, wants_qdevice, needs_agent, needs_enrolment })
+        Ok(Checked {
+            session,
+            name,
+            needs_qnetd,
+            wants_qdevice,
+            needs_agent,
+            needs_enrolment,
+            replaces,
+        })
     }
 
     /// Checks what an enrolment needs. Returns the agent's version if it has to be installed.
@@ -149,16 +180,21 @@ impl Enroller<'_> {
             }
         }
         if host.needs_enrolment {
-            self.enrol(name, &mut host.session).await?;
+            self.enrol(name, &mut host.session, self.renew || host.replaces).await?;
         }
         progress(name, "connected");
         Ok(())
     }
 
-    async fn enrol(&self, name: &HostName, session: &mut Session) -> Result<(), HostError> {
+    async fn enrol(
+        &self,
+        name: &HostName,
+        session: &mut Session,
+        renew: bool,
+    ) -> Result<(), HostError> {
         progress(name, "enrolling");
         let restart = self.inventory.before_restart(name.as_str()).await?;
-        let Self { settings, witness, renew, .. } = *self;
+        let Self { settings, witness, .. } = *self;
         let request = Request { host: name.clone(), witness, renew, settings: settings.clone() };
         let Enrolment { bootstrap, expiry } = enrol(&self.inventory.client, &request).await?;
         let file = pvecm_crds::yaml::write(&bootstrap).map_err(anyhow::Error::new)?;

@@ -13,7 +13,8 @@ use std::time::Duration;
 
 use anyhow::{Context as _, bail};
 use jiff::Timestamp;
-use kube::api::ListParams;
+use k8s_openapi::api::core::v1::{ConfigMap, Namespace};
+use kube::api::{ListParams, ObjectMeta, PostParams};
 use kube::{Api, Client};
 use pvecm_crds::PveHost;
 use pvecm_crds::decode::Decoded;
@@ -60,6 +61,31 @@ impl Inventory {
             sleep(POLL_INTERVAL).await;
         }
         Ok(Self { client, namespace, hosts })
+    }
+
+    /// Creates the namespace if it is missing, and waits until Kubernetes has published its CA there.
+    pub async fn create_namespace(&self) -> anyhow::Result<()> {
+        let (all, name): (Api<Namespace>, _) = (Api::all(self.client.clone()), &self.namespace);
+        // A user who may not read namespaces works in one that exists.
+        if !matches!(all.get_opt(name).await, Ok(None)) {
+            return Ok(());
+        }
+        let new = Namespace {
+            metadata: ObjectMeta { name: Some(name.clone()), ..ObjectMeta::default() },
+            ..Namespace::default()
+        };
+        all.create(&PostParams::default(), &new)
+            .await
+            .with_context(|| format!("cannot create the namespace {name}"))?;
+        note(format!("created the namespace {name}"));
+        let (maps, deadline) = (
+            Api::<ConfigMap>::namespaced(self.client.clone(), name),
+            Instant::now() + OPERATOR_TIMEOUT,
+        );
+        while maps.get_opt("kube-root-ca.crt").await?.is_none() && Instant::now() < deadline {
+            sleep(POLL_INTERVAL).await;
+        }
+        Ok(())
     }
 
     /// Call this just before a step that restarts the agent.

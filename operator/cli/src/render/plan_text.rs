@@ -61,6 +61,9 @@ fn verdict(answer: &PlanOutput) -> (Tone, String) {
     if blocked_by(answer).is_some() {
         parts.push("more to follow".to_owned());
     }
+    if risk == Risk::NodeRestart {
+        parts[0].push_str(" (a daemon restarts; no reboot)");
+    }
     (if risk == Risk::Live { Tone::Progress } else { Tone::Warning }, parts.join(", "))
 }
 

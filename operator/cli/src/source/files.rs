@@ -23,6 +23,7 @@ use pvecm_core::join_requirements::Fitness;
 use pvecm_core::observed::{Claim, FileView, HostView, KeyView, ObservedCluster};
 use pvecm_core::plan::Blocker;
 use pvecm_core::qdevice::{CertificateView, DeviceView, WitnessView};
+use pvecm_core::rollout::PlanCache;
 use pvecm_crds::convert::Holder;
 use pvecm_crds::host::ServedCluster;
 use pvecm_crds::{PveCluster, PveHost, convert};
@@ -178,7 +179,7 @@ fn plan(
     let mut answer = of_spec(
         desired,
         ObservedCluster { hosts, witness, ..ObservedCluster::default() },
-        catalogs,
+        PlanCache::new(catalogs.clone()),
     );
     answer.not_known.extend(not_known(desired, current.as_ref(), facts));
     if !desired.datacenter.is_empty() && current.is_some() && !known {

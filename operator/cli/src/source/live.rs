@@ -156,10 +156,19 @@ pub async fn snapshot_of(
     })
 }
 
+/// The clusters of a namespace, or of all.
+pub async fn clusters_in(
+    client: &Client,
+    namespace: Option<&str>,
+) -> anyhow::Result<Vec<PveCluster>> {
+    let api: Api<Decoded<PveCluster>> = namespace
+        .map_or_else(|| Api::all(client.clone()), |it| Api::namespaced(client.clone(), it));
+    list(&api, &ListParams::default()).await
+}
+
 /// The clusters of a namespace.
 pub async fn clusters(client: &Client, namespace: &str) -> anyhow::Result<Vec<PveCluster>> {
-    let api: Api<Decoded<PveCluster>> = Api::namespaced(client.clone(), namespace);
-    list(&api, &ListParams::default()).await
+    clusters_in(client, Some(namespace)).await
 }
 
 impl ClusterSnapshot {

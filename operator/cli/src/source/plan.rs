@@ -35,12 +35,11 @@ pub fn of_cluster(snapshot: &ClusterSnapshot) -> anyhow::Result<PlanOutput> {
         }
     };
     let ClusterState { open, observed, plan, .. } = snapshot.state()?;
-    let catalogs = plan.catalogs();
     Ok(match open.zip(snapshot.open()) {
         Some((change, object)) => {
-            of_change(&change, approve_command(object), &desired, observed, catalogs)
+            of_change(&change, approve_command(object), &desired, observed, plan.catalogs())
         }
-        None => held_back(of_spec(&desired, observed, catalogs), &snapshot.cluster),
+        None => held_back(of_spec(&desired, observed, plan), &snapshot.cluster),
     })
 }
 
@@ -49,12 +48,12 @@ pub fn of_cluster(snapshot: &ClusterSnapshot) -> anyhow::Result<PlanOutput> {
 pub fn of_spec(
     desired: &DesiredCluster,
     observed: ObservedCluster,
-    catalogs: &Catalogs,
+    inputs: PlanCache,
 ) -> PlanOutput {
     let mut resumed = desired.clone();
     resumed.rollout.paused = false;
     let mut state = ClusterState::for_preview(resumed.clone(), with_secret(desired, observed));
-    state.plan = PlanCache::new(catalogs.clone());
+    state.plan = inputs;
     let Decision { status, pending, effect, requeue: _ } = decide(&state);
     let secret = external(desired).map(|(secret, address)| {
         format!("whether the Secret {secret} has the certificates for the QNetd at {address}")
@@ -80,7 +79,8 @@ pub fn of_spec(
         stages: &plan.stages,
     };
     answer.plan = Some(PlanView::of(&source, &state.observed));
-    answer.outlook = RemainingWork::after(&plan.stages, &resumed, &state.observed, catalogs);
+    answer.outlook =
+        RemainingWork::after(&plan.stages, &resumed, &state.observed, state.plan.catalogs());
     if desired.rollout.paused {
         answer.reason = Reason::Paused.to_string();
         answer.waiting_for.insert(0, PAUSE.to_owned());

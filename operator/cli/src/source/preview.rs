@@ -90,6 +90,17 @@ impl<'a> Target<'a> {
         });
         let mut answer = plan::of_cluster(&snapshot)?;
         answer.not_known.extend(unchecked);
+        let device =
+            |cluster: &PveCluster| cluster.spec.quorum.as_ref().and_then(|it| it.device.clone());
+        let votes = edited.reported().and_then(|status| status.quorum.as_ref()?.device);
+        if votes.is_some() && device(&edited).is_none() && live.as_ref().and_then(device).is_some()
+        {
+            let command =
+                format!("kubectl pvecm qdevice remove --in {} -n {}", self.name(), self.namespace);
+            answer.waiting_for.push(format!(
+                "the QDevice stays, but is no longer managed; `{command}` removes it"
+            ));
+        }
         Ok(Preview { live, edited, answer })
     }
 
@@ -132,6 +143,18 @@ impl<'a> Target<'a> {
             Err(error) => Err(error).context("the dry run of this spec failed"),
         }
     }
+}
+
+/// The spec as a file has it. A file that names `rollout.paused` takes that field away from
+/// `kubectl pvecm pause`, so the field stays only for a pause that came from elsewhere.
+pub fn spec_for_file(cluster: &PveCluster) -> serde_json::Result<Value> {
+    let mut spec = serde_json::to_value(&cluster.spec)?;
+    if (!cluster.spec.rollout.paused || is_pause_ours(cluster))
+        && let Some(rollout) = spec["rollout"].as_object_mut()
+    {
+        rollout.remove("paused");
+    }
+    Ok(spec)
 }
 
 fn is_pause_ours(cluster: &PveCluster) -> bool {
@@ -189,10 +212,27 @@ mod tests {
             "manager": "pvecm", "operation": "Apply",
             "fieldsV1": {"f:spec": {"f:rollout": {"f:paused": {}}}},
         }]);
+        let in_file = |object: &Value| {
+            let cluster = serde_json::from_value(object.clone()).unwrap();
+            spec_for_file(&cluster).unwrap()["rollout"].get("paused").cloned()
+        };
+        assert_eq!([in_file(&paused), in_file(&fake::cluster())], [None, None]);
+        let mut by_file = paused.clone();
+        by_file["metadata"]["managedFields"][0]["manager"] = json!("kubectl");
+        assert_eq!(in_file(&by_file), Some(json!(true)));
         let objects = [paused];
         assert!(preview(&objects, edited_file()).await.edited.spec.rollout.paused);
         let mut resuming = edited_file();
         resuming["spec"]["rollout"] = json!({"paused": false});
         assert!(!preview(&objects, resuming).await.edited.spec.rollout.paused);
+    }
+
+    #[tokio::test]
+    async fn a_qdevice_that_leaves_the_spec_is_said_to_stay() {
+        let mut live = fake::reported("AsWanted", "Quorate");
+        live["spec"]["quorum"] = json!({"device": {"type": "Managed", "hostRef": {"name": "w1"}}});
+        live["status"]["quorum"]["device"] = json!(1);
+        let remarks = preview(&[live], fake::cluster()).await.answer.waiting_for;
+        assert!(remarks.iter().any(|it| it.starts_with("the QDevice stays")), "{remarks:?}");
     }
 }

@@ -30,6 +30,10 @@ pub enum SshError {
          PermitRootLogin in the host's /etc/ssh/sshd_config"
     )]
     LoginRefused(Destination),
+    #[error(
+        "ssh has offered {0} too many keys; name one with `IdentityFile` and `IdentitiesOnly yes` in ~/.ssh/config"
+    )]
+    TooManyKeys(Destination),
     #[error("the user on {0} is not root; log in as root")]
     NotRoot(Destination),
     #[error("the connection to {destination} failed: {cause}")]
@@ -62,6 +66,8 @@ impl SshError {
             Self::HostKeyChanged(destination)
         } else if last.contains("Host key verification failed") {
             Self::HostKeyUnknown(destination)
+        } else if stderr.contains("Too many authentication failures") {
+            Self::TooManyKeys(destination)
         } else if stderr.contains("Permission denied (") {
             Self::LoginRefused(destination)
         } else if last.contains("Could not resolve hostname") {
@@ -69,7 +75,10 @@ impl SshError {
         } else if let Some(cause) = last.strip_prefix("ssh: connect to ") {
             Self::Unreachable { destination, cause: cause.to_owned() }
         } else {
-            Self::Connection { destination, cause: (*last).to_owned() }
+            Self::Connection {
+                destination,
+                cause: lines[lines.len().saturating_sub(2)..].join(" "),
+            }
         }
     }
 }
@@ -90,6 +99,14 @@ mod tests {
             (changed, "the host key of root@n1 has changed"),
             ("Host key verification failed.\r\n", "the host key of root@n1 is not known"),
             ("root@n1: Permission denied (publickey).\r\n", "the login as root@n1 was refused"),
+            (
+                "Received disconnect: Too many authentication failures\r\nDisconnected\r\n",
+                "ssh has offered root@n1 too many keys",
+            ),
+            (
+                "ssh: connect to host jump port 22: refused\r\nConnection closed\r\n",
+                "the connection to root@n1 failed: ssh: connect to host jump",
+            ),
             ("ssh: Could not resolve hostname n1: unknown\r\n", "ssh cannot resolve the name"),
             (
                 "ssh: connect to host n1 port 22: No route to host\r\n",

@@ -2,6 +2,8 @@
 
 use std::io;
 use std::process::Stdio;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader, Take};
@@ -11,6 +13,7 @@ use tokio::time::timeout;
 
 use super::facts::Reply;
 use super::{Destination, Facts, SshError, Upload};
+use crate::output;
 
 const SCRIPT: &str = include_str!("remote.sh");
 /// The first two bound the wait for a dead host. The others undo settings that are meant for
@@ -40,6 +43,7 @@ pub struct Session {
     stdin: ChildStdin,
     stdout: BufReader<Take<ChildStdout>>,
     stderr: JoinHandle<String>,
+    is_logging_in: Arc<AtomicBool>,
 }
 
 impl Session {
@@ -48,6 +52,7 @@ impl Session {
     pub async fn open(destination: &Destination) -> Result<Self, SshError> {
         let mut session = Self::spawn(destination).map_err(SshError::Spawn)?;
         let reply = session.exchange("inspect the host", &[SCRIPT.as_bytes()]).await?;
+        session.is_logging_in.store(false, Ordering::Relaxed);
         if reply.get("uid").as_deref() != Some("0") {
             return Err(SshError::NotRoot(destination.clone()));
         }
@@ -116,13 +121,15 @@ impl Session {
         else {
             return Err(io::ErrorKind::BrokenPipe.into());
         };
+        let is_logging_in = Arc::new(AtomicBool::new(true));
         Ok(Self {
             destination: destination.clone(),
             facts: Facts::default(),
             child,
             stdin,
             stdout: BufReader::new(stdout.take(MAX_OUTPUT)),
-            stderr: tokio::spawn(collect(stderr)),
+            stderr: tokio::spawn(collect(stderr, destination.clone(), is_logging_in.clone())),
+            is_logging_in,
         })
     }
 
@@ -170,9 +177,24 @@ impl Session {
     }
 }
 
-async fn collect(stderr: ChildStderr) -> String {
-    let mut bytes = Vec::new();
+/// Returns the error output. During the login it is also shown, because ssh may wait for the touch of a key.
+async fn collect(
+    stderr: ChildStderr,
+    destination: Destination,
+    is_logging_in: Arc<AtomicBool>,
+) -> String {
+    let (mut reader, mut bytes, mut shown) =
+        (BufReader::new(stderr.take(MAX_OUTPUT)), Vec::new(), 0);
     // After a read error, the output so far is still the best explanation.
-    let _ = stderr.take(MAX_OUTPUT).read_to_end(&mut bytes).await;
+    while reader.read_until(b'\n', &mut bytes).await.is_ok_and(|count| count > 0) {
+        let line = String::from_utf8_lossy(&bytes[std::mem::replace(&mut shown, bytes.len())..]);
+        // The caller reports these itself, or tries an address next.
+        if is_logging_in.load(Ordering::Relaxed)
+            && !line.trim().is_empty()
+            && !line.starts_with("ssh: ")
+        {
+            output::note(format!("{destination}: ssh: {}", line.trim()));
+        }
+    }
     String::from_utf8_lossy(&bytes).into_owned()
 }

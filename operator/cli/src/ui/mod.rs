@@ -59,7 +59,33 @@ pub fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
         let access = Access::new(start.href()).context("cannot generate the token")?;
         say(access.url(listener.local_addr()?))?;
         note("Open this address in a browser, and do not share it. Press Ctrl+C to stop.");
+        let session = std::env::var("SSH_CONNECTION").unwrap_or_default();
+        tunnel(&session, listener.local_addr()?.port()).into_iter().for_each(note);
         axum::serve(listener, routes::router(source, access)).await?;
         Ok(Verdict::Fine)
     })
+}
+
+/// The command that brings the page to the user's own machine, from the value of `SSH_CONNECTION`.
+fn tunnel(session: &str, port: u16) -> Option<String> {
+    let [_, _, address, ssh_port] = session.split(' ').collect::<Vec<_>>()[..] else { return None };
+    let user = crate::prompt::login();
+    Some(format!(
+        "You are logged in over SSH. On your own machine, first run: ssh -N -p {ssh_port} -L {port}:127.0.0.1:{port} {user}@{address}"
+    ))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_an_ssh_session_gets_the_command_for_a_tunnel() {
+        let line = tunnel("192.0.2.9 50000 192.0.2.1 2222", 8080).unwrap();
+        assert!(
+            line.contains("ssh -N -p 2222 -L 8080:127.0.0.1:8080 ") && line.ends_with("@192.0.2.1"),
+            "{line}"
+        );
+        assert_eq!(tunnel("", 8080), None);
+    }
 }

@@ -4,9 +4,8 @@ use std::path::Path;
 use std::time::Duration;
 
 use http::StatusCode;
-use kube::api::ListParams;
+use kube::Client;
 use kube::core::Status;
-use kube::{Api, Client};
 use pvecm_crds::PveCluster;
 
 use super::page::{ClusterId, Page, View};
@@ -92,9 +91,9 @@ impl Source {
         let request_timeout = connection.request_timeout.or(Some(REQUEST_TIMEOUT));
         let (client, own) = Connection { request_timeout, ..connection.clone() }.connect().await?;
         let mut namespace = connection.namespace.clone();
-        match clusters(&client, namespace.as_deref()).await {
+        match live::clusters_in(&client, namespace.as_deref()).await {
             Err(error) if namespace.is_none() && forbidden(&error).is_some() => {
-                clusters(&client, Some(&own)).await?;
+                live::clusters_in(&client, Some(&own)).await?;
                 namespace = Some(own.clone());
             }
             listed => drop(listed?),
@@ -129,7 +128,7 @@ impl Source {
                 Content::File { name: input.to_string(), text }
             }
             (Self::ApiServer { client, namespace, .. }, None) => Content::Clusters {
-                clusters: clusters(client, namespace.as_deref()).await?,
+                clusters: live::clusters_in(client, namespace.as_deref()).await?,
                 namespace: namespace.clone(),
                 operator: Operator::check(client, None).await,
             },
@@ -140,14 +139,6 @@ impl Source {
             }
         })
     }
-}
-
-async fn clusters(client: &Client, namespace: Option<&str>) -> anyhow::Result<Vec<PveCluster>> {
-    let api = match namespace {
-        Some(namespace) => Api::namespaced(client.clone(), namespace),
-        None => Api::all(client.clone()),
-    };
-    live::list(&api, &ListParams::default()).await
 }
 
 /// The API server's response, if it refused a request for lack of permission.

@@ -1,7 +1,9 @@
 //! The nodes, links and witness that the diagram shows, for a running cluster or for a file.
 
 use std::collections::BTreeMap;
+use std::net::IpAddr;
 
+use ipnet::IpNet;
 use pvecm_core::conf::Overview;
 use pvecm_core::conf::overview::NodeView;
 use pvecm_core::health::Code;
@@ -94,10 +96,20 @@ impl Topology {
         };
         let link = |(&number, ports): (&i32, &BTreeMap<i64, Port>)| {
             let spec = cluster.spec.links.iter().find(|link| link.number == number);
-            let network = spec.and_then(|link| link.network.clone());
+            // During a move, the spec's network is not the one that corosync uses.
+            let running =
+                statuses.clone().flat_map(|node| &node.addresses).filter(|it| it.link == number);
+            let is_running = |network: &String| {
+                let mut addresses =
+                    running.clone().filter_map(|it| it.address.parse::<IpAddr>().ok());
+                network
+                    .parse()
+                    .is_ok_and(|network: IpNet| addresses.all(|it| network.contains(&it)))
+            };
+            let network = spec.and_then(|link| link.network.clone()).filter(is_running);
             Link { number, network, state: link_state(ports) }
         };
-        let mut nodes: Vec<_> = statuses.map(node).collect();
+        let mut nodes: Vec<_> = statuses.clone().map(node).collect();
         nodes.sort_by_key(|node| node.id.unwrap_or(i64::MAX));
         Self { nodes, links: ports.iter().map(link).collect(), witness: witness(cluster, mesh) }
     }
@@ -191,13 +203,16 @@ fn link_state(ports: &BTreeMap<i64, Port>) -> State {
     }
 }
 
+/// The state of a witness that the spec names and corosync does not use.
+pub const IDLE: State = State::new(Tone::Plain, "Not in use");
+
 fn witness(cluster: &PveCluster, mesh: &Mesh<'_>) -> Option<Witness> {
     let specified = cluster.spec.quorum.as_ref().and_then(|quorum| quorum.device.as_ref());
     let quorum = cluster.status.as_ref().and_then(|status| status.quorum.as_ref());
     let mut devices = mesh.members.iter().filter_map(|member| member.report?.device.as_ref());
     let state = match quorum.map(|quorum| (quorum.device, &quorum.device_missing_on)) {
         None => specified.map(|_| UNKNOWN)?,
-        Some((None, _)) => specified.map(|_| State::new(Tone::Plain, "Not set up"))?,
+        Some((None, _)) => specified.map(|_| IDLE)?,
         Some((Some(0), _)) => State::new(Tone::Bad, "No vote"),
         // corosync counts the vote for a while after the witness has failed.
         Some(_) if devices.any(|device| device.unreachable) => {

@@ -86,6 +86,26 @@ fn applies_changes_in_command_line_order() {
 }
 
 #[test]
+fn gives_a_link_another_network() {
+    let sandbox = Sandbox::new();
+    let ended = sandbox.conf("edit corosync.conf --move-link 0 --network 10.60.0.0/24");
+    assert!(
+        ended.stdout.contains("ring0_addr: 10.60.0.3") && !ended.stdout.contains("10.0.0."),
+        "{}",
+        ended.stderr
+    );
+    let ended = sandbox.conf("edit corosync.conf --move-link 0 --address n2=10.0.0.22");
+    assert!(
+        ended.stdout.contains("ring0_addr: 10.0.0.22")
+            && ended.stdout.contains("ring0_addr: 10.0.0.3")
+    );
+    assert_refused(
+        &sandbox.conf("edit corosync.conf --move-link 1 --network 10.60.0.0/24"),
+        "there is no link 1",
+    );
+}
+
+#[test]
 fn an_explicit_address_overrides_a_derived_one() {
     let sandbox = Sandbox::new();
     let link = "edit corosync.conf --add-link 1 --network 10.1.0.0/24";

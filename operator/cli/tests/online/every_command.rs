@@ -18,7 +18,21 @@ const ARGUMENTS: &[(&str, &[&str])] = &[
     ("conf edit", &["corosync.conf --set totem.token=5000 --write"]),
     ("conf lint", &["corosync.conf", "corosync.conf -o json"]),
     ("conf show", &["corosync.conf", "corosync.conf -o yaml"]),
+    ("create", &["new n1 n2"]),
+    ("edit", &["prod"]),
     ("explain", &["prod"]),
+    ("link add", &["10.9.0.0/24 --dry-run"]),
+    ("link move", &["0 10.9.0.0/24 --dry-run -o yaml"]),
+    ("link prefer", &["0"]),
+    ("link remove", &["0"]),
+    ("maintenance begin", &["n1 --timeout 0s"]),
+    ("maintenance each", &["--timeout 0s -- true"]),
+    ("maintenance end", &["--timeout 0s"]),
+    ("migration set", &["--network none"]),
+    ("node add", &["n4"]),
+    ("node remove", &["n3"]),
+    ("qdevice add", &["w1"]),
+    ("repair", &["prod --timeout 1s"]),
     ("history", &["prod", "prod -o wide"]),
     ("host away", &["n2 --because repair"]),
     ("host back", &["n3"]),
@@ -175,7 +189,7 @@ fn an_unusable_kubeconfig_is_named() {
 fn a_wrong_namespace_or_an_unknown_host_gives_one_line() {
     let plugin = Plugin::new(&Server::with(one_cluster()).url());
     for line in command_lines(&plugin).iter().filter(|line| !is_offline(line)) {
-        let output = plugin.run(&format!("{line} -n other"));
+        let output = plugin.run(&format!("-n other {line}"));
         assert_clean(line, &output);
         assert!(output.code != Some(2) || output.stderr.lines().count() == 1, "{output:?}");
     }

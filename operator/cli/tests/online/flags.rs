@@ -17,8 +17,12 @@ fn the_cluster_name_is_optional_if_there_is_one_cluster() {
     }
     plugin.run("report").success();
     plugin.run("status -n other").assert_error("there is no PveCluster in the namespace other");
-    let several = Plugin::new(&Server::with(stored_objects()).url()).run("status");
-    several.assert_error("has 2 PveClusters; name one: prod, external");
+    let several = Plugin::new(&Server::with(stored_objects()).url());
+    several.run("explain").assert_error("has 2 PveClusters; name one: prod, external");
+    for command in ["status", "status --check", "status -A --check"] {
+        let shown = several.run(command).stdout;
+        assert!(shown.contains("prod") && shown.contains("external"), "{command}: {shown}");
+    }
 }
 
 #[test]

@@ -139,9 +139,9 @@ impl Cacheable for PveCluster {
     /// A status update counts too, although the operator wrote it. A reconcile that ran before the
     /// update was cached compared with an older status, and may have skipped a needed write.
     fn is_news(&self, before: &Self) -> bool {
-        fn gist(cluster: &PveCluster) -> (Option<i64>, bool) {
+        fn gist(cluster: &PveCluster) -> (Option<i64>, bool, Option<&str>) {
             let meta = &cluster.metadata;
-            (meta.generation, meta.deletion_timestamp.is_some())
+            (meta.generation, meta.deletion_timestamp.is_some(), cluster.maintenance_request())
         }
         gist(self) != gist(before)
             || self.status != before.status

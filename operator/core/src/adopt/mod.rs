@@ -68,7 +68,24 @@ pub fn adopt_with_health(
     health: &BTreeMap<HostName, HostHealth>,
     namespace: Option<&str>,
 ) -> Adoption {
-    let Some(text) = reference(hosts) else {
+    inspect(hosts, health, namespace, false)
+}
+
+/// Describes a cluster that has problems, so that they can be repaired. They do not refuse the
+/// adoption, and nodes without a host are in the spec too. The spec may plan changes.
+#[must_use]
+pub fn adopt_broken(hosts: &BTreeMap<HostName, HostView>) -> Adoption {
+    inspect(hosts, &BTreeMap::new(), None, true)
+}
+
+fn inspect(
+    hosts: &BTreeMap<HostName, HostView>,
+    health: &BTreeMap<HostName, HostHealth>,
+    namespace: Option<&str>,
+    is_broken: bool,
+) -> Adoption {
+    let newest_valid = newest_valid(hosts).filter(|_| is_broken);
+    let Some(text) = newest_valid.or_else(|| reference(hosts)) else {
         let mut found = Findings::default();
         hosts::refuse_unreadable(hosts, &mut found);
         if !found.refuses() {
@@ -82,6 +99,10 @@ pub fn adopt_with_health(
     };
     let observed = ObservedCluster { hosts: hosts.clone(), ..ObservedCluster::default() };
     let (members, renamed) = hosts::check(hosts, &config, &mut found);
+    if is_broken {
+        let desired = spec::describe(&config, &members, &mut found);
+        return Adoption { desired, findings: found.sorted() };
+    }
     let namespace = namespace.map(str::to_owned);
     let scope = Scope { has_all_reports: true, namespace, ..Scope::default() };
     let problems = crate::health::diagnose(&config, &observed, health, &scope);
@@ -167,9 +188,17 @@ fn reference(hosts: &BTreeMap<HostName, HostView>) -> Option<&str> {
     views.into_iter().flat_map(files).find_map(|file| texts.get(&file.digest).copied())
 }
 
+/// The valid file of a quorate host, or else the one with the highest version.
+fn newest_valid(hosts: &BTreeMap<HostName, HostView>) -> Option<&str> {
+    let all = hosts.values().flat_map(|view| files(view).map(move |file| (view.quorate, file)));
+    let texts =
+        all.filter_map(|(quorate, file)| Some((quorate, file.version, file.text.as_deref()?)));
+    texts.filter(|(.., text)| Config::parse(*text).is_ok()).max().map(|(.., text)| text)
+}
+
 fn unknown(hosts: &BTreeMap<HostName, HostView>) -> String {
     if hosts.values().all(HostView::is_empty) {
-        return "no host belongs to a cluster; enrol the members with `kubectl pvecm host enrol` \
+        return "no host belongs to a cluster; enrol the members with `kubectl pvecm host enrol --ssh HOST...` \
                 and start their agents"
             .to_owned();
     }

@@ -9,7 +9,7 @@ use ipnet::IpNet;
 use super::finding::{Findings, Kind};
 use super::member::Member;
 use crate::conf::{
-    Cipher, Config, Hash, IP_VERSION, LINK_MODE, LinkOptions, TRANSPORT, TotemOptions,
+    Cipher, Config, Hash, IP_VERSION, LINK_MODE, LinkOptions, Node, TRANSPORT, TotemOptions,
     token_growth_millis,
 };
 use crate::datacenter::{Traffic, TransferType, TransferWish};
@@ -17,7 +17,7 @@ use crate::desired::{
     Approval, DesiredCluster, DesiredLink, DesiredNode, Drift, HighAvailability, MaxRisk, Removal,
     Rollout,
 };
-use crate::ids::LinkNumber;
+use crate::ids::{HostName, LinkNumber};
 
 /// Returns the spec, or `None` if no node has a known host.
 pub(super) fn describe(
@@ -26,7 +26,11 @@ pub(super) fn describe(
     found: &mut Findings,
 ) -> Option<DesiredCluster> {
     let networks = networks(config, members);
-    let nodes: Vec<_> = members.iter().map(|member| node(member, &networks)).collect();
+    let host = |listed: &Node| match members.iter().find(|member| member.node.id == listed.id) {
+        Some(member) => Some(member.host.clone()),
+        None => listed.name.as_str().to_ascii_lowercase().parse().ok(),
+    };
+    let nodes = config.nodes.iter().filter_map(|it| Some(node(it, host(it)?, &networks))).collect();
     let link = |number: LinkNumber| DesiredLink {
         number,
         network: networks.get(&number).copied(),
@@ -34,7 +38,7 @@ pub(super) fn describe(
         limits: None,
     };
     let links = config.links().into_iter().map(link).collect();
-    (!nodes.is_empty()).then(|| DesiredCluster {
+    (!members.is_empty()).then(|| DesiredCluster {
         name: config.cluster_name.clone(),
         nodes,
         links,
@@ -57,12 +61,11 @@ fn options(config: &Config, link: LinkNumber) -> LinkOptions {
     LinkOptions { priority, ..options }
 }
 
-fn node(member: &Member<'_>, networks: &BTreeMap<LinkNumber, IpNet>) -> DesiredNode {
-    let Member { node, host, view: _ } = member;
+fn node(node: &Node, host: HostName, networks: &BTreeMap<LinkNumber, IpNet>) -> DesiredNode {
     let stated = node.addresses.iter().filter(|(link, _)| !networks.contains_key(link));
     DesiredNode {
         name: node.name.clone(),
-        host: (*host).clone(),
+        host,
         // The ID of a removed node is never reused. If the spec pinned the ID, a replacement
         // machine could not join.
         node_id: None,
@@ -79,7 +82,13 @@ fn networks(config: &Config, members: &[Member<'_>]) -> BTreeMap<LinkNumber, IpN
         let mut found = members.iter().map(|member| network(member, link));
         let Some(Some(first)) = found.next() else { continue };
         let apart = |other: &IpNet| !other.contains(&first) && !first.contains(other);
-        if members.len() == config.nodes.len()
+        let is_inside = |node: &Node| {
+            node.addresses
+                .get(&link)
+                .and_then(|it| it.parse::<IpAddr>().ok())
+                .is_some_and(|ip| first.contains(&ip))
+        };
+        if config.nodes.iter().all(is_inside)
             && found.all(|other| other == Some(first))
             && networks.values().all(apart)
         {

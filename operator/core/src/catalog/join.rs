@@ -34,7 +34,8 @@ impl<'a> Node<'a> {
 pub(crate) fn join_conflicts(joiner: Node<'_>, members: &[Node<'_>]) -> Vec<Conflict> {
     let duplicates = members.iter().filter_map(|member| {
         let taken = listed(member.view.guests.intersection(&joiner.view.guests));
-        let remedy = "run `kubectl pvecm merge-check` for IDs that are free on both sides";
+        let remedy =
+            "run `kubectl pvecm merge-check HOST CLUSTER` for IDs that are free on both sides";
         let problem = format!("{} has the same guest IDs: {taken}", member.host);
         (!taken.is_empty()).then(|| Conflict::firm(problem, remedy))
     });

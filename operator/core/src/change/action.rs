@@ -6,6 +6,7 @@ use std::net::IpAddr;
 use serde::{Deserialize, Serialize};
 
 use super::kind::Kind;
+use super::repair_action::RepairAction;
 use super::tombstone::Tombstone;
 use crate::datacenter::DatacenterWrite;
 use crate::feature::Feature;
@@ -177,6 +178,8 @@ pub enum Action {
     StopDevice {},
     /// Move all QDevice certificates to a backup directory.
     PutDeviceAway {},
+    /// Repair a problem that the health checks have found.
+    Repair(RepairAction),
 }
 
 impl Action {
@@ -226,6 +229,7 @@ impl Action {
             Self::WriteDatacenterConfig(_) => (Kind::Datacenter, true),
             Self::DisarmHa {} | Self::ArmHa {} => (Kind::Ha, true),
             Self::RefreshStaleConfig {} | Self::Reload {} => (Kind::Refresh, true),
+            Self::Repair(action) => action.kind(),
         }
     }
 
@@ -235,6 +239,7 @@ impl Action {
         match (self, self.kind().0) {
             (Self::ImportCertificate { .. }, _) => Some(Feature::CertificateImport),
             (Self::CheckImport(_) | Self::ImportGuests(_), _) => Some(Feature::GuestImport),
+            (Self::Repair(_), _) => Some(Feature::Repairs),
             (_, kind) => kind.feature(),
         }
     }

@@ -20,14 +20,23 @@ macro_rules! kinds {
 }
 
 kinds! {
-    Restore, Rejoin, Rescue, Form, Join, Remove, Recover, Qdevice, Reload, Restart, Authkey,
-    Datacenter, Ha, Refresh,
+    Restore, Rejoin, Rescue, Reunite, Detach, Pmxcfs, Trust, Form, Join, Remove,
+    Recover, Qdevice, Reload, Restart, Authkey, Datacenter, Ha, Refresh,
 }
 
 impl Kind {
     /// Whether it starts without a consistent cluster.
     pub(crate) const fn is_repair(self) -> bool {
-        matches!(self, Self::Restore | Self::Rejoin | Self::Rescue)
+        matches!(
+            self,
+            Self::Restore
+                | Self::Rejoin
+                | Self::Rescue
+                | Self::Reunite
+                | Self::Detach
+                | Self::Pmxcfs
+                | Self::Trust
+        )
     }
 
     pub(super) const fn feature(self) -> Option<Feature> {

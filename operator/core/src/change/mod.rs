@@ -10,6 +10,7 @@ mod classify;
 mod kind;
 mod plan;
 mod probe;
+mod repair_action;
 mod stage;
 mod tombstone;
 
@@ -18,5 +19,6 @@ pub use classify::StageKind;
 pub use kind::Kind;
 pub use plan::{MOST_RESTARTS, Parent, Plan, Proposed, Proven};
 pub use probe::Probe;
+pub use repair_action::{MovedName, RepairAction};
 pub use stage::{ConfText, Course, Risk, Stage, StageResult};
 pub use tombstone::{Departure, Tombstone};

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::action::Action;
 use super::probe::Probe;
+use super::repair_action::RepairAction;
 use super::tombstone::Tombstone;
 use crate::conf::Config;
 use crate::datacenter::DatacenterWrite;
@@ -162,6 +163,16 @@ impl Stage {
             || self.risk == Risk::Recovery && !self.rescues()
             || self.has_action(&Action::StartDevice {})
             || self.removals().next().is_some()
+    }
+
+    /// The actions of the repairs that the health checks lead to, with their hosts.
+    #[doc(hidden)]
+    pub fn repair_actions(&self) -> impl Iterator<Item = (&HostName, &RepairAction)> {
+        let all = self.actions.iter().flat_map(|(host, own)| own.iter().map(move |a| (host, a)));
+        all.filter_map(|(host, action)| match action {
+            Action::Repair(action) => Some((host, action)),
+            _other => None,
+        })
     }
 
     /// The records of the nodes that this stage removes from the nodelist, once per member.

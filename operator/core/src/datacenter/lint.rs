@@ -34,7 +34,7 @@ codes! {
     BAD_VALUE = "datacenter-bad-value", "a value is invalid",
         "Proxmox VE warns `parse error` whenever it reads the file, ignores the key, and drops \
          the line with its next write. For `migration`, the default then applies: secure, over \
-         the cluster network. The type is required (`migration: secure,network=10.1.2.0/24`) and \
+         the address of the target's host name. The type is required (`migration: secure,network=10.1.2.0/24`) and \
          is spelled `insecure`, not `unsafe`. Do not put white space after a comma or repeat a \
          property.";
     REPEATED_KEY = "datacenter-repeated-key", "a key is repeated",

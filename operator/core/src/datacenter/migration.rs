@@ -62,7 +62,7 @@ impl TransferType {
 pub struct Transfer {
     /// The type. Proxmox VE drops a line without it.
     pub kind: TransferType,
-    /// The network in which every node has one address, or `None` for the cluster network. Host
+    /// The network in which every node has one address, or `None` for the address of its host name. Host
     /// bits are kept. The prefix length is 8 to 32 for IPv4, and 8 to 128 for IPv6.
     pub network: Option<IpNet>,
 }

@@ -35,7 +35,8 @@ pub fn guard(
     let name = |guard: &Guard| guard.path.rsplit([':', ' ']).next();
     let kinds = Kind::ALL.iter().copied().filter(|kind| !kind.is_repair() || Some(*kind) == repair);
     let all = kinds.flat_map(|kind| common_before(kind).iter().chain(definition(kind).guards));
-    let mut applying = all.filter(|guard| waived.iter().all(|other| name(other) != name(guard)));
+    let mut applying = all
+        .filter(|guard| waived.iter().copied().flatten().all(|other| name(other) != name(guard)));
     applying.try_for_each(|guard| (guard.check)(&case))?;
     Ok(plan.proven())
 }

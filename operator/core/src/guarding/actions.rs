@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use super::input::{GuardInput, Step, is_last_node, matches_declaration};
 use super::refusal::Refusal;
-use crate::change::{Action, MOST_RESTARTS, Probe, Risk, StageKind, Tombstone};
+use crate::change::{Action, MOST_RESTARTS, Probe, RepairAction, Risk, StageKind, Tombstone};
 use crate::conf::{changed_values, values_at_start};
 use crate::desired::HighAvailability;
 use crate::ids::{HostName, NodeId};
@@ -44,6 +44,12 @@ fn is_allowed(case: &GuardInput<'_>, step: &Step<'_>, host: &HostName, action: &
         | (Action::ExchangeAuthkey { .. } | Action::Bury(_), StageKind::Reload { .. })
         | (Action::WriteDatacenterConfig(_), StageKind::Datacenter) => is_member(case, host),
         (Action::ReceiveAuthkey { .. }, StageKind::Local) => joins && !is_member(case, host),
+        (Action::Repair(RepairAction::TrustMachine { host: new, recipient }), StageKind::Local) => {
+            let key = case.observed.hosts.get(new).and_then(|view| view.sealing_key.as_ref());
+            is_member(case, host)
+                && key == Some(recipient)
+                && case.joining().values().any(|it| *it == new)
+        }
         (Action::CheckImport(_), StageKind::Local) => joins || is_member(case, host),
         (
             Action::RequestCertificate { .. }

@@ -11,7 +11,8 @@ use crate::change::StageKind;
 pub(crate) fn check_away_nodes_not_needed(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let missed = case.nodes().find(|node| case.is_away(node));
     let Some(missed) = missed else { return Ok(()) };
-    match case.steps.iter().find(|step| !can_run_while_away(step)) {
+    let joins = !case.joining().is_empty();
+    match case.steps.iter().find(|step| !(can_run_while_away(step) || joins && only_joins(step))) {
         Some(step) => Err(Refusal::AwayIsNeeded { stage: step.number, host: missed.host.clone() }),
         None => Ok(()),
     }
@@ -30,6 +31,19 @@ fn can_run_while_away(step: &Step<'_>) -> bool {
         StageKind::Datacenter => true,
         _starts_daemons => false,
     }
+}
+
+/// Whether a stage of a join takes no running node and no key away, and changes no member's votes.
+/// With plain votes, the guard `check_quorum_kept` counts the majority without the away node.
+fn only_joins(step: &Step<'_>) -> bool {
+    let keeps_members = step.before.as_ref().is_some_and(|before| {
+        let after = step.config.votes();
+        before.has_only(&[])
+            && before.config.crypto() == step.config.config.crypto()
+            && before.votes().iter().all(|(id, votes)| after.get(id) == Some(votes))
+    });
+    let stops = step.stage.restarts_one() || step.stage.restarts_all() || !step.stops.is_empty();
+    keeps_members && !stops && !step.stage.exchanges_authkey()
 }
 
 /// Whether nodes, votes and encryption stay the same. Keys that corosync reads only at start need

@@ -33,7 +33,7 @@ pub enum Refusal {
         why: String,
     },
     /// A planned corosync.conf has a lint error that the current file does not have.
-    #[error("stage {stage}: its corosync.conf has the lint error {code}: {message}")]
+    #[error("stage {stage}: its corosync.conf has the lint error {code}: {message}{}", family_advice(.message))]
     ConfigInvalid {
         /// The stage.
         stage: usize,
@@ -591,4 +591,13 @@ pub enum Refusal {
         /// The stage.
         stage: usize,
     },
+}
+
+/// The linter's advice is about a file, and does not know the spec's field.
+fn family_advice(message: &str) -> &'static str {
+    if message.contains("`ip_version`") {
+        ", or first set `totem.ipVersion: IPv4-6` in the spec"
+    } else {
+        ""
+    }
 }

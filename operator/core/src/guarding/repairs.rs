@@ -3,12 +3,12 @@
 
 use super::input::{GuardInput, ParsedConfig, Step};
 use super::refusal::Refusal;
-use crate::change::Action;
+use crate::change::{Action, RepairAction, Risk};
 use crate::conf::Node;
 use crate::ids::HostName;
 use crate::observed::{Claim, HostView};
 
-/// Checks what both repairs share, and returns the configuration that they start from.
+/// Checks what most repairs share, and returns the configuration that they start from.
 pub(crate) fn check_common<'c>(case: &'c GuardInput<'_>) -> Result<&'c ParsedConfig, Refusal> {
     if let Some(step) = case.steps.iter().find(|step| !is_local(step) || step.back.is_some()) {
         return Err(Refusal::WrongGroup { stage: step.number });
@@ -65,4 +65,39 @@ pub(crate) fn check_all(
         Some((host, _)) => Err(Refusal::ActionMisplaced { stage: step.number, host: host.clone() }),
         None => Ok(()),
     }
+}
+
+/// A host's part in a repair that leaves corosync.conf alone.
+pub(crate) struct Part<'c> {
+    pub stage: usize,
+    pub host: &'c HostName,
+    pub node: &'c Node,
+    pub view: &'c HostView,
+    pub action: &'c RepairAction,
+}
+
+impl Part<'_> {
+    pub fn misplaced(&self) -> Refusal {
+        Refusal::ActionMisplaced { stage: self.stage, host: self.host.clone() }
+    }
+}
+
+/// Checks that a plan has only local stages of listed hosts, and that it declares `risk` for the
+/// actions that have it.
+pub(crate) fn parts<'c>(
+    case: &'c GuardInput<'_>,
+    risk: Risk,
+) -> Result<(&'c ParsedConfig, Vec<Part<'c>>), Refusal> {
+    let (parent, mut parts) = (check_common(case)?, Vec::new());
+    for step in &case.steps {
+        check_all(step, |action| matches!(action, Action::Repair(_)))?;
+        if step.stage.risk < risk && step.stage.actions.values().flatten().any(|it| it.kind().1) {
+            return Err(Refusal::RiskHidden { stage: step.number });
+        }
+        for (host, action) in step.stage.repair_actions() {
+            let (node, view) = listed(case, parent, host)?;
+            parts.push(Part { stage: step.number, host, node, view, action });
+        }
+    }
+    Ok((parent, parts))
 }

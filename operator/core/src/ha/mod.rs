@@ -10,7 +10,7 @@
 mod state;
 mod status;
 
-pub use state::{Arming, DisarmObstacle, HaFiles, HaState};
+pub use state::{Arming, DisarmObstacle, Evacuation, HaFiles, HaState};
 use status::Status;
 
 /// The first pve-ha-manager version with `disarm-ha` and `arm-ha` (pve.md 7).
@@ -34,6 +34,12 @@ pub(crate) const STOP_BY_HAND: &str = "run `systemctl stop pve-ha-lrm` on all no
                                        again after the change";
 
 impl HaFiles {
+    /// This node and the maintenance mode of HA; `None` if a file cannot be parsed.
+    #[must_use]
+    pub fn evacuation(&self) -> Option<Evacuation> {
+        Status::parse(self).map(|status| status.evacuation())
+    }
+
     /// Whether the LRM of this host runs and is not shutting down.
     #[must_use]
     pub fn lrm_runs(&self) -> bool {

@@ -100,3 +100,15 @@ pub enum Arming {
     /// All watchdogs are released.
     Disarmed,
 }
+
+/// A node and the maintenance mode of HA.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Evacuation {
+    /// Whether HA manages any guest of the cluster.
+    pub has_resources: bool,
+    /// Whether the mode is on, or will be once the CRM has read its commands.
+    pub is_requested: bool,
+    /// The HA resources that run on the node or move to it.
+    pub remaining: Vec<String>,
+}

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use serde::Deserialize;
 
-use super::state::{Arming, DisarmObstacle, HaFiles, HaState};
+use super::state::{Arming, DisarmObstacle, Evacuation, HaFiles, HaState};
 
 /// Both daemons rewrite their file at least every 10 s. After this time without a write, the daemon
 /// does not run or has no quorum, and a watchdog that it still had open has expired.
@@ -27,6 +27,7 @@ struct ManagerStatus {
     node_status: BTreeMap<String, String>,
     service_status: BTreeMap<String, Service>,
     disarm: Option<Disarm>,
+    node_request: BTreeMap<String, BTreeMap<String, serde_json::Value>>,
 }
 
 #[derive(Debug, Default, Deserialize)]
@@ -120,6 +121,28 @@ impl<'a> Status<'a> {
         } else {
             let mut services = self.manager.service_status.values();
             services.any(|service| self.is_busy(service)).then_some(DisarmObstacle::ResourcesBusy)
+        }
+    }
+
+    /// This node and the maintenance mode of HA.
+    pub fn evacuation(&self) -> Evacuation {
+        let (node, services) = (&self.files.node, &self.manager.service_status);
+        let is_here =
+            |it: &Service| it.needs_lock() && [&it.node, &it.target].contains(&&Some(node.clone()));
+        let commands = self.files.crm_commands.iter().flat_map(|it| it.lines());
+        let queued = commands
+            .filter_map(|line| line.strip_suffix(node.as_str())?.strip_suffix("-node-maintenance "))
+            .next_back();
+        let is_requested =
+            self.manager.node_request.get(node).is_some_and(|it| it.contains_key("maintenance"));
+        Evacuation {
+            has_resources: !services.is_empty(),
+            is_requested: queued.map_or(is_requested, |verb| verb == "enable"),
+            remaining: services
+                .iter()
+                .filter(|(_, it)| is_here(it))
+                .map(|(id, _)| id.clone())
+                .collect(),
         }
     }
 

@@ -180,6 +180,8 @@ codes! {
         "A node has another authkey than the others.";
     RunsOldAddresses: Warning, Absence, [ConfigNotLoaded], [LinkBlocked, LinkDown, NodeCutOff],
         "An address was edited in corosync.conf, and only some daemons were restarted.";
+    ConfigsDisagree: Warning, Absence, [], [LinkBlocked],
+        "No node has quorum, and the nodes run different corosync.conf files.";
     NodeCutOff: Warning, Absence, [], [],
         "A node runs, but reaches no other node on any link.";
 
@@ -285,6 +287,8 @@ codes! {
         "corosync-qnetd runs on a member, so its vote fails together with that node.";
     QdeviceLeftover: Risk, Other, [], [],
         "corosync.conf has no QDevice, but corosync-qdevice is enabled on a node.";
+    RebootPending: Risk, Other, [], [],
+        "A node would start another kernel than the one that it runs.";
     MixedVersions: Risk, Other, [], [],
         "The nodes run different releases of corosync or Proxmox VE.";
     LeftoverDirectory: Risk, Other, [], [],

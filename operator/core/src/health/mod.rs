@@ -11,6 +11,7 @@ pub mod notify;
 mod onsets;
 mod problem;
 mod report;
+pub(crate) mod symptoms;
 #[cfg(test)]
 mod tests;
 

@@ -14,7 +14,7 @@ pub(crate) struct Definition {
     /// They check every plan. Those of a repair check only that repair.
     pub guards: &'static [Guard],
     /// The guards that do not apply to this repair, so that a new guard covers the repairs too.
-    pub waives: &'static [Guard],
+    pub waives: &'static [&'static [Guard]],
     pub rollback: Rollback,
 }
 

@@ -2,8 +2,8 @@
 
 use super::definition::Definition;
 use super::{
-    authkey, datacenter, form, ha, join, qdevice, recover, refresh, rejoin, reload, remove, rescue,
-    restart, restore,
+    authkey, datacenter, detach, form, ha, join, pmxcfs, qdevice, recover, refresh, rejoin, reload,
+    remove, rescue, restart, restore, reunite, trust,
 };
 use crate::change::Kind;
 
@@ -12,6 +12,10 @@ pub(crate) const fn definition(kind: Kind) -> &'static Definition {
         Kind::Restore => &restore::DEFINITION,
         Kind::Rejoin => &rejoin::DEFINITION,
         Kind::Rescue => &rescue::DEFINITION,
+        Kind::Detach => &detach::DEFINITION,
+        Kind::Pmxcfs => &pmxcfs::DEFINITION,
+        Kind::Reunite => &reunite::DEFINITION,
+        Kind::Trust => &trust::DEFINITION,
         Kind::Form => &form::DEFINITION,
         Kind::Join => &join::DEFINITION,
         Kind::Remove => &remove::DEFINITION,

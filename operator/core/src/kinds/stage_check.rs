@@ -44,9 +44,12 @@ pub fn check(stage: &Stage, local: CurrentState<'_>) -> Result<(), Violation> {
         if own.iter().any(Action::leaves_for_good) && is_active(&current, local) {
             actual = actual.max(Risk::NodeRestart);
         }
-        // Apart from the repairs, a stage in which each host acts alone never overwrites an
+        // Apart from the repairs of that file, a stage in which each host acts alone never overwrites an
         // existing corosync.conf with its own.
-        if !is_local || stage.repairs() {
+        if !is_local
+            || stage.repairs()
+                && ![Kind::Pmxcfs, Kind::Trust, Kind::Detach].contains(&stage.change_kind())
+        {
             let rollback = stage.back.as_ref().map(|back| Document::parse(back.text.as_bytes()));
             for written in rollback.iter().chain([&planned]) {
                 check_cluster_name(&current, written)?;

@@ -21,10 +21,13 @@ pub mod verify;
 pub(crate) mod violation;
 
 pub use crate::kinds::datacenter::host as datacenter;
+pub use crate::kinds::detach::host as detach;
 pub use crate::kinds::qdevice::host as qdevice;
 pub use crate::kinds::recover::host as recovery;
 pub use crate::kinds::rejoin::host as rejoin;
 pub use crate::kinds::remove::host as removal;
 pub use crate::kinds::rescue::host as rescue;
 pub use crate::kinds::rescue::stall;
+pub use crate::kinds::reunite::host as reunion;
 pub use crate::kinds::stage_check;
+pub use crate::kinds::trust::host as trust;

@@ -20,6 +20,7 @@
 mod differing_keys;
 mod forecast;
 pub(crate) mod manual_edits;
+mod merge_review;
 mod next;
 mod pending;
 mod projection;
@@ -27,6 +28,7 @@ mod projection;
 #[cfg(test)]
 pub(crate) mod tests;
 
+pub use crate::health::symptoms::Symptoms;
 pub use crate::planning::managed_keys::{ManagedKeys, is_managed};
 pub use crate::planning::name_resolution::name_warnings;
 pub use crate::planning::report::{Blocker, Class, Report, State};
@@ -47,7 +49,7 @@ use crate::planning::preflight;
 use crate::planning::report::Obstacle;
 use crate::planning::{baseline, corosync_build, quorum_options};
 use crate::removed_nodes::in_effect;
-use next::{Next, decide};
+use next::{Next, decide, decide_with_repairs};
 
 #[allow(deprecated, reason = "keeps the paths of the first release")]
 #[doc(hidden)]
@@ -65,17 +67,19 @@ pub struct Planned {
 /// Plans the next change of a cluster, without the hosts' catalogs.
 #[must_use]
 pub fn plan(desired: &DesiredCluster, observed: &ObservedCluster) -> Planned {
-    plan_with_catalogs(desired, observed, &Catalogs::new())
+    plan_with(desired, observed, &Catalogs::new(), None)
 }
 
-/// Plans the next change of a cluster. The catalogs show what a joining host would lose.
-pub(crate) fn plan_with_catalogs(
+/// Plans the next change of a cluster. The catalogs show what a joining host would lose. With
+/// symptoms, it also plans their repairs.
+pub(crate) fn plan_with(
     desired: &DesiredCluster,
     observed: &ObservedCluster,
     catalogs: &Catalogs,
+    symptoms: Option<&Symptoms>,
 ) -> Planned {
     let desired = &*in_effect(desired, observed);
-    let mut planned = report_next(JoinReview { desired, present: observed, catalogs });
+    let mut planned = report_next(JoinReview { desired, present: observed, catalogs }, symptoms);
     planned.report.waiting_for.extend(baseline::remarks(desired, observed));
     planned.report.waiting_for.extend(away_nodes::remarks(desired, observed));
     planned.report.waiting_for.extend(datacenter::plan::remarks(desired, observed));
@@ -91,9 +95,17 @@ pub(crate) fn plan_with_catalogs(
     planned
 }
 
-fn report_next(joins: JoinReview<'_>) -> Planned {
+fn next(joins: JoinReview<'_>, symptoms: Option<&Symptoms>) -> Result<Option<Next>, Obstacle> {
+    let JoinReview { desired, present: observed, catalogs } = joins;
+    let Some(symptoms) = symptoms else { return decide(desired, observed) };
+    let next = decide_with_repairs(desired, observed, symptoms)?;
+    next.iter().try_for_each(|it| merge_review::review(&it.plan, observed, symptoms, catalogs))?;
+    Ok(next)
+}
+
+fn report_next(joins: JoinReview<'_>, symptoms: Option<&Symptoms>) -> Planned {
     let JoinReview { desired, present: observed, .. } = joins;
-    match decide(desired, observed).and_then(|next| reachable(next, joins)) {
+    match next(joins, symptoms).and_then(|next| reachable(next, joins)) {
         Err(obstacle) => Planned { report: obstacle.into(), plan: None },
         Ok(None) => {
             let name = &desired.name;

@@ -2,10 +2,13 @@
 
 use super::pending;
 use super::pending::Motive;
-use crate::change::{Plan, Proposed};
+use crate::change::{Plan, Proposed, Stage};
 use crate::desired::{DesiredCluster, Drift};
+use crate::health::Code;
+use crate::health::symptoms::Symptoms;
 use crate::kinds::{
-    authkey, form, ha, join, qdevice, recover, refresh, rejoin, remove, rescue, restore,
+    authkey, detach, form, ha, join, pmxcfs, qdevice, recover, refresh, rejoin, remove, rescue,
+    restore, reunite, trust,
 };
 use crate::observed::ObservedCluster;
 use crate::planning::baseline::{MemberState, StartingState, away_nodes};
@@ -44,11 +47,53 @@ pub(super) fn decide(
         Some(repair) => Some(repair),
         None => from_baseline(desired, observed)?,
     };
+    checked(next, observed)
+}
+
+fn checked(next: Option<Next>, observed: &ObservedCluster) -> Result<Option<Next>, Obstacle> {
     if let Some(next) = &next {
         refuse_paused(observed, &next.plan)?;
         preflight::refuse_old_agents(observed, &next.plan)?;
     }
     Ok(next)
+}
+
+/// Like [`decide`], with the repairs that the health checks lead to. Those that every other change
+/// needs come first. Keys and certificates come last, so that their approval delays nothing.
+pub(super) fn decide_with_repairs(
+    desired: &DesiredCluster,
+    observed: &ObservedCluster,
+    symptoms: &Symptoms,
+) -> Result<Option<Next>, Obstacle> {
+    let proposed = |plan| checked(Some(Next::new(plan, Motive::Repair, Vec::new())), observed);
+    let mut ordinary = decide(desired, observed);
+    let planned = ordinary.as_mut().ok().and_then(Option::as_mut).map(|next| &mut next.plan);
+    // A rescue restarts a stuck pmxcfs itself.
+    let rescues = planned.as_ref().is_some_and(|plan| plan.stages.iter().any(Stage::rescues));
+    if let Some(plan) = planned {
+        join::reinstall::confirm_identity(plan, desired, observed);
+    }
+    if let Some(plan) = pmxcfs::plan::plan(desired, observed, symptoms).filter(|_| !rescues) {
+        return proposed(plan);
+    }
+    let is_stuck = ordinary.is_err() && !symptoms.problems.is_empty();
+    if is_stuck && let Some(plan) = detach::plan::plan(desired, observed)? {
+        return proposed(plan);
+    }
+    // One restart replaces a temporary link and the changes after it, if there is no quorum to lose.
+    let follows_addresses =
+        rescues && symptoms.problems.iter().any(|it| it.code == Code::AddressMissing);
+    if is_stuck || follows_addresses {
+        match reunite::plan::plan(desired, observed, symptoms) {
+            Ok(Some(plan)) => return proposed(plan),
+            Err(obstacle) if is_stuck => return Err(obstacle),
+            Ok(None) | Err(_) => {}
+        }
+    }
+    match (ordinary, trust::plan::plan(desired, observed, symptoms)) {
+        (Ok(None) | Err(_), Some(plan)) => proposed(plan),
+        (ordinary, _) => checked(ordinary?, observed),
+    }
 }
 
 /// Plans a repair after which there is a consistent baseline again. A member that is locked out
@@ -121,7 +166,6 @@ fn of_cluster(context: PlanContext<'_>) -> Result<Option<Next>, Obstacle> {
     }
     let next = match baseline.not_started() {
         Some((id, joiner)) => {
-            away_nodes::refuse(baseline, &join::plan::summary(joiner.node))?;
             Some(Next::new(join::plan::resume(context, id, joiner)?, Motive::Repair, removals()))
         }
         None => change(context)?,

@@ -181,14 +181,17 @@ impl PendingChange<'_> {
         if repairs { Motive::Repair } else { Motive::Spec }
     }
 
-    /// Whether it changes members or votes, stops a daemon, or changes what daemons need to
-    /// communicate.
+    /// Whether it changes votes, stops a daemon, or changes what daemons need to communicate. The
+    /// planner of a join decides for itself.
     pub const fn needs_all_members(&self) -> bool {
         match self {
-            Self::Links(_) | Self::Logging(_) | Self::ObsoleteKeys | Self::Datacenter(_) => false,
+            Self::Links(_)
+            | Self::Logging(_)
+            | Self::ObsoleteKeys
+            | Self::Datacenter(_)
+            | Self::Join(_) => false,
             Self::Totem(goal) => goal.cipher.is_some() || goal.hash.is_some(),
             Self::Key(_)
-            | Self::Join(_)
             | Self::Votes(_)
             | Self::Device(_)
             | Self::Restarts(_)

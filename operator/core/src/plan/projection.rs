@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::change::{Action, ConfText, Probe, Stage, StageKind};
+use crate::change::{Action, ConfText, Probe, RepairAction, Stage, StageKind};
 use crate::conf::{Config, values_at_start};
 use crate::datacenter::{DatacenterView, DatacenterWrite};
 use crate::guest_import::storage;
@@ -178,7 +178,13 @@ fn act(view: &mut HostView, action: &Action, conf: &ConfText, member: Option<&Ho
             leave(view);
             view.guests.clear();
         }
-        Action::Separate { .. } => leave(view),
+        Action::Separate { .. } | Action::Repair(RepairAction::Detach { with_all: true, .. }) => {
+            leave(view);
+        }
+        Action::Repair(RepairAction::Reunite {}) => rejoin(view, conf, None),
+        Action::Repair(RepairAction::RestartPmxcfs {} | RepairAction::ReplaceDatabase {}) => {
+            view.pmxcfs_file = Some(FileView::from(conf));
+        }
         Action::Bury(tombstone) => {
             view.tombstones.insert(tombstone.clone());
         }
@@ -204,7 +210,8 @@ fn act(view: &mut HostView, action: &Action, conf: &ConfText, member: Option<&Ho
         | Action::TakeCertificate {}
         | Action::ImportCertificate { .. }
         | Action::StopDevice {}
-        | Action::PutDeviceAway {} => {}
+        | Action::PutDeviceAway {}
+        | Action::Repair(_) => {}
     }
 }
 

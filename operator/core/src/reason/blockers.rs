@@ -19,8 +19,8 @@ pages! { Blocker:
         act: "Check that the host is up, that `systemctl status pvecm-agent` shows the agent \
             running, and that it reaches the API server. The operator continues when the heartbeat \
             returns. If a member that stays in the spec is off for repair, declare it away: \
-            `kubectl pvecm host away NAME`. If a member is permanently lost, declare it dead: \
-            `kubectl pvecm host dead NAME`. A host that has not joined yet can be removed from the \
+            `kubectl pvecm host away NAME --because REASON`. If a member is permanently lost, declare it dead: \
+            `kubectl pvecm host dead NAME --because REASON`. A host that has not joined yet can be removed from the \
             spec."
     }
     HostUnreadable {
@@ -101,7 +101,7 @@ pages! { Blocker:
             cluster, or something that its guests refer to is missing or different there.",
         prevents: "Two guests would have the same ID, or a guest would lose its disks, its firewall \
             rules, its devices or its backups.",
-        act: "Run `kubectl pvecm merge-check` with the names of the host and the cluster. It lists \
+        act: "Run `kubectl pvecm merge-check HOST CLUSTER`. It lists \
             each conflict with a way out. For a guest ID, back up one of the two guests, restore \
             it under a free ID and remove the original. If a storage is another place in the \
             cluster, give it another ID on the host. Add a missing shared storage, alias or other \
@@ -255,9 +255,9 @@ pages! { Blocker:
             pve-cluster` there, then its network. If that stays down, add a link on another \
             network to the spec and approve the change. If its own corosync.conf or authkey locks \
             it out, set `rollout.drift` to Correct and approve the repair. If the machine is off \
-            for repair, declare it away: `kubectl pvecm host away NAME`. If it is permanently \
-            lost, declare it dead: `kubectl pvecm host dead NAME`. If quorum is lost because the other \
-            machines are permanently lost, run `kubectl pvecm recover CLUSTER`. If the survivors \
+            for repair, declare it away: `kubectl pvecm host away NAME --because REASON`. If it is permanently \
+            lost, declare it dead: `kubectl pvecm host dead NAME --because REASON`. If quorum is lost because the other \
+            machines are permanently lost, run `kubectl pvecm recover CLUSTER --survivors NODES --dead NODES --because REASON`. If the survivors \
             only lack the QDevice's vote, restore their connection to QNetd. For a split brain, \
             see the reason `SplitBrain`."
     }
@@ -395,7 +395,7 @@ pages! { Blocker:
             more failure would cost quorum. Without the new key or transport, the absent member \
             could not reconnect when it returns.",
         act: "Wait: the operator continues when the machine is back, however long that takes. If \
-            it will never come back, declare it dead: `kubectl pvecm host dead NAME`. After its \
+            it will never come back, declare it dead: `kubectl pvecm host dead NAME --because REASON`. After its \
             return, withdraw the declaration with `kubectl pvecm host back NAME`."
     }
     HaNotIdle {

@@ -153,7 +153,7 @@ pages! { Refusal:
             configuration could not be written.",
         act: "Start the missing members. If they are permanently lost and you ran `pvecm \
             expected`, stop high availability and run `corosync-cfgtool -R` on a survivor. Quorum \
-            is then lost again, and `kubectl pvecm recover CLUSTER` restores it permanently."
+            is then lost again, and `kubectl pvecm recover CLUSTER --survivors NODES --dead NODES --because REASON` restores it permanently."
     }
     VotesMoveTooFar {
         means: "A planned stage changes more than one quorum vote at once.",
@@ -367,7 +367,7 @@ pages! { Refusal:
         prevents: "A witness that the remaining members cannot reach may be voting for the other \
             nodes. These would then be a second quorate cluster with the same guests.",
         act: "Restore the witness, and make sure that corosync-qdevice on the remaining members \
-            reaches it. If the witness is off, declare that with `kubectl pvecm host away NAME`."
+            reaches it. If the witness is off, declare that with `kubectl pvecm host away NAME --because REASON`."
     }
     RecoveryNotWhole {
         means: "The plan recovers lost quorum, but takes votes from a node that was not declared \
@@ -394,7 +394,7 @@ pages! { Refusal:
             failure would cost quorum. With an old key or transport, the away member would find no \
             peers when it returns.",
         act: "The operator waits until the machine returns. If it never will, declare it dead with \
-            `kubectl pvecm host dead NAME`."
+            `kubectl pvecm host dead NAME --because REASON`."
     }
     NotBuried {
         means: "A plan removes a node, but not every member would keep a record of the removal \

@@ -88,7 +88,9 @@ fn before(change: &OpenChange, context: AdvanceContext<'_>) -> Next {
     if context.generation != Some(change.generation) {
         return superseded(SupersededBy::SpecChanged);
     }
-    if needs_recovery(change, context.hosts) {
+    if needs_recovery(change, context.hosts)
+        && !change.stages.iter().any(|it| it.repair_actions().next().is_some())
+    {
         return superseded(SupersededBy::QuorumLost);
     }
     let parent = change.parent.map(|parent| parent.digest);
@@ -204,8 +206,8 @@ fn may_reset(
 ) -> Option<Unready> {
     // A quorum recovery is exempt, because it would lose quorum again without its next stage. The
     // plan's safety checks (guards) decide for it.
-    // A member that is locked out is fenced unless it gets quorum back.
-    let recovers = stage.risk == Risk::Recovery || stage.rejoins();
+    // A member that is locked out is fenced unless it gets quorum back. No other repair costs quorum.
+    let recovers = stage.risk == Risk::Recovery || stage.repairs();
     let exposed = change.released > 0 && stage.may_stall() && !recovers;
     let resets = |host: &&HostName| hosts.get(*host).is_some_and(|view| view.ha.may_reset());
     let host = stage.hosts().filter(|_| exposed).find(resets)?;

@@ -9,7 +9,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use super::state::OpenChange;
-use crate::change::{Action, Risk, Stage, StageKind};
+use crate::change::{Action, Kind, Risk, Stage, StageKind};
 use crate::desired::{Approval, MaxRisk, Rollout};
 use crate::ids::HostName;
 use crate::observed::ObservedCluster;
@@ -72,7 +72,7 @@ pub fn need_of_stages(stages: &[Stage], rollout: &Rollout) -> Option<Need> {
     let of_action = |action: &Action| match action {
         Action::RestoreLocalConfig { unmanaged: true, .. } => Some(Need::UnmanagedEdit),
         // The host's own report is the only evidence that it is the member that it claims to be.
-        Action::RejoinCluster { generation: Some(_) } => Some(Need::Always),
+        Action::RejoinCluster { generation: Some(_) } | Action::Repair(_) => Some(Need::Always),
         Action::ImportGuests(_) => Some(Need::GuestImport),
         _other => None,
     };
@@ -180,7 +180,8 @@ pub struct Interruption {
     /// The hosts that leave and continue with an empty configuration database.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub reset_hosts: BTreeSet<HostName>,
-    /// Whether the risk is that of a rescue link, which restarts only daemons that are stuck.
+    /// Whether the risk is that of a rescue link or a repair of pmxcfs, which restart no corosync that
+    /// works.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub rescues: bool,
 }
@@ -197,11 +198,15 @@ impl Interruption {
         let reset = actions.filter(|(_, actions)| actions.contains(&Action::LeaveCluster {}));
         Self {
             reset_hosts: reset.map(|(host, _)| host.clone()).collect(),
-            rescues: stages.iter().any(Stage::rescues),
+            rescues: stages.iter().any(|stage| {
+                stage.rescues() || [Kind::Pmxcfs, Kind::Trust].contains(&stage.change_kind())
+            }),
             risk: Stage::worst(stages),
             hosts: stopping().flat_map(stopped).cloned().collect(),
             restarts: stopping().any(|stage| {
-                stage.rejoins() || matches!(stage.kind(), StageKind::RestartOne { .. })
+                stage.rejoins()
+                    || stage.change_kind() == Kind::Reunite
+                    || matches!(stage.kind(), StageKind::RestartOne { .. })
             }),
             removes: stopping().any(|stage| stage.actions.values().flatten().any(ends)),
             most_secs: stopping().map(|stage| stage.confirm_timeout_secs).max().unwrap_or(0),
@@ -243,6 +248,11 @@ impl Interruption {
             Risk::NodeRestart if self.removes => {
                 f.write_str("the leaving member stops permanently; the others keep quorum")
             }
+            Risk::NodeRestart if self.rescues => write!(
+                f,
+                "/etc/pve is gone for a few seconds on a node while its pve-cluster restarts; corosync \
+                 and the guests keep running"
+            ),
             Risk::NodeRestart if !self.restarts => write!(
                 f,
                 "nothing restarts; if one of {hosts} reloads late, it drops out until the \
@@ -263,13 +273,17 @@ impl Interruption {
                  has stalled is restarted, and so is a stuck pve-cluster; rollback after {most} s \
                  unless the link connects them"
             ),
+            Risk::Recovery if self.restarts => write!(
+                f,
+                "corosync restarts on {hosts}, which have no quorum to lose; the guests keep running"
+            ),
             Risk::Recovery => write!(
                 f,
                 "quorum is restored on {hosts} only; a host that was declared dead but still runs \
                  would form a second cluster"
             ),
             Risk::Dissolution => {
-                write!(f, "the cluster is dissolved, and each host becomes standalone: {hosts}")
+                write!(f, "these hosts leave the cluster, and each becomes standalone: {hosts}")
             }
         }
     }

@@ -90,6 +90,9 @@ fn next_change(state: &ClusterState, cluster: &ClusterRecord) -> Decision {
         return decision.with(effect);
     }
     let Some(proposed) = proposed else { return decision };
+    if let Some(held) = held(state, &proposed.summary) {
+        return held;
+    }
     if let Some(delay) = retry::delay(state, proposed) {
         return delay.into();
     }
@@ -97,6 +100,16 @@ fn next_change(state: &ClusterState, cluster: &ClusterRecord) -> Decision {
         Ok(proven) => decision.with(Effect::Create(Box::new(proven))),
         Err(refusal) => refused(refusal),
     }
+}
+
+/// No change starts while a node may go down.
+fn held(state: &ClusterState, summary: &str) -> Option<Decision> {
+    let (node, name) = (state.plan.maintained.as_ref()?, &state.cluster.as_ref()?.name);
+    let end = format!("kubectl pvecm maintenance end --in {name} -n {}", state.namespace);
+    let message = format!(
+        "no change starts until `{end}` ends the maintenance of {node}; next change: {summary}"
+    );
+    Some(Status::Paused(PauseReason::Plan(message)).into())
 }
 
 /// Returns the write that has to come before a new change.
@@ -155,7 +168,7 @@ fn open_change(state: &ClusterState, change: &OpenChange) -> Decision {
         certificates: missing_certificates.as_ref(),
     };
     match advance(change, context) {
-        Next::Release(1) | Next::Ask(_) if is_obsolete_rescue(state, change) => {
+        Next::Release(1) | Next::Ask(_) if is_obsolete_repair(state, change) => {
             finish(Ending::Superseded(SupersededBy::FaultChanged))
         }
         // Somebody has repaired by hand what the change was to repair.
@@ -173,7 +186,7 @@ fn open_change(state: &ClusterState, change: &OpenChange) -> Decision {
         Next::Release(1) | Next::Ask(_) if let Some(why) = outdated_import(state, change) => {
             finish(Ending::Superseded(SupersededBy::Refused(Box::new(why))))
         }
-        Next::Release(1) => begin(state, change),
+        Next::Release(1) => held(state, &change.summary).unwrap_or_else(|| begin(state, change)),
         Next::Release(number) => release(change, number),
         Next::Finish(ending) => finish(ending),
         Next::Ask(need) => ask(state, change, need),
@@ -185,17 +198,20 @@ fn is_settled(state: &ClusterState) -> bool {
     state.desired().is_some_and(|desired| state.planned(desired).report.state == State::Settled)
 }
 
-/// Whether a rescue that has not started is no longer the planner's proposal, as after the old link
-/// has healed. That is unknown while a host is disconnected or the rollout is paused.
-fn is_obsolete_rescue(state: &ClusterState, change: &OpenChange) -> bool {
+/// Whether a repair that has not started is no longer the planner's proposal, as after the old link
+/// has healed. That is unknown while the rollout is paused. A rescue also waits for its hosts.
+fn is_obsolete_repair(state: &ClusterState, change: &OpenChange) -> bool {
     let is_connected = |host| state.observed.hosts.get(host).is_some_and(|view| view.connected);
     let is_proposed = |desired| {
         state.planned(desired).plan.as_ref().is_some_and(|plan| plan.stages == change.stages)
     };
-    change.stages.iter().any(Stage::rescues)
-        && !is_paused(state)
-        && change.stages.iter().flat_map(Stage::hosts).all(is_connected)
-        && !state.desired().is_some_and(is_proposed)
+    let is_known = if change.stages.iter().any(Stage::rescues) {
+        change.stages.iter().flat_map(Stage::hosts).all(is_connected)
+    } else {
+        !state.awaits_heartbeats
+            && change.stages.iter().any(|it| it.repair_actions().next().is_some())
+    };
+    is_known && !is_paused(state) && !state.desired().is_some_and(is_proposed)
 }
 
 /// Whether a change is to clean up a manually removed host that has been powered off since. A change

@@ -9,6 +9,7 @@ use super::status::{StallReason, Status, WaitReason};
 use crate::change::{Action, Plan, Proposed, Risk, Stage, Tombstone};
 use crate::ha::HaState;
 use crate::link_quality::reports_unfit_path;
+use crate::plan::Blocker;
 
 /// How long to wait after the first and the second failure of a spec generation. There is no retry
 /// after the third.
@@ -16,6 +17,9 @@ const DELAYS: [Duration; 2] = [Duration::from_secs(5), Duration::from_secs(15)];
 
 /// The longest time that re-arming HA takes, with a margin over the measured 25 s.
 const ARMS_WITHIN: Duration = Duration::from_secs(45);
+
+/// How long a problem can stay listed after its repair.
+const CHECKED_WITHIN: Duration = Duration::from_secs(20);
 
 /// Why a plan does not become a change now.
 #[derive(Debug)]
@@ -27,7 +31,9 @@ pub(super) struct Delay {
 
 /// Returns why the earlier changes hold back this plan.
 pub(super) fn delay(state: &ClusterState, proposed: &Plan<Proposed>) -> Option<Delay> {
-    after_failures(state, proposed).or_else(|| until_ha_is_armed(state, proposed))
+    after_failures(state, proposed)
+        .or_else(|| until_ha_is_armed(state, proposed))
+        .or_else(|| until_checked_again(state, proposed))
 }
 
 /// Delays a plan whose generation has failed too often or too recently.
@@ -94,6 +100,19 @@ fn until_ha_is_armed(state: &ClusterState, proposed: &Plan<Proposed>) -> Option<
         return None;
     }
     wait(WaitReason::HaRearm(last.name.clone()), ARMS_WITHIN, state.outcome_age)
+}
+
+/// Delays a repair that has just succeeded, until the health checks have seen its effect.
+fn until_checked_again(state: &ClusterState, proposed: &Plan<Proposed>) -> Option<Delay> {
+    let last = state.changes.last().filter(|last| last.outcome == Some(Outcome::Succeeded))?;
+    proposed
+        .stages
+        .first()?
+        .repair_actions()
+        .next()
+        .filter(|_| last.summary == proposed.summary)?;
+    let message = format!("waiting for the health checks to confirm {}", last.name);
+    wait(WaitReason::Blocked(Blocker::ConfigUnknown, message), CHECKED_WITHIN, state.outcome_age)
 }
 
 fn wait(reason: WaitReason, total: Duration, elapsed: Duration) -> Option<Delay> {

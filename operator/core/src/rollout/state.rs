@@ -11,7 +11,7 @@ use crate::change::{Parent, Stage, StageResult};
 use crate::desired::{DesiredCluster, InvalidSpec};
 use crate::ids::{ChangeNumber, Digest, HostName};
 use crate::observed::{AppliedStage, HostView, ObservedCluster};
-use crate::plan::{Planned, plan_with_catalogs};
+use crate::plan::{Planned, Symptoms, plan_with};
 use crate::qdevice::WitnessView;
 
 /// One cluster at one moment.
@@ -46,8 +46,11 @@ pub struct ClusterState {
 /// part of a decision.
 #[derive(Debug, Default)]
 pub struct PlanCache {
-    /// An input of the planner. It is here because the released types of the others cannot grow.
+    /// Inputs of the planner. They are here because the released types of the others cannot grow.
     catalogs: Catalogs,
+    symptoms: Option<Symptoms>,
+    /// The node whose maintenance holds back new changes.
+    pub(super) maintained: Option<String>,
     planned: OnceLock<Planned>,
 }
 
@@ -55,7 +58,19 @@ impl PlanCache {
     /// An empty cache for a planner that compares joins with these catalogs.
     #[must_use]
     pub const fn new(catalogs: Catalogs) -> Self {
-        Self { catalogs, planned: OnceLock::new() }
+        Self { catalogs, symptoms: None, maintained: None, planned: OnceLock::new() }
+    }
+
+    /// An empty cache for a planner that also repairs these symptoms.
+    #[must_use]
+    pub fn repairing(self, symptoms: Option<Symptoms>) -> Self {
+        Self { symptoms, ..Self::new(self.catalogs) }
+    }
+
+    /// Holds back new changes during the maintenance of a node.
+    #[must_use]
+    pub fn held_for(self, maintained: Option<String>) -> Self {
+        Self { maintained, ..self }
     }
 
     /// The hosts' catalogs.
@@ -98,16 +113,17 @@ impl ClusterState {
             && self.observed == earlier.observed
             && has_same_stages
             && self.plan.catalogs == earlier.plan.catalogs
+            && self.plan.symptoms == earlier.plan.symptoms
         {
-            self.plan = earlier.plan;
+            self.plan.planned = earlier.plan.planned;
         }
     }
 
     /// Returns the planner's result. `desired` is the value of [`Self::desired`].
     pub(super) fn planned(&self, desired: &DesiredCluster) -> &Planned {
-        let PlanCache { catalogs, planned } = &self.plan;
+        let PlanCache { catalogs, symptoms, planned, maintained: _ } = &self.plan;
         planned.get_or_init(|| {
-            let ordinary = || plan_with_catalogs(desired, &self.observed, catalogs);
+            let ordinary = || plan_with(desired, &self.observed, catalogs, symptoms.as_ref());
             self.rescue_despite_stage(desired).unwrap_or_else(ordinary)
         })
     }
@@ -123,7 +139,7 @@ impl ClusterState {
         for (_, view) in idle.hosts.iter_mut().filter(|(host, _)| hosts.contains(host)) {
             view.applied = None;
         }
-        let planned = plan_with_catalogs(desired, &idle, &self.plan.catalogs);
+        let planned = plan_with(desired, &idle, &self.plan.catalogs, self.plan.symptoms.as_ref());
         let rescues = planned.plan.iter().flat_map(|plan| &plan.stages).any(Stage::rescues);
         rescues.then_some(planned)
     }

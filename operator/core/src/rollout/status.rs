@@ -177,7 +177,7 @@ pub enum StallReason {
     #[error("{1}")]
     Stage(Blocker, StageWait),
     /// The last change is neither applied nor rolled back.
-    #[error("{change} failed: {error}; to retry, change the spec or delete {change}")]
+    #[error("{change} failed: {error}; fix the cause, and run `{}`", retry_command(.change))]
     Failed {
         /// The name of that change.
         change: String,
@@ -186,8 +186,7 @@ pub enum StallReason {
     },
     /// All attempts for this spec were rolled back.
     #[error(
-        "rolled back {times} times, last error: {error}; to retry, change the spec or delete \
-         {change}"
+        "rolled back {times} times, last error: {error}; fix the cause, and run `{}`", retry_command(.change)
     )]
     RetriesExhausted {
         /// The name of the last change.
@@ -198,7 +197,7 @@ pub enum StallReason {
         times: usize,
     },
     /// A host measured a network path of the last change and refused it.
-    #[error("{error}; to retry, change the spec, or fix the network and delete {change}")]
+    #[error("{error}; change the spec, or fix the network and run `{}`", retry_command(.change))]
     UnfitPath {
         /// The name of that change.
         change: String,
@@ -232,4 +231,12 @@ impl StallReason {
             Self::InternalError(_) => Reason::InternalError,
         }
     }
+}
+
+/// A change is named after its cluster.
+fn retry_command(change: &str) -> String {
+    format!(
+        "kubectl pvecm retry {}",
+        change.rsplit_once('-').map_or(change, |(cluster, _)| cluster)
+    )
 }

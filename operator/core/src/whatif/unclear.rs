@@ -41,7 +41,7 @@ pub enum Unclear {
     /// The cluster has no quorum even without a failure.
     #[error(
         "the cluster has no quorum even with all nodes up: it has {present} votes and needs \
-         {needed}; see `kubectl pvecm conf lint`"
+         {needed}; see `kubectl pvecm conf lint /etc/pve/corosync.conf`"
     )]
     NeverQuorate {
         /// The total votes.

@@ -34,7 +34,9 @@ pub async fn keep_running(shared: Shared, keys: Arc<Vec<Vec<u8>>>) {
             hosts.filter(|(_, host)| is_missing(host)).map(|(at, _)| at).collect::<Vec<_>>()
         });
         for at in missing {
-            start(&shared, at, &keys[at]);
+            // A new installation has a new key.
+            let is_new = shared.with(|world| world.hosts[at].is_reinstalled);
+            start(&shared, at, &keys[if is_new { keys.len() - 1 - at } else { at }]);
         }
         tokio::time::sleep(Duration::from_millis(1_500)).await;
     }

@@ -36,6 +36,8 @@ pub struct Checks {
     pub in_steady_state: bool,
     /// The hosts that were removed as dead at some time.
     pub removed_as_dead: BTreeSet<usize>,
+    /// The hosts whose database a fault has destroyed. The other members have their guests.
+    pub lost_database: BTreeSet<usize>,
     /// The generations of the spec that name a node without a PveHost.
     pub unreachable_specs: BTreeSet<i64>,
     /// The administrator disarmed HA, so it may stay disarmed.

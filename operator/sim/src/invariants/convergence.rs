@@ -30,7 +30,7 @@ impl World {
                 return Err(format!("the lock on corosync.conf is not released on {}", host.name));
             }
             let config = daemon.config().ok_or("the running configuration is invalid")?;
-            desired.check(config).map_err(|why| format!("on {}: {why}", host.name))?;
+            desired.check(config, &self.hosts).map_err(|why| format!("on {}: {why}", host.name))?;
             // The status may be stale, because for a moment no operator may hold the leader lease.
             if host.disk.get(&DiskFile::Conf) != db.as_ref() || number != Some(daemon.version()) {
                 return Err(format!("the configuration on {} differs from /etc/pve", host.name));

@@ -107,8 +107,9 @@ fn can_be_so(code: &str, host: &Host) -> bool {
         "NodeOffline" | "NodeAway" | "NodeNotConnected" | "AgentSilent" => is_unheard,
         "CorosyncStopped" | "CorosyncHeld" | "CorosyncOutdated" => host.daemon.is_none(),
         "PmxcfsStopped" => host.mode == Mode::Down,
+        "DatabaseDamaged" => host.db.is_damaged,
         // Nothing of this kind is simulated.
-        "DuplicateIdentity" | "DatabaseDamaged" | "DiskFull" | "NoCarrier" | "PathMtu" => false,
+        "DuplicateIdentity" | "DiskFull" | "NoCarrier" | "PathMtu" => false,
         _ => true,
     }
 }

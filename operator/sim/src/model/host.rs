@@ -1,6 +1,7 @@
 //! The persistent and volatile state of one host.
 
 use std::collections::BTreeMap;
+use std::net::IpAddr;
 
 use pvecm_agent::ports::DiskFile;
 use pvecm_core::guest_import::files::ImportFiles;
@@ -40,6 +41,8 @@ pub struct Host {
     pub declaration: Option<Declaration>,
     /// The time at which its last declaration as dead ended.
     pub dead_until: u64,
+    /// Whether it has got a new disk while it was a member.
+    pub is_reinstalled: bool,
     /// The number of boots.
     pub boot: u64,
     /// The process ID of the running boot check.
@@ -132,6 +135,7 @@ impl Host {
             off: false,
             declaration: None,
             dead_until: 0,
+            is_reinstalled: false,
             boot: 1,
             boot_check: None,
             boot_answers: Vec::new(),
@@ -178,6 +182,13 @@ impl Host {
     #[must_use]
     pub fn network_of(&self, address: &str) -> Option<u8> {
         self.addresses.iter().find(|(_, own)| own.as_str() == address).map(|(network, _)| *network)
+    }
+
+    /// The address of a name in its /etc/hosts. Only runs that change addresses have that file.
+    #[must_use]
+    pub fn resolve(&self, name: &str) -> Option<IpAddr> {
+        let text = std::str::from_utf8(self.disk.get(&DiskFile::Hosts)?).ok()?;
+        text.lines().find_map(|line| line.strip_suffix(name)?.strip_suffix(' ')?.parse().ok())
     }
 
     /// Whether the boot check blocks corosync's start. A different corosync.conf on disk lifts the

@@ -68,6 +68,8 @@ pub struct World {
     pub guests: Guests,
     /// The host that the administrator removed with `pvecm delnode`.
     pub deleted_node: Option<usize>,
+    /// The host that the administrator makes standalone while it is cut off.
+    pub detached: Option<usize>,
     /// The faults have stopped.
     pub healed: bool,
     /// The trace of the run.
@@ -145,6 +147,7 @@ impl Shared {
             counts: BTreeMap::new(),
             guests: Guests::default(),
             deleted_node: None,
+            detached: None,
             healed: false,
             trace,
             checks: Checks::default(),

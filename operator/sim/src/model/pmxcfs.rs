@@ -20,6 +20,8 @@ pub struct Db {
     pub datacenter: Vec<u8>,
     /// Counts the writes.
     pub version: u64,
+    /// Whether pmxcfs cannot open it.
+    pub is_damaged: bool,
     /// priv/lock/file-corosync_conf.
     pub lock: Option<Lock>,
     /// The removed nodes, whose SSH keys were revoked or restricted.
@@ -70,7 +72,7 @@ impl World {
     /// the file on disk.
     pub fn start_pmxcfs(&mut self, at: usize) {
         let host = &mut self.hosts[at];
-        if !host.up || host.mode != Mode::Down {
+        if !host.up || host.mode != Mode::Down || host.db.is_damaged {
             return;
         }
         if host.db.version == 0 {
@@ -93,7 +95,8 @@ impl World {
     }
 
     /// The members of this host's ring whose pmxcfs runs in cluster mode.
-    fn cluster_members(&self, at: usize) -> Vec<usize> {
+    #[must_use]
+    pub fn cluster_members(&self, at: usize) -> Vec<usize> {
         let Some(daemon) = &self.hosts[at].daemon else { return Vec::new() };
         let here = |other: &usize| {
             let host = &self.hosts[*other];

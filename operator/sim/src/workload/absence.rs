@@ -360,8 +360,9 @@ impl World {
     fn open(&self, risk: &str, approved: bool) -> Option<String> {
         let is_it = |value: &Value| {
             let plan = &value["spec"]["plan"];
+            let action = &plan["stages"][1]["actions"][0]["actions"][0];
             let rescues =
-                plan["stages"][1]["actions"][0]["actions"][0]["addRescueLink"].is_object();
+                action["addRescueLink"].is_object() || action["repair"]["reunite"].is_object();
             (if rescues { risk == "Rescue" } else { plan["risk"] == risk })
                 && (value["spec"]["approved"] == true) == approved
                 && value["status"]["outcome"].is_null()
@@ -376,7 +377,7 @@ impl World {
         self.open("Recovery", true).is_some() || self.hosts.iter().any(lowered)
     }
 
-    /// Approves an unfinished change with this risk level, which is `Rescue` for a rescue link.
+    /// Approves an unfinished change with this risk level, which is `Rescue` for a rescue link or a restart without quorum.
     /// Returns whether one was waiting.
     pub fn approve(&mut self, risk: &str) -> bool {
         let Some(name) = self.open(risk, false) else { return false };

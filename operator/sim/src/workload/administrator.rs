@@ -237,6 +237,9 @@ impl World {
                 self.approve(risk);
             }
             self.approve_rescue();
+            if self.detached.is_some() {
+                self.approve("Dissolution");
+            }
         }
     }
 

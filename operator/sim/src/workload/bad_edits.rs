@@ -135,7 +135,7 @@ async fn wait_for_repair(
 
 impl World {
     /// Whether the other nodes have a majority of the votes. A member is brought back only then.
-    fn is_quorate_without(&mut self, at: usize, conf: &[u8]) -> bool {
+    pub(super) fn is_quorate_without(&mut self, at: usize, conf: &[u8]) -> bool {
         let parsed = self.parse(conf);
         let nodes = || parsed.config().into_iter().flat_map(|config| &config.nodes);
         let own = nodes().filter(|node| node.name.as_str() == self.hosts[at].name);

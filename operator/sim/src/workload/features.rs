@@ -33,11 +33,13 @@ pub enum Feature {
     Rescue,
     /// Hosts join with their guests. Implies [`Self::Guests`].
     Imports,
+    /// After convergence, pmxcfs, addresses or a whole node break, and the spec enables repairs.
+    Repairs,
 }
 
 /// Each feature with its command-line name and its chance in a thousand. Those without a chance
 /// are drawn by [`World::choose_features`] and [`World::choose_formation`].
-const ALL: [(Feature, &str, u64); 11] = [
+const ALL: [(Feature, &str, u64); 12] = [
     (Feature::Ha, "ha", 330),
     (Feature::Qdevice, "qdevice", 300),
     (Feature::Guests, "guests", 250),
@@ -49,6 +51,7 @@ const ALL: [(Feature, &str, u64); 11] = [
     (Feature::BadEdits, "edits", 0),
     (Feature::Rescue, "rescue", 0),
     (Feature::Imports, "imports", 0),
+    (Feature::Repairs, "repairs", 0),
 ];
 
 /// A set of features.
@@ -140,6 +143,7 @@ impl World {
         let features = given.unwrap_or(match repair {
             0 => drawn.with(Feature::BadEdits),
             1 => drawn.with(Feature::Rescue),
+            2 | 3 => drawn.with(Feature::Repairs),
             _none => drawn,
         });
         let fails_over = features.has(Feature::Ha) || features.has(Feature::Qdevice);

@@ -117,7 +117,19 @@ impl World {
     /// Invariant: the agent does not replace a pmxcfs database that holds a guest of this host,
     /// unless it has staged that guest. A host that was removed as dead is exempt, because the
     /// cluster kept its guests.
+    /// A damaged database is replaced only while another member of the ring has all its writes.
     pub(crate) fn check_database_replacement(&mut self, at: usize) {
+        if self.hosts[at].db.is_damaged {
+            let is_current =
+                |other: usize| self.hosts[other].db.version >= self.hosts[at].db.version;
+            if !self.cluster_members(at).into_iter().any(is_current) {
+                self.broken(format!(
+                    "the damaged database of n{} is replaced by an older copy",
+                    at + 1
+                ));
+            }
+            return;
+        }
         let is_kept = |id: &u32| {
             let mut others = self.hosts.iter().enumerate().filter(|(other, _)| *other != at);
             self.is_staged(*id, at)
@@ -132,12 +144,13 @@ impl World {
     }
 
     /// Invariant: each guest is in the pmxcfs database of its host, or of a member if its host
-    /// died, or on its way into the cluster.
+    /// died or lost its database, or on its way into the cluster.
     pub fn check_guests(&mut self) {
         let is_stored = |(id, at): &(&u32, &usize)| {
             self.hosts[**at].db.guests.contains_key(id)
                 || self.is_in_transit(**id, **at)
-                || self.checks.removed_as_dead.contains(at)
+                || (self.checks.removed_as_dead.contains(at)
+                    || self.checks.lost_database.contains(at))
                     && self.hosts.iter().any(|host| host.db.guests.contains_key(id))
         };
         if let Some((&id, &at)) = self.guests.hosts.iter().find(|guest| !is_stored(guest)) {

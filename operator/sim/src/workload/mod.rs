@@ -9,6 +9,7 @@ pub mod formation;
 pub mod guests;
 pub mod imports;
 pub mod manual_edits;
+pub mod repairs;
 pub mod rescue;
 pub mod separation;
 pub mod spec_edits;

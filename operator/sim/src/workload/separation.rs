@@ -120,7 +120,8 @@ impl World {
     /// Checks a host that becomes standalone by removing the other nodes from its pmxcfs database.
     ///
     /// No quorate node may still list it, or both sides would run each other's guests. The
-    /// administrator must have allowed a shared storage, unless this is the last node.
+    /// administrator must have allowed a shared storage, unless this is the last node. A node that is
+    /// cut off cannot wait for its removal. It needs an approval for that, and HA must not manage its guests.
     pub(crate) fn watch_separation(&mut self, at: usize) {
         let (name, may_share) = (self.hosts[at].name.clone(), self.hosts[at].may_share);
         let expects = |host: &Host| {
@@ -128,7 +129,16 @@ impl World {
             config.is_some_and(|config| config.nodes.iter().any(|node| node.name.as_str() == name))
         };
         let mut others = self.hosts.iter().enumerate().filter(|(other, _)| *other != at);
-        if let Some((other, _)) = others.find(|(_, host)| expects(host)) {
+        if self.detached == Some(at) {
+            let resources =
+                String::from_utf8_lossy(&self.hosts[at].db.ha.resources_cfg().unwrap_or_default())
+                    .into_owned();
+            let mut own = self.hosts[at].db.guests.iter().filter(|(_, of)| **of == at);
+            if let Some((id, _)) = own.find(|(id, _)| resources.contains(&format!(" {id}\n"))) {
+                return self
+                    .broken(format!("{name} becomes standalone while HA manages its guest {id}"));
+            }
+        } else if let Some((other, _)) = others.find(|(_, host)| expects(host)) {
             return self
                 .broken(format!("{name} becomes standalone while n{} still lists it", other + 1));
         }

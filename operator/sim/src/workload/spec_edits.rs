@@ -7,6 +7,7 @@ use pvecm_core::conf::{Config, token_growth_millis};
 use pvecm_core::ids::LinkNumber;
 use serde_json::{Value, json};
 
+use crate::model::Host;
 use crate::rng::Rng;
 use crate::workload::spec_options::SpecOptions;
 
@@ -154,7 +155,7 @@ impl DesiredSpec {
     }
 
     /// Checks that a configuration matches the spec. The error names the first difference.
-    pub fn check(&self, config: &Config) -> Result<(), String> {
+    pub fn check(&self, config: &Config, hosts: &[Host]) -> Result<(), String> {
         let names: Vec<String> = config.nodes.iter().map(|node| node.name.to_string()).collect();
         if names.len() != self.nodes.len() {
             return Err(format!("the nodelist is {names:?}"));
@@ -170,7 +171,7 @@ impl DesiredSpec {
                 return Err(format!("{name} has {} votes, not {votes:?}", node.votes()));
             }
             for (number, link) in &self.links {
-                let address = format!("10.0.{}.{}", link.network, at + 1);
+                let address = hosts[*at].addresses[&link.network].clone();
                 let found = node.addresses.iter().find(|(known, _)| known.get() == *number);
                 if found.is_none_or(|(_, known)| *known != address) {
                     return Err(format!("{name} has no {address} on link {number}"));

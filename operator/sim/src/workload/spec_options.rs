@@ -41,11 +41,16 @@ pub struct SpecOptions {
     pub device: Option<DeviceSpec>,
     /// The index of a member whose name is mistyped, as `m3` for `n3`.
     pub typo: Option<usize>,
+    /// `repairs.enabled`.
+    pub repairs: bool,
 }
 
 impl SpecOptions {
     /// Adds the options to a spec.
     pub fn apply(&self, spec: &mut Value) {
+        if self.repairs {
+            spec["repairs"] = json!({"enabled": true});
+        }
         if self.disarm {
             spec["rollout"]["highAvailability"] = json!("Disarm");
         }

@@ -12,12 +12,14 @@ pub struct Bug {
 
 const AGENT_CHANGE_HISTORY: &str = "operator/agent/src/api/change_history.rs";
 const AGENT_CONFIG: &str = "operator/agent/src/stage/conf_file.rs";
+const AGENT_DETACH: &str = "operator/agent/src/kinds/detach.rs";
 const AGENT_EXECUTOR: &str = "operator/agent/src/execute/executor.rs";
 const AGENT_GROUP: &str = "operator/agent/src/execute/group.rs";
 const AGENT_JOIN: &str = "operator/agent/src/kinds/join.rs";
 const AGENT_LEAVE: &str = "operator/agent/src/kinds/remove.rs";
 const AGENT_REJOIN: &str = "operator/agent/src/kinds/rejoin.rs";
 const AGENT_RESTORE: &str = "operator/agent/src/kinds/restore.rs";
+const AGENT_REUNITE: &str = "operator/agent/src/kinds/reunite.rs";
 const CONTROLLER_APPLY: &str = "operator/controller/src/cluster_controller/apply.rs";
 const CONTROLLER_HOST_CONTROLLER: &str = "operator/controller/src/host_controller.rs";
 const CONTROLLER_LEADER: &str = "operator/controller/src/leader.rs";
@@ -46,6 +48,8 @@ const PLAN_BUILDER: &str = "operator/core/src/planning/builder.rs";
 const PLAN_ESTABLISH: &str = "operator/core/src/planning/baseline/establish.rs";
 const PLAN_JOIN: &str = "operator/core/src/kinds/join/plan.rs";
 const PLAN_REMOVAL_CHECKS: &str = "operator/core/src/kinds/remove/removal_checks.rs";
+const PMXCFS_GUARD: &str = "operator/core/src/kinds/pmxcfs/guard.rs";
+const PMXCFS_PLAN: &str = "operator/core/src/kinds/pmxcfs/plan.rs";
 const PROTOCOL_FORMATION: &str = "operator/core/src/protocol/machine/formation.rs";
 const PROTOCOL_FORWARD: &str = "operator/core/src/protocol/machine/forward.rs";
 const PROTOCOL_MACHINE: &str = "operator/core/src/protocol/machine/mod.rs";
@@ -61,6 +65,7 @@ const ROLLOUT_HANDOFF: &str = "operator/core/src/rollout/handoff.rs";
 const ROLLOUT_PROGRESS: &str = "operator/core/src/rollout/progress.rs";
 const ROLLOUT_RETRY: &str = "operator/core/src/rollout/retry.rs";
 const ROLLOUT_STALENESS: &str = "operator/core/src/rollout/staleness.rs";
+const TRUST_HOST: &str = "operator/core/src/kinds/trust/host.rs";
 
 /// All mutations, numbered from 1 in this order.
 pub const BUGS: &[Bug] = &[
@@ -235,7 +240,7 @@ pub const BUGS: &[Bug] = &[
     Bug {
         name: "a join adds no temporary vote, and no guard checks quorum",
         edits: &[
-            (PLAN_JOIN, "let lent = «lend(&mut builder, &entry)?»", "0"),
+            (PLAN_JOIN, "let lent = «lend(&mut builder, baseline, node, &entry)?»", "0"),
             (
                 GUARD_VOTES,
                 "is_plain(text) && !case.is_before_recovery(text) && !is_quorate(present, expected)",
@@ -267,7 +272,7 @@ pub const BUGS: &[Bug] = &[
         name: "a failed change is retried forever",
         edits: &[(
             ROLLOUT_RETRY,
-            "«after_failures(state, proposed)».or_else",
+            "«after_failures(state, proposed)»\n        .or_else",
             "after_failures(state, proposed).filter(|_| false)",
         )],
     },
@@ -508,5 +513,28 @@ pub const BUGS: &[Bug] = &[
     Bug {
         name: "staged guests are never imported",
         edits: &[(NODE_DUE, "at_once(state.has_staged_files)", "Verdict::NotNeeded")],
+    },
+    Bug {
+        name: "a damaged database is replaced while the only other current copy is off",
+        edits: &[
+            (PMXCFS_PLAN, "«has_other_copies(*member, &members, &file, observed)»", "true"),
+            (PMXCFS_GUARD, "=> «check_other_copies(case, parent, part)»,", "Ok(())"),
+        ],
+    },
+    Bug {
+        name: "/etc/hosts keeps an old address",
+        edits: &[(
+            TRUST_HOST,
+            "line.replacen(address, &found.to.to_string(), 1)",
+            "line.to_owned()",
+        )],
+    },
+    Bug {
+        name: "renumbered nodes restart with their old corosync.conf",
+        edits: &[(AGENT_REUNITE, "conf_file::install(host, new).map_err(not_started)?", "()")],
+    },
+    Bug {
+        name: "a node that is cut off reports that it is standalone, and stays a member",
+        edits: &[(AGENT_DETACH, "remove::become_standalone(host, task, shared).await", "Ok(())")],
     },
 ];

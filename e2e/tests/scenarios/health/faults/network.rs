@@ -1,14 +1,13 @@
 //! Faults of a node's own network, and of the paths between nodes.
 
-use std::time::Duration;
-
 use anyhow::Result;
 use pvecm_e2e::network::Network::{self, Net0, Net1};
 use pvecm_e2e::{Lab, command, wait_until};
+use serde_json::Value;
 
 use crate::health::Step::{Call, Cut, Heal, Sh};
 use crate::health::{Fault, SLOW, USUAL};
-use crate::support::{get, wait_ready};
+use crate::support::get;
 
 pub const ALL: &[Fault] = &[
     Fault {
@@ -106,16 +105,22 @@ pub const FLAPS: &[Fault] = &[Fault {
 
 fn flap(lab: &Lab) -> Result<()> {
     let n1 = lab.host("n1")?;
+    let is_down_for = |agents: usize| {
+        wait_until(SLOW, &format!("{agents} agents to see the link down"), || {
+            let hosts = get(lab, &["pvehosts"]).map_err(|error| error.to_string())?;
+            let has_fault = |host: &&Value| {
+                let mut faults = host["status"]["linkFaults"].as_array().into_iter().flatten();
+                faults.any(|fault| fault["class"] != "Lossy")
+            };
+            let seen = hosts["items"].as_array().into_iter().flatten().filter(has_fault).count();
+            if seen == agents { Ok(()) } else { Err(format!("{seen} agents")) }
+        })
+    };
     for _ in 0..4 {
         n1.cut(Net0)?;
-        wait_until(Duration::from_secs(20), "every agent to see the link down", || {
-            let hosts = get(lab, &["pvehosts"]).map_err(|error| error.to_string())?;
-            let hosts = hosts["items"].as_array().into_iter().flatten();
-            let seen = hosts.filter(|host| !host["status"]["linkFaults"].is_null()).count();
-            if seen == 3 { Ok(()) } else { Err(format!("{seen} agents")) }
-        })?;
+        is_down_for(3)?;
         n1.heal(Net0)?;
-        wait_ready(lab, SLOW)?;
+        is_down_for(0)?;
     }
     Ok(())
 }

@@ -1,20 +1,25 @@
 //! Reads the facts for the health checks from sysfs, systemd and the files of Proxmox VE.
 
 mod interfaces;
+mod kernel;
 mod trust;
 
+use std::collections::BTreeMap;
 use std::fs;
+use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 use std::process::Command;
+use std::time::Duration;
 
 use nix::sys::statvfs::statvfs;
 use pvecm_core::health::host::{DiskSpace, Interface, TrustFiles, UnitState};
 
-use super::command::output_within;
+use super::command::{output_within, run_within};
 use super::pmxcfs::RealPmxcfs;
 use super::services::{is_enabled, journalctl, name};
 use crate::ports::{Inspector, Source, Unit};
 
+const CEPH_TIMEOUT: Duration = Duration::from_secs(20);
 const DAEMONS: [&str; 7] = [
     "pvestatd",
     "pvedaemon",
@@ -52,6 +57,26 @@ impl Inspector for RealInspector {
         DAEMONS.into_iter().filter(is_stopped).map(str::to_owned).collect()
     }
 
+    fn kernels(&self) -> Option<(String, String)> {
+        kernel::differing(Path::new("/"))
+    }
+
+    fn is_in_transition(&self) -> bool {
+        let mut command = Command::new("systemctl");
+        command.args(["show", "--value", "--property=SystemState"]);
+        let state = output_within(command, Source::DEADLINE).unwrap_or_default();
+        // pve-guests starts the guests while the state is still `starting`.
+        !["running", "degraded"].contains(&state.trim())
+            || Path::new("/run/systemd/shutdown/scheduled").exists()
+    }
+
+    /// Proxmox VE's `cmd-safety` sends the same command, but for one service at a time.
+    fn ceph_objection(&self, kind: &str, ids: &[&str]) -> Option<String> {
+        let mut command = Command::new("ceph");
+        command.args([kind, "ok-to-stop"]).args(ids);
+        run_within(command, CEPH_TIMEOUT).err().map(|error| error.to_string())
+    }
+
     fn ended_unit(&self, unit: Unit) -> Option<UnitState> {
         let mut command = Command::new("systemctl");
         command.args([
@@ -69,6 +94,17 @@ impl Inspector for RealInspector {
 
     fn trust_files(&self) -> Option<TrustFiles> {
         trust::read(&self.0).ok()
+    }
+
+    fn guests_written(&self) -> Option<BTreeMap<u32, i64>> {
+        let written = |(id, node): (u32, String)| {
+            let path = |kind| self.0.root().join(format!("nodes/{node}/{kind}/{id}.conf"));
+            let file = ["qemu-server", "lxc"]
+                .into_iter()
+                .find_map(|kind| fs::metadata(path(kind)).ok())?;
+            Some((id, file.mtime()))
+        };
+        Some(super::vmlist::read(self.0.root()).ok()?.into_iter().filter_map(written).collect())
     }
 
     fn status_rounds(&self) -> Option<u64> {

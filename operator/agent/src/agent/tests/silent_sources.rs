@@ -43,8 +43,11 @@ async fn an_agent_that_starts_during_a_hang_does_not_report_an_empty_host() {
     agent.observe().unwrap();
     tokio::time::advance(Duration::from_secs(7)).await;
     assert_eq!(published(&mut agent), PveHostStatus::default());
-    edit_host(&mut agent, |host| host.status = Some(stored.clone()));
+    let of_earlier_ring = PveHostStatus { membership: None, ..stored.clone() };
+    edit_host(&mut agent, |host| host.status = Some(of_earlier_ring));
     assert_eq!(published(&mut agent).files, stored.files);
+    assert!(stored.membership.is_some());
+    assert_eq!(published(&mut agent).membership, stored.membership);
     assert_eq!(condition(&mut agent, kind::READY).unwrap().reason, "DoesNotAnswer");
 }
 

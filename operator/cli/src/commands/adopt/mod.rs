@@ -2,6 +2,7 @@
 //! its spec. It changes nothing about corosync, and approves no change.
 
 mod nodes;
+mod problems;
 mod spec_file;
 
 use std::path::PathBuf;
@@ -16,15 +17,18 @@ use pvecm_crds::decode::Decoded;
 use tokio::time::{Instant, sleep};
 
 use self::nodes::Cluster;
+use self::spec_file::SpecFileError;
 use super::apply;
+use super::editor::checked;
 use super::import::Import;
 use crate::connection::Connection;
 use crate::enrolment::SettingsArgs;
 use crate::exit::Verdict;
-use crate::input::{Input, Manifests, Object};
+use crate::input::Object;
 use crate::output::{self, Text};
 use crate::prompt;
 use crate::provision::{Checked, Enroller, Failures, Inventory, PackageArg};
+use crate::render::problems::faults;
 use crate::source::live;
 use crate::source::preview::Target;
 use crate::ssh::Destination;
@@ -65,7 +69,9 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
     let package = &args.package.read()?;
     let settings = &args.settings.resolve(connection)?;
     let inventory = &Inventory::read(connection).await?;
-    let enroller = Enroller { inventory, settings, package, witness: false, renew: false };
+    let enroller =
+        Enroller { inventory, settings, package, witness: false, renew: false, replaces: true };
+    inventory.create_namespace().await?;
     enroller.check_settings().await?;
     let mut failures = Failures::default();
     let checked = check_nodes(args, &enroller, &mut failures).await;
@@ -81,9 +87,20 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
     {
         return Ok(refusal);
     }
-    match enroller.run(hosts).await {
-        Some(failure) => Ok(failure),
-        None => Box::pin(spec.apply(inventory, &names)).await,
+    if let Some(failure) = enroller.run(hosts).await {
+        return Ok(failure);
+    }
+    let name = match &spec {
+        Spec::New { name, .. } => name.clone(),
+        Spec::Existing(cluster) => cluster.name_any(),
+    };
+    match Box::pin(spec.apply(inventory, &names)).await? {
+        Some(Verdict::Fine) => {
+            let next = format!("kubectl pvecm status {name} -n {}", inventory.namespace);
+            output::say(format!("Next: `{next}` shows its risks")).map(|()| Verdict::Fine)
+        }
+        Some(verdict) => Ok(verdict),
+        None => problems::show(inventory, &name).await,
     }
 }
 
@@ -94,7 +111,9 @@ async fn check_nodes(
     failures: &mut Failures,
 ) -> Option<(String, Vec<Checked>)> {
     let given = failures.log_in(&args.hosts).await;
-    let first = &given.first()?.facts;
+    // A node that was reinstalled, or whose file is damaged, cannot describe its cluster.
+    let usable = given.iter().find(|session| Cluster::of(&session.facts).is_ok());
+    let first = &usable.or(given.first())?.facts;
     let cluster = failures.record(&first.hostname, Cluster::of(first))?;
     let sessions = cluster.log_in(given, failures).await;
     let name = cluster.config.cluster_name.as_str().to_ascii_lowercase();
@@ -161,35 +180,65 @@ impl Spec {
         Ok(Self::New { name, file })
     }
 
-    async fn apply(self, inventory: &Inventory, hosts: &[HostName]) -> anyhow::Result<Verdict> {
+    /// `None` if the cluster is managed and has problems.
+    async fn apply(
+        self,
+        inventory: &Inventory,
+        hosts: &[HostName],
+    ) -> anyhow::Result<Option<Verdict>> {
         let (client, namespace) = (inventory.client.clone(), inventory.namespace.clone());
         let (name, file) = match self {
             Self::New { name, file } => (name, file),
+            Self::Existing(cluster)
+                if cluster.reported().is_some_and(|it| !faults(it).is_empty()) =>
+            {
+                return Ok(None);
+            }
             Self::Existing(cluster) => {
                 let file = &Object { json: serde_json::to_value(&cluster)?, value: *cluster };
                 let target = Target { client, namespace, file };
-                return apply::watch(&target, file.value.clone(), READY_TIMEOUT).await;
+                return apply::watch(&target, file.value.clone(), READY_TIMEOUT).await.map(Some);
             }
         };
         output::note(format!("importing the cluster {name}"));
         let mut import = import(inventory, &name, hosts).await?;
+        let is_broken = import.object().is_none();
+        if is_broken {
+            import = Import::live(&client, &namespace, &name, hosts, true).await?;
+        }
         import.use_settings_of_adopt();
         output::show(&import.findings())?;
         let Some(object) = import.object() else {
-            return Ok(Verdict::refused("the agents only report; fix this and run adopt again"));
+            return Ok(Some(Verdict::refused(
+                "the agents only report; fix this and run adopt again",
+            )));
         };
-        spec_file::write(&file, &import.as_yaml()?, object)?;
-        output::say(format!("wrote {}", file.display()))?;
-        let manifests = Manifests::read(&Input::File(file))?;
-        let target = Target { client, namespace, file: manifests.cluster(None)? };
-        apply::create_without_changes(&target, READY_TIMEOUT).await
+        match spec_file::write(&file, &import.as_yaml()?, object) {
+            Ok(()) => output::say(format!("wrote {}", file.display()))?,
+            // An earlier run has written it, and the cluster has changed since.
+            Err(SpecFileError::Taken(_)) => output::note(format!(
+                "{} has another spec, and is neither changed nor applied; `kubectl pvecm export {name}` prints the new one",
+                file.display()
+            )),
+            Err(error) => return Err(error.into()),
+        }
+        let target = Target { client, namespace, file: &checked(object.clone())? };
+        problems::create_missing_hosts(inventory, &target.file.value).await?;
+        match apply::store(&target, None).await? {
+            None => Ok(Some(Verdict::refused(
+                "not applied: the cluster has changed; run the command again",
+            ))),
+            Some(_) if is_broken => Ok(None),
+            Some(stored) => apply::watch(&target, stored, READY_TIMEOUT).await.map(Some),
+        }
     }
 }
 
 async fn import(inventory: &Inventory, name: &str, hosts: &[HostName]) -> anyhow::Result<Import> {
     let deadline = Instant::now() + IMPORT_TIMEOUT;
     loop {
-        let import = Import::live(&inventory.client, &inventory.namespace, name, hosts).await?;
+        let import =
+            Import::live(&inventory.client, &inventory.namespace, name, hosts, false).await?;
         if import.object().is_some() || Instant::now() >= deadline {
             return Ok(import);
         }

@@ -91,15 +91,14 @@ impl Cluster {
         Destination::root_at(management.as_ref().or(node.addresses.values().next())?).ok()
     }
 
-    /// The files may differ, which the agents then report.
+    /// The files may differ, and a reinstalled node has none. The agents then report that.
     fn check(&self, facts: &Facts) -> Result<(), NodeError> {
         let name = |text: &String| Config::parse(text).map(|it| it.cluster_name);
         match facts.conf.as_ref().map(name) {
             Some(Ok(name)) if name != self.config.cluster_name => {
                 Err(NodeError::OtherCluster(self.first.hostname.clone()))
             }
-            Some(_) => Ok(()),
-            None => Err(NodeError::OtherCluster(self.first.hostname.clone())),
+            Some(_) | None => Ok(()),
         }
     }
 }
@@ -137,8 +136,8 @@ mod tests {
         let cluster = Cluster::of(&node(CONF)).unwrap();
         let edited = node(&CONF.replace("10.0.0.", "10.9.0."));
         cluster.check(&Facts { members: json!({"cluster": {"quorate": 0}}), ..edited }).unwrap();
-        for other in [node(&CONF.replace("cluster_name: ", "cluster_name: x")), Facts::default()] {
-            assert!(matches!(cluster.check(&other), Err(NodeError::OtherCluster(_))));
-        }
+        cluster.check(&Facts::default()).unwrap();
+        let other = node(&CONF.replace("cluster_name: ", "cluster_name: x"));
+        assert!(matches!(cluster.check(&other), Err(NodeError::OtherCluster(_))));
     }
 }

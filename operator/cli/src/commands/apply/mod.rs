@@ -7,14 +7,18 @@ mod write;
 
 use std::time::Duration;
 
+use kube::ResourceExt as _;
 use pvecm_crds::condition::reason;
 use pvecm_crds::{PveCluster, yaml};
 
 use self::consent::Consent;
+pub use self::ownership::foreign_managers;
+pub use self::progress::progress;
 use self::progress::{Options, Rollout};
+pub use self::write::LAST_APPLIED;
 use crate::connection::Connection;
 use crate::exit::Verdict;
-use crate::input::{Input, Manifests};
+use crate::input::{Input, Manifests, Object};
 use crate::output::{self, Text};
 use crate::prompt::{self, confirm};
 use crate::render::diff::unified;
@@ -22,6 +26,9 @@ use crate::render::plan_text::render;
 use crate::source::liveness;
 use crate::source::preview::{Preview, Target};
 use crate::{completion, duration, object_name};
+
+/// The annotation with the generation that a command wrote last. A file that lacks it is older.
+pub const EDITED: &str = "pvecm.io/edited-generation";
 
 /// The arguments of `apply`.
 #[derive(Debug, clap::Args)]
@@ -32,22 +39,29 @@ pub struct Args {
     /// The file with the edited spec, or `-` for standard input.
     #[arg(short, long, value_name = "FILE")]
     file: Input,
+    #[command(flatten)]
+    flags: Flags,
+}
+
+/// The flags of every command that applies a spec.
+#[derive(Debug, clap::Args)]
+pub struct Flags {
     /// Do not ask. Approves the changes that the plan shows, and no others.
     #[arg(short, long)]
-    yes: bool,
+    pub yes: bool,
     /// Show the lines that each stage changes in corosync.conf or datacenter.cfg.
     #[arg(long)]
-    diff: bool,
+    pub diff: bool,
     /// Take the spec over from another field manager, such as Flux, Argo CD or Helm.
     #[arg(long)]
-    force_conflicts: bool,
+    pub force_conflicts: bool,
     /// How long to wait for the cluster to become Ready.
     #[arg(long, default_value = "15m", value_name = "DURATION")]
     #[arg(value_parser = duration::parse_timeout)]
     timeout: Duration,
 }
 
-impl Args {
+impl Flags {
     const fn options(&self) -> Options {
         Options { timeout: self.timeout, diff: self.diff, may_ask: !self.yes }
     }
@@ -63,23 +77,43 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
         output::note(format!("note: other objects in {path} are not applied ({skipped})"));
     }
     let target = Target::connect(connection, file).await?;
-    Box::pin(apply(&target, args, &mut prompt::ask)).await
+    Box::pin(apply(&target, &args.flags, &mut prompt::ask)).await
 }
 
-async fn apply(target: &Target<'_>, args: &Args, ask: prompt::Ask<'_>) -> anyhow::Result<Verdict> {
+async fn apply(target: &Target<'_>, args: &Flags, ask: prompt::Ask<'_>) -> anyhow::Result<Verdict> {
     let shown = target.preview().await?;
+    reverted(&shown, target.file).into_iter().for_each(output::note);
+    let verdict = Box::pin(apply_shown(target, shown, args, ask)).await?;
+    Ok(verdict.unwrap_or_else(|| {
+        Verdict::refused(
+            "not applied: the cluster changed after the plan was shown; run the command again",
+        )
+    }))
+}
+
+/// Shows the plan, asks, applies and follows it. `None` if the cluster has changed since the plan.
+pub async fn apply_shown(
+    target: &Target<'_>,
+    shown: Preview,
+    args: &Flags,
+    ask: prompt::Ask<'_>,
+) -> anyhow::Result<Option<Verdict>> {
     let outage = liveness::outage_if_known(&target.client, shown.live.as_ref()).await;
     liveness::warn(outage.as_deref(), true)?;
     output::show(&describe(&shown, args.diff)?)?;
     if let Some(why) = objection(&shown, args) {
-        return Ok(Verdict::refused(&format!("not applied: {why}")));
+        return Ok(Some(Verdict::refused(&format!("not applied: {why}"))));
     }
     let is_idle = shown.keeps_spec() && shown.answer.plan.is_none();
     if !args.yes && !is_idle {
         match confirm(ask, &question(&shown, target))? {
             Some(true) => {}
-            Some(false) => return Ok(Verdict::refused("not applied")),
-            None => return Ok(Verdict::refused("not applied: no terminal to ask on; pass --yes")),
+            Some(false) => return Ok(Some(Verdict::refused("not applied"))),
+            None => {
+                return Ok(Some(Verdict::refused(
+                    "not applied: no terminal to ask on; pass --yes",
+                )));
+            }
         }
     }
     let consent = Consent::to(&shown.answer);
@@ -87,28 +121,25 @@ async fn apply(target: &Target<'_>, args: &Args, ask: prompt::Ask<'_>) -> anyhow
     let current = target.preview().await?;
     let is_same = current.edited.spec == shown.edited.spec && consent.covers(&current.answer);
     let applied = if is_same { write::apply(target, &shown).await? } else { None };
-    let Some(applied) = applied else {
-        return Ok(Verdict::refused(
-            "not applied: the cluster changed after the plan was shown; run the command again",
-        ));
-    };
+    let Some(applied) = applied else { return Ok(None) };
     output::say(format!("PveCluster {}/{} applied", target.namespace, target.name()))?;
-    Box::pin(Rollout { target, options: args.options(), applied, consent }.follow(ask)).await
+    Box::pin(Rollout { target, options: args.options(), applied, consent }.follow(ask))
+        .await
+        .map(Some)
 }
 
-/// Creates a `PveCluster` that describes its hosts as they are, and waits until it is Ready.
-pub async fn create_without_changes(
-    target: &Target<'_>,
-    timeout: Duration,
-) -> anyhow::Result<Verdict> {
+/// Writes a spec whose changes all wait for approval, without following them. `None` if the stored
+/// spec does not have the generation `base` any more, which is `None` for a new object.
+pub async fn store(target: &Target<'_>, base: Option<i64>) -> anyhow::Result<Option<PveCluster>> {
     let preview = target.preview().await?;
-    let is_idle = preview.live.is_none() && preview.answer.plan.is_none();
-    let applied = if is_idle { write::apply(target, &preview).await? } else { None };
-    let Some(applied) = applied else {
-        return Ok(Verdict::refused("not applied: the cluster has changed; run the command again"));
-    };
-    output::say(format!("PveCluster {}/{} applied", target.namespace, target.name()))?;
-    watch(target, applied, timeout).await
+    if preview.live.as_ref().and_then(|live| live.metadata.generation) != base {
+        return Ok(None);
+    }
+    let applied = write::apply(target, &preview).await?;
+    if applied.is_some() {
+        output::say(format!("PveCluster {}/{} applied", target.namespace, target.name()))?;
+    }
+    Ok(applied)
 }
 
 /// Waits until a stored `PveCluster` is Ready. Approves nothing.
@@ -123,25 +154,38 @@ pub async fn watch(
 }
 
 /// The plan, followed by the edit of the spec. Some edits, such as `maxRisk`, plan no change.
-fn describe(preview: &Preview, diffs: bool) -> anyhow::Result<Text> {
+pub fn describe(preview: &Preview, diffs: bool) -> anyhow::Result<Text> {
     let mut text = render(&preview.answer, diffs);
     if let Some(live) = preview.live.as_ref().filter(|_| !preview.keeps_spec()) {
         let old = yaml::write(&serde_json::to_value(&live.spec)?)?;
         let new = yaml::write(&serde_json::to_value(&preview.edited.spec)?)?;
         text.blank();
-        text.file(&unified(("spec (live)", &old), ("spec (file)", &new)));
+        text.file(&unified(("spec (live)", &old), ("spec (new)", &new)));
     }
     text.blank();
     Ok(text)
 }
 
+/// A warning if a file was written before the last edit by a command.
+fn reverted(preview: &Preview, file: &Object<PveCluster>) -> Option<String> {
+    let live = preview.live.as_ref().filter(|_| !preview.keeps_spec())?;
+    let edited = live.annotations().get(EDITED)?;
+    (file.json["metadata"]["annotations"][EDITED] != **edited).then(|| {
+        format!(
+            "warning: a command has edited the spec since this file was written, and the file may revert \
+             that; `kubectl pvecm export {}` prints the current spec",
+            live.name_any()
+        )
+    })
+}
+
 /// Why the file must not be applied. A blocked plan is no reason: the edit may be one of several
 /// that a repair needs, or a pause.
-fn objection(preview: &Preview, args: &Args) -> Option<String> {
+fn objection(preview: &Preview, args: &Flags) -> Option<String> {
     if preview.answer.reason == reason::INVALID_SPEC {
         return Some("the spec is invalid".to_owned());
     }
-    let managers = ownership::foreign_managers(preview.live.as_ref()?);
+    let managers = foreign_managers(preview.live.as_ref()?);
     (!managers.is_empty() && !args.force_conflicts).then(|| {
         format!(
             "the spec is managed by {}, which may revert this edit; change it there, or pass \

@@ -20,7 +20,7 @@ pub(super) const MANAGER: &str = "kubectl";
 const SPEC: &str = "f:spec";
 
 /// The managers of the spec other than kubectl and this plugin.
-pub(super) fn foreign_managers(cluster: &PveCluster) -> Vec<&str> {
+pub fn foreign_managers(cluster: &PveCluster) -> Vec<&str> {
     let owners = cluster.managed_fields().iter().filter(|entry| is_transferred(entry));
     let names = owners.filter_map(|entry| entry.manager.as_deref());
     let foreign = |name: &&str| !name.starts_with("kubectl") && *name != "before-first-apply";

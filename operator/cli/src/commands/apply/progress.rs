@@ -96,7 +96,8 @@ impl State {
     }
 }
 
-fn progress(change: &PveChange) -> String {
+/// One line about the stage that a change is in.
+pub fn progress(change: &PveChange) -> String {
     let (name, plan, number) = (change.name_any(), &change.spec.plan, live::released(change));
     let stage = usize::try_from(number - 1).ok().and_then(|index| plan.stages.get(index));
     match stage {

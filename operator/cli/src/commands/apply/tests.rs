@@ -9,9 +9,8 @@ use crate::input::Object;
 use crate::source::live;
 use crate::source::plan;
 
-fn args(yes: bool) -> Args {
-    let (file, timeout) = (Input::Stdin, Duration::ZERO);
-    Args { cluster: None, file, yes, diff: false, force_conflicts: false, timeout }
+fn args(yes: bool) -> Flags {
+    Flags { yes, diff: false, force_conflicts: false, timeout: Duration::ZERO }
 }
 
 fn file(json: Value) -> Object<PveCluster> {
@@ -53,7 +52,7 @@ fn approvals(server: &Shared) -> usize {
     writes(server).iter().filter(|body| body["spec"]["approved"] == true).count()
 }
 
-async fn run_on(server: &Shared, args: &Args, ask: prompt::Ask<'_>) -> Verdict {
+async fn run_on(server: &Shared, args: &Flags, ask: prompt::Ask<'_>) -> Verdict {
     let file = file(fake::cluster());
     let target = Target { client: fake::client(server), namespace: "pve".into(), file: &file };
     Box::pin(apply(&target, args, ask)).await.unwrap()
@@ -149,6 +148,6 @@ async fn a_spec_that_another_tool_manages_needs_force() {
     let server = fake::server(&[managed]);
     assert_eq!(run_on(&server, &args(true), &mut |_| Ok(None)).await, Verdict::Findings);
     assert_eq!(writes(&server), Vec::<Value>::new());
-    let forced = Args { force_conflicts: true, ..args(true) };
+    let forced = Flags { force_conflicts: true, ..args(true) };
     assert_eq!(run_on(&server, &forced, &mut |_| Ok(None)).await, Verdict::Fine);
 }

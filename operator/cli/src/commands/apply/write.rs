@@ -9,6 +9,8 @@ use serde_json::{Value, json};
 use super::ownership::{self, MANAGER};
 use crate::source::preview::{Preview, Target};
 
+/// `kubectl apply` keeps its last file in this annotation.
+pub const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 /// The operator's status updates also change the resource version, so a conflict is retried.
 const ATTEMPTS: usize = 10;
 
@@ -67,11 +69,19 @@ fn manifest(target: &Target<'_>, resource_version: Option<String>) -> Value {
             metadata[key] = value.clone();
         }
     }
-    if let Some(version) = resource_version {
-        metadata["resourceVersion"] = version.into();
-    }
-    json!({
+    let mut object = json!({
         "apiVersion": PveCluster::api_version(&()), "kind": PveCluster::kind(&()),
         "metadata": metadata, "spec": file["spec"],
-    })
+    });
+    // Without this annotation, `kubectl apply` warns, and does not remove what its file lacks.
+    if let Some(annotations) =
+        object.pointer_mut("/metadata/annotations").and_then(Value::as_object_mut)
+    {
+        annotations.remove(LAST_APPLIED);
+    }
+    object["metadata"]["annotations"][LAST_APPLIED] = object.to_string().into();
+    if let Some(version) = resource_version {
+        object["metadata"]["resourceVersion"] = version.into();
+    }
+    object
 }

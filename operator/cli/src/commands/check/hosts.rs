@@ -50,7 +50,8 @@ pub fn connections(hosts: &[PveHost], namespace: &str) -> Finding {
     if lost.is_empty() {
         return Finding::ok(message);
     }
-    let fix = "run `pvecm-agent doctor` there; if the host is off, see `kubectl pvecm host away`";
+    let fix =
+        "run `pvecm-agent doctor` there; if the host is off, see `kubectl pvecm host away --help`";
     Finding::failed(format!("{message}; not connected: {}", names(&lost)), fix)
 }
 

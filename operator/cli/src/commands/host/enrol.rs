@@ -68,8 +68,14 @@ async fn over_ssh(args: &Args, connection: &Connection) -> anyhow::Result<Verdic
     let package = &args.package.read()?;
     let settings = &args.settings.resolve(connection)?;
     let inventory = &Inventory::read(connection).await?;
-    let enroller =
-        Enroller { inventory, settings, package, witness: args.witness, renew: args.renew };
+    let enroller = Enroller {
+        inventory,
+        settings,
+        package,
+        witness: args.witness,
+        renew: args.renew,
+        replaces: false,
+    };
     enroller.check_settings().await?;
     let mut failures = Failures::default();
     let sessions = failures.log_in(&args.ssh).await;
@@ -77,5 +83,16 @@ async fn over_ssh(args: &Args, connection: &Connection) -> anyhow::Result<Verdic
     if let Some(verdict) = failures.verdict("nothing was changed") {
         return Ok(verdict);
     }
-    Ok(enroller.run(hosts).await.unwrap_or(Verdict::Fine))
+    let first = hosts.first().map(|host| host.name.clone()).filter(|_| !args.renew);
+    if let Some(failure) = enroller.run(hosts).await {
+        return Ok(failure);
+    }
+    if let Some(host) = first {
+        let (what, namespace) =
+            (if args.witness { "qdevice" } else { "node" }, &inventory.namespace);
+        note(format!(
+            "Next, to use it in a cluster: `kubectl pvecm {what} add {host} -n {namespace}`"
+        ));
+    }
+    Ok(Verdict::Fine)
 }

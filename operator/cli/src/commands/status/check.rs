@@ -1,5 +1,6 @@
 //! `kubectl pvecm status --check`: one line and an exit code, by the monitoring plugin convention.
 
+use std::cmp::Reverse;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, anyhow};
@@ -19,15 +20,17 @@ use crate::source::{live, liveness};
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Prints the line. A failure to read the cluster is reported in the same form, as UNKNOWN.
-pub async fn run(name: Option<&str>, connection: &Connection) -> Result<Verdict> {
+pub async fn run(name: Option<&str>, everywhere: bool, connection: &Connection) -> Result<Verdict> {
     let limit = connection.request_timeout.unwrap_or(DEFAULT_TIMEOUT);
     let limit = if limit.is_zero() { Duration::MAX } else { limit };
-    let result = tokio::time::timeout(limit, check(name, connection)).await.unwrap_or_else(|_| {
-        let seconds = limit.as_secs_f64();
-        Err(anyhow!(
-            "no result within {seconds}s; check the API server, or raise --request-timeout"
-        ))
-    });
+    let result = tokio::time::timeout(limit, check(name, everywhere, connection))
+        .await
+        .unwrap_or_else(|_| {
+            let seconds = limit.as_secs_f64();
+            Err(anyhow!(
+                "no result within {seconds}s; check the API server, or raise --request-timeout"
+            ))
+        });
     let report = result.unwrap_or_else(|error| Report::unknown(describe(&error)));
     report.print()
 }
@@ -37,8 +40,18 @@ pub fn usage_error(message: &str) -> Result<Verdict> {
     Report::unknown(message.to_owned()).print()
 }
 
-async fn check(name: Option<&str>, connection: &Connection) -> Result<Report> {
+async fn check(name: Option<&str>, everywhere: bool, connection: &Connection) -> Result<Report> {
     let (client, namespace) = connection.connect().await?;
+    if name.is_none() {
+        let all =
+            live::readable(live::clusters_in(&client, (!everywhere).then_some(&namespace)).await?);
+        if all.len() > 1 || everywhere {
+            let outage = liveness::outage(&client, None).await;
+            return Ok(outage
+                .context("cannot check that an operator is running")?
+                .map_or_else(|| Report::of_all(&all), Report::unknown));
+        }
+    }
     let name = live::cluster_name(&client, &namespace, name).await?;
     let cluster = live::cluster(&client, &namespace, &name).await?;
     // Without an operator the status would stay OK forever, so this check must not be skipped.
@@ -76,6 +89,20 @@ impl Report {
         Self { state, summary, metrics: status.and_then(metrics) }
     }
 
+    /// The worst state, and the clusters from the worst to the best.
+    fn of_all(clusters: &[PveCluster]) -> Self {
+        let mut all: Vec<Self> = clusters.iter().map(Self::of).collect();
+        all.sort_by_key(|it| (it.state != MonitoringState::Critical, Reverse(it.state as u8)));
+        let Some(state) = all.first().map(|it| it.state) else {
+            return Self::unknown("there is no PveCluster".to_owned());
+        };
+        Self {
+            state,
+            summary: all.into_iter().map(|it| it.summary).collect::<Vec<_>>().join(". "),
+            metrics: None,
+        }
+    }
+
     fn print(self) -> Result<Verdict> {
         // The first `|` starts the performance data.
         let summary = self.summary.replace('|', "/");
@@ -95,4 +122,24 @@ fn metrics(status: &PveClusterStatus) -> Option<String> {
         status.nodes.len(),
         quorum.failures_survived
     ))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn several_clusters_have_the_state_of_the_worst() {
+        let healthy = crate::fake::reported("AsWanted", "Quorate");
+        let all =
+            [healthy, crate::fake::with_dead_node()].map(|it| serde_json::from_value(it).unwrap());
+        let report = Report::of_all(&all);
+        assert_eq!(report.state, MonitoringState::Warning);
+        assert!(
+            report.summary.contains("n3 is offline") && report.summary.contains(". prod: Ready"),
+            "{}",
+            report.summary
+        );
+        assert_eq!(Report::of_all(&[]).state, MonitoringState::Unknown);
+    }
 }

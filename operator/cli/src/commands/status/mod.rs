@@ -10,7 +10,6 @@ use std::time::Duration;
 
 use futures::StreamExt as _;
 use jiff::SignedDuration;
-use kube::api::ListParams;
 use kube::runtime::WatchStreamExt as _;
 use kube::runtime::watcher::watch_object;
 use kube::{Api, Client, ResourceExt as _};
@@ -38,7 +37,7 @@ pub struct Args {
     #[command(flatten)]
     cluster: ClusterArg,
     /// Show one line for each cluster of every namespace.
-    #[arg(short = 'A', long, conflicts_with_all = ["cluster", "watch", "links", "check"])]
+    #[arg(short = 'A', long, conflicts_with_all = ["cluster", "watch", "links"])]
     all_namespaces: bool,
     /// Print one line for a monitoring system, and exit with 0 (OK), 1 (WARNING), 2 (CRITICAL) or
     /// 3 (UNKNOWN).
@@ -68,19 +67,34 @@ pub struct Args {
 /// Prints the status of a cluster.
 pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
     if args.check {
-        return check::run(args.cluster.name(), connection).await;
+        return check::run(args.cluster.name(), args.all_namespaces, connection).await;
     }
     let (client, namespace) = connection.connect().await?;
     if args.all_namespaces {
-        return list(&client, args.output).await;
+        return list(
+            &client,
+            &live::readable(live::clusters_in(&client, None).await?),
+            args.output,
+        )
+        .await;
+    }
+    if args.cluster.name().is_none() && !(args.links || args.history || args.watch) {
+        let clusters = live::readable(live::clusters_in(&client, Some(&namespace)).await?);
+        if clusters.len() > 1 {
+            return list(&client, &clusters, args.output).await;
+        }
     }
     let name = live::cluster_name(&client, &namespace, args.cluster.name()).await?;
     if args.links {
         let timeout = args.measure.then(|| args.timeout.unsigned_abs());
         return links::run(&client, &namespace, &name, timeout, args.output).await;
     }
-    let cluster = live::cluster(&client, &namespace, &name).await?;
-    let outage = liveness::outage_if_known(&client, Some(&cluster)).await;
+    show(args, &client, live::cluster(&client, &namespace, &name).await?).await
+}
+
+async fn show(args: &Args, client: &Client, cluster: PveCluster) -> anyhow::Result<Verdict> {
+    let name = cluster.name_any();
+    let outage = liveness::outage_if_known(client, Some(&cluster)).await;
     if args.output != Format::Text {
         liveness::warn(outage.as_deref(), false)?;
     }
@@ -90,19 +104,17 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
         liveness::warn(outage.as_deref().filter(|_| args.output == Format::Text), true)?;
         output::print(args.output, &listed, || screen::history(&name, &listed))?;
     } else if args.watch {
-        watch(&client, cluster, args.output).await?;
+        watch(client, cluster, args.output).await?;
     } else {
         output::print(args.output, &cluster.status, || screen(&cluster, outage.as_deref()))?;
     }
     Ok(Verdict::Fine)
 }
 
-async fn list(client: &Client, format: Format) -> anyhow::Result<Verdict> {
-    let api = Api::<Decoded<PveCluster>>::all(client.clone());
-    let clusters = live::readable(live::list(&api, &ListParams::default()).await?);
+async fn list(client: &Client, clusters: &[PveCluster], format: Format) -> anyhow::Result<Verdict> {
     let outage = liveness::outage_if_known(client, None).await;
     liveness::warn(outage.as_deref(), format == Format::Text)?;
-    output::print(format, &output::list(&clusters), || overview(&clusters, outage.is_some()))?;
+    output::print(format, &output::list(clusters), || overview(clusters, outage.is_some()))?;
     Ok(Verdict::Fine)
 }
 

@@ -114,6 +114,10 @@ fn progress(cluster: &PveCluster, status: &PveClusterStatus) -> Vec<(&'static st
         .flat_map(|plan| &plan.waiting)
         .enumerate();
     facts.extend(later.map(|(index, step)| (if index == 0 { "Later" } else { "" }, step.clone())));
+    facts.extend(status.maintenance.iter().map(|it| {
+        let why = if it.message.is_empty() { String::new() } else { format!(": {}", it.message) };
+        ("Maintenance", format!("{}, {:?}{why}", it.node, it.state))
+    }));
     let paused = condition(status, kind::PAUSED).filter(|paused| paused.status == "True");
     facts.extend(paused.map(|paused| ("Paused", paused.message.clone())));
     facts
@@ -193,7 +197,12 @@ fn node_row(node: &NodeStatus) -> [String; 5] {
         node.name.clone(),
         number(node.node_id),
         number(node.votes),
-        if node.online { "yes" } else { "no" }.to_owned(),
+        match node.message.as_deref() {
+            _ if node.online => "yes",
+            Some(NodeStatus::NOT_QUORATE) => "no quorum",
+            Some(_) | None => "no",
+        }
+        .to_owned(),
         addresses.collect::<Vec<_>>().join(" "),
     ]
 }
@@ -337,5 +346,17 @@ quorum.expected_votes   -      -          -      9         n2
         let screen = shown(fake::reported("AsWanted", "Quorate"), Some("no operator is running"));
         let start = "prod: no operator is running\n\nLast state   Ready\n";
         assert!(screen.starts_with(start), "{screen}");
+    }
+
+    #[test]
+    fn a_running_node_without_quorum_is_not_called_offline() {
+        let node = NodeStatus {
+            message: Some(NodeStatus::NOT_QUORATE.to_owned()),
+            ..NodeStatus::default()
+        };
+        assert_eq!(
+            [&node_row(&node)[3], &node_row(&NodeStatus::default())[3]],
+            ["no quorum", "no"]
+        );
     }
 }

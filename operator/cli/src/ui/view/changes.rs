@@ -56,7 +56,7 @@ pub fn state(change: &PveChange) -> State {
 pub const fn risk(risk: Risk) -> State {
     match risk {
         Risk::Live => State::new(Tone::Good, "Live"),
-        Risk::NodeRestart => State::new(Tone::Warning, "NodeRestart"),
+        Risk::NodeRestart => State::new(Tone::Warning, "NodeRestart (no reboot)"),
         Risk::Outage => State::new(Tone::Bad, "Outage"),
         Risk::Recovery => State::new(Tone::Bad, "Recovery"),
         Risk::Dissolution => State::new(Tone::Bad, "Dissolution"),

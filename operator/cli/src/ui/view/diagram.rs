@@ -8,7 +8,7 @@ use pvecm_core::whatif::Asked;
 
 use super::widgets::plain;
 use crate::ui::state::{State, Tone};
-use crate::ui::topology::{Link, Node, Topology, WITNESS};
+use crate::ui::topology::{IDLE, Link, Node, Topology, WITNESS};
 
 /// With more nodes than this, the tiles are smaller and leave out the ID and the votes.
 const MAX_LARGE_TILES: usize = 8;
@@ -25,8 +25,8 @@ pub fn view(topology: &Topology, failures: Option<&Asked>) -> Markup {
     html! {
         div.diagram.compact[nodes.len() > MAX_LARGE_TILES].many-links[links.len() > 4] {
             @if let Some(witness) = witness {
-                div #witness .witness.(witness.state.tone.class()) {
-                    (part(&witness.name, "QDevice witness", witness.state, lose(WITNESS)))
+                div #witness .witness.idle[witness.state == IDLE].(witness.state.tone.class()) {
+                    (part(&witness.name, if witness.state == IDLE { "Witness, not in use" } else { "QDevice witness" }, witness.state, lose(WITNESS)))
                 }
             }
             ul.nodes aria-label="Nodes" {

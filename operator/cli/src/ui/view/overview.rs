@@ -42,8 +42,7 @@ pub fn view(clusters: &[PveCluster], namespace: Option<&str>, operator: &Operato
         }
         @if clusters.is_empty() {
             (notice(Tone::Plain, "No clusters yet",
-                "Describe an existing cluster with `kubectl pvecm import`, and create it with \
-                 `kubectl pvecm apply`. It then appears here."))
+                "Run `kubectl pvecm adopt root@NODE` for an existing cluster. It then appears here."))
         }
         ul.clusters { @for ((tone, verdict), cluster) in &rated { (row(cluster, *tone, verdict)) } }
     }

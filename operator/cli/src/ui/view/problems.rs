@@ -55,7 +55,9 @@ pub fn history(status: &PveClusterStatus) -> Markup {
 /// What `explain` says beyond the problems.
 pub fn attention(cluster: &PveCluster) -> Markup {
     let explanation = explain_during(cluster, None);
-    let has_more = explanation.own_matters().next().is_some()
+    // A change that runs normally has a section of its own.
+    let matters = || explanation.own_matters().filter(|matter| !is_progress(&matter.reason));
+    let has_more = matters().next().is_some()
         || explanation.stale.is_some()
         || !explanation.absences.is_empty()
         || !explanation.waiting_for.is_empty();
@@ -68,7 +70,7 @@ pub fn attention(cluster: &PveCluster) -> Markup {
         } @else if explanation.is_fine() {
             p { (State::new(Tone::Good, "Nothing. The cluster matches its spec.").inline()) }
         }
-        @for matter in explanation.own_matters() { (condition(cluster, matter)) }
+        @for matter in matters() { (condition(cluster, matter)) }
         (bullets(&explanation.absences))
         @if !explanation.waiting_for.is_empty() {
             h3 { "Pending" }
@@ -81,7 +83,6 @@ pub fn attention(cluster: &PveCluster) -> Markup {
 fn condition(cluster: &PveCluster, matter: &Matter) -> Markup {
     let Matter { reason, sentence, page, .. } = matter;
     let tone = match Health::of(cluster).level {
-        _ if is_progress(reason) => Tone::Busy,
         Level::Critical => Tone::Bad,
         Level::Healthy | Level::Changing | Level::Warning | Level::Unknown => Tone::Warning,
     };

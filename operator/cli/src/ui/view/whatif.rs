@@ -149,7 +149,7 @@ fn remarks(output: &WhatIfOutput) -> Markup {
         @if output.split_brain_unchecked {
             (notice(Tone::Warning, "Not checked for a split brain",
                 "The nodes have too many different vote counts. Check the splits that matter with \
-                 `kubectl pvecm whatif --partition`."))
+                 `kubectl pvecm whatif --partition n1,n2/n3,n4`."))
         }
         div.hint { (bullets(&remarks.concat())) }
     }

@@ -24,7 +24,10 @@ fn the_button_writes_what_the_approve_command_writes_and_pages_write_nothing() {
     assert_eq!(setup.writes(), [Value::Null; 0]);
     assert_eq!(setup.ui.post(&form).status, 303);
     let written = setup.writes();
-    assert_eq!(written[0]["metadata"], json!({"name": "prod-7", "uid": "c-7"}));
+    assert_eq!(
+        written[0]["metadata"],
+        json!({"name": "prod-7", "uid": "c-7", "annotations": {"pvecm.io/approved-by": "root"}})
+    );
     setup.plugin.run("approve prod-7").success();
     assert_eq!(setup.writes(), written);
     setup.edit("prod-7", |change| change["spec"]["approved"] = json!(true));

@@ -44,6 +44,20 @@ fn a_path_has_its_figures_unless_it_is_broken_or_its_host_is_disconnected() {
 }
 
 #[test]
+fn the_diagram_shows_what_runs_and_not_what_the_spec_asks_for() {
+    let setup = Setup::new(fixture::objects(3, 1));
+    setup.edit("prod", |cluster| {
+        cluster["spec"]["links"][0]["network"] = json!("192.0.2.0/24");
+        cluster["spec"]["quorum"] =
+            json!({"device": {"type": "Managed", "hostRef": {"name": "w1"}}});
+        cluster["status"]["quorum"]["device"] = Value::Null;
+    });
+    let text = setup.ui.get(STATUS).text();
+    assert_has(&text, "Witness, not in use");
+    assert!(!text.contains("Link 0 192.0.2.0/24"), "{text}");
+}
+
+#[test]
 fn the_largest_cluster_shows_the_matrix_of_its_worst_link() {
     let setup = Setup::new(fixture::objects(64, 8));
     setup.edit("n1", |host| host["status"]["linkFaults"] = json!([{"link": 5, "nodeId": 2}]));

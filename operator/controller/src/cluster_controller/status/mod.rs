@@ -5,6 +5,7 @@ mod conditions;
 mod current_config;
 mod draft;
 mod drift;
+mod maintenance;
 mod nodes;
 mod problems;
 mod quorate;
@@ -93,6 +94,7 @@ pub async fn update_unobserved(
         conditions: conditions::unobserved(&cluster, failure, (context.time)()),
         cluster_name: Some(cluster_name(&cluster)),
         met: cluster.status.as_ref().and_then(|status| status.met.clone()),
+        maintenance: cluster.maintenance().cloned(),
         problem_history: cluster
             .status
             .as_ref()
@@ -188,7 +190,7 @@ fn status(
         problems: &problems,
         now,
     };
-    PveClusterStatus {
+    let mut status = PveClusterStatus {
         observed_generation: cluster.metadata.generation,
         conditions: conditions::conditions(cluster, &facts),
         cluster_name: Some(cluster_name(cluster)),
@@ -207,7 +209,14 @@ fn status(
         }),
         problems: problems.listed,
         problem_history: problems.history,
-    }
+        maintenance: None,
+    };
+    status.maintenance = maintenance::next(
+        cluster,
+        &maintenance::Facts::of(seen, &status, problems.is_undecided),
+        now,
+    );
+    status
 }
 
 /// Returns the generation and configuration with which the cluster last matched its spec.

@@ -81,7 +81,7 @@ fn reported_trouble(view: &HostView) -> Option<String> {
         let why = view.idle.as_deref().unwrap_or("corosync is not running");
         Some(why.to_owned())
     } else if !view.quorate {
-        Some("not quorate".to_owned())
+        Some(NodeStatus::NOT_QUORATE.to_owned())
     } else if !view.pmxcfs_writable {
         Some("/etc/pve is not writable".to_owned())
     } else {

@@ -1,11 +1,10 @@
 //! The problems of a cluster, their history, and the condition `Healthy`.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
-use pvecm_core::change::{Action, Stage};
 use pvecm_core::conf::Config;
 use pvecm_core::health::{self, Code, Onsets, Scope, Severity, WaitingRepair, diagnose};
 use pvecm_core::rollout::{Status, WaitReason};
@@ -45,6 +44,7 @@ pub fn find(
     (scope.namespace, scope.cluster) =
         (Some(seen.key.namespace.clone()), Some(seen.key.name.clone()));
     scope.clocks_ahead.clone_from(&seen.clocks_ahead);
+    scope.plans_repairs = cluster.spec.plans_repairs();
     scope.repair = waiting_repair(seen, status);
     let mut found = diagnose(config?, &seen.state.observed, &reports.collect(), &scope);
     let is_accepted = |code: Code| cluster.spec.accepted_risks.iter().any(|it| it == code.name());
@@ -54,18 +54,7 @@ pub fn find(
 
 fn waiting_repair(seen: &Observation, status: &Status) -> Option<WaitingRepair> {
     let Status::Waiting(WaitReason::Approval(request)) = status else { return None };
-    let stages = &seen.state.open.as_ref()?.stages;
-    let starts_qdevice = stages.iter().any(|stage| stage.has_action(&Action::StartDevice {}));
-    let hosts =
-        stages.iter().filter(|stage| starts_qdevice || stage.repairs()).flat_map(Stage::hosts);
-    let nodes: BTreeSet<_> = hosts
-        .filter_map(|host| Some(seen.state.observed.hosts.get(host)?.hostname.clone()))
-        .collect();
-    (!nodes.is_empty()).then(|| WaitingRepair {
-        nodes,
-        starts_qdevice,
-        command: request.command.clone(),
-    })
+    WaitingRepair::of(&seen.state.open.as_ref()?.stages, &seen.state.observed, &request.command)
 }
 
 /// The two clocks of a reconcile.

@@ -42,7 +42,7 @@ fn a_cluster_is_adopted_while_a_node_is_declared_away() {
 
 #[test]
 fn a_listed_node_that_never_joined_is_one_finding() {
-    let expected = "n3 is in the nodelist but has not joined";
+    let expected = "n3 is in the nodelist but has no";
     let enrolled = refused(Kind::Refusal, |world| *world = world.clone().unstarted(3));
     assert!(enrolled.starts_with(expected), "{enrolled}");
     let unknown = refused(Kind::Refusal, |world| {

@@ -13,7 +13,7 @@ use crate::guard::guard;
 use crate::guest_import::storage::storages;
 use crate::plan::tests::guest_import::importing;
 use crate::plan::tests::world::{World, host};
-use crate::plan::{Blocker, Planned, State, plan_with_catalogs};
+use crate::plan::{Blocker, Planned, State, plan_with};
 
 const VM: &str = "nodes/n3/qemu-server/100.conf";
 const CONTAINER: &str = "nodes/n3/lxc/101.conf";
@@ -62,7 +62,7 @@ impl Join {
     }
 
     fn planned(&self) -> Planned {
-        plan_with_catalogs(&self.world.desired, &self.world.observed, &self.catalogs)
+        plan_with(&self.world.desired, &self.world.observed, &self.catalogs, None)
     }
 
     #[track_caller]

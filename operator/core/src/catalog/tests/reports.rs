@@ -117,7 +117,10 @@ fn many_conflicts_leave_room_for_the_next_step() {
     let rules = format!("[RULES]{}", rules.collect::<String>());
     let message = Join::of(&[(VM, ""), (RULES, &rules), (CLUSTER_FW, &aliases)], &[]).refusal();
     assert!(message.len() <= 1024, "{message}");
-    assert_has(&message, "more (see `kubectl pvecm merge-check`); next step: create it");
+    assert_has(
+        &message,
+        "more (see `kubectl pvecm merge-check HOST CLUSTER`); next step: create it",
+    );
 }
 
 #[test]

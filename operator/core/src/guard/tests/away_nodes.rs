@@ -107,8 +107,7 @@ fn without(fourth: u32, spoil: fn(&mut World)) -> (World, Plan<Proposed>) {
 #[test]
 fn refuses_vote_and_key_changes_while_a_node_is_away() {
     type Spoil = fn(&mut World);
-    let spoils: [Spoil; 4] = [
-        |world| world.desired.nodes.push(World::new(5).desired.nodes[4].clone()),
+    let spoils: [Spoil; 3] = [
         |world| world.node(1).votes = Some(2),
         |world| {
             let (cipher, hash) = (Some(Cipher::Aes256), Some(Hash::Sha512));

@@ -17,6 +17,7 @@ const TICKET_TOLERANCE_SECS: u64 = 300;
 
 pub(super) fn check(cluster: &Cluster<'_>) -> Vec<Problem> {
     let mut found = authkeys(cluster);
+    found.extend(disagreement(cluster));
     for member in &cluster.members {
         found.extend(clock(cluster, *member));
         let Some(view) = member.view else { continue };
@@ -52,6 +53,32 @@ fn authkeys(cluster: &Cluster<'_>) -> Vec<Problem> {
         .then_run(&format!("{}{restart}", copy_authkey(other, address)))
     });
     differs.collect()
+}
+
+/// With quorum, /etc/pve says which file is right.
+fn disagreement(cluster: &Cluster<'_>) -> Option<Problem> {
+    if cluster.running().any(|(_, view)| view.quorate) {
+        return None;
+    }
+    let mut files = cluster
+        .running()
+        .filter_map(|(member, view)| Some((member.name(), view.disk_file.as_ref()?)));
+    let (name, file) = files.next()?;
+    // A node that has only missed a change is cut off for another reason.
+    let (other, _) =
+        files.find(|(_, it)| it.digest != file.digest && it.version == file.version)?;
+    let problem = Problem::new(
+        Code::ConfigsDisagree,
+        Subject::default(),
+        format!("{name} and {other} have different corosync.conf files"),
+    );
+    let words = format!("repair {}", cluster.scope.cluster.as_deref().unwrap_or_default());
+    let evidence = format!("Both have the version {}.", file.version.unwrap_or_default());
+    Some(
+        problem
+            .because(evidence)
+            .then(format!("choose one with {}", cluster.plugin(words.trim_end()))),
+    )
 }
 
 /// corosync refuses a reload that changes an address, but a restart applies it.

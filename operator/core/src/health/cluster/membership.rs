@@ -30,7 +30,16 @@ fn problem(member: Member<'_>, code: Code, state: &str) -> Problem {
 /// A node whose agent reports no membership, and no finding that says why.
 fn not_running(cluster: &Cluster<'_>, member: Member<'_>, view: &HostView) -> Option<Problem> {
     if view.is_empty() {
-        return Some(never_joined(cluster, member));
+        let is_new = cluster
+            .running()
+            .any(|(_, it)| it.node_directories.never_joined.contains(&member.node.name));
+        let mut problem = never_joined(cluster, member);
+        if !is_new {
+            problem.headline =
+                format!("{} is in the nodelist but has no cluster configuration", member.name());
+            "Its vote is missing. It was reinstalled or made standalone, or its join was interrupted.".clone_into(&mut problem.evidence);
+        }
+        return Some(problem);
     }
     let name = member.name();
     let evidence = view
@@ -68,20 +77,21 @@ fn without_agent(cluster: &Cluster<'_>, member: Member<'_>) -> Option<Problem> {
     } else {
         "No other node can tell whether it runs"
     };
-    let problem = match member.host {
-        None => problem(member, Code::NotEnrolled, "has no agent")
-            .because(format!("{state}, and no PveHost reports its host name."))
-            .then(format!("run {}", cluster.plugin(&format!("host enrol --ssh {name}")))),
-        // The cluster is stalled for an invalid status, with the field that cannot be read.
-        Some((_, view)) if !view.connected && view.unreadable.is_none() => Problem::new(
-            Code::AgentSilent,
-            Subject::node(name),
-            format!("The agent on {name} does not report"),
-        )
-        .because(format!("{state}. Its health is unknown, and changes wait."))
-        .then_run("systemctl restart pvecm-agent; pvecm-agent doctor"),
-        Some(_) => return None,
-    };
+    let problem =
+        match member.host.filter(|(_, it)| !it.hostname.is_empty() || it.unreadable.is_some()) {
+            None => problem(member, Code::NotEnrolled, "has no agent")
+                .because(format!("{state}, and no PveHost reports its host name."))
+                .then(format!("run {}", cluster.plugin(&format!("host enrol --ssh {name}")))),
+            // The cluster is stalled for an invalid status, with the field that cannot be read.
+            Some((_, view)) if !view.connected && view.unreadable.is_none() => Problem::new(
+                Code::AgentSilent,
+                Subject::node(name),
+                format!("The agent on {name} does not report"),
+            )
+            .because(format!("{state}. Its health is unknown, and changes wait."))
+            .then_run("systemctl restart pvecm-agent; pvecm-agent doctor"),
+            Some(_) => return None,
+        };
     cluster.scope.has_all_reports.then(|| problem.tentative(true))
 }
 

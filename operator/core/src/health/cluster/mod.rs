@@ -16,6 +16,7 @@ use self::view::Cluster;
 use super::code::{Code, Effect};
 use super::problem::{Problem, without_symptoms};
 use super::report::HostHealth;
+use crate::change::Kind;
 use crate::conf::Config;
 use crate::ids::HostName;
 use crate::observed::ObservedCluster;
@@ -40,8 +41,13 @@ pub fn diagnose(
     cluster.found.extend(risks::check(&cluster));
     let mut problems = without_symptoms(std::mem::take(&mut cluster.found));
     quorum::rate(&cluster, &mut problems);
-    if let Some(repair) = &scope.repair {
-        for problem in &mut problems {
+    for problem in &mut problems {
+        let repair = scope.cluster.as_ref().filter(|_| scope.plans_repairs);
+        if let Some(name) = repair.filter(|_| problem.code == Code::AddressMissing) {
+            let command = cluster.plugin(&format!("repair {name}"));
+            problem.next = format!("restore that address, or follow the new one with {command}");
+        }
+        if let Some(repair) = &scope.repair {
             offer(repair, problem);
         }
     }
@@ -49,15 +55,27 @@ pub fn diagnose(
 }
 
 /// A repair that the operator has planned is safer than the manual one.
-fn offer(WaitingRepair { nodes, starts_qdevice, command }: &WaitingRepair, problem: &mut Problem) {
-    let is_about_config = matches!(problem.code, Code::ConfigNotLoaded | Code::ConfigDiffers);
-    let is_repaired = problem.subject.node.as_ref().is_none_or(|node| nodes.contains(node));
-    let fits = if *starts_qdevice {
-        matches!(problem.code, Code::QdeviceStopped | Code::QdeviceNoCertificate)
-    } else {
-        is_about_config || problem.code.effect() == Effect::Absence
+fn offer(WaitingRepair { nodes, kind, command }: &WaitingRepair, problem: &mut Problem) {
+    let code = problem.code;
+    let of_corosync = matches!(code, Code::ConfigNotLoaded | Code::ConfigDiffers)
+        || code.effect() == Effect::Absence;
+    let fits = match kind {
+        Kind::Qdevice => matches!(code, Code::QdeviceStopped | Code::QdeviceNoCertificate),
+        Kind::Pmxcfs => code.effect() == Effect::Files,
+        Kind::Trust => matches!(
+            code,
+            Code::HostNameWrong
+                | Code::MembersAddressStale
+                | Code::HostKeyChanged
+                | Code::RootKeyUnknown
+                | Code::ClusterKeysRefused
+                | Code::CertificateMissing
+                | Code::CertificateExpired
+        ),
+        Kind::Reunite | Kind::Rescue => of_corosync || code == Code::AddressMissing,
+        _of_corosync => of_corosync,
     };
-    if is_repaired && fits {
+    if fits && problem.subject.node.as_ref().is_none_or(|node| nodes.contains(node)) {
         problem.next = format!("approve the repair with `{command}`");
     }
 }

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::change::{Action, Kind, Stage};
 use crate::conf::{Config, Node};
 use crate::freshness::Freshness;
 use crate::health::code::{Code, Effect};
@@ -26,17 +27,32 @@ pub struct Scope {
     pub clocks_ahead: BTreeMap<HostName, i64>,
     /// The repair that waits for approval.
     pub repair: Option<WaitingRepair>,
+    /// The spec enables repairs.
+    pub plans_repairs: bool,
 }
 
 /// A repair that the operator has planned.
 #[derive(Debug, Clone)]
 pub struct WaitingRepair {
     /// The nodes on which it acts.
-    pub nodes: BTreeSet<String>,
-    /// It starts the QDevice. Any other repair is about corosync.conf or the authkey.
-    pub starts_qdevice: bool,
+    pub(super) nodes: BTreeSet<String>,
+    pub(super) kind: Kind,
     /// The command that approves it.
-    pub command: String,
+    pub(super) command: String,
+}
+
+impl WaitingRepair {
+    /// `None` if these stages repair nothing.
+    #[must_use]
+    pub fn of(stages: &[Stage], observed: &ObservedCluster, command: &str) -> Option<Self> {
+        let starts_qdevice = stages.iter().any(|stage| stage.has_action(&Action::StartDevice {}));
+        let repair = stages.iter().find(|it| it.repairs() || it.repair_actions().next().is_some());
+        let kind = repair.map(Stage::change_kind).or(starts_qdevice.then_some(Kind::Qdevice))?;
+        let views =
+            stages.iter().flat_map(Stage::hosts).filter_map(|host| observed.hosts.get(host));
+        let nodes = views.map(|view| view.hostname.clone()).collect();
+        Some(Self { nodes, kind, command: command.to_owned() })
+    }
 }
 
 /// A node of the nodelist.

@@ -1,4 +1,4 @@
-//! Proxmox VE's own daemons.
+//! Proxmox VE's own daemons, and its kernel.
 
 use super::facts::HostFacts;
 use crate::health::code::Code;
@@ -36,5 +36,11 @@ pub(super) fn check(facts: &HostFacts<'_>) -> Vec<Problem> {
             .because(evidence)
             .then_run("systemctl kill --signal=SIGKILL pvestatd; systemctl restart pvestatd")
     });
-    stopped.chain(stuck).collect()
+    let reboot = facts.inspection.kernels.as_ref().map(|(running, next)| {
+        let problem = facts.problem(Code::RebootPending, format!("{name} needs a reboot"));
+        problem
+            .because(format!("It runs the kernel {running}, and would start {next}."))
+            .then(format!("run `kubectl pvecm maintenance begin {name}`, and reboot it"))
+    });
+    stopped.chain(stuck).chain(reboot).collect()
 }

@@ -109,8 +109,12 @@ pub struct Inspection {
     pub trust: Option<TrustFiles>,
     /// The units of Proxmox VE that are enabled and do not run.
     pub stopped_daemons: Vec<String>,
+    /// The running kernel and the one that would boot, if they differ.
+    pub kernels: Option<(String, String)>,
     /// pvestatd runs, but has not published its task list for several of its rounds.
     pub is_status_stuck: bool,
+    /// While the host misses other nodes: when its newest guest configurations were written.
+    pub newest_guests: Option<BTreeMap<u32, i64>>,
     /// The host's clock, in seconds since 1970.
     pub now_secs: i64,
 }
@@ -154,6 +158,14 @@ pub struct UnitState {
     pub failure: Option<String>,
     /// The log lines of that run, if it failed.
     pub log: Vec<String>,
+}
+
+impl UnitState {
+    /// Whether pmxcfs has logged that `SQLite` or its own checks reject config.db.
+    #[must_use]
+    pub fn cannot_open_database(&self) -> bool {
+        self.log.iter().any(|line| line.contains("unable to open database"))
+    }
 }
 
 /// The size of a file system.

@@ -8,8 +8,6 @@ use crate::health::problem::Problem;
 const MIB: u64 = 1 << 20;
 const RESTART: &str = "systemctl restart pve-cluster";
 const START: &str = "systemctl reset-failed pve-cluster; systemctl start pve-cluster";
-/// pmxcfs logs this when `SQLite` or its own checks reject config.db.
-const CANNOT_OPEN: &str = "unable to open database";
 
 pub(super) fn check(facts: &HostFacts<'_>) -> Vec<Problem> {
     let disk = facts.inspection.disk.and_then(|space| disk(facts, space));
@@ -38,7 +36,7 @@ fn daemon(facts: &HostFacts<'_>) -> Option<Problem> {
 
 fn not_mounted(facts: &HostFacts<'_>, unit: &UnitState) -> Problem {
     let name = facts.name();
-    if unit.log.iter().any(|line| line.contains(CANNOT_OPEN)) {
+    if unit.cannot_open_database() {
         let problem = facts.problem(
             Code::DatabaseDamaged,
             format!("The database of /etc/pve on {name} is damaged"),

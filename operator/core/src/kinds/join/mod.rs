@@ -4,6 +4,7 @@ pub(crate) mod guard;
 pub(crate) mod guest_import;
 pub mod host;
 pub(crate) mod plan;
+pub(crate) mod reinstall;
 pub(crate) mod review;
 
 use super::definition::{Definition, Rollback, guards};

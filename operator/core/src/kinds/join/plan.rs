@@ -13,7 +13,7 @@ use crate::desired::{DesiredCluster, DesiredNode};
 use crate::ids::NodeId;
 use crate::kinds::{authkey, qdevice};
 use crate::planning::addresses::Owners;
-use crate::planning::baseline::{Baseline, Member, present, sealing_key};
+use crate::planning::baseline::{Baseline, Member, away_nodes, present, sealing_key};
 use crate::planning::builder::PlanBuilder;
 use crate::planning::context::PlanContext;
 use crate::planning::preflight::node_id;
@@ -24,6 +24,7 @@ use crate::quorum;
 /// Plans the join of a node that is not in the current nodelist.
 pub fn plan(context: PlanContext<'_>, node: &DesiredNode) -> Result<Plan<Proposed>, Obstacle> {
     let PlanContext { desired, observed, baseline } = context;
+    refuse_away(baseline, node)?;
     let joiner = present(node, observed)?;
     preflight::refuse_separated(joiner, observed)?;
     corosync_build::refuse_joiner(&joiner, baseline)?;
@@ -43,7 +44,7 @@ pub fn plan(context: PlanContext<'_>, node: &DesiredNode) -> Result<Plan<Propose
     qdevice::plan::suspend(&mut builder)?;
     send_authkey(&mut builder, baseline, joiner, recipient);
     quorum_options::remove(&mut builder)?;
-    let lent = lend(&mut builder, &entry)?;
+    let lent = lend(&mut builder, baseline, node, &entry)?;
     let connected = baseline.config.links();
     let summary = format!("Add {name} to the nodelist as node {id}");
     builder.write(summary, &connected, |document| edit::add_node(document, &entry))?;
@@ -54,6 +55,14 @@ pub fn plan(context: PlanContext<'_>, node: &DesiredNode) -> Result<Plan<Propose
     take_back(&mut builder, baseline, lent)?;
     qdevice::plan::restore(&mut builder)?;
     Ok(builder.finish(plan_summary(desired, joiner)))
+}
+
+/// A join removes a QDevice and the quorum options for a while. It needs all members for that.
+fn refuse_away(baseline: &Baseline<'_>, node: &DesiredNode) -> Result<(), Obstacle> {
+    let is_plain = baseline.document.top("quorum").is_some_and(|section| {
+        section.keys().all(|(key, _)| key == b"provider") && section.all_sections().next().is_none()
+    });
+    if is_plain { Ok(()) } else { away_nodes::refuse(baseline, &summary(node)) }
 }
 
 /// Describes a pending join for the report. The plan's summary starts with the same words.
@@ -73,12 +82,10 @@ pub fn resume(
     joiner: Member<'_>,
 ) -> Result<Plan<Proposed>, Obstacle> {
     let PlanContext { desired, observed, baseline } = context;
+    refuse_away(baseline, joiner.node)?;
     preflight::refuse_separated(joiner, observed)?;
     corosync_build::refuse_joiner(&joiner, baseline)?;
-    preflight::refuse(&preflight::of_joiner(
-        &joiner,
-        baseline.members().map(|(_, member)| member),
-    ))?;
+    preflight::refuse(&preflight::of_joiner(&joiner, baseline.up().map(|(_, member)| member)))?;
     let importer = Importer::of(joiner, baseline);
     let recipient = sealing_key(&joiner.node.host, Some(joiner.view))?;
     baseline.refuse_link_faults(&baseline.config.links())?;
@@ -109,7 +116,7 @@ fn entry(
     PlanContext { desired, observed, baseline }: PlanContext<'_>,
     joiner: Member<'_>,
 ) -> Result<NodeEntry, Obstacle> {
-    let mut faults = preflight::of_joiner(&joiner, baseline.members().map(|(_, member)| member));
+    let mut faults = preflight::of_joiner(&joiner, baseline.up().map(|(_, member)| member));
     // The ID of a removed node is never reused, because its old machine may come back with it.
     let retired = observed.tombstones().map(|tombstone| tombstone.node_id);
     let taken: Vec<_> = baseline.members().map(|(id, _)| *id).chain(retired).collect();
@@ -150,7 +157,7 @@ fn send_authkey(
     recipient: String,
 ) {
     let to = joiner.node.host.clone();
-    let Some(sender) = baseline.members().next().map(|(_, member)| member.node.host.clone()) else {
+    let Some(sender) = baseline.up().next().map(|(_, member)| member.node.host.clone()) else {
         return;
     };
     let summary = format!("Send the encrypted authkey from {sender} to {to}");
@@ -161,17 +168,28 @@ fn send_authkey(
     builder.local(summary, actions);
 }
 
-/// Gives the member with the lowest ID temporary votes until the members have a majority without
-/// the joining node, which is in the nodelist before it runs. Returns the number of votes.
-fn lend(builder: &mut PlanBuilder<'_>, entry: &NodeEntry) -> Result<u32, Obstacle> {
+/// Gives the member with the lowest ID temporary votes until the running members have a majority
+/// without the joining node, which is in the nodelist before it runs. Returns the number of votes.
+fn lend(
+    builder: &mut PlanBuilder<'_>,
+    baseline: &Baseline<'_>,
+    node: &DesiredNode,
+    entry: &NodeEntry,
+) -> Result<u32, Obstacle> {
     let mut lent = 0;
     loop {
-        let now = builder.config().node_votes();
+        let mut now = builder.config().node_votes();
         let mut then = now.clone();
         then.insert(entry.id, entry.votes);
+        now.retain(|id, _| builder.group().contains_key(id));
         if quorum::staying_are_quorate(&now, &then) {
             return Ok(lent);
         }
+        // A member expects the lent vote a moment before the lender casts it. With a member away,
+        // it has no quorum in that moment.
+        let what =
+            format!("{}, after which the running members alone have no majority", summary(node));
+        away_nodes::refuse(baseline, &what)?;
         vote_steps::step(builder, vote_steps::lowest(&now), vote_steps::Step::Lend)?;
         lent += 1;
     }
@@ -184,7 +202,7 @@ fn take_back(
     lent: u32,
 ) -> Result<(), Obstacle> {
     let before = baseline.config.node_votes();
-    let Some((id, member)) = baseline.members().next() else {
+    let Some((id, member)) = baseline.up().next() else {
         return Ok(());
     };
     let had = before.get(id).copied().unwrap_or(0);

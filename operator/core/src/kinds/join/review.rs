@@ -155,7 +155,9 @@ fn append(text: &mut String, parts: &[String], limit: usize) {
     for (at, part) in parts.iter().enumerate() {
         if text.len() + part.len() > limit {
             let left = parts.len() - at;
-            text.push_str(&format!("; and {left} more (see `kubectl pvecm merge-check`)"));
+            text.push_str(&format!(
+                "; and {left} more (see `kubectl pvecm merge-check HOST CLUSTER`)"
+            ));
             return;
         }
         text.extend(["; ", part]);

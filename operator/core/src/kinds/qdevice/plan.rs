@@ -158,7 +158,7 @@ pub(crate) fn suspend(builder: &mut PlanBuilder<'_>) -> Result<(), Obstacle> {
     if !nodes_are_enough(builder) {
         let message = "the running members only have quorum with the vote of the QDevice, which \
                        this change removes temporarily; start the other nodes first (for a \
-                       reinstalled node, power it off and run `kubectl pvecm host replace`)";
+                       reinstalled node, power it off and run `kubectl pvecm host replace NAME --because REASON`)";
         return Obstacle::stop(Blocker::NotQuorate, message);
     }
     quorum_options::remove(builder)?;

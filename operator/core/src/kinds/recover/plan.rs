@@ -119,7 +119,7 @@ fn refuse_witness(context: PlanContext<'_>) -> Result<(), Obstacle> {
     if !view.connected && view.absence.is_none() {
         let message = format!(
             "the witness {witness} is unreachable and may be voting for the other nodes; bring it \
-             back, or declare it away if it is off (`kubectl pvecm host away {witness}`)"
+             back, or declare it away if it is off (`kubectl pvecm host away {witness} --because REASON`)"
         );
         return Obstacle::stop(Blocker::HostNotConnected, message);
     }

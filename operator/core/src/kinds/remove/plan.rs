@@ -262,7 +262,7 @@ fn refuse(context: PlanContext<'_>) -> Result<(), Obstacle> {
         let hosts = host_list(missing.into_iter());
         let message = format!(
             "a member cannot be removed while {hosts} are in the nodelist but not running; start \
-             all except one leaving node, or declare lost hosts dead (`kubectl pvecm host dead`)"
+             all except one leaving node, or declare lost hosts dead (`kubectl pvecm host dead NAME --because REASON`)"
         );
         return Obstacle::stop(Blocker::NotQuorate, message);
     }

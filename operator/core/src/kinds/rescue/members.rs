@@ -141,6 +141,21 @@ impl<'a> Members<'a> {
         self.by_id.values().fold(self.base.config.links(), |links, it| &links & &it.links())
     }
 
+    /// A link on which a member lacks its listed address, or is listed by a name.
+    pub fn renumbered_link(&self) -> Option<LinkNumber> {
+        self.by_id.iter().find_map(|(id, Member { view, .. })| {
+            let has =
+                |text: &String| view.addresses.iter().any(|net| text.parse() == Ok(net.addr()));
+            self.base
+                .config
+                .node(*id)?
+                .addresses
+                .iter()
+                .find(|(_, text)| !has(text))
+                .map(|it| *it.0)
+        })
+    }
+
     /// Whether each of these links is down or lossy between some two members.
     pub fn fail_on(&self, links: &BTreeSet<LinkNumber>) -> bool {
         // A host that lost power still counts as connected for a while, with an outdated report.

@@ -7,30 +7,26 @@ pub(crate) mod plan;
 pub mod stall;
 
 use super::definition::{Definition, Rollback, guards};
-use super::{ha, reload, remove};
+use super::waivers::SAME_NODELIST;
+use super::{ha, reload};
 use crate::change::Risk;
-use crate::guarding::{actions, away_nodes, config, hosts, votes};
+use crate::guarding::{config, votes};
 
 pub(super) const DEFINITION: Definition = Definition {
     risk: Risk::Recovery,
     guards: guards![guard::check_rescue],
-    waives: guards![
-        // The hosts may have no quorum and different files, so each writes in a local stage.
-        config::check_versions_increase,
-        hosts::check_host_states,
-        actions::check_actions_allowed,
-        votes::check_quorum_kept,
-        // The nodelist stays as it is, whichever nodes are away, dead or missing from the spec.
-        hosts::check_node_names,
-        hosts::check_stage_groups,
-        remove::guard::check_single_removal,
-        remove::guard::check_dead_nodes_offline,
-        away_nodes::check_away_nodes_not_needed,
-        // HA cannot be disarmed without a working ring, and the watchdogs expire without the link.
-        ha::guard::check_no_host_fenced,
-        // A new link 0 lengthens the token timeout, which matters less than a working ring.
-        ha::guard::check_token_fits_watchdog,
-        reload::guard::check_ping_times_updated,
+    waives: &[
+        SAME_NODELIST,
+        guards![
+            // The hosts may have no quorum and different files, so each writes in a local stage.
+            config::check_versions_increase,
+            votes::check_quorum_kept,
+            // HA cannot be disarmed without a working ring, and the watchdogs expire without the link.
+            ha::guard::check_no_host_fenced,
+            // A new link 0 lengthens the token timeout, which matters less than a working ring.
+            ha::guard::check_token_fits_watchdog,
+            reload::guard::check_ping_times_updated,
+        ],
     ],
     rollback: Rollback::NO_FILE,
 };

@@ -37,9 +37,13 @@ struct Rescue {
     /// The links that have to connect all members. Empty if the plan only finishes an earlier
     /// rescue, because the old links work again or the spec has no other.
     new: BTreeSet<LinkNumber>,
+    /// A link that the spec does not have, at the addresses that it gives a renumbered one. Later
+    /// changes move that link, and remove this one.
+    detour: Option<links::Goal>,
 }
 
-/// Plans the rescue, if two members have no working link and the spec has another one.
+/// Plans the rescue, if two members have no working link and the spec has another one, or other
+/// addresses for one whose addresses have changed.
 pub(crate) fn plan(
     desired: &DesiredCluster,
     observed: &ObservedCluster,
@@ -54,16 +58,24 @@ pub(crate) fn plan(
     };
     let old = members.common_links();
     let mut new = &wanted_links(desired, &members.base.config.links()) - &old;
-    if !members.fail_on(&old) {
+    let fail = members.fail_on(&old);
+    if !fail {
         new.clear();
     }
-    if new.is_empty() && !members.is_rescue_unfinished() {
+    let renumbered = members.renumbered_link().filter(|_| fail && new.is_empty());
+    if new.is_empty() && renumbered.is_none() && !members.is_rescue_unfinished() {
         return Ok(None);
     }
     let assumed = members.as_if_reunited(observed);
     match establish(desired, &leaving, &assumed)? {
         StartingState::Cluster(baseline) if can_reach_quorum(&baseline) => {
-            Rescue { old, new }.plan(desired, observed, &baseline).map(Some)
+            let detour = renumbered.and_then(|link| links::detour(desired, &baseline, link));
+            new.extend(detour.as_ref().map(|(link, _)| *link));
+            if new.is_empty() && !members.is_rescue_unfinished() {
+                return Ok(None);
+            }
+            let detour = detour.map(|(_, goal)| goal);
+            Rescue { old, new, detour }.plan(desired, observed, &baseline).map(Some)
         }
         StartingState::Cluster(_) | StartingState::Empty(_) => Ok(None),
     }
@@ -117,7 +129,10 @@ impl Rescue {
         let edited = if self.new.is_empty() {
             Ok(baseline.document.clone())
         } else {
-            let added = links::additions(desired, baseline)?.add_to(&baseline.document);
+            let added = match &self.detour {
+                Some(detour) => detour.add_to(&baseline.document),
+                None => links::additions(desired, baseline)?.add_to(&baseline.document),
+            };
             added.and_then(|document| self.prefer_new_link(desired, document))
         };
         let edited = edited.map_err(|error| not_editable(&error))?;

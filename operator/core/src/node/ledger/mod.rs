@@ -16,7 +16,7 @@ use std::net::IpAddr;
 use serde::{Deserialize, Serialize};
 
 use self::notifications::{Journal, Settings};
-use crate::change::{Action, StageResult, Tombstone};
+use crate::change::{Action, RepairAction, StageResult, Tombstone};
 use crate::ids::{ChangeNumber, Digest, HostName, NodeId};
 use crate::protocol::{Attempt, Message, Phase};
 pub use entries::{
@@ -75,6 +75,9 @@ pub struct Ledger {
     /// The addresses that the other nodes' own names resolve to, by node name.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub node_addresses: BTreeMap<String, IpAddr>,
+    /// This host became standalone without quorum, so the other nodes still list it.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub detached: bool,
     /// The nodes that were removed from this host's cluster.
     pub tombstones: BTreeSet<Tombstone>,
     /// On a witness (QNetd host): the certificates that it issued, by the digest of the request, as
@@ -289,6 +292,8 @@ impl Ledger {
                 self.key_generation = *generation;
             } else if *action == (Action::FormCluster {}) && stage.kind().forms() {
                 self.key_generation = 0;
+            } else if let Action::Repair(RepairAction::TrustMachine { host, recipient }) = action {
+                self.pinned.insert(host.clone(), recipient.clone());
             }
         }
     }
@@ -302,12 +307,22 @@ impl Ledger {
         };
         for action in stage.actions.get(me).into_iter().flatten().filter(is_so) {
             match action {
-                Action::FormCluster {} => self.unshared = Some(Arrival::Formed),
-                Action::Join { .. } => self.unshared = Some(Arrival::Joined),
-                Action::LeaveCluster {} | Action::Separate { .. } => {
+                Action::FormCluster {} => {
+                    (self.unshared, self.detached) = (Some(Arrival::Formed), false);
+                }
+                Action::Join { .. } => {
+                    (self.unshared, self.detached) = (Some(Arrival::Joined), false);
+                }
+                Action::LeaveCluster {}
+                | Action::Separate { .. }
+                | Action::Repair(RepairAction::Detach { .. }) => {
                     (self.unshared, self.sharing_error) = (None, None);
                     self.node_addresses.clear();
                     self.running_config = None;
+                    self.detached = matches!(
+                        action,
+                        Action::Repair(RepairAction::Detach { with_all: false, .. })
+                    );
                 }
                 _other => {}
             }
@@ -337,7 +352,9 @@ impl Ledger {
                     self.pinned.retain(|host, _| staying.contains(host));
                 }
                 Action::Join { tombstones } => self.tombstones.clone_from(tombstones),
-                Action::LeaveCluster {} | Action::Separate { .. } => {
+                Action::LeaveCluster {}
+                | Action::Separate { .. }
+                | Action::Repair(RepairAction::Detach { .. }) => {
                     self.tombstones.clear();
                     self.ended = None;
                     self.answers.clear();

@@ -94,10 +94,22 @@ fn a_reconnected_away_member_takes_part() {
 }
 
 #[test]
+fn a_node_joins_while_a_member_is_away_if_quorum_holds_throughout() {
+    let joining = |members: u32| {
+        let (mut world, mut larger) = (World::running(members, &[0]), World::new(members + 1));
+        world.observed.hosts.insert(host(members + 1), larger.host(members + 1).clone());
+        world.desired.nodes.extend(larger.desired.nodes.pop());
+        world.away(members)
+    };
+    assert!(super::goldens::proven(&joining(4)).summary.contains("n5"));
+    let message = blocks(&joining(3), Blocker::HostAway);
+    assert!(message.contains("the running members alone have no majority"), "{message}");
+}
+
+#[test]
 fn changes_that_need_all_members_wait_for_an_away_member() {
     type Spoil = fn(&mut World);
-    let spoils: [Spoil; 7] = [
-        |world| world.desired.nodes.push(World::new(5).desired.nodes[4].clone()),
+    let spoils: [Spoil; 6] = [
         |world| drop(world.desired.nodes.remove(1)),
         |world| world.node(1).votes = Some(2),
         |world| world.desired.key_generation = 1,
@@ -109,10 +121,7 @@ fn changes_that_need_all_members_wait_for_an_away_member() {
         },
     ];
     for (at, spoil) in spoils.into_iter().enumerate() {
-        let mut world = World::running(4, &[0]);
-        let fifth = World::new(5).host(5).clone();
-        world.observed.hosts.insert(host(5), fifth);
-        let mut world = world.away(4);
+        let mut world = World::running(4, &[0]).away(4);
         spoil(&mut world);
         let message = blocks(&world, Blocker::HostAway);
         assert!(message.contains("n4 (new board)"), "{at}: {message}");

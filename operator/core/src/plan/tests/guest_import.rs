@@ -90,7 +90,7 @@ fn all_conflicts_are_refused_by_name() {
         blocked(&world, Blocker::ImportConflict),
         "n3 cannot join with its guests: n2 has the same guest IDs: 101; storage tank is defined \
          differently in the cluster; it runs the Ceph services osd.0; next step: run `kubectl \
-         pvecm merge-check` for IDs that are free on both sides"
+         pvecm merge-check HOST CLUSTER` for IDs that are free on both sides"
     );
 }
 

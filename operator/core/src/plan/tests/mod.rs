@@ -22,6 +22,7 @@ pub(crate) mod quorum_options;
 pub(crate) mod recovery;
 mod rejoin;
 mod removal;
+mod repairs;
 mod rescue;
 mod rescue_over_change;
 mod restore;

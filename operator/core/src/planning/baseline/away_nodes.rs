@@ -3,9 +3,9 @@
 //! While such a node is unreachable, it stays in the nodelist, its vote is missing, and it takes
 //! part in no change. Once it is reachable, it is a normal member despite the declaration.
 //!
-//! Changes wait for its return if they alter members or votes, stop a daemon, or alter what daemons
-//! need to communicate. With one vote missing there is no margin for them, and the returning node
-//! could not reconnect.
+//! Changes wait for its return if they remove members, alter votes, stop a daemon, or alter what
+//! daemons need to communicate. With one vote missing there is no margin for them, and the returning
+//! node could not reconnect.
 
 use super::member::{Member, is_away_and_disconnected, present, view};
 use super::state::{Baseline, MemberState};
@@ -64,8 +64,9 @@ pub fn refuse(baseline: &Baseline<'_>, what: &str) -> Result<(), Obstacle> {
     };
     let hosts = baseline.in_state(MemberState::Away).map(describe).collect::<Vec<_>>().join(", ");
     let message = format!(
-        "waiting for {hosts} to return; only links, timing, logging and datacenter.cfg can change \
-         while a member is away (next change: {what})"
+        "waiting for {hosts} to return; while a member is away, only links, timing, logging and \
+         datacenter.cfg can change, and a node can join only if the running members keep a majority \
+         and the cluster has no QDevice or quorum options (next change: {what})"
     );
     Obstacle::stop(Blocker::HostAway, message)
 }

@@ -193,9 +193,9 @@ fn leavers<'a>(
             Some(view) if view.declared_dead().is_some() => Ok(Member { node, view }),
             Some(_) => {
                 let message = format!(
-                    "{} is to leave, but its agent is not connected, so it may still be running; \
+                    "{0} is to leave, but its agent is not connected, so it may still be running; \
                      start the agent, add the node to the spec again, or declare it dead \
-                     (`kubectl pvecm host dead`)",
+                     (`kubectl pvecm host dead {0} --because REASON`)",
                     node.host
                 );
                 Obstacle::stop(Blocker::HostNotConnected, message)

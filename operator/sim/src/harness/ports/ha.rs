@@ -61,6 +61,9 @@ impl HighAvailability for Port {
     fn arm(&self) -> BoxFuture<'_, Result<(), HostError>> {
         self.crm_command(HaCommand::Arm)
     }
+    fn set_maintenance(&self, _: &str, _: bool) -> Result<(), HostError> {
+        Err(failure("the maintenance mode of HA is not simulated"))
+    }
     fn stop_daemons(&self) -> BoxFuture<'_, Result<(), HostError>> {
         if !self.inspect(|world| world.features.has(Feature::Ha)) {
             return ready(Ok(())).boxed();

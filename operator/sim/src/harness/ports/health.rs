@@ -1,6 +1,8 @@
 //! The facts for the health checks, and notifications. Interfaces, disks, keys and Proxmox VE's
 //! daemons are not simulated, so they are unknown.
 
+use std::collections::BTreeMap;
+
 use pvecm_agent::ports::{Channel, HostError, Inspector, Notification, Notifier, Unit};
 use pvecm_core::health::host::{DiskSpace, Interface, TrustFiles, UnitState};
 
@@ -20,6 +22,15 @@ impl Inspector for Port {
     fn stopped_daemons(&self) -> Vec<String> {
         Vec::new()
     }
+    fn kernels(&self) -> Option<(String, String)> {
+        None
+    }
+    fn is_in_transition(&self) -> bool {
+        false
+    }
+    fn ceph_objection(&self, _: &str, _: &[&str]) -> Option<String> {
+        None
+    }
     fn ended_unit(&self, unit: Unit) -> Option<UnitState> {
         self.inspect(|world| {
             let host = &world.hosts[self.at];
@@ -28,7 +39,20 @@ impl Inspector for Port {
             } else {
                 host.mode == Mode::Down
             };
-            has_ended.then(UnitState::default)
+            let mut state = UnitState::default();
+            if unit == Unit::PveCluster && host.db.is_damaged {
+                state.failure = Some("exited with status 255".to_owned());
+                state.log = vec!["memdb_open failed - unable to open database".to_owned()];
+            }
+            has_ended.then_some(state)
+        })
+    }
+    /// A guest's configuration is written once, so its ID stands for that time.
+    fn guests_written(&self) -> Option<BTreeMap<u32, i64>> {
+        self.inspect(|world| {
+            let host = &world.hosts[self.at];
+            (host.mode != Mode::Down)
+                .then(|| host.db.guests.keys().map(|id| (*id, (*id).into())).collect())
         })
     }
     fn trust_files(&self) -> Option<TrustFiles> {

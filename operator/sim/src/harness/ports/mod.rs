@@ -38,7 +38,7 @@ use self::failure::failure;
 
 pub use files::rename;
 
-use crate::model::{Crash, Daemon, Shared, World};
+use crate::model::{Crash, Daemon, Mode, Shared, World};
 use crate::workload::features::Feature;
 
 /// The host interfaces (ports) of one simulated agent or boot check process.
@@ -146,9 +146,13 @@ impl Corosync for Port {
     fn device(&self) -> Option<DeviceState> {
         self.inspect(|world| world.hosts[self.at].daemon.as_ref().map(Daemon::device))
     }
-    /// A pmxcfs that does not follow is simulated as read-only.
+    /// Known only while this host's own pmxcfs is down. One that does not follow is simulated as read-only.
     fn pmxcfs_members(&self) -> Option<BTreeSet<NodeId>> {
-        None
+        self.inspect(|world| {
+            let members = world.cluster_members(self.at).into_iter();
+            let ids = members.filter_map(|at| Some(world.hosts[at].daemon.as_ref()?.id));
+            (world.hosts[self.at].mode == Mode::Down).then(|| ids.collect())
+        })
     }
     fn retransmits(&self) -> Option<u64> {
         None
@@ -295,11 +299,15 @@ impl SystemInfo for Port {
     fn hostname(&self) -> String {
         self.inspect(|world| world.hosts[self.at].name.clone())
     }
-    fn resolved(&self, _: &BTreeSet<String>) -> BTreeMap<String, BTreeSet<IpAddr>> {
-        BTreeMap::new()
+    fn resolved(&self, names: &BTreeSet<String>) -> BTreeMap<String, BTreeSet<IpAddr>> {
+        names
+            .iter()
+            .chain([&self.hostname()])
+            .filter_map(|name| Some((name.clone(), self.resolve(name)?)))
+            .collect()
     }
-    fn resolve(&self, _: &str) -> Option<BTreeSet<IpAddr>> {
-        None
+    fn resolve(&self, name: &str) -> Option<BTreeSet<IpAddr>> {
+        self.inspect(|world| world.hosts[self.at].resolve(name).map(|address| [address].into()))
     }
     fn ceph_services(&self) -> BTreeSet<String> {
         BTreeSet::new()

@@ -117,3 +117,18 @@ fn an_unknown_feature_is_rejected_with_the_known_ones() {
     assert_eq!(Features::named("none"), Ok(Features::NONE));
     assert!(Features::named("ha,ceph").is_err_and(|error| error.contains("qdevice")));
 }
+
+#[test]
+fn each_fault_that_needs_a_repair_is_repaired() {
+    let events = [
+        "pmxcfs hangs",
+        "database damaged",
+        "one node renumbered",
+        "all nodes renumbered",
+        "node reinstalled",
+        "node cut off for good",
+        "power cut during a repair",
+        "converged after a repair",
+    ];
+    assert_events(with_features("repairs", 3), &events);
+}

@@ -16,6 +16,7 @@ pub(super) enum Step {
     Set(Setting),
     Unset(Key),
     AddLink(NewLink),
+    MoveLink(NewLink),
     RemoveLink(LinkNumber),
     Priority(Priority),
     AddNode(NewNode),
@@ -82,12 +83,16 @@ struct Flags {
     /// Add a link. Follow it with `--network` or `--address` to set the nodes' addresses.
     #[arg(long, value_name = "N", value_parser = link)]
     add_link: Vec<LinkNumber>,
-    /// The network of the added link. A node without `--address` keeps the host part of its address
+    /// Give a link other addresses, with `--network` or `--address`. Only a restart of corosync on
+    /// all nodes applies them.
+    #[arg(long, value_name = "N", value_parser = link)]
+    move_link: Vec<LinkNumber>,
+    /// The network of the added or moved link. A node without `--address` keeps the host part of its address
     /// on the lowest link, and the command prints the result. It refuses if the existing addresses
     /// are not in one network of the same size.
     #[arg(long, value_name = "CIDR")]
     network: Vec<IpNet>,
-    /// A node's address on the added link; repeatable, or with commas.
+    /// A node's address on that link; repeatable, or with commas.
     #[arg(long, value_name = "NODE=ADDRESS", value_delimiter = ',', value_parser = address)]
     address: Vec<Address>,
     /// Remove a link: every node's address on it and its interface section.
@@ -130,6 +135,8 @@ impl FromArgMatches for Steps {
         flag_values.extend(typed(matches, "set", |setting| step(Step::Set(setting))));
         flag_values.extend(typed(matches, "unset", |key| step(Step::Unset(key))));
         flag_values.extend(typed(matches, "add_link", |link| step(Step::AddLink(new_link(link)))));
+        flag_values
+            .extend(typed(matches, "move_link", |link| step(Step::MoveLink(new_link(link)))));
         flag_values.extend(typed(matches, "network", FlagValue::Network));
         flag_values.extend(typed(matches, "address", FlagValue::Address));
         flag_values.extend(typed(matches, "remove_link", |link| step(Step::RemoveLink(link))));
@@ -164,7 +171,7 @@ fn typed<T: Clone + Send + Sync + 'static>(
 /// Adds a flag's value as a new step, or to the preceding `--add-link`.
 fn take(steps: &mut Vec<Step>, flag_value: FlagValue) -> Result<(), Error> {
     let link = steps.iter_mut().rev().find_map(|step| match step {
-        Step::AddLink(link) => Some(link),
+        Step::AddLink(link) | Step::MoveLink(link) => Some(link),
         Step::Set(_)
         | Step::Unset(_)
         | Step::RemoveLink(_)
@@ -182,7 +189,9 @@ fn take(steps: &mut Vec<Step>, flag_value: FlagValue) -> Result<(), Error> {
             return Err(misplaced(&format!("link {} is given two networks", link.number)));
         }
         (FlagValue::Network(_) | FlagValue::Address(_), None) => {
-            return Err(misplaced("`--network` and `--address` must follow an `--add-link`"));
+            return Err(misplaced(
+                "`--network` and `--address` must follow an `--add-link` or a `--move-link`",
+            ));
         }
     }
     Ok(())

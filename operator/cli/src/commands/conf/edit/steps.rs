@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
-use anyhow::{Context as _, Result, bail};
+use anyhow::{Context as _, Result, bail, ensure};
 use ipnet::IpNet;
 use pvecm_core::conf::edit::{
-    add_link, add_node, remove_link, remove_node, set, set_priority, unset,
+    add_link, add_node, remove_link, remove_node, set, set_addresses, set_priority, unset,
 };
 use pvecm_core::conf::{Config, Document, LinkOptions, NodeEntry, SectionPath, carried};
 use pvecm_core::ids::{NodeId, NodeName};
@@ -39,6 +39,17 @@ fn make(document: &Document, step: &Step, notes: &mut Vec<String>) -> Result<Doc
         Step::AddLink(link) => {
             let addresses = addresses(document, link, notes)?;
             add_link(document, link.number, &addresses, &LinkOptions::default())
+        }
+        Step::MoveLink(link) => {
+            let (config, number) = (Config::read(document)?, link.number);
+            ensure!(config.has_link(number), "there is no link {number} to move; use --add-link");
+            let mut all: BTreeMap<_, _> = config
+                .nodes
+                .iter()
+                .filter_map(|it| Some((it.id, it.addresses.get(&number)?.clone())))
+                .collect();
+            all.extend(addresses(document, link, notes)?);
+            set_addresses(document, number, &all)
         }
         Step::RemoveLink(link) => remove_link(document, *link),
         Step::Priority(Priority { link, value }) => set_priority(document, *link, *value),

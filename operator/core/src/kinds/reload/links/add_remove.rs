@@ -153,6 +153,18 @@ pub fn additions(desired: &DesiredCluster, baseline: &Baseline<'_>) -> Result<Go
     Ok(Goal { add, ..Goal::default() })
 }
 
+/// A free link number, and the goal of adding it at the addresses to which the spec moves `link`.
+pub fn detour(
+    desired: &DesiredCluster,
+    baseline: &Baseline<'_>,
+    link: LinkNumber,
+) -> Option<(LinkNumber, Goal)> {
+    let to = migrate::wanted(desired, baseline, link, &mut Owners::of(&baseline.config)).ok()??;
+    let Fallback::Temporary(number) = migrate::fallback(baseline, link)? else { return None };
+    let new = NewLink { addresses: to.addresses().clone(), options: LinkOptions::default() };
+    Some((number, Goal { add: BTreeMap::from([(number, new)]), ..Goal::default() }))
+}
+
 fn new_links(
     desired: &DesiredCluster,
     baseline: &Baseline<'_>,

@@ -4,4 +4,4 @@ mod add_remove;
 mod migrate;
 pub mod shared_nic;
 
-pub use self::add_remove::{Goal, Planned, additions, goal, list, plan, wanted_links};
+pub use self::add_remove::{Goal, Planned, additions, detour, goal, list, plan, wanted_links};

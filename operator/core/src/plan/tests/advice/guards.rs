@@ -103,9 +103,8 @@ fn of_any_change() -> Vec<Case> {
 fn of_joins() -> Vec<Case> {
     let mut with_id = growing();
     with_id.node(3).node_id = Some(id(3));
-    let mut fourth = cluster();
-    fourth.enrol(4);
-    fourth.list(4);
+    let mut rekeying = cluster();
+    rekeying.desired.key_generation = 1;
     vec![
         outdated("FormationUnsafe", new_hosts(3), |w| {
             w.host(1).fitness.clock_ahead_secs = Some(0);
@@ -121,7 +120,7 @@ fn of_joins() -> Vec<Case> {
             w.host(1).tombstones.insert(Tombstone { name, node_id, ..tombstone() });
         })
         .wait("only outdated"),
-        outdated("AwayIsNeeded", fourth, |w| w.update(|w| w.away(3)))
+        outdated("AwayIsNeeded", rekeying, |w| w.update(|w| w.away(3)))
             .fix("until the machine returns", |w| w.heal(3))
             .fix("declare it dead", |w| w.update(|w| w.without(&[3]))),
     ]
@@ -176,7 +175,7 @@ fn of_the_qdevice() -> Vec<Case> {
         outdated("RecoveryNotNeeded", recovering.clone(), World::force_quorum)
             .wait("No action is needed"),
         outdated("WitnessMayVote", recovering, |w| w.witness().absence = None)
-            .fix("`kubectl pvecm host away NAME`", declare_witness_away)
+            .fix("`kubectl pvecm host away NAME --because REASON`", declare_witness_away)
             .fix("Restore the witness", |w| {
                 w.witness().connected = true;
                 w.force_quorum();

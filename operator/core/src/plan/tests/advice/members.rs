@@ -167,11 +167,14 @@ fn lost_quorum() -> Vec<Case> {
                 (view.quorate, view.running_version, view.ring) = (false, None, None);
             }
         })
-        .fix("`kubectl pvecm recover CLUSTER`", |w| w.update(|w| w.without(&[2, 3]))),
+        .fix(
+            "`kubectl pvecm recover CLUSTER --survivors NODES --dead NODES --because REASON`",
+            |w| w.update(|w| w.without(&[2, 3])),
+        ),
         blocked(Blocker::NotQuorate, survivor_of_two(), |_| ())
             .fix("restore their connection to QNetd", World::force_quorum),
         blocked(Blocker::HostNotConnected, survivor_of_two(), |w| w.witness().connected = false)
-            .fix("`kubectl pvecm host away NAME`", declare_witness_away),
+            .fix("`kubectl pvecm host away NAME --because REASON`", declare_witness_away),
         blocked(Blocker::NoVotes, voteless.without(&[2]), |_| ()).fix(
             "start a node that has",
             |w| {

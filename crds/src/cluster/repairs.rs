@@ -1,0 +1,18 @@
+//! The repairs of the problems that the health checks find.
+
+use kube::KubeSchema;
+use serde::{Deserialize, Serialize};
+
+/// The repairs of the cluster's problems.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct Repairs {
+    /// Whether the operator plans them. Each is a `PveChange` that waits for approval.
+    pub enabled: bool,
+    /// The corosync.conf that counts if the nodes have no quorum and their files differ: the first
+    /// 12 or more digits of its SHA-256.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 12, max = 64))]
+    pub chosen_config: Option<String>,
+}

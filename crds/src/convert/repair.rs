@@ -1,0 +1,92 @@
+//! Converts the repairs' actions, and collects the input of their planners.
+
+use pvecm_core::change as core;
+use pvecm_core::health::Severity;
+use pvecm_core::ids::HostName;
+use pvecm_core::plan::Symptoms;
+
+use super::{ConvertError, id};
+use crate::change::{MovedName, RepairAction};
+use crate::{PveCluster, PveHost};
+
+pub(super) fn repair_to_core(action: &RepairAction) -> Result<core::RepairAction, ConvertError> {
+    let moved = |MovedName { node, from, to }: &MovedName| {
+        let ip =
+            |text: &String| text.parse().map_err(|why| ConvertError::Ip("correctHosts.moves", why));
+        Ok(core::MovedName {
+            node: id("correctHosts.moves.node", node)?,
+            from: ip(from)?,
+            to: ip(to)?,
+        })
+    };
+    Ok(match action {
+        RepairAction::RestartPmxcfs {} => core::RepairAction::RestartPmxcfs {},
+        RepairAction::ReplaceDatabase {} => core::RepairAction::ReplaceDatabase {},
+        RepairAction::CorrectHosts { moves } => core::RepairAction::CorrectHosts {
+            moves: moves.iter().map(moved).collect::<Result<_, ConvertError>>()?,
+        },
+        RepairAction::AnnounceAddress {} => core::RepairAction::AnnounceAddress {},
+        RepairAction::UpdateTrust { renews_certificate } => {
+            core::RepairAction::UpdateTrust { renews_certificate: *renews_certificate }
+        }
+        RepairAction::CheckReunion {} => core::RepairAction::CheckReunion {},
+        RepairAction::Reunite {} => core::RepairAction::Reunite {},
+        RepairAction::Detach { shared_storages, with_all } => core::RepairAction::Detach {
+            shared_storages: shared_storages.iter().cloned().collect(),
+            with_all: *with_all,
+        },
+        RepairAction::TrustMachine { host, recipient } => core::RepairAction::TrustMachine {
+            host: id("trustMachine.host", host)?,
+            recipient: recipient.clone(),
+        },
+    })
+}
+
+impl From<core::RepairAction> for RepairAction {
+    fn from(action: core::RepairAction) -> Self {
+        let moved = |core::MovedName { node, from, to }| MovedName {
+            node: node.to_string(),
+            from: from.to_string(),
+            to: to.to_string(),
+        };
+        match action {
+            core::RepairAction::RestartPmxcfs {} => Self::RestartPmxcfs {},
+            core::RepairAction::ReplaceDatabase {} => Self::ReplaceDatabase {},
+            core::RepairAction::CorrectHosts { moves } => {
+                Self::CorrectHosts { moves: moves.into_iter().map(moved).collect() }
+            }
+            core::RepairAction::AnnounceAddress {} => Self::AnnounceAddress {},
+            core::RepairAction::UpdateTrust { renews_certificate } => {
+                Self::UpdateTrust { renews_certificate }
+            }
+            core::RepairAction::CheckReunion {} => Self::CheckReunion {},
+            core::RepairAction::Reunite {} => Self::Reunite {},
+            core::RepairAction::Detach { shared_storages, with_all } => {
+                Self::Detach { shared_storages: shared_storages.into_iter().collect(), with_all }
+            }
+            core::RepairAction::TrustMachine { host, recipient } => {
+                Self::TrustMachine { host: host.to_string(), recipient }
+            }
+        }
+    }
+}
+
+/// `None` unless the spec enables repairs.
+pub(super) fn symptoms<'a>(
+    cluster: &PveCluster,
+    hosts: impl Iterator<Item = (&'a HostName, &'a PveHost)>,
+) -> Option<Symptoms> {
+    let repairs = cluster.spec.repairs.as_ref().filter(|repairs| repairs.enabled)?;
+    let mut symptoms = Symptoms::default();
+    symptoms.chosen_config.clone_from(&repairs.chosen_config);
+    symptoms.problems = cluster.status.iter().flat_map(|it| &it.problems).map(Into::into).collect();
+    symptoms.problems.retain(|problem| problem.severity != Severity::Risk);
+    for (name, host) in hosts {
+        let health = host.status.as_ref().and_then(|status| status.health.as_ref());
+        let Some(guests) = health.and_then(|it| it.newest_guests.as_ref()) else { continue };
+        let written =
+            guests.iter().filter_map(|it| Some((it.id.try_into().ok()?, it.written_seconds)));
+        symptoms.newest_guests.insert(name.clone(), written.collect());
+    }
+    Some(symptoms)
+}

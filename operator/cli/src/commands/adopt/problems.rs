@@ -1,0 +1,69 @@
+//! What `adopt` does for a cluster that has problems.
+
+use std::time::Duration;
+
+use anyhow::Context as _;
+use kube::Api;
+use kube::api::PostParams;
+use pvecm_crds::condition::kind;
+use pvecm_crds::{PveCluster, PveHost};
+use serde_json::json;
+use tokio::time::{Instant, sleep};
+
+use crate::exit::Verdict;
+use crate::output::{self, Text, Tone};
+use crate::provision::Inventory;
+use crate::render::problems;
+use crate::source::live;
+
+/// A problem is listed once it has lasted, which takes up to 15 s.
+const LISTED_WITHIN: Duration = Duration::from_secs(20);
+
+/// Gives each node that could not be enrolled a `PveHost`, so that it can be declared away or dead.
+pub(super) async fn create_missing_hosts(
+    inventory: &Inventory,
+    cluster: &PveCluster,
+) -> anyhow::Result<()> {
+    let api: Api<PveHost> = Api::namespaced(inventory.client.clone(), &inventory.namespace);
+    for name in cluster.spec.nodes.iter().map(pvecm_crds::cluster::Node::host) {
+        if api.get_metadata_opt(&name).await.context("cannot read the PveHosts")?.is_none() {
+            let host = PveHost::new(&name, serde_json::from_value(json!({}))?);
+            api.create(&PostParams::default(), &host)
+                .await
+                .with_context(|| format!("cannot create the PveHost {name}"))?;
+        }
+    }
+    Ok(())
+}
+
+/// Waits for the operator's list of problems, and prints it.
+pub(super) async fn show(
+    Inventory { client, namespace, .. }: &Inventory,
+    name: &str,
+) -> anyhow::Result<Verdict> {
+    let (deadline, mut text) = (Instant::now() + LISTED_WITHIN, Text::default());
+    loop {
+        let cluster = live::cluster(client, namespace, name).await?;
+        let conditions = || cluster.reported().into_iter().flat_map(|status| &status.conditions);
+        let is = |kind: &&str| conditions().any(|it| it.type_ == *kind && it.status == "True");
+        let is_fine = [kind::READY, kind::HEALTHY].iter().all(is);
+        if is_fine {
+            text.verdict(name, Tone::Good, "Ready");
+        } else if Instant::now() < deadline {
+            sleep(Duration::from_millis(500)).await;
+            continue;
+        } else {
+            text.blank();
+            text.verdict(name, Tone::Bad, "adopted with problems; nothing was changed");
+            problems::add(
+                &mut text,
+                cluster.reported().map(problems::faults).unwrap_or_default(),
+                &problems::now(),
+            );
+            text.blank();
+            text.line(format!("Next: `kubectl pvecm repair {name} -n {namespace}`"));
+        }
+        output::show(&text)?;
+        return Ok(Verdict::when(is_fine));
+    }
+}

@@ -1,0 +1,61 @@
+//! `kubectl pvecm maintenance begin|end|each`: the permission for one node to go down.
+
+mod each;
+mod permission;
+
+use std::time::Duration;
+
+use anyhow::Context as _;
+
+use self::permission::{Flags, Gate};
+use crate::connection::Connection;
+use crate::exit::Verdict;
+use crate::output;
+
+/// The `maintenance` commands.
+#[derive(Debug, clap::Subcommand)]
+pub enum Command {
+    /// Ask whether a node may go down, and keep the other nodes and all changes from doing so.
+    ///
+    /// It may if the cluster keeps quorum, the other nodes are healthy, HA has a master, Ceph agrees,
+    /// and no change is open. Otherwise the exit code is 1. No guest is stopped.
+    Begin {
+        /// The node.
+        node: String,
+        /// Put the node into the maintenance mode of HA, and wait until HA has moved its guests.
+        #[arg(long)]
+        ha: bool,
+        #[command(flatten)]
+        flags: Flags,
+    },
+    /// Give the permission back, and wait until the node is healthy.
+    End(Flags),
+    /// Run a command for one node after the other, each with the permission to go down.
+    ///
+    /// Waits until each node is healthy again, and stops at the first that is not or whose command
+    /// fails. Exit code 255, which ssh gives when its host reboots, counts as success if the node boots.
+    Each(each::Args),
+}
+
+impl Command {
+    pub async fn run(self, connection: &Connection) -> anyhow::Result<Verdict> {
+        let result = match self {
+            Self::Begin { node, ha, flags } => {
+                let gate = Gate::open(connection, &flags).await?;
+                let result = gate.begin(&node, ha, Duration::ZERO).await?;
+                let next = format!("{node} may go down. Afterwards run `{}`", gate.end_command());
+                result.iter().try_for_each(|()| output::say(&next))?;
+                result
+            }
+            Self::End(flags) => {
+                let gate = Gate::open(connection, &flags).await?;
+                let cluster = gate.cluster().await?;
+                let node =
+                    cluster.maintenance_request().or_else(|| Some(&cluster.maintenance()?.node));
+                gate.end(node.context("no node is in maintenance")?).await?
+            }
+            Self::Each(args) => each::run(&args, connection).await?,
+        };
+        Ok(result.map_or_else(|why| Verdict::refused(&why.0), |()| Verdict::Fine))
+    }
+}

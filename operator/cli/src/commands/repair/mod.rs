@@ -1,0 +1,259 @@
+//! `kubectl pvecm repair`: shows each problem with its repair, asks, and follows it.
+//!
+//! The operator plans the repairs. This command approves them, and writes into the spec what only the
+//! administrator can decide.
+
+mod addresses;
+mod choice;
+pub mod standalone;
+
+use std::time::Duration;
+
+use ipnet::IpNet;
+use kube::ResourceExt as _;
+use pvecm_core::change::Risk;
+use pvecm_crds::condition::kind;
+use pvecm_crds::{PveChange, PveCluster};
+use serde_json::json;
+use tokio::time::{Instant, sleep};
+
+use super::apply::progress;
+use super::approve;
+use super::cluster_arg::ClusterArg;
+use super::editor::Editor;
+use crate::connection::Connection;
+use crate::exit::Verdict;
+use crate::output::{self, Text, Tone};
+use crate::render::plan_text::render;
+use crate::render::problems;
+use crate::source::live::{self, ClusterSnapshot};
+use crate::source::plan;
+use crate::{duration, prompt};
+
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
+/// A problem is listed after up to 15 s, and a repair is not repeated for 20 s.
+const NOTHING_FOLLOWS: Duration = Duration::from_secs(35);
+/// A repaired cause may have hidden another problem.
+const STAYS_HEALTHY: Duration = Duration::from_secs(8);
+
+/// The arguments of `repair`.
+#[derive(Debug, clap::Args)]
+pub struct Args {
+    #[command(flatten)]
+    cluster: ClusterArg,
+    /// Do not ask. Approves each repair once, and the changes that follow from it.
+    #[arg(short, long)]
+    yes: bool,
+    /// The new network of a link whose addresses have changed, if several would fit.
+    #[arg(long, value_name = "CIDR")]
+    network: Vec<IpNet>,
+    /// The node whose corosync.conf counts, if the files differ and none is clearly right.
+    #[arg(long, value_name = "NODE")]
+    use_config_of: Option<String>,
+    /// Make these nodes standalone, each with its own guests. Naming all dissolves the cluster.
+    #[arg(long, value_name = "NODE,...", value_delimiter = ',')]
+    standalone: Vec<String>,
+    /// A storage that a standalone node may keep sharing with the others.
+    #[arg(long, value_name = "STORAGE", requires = "standalone")]
+    share_storage: Vec<String>,
+    /// How long to go on.
+    #[arg(long, default_value = "15m", value_name = "DURATION")]
+    #[arg(value_parser = duration::parse_timeout)]
+    timeout: Duration,
+}
+
+/// One run of the command.
+struct Session<'a> {
+    args: &'a Args,
+    editor: Editor,
+    /// The summaries of the approved changes.
+    approved: Vec<String>,
+    /// What was printed last, which is not repeated.
+    shown: (Vec<String>, String),
+    /// When something last happened.
+    active_at: Instant,
+    has_acted: bool,
+}
+
+/// Runs `repair`. The exit code is 0 only if the cluster ends healthy, or is dissolved.
+pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
+    let editor = Editor::open(connection, args.cluster.name()).await?;
+    if !args.standalone.is_empty() {
+        let request = standalone::Request {
+            nodes: &args.standalone,
+            storages: &args.share_storage,
+            yes: args.yes,
+        };
+        if let Some(verdict) = Box::pin(standalone::request(&editor, &request)).await? {
+            return Ok(verdict);
+        }
+    }
+    let (began, has_acted) = (Instant::now(), !args.standalone.is_empty());
+    let mut session = Session {
+        args,
+        editor,
+        approved: Vec::new(),
+        shown: Default::default(),
+        active_at: began,
+        has_acted,
+    };
+    while began.elapsed() < args.timeout {
+        let Editor { client, namespace, name } = &session.editor;
+        let api = kube::Api::namespaced(client.clone(), namespace);
+        let Some(cluster) = live::get::<PveCluster>(&api, name).await? else {
+            output::say(format!("{name} is dissolved, and its PveCluster is deleted"))?;
+            return Ok(Verdict::Fine);
+        };
+        let snapshot = live::snapshot_of(client, namespace, cluster).await?;
+        if let Some(verdict) = Box::pin(session.step(&snapshot)).await? {
+            return Ok(verdict);
+        }
+        sleep(POLL_INTERVAL).await;
+    }
+    Ok(Verdict::refused("the timeout expired; run the command again"))
+}
+
+/// The message of a condition of the current spec that has this status.
+fn condition<'a>(cluster: &'a PveCluster, kind: &str, status: &str) -> Option<&'a str> {
+    let reported =
+        cluster.reported().filter(|it| it.observed_generation == cluster.metadata.generation)?;
+    let found = reported.conditions.iter().find(|it| it.type_ == kind && it.status == status)?;
+    Some(&found.message)
+}
+
+impl Session<'_> {
+    /// Takes the next step. Returns the verdict once there is none.
+    async fn step(&mut self, snapshot: &ClusterSnapshot) -> anyhow::Result<Option<Verdict>> {
+        let cluster = &snapshot.cluster;
+        let faults = cluster.reported().map(problems::faults).unwrap_or_default();
+        let is_healthy = condition(cluster, kind::HEALTHY, "True").is_some();
+        if is_healthy && !self.has_acted {
+            return self.end(snapshot, true).map(Some);
+        }
+        let headlines: Vec<String> =
+            faults.iter().map(|it| format!("{}. {}", it.headline, it.evidence)).collect();
+        for line in headlines.iter().filter(|line| !self.shown.0.contains(line)) {
+            output::say(line)?;
+            self.active_at = Instant::now();
+        }
+        self.shown.0 = headlines;
+        let has_work = self.has_acted || !faults.is_empty();
+        if has_work && !cluster.spec.plans_repairs() {
+            let question = "Let the operator plan repairs? Each waits for your approval.";
+            return self
+                .edit(snapshot, question, |spec| spec["repairs"]["enabled"] = json!(true))
+                .await;
+        }
+        if let Some(change) = snapshot.open().filter(|_| has_work) {
+            return self.follow(snapshot, change).await;
+        }
+        if has_work && let Some(found) = addresses::stale_link(snapshot)? {
+            let Some(network) = found.choose(&self.args.network, self.args.yes)? else {
+                return Ok(Some(Verdict::Findings));
+            };
+            let question = format!("Follow the new addresses of link {} in {network}?", found.link);
+            return self.edit(snapshot, &question, |spec| found.set_network(spec, network)).await;
+        }
+        if condition(cluster, kind::STALLED, "True").is_some_and(|why| why.contains(choice::FIELD))
+        {
+            let chosen =
+                choice::choose(snapshot, self.args.use_config_of.as_deref(), self.args.yes)?;
+            let Some((node, digest)) = chosen else { return Ok(Some(Verdict::Findings)) };
+            let question =
+                format!("Use the corosync.conf of {node}, and take its settings into the spec?");
+            let chosen = choice::spec_with(snapshot, &digest)?;
+            return self.edit(snapshot, &question, |spec| *spec = chosen).await;
+        }
+        let is_done = is_healthy
+            && condition(cluster, kind::READY, "True").is_some()
+            && cluster.metadata.deletion_timestamp.is_none();
+        let patience = if is_done { STAYS_HEALTHY } else { NOTHING_FOLLOWS };
+        (self.active_at.elapsed() >= patience).then(|| self.end(snapshot, is_done)).transpose()
+    }
+
+    async fn edit(
+        &mut self,
+        snapshot: &ClusterSnapshot,
+        question: &str,
+        edit: impl FnOnce(&mut serde_json::Value),
+    ) -> anyhow::Result<Option<Verdict>> {
+        if let Some(refusal) = self.ask(question)? {
+            return Ok(Some(refusal));
+        }
+        self.editor.store(snapshot, edit).await
+    }
+
+    /// Returns the command's verdict unless the user agrees.
+    fn ask(&mut self, question: &str) -> anyhow::Result<Option<Verdict>> {
+        let refusal = if self.args.yes {
+            output::say(format!("{question} yes")).map(|()| None)?
+        } else {
+            prompt::require_consent(question)?
+        };
+        (self.active_at, self.has_acted) = (Instant::now(), true);
+        Ok(refusal)
+    }
+
+    /// Prints the progress of the open change, or asks for its approval.
+    async fn follow(
+        &mut self,
+        snapshot: &ClusterSnapshot,
+        change: &PveChange,
+    ) -> anyhow::Result<Option<Verdict>> {
+        let (name, planned) = (change.name_any(), &change.spec.plan);
+        let is_current = Some(planned.generation) == snapshot.cluster.metadata.generation;
+        let answer = (is_current && !change.spec.approved && live::released(change) == 0)
+            .then(|| plan::of_cluster(snapshot))
+            .transpose()?;
+        let waiting = answer.filter(|it| it.plan.as_ref().is_some_and(|plan| plan.waits.is_some()));
+        let Some(answer) = waiting else {
+            let line = progress(change);
+            if line != self.shown.1 {
+                output::say(&line)?;
+            }
+            (self.shown.1, self.active_at) = (line, Instant::now());
+            return Ok(None);
+        };
+        if self.args.yes && self.approved.contains(&planned.summary) {
+            output::note(format!(
+                "{name} repeats a repair that has not helped, so it is not approved"
+            ));
+            return self.end(snapshot, false).map(Some);
+        }
+        let mut text = Text::default();
+        text.blank();
+        text.append(render(&answer, false));
+        output::show(&text)?;
+        if answer.plan.is_some_and(|plan| plan.risk == Risk::Recovery) && !planned.reconnects() {
+            return Ok(Some(Verdict::refused(
+                "this removes dead nodes without quorum; see `kubectl pvecm recover --help`",
+            )));
+        }
+        if let Some(refusal) = self.ask(&format!("Approve {name}?"))? {
+            return Ok(Some(refusal));
+        }
+        self.approved.push(planned.summary.clone());
+        approve::grant(&self.editor.client, &self.editor.namespace, change).await.map(|()| None)
+    }
+
+    fn end(&self, snapshot: &ClusterSnapshot, is_healthy: bool) -> anyhow::Result<Verdict> {
+        let (cluster, mut text) = (&snapshot.cluster, Text::default());
+        if is_healthy {
+            text.verdict(&self.editor.name, Tone::Good, "Healthy");
+        } else {
+            text.blank();
+            text.verdict(&self.editor.name, Tone::Bad, "no further repair is known");
+            let faults = cluster.reported().map(problems::faults).unwrap_or_default();
+            problems::add(&mut text, faults, &problems::now());
+            let failed =
+                snapshot.changes.last().filter(|it| self.approved.contains(&it.spec.plan.summary));
+            let failure =
+                failed.filter(|it| it.outcome() != Some(pvecm_crds::change::Outcome::Succeeded));
+            let failure = failure.and_then(|it| it.status.as_ref()?.message.as_deref());
+            let cause = condition(cluster, kind::STALLED, "True").or(failure);
+            text.facts(&Vec::from_iter(cause.map(|cause| ("Blocked", cause.to_owned()))));
+        }
+        output::show(&text)?;
+        Ok(Verdict::when(is_healthy))
+    }
+}

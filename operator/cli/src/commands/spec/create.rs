@@ -1,0 +1,88 @@
+//! `kubectl pvecm create`: forms a cluster from hosts that are in none.
+
+use std::collections::BTreeSet;
+
+use anyhow::{Context as _, ensure};
+use ipnet::IpNet;
+use jiff::Timestamp;
+use kube::{Api, Resource as _};
+use pvecm_crds::host::Role;
+use pvecm_crds::{PveCluster, PveHost, convert};
+use serde_json::json;
+
+use super::hosts::EnrolFlags;
+use super::{links, nodes};
+use crate::commands::editor::{ApplyFlags, checked};
+use crate::commands::import::use_settings_of_adopt;
+use crate::connection::Connection;
+use crate::exit::Verdict;
+use crate::source::live;
+use crate::source::preview::Target;
+use crate::ssh::Destination;
+
+/// The arguments of `create`.
+#[derive(Debug, clap::Args)]
+pub struct Args {
+    /// The cluster's name: up to 15 lower-case letters, digits and dashes.
+    name: String,
+    /// The nodes, as `ssh` takes them, or the names of enrolled hosts. Only the first may have guests.
+    #[arg(required = true, value_name = "HOST")]
+    hosts: Vec<Destination>,
+    /// The network of a link. Repeat it for more links [default: the network of the host names].
+    #[arg(long, value_name = "CIDR", value_parser = links::network)]
+    network: Vec<IpNet>,
+    #[command(flatten)]
+    enrol: EnrolFlags,
+    #[command(flatten)]
+    apply: ApplyFlags,
+}
+
+pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
+    let (name, enrolment) = (&args.name, args.enrol.read(connection)?);
+    let (client, namespace) = connection.connect().await?;
+    let object = |spec| {
+        checked(json!({
+            "apiVersion": PveCluster::api_version(&()), "kind": PveCluster::kind(&()),
+            "metadata": {"name": name, "namespace": namespace}, "spec": spec,
+        }))
+    };
+    // Finds a bad name before any host is changed.
+    object(
+        json!({"clusterName": name, "nodes": [{"name": "a"}], "links": [{"number": 0, "network": "192.0.2.0/24"}]}),
+    )?;
+    let existing =
+        live::get::<PveCluster>(&Api::namespaced(client.clone(), &namespace), name).await?;
+    ensure!(existing.is_none(), "the cluster {name} exists; see `kubectl pvecm status {name}`");
+    let hosts = match enrolment.hosts(&args.hosts, Role::Member, &args.apply, connection).await? {
+        Ok(hosts) => hosts,
+        Err(verdict) => return Ok(verdict),
+    };
+    let networks =
+        if args.network.is_empty() { vec![shared_network(&hosts)?] } else { args.network.clone() };
+    let links: Vec<_> = (0..)
+        .zip(networks)
+        .map(|(number, network): (u8, _)| json!({"number": number, "network": network.to_string()}))
+        .collect();
+    let mut spec =
+        json!({"nodes": hosts.iter().map(nodes::entry).collect::<Vec<_>>(), "links": links});
+    use_settings_of_adopt(&mut spec);
+    let file = &object(spec)?;
+    let verdict = args.apply.apply(&Target { client, namespace, file }, None).await?;
+    Ok(verdict.unwrap_or_else(|| {
+        Verdict::refused("not applied: the hosts have changed; run the command again")
+    }))
+}
+
+/// The network of the addresses that the hosts' names resolve to, which `pvecm create` uses too.
+fn shared_network(hosts: &[PveHost]) -> anyhow::Result<IpNet> {
+    let mut networks = BTreeSet::new();
+    for host in hosts {
+        let view = convert::host_view(host, (true, Timestamp::now()), "", None)?;
+        let resolved = view.fitness.name_addresses.unwrap_or_default();
+        networks.insert(
+            view.addresses.iter().find(|net| resolved.contains(&net.addr())).map(IpNet::trunc),
+        );
+    }
+    let only = networks.first().copied().flatten().filter(|_| networks.len() == 1);
+    only.context("the host names do not resolve to one network; name that of link 0 with --network")
+}

@@ -1,0 +1,182 @@
+//! The hosts that a command names: their enrolment, and the settings in their `PveHost`s.
+
+use std::time::Duration;
+
+use anyhow::{Context as _, bail};
+use kube::api::{Patch, PatchParams};
+use kube::{Api, ResourceExt as _};
+use pvecm_crds::PveHost;
+use pvecm_crds::host::Role;
+use serde_json::{Value, json};
+use tokio::time::{Instant, sleep};
+
+use crate::commands::editor::{ApplyFlags, Editor};
+use crate::connection::Connection;
+use crate::enrolment::{Settings, SettingsArgs};
+use crate::exit::Verdict;
+use crate::field_owner::{FIELD_MANAGER, owner};
+use crate::provision::{Checked, Enroller, Failures, Inventory, Package, PackageArg};
+use crate::source::live;
+use crate::ssh::Destination;
+use crate::{output, prompt};
+
+/// How hosts without an agent are enrolled.
+#[derive(Debug, clap::Args)]
+pub struct EnrolFlags {
+    #[command(flatten)]
+    package: PackageArg,
+    #[command(flatten)]
+    settings: SettingsArgs,
+}
+
+/// What [`EnrolFlags`] name.
+pub struct Enrolment {
+    package: Package,
+    settings: Settings,
+}
+
+impl EnrolFlags {
+    /// Reads the files. A command does this first, so that a bad file stops it before it connects.
+    pub fn read(&self, connection: &Connection) -> anyhow::Result<Enrolment> {
+        Ok(Enrolment {
+            package: self.package.read()?,
+            settings: self.settings.resolve(connection)?,
+        })
+    }
+}
+
+impl Enrolment {
+    /// Returns the `PveHost`s of these machines, or the command's verdict. A machine is enrolled over SSH,
+    /// unless it is given by the name of a connected `PveHost`.
+    pub async fn hosts(
+        &self,
+        given: &[Destination],
+        role: Role,
+        flags: &ApplyFlags,
+        connection: &Connection,
+    ) -> anyhow::Result<Result<Vec<PveHost>, Verdict>> {
+        let inventory = &Inventory::read(connection).await?;
+        let is_connected = |name: &str| {
+            inventory.hosts.iter().any(|it| it.name_any() == name && live::is_connected(it))
+        };
+        let (enrolled, others): (Vec<_>, Vec<_>) =
+            given.iter().cloned().partition(|it| is_connected(&it.to_string()));
+        let mut names: Vec<String> = enrolled.iter().map(ToString::to_string).collect();
+        if !others.is_empty() {
+            match Box::pin(self.enrol(inventory, &others, role, flags)).await? {
+                Ok(more) => names.extend(more),
+                Err(verdict) => return Ok(Err(verdict)),
+            }
+        }
+        let mut hosts = Vec::new();
+        for name in names {
+            let host = reported(inventory, &name).await?;
+            if host.spec.role != role {
+                bail!(
+                    "{name} is enrolled as a {:?}, not as a {role:?}; name another host",
+                    host.spec.role
+                );
+            }
+            hosts.push(host);
+        }
+        Ok(Ok(hosts))
+    }
+
+    async fn enrol(
+        &self,
+        inventory: &Inventory,
+        given: &[Destination],
+        role: Role,
+        flags: &ApplyFlags,
+    ) -> anyhow::Result<Result<Vec<String>, Verdict>> {
+        let Self { package, settings } = self;
+        let enroller = Enroller {
+            inventory,
+            settings,
+            package,
+            witness: role == Role::Witness,
+            renew: false,
+            replaces: false,
+        };
+        if !flags.dry_run {
+            inventory.create_namespace().await?;
+        }
+        enroller.check_settings().await?;
+        let mut failures = Failures::default();
+        let sessions = failures.log_in(given).await;
+        let hosts = enroller.check(sessions, &mut failures).await;
+        if let Some(verdict) = failures.verdict("nothing was changed") {
+            return Ok(Err(verdict));
+        }
+        let new: Vec<&Checked> = hosts.iter().filter(|host| host.has_steps()).collect();
+        for host in &new {
+            output::note(format!("{}: {}", host.name, host.steps()));
+        }
+        if let Some(Checked { session, .. }) = new.first() {
+            if flags.dry_run {
+                let flags = if role == Role::Witness { "--witness --ssh" } else { "--ssh" };
+                let next = format!(
+                    "kubectl pvecm host enrol {}",
+                    format_args!("{flags} {}", session.destination)
+                );
+                return Ok(Err(Verdict::refused(&format!(
+                    "a plan needs the host's agent; run `{next}`"
+                ))));
+            }
+            if !flags.is_agreed()
+                && let Some(refusal) =
+                    prompt::require_consent("Do this? corosync is not changed yet.")?
+            {
+                return Ok(Err(refusal));
+            }
+        }
+        let names = hosts.iter().map(|host| host.name.to_string()).collect();
+        Ok(enroller.run(hosts).await.map_or(Ok(names), Err))
+    }
+}
+
+/// Reads a host. The first status of a new agent lacks facts that it reports moments later.
+async fn reported(inventory: &Inventory, name: &str) -> anyhow::Result<PveHost> {
+    let api = Api::namespaced(inventory.client.clone(), &inventory.namespace);
+    let deadline = Instant::now() + Duration::from_secs(10);
+    loop {
+        let host: PveHost = live::get(&api, name)
+            .await?
+            .with_context(|| format!("the PveHost {name} was deleted"))?;
+        let is_complete = host
+            .status
+            .as_ref()
+            .is_some_and(|it| it.name_addresses.is_some() && it.catalog.is_some());
+        if is_complete || host.spec.role == Role::Witness || Instant::now() >= deadline {
+            return Ok(host);
+        }
+        sleep(Duration::from_millis(250)).await;
+    }
+}
+
+/// The name that a host has as a node.
+pub fn node_name(host: &PveHost) -> String {
+    let reported = host.status.as_ref().and_then(|status| status.hostname.clone());
+    reported.unwrap_or_else(|| host.name_any())
+}
+
+/// Sets fields in the spec of a `PveHost`, unless another tool manages one of them.
+pub async fn set(editor: &Editor, name: &str, fields: &Value) -> anyhow::Result<()> {
+    let api = Api::namespaced(editor.client.clone(), &editor.namespace);
+    let host: PveHost =
+        live::get(&api, name).await?.with_context(|| format!("there is no PveHost {name}"))?;
+    let spec = serde_json::to_value(&host.spec)?;
+    for (key, value) in
+        fields.as_object().into_iter().flatten().filter(|(key, value)| spec[key] != **value)
+    {
+        if let Some(owner) = owner(&host, &["spec", key]) {
+            bail!(
+                "`spec.{key}` of {name} is managed by {owner}, which would revert it; set it to {value} there"
+            );
+        }
+    }
+    let params =
+        PatchParams { field_manager: Some(FIELD_MANAGER.to_owned()), ..PatchParams::default() };
+    let patched = api.patch(name, &params, &Patch::Merge(json!({"spec": fields}))).await;
+    patched.map(drop).with_context(|| format!("cannot edit the PveHost {name}"))
+}

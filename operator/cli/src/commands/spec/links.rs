@@ -1,0 +1,194 @@
+//! `kubectl pvecm link add|move|remove|prefer`.
+
+use std::collections::BTreeSet;
+
+use anyhow::{Context as _, ensure};
+use clap::value_parser;
+use ipnet::IpNet;
+use serde_json::{Value, json};
+
+use crate::commands::editor::{EditFlags, Editor};
+use crate::connection::Connection;
+use crate::exit::Verdict;
+
+/// corosync has links 0 to 7.
+const LAST: u8 = 7;
+
+/// The `link` commands.
+#[derive(Debug, clap::Subcommand)]
+pub enum Command {
+    /// Add a link. Every node needs one address in its network.
+    Add {
+        #[command(flatten)]
+        network: NetworkArg,
+        #[command(flatten)]
+        flags: EditFlags,
+    },
+    /// Move a link to another network while the cluster runs.
+    Move {
+        #[command(flatten)]
+        link: LinkArg,
+        #[command(flatten)]
+        network: NetworkArg,
+        #[command(flatten)]
+        flags: EditFlags,
+    },
+    /// Remove a link.
+    Remove {
+        #[command(flatten)]
+        link: LinkArg,
+        #[command(flatten)]
+        flags: EditFlags,
+    },
+    /// Let a link carry corosync's traffic whenever it is connected.
+    Prefer {
+        #[command(flatten)]
+        link: LinkArg,
+        #[command(flatten)]
+        flags: EditFlags,
+    },
+}
+
+/// The argument that names a link.
+#[derive(Debug, clap::Args)]
+pub struct LinkArg {
+    /// The link's number, as `status` shows it.
+    #[arg(value_name = "LINK", value_parser = value_parser!(u8).range(..=i64::from(LAST)))]
+    number: u8,
+}
+
+/// The argument that names a network.
+#[derive(Debug, clap::Args)]
+pub struct NetworkArg {
+    /// The network, such as 10.52.0.0/24.
+    #[arg(value_name = "CIDR", value_parser = network)]
+    cidr: IpNet,
+}
+
+/// Parses a network. An address with its prefix length stands for its network.
+pub fn network(text: &str) -> Result<IpNet, &'static str> {
+    text.parse()
+        .map(|net: IpNet| net.trunc())
+        .map_err(|_| "expected a network such as 10.52.0.0/24")
+}
+
+impl Command {
+    pub async fn run(self, connection: &Connection) -> anyhow::Result<Verdict> {
+        let (Self::Add { flags, .. }
+        | Self::Move { flags, .. }
+        | Self::Remove { flags, .. }
+        | Self::Prefer { flags, .. }) = &self;
+        let editor = Editor::open(connection, flags.cluster_name.as_deref()).await?;
+        editor.apply(&flags.apply, |spec, _| self.edit(spec)).await
+    }
+
+    pub(super) fn edit(&self, spec: &mut Value) -> anyhow::Result<()> {
+        let numbers = numbers(spec);
+        if let Self::Move { link, .. } | Self::Remove { link, .. } | Self::Prefer { link, .. } =
+            self
+        {
+            let all: Vec<_> = numbers.iter().map(u8::to_string).collect();
+            ensure!(
+                numbers.contains(&link.number),
+                "the cluster has no link {}; its links are {}",
+                link.number,
+                all.join(", ")
+            );
+        }
+        match self {
+            Self::Add { network: NetworkArg { cidr }, .. } => {
+                // A second run follows the change of the first.
+                if !list(spec).iter().any(|link| link["network"] == cidr.to_string()) {
+                    let free = (0..=LAST).find(|number| !numbers.contains(number));
+                    set_network(
+                        spec,
+                        free.context(
+                            "all eight links are in use; see `kubectl pvecm link remove --help`",
+                        )?,
+                        *cidr,
+                    );
+                }
+            }
+            Self::Move { link, network, .. } => set_network(spec, link.number, network.cidr),
+            Self::Remove { link: LinkArg { number }, .. } => {
+                ensure!(
+                    numbers.len() > 1,
+                    "link {number} is the only link; see `kubectl pvecm link move --help`"
+                );
+                remove(spec, *number);
+            }
+            Self::Prefer { link, .. } => prefer(spec, link.number),
+        }
+        Ok(())
+    }
+}
+
+/// The numbers of the links that the spec lists or that its nodes have addresses on.
+fn numbers(spec: &Value) -> BTreeSet<u8> {
+    let items = |value: &Value| value.as_array().cloned().unwrap_or_default();
+    let listed = items(&spec["links"]).into_iter().map(|link| link["number"].as_u64());
+    let addresses = items(&spec["nodes"]).into_iter().flat_map(|node| items(&node["addresses"]));
+    listed
+        .chain(addresses.map(|it| it["link"].as_u64()))
+        .filter_map(|number| number?.try_into().ok())
+        .collect()
+}
+
+/// All links. An unset list stands for those of the nodes' addresses, and a set one must be complete.
+fn list(spec: &Value) -> Vec<Value> {
+    let listed = |number: u8| {
+        spec["links"].as_array()?.iter().find(|link| link["number"] == number).cloned()
+    };
+    numbers(spec)
+        .into_iter()
+        .map(|number| listed(number).unwrap_or_else(|| json!({"number": number})))
+        .collect()
+}
+
+/// Edits a link, which is added if it is missing.
+pub(super) fn edit_link(spec: &mut Value, number: u8, edit: impl FnOnce(&mut Value)) {
+    let mut links = list(spec);
+    let at = links.partition_point(|link| link["number"].as_u64() < Some(number.into()));
+    if links.get(at).is_none_or(|link| link["number"] != number) {
+        links.insert(at, json!({"number": number}));
+    }
+    edit(&mut links[at]);
+    spec["links"] = links.into();
+}
+
+fn drop_addresses(spec: &mut Value, link: u8) {
+    for node in spec["nodes"].as_array_mut().into_iter().flatten() {
+        if let Some(addresses) = node.get_mut("addresses").and_then(Value::as_array_mut) {
+            addresses.retain(|it| it["link"] != link);
+        }
+    }
+}
+
+/// Makes every node use its address in this network.
+pub fn set_network(spec: &mut Value, link: u8, network: IpNet) {
+    edit_link(spec, link, |it| it["network"] = network.to_string().into());
+    drop_addresses(spec, link);
+}
+
+pub(super) fn remove(spec: &mut Value, link: u8) {
+    spec["links"] = list(spec).into_iter().filter(|it| it["number"] != link).collect();
+    drop_addresses(spec, link);
+}
+
+/// Raises the link's priority above all others, and keeps their order.
+fn prefer(spec: &mut Value, number: u8) {
+    const HIGHEST: u64 = 255;
+    let priority = |link: &Value| link["priority"].as_u64().unwrap_or(1).max(1);
+    let mut links = list(spec);
+    let highest = links.iter().filter(|it| it["number"] != number).map(priority).max().unwrap_or(0);
+    // An unset priority is not managed, and corosync.conf may have any. So every link gets one.
+    for link in &mut links {
+        link["priority"] = if link["number"] == number {
+            if priority(link) > highest { priority(link) } else { (highest + 10).min(HIGHEST) }
+        } else {
+            priority(link).min(HIGHEST - 1)
+        }
+        .into();
+    }
+    spec["links"] = links.into();
+}

@@ -1,0 +1,82 @@
+//! The commands that edit the spec. Each computes an edit, which then takes the path of `apply`.
+
+mod create;
+mod hosts;
+pub mod links;
+pub mod nodes;
+mod settings;
+#[cfg(test)]
+mod tests;
+mod text;
+mod undo;
+
+use anyhow::ensure;
+use clap::Subcommand;
+
+use self::text::Args;
+use super::cluster_arg::ClusterArg;
+use super::editor::Editor;
+use super::pause;
+use crate::connection::Connection;
+use crate::exit::Verdict;
+
+/// The commands that edit the spec.
+#[derive(Debug, Subcommand)]
+pub enum SpecCommand {
+    /// Create a cluster from hosts that are in none, and enrol them over SSH.
+    Create(create::Args),
+    /// Add or remove a node.
+    #[command(subcommand)]
+    Node(nodes::Command),
+    /// Add, move, remove or prefer a corosync link.
+    #[command(subcommand)]
+    Link(links::Command),
+    /// Add or remove the QDevice.
+    #[command(subcommand)]
+    Qdevice(settings::Qdevice),
+    /// Set the network for guest migration.
+    #[command(subcommand)]
+    Migration(settings::Migration),
+    /// Edit the spec in $VISUAL or $EDITOR, then show the plan, ask, and follow it.
+    Edit(Args),
+    /// Print the spec as a file for `apply` or a repository.
+    Export(ClusterArg),
+    /// Plan the way back to corosync.conf before the last edit of the spec.
+    ///
+    /// Undoes changes of links, timing and logging, and a new QDevice. A setting that had no value
+    /// gets corosync's default. For anything else it prints the command that comes closest.
+    Undo(undo::Args),
+    /// Try a change again that has failed or was rolled back.
+    Retry(Args),
+}
+
+impl SpecCommand {
+    /// Runs the command. The exit code is that of `apply`.
+    pub async fn run(self, connection: &Connection) -> anyhow::Result<Verdict> {
+        match self {
+            Self::Create(args) => Box::pin(create::run(&args, connection)).await,
+            Self::Node(command) => Box::pin(command.run(connection)).await,
+            Self::Link(command) => Box::pin(command.run(connection)).await,
+            Self::Qdevice(command) => Box::pin(command.run(connection)).await,
+            Self::Migration(command) => Box::pin(command.run(connection)).await,
+            Self::Edit(args) => Box::pin(text::edit(&args, connection)).await,
+            Self::Export(cluster) => text::export(cluster.name(), connection).await,
+            Self::Undo(args) => Box::pin(undo::run(&args, connection)).await,
+            Self::Retry(args) => Box::pin(retry(&args, connection)).await,
+        }
+    }
+}
+
+/// The operator counts failures for each generation of the spec, and a short pause starts a new one.
+async fn retry(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
+    let editor = Editor::open(connection, args.cluster.name()).await?;
+    let Editor { client, namespace, name } = &editor;
+    let is_paused = editor.snapshot().await?.cluster.spec.rollout.paused;
+    ensure!(!is_paused, "{name} is paused; run `kubectl pvecm resume {name}`");
+    for paused in [true, false].into_iter().filter(|_| !args.apply.dry_run) {
+        if let Some(refusal) = pause::write(client, namespace, name, paused).await? {
+            return Ok(refusal);
+        }
+    }
+    editor.apply(&args.apply, |_, _| Ok(())).await
+}

@@ -1,0 +1,211 @@
+//! `kubectl pvecm node add|remove`.
+
+use std::net::IpAddr;
+
+use anyhow::{Context as _, ensure};
+use ipnet::IpNet;
+use jiff::Timestamp;
+use kube::ResourceExt as _;
+use pvecm_crds::PveHost;
+use pvecm_crds::cluster::PveClusterSpec;
+use pvecm_crds::host::{AbsenceKind, Role};
+use serde_json::{Value, json};
+
+use super::hosts::{self, EnrolFlags};
+use crate::commands::editor::{EditFlags, Editor};
+use crate::commands::host::absence::{self, Statement};
+use crate::connection::Connection;
+use crate::exit::Verdict;
+use crate::prompt;
+use crate::ssh::Destination;
+
+/// The `node` commands.
+#[derive(Debug, clap::Subcommand)]
+pub enum Command {
+    /// Let a host join the cluster. Installs and enrols its agent over SSH.
+    Add {
+        /// The host, as `ssh` takes it, or the name of an enrolled host.
+        host: Destination,
+        /// Keep its guests, their firewall rules and its local storages.
+        #[arg(long, conflicts_with = "dry_run")]
+        with_guests: bool,
+        #[command(flatten)]
+        enrol: EnrolFlags,
+        #[command(flatten)]
+        flags: EditFlags,
+    },
+    /// Remove a node from the cluster. It becomes an empty host, unless you pass --standalone.
+    Remove {
+        /// The node.
+        node: String,
+        /// The node is powered off for good. Say how you know, such as --dead="disk died".
+        #[arg(long, value_name = "REASON", num_args = 0..=1, require_equals = true)]
+        #[arg(default_missing_value = "confirmed by the administrator", conflicts_with_all = ["standalone", "dry_run"])]
+        dead: Option<String>,
+        /// The node keeps its own guests, and runs alone.
+        #[arg(long, conflicts_with = "dry_run")]
+        standalone: bool,
+        /// A storage that it may keep sharing with the others.
+        #[arg(long, value_name = "STORAGE", requires = "standalone")]
+        share_storage: Vec<String>,
+        #[command(flatten)]
+        flags: EditFlags,
+    },
+}
+
+impl Command {
+    pub async fn run(self, connection: &Connection) -> anyhow::Result<Verdict> {
+        // The last argument says whether the command edits a `PveHost` before the spec.
+        let open = async |flags: &EditFlags, edits_host| {
+            let editor = Editor::open(connection, flags.cluster_name.as_deref()).await?;
+            let refusal = editor.refuse_if_foreign(&flags.apply, edits_host).await?;
+            anyhow::Ok(refusal.map_or(Ok(editor), Err))
+        };
+        match &self {
+            Self::Add { host, with_guests, enrol, flags } => {
+                let enrolment = enrol.read(connection)?;
+                let editor = match open(flags, *with_guests).await? {
+                    Ok(editor) => editor,
+                    Err(refusal) => return Ok(refusal),
+                };
+                let given = std::slice::from_ref(host);
+                match enrolment.hosts(given, Role::Member, &flags.apply, connection).await? {
+                    Ok(hosts) => add(&editor, &hosts[0], *with_guests, flags).await,
+                    Err(verdict) => Ok(verdict),
+                }
+            }
+            Self::Remove { node, dead, standalone, share_storage, flags } => {
+                let editor = match open(flags, dead.is_some() || *standalone).await? {
+                    Ok(editor) => editor,
+                    Err(refusal) => return Ok(refusal),
+                };
+                let host = leaving_host(&editor, node).await?;
+                if *standalone {
+                    keep_guests(&editor, &host, share_storage).await?;
+                }
+                if let Some(because) = dead
+                    && let Some(refusal) = declare_dead(&editor, &host, because, flags).await?
+                {
+                    return Ok(refusal);
+                }
+                editor
+                    .apply(&flags.apply, |spec, _| {
+                        without(spec, node);
+                        Ok(())
+                    })
+                    .await
+            }
+        }
+    }
+}
+
+async fn add(
+    editor: &Editor,
+    host: &PveHost,
+    with_guests: bool,
+    flags: &EditFlags,
+) -> anyhow::Result<Verdict> {
+    if with_guests {
+        hosts::set(editor, &host.name_any(), &json!({"importGuests": true})).await?;
+    }
+    editor.apply(&flags.apply, |spec, _| with(spec, host)).await
+}
+
+async fn leaving_host(editor: &Editor, node: &str) -> anyhow::Result<String> {
+    let spec = editor.snapshot().await?.cluster.spec;
+    let (host, next) = (host_of(&spec, node)?, format!("kubectl pvecm repair --standalone {node}"));
+    ensure!(spec.nodes.len() > 1, "{node} is the last node; run `{next}`");
+    Ok(host)
+}
+
+/// Returns the command's verdict unless the host is declared dead.
+async fn declare_dead(
+    editor: &Editor,
+    host: &str,
+    because: &str,
+    flags: &EditFlags,
+) -> anyhow::Result<Option<Verdict>> {
+    let question =
+        format!("Is {host} powered off, and will it never start again with its old disk?");
+    if !flags.apply.is_agreed()
+        && let Some(refusal) = prompt::require_consent(&question)?
+    {
+        return Ok(Some(refusal));
+    }
+    let statement =
+        Some(Statement { kind: AbsenceKind::Dead, because: because.to_owned(), holds: None });
+    let verdict =
+        absence::set(&editor.client, &editor.namespace, host, statement, Timestamp::now()).await?;
+    Ok(Some(verdict).filter(|it| *it != Verdict::Fine))
+}
+
+/// The `PveHost` of a node of the spec.
+pub fn host_of(spec: &PveClusterSpec, node: &str) -> anyhow::Result<String> {
+    let found = spec.nodes.iter().find(|it| it.name == node).map(pvecm_crds::cluster::Node::host);
+    found.with_context(|| {
+        let names: Vec<_> = spec.nodes.iter().map(|it| it.name.as_str()).collect();
+        format!("the cluster has no node {node}; its nodes are {}", names.join(", "))
+    })
+}
+
+/// Makes a host keep its guests when it leaves its cluster.
+pub async fn keep_guests(editor: &Editor, host: &str, storages: &[String]) -> anyhow::Result<()> {
+    let mut fields = json!({"afterRemoval": "LiveAlone"});
+    if !storages.is_empty() {
+        fields["sharedStorages"] = json!(storages);
+    }
+    hosts::set(editor, host, &fields).await
+}
+
+/// A host's entry in `spec.nodes`.
+pub(super) fn entry(host: &PveHost) -> Value {
+    let name = hosts::node_name(host);
+    if name.to_ascii_lowercase() == host.name_any() {
+        json!({"name": name})
+    } else {
+        json!({"name": name, "hostRef": {"name": host.name_any()}})
+    }
+}
+
+/// Adds a host to the nodes. On a link without a network, it gets its address beside the first node's.
+pub(super) fn with(spec: &mut Value, host: &PveHost) -> anyhow::Result<()> {
+    let (typed, mut entry): (PveClusterSpec, _) =
+        (serde_json::from_value(spec.clone())?, entry(host));
+    if typed.nodes.iter().any(|node| node.host() == host.name_any()) {
+        return Ok(());
+    }
+    let own = host.status.iter().flat_map(|status| &status.addresses);
+    let own: Vec<IpNet> = own.filter_map(|it| it.cidr.parse().ok()).collect();
+    let has_network = |link| typed.links.iter().any(|it| it.number == link && it.network.is_some());
+    let mut addresses = Vec::new();
+    for stated in typed
+        .nodes
+        .iter()
+        .take(1)
+        .flat_map(|node| &node.addresses)
+        .filter(|it| !has_network(it.link))
+    {
+        let (link, peer) = (stated.link, stated.address.parse::<IpAddr>().ok());
+        let beside: Vec<_> =
+            own.iter().filter(|net| peer.is_some_and(|peer| net.contains(&peer))).collect();
+        let [address] = beside.as_slice() else {
+            anyhow::bail!(
+                "the address of {} on link {link} is not clear; add the node with `kubectl pvecm edit`",
+                host.name_any()
+            );
+        };
+        addresses.push(json!({"link": link, "address": address.addr().to_string()}));
+    }
+    if !addresses.is_empty() {
+        entry["addresses"] = addresses.into();
+    }
+    spec["nodes"].as_array_mut().context("the spec has no nodes")?.push(entry);
+    Ok(())
+}
+
+/// Takes a node out of the spec.
+pub fn without(spec: &mut Value, node: &str) {
+    if let Some(nodes) = spec["nodes"].as_array_mut() {
+        nodes.retain(|it| it["name"] != node);
+    }
+}

@@ -1,0 +1,138 @@
+use clap::Parser;
+use pvecm_crds::PveHost;
+use serde_json::{Value, json};
+
+use super::undo::Undo;
+use super::{SpecCommand, nodes};
+use crate::source::files::Facts;
+
+#[derive(Parser)]
+struct Line {
+    #[command(subcommand)]
+    command: SpecCommand,
+}
+
+fn after(mut spec: Value, line: &str) -> Result<Value, String> {
+    let parsed = Line::try_parse_from(["pvecm"].into_iter().chain(line.split(' ')));
+    match parsed.map_err(|error| error.to_string())?.command {
+        SpecCommand::Link(command) => command.edit(&mut spec).map_err(|error| error.to_string())?,
+        SpecCommand::Migration(command) => command.edit(&mut spec),
+        other => panic!("{other:?}"),
+    }
+    Ok(spec)
+}
+
+/// A spec whose only link follows from the addresses.
+fn by_addresses() -> Value {
+    json!({"nodes": [{"name": "n1", "addresses": [{"link": 0, "address": "10.0.0.1"}]}]})
+}
+
+#[test]
+fn a_new_link_keeps_the_link_that_the_spec_does_not_list() {
+    let spec = after(by_addresses(), "link add 10.1.0.7/24").unwrap();
+    assert_eq!(spec["links"], json!([{"number": 0}, {"number": 1, "network": "10.1.0.0/24"}]));
+    assert_eq!(after(spec.clone(), "link add 10.1.0.0/24").unwrap(), spec);
+    let spec = after(spec, "link remove 0").unwrap();
+    assert_eq!(spec["links"], json!([{"number": 1, "network": "10.1.0.0/24"}]));
+    assert_eq!(spec["nodes"][0]["addresses"], json!([]));
+}
+
+#[test]
+fn a_wrong_link_or_network_is_named() {
+    let error = |line| after(by_addresses(), line).unwrap_err();
+    assert_eq!(error("link move 3 10.1.0.0/24"), "the cluster has no link 3; its links are 0");
+    assert!(error("link remove 0").starts_with("link 0 is the only link"));
+    assert!(error("link add 10.1.0.0").contains("expected a network such as"));
+}
+
+#[test]
+fn a_preferred_link_has_the_highest_priority() {
+    for (other, expected) in
+        [(json!(null), [1, 11]), (json!(20), [20, 30]), (json!(255), [254, 255])]
+    {
+        let spec = json!({"nodes": [], "links": [{"number": 0, "priority": other}, {"number": 1}]});
+        let spec = after(spec, "link prefer 1").unwrap();
+        assert_eq!([0, 1].map(|at| spec["links"][at]["priority"].as_u64().unwrap()), expected);
+        assert_eq!(after(spec.clone(), "link prefer 1").unwrap(), spec);
+    }
+}
+
+#[test]
+fn migration_set_keeps_what_it_does_not_name() {
+    let spec = after(json!({}), "migration set --network 10.3.0.0/24").unwrap();
+    assert_eq!(spec["migration"], json!({"type": "Secure", "network": "10.3.0.0/24"}));
+    let spec = after(spec, "migration set --type insecure").unwrap();
+    let spec = after(spec, "migration set --network none").unwrap();
+    assert_eq!(
+        spec["migration"],
+        json!({"type": "Insecure", "unencryptedTraffic": "Accepted", "network": "None"})
+    );
+}
+
+#[test]
+fn a_new_node_gets_its_address_beside_the_others() {
+    let host = |cidr: &str| -> PveHost {
+        let status = json!({"hostname": "N2", "addresses": [{"interface": "eth0", "cidr": cidr}]});
+        serde_json::from_value(json!({"metadata": {"name": "n2"}, "spec": {}, "status": status}))
+            .unwrap()
+    };
+    let mut spec = by_addresses();
+    assert!(
+        nodes::with(&mut spec, &host("10.9.0.2/24"))
+            .unwrap_err()
+            .to_string()
+            .contains("on link 0 is not clear")
+    );
+    nodes::with(&mut spec, &host("10.0.0.2/24")).unwrap();
+    assert_eq!(
+        spec["nodes"][1],
+        json!({"name": "N2", "addresses": [{"link": 0, "address": "10.0.0.2"}]})
+    );
+}
+
+fn conf(nodes: &[&str], totem: &str) -> String {
+    let node = |(id, ring): (u8, &&str)| {
+        format!("node {{\nname: n{id}\nnodeid: {id}\nquorum_votes: 1\n{ring}\n}}\n")
+    };
+    let nodes: String = (1..).zip(nodes).map(node).collect();
+    format!(
+        "nodelist {{\n{nodes}}}\nquorum {{\nprovider: corosync_votequorum\n}}\ntotem {{\ncluster_name: prod\nconfig_version: 4\nversion: 2\n{totem}\n}}\n"
+    )
+}
+
+fn undone(before: &str, after: &str, mut spec: Value) -> Result<Value, String> {
+    let result = Undo::between(before, after, &Facts::new()).and_then(|undo| undo.edit(&mut spec));
+    result.map(|()| spec).map_err(|error| error.to_string())
+}
+
+const ONE: &str = "ring0_addr: 10.0.0.1";
+
+#[test]
+fn undo_writes_the_earlier_values_and_keeps_the_rest() {
+    let spec = json!({"nodes": [{"name": "n1"}], "links": [{"number": 0, "network": "10.2.0.0/24"}, {"number": 1}], "totem": {"mtuBytes": 1400}});
+    let later = conf(
+        &["ring0_addr: 10.2.0.1\nring1_addr: 10.1.0.1"],
+        "token: 9000\ntoken_coefficient: 200",
+    );
+    let spec = undone(&conf(&[ONE], "token_coefficient: 125"), &later, spec).unwrap();
+    assert_eq!(
+        spec["totem"],
+        json!({"mtuBytes": 1400, "tokenMillis": 3000, "tokenCoefficientMillis": 125})
+    );
+    assert_eq!(
+        (&spec["links"], &spec["nodes"]),
+        (&json!([{"number": 0}]), &by_addresses()["nodes"])
+    );
+}
+
+#[test]
+fn undo_says_what_it_cannot_undo() {
+    let (one, two) = (conf(&[ONE], ""), conf(&[ONE, "ring0_addr: 10.0.0.2"], ""));
+    let error = |before: &str, after: &str| undone(before, after, by_addresses()).unwrap_err();
+    assert!(error(&two, &one).ends_with("`kubectl pvecm node add root@n2`"));
+    assert!(error(&one, &two).ends_with("`kubectl pvecm node remove n2`"));
+    assert!(
+        error(&one, &conf(&[ONE], "consensus: 9000")).starts_with("`consensusMillis` had no value")
+    );
+    assert!(error(&one, &one).contains("no setting"));
+}

@@ -1,0 +1,228 @@
+//! `kubectl pvecm undo`: edits the spec so that it describes corosync.conf before an earlier edit.
+
+use std::collections::BTreeSet;
+
+use anyhow::{Context as _, bail};
+use kube::ResourceExt as _;
+use pvecm_core::conf::Config;
+use pvecm_crds::PveChange;
+use pvecm_crds::change::{Action, Outcome};
+use serde_json::{Value, json};
+
+use super::{links, settings};
+use crate::commands::editor::{EditFlags, Editor};
+use crate::commands::import::spec_of;
+use crate::connection::Connection;
+use crate::exit::Verdict;
+use crate::output;
+use crate::source::files;
+use crate::source::live::ClusterSnapshot;
+
+/// The arguments of `undo`.
+#[derive(Debug, clap::Args)]
+pub struct Args {
+    /// The name or number of a change of the edit to undo [default: the last that has succeeded].
+    change: Option<String>,
+    #[command(flatten)]
+    flags: EditFlags,
+}
+
+pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
+    let editor = Editor::open(connection, args.flags.cluster_name.as_deref()).await?;
+    let snapshot = editor.snapshot().await?;
+    let undo = match Undo::of(&snapshot, args.change.as_deref()) {
+        Ok(undo) => undo,
+        Err(why) => return Ok(Verdict::refused(&format!("cannot undo: {why:#}"))),
+    };
+    undo.summaries.iter().for_each(|summary| output::note(format!("undoing {summary}")));
+    editor.apply(&args.flags.apply, |spec, _| undo.edit(spec)).await
+}
+
+/// The specs that describe corosync.conf before and after the changes of one edit.
+pub(super) struct Undo {
+    summaries: Vec<String>,
+    before: Value,
+    after: Value,
+    removes_device: bool,
+}
+
+impl Undo {
+    fn of(snapshot: &ClusterSnapshot, given: Option<&str>) -> anyhow::Result<Self> {
+        let changes = changes_of_edit(snapshot, given)?;
+        let stages = || changes.iter().flat_map(|change| &change.spec.plan.stages);
+        let (first, last) =
+            stages().next().zip(stages().next_back()).context("the change has no stage")?;
+        let name = changes[0].name_any();
+        if changes[0].spec.plan.parent.is_none() {
+            bail!("{name} has created the cluster; see `kubectl pvecm node remove --help`");
+        }
+        let mut actions = stages().flat_map(|stage| &stage.actions).flat_map(|host| &host.actions);
+        if actions.any(|it| matches!(it, Action::WriteDatacenterConfig { .. })) {
+            bail!(
+                "{name} has changed datacenter.cfg, whose earlier line is not recorded; see `kubectl pvecm migration set --help`"
+            );
+        }
+        let mut undo = Self::between(
+            &first.back.as_ref().unwrap_or(&first.config).text,
+            &last.config.text,
+            &snapshot.observed().hosts,
+        )?;
+        undo.summaries = changes
+            .iter()
+            .map(|it| format!("{}: {}", it.name_any(), it.spec.plan.summary))
+            .collect();
+        Ok(undo)
+    }
+
+    pub(super) fn between(before: &str, after: &str, hosts: &files::Facts) -> anyhow::Result<Self> {
+        let (old, new) = (Config::parse(before)?, Config::parse(after)?);
+        let names = |config: &Config| {
+            config.nodes.iter().map(|it| it.name.to_string()).collect::<BTreeSet<_>>()
+        };
+        if let Some(node) = names(&old).difference(&names(&new)).next() {
+            bail!(
+                "{node} was removed, and no longer has the cluster's files; let it join again with `kubectl pvecm node add root@{node}`"
+            );
+        }
+        if let Some(node) = names(&new).difference(&names(&old)).next() {
+            bail!(
+                "{node} has joined, which replaced its own configuration; remove it with `kubectl pvecm node remove {node}`"
+            );
+        }
+        if old.quorum.device.is_some() && old.quorum.device != new.quorum.device {
+            bail!(
+                "the certificates of the earlier QDevice are gone; see `kubectl pvecm qdevice add --help`"
+            );
+        }
+        let undo = Self {
+            summaries: Vec::new(),
+            before: spec_of(before, hosts)?,
+            after: spec_of(after, hosts)?,
+            removes_device: old.quorum.device != new.quorum.device,
+        };
+        if !undo.removes_device && undo.before == undo.after {
+            bail!(
+                "the last edit has changed no setting of corosync.conf; see `kubectl pvecm history`"
+            );
+        }
+        // Finds a value that cannot be restored before anything is shown.
+        undo.edit(&mut undo.after.clone())?;
+        Ok(undo)
+    }
+
+    /// Sets what the edit has changed to its earlier value, and keeps everything else.
+    pub(super) fn edit(&self, spec: &mut Value) -> anyhow::Result<()> {
+        if self.removes_device {
+            settings::set_device(spec, &json!({"type": "None"}));
+        }
+        for section in ["totem", "logging"] {
+            for (key, value) in earlier(&self.before[section], &self.after[section], 0)? {
+                spec[section][key] = value;
+            }
+        }
+        for number in 0..8 {
+            self.restore_link(spec, number)?;
+        }
+        for node in spec["nodes"].as_array_mut().into_iter().flatten() {
+            let votes = |spec: &Value| find(&spec["nodes"], "name", &node["name"])["votes"].clone();
+            if votes(&self.before) != votes(&self.after) {
+                node["votes"] = votes(&self.before).as_u64().unwrap_or(1).into();
+            }
+        }
+        Ok(())
+    }
+
+    fn restore_link(&self, spec: &mut Value, number: u8) -> anyhow::Result<()> {
+        let link = |spec: &Value| find(&spec["links"], "number", &number.into()).clone();
+        let address = |spec: &Value, name: &Value| {
+            find(&find(&spec["nodes"], "name", name)["addresses"], "link", &number.into()).clone()
+        };
+        let (mut before, mut after) = (link(&self.before), link(&self.after));
+        if before.is_null() {
+            if !after.is_null() {
+                links::remove(spec, number);
+            }
+            return Ok(());
+        }
+        let (network, later) = (before["network"].take(), after["network"].take());
+        let mut nodes = self.before["nodes"].as_array().into_iter().flatten();
+        let has_moved = network != later
+            || nodes
+                .any(|it| address(&self.before, &it["name"]) != address(&self.after, &it["name"]));
+        if has_moved && let Some(network) = network.as_str() {
+            links::set_network(spec, number, network.parse()?);
+        } else if has_moved {
+            links::edit_link(spec, number, |link| {
+                _ = link.as_object_mut().map(|it| it.remove("network"));
+            });
+            for node in spec["nodes"].as_array_mut().into_iter().flatten() {
+                let others = node["addresses"]
+                    .as_array()
+                    .into_iter()
+                    .flatten()
+                    .filter(|it| it["link"] != number)
+                    .cloned();
+                let stated = Some(address(&self.before, &node["name"])).filter(|it| !it.is_null());
+                node["addresses"] = others.chain(stated).collect();
+            }
+        }
+        for (key, value) in earlier(&before, &after, number)? {
+            links::edit_link(spec, number, |link| link[key] = value);
+        }
+        Ok(())
+    }
+}
+
+/// The succeeded changes of the generation of the given change, or of the last one.
+fn changes_of_edit<'a>(
+    snapshot: &'a ClusterSnapshot,
+    given: Option<&str>,
+) -> anyhow::Result<Vec<&'a PveChange>> {
+    if let Some(open) = snapshot.open().filter(|it| crate::source::live::released(it) > 0) {
+        bail!("{} is running; follow it with `kubectl pvecm status --watch`", open.name_any());
+    }
+    let done = || snapshot.changes.iter().filter(|it| it.outcome() == Some(Outcome::Succeeded));
+    let is_meant = |it: &&PveChange| {
+        given.is_none_or(|given| it.name_any() == given || it.spec.number.to_string() == given)
+    };
+    let last = done()
+        .rfind(is_meant)
+        .context("no such change has succeeded; see `kubectl pvecm history`")?;
+    Ok(done().filter(|it| it.spec.plan.generation == last.spec.plan.generation).collect())
+}
+
+/// The item of a list that has this value under this key, or null.
+fn find<'a>(list: &'a Value, key: &str, value: &Value) -> &'a Value {
+    list.as_array().into_iter().flatten().find(|it| it[key] == *value).unwrap_or(&Value::Null)
+}
+
+/// The earlier values of the fields that differ. An omitted field is not managed, so one that had no value
+/// gets corosync's default.
+fn earlier(before: &Value, after: &Value, link: u8) -> anyhow::Result<Vec<(String, Value)>> {
+    let keys = [before, after].into_iter().filter_map(Value::as_object).flat_map(|it| it.keys());
+    let keys: BTreeSet<&String> = keys.filter(|key| before[key] != after[key]).collect();
+    let value = |key: &String| {
+        Ok(match key.as_str() {
+            _ if !before[key].is_null() => before[key].clone(),
+            "transport" => json!("Knet"),
+            "tokenMillis" => json!(3000),
+            "tokenCoefficientMillis" => json!(650),
+            "linkMode" => json!("Passive"),
+            "ipVersion" => json!("IPv6-4"),
+            "mtuBytes" => json!(0),
+            "crypto" => json!({"cipher": "None", "hash": "None"}),
+            "compression" => json!({"model": "None"}),
+            "debug" => json!("Disabled"),
+            "toSyslog" => json!(true),
+            "syslogPriority" => json!("Info"),
+            "priority" => json!(1),
+            "pongCount" => json!(2),
+            "pingPrecision" => json!(2048),
+            "port" => json!(5405 + u16::from(link)),
+            _ => bail!(
+                "`{key}` had no value, and corosync derived it from the token timeout; set one with `kubectl pvecm edit`"
+            ),
+        })
+    };
+    keys.into_iter().map(|key| Ok((key.clone(), value(key)?))).collect()
+}

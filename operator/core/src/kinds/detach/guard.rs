@@ -1,0 +1,36 @@
+//! The guard on nodes that become standalone without quorum.
+
+use super::host::ha_guests;
+use crate::change::{RepairAction, Risk};
+use crate::guarding::input::GuardInput;
+use crate::guarding::refusal::Refusal;
+use crate::guarding::repairs::{first_fault, parts};
+
+/// Prevents a quorate partition from losing a vote, and a guest from running on both sides.
+pub(crate) fn check_detach(case: &GuardInput<'_>) -> Result<(), Refusal> {
+    let (parent, parts) = parts(case, Risk::Dissolution)?;
+    let are_all = case.steps.len() == 1 && parts.len() == parent.config.nodes.len();
+    parts.iter().try_for_each(|part| {
+        let RepairAction::Detach { shared_storages, with_all } = part.action else {
+            return Err(part.misplaced());
+        };
+        let (host, view) = (part.host, part.view);
+        let is_asked = case.leaves(host) && case.separates(host).as_ref() == Some(shared_storages);
+        if !is_asked || *with_all != are_all {
+            return Err(part.misplaced());
+        }
+        first_fault(
+            host,
+            &[
+                (view.quorate, "has quorum"),
+                (view.inventory().is_none(), "cannot list its guests"),
+                (
+                    !view.shared_storages.is_subset(shared_storages),
+                    "shares a storage with the others",
+                ),
+                (!are_all && ha_guests(&view.references).next().is_some(), "has guests under HA"),
+                (view.ha.may_reset(), "runs an HA watchdog"),
+            ],
+        )
+    })
+}

@@ -1,0 +1,54 @@
+//! Plans that the leaving nodes without quorum become standalone, each with its own guests.
+
+use super::host::ha_guests;
+use crate::change::{Action, Plan, Proposed, RepairAction, Risk};
+use crate::desired::DesiredCluster;
+use crate::kinds::remove::removal_checks::refuse_shared;
+use crate::observed::ObservedCluster;
+use crate::planning::baseline::{Member, host_list};
+use crate::planning::repair_stage::{KnownFile, available};
+use crate::planning::report::{Blocker, Obstacle};
+use crate::removed_nodes::leaving;
+use crate::separation::separates;
+
+/// The other nodes keep such a node in their nodelist, until they have quorum and remove it.
+pub(crate) fn plan(
+    desired: &DesiredCluster,
+    observed: &ObservedCluster,
+) -> Result<Option<Plan<Proposed>>, Obstacle> {
+    let leaving = leaving(desired, observed);
+    let mut members = available(&leaving, observed);
+    members.retain(|Member { node, view }| {
+        !view.quorate && view.inventory().is_some() && separates(desired, node, observed).is_some()
+    });
+    let file = members.first().and_then(|first| KnownFile::of(desired, observed, *first));
+    let Some(file) = file else { return Ok(None) };
+    members.retain(|it| file.config.nodes.iter().any(|node| node.name == it.node.name));
+    let with_all = members.len() == file.config.nodes.len();
+    let names = host_list(members.iter().map(|member| member.node));
+    let summary = format!("Make {names} standalone without quorum, each with its own guests");
+    let action = |member: &Member<'_>| RepairAction::Detach {
+        shared_storages: member.view.may_share.clone(),
+        with_all,
+    };
+    let mut stage =
+        file.stage(desired, summary.clone(), Risk::Dissolution, [], action(&members[0]));
+    for member @ Member { node, view } in &members {
+        let host = &node.host;
+        refuse_shared(host, view, Some(&view.may_share))?;
+        if let Some(guest) = ha_guests(&view.references).next().filter(|_| !with_all) {
+            let message = format!(
+                "{host} cannot become standalone alone, because HA on the other nodes would start \
+                 {guest} a second time; make all nodes standalone, or bring {host} back first"
+            );
+            return Obstacle::stop(Blocker::StillReferenced, message);
+        }
+        if view.ha.may_reset() {
+            let message =
+                format!("the HA watchdog of {host} is about to reset it; wait until it has booted");
+            return Obstacle::stop(Blocker::HaNotIdle, message);
+        }
+        stage.actions.insert(host.clone(), vec![Action::Repair(action(member))]);
+    }
+    Ok(Some(file.plan(desired, summary, vec![stage])))
+}

@@ -1,0 +1,40 @@
+//! Lets a reinstalled machine take the place of its node. It joins as a node that is listed already,
+//! so the cluster keeps its guests, storages and jobs.
+
+use crate::change::{Action, Plan, Proposed, RepairAction, StageKind};
+use crate::conf::Config;
+use crate::desired::DesiredCluster;
+use crate::observed::ObservedCluster;
+use crate::planning::repair_stage::local;
+
+/// Begins the join of a former member with the approval of its new identity. The members refuse to
+/// send the authkey to another machine than the one that they know.
+pub(crate) fn confirm_identity(
+    plan: &mut Plan<Proposed>,
+    desired: &DesiredCluster,
+    observed: &ObservedCluster,
+) -> Option<()> {
+    let (start, (id, host)) = plan.stages.iter().find_map(|stage| match stage.kind() {
+        StageKind::Join { joiners } => Some((stage, joiners.first_key_value()?)),
+        _other => None,
+    })?;
+    let file = observed.file_in_force()?;
+    let config = Config::parse(file.text.as_ref()?).ok()?;
+    let (name, view) = (&config.node(*id)?.name, observed.hosts.get(host)?);
+    let mut members = start.group.values().filter_map(|member| observed.hosts.get(member));
+    if members.any(|member| member.node_directories.never_joined.contains(name)) {
+        return None;
+    }
+    let machine = view.machine_id.as_deref().unwrap_or("unknown");
+    let trust =
+        RepairAction::TrustMachine { host: host.clone(), recipient: view.sealing_key.clone()? };
+    let conf = crate::change::ConfText::new(config.version, file.text.clone()?);
+    let summary = format!("Accept the new machine as {host} on every member");
+    let stage = local(desired, summary, &conf, start.group.values(), &Action::Repair(trust));
+    plan.summary = format!(
+        "Give the reinstalled {host} (machine ID {machine}) its old place, with its guests' \
+         configurations; its old disk must never boot again"
+    );
+    plan.stages.insert(0, stage);
+    Some(())
+}

@@ -1,0 +1,24 @@
+//! The decisions of a host that restarts corosync with the cluster's chosen file.
+
+use crate::change::Stage;
+use crate::conf::Document;
+use crate::kinds::rescue::host::nodes;
+use crate::node::failure::CheckFailure;
+use crate::node::state::HostState;
+use crate::node::verify::runs;
+
+/// Whether the stage's file may replace one with these contents. A newer one is a later edit.
+#[must_use]
+pub fn may_replace(stage: &Stage, bytes: Option<&[u8]>) -> bool {
+    bytes.and_then(|bytes| Document::parse(bytes).version()) < Some(stage.config.version)
+}
+
+/// Checks that corosync runs the stage's file, with quorum and all nodes of the stage.
+pub fn is_reunited(stage: &Stage, observed: &HostState) -> Result<(), CheckFailure> {
+    runs(observed, stage.config.version)?;
+    let is_missing = |id: &_| observed.corosync.as_ref().is_none_or(|it| !it.members.contains(id));
+    if let Some(node) = nodes(stage).into_iter().find(is_missing) {
+        return Err(CheckFailure::MemberNotJoined(node));
+    }
+    if observed.quorate() { Ok(()) } else { Err(CheckFailure::NoQuorumYet) }
+}

@@ -1,0 +1,94 @@
+//! The repairs that the health checks lead to (ADR 27).
+
+use super::rescue::cut;
+use super::restore::{cluster, file};
+use super::world::{World, host, link};
+use crate::catalog::Catalogs;
+use crate::guard::guard;
+use crate::health::{Code, Problem, Subject};
+use crate::plan::{Symptoms, plan_with};
+
+fn symptoms(code: Code, nodes: &[&str]) -> Symptoms {
+    let problem = |node: &&str| {
+        Problem::new(
+            code,
+            Subject { link: Some(link(0)), node: Some((*node).to_owned()), ..Subject::default() },
+            "",
+        )
+    };
+    Symptoms { problems: nodes.iter().map(problem).collect(), ..Symptoms::default() }
+}
+
+/// The summary of the next plan, which the guards must accept, or else why there is none.
+fn next(world: &World, symptoms: &Symptoms) -> Result<String, String> {
+    let planned = plan_with(&world.desired, &world.observed, &Catalogs::new(), Some(symptoms));
+    let plan = planned.plan.ok_or(planned.report.sentence)?;
+    assert_eq!(guard(plan.clone(), &world.desired, &world.observed).map(drop), Ok(()));
+    Ok(plan.summary)
+}
+
+/// All nodes have moved to other addresses in the network of link 0.
+fn renumbered() -> World {
+    let mut world = cut(cluster());
+    for number in 1..=3 {
+        let network = world.desired.links[0].network.unwrap();
+        let address = network.hosts().nth(100 + usize::try_from(number).unwrap()).unwrap();
+        world.host(number).addresses = [format!("{address}/24").parse().unwrap()].into();
+    }
+    world
+}
+
+#[test]
+fn a_damaged_database_is_replaced_only_if_all_other_copies_are_there() {
+    let damaged = |mut world: World| {
+        (world.host(3).pmxcfs_file, world.host(3).pmxcfs_writable) = (None, false);
+        next(&world, &symptoms(Code::DatabaseDamaged, &["n3"]))
+    };
+    assert!(damaged(cluster()).unwrap().starts_with("Back up the damaged database of n3"));
+    let mut silent = cluster();
+    silent.host(2).connected = false;
+    assert!(damaged(silent).is_err());
+    assert!(damaged(cut(cluster())).is_err());
+}
+
+#[test]
+fn keys_wait_for_a_pmxcfs_that_hangs() {
+    let mut both = symptoms(Code::HostKeyChanged, &["n1"]);
+    assert!(next(&cluster(), &both).unwrap().starts_with("Exchange the present SSH keys of n1"));
+    both.problems.extend(symptoms(Code::PmxcfsHangs, &["n2"]).problems);
+    assert!(next(&cluster(), &both).unwrap().starts_with("Restart pve-cluster on n2"));
+}
+
+#[test]
+fn renumbered_nodes_restart_with_their_new_addresses() {
+    let summary =
+        next(&renumbered(), &symptoms(Code::AddressMissing, &["n1", "n2", "n3"])).unwrap();
+    assert!(
+        summary.starts_with("Restart corosync on all nodes with")
+            && summary.contains(".104 for n3"),
+        "{summary}"
+    );
+}
+
+#[test]
+fn partitions_that_have_both_changed_guests_are_not_merged() {
+    let mut found = symptoms(Code::AddressMissing, &["n1", "n2", "n3"]);
+    found.newest_guests =
+        [(host(1), [(100, 5), (101, 9)].into()), (host(2), [(100, 5)].into())].into();
+    assert!(next(&renumbered(), &found).is_ok());
+    found.newest_guests.insert(host(2), [(100, 7)].into());
+    let why = next(&renumbered(), &found).unwrap_err();
+    assert!(why.contains("n2 lacks the configuration of guest 101"), "{why}");
+}
+
+#[test]
+fn the_administrator_chooses_among_files_of_one_version() {
+    let mut world = cut(cluster());
+    let text = world.host(2).disk_file.as_ref().unwrap().text.clone().unwrap();
+    let other = file(&text.replace("totem {", "totem {\n  token: 9000"));
+    let mut found = symptoms(Code::ConfigsDisagree, &["n2"]);
+    world.host(2).disk_file = Some(other.clone());
+    assert!(next(&world, &found).unwrap_err().contains("none is clearly right"));
+    found.chosen_config = Some(other.digest.to_string());
+    assert!(next(&world, &found).unwrap().contains("on n2"));
+}
