@@ -4,10 +4,11 @@
 //! reads what that page needs, and [`view`] renders it from the functions that the text commands
 //! use. [`updates`] repeats both for every open browser tab. The only write is in [`approval`].
 //!
-//! The style sheet and the script are in `operator/cli/web`.
+//! [`manual`] serves the manual. The style sheet and the script are in `operator/cli/web`.
 
 mod access;
 mod approval;
+mod manual;
 mod mesh;
 mod page;
 mod routes;

@@ -13,6 +13,7 @@ use http::header::CONTENT_TYPE;
 
 use super::access::{Access, guard};
 use super::approval::{NotApproved, approve};
+use super::manual::{File, Manual};
 use super::page::{BadAddress, Page, View};
 use super::source::Source;
 use super::{updates, view};
@@ -32,6 +33,7 @@ pub fn router(source: Source, access: Access) -> Router {
         .route(&format!("{prefix}/{{page}}"), get(show).post(submit))
         .route(&format!("{prefix}/events/{{page}}"), get(events))
         .route(&format!("{prefix}/assets/{{name}}"), get(asset))
+        .route(&format!("{prefix}/manual/{{*path}}"), get(manual))
         .fallback(async || BadAddress::NoPage)
         .with_state(Arc::new(source))
         .layer(from_fn_with_state(Arc::new(access), guard))
@@ -84,6 +86,13 @@ async fn asset(Path(name): Path<String>) -> Result<Response, BadAddress> {
     let (_, media_type, content) =
         ASSETS.into_iter().find(|(known, ..)| *known == name).ok_or(BadAddress::NoPage)?;
     Ok(([(CONTENT_TYPE, media_type)], content).into_response())
+}
+
+async fn manual(Path(path): Path<String>) -> Result<Response, BadAddress> {
+    Ok(match Manual::installed().and_then(|it| it.read(&path)).ok_or(BadAddress::NoPage)? {
+        File::Page(content) => Html(view::manual(&path, &content).into_string()).into_response(),
+        File::Image(bytes) => ([(CONTENT_TYPE, "image/png")], bytes).into_response(),
+    })
 }
 
 /// The complete HTML of a page. If its content cannot be read, it has only the error, and the

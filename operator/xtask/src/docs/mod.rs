@@ -40,6 +40,15 @@ pub fn build() -> Result<()> {
     Ok(())
 }
 
+/// The pages and images, relative to the documentation's directory.
+pub fn shipped_files() -> Result<Vec<String>> {
+    let mut names: Vec<String> = pages()?.into_iter().map(|page| page.name).collect();
+    for image in fs::read_dir(Path::new(&directory()).join("images"))? {
+        names.push(format!("images/{}", image?.file_name().display()));
+    }
+    Ok(names)
+}
+
 fn check() -> Result<()> {
     let faults = faults(&pages()?, &sources()?);
     ensure!(faults.is_empty(), "{}", faults.join("\n"));

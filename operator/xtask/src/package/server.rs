@@ -7,8 +7,8 @@ use pvecm_lab_tools::tools::{self, Tool};
 
 use super::staging::{Staging, UNITS};
 use super::{Build, Package};
-use crate::cargo;
 use crate::notices::Notices;
+use crate::{cargo, docs};
 
 const BINARIES: &str = "usr/lib/pvecm-server/bin";
 const SHARE: &str = "usr/share/pvecm-server";
@@ -46,6 +46,11 @@ pub fn stage(build: Build) -> Result<Staging> {
     let agent = path::absolute(Package::Agent.path())?;
     staging.copy(agent, &format!("{SHARE}/pvecm-agent.deb"), 0o644)?;
     staging.write(&format!("{SHARE}/manifests.yaml"), manifests()?.as_bytes(), 0o644)?;
+
+    let docs = cargo::root().join("operator/docs");
+    for name in docs::shipped_files()? {
+        staging.copy(docs.join(&name), &format!("{SHARE}/manual/{name}"), 0o644)?;
+    }
 
     for unit in Package::Server.sources().join("units").read_dir()? {
         let unit = unit?;

@@ -1,4 +1,4 @@
-//! The HTML of the pages. maud escapes every value, and no view bypasses that.
+//! The HTML of the pages. maud escapes every value. Only the manual is rendered elsewhere.
 
 mod change;
 mod changes;
@@ -17,6 +17,7 @@ use pvecm_core::whatif::Asked;
 
 use self::widgets::{badge, icon, notice, plain, prose};
 use super::approval::NotApproved;
+use super::manual::{CONTENTS, Manual};
 use super::page::{ClusterId, Page, View};
 use super::source::{Content, Operator, Source};
 use super::state::Tone;
@@ -123,18 +124,14 @@ pub fn document(
         (DOCTYPE)
         html lang="en" {
             head {
-                meta charset="utf-8";
-                meta name="viewport" content="width=device-width, initial-scale=1";
-                title { (body.title) }
-                link rel="icon" href="assets/icon.svg";
-                link rel="stylesheet" href="assets/style.css";
+                (head(&body.title, ""))
                 script type="module" src="assets/live.js" {}
             }
             body {
                 (widgets::icon_definitions())
                 a.skip href="#main" { "Skip to the content" }
                 header.bar {
-                    a.brand href=(Page::HOME.href()) { img src="assets/icon.svg" alt=""; "pvecm" }
+                    (navigation(""))
                     span.source { (source.label()) }
                     span #live {}
                 }
@@ -153,5 +150,40 @@ pub fn document(
                 main #main tabindex="-1" { (body.html) }
             }
         }
+    }
+}
+
+/// A page of the manual, which is at `path` in it.
+pub fn manual(path: &str, content: &Markup) -> Markup {
+    let root = "../".repeat(path.split('/').count());
+    html! {
+        (DOCTYPE)
+        html lang="en" {
+            head { (head("pvecm: Manual", &root)) }
+            body {
+                header.bar { (navigation(&root)) }
+                main { article.manual { (content) } }
+            }
+        }
+    }
+}
+
+/// `root` leads from the current page to the directory of the pages.
+fn head(title: &str, root: &str) -> Markup {
+    html! {
+        meta charset="utf-8";
+        meta name="viewport" content="width=device-width, initial-scale=1";
+        title { (title) }
+        link rel="icon" href={ (root) "assets/icon.svg" };
+        link rel="stylesheet" href={ (root) "assets/style.css" };
+    }
+}
+
+fn navigation(root: &str) -> Markup {
+    html! {
+        a.brand href={ (root) (Page::HOME.href()) } {
+            img src={ (root) "assets/icon.svg" } alt=""; "pvecm"
+        }
+        @if Manual::installed().is_some() { a href={ (root) (CONTENTS) } { "Manual" } }
     }
 }
