@@ -258,7 +258,8 @@ fn trades_a_node_for_a_witness(reader: &mut Reader<'_>) -> Result<()> {
     wait_ready(lab, LONG)?;
     reader.answers("qdevice remove", &["y"])?;
     wait_votes(&lab.host("n1")?, (2, 2))?;
-    reader.answers("pvecm undo", &["y"])?;
+    patch_spec(lab, &with_qdevice(lab, &["n1", "n2"], "w1", "Auto")?)?;
+    wait_ready(lab, LONG)?;
     wait_votes(&lab.host("n1")?, (3, 3))
 }
 
