@@ -18,9 +18,7 @@ const A_LOSS_WOULD_SHOW: Duration = Duration::from_secs(9);
 
 #[test]
 fn moves_the_cluster_to_another_subnet() -> Result<()> {
-    let lab = formed("subnet")?;
-    move_to_net2(&lab)?;
-    assert_no_alarm(&lab)
+    move_to_net2(&formed("subnet")?)
 }
 
 #[test]
@@ -37,8 +35,10 @@ fn move_to_net2(lab: &Lab) -> Result<()> {
     println!("the first stage began on n1 {} ms after the edit", first_stage_ms(lab, began)?);
     assert_addresses(lab, &[Network::Net2])?;
     assert_undisturbed(lab, began)?;
+    assert_no_alarm(lab)?;
 
-    // Remove the old addresses, as an administrator would after the move.
+    // Remove the old addresses, as an administrator would after the move. The host names still
+    // resolve to them, which is a true problem from here on.
     for host in lab.hosts() {
         let old = format!("{}/24", host.address(Network::Net0));
         host.run(&["ip", "address", "delete", &old, "dev", Network::Net0.name()])?;

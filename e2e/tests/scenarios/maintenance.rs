@@ -81,7 +81,8 @@ fn ceph_a_change_and_a_dead_node_each_keep_a_node_up() -> Result<()> {
     let lab = three_nodes("gate")?;
     let n1 = lab.host("n1")?;
     n1.write_file("/usr/bin/ceph", CEPH.as_bytes(), 0o755)?;
-    n1.sh("cd /var/lib; mkdir -p ceph/osd/ceph-0 ceph/osd/ceph-7; touch ceph/osd/ceph-0/x ceph/osd/ceph-7/x /root/degraded")?;
+    n1.sh("cd /var/lib; mkdir -p ceph/osd/ceph-0 ceph/osd/ceph-7; touch ceph/osd/ceph-0/x \
+        ceph/osd/ceph-7/x /root/degraded")?;
     refused(&lab, "begin n1", "unsafe to stop osd(s)")?;
     ensure!(n1.sh("cat /root/asked; rm /root/degraded")? == "osd ok-to-stop 0 7\n");
     let run = |words: &str| plugin(&lab, &kubeconfig(&lab), &words.split(' ').collect::<Vec<_>>());

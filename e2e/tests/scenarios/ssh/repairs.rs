@@ -167,7 +167,8 @@ fn adopt_creates_its_namespace_and_keeps_an_older_file() -> Result<()> {
     let lab = cluster("namespace", 3)?;
     let older = format!("{{kind: PveCluster, metadata: {{name: {CLUSTER}}}}}");
     lab.host("w1")?.sh(&format!("echo '{older}' > {CLUSTER}.yaml"))?;
-    lab.host("n2")?.sh("echo 'Touch your key' > /etc/banner; echo Banner /etc/banner > /etc/ssh/sshd_config.d/0.conf; systemctl reload ssh")?;
+    lab.host("n2")?.sh("echo 'Touch your key' > /etc/banner; echo Banner /etc/banner > \
+        /etc/ssh/sshd_config.d/0.conf; systemctl reload ssh")?;
     let phrases = [
         "created the namespace new",
         "ssh: Touch your key",

@@ -72,7 +72,8 @@ fn tunnel(session: &str, port: u16) -> Option<String> {
     let [_, _, address, ssh_port] = session.split(' ').collect::<Vec<_>>()[..] else { return None };
     let user = crate::prompt::login();
     Some(format!(
-        "You are logged in over SSH. On your own machine, first run: ssh -N -p {ssh_port} -L {port}:127.0.0.1:{port} {user}@{address}"
+        "You are logged in over SSH. On your own machine, first run: ssh -N -p {ssh_port} -L \
+         {port}:127.0.0.1:{port} {user}@{address}"
     ))
 }
 

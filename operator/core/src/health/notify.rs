@@ -189,7 +189,11 @@ impl<'a> Situation<'a> {
         let mut parts: Vec<String> =
             begun.chain(endings.iter().map(|line| format!("{line}."))).collect();
         let Settings { namespace, cluster, .. } = self.settings;
-        parts.push(format!("Sent by {}. For the current state, run `kubectl pvecm status {cluster} -n {namespace}`.", self.node));
+        parts.push(format!(
+            "Sent by {}. For the current state, run `kubectl pvecm status \
+            {cluster} -n {namespace}`.",
+            self.node
+        ));
         let worst = problems.iter().map(|it| it.severity).min();
         Message {
             severity: if has_lost_quorum { Some(Severity::Critical) } else { worst },

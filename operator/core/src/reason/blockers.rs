@@ -257,7 +257,8 @@ pages! { Blocker:
             it out, set `rollout.drift` to Correct and approve the repair. If the machine is off \
             for repair, declare it away: `kubectl pvecm host away NAME --because REASON`. If it is permanently \
             lost, declare it dead: `kubectl pvecm host dead NAME --because REASON`. If quorum is lost because the other \
-            machines are permanently lost, run `kubectl pvecm recover CLUSTER --survivors NODES --dead NODES --because REASON`. If the survivors \
+            machines are permanently lost, run `kubectl pvecm recover CLUSTER --survivors NODES \
+            --dead NODES --because REASON`. If the survivors \
             only lack the QDevice's vote, restore their connection to QNetd. For a split brain, \
             see the reason `SplitBrain`."
     }

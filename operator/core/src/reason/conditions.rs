@@ -173,7 +173,8 @@ reasons! {
         means: "An agent's heartbeat has expired.",
         act: "Check that the host is up, that `systemctl status pvecm-agent` shows the agent \
               running, and that the host can reach the API server. If the machine is off, declare \
-              that with `kubectl pvecm host away NAME --because REASON` or `kubectl pvecm host dead NAME --because REASON`, so that \
+              that with `kubectl pvecm host away NAME --because REASON` or `kubectl pvecm host \
+              dead NAME --because REASON`, so that \
               changes can continue."
     }
     NeverSeen {

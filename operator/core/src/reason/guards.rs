@@ -153,7 +153,8 @@ pages! { Refusal:
             configuration could not be written.",
         act: "Start the missing members. If they are permanently lost and you ran `pvecm \
             expected`, stop high availability and run `corosync-cfgtool -R` on a survivor. Quorum \
-            is then lost again, and `kubectl pvecm recover CLUSTER --survivors NODES --dead NODES --because REASON` restores it permanently."
+            is then lost again, and `kubectl pvecm recover CLUSTER --survivors NODES --dead \
+            NODES --because REASON` restores it permanently."
     }
     VotesMoveTooFar {
         means: "A planned stage changes more than one quorum vote at once.",

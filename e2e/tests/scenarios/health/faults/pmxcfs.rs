@@ -67,7 +67,8 @@ pub const ALL: &[Fault] = &[
     Fault {
         inject: &[Sh(
             "n3",
-            "systemctl stop pve-cluster; head -c 8192 /dev/zero | tr '\\0' '\\377' > /var/lib/pve-cluster/config.db; systemctl start pve-cluster || true",
+            "systemctl stop pve-cluster; head -c 8192 /dev/zero | tr '\\0' '\\377' > \
+             /var/lib/pve-cluster/config.db; systemctl start pve-cluster || true",
         )],
         causes: &["DatabaseDamaged n3"],
         says: "The database of /etc/pve on n3 is damaged",

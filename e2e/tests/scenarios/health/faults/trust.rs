@@ -22,7 +22,8 @@ pub const ALL: &[Fault] = &[
     Fault {
         inject: &[Sh(
             "n1",
-            "cd /etc/pve; openssl req -x509 -new -key local/pve-ssl.key -CA pve-root-ca.pem -CAkey priv/pve-root-ca.key -days 2 -subj /CN=n1 -out local/pve-ssl.pem",
+            "cd /etc/pve; openssl req -x509 -new -key local/pve-ssl.key -CA pve-root-ca.pem \
+             -CAkey priv/pve-root-ca.key -days 2 -subj /CN=n1 -out local/pve-ssl.pem",
         )],
         causes: &["CertificateExpired n1"],
         says: "The certificate of n1 expires soon",

@@ -93,7 +93,8 @@ impl Gate {
     pub async fn begin(&self, node: &str, moves_ha_guests: bool, patience: Duration) -> Answer {
         host_of(&self.cluster().await?.spec, node)?;
         let requested = self.annotate(|cluster| match (cluster.maintenance_request(), cluster.maintenance()) {
-            (Some(other), _) => Err(Refusal(format!("{other} is in maintenance; when that is over, run `{}`", self.end_command()))),
+            (Some(other), _) => Err(Refusal(format!("{other} is in maintenance; when that is \
+                over, run `{}`", self.end_command()))),
             (None, Some(last)) if last.node != node && is_returning(last) => {
                 Err(Refusal(format!("{} is not back from its maintenance: {}", last.node, last.message)))
             }

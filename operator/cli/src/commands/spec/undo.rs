@@ -59,7 +59,8 @@ impl Undo {
         let mut actions = stages().flat_map(|stage| &stage.actions).flat_map(|host| &host.actions);
         if actions.any(|it| matches!(it, Action::WriteDatacenterConfig { .. })) {
             bail!(
-                "{name} has changed datacenter.cfg, whose earlier line is not recorded; see `kubectl pvecm migration set --help`"
+                "{name} has changed datacenter.cfg, whose earlier line is not recorded; see \
+                 `kubectl pvecm migration set --help`"
             );
         }
         let mut undo = Self::between(
@@ -81,7 +82,8 @@ impl Undo {
         };
         if let Some(node) = names(&old).difference(&names(&new)).next() {
             bail!(
-                "{node} was removed, and no longer has the cluster's files; let it join again with `kubectl pvecm node add root@{node}`"
+                "{node} was removed, and no longer has the cluster's files; let it join again \
+                 with `kubectl pvecm node add root@{node}`"
             );
         }
         if let Some(node) = names(&new).difference(&names(&old)).next() {

@@ -144,12 +144,19 @@ fn disconnected(cluster: &Cluster<'_>, nodes: &[Member<'_>], link: LinkNumber) -
         let (one, other) = place.pair;
         let port = cluster.config.port(link);
         let network = network_of(one, link).or_else(|| network_of(other, link));
-        let [enters, leaves] = Passage { port, own: address(one), other: address(other), network }.rules();
+        let [enters, leaves] =
+            Passage { port, own: address(one), other: address(other), network }.rules();
         // knet needs some seconds to use a path again, and a test in that time is answered too.
         place
             .problem(Code::LinkBlocked, "is blocked")
-            .because(format!("The nodes reach each other and corosync runs on both ends, but its packets to UDP port {port} do not arrive."))
-            .then(format!("allow them in the firewall of {}, with the rules `{enters}` and `{leaves}`", place.ends))
+            .because(format!(
+                "The nodes reach each other and corosync runs on both ends, but \
+                its packets to UDP port {port} do not arrive."
+            ))
+            .then(format!(
+                "allow them in the firewall of {}, with the rules `{enters}` and `{leaves}`",
+                place.ends
+            ))
             .tentative(true)
     });
     silent.chain(blocked).collect()
@@ -236,7 +243,8 @@ pub(super) fn packet_sizes(cluster: &Cluster<'_>) -> Vec<Problem> {
             let lower = passes.map_or("a lower MTU".to_owned(), |bytes| format!("`mtu {bytes}`"));
             Problem::new(Code::PathMtu, place.subject, format!("{size} are dropped on {}", place.words))
                 .because(format!("The interface has an MTU of {mtu} bytes, which a switch or another node does not accept."))
-                .then(format!("allow {mtu} bytes on the whole network, or set {lower} in /etc/network/interfaces on {}", place.ends))
+                .then(format!("allow {mtu} bytes on the whole network, or set {lower} in \
+                    /etc/network/interfaces on {}", place.ends))
         };
         places(&cluster.members, link, only_small).into_iter().map(problem)
     };

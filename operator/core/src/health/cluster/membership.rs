@@ -37,7 +37,9 @@ fn not_running(cluster: &Cluster<'_>, member: Member<'_>, view: &HostView) -> Op
         if !is_new {
             problem.headline =
                 format!("{} is in the nodelist but has no cluster configuration", member.name());
-            "Its vote is missing. It was reinstalled or made standalone, or its join was interrupted.".clone_into(&mut problem.evidence);
+            "Its vote is missing. It was reinstalled or made standalone, or its join was \
+             interrupted."
+                .clone_into(&mut problem.evidence);
         }
         return Some(problem);
     }

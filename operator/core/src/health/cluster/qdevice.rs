@@ -44,7 +44,8 @@ fn of_node(cluster: &Cluster<'_>, member: Member<'_>, view: &HostView) -> Option
             .then_run("systemctl disable --now corosync-qdevice && rm -rf /etc/corosync/qdevice"),
         // The operator keeps the certificates while an odd number of nodes needs no QDevice.
         QdeviceFault::CertificateLeft if cluster.scope.cluster.is_some() => return None,
-        QdeviceFault::CertificateLeft => problem(Code::QdeviceLeftover, format!("{name} has the certificate of a former QDevice"))
+        QdeviceFault::CertificateLeft => problem(Code::QdeviceLeftover, format!("{name} has the \
+            certificate of a former QDevice"))
             .because("It would get in the way of `pvecm qdevice setup`.")
             .then_run("rm -rf /etc/corosync/qdevice"),
     })

@@ -163,9 +163,12 @@ fn leftover_directories(cluster: &Cluster<'_>) -> Vec<Problem> {
         if *guests == 0 {
             return problem.because("The web interface may still show that node.").then(remove);
         }
-        problem.because(format!("It has the configurations of {guests} guests. HA recovers its own guests, so never move those.")).then(format!(
-            "move the others that you need to a member's directory, then {remove}"
-        ))
+        problem
+            .because(format!(
+                "It has the configurations of {guests} guests. HA recovers its \
+            own guests, so never move those."
+            ))
+            .then(format!("move the others that you need to a member's directory, then {remove}"))
     };
     leftover.map(problem).collect()
 }

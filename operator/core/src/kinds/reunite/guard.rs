@@ -32,7 +32,9 @@ pub(crate) fn check_reunite(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let needed: BTreeSet<_> = needed.map(|node| node.id).collect();
     for step in &case.steps {
         let acting = parts.iter().filter(|part| part.stage == step.number);
-        let awaited = |probe: &Probe| matches!(probe, Probe::Membership { nodes } if nodes.iter().copied().collect::<BTreeSet<_>>() == needed);
+        let is_needed = |nodes: &[_]| nodes.iter().copied().collect::<BTreeSet<_>>() == needed;
+        let awaited =
+            |probe: &Probe| matches!(probe, Probe::Membership { nodes } if is_needed(nodes));
         if acting.map(|part| part.node.id).collect::<BTreeSet<_>>() != needed
             || !step.stage.probes.iter().any(awaited)
         {
