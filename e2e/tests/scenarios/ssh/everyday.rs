@@ -14,6 +14,7 @@ use crate::support::{CLUSTER, HOSTS, kubectl, now_ms};
 const PACKAGE: &str = "--package pvecm-agent.deb";
 
 #[test]
+#[ignore = "runs with cargo xtask test --all"]
 fn each_task_is_one_command() -> Result<()> {
     let lab = hosts_with_chart("everyday", 4)?;
     allow_login(&lab, &["n1", "n2", "n3", "n4"])?;

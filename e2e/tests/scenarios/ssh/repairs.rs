@@ -20,6 +20,7 @@ const N3_IS_OFFLINE: &str = "corosync-quorumtool -s | grep '^Nodes: *2$'";
 const WRITES: &str = "mkdir /etc/pve/up-$(hostname) && rmdir /etc/pve/up-$(hostname)";
 
 #[test]
+#[ignore = "runs with cargo xtask test --all"]
 fn three_renumbered_nodes_are_followed() -> Result<()> {
     let lab = cluster("renumber", 3)?;
     for (name, number) in HOSTS.into_iter().zip(1..).chain([("w1", 99)]) {
