@@ -22,6 +22,9 @@ const FULL: &[&str] = &["--first", "--seeds", "3000"];
 /// The arguments for the simulation that covers only how agents agree on a stage. It is about a
 /// hundred times faster than the full one.
 const PROTOCOL_ONLY: &[&str] = &["--first", "--seeds", "20000", "--agreement"];
+/// The most hosts in the model. One vote is a minority only among three voters, and a joiner needs a
+/// fourth host.
+const MODEL_HOSTS: &str = "4";
 /// The workspace's manifest.
 const MANIFEST: &str = "Cargo.toml";
 /// The variable that enables a mutation by its number.
@@ -89,7 +92,7 @@ fn detect(program: &Path, number: usize, arguments: &[&str]) -> Result<Option<St
 
 /// Runs the model checker with a mutation enabled. Returns the property that it breaks.
 fn check_model(program: &Path, number: usize) -> Result<Option<String>> {
-    let done = Command::new(program).env(AWAKE, number.to_string()).output();
+    let done = Command::new(program).arg(MODEL_HOSTS).env(AWAKE, number.to_string()).output();
     let output = done.context("cannot start the model checker")?.stdout;
     let output = String::from_utf8_lossy(&output);
     Ok(output
