@@ -119,7 +119,8 @@ impl ClusterObjects<'_> {
     /// The node that holds back changes: from its request until it is seen running again afterwards.
     fn maintained(&self, cluster: &PveCluster, has_open_change: bool) -> Option<String> {
         let is_back = |of: &Maintenance| {
-            let answers = self.hosts.iter().filter_map(|host| {
+            // A host that is gone may still have the answer of its own maintenance.
+            let answers = self.hosts.iter().filter(|host| host.connected).filter_map(|host| {
                 host.object.status.as_ref()?.health.as_ref()?.maintenance.as_ref()
             });
             answers.filter(|it| it.obstacle.is_none()).any(|it| Some(it.task) == of.task())
