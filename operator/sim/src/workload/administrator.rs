@@ -170,7 +170,16 @@ impl World {
         // The deleted node would have to be reinstalled before it could join again.
         desired.hosts = at;
         self.apply_spec(desired);
-        self.soon(move |world| world.restart_pve_cluster(at));
+        if self.feature_rng.chance(500) {
+            return self.soon(move |world| world.restart_pve_cluster(at));
+        }
+        // Proxmox VE's guide for a manual separation stops pve-cluster on the node, and deletes its
+        // directory in the cluster. Its guests are then in its own database only.
+        self.end_pmxcfs(at);
+        self.later(2_000, move |world| {
+            _ = world.edit_db(0, |db| db.guests.retain(|_, directory| *directory != at));
+        });
+        self.later(120_000, move |world| world.start_pmxcfs(at));
     }
 
     /// The next corosync.conf without a node, if the other nodes keep quorum without it.
