@@ -224,6 +224,8 @@ spec:
                                     - putDeviceAway
                                   - required:
                                     - repair
+                                  - required:
+                                    - editHost
                                   properties:
                                     addRescueLink:
                                       description: |-
@@ -356,6 +358,149 @@ spec:
                                       description: |-
                                         Disarm HA, which releases the watchdogs in the whole cluster, and record that it must be
                                         re-armed.
+                                      type: object
+                                    editHost:
+                                      description: Edit the host's addresses or its
+                                        name.
+                                      properties:
+                                        edit:
+                                          description: The edit.
+                                          oneOf:
+                                          - required:
+                                            - addAddress
+                                          - required:
+                                            - useAddress
+                                          - required:
+                                            - removeAddresses
+                                          - required:
+                                            - rename
+                                          properties:
+                                            addAddress:
+                                              description: Give an interface an address,
+                                                unless it has it.
+                                              properties:
+                                                address:
+                                                  description: The address with its
+                                                    prefix length.
+                                                  maxLength: 49
+                                                  minLength: 4
+                                                  type: string
+                                                gateway:
+                                                  description: A gateway that must
+                                                    answer afterwards.
+                                                  maxLength: 45
+                                                  minLength: 2
+                                                  nullable: true
+                                                  type: string
+                                                interface:
+                                                  description: The interface.
+                                                  maxLength: 15
+                                                  minLength: 1
+                                                  type: string
+                                                mtuBytes:
+                                                  description: The interface's new
+                                                    MTU.
+                                                  format: int64
+                                                  maximum: 65535
+                                                  minimum: 1280
+                                                  nullable: true
+                                                  type: integer
+                                                peers:
+                                                  description: Other nodes' addresses
+                                                    that must answer afterwards.
+                                                  items:
+                                                    maxLength: 45
+                                                    minLength: 2
+                                                    type: string
+                                                  maxItems: 8
+                                                  type: array
+                                                replaces:
+                                                  description: The management address
+                                                    whose place it is to take.
+                                                  maxLength: 45
+                                                  minLength: 2
+                                                  nullable: true
+                                                  type: string
+                                              required:
+                                              - address
+                                              - interface
+                                              type: object
+                                            removeAddresses:
+                                              description: Remove former management
+                                                addresses.
+                                              properties:
+                                                addresses:
+                                                  description: The addresses.
+                                                  items:
+                                                    maxLength: 45
+                                                    minLength: 2
+                                                    type: string
+                                                  maxItems: 8
+                                                  minItems: 1
+                                                  type: array
+                                              required:
+                                              - addresses
+                                              type: object
+                                            rename:
+                                              description: Rename a node. The other
+                                                nodes only edit /etc/hosts.
+                                              properties:
+                                                from:
+                                                  description: Its present name.
+                                                  maxLength: 63
+                                                  minLength: 1
+                                                  type: string
+                                                to:
+                                                  description: Its new name.
+                                                  maxLength: 63
+                                                  minLength: 1
+                                                  type: string
+                                              required:
+                                              - from
+                                              - to
+                                              type: object
+                                            useAddress:
+                                              description: |-
+                                                Point a node's name at another of its addresses. That node also announces the address, and
+                                                takes the gateway.
+                                              properties:
+                                                from:
+                                                  description: Its other management
+                                                    addresses.
+                                                  items:
+                                                    maxLength: 45
+                                                    minLength: 2
+                                                    type: string
+                                                  maxItems: 8
+                                                  type: array
+                                                gateway:
+                                                  description: The default gateway.
+                                                  maxLength: 45
+                                                  minLength: 2
+                                                  nullable: true
+                                                  type: string
+                                                node:
+                                                  description: The node's name.
+                                                  maxLength: 63
+                                                  minLength: 1
+                                                  type: string
+                                                to:
+                                                  description: The address to use.
+                                                  maxLength: 45
+                                                  minLength: 2
+                                                  type: string
+                                              required:
+                                              - node
+                                              - to
+                                              type: object
+                                          type: object
+                                        onlyChecks:
+                                          description: Only find out whether the edit
+                                            is possible.
+                                          type: boolean
+                                      required:
+                                      - edit
+                                      - onlyChecks
                                       type: object
                                     exchangeAuthkey:
                                       description: |-
@@ -1661,6 +1806,32 @@ spec:
                     nullable: true
                     type: boolean
                 type: object
+              management:
+                description: |-
+                  The management network. The hosts must allow host edits. The use of the new addresses and the
+                  removal of the old ones each wait for approval.
+                nullable: true
+                properties:
+                  gateway:
+                    description: The default gateway, an address in `network`. Not
+                      managed if unset.
+                    maxLength: 45
+                    minLength: 2
+                    nullable: true
+                    type: string
+                  network:
+                    description: |-
+                      The network in CIDR form. A node outside it moves there, and keeps its interface and the host
+                      part of its address. Not managed if unset.
+                    maxLength: 43
+                    minLength: 1
+                    nullable: true
+                    type: string
+                    x-kubernetes-validations:
+                    - message: must be a network in CIDR form without host bits, such
+                        as 10.0.0.0/24
+                      rule: isCIDR(self) && cidr(self) == cidr(self).masked()
+                type: object
               migration:
                 description: |-
                   Network and encryption for guest migration: the `migration` line in /etc/pve/datacenter.cfg.
@@ -1708,6 +1879,49 @@ spec:
                     and keys, over the network unencrypted: it needs `unencryptedTraffic:
                     Accepted`'
                   rule: self.type != 'Insecure' || has(self.unencryptedTraffic)
+              networks:
+                description: |-
+                  Networks in which the agents give every node an address, for links and for migration. The
+                  hosts must allow host edits. An address stays when its entry is removed.
+                items:
+                  description: A network in which every node is to have an address.
+                  properties:
+                    interface:
+                      description: The interface that gets the address. It must exist,
+                        and must not be a port of a bridge or bond.
+                      maxLength: 15
+                      minLength: 1
+                      pattern: ^[a-zA-Z0-9][a-zA-Z0-9_.-]*$
+                      type: string
+                    mtuBytes:
+                      description: |-
+                        The interface's MTU, 1280 to 65535. It cannot change while a corosync link uses the interface.
+                        Not managed if unset.
+                      format: int32
+                      maximum: 65535
+                      minimum: 1280
+                      nullable: true
+                      type: integer
+                    network:
+                      description: |-
+                        The network in CIDR form. A node without an address in it gets one with the host part of its
+                        management address.
+                      maxLength: 43
+                      minLength: 1
+                      type: string
+                      x-kubernetes-validations:
+                      - message: must be a network in CIDR form without host bits,
+                          such as 10.0.0.0/24
+                        rule: isCIDR(self) && cidr(self) == cidr(self).masked()
+                  required:
+                  - interface
+                  - network
+                  type: object
+                maxItems: 16
+                type: array
+                x-kubernetes-list-map-keys:
+                - network
+                x-kubernetes-list-type: map
               nodes:
                 description: |-
                   The complete list of members, 1 to 64. A node that you add joins the cluster, and a node
@@ -1756,6 +1970,45 @@ spec:
                       required:
                       - name
                       type: object
+                    interfaces:
+                      description: Where this node differs from the entries of `networks`.
+                      items:
+                        description: How one node differs from an entry of `networks`.
+                        properties:
+                          address:
+                            description: The node's IP address in the network.
+                            maxLength: 45
+                            minLength: 2
+                            nullable: true
+                            type: string
+                          name:
+                            description: The interface on this node.
+                            maxLength: 15
+                            minLength: 1
+                            nullable: true
+                            pattern: ^[a-zA-Z0-9][a-zA-Z0-9_.-]*$
+                            type: string
+                          network:
+                            description: The `network` of that entry.
+                            maxLength: 43
+                            minLength: 1
+                            type: string
+                        required:
+                        - network
+                        type: object
+                      maxItems: 16
+                      type: array
+                      x-kubernetes-list-map-keys:
+                      - network
+                      x-kubernetes-list-type: map
+                    managementAddress:
+                      description: |-
+                        The IP address that the node's name is to resolve to, in `management.network` or else in its
+                        present network. The host must allow host edits. Not managed if unset.
+                      maxLength: 45
+                      minLength: 2
+                      nullable: true
+                      type: string
                     name:
                       description: 'The node name: the machine''s host name up to
                         the first dot.'
@@ -1772,6 +2025,15 @@ spec:
                       minimum: 1
                       nullable: true
                       type: integer
+                    previousName:
+                      description: |-
+                        A host with this name is renamed to `name`, with its guests. Set `hostRef` too, because the
+                        `PveHost` keeps its name. The host must allow host edits, and the change waits for approval.
+                      maxLength: 63
+                      minLength: 1
+                      nullable: true
+                      pattern: ^[a-zA-Z0-9]([a-zA-Z0-9-]*[a-zA-Z0-9])?$
+                      type: string
                     votes:
                       description: |-
                         Votes of this node, 0 to 255. With a QDevice, every node must have 1. Not managed if unset;
@@ -4851,6 +5113,62 @@ spec:
                 maxLength: 256
                 nullable: true
                 type: string
+              settings:
+                description: The host's network configuration. Only reported if the
+                  host allows host edits.
+                nullable: true
+                properties:
+                  gateways:
+                    description: The configured default gateways.
+                    items:
+                      maxLength: 45
+                      minLength: 2
+                      type: string
+                    maxItems: 8
+                    type: array
+                  moving:
+                    description: The management addresses during a move. The one in
+                      use comes first.
+                    items:
+                      maxLength: 45
+                      minLength: 2
+                      type: string
+                    maxItems: 8
+                    type: array
+                  mtus:
+                    description: The interfaces that have a configured MTU.
+                    items:
+                      description: The configured MTU of an interface.
+                      properties:
+                        bytes:
+                          description: Its MTU.
+                          format: int64
+                          maximum: 4294967295
+                          minimum: 0
+                          type: integer
+                        interface:
+                          description: The interface.
+                          maxLength: 64
+                          minLength: 1
+                          type: string
+                      required:
+                      - bytes
+                      - interface
+                      type: object
+                    maxItems: 64
+                    type: array
+                  nameAddress:
+                    description: The address of the host's name in /etc/hosts.
+                    maxLength: 45
+                    minLength: 2
+                    nullable: true
+                    type: string
+                  renaming:
+                    description: The host has its new name, and has yet to move its
+                      files in /etc/pve.
+                    type: boolean
+                type: object
+                x-kubernetes-map-type: atomic
               sharedStorages:
                 description: Storages of /etc/pve/storage.cfg that this machine and
                   another node use.
@@ -5635,6 +5953,11 @@ spec:
       h.actions.all(a, !has(a.sealAuthkey) || a.sealAuthkey.to in variables.hosts)))'
     messageExpression: variables.needsApproval + ' does not list the receiver of the
       authkey'
+    reason: Forbidden
+  - expression: '!variables.applies || variables.stages.all(s, s.?actions.orValue([]).all(h,
+      h.actions.all(a, !has(a.editHost) || has(a.editHost.edit.addAddress))))'
+    messageExpression: variables.needsApproval + ' has a host whose address or name
+      it would replace'
     reason: Forbidden
   variables:
   - expression: object.spec.plan.stages

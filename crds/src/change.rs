@@ -5,6 +5,7 @@
     reason = "each printer column is an attribute with the same keys"
 )]
 
+mod host_action;
 mod plan;
 mod repair;
 mod status;
@@ -12,6 +13,7 @@ mod status;
 use kube::{CustomResource, KubeSchema};
 use serde::{Deserialize, Serialize};
 
+pub use host_action::{HostAction, HostEdit};
 pub use plan::Tombstone;
 pub use plan::{
     Action, ConfigText, Course, DatacenterLine, GuestImport, HostActions, Member, Parent, Plan,

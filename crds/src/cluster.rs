@@ -5,6 +5,7 @@
     reason = "each printer column is an attribute with the same keys"
 )]
 
+mod addresses;
 mod link_address;
 mod logging;
 mod migration;
@@ -19,6 +20,7 @@ mod totem;
 use kube::{CustomResource, KubeSchema, ResourceExt as _};
 use serde::{Deserialize, Serialize};
 
+pub use addresses::{HostNetwork, Management, NodeInterface};
 pub use link_address::LinkAddress;
 pub use logging::{DebugMessages, Logging, SyslogPriority};
 pub use migration::{Transfer, UnencryptedTraffic};
@@ -118,6 +120,16 @@ pub struct PveClusterSpec {
     #[schemars(length(max = 8))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["number".into()]))]
     pub links: Vec<Link>,
+    /// Networks in which the agents give every node an address, for links and for migration. The
+    /// hosts must allow host edits. An address stays when its entry is removed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 16))]
+    #[x_kube(merge_strategy = ListMerge::Map(vec!["network".into()]))]
+    pub networks: Vec<HostNetwork>,
+    /// The management network. The hosts must allow host edits. The use of the new addresses and the
+    /// removal of the old ones each wait for approval.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub management: Option<Management>,
     /// Transport, timing, encryption and compression of corosync's traffic, and its authkey.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub totem: Option<Totem>,
@@ -235,6 +247,24 @@ pub struct Node {
     #[schemars(length(max = 8))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["link".into()]))]
     pub addresses: Vec<LinkAddress>,
+    /// The IP address that the node's name is to resolve to, in `management.network` or else in its
+    /// present network. The host must allow host edits. Not managed if unset.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 2, max = 45))]
+    pub management_address: Option<String>,
+    /// Where this node differs from the entries of `networks`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 16))]
+    #[x_kube(merge_strategy = ListMerge::Map(vec!["network".into()]))]
+    pub interfaces: Vec<NodeInterface>,
+    /// A host with this name is renamed to `name`, with its guests. Set `hostRef` too, because the
+    /// `PveHost` keeps its name. The host must allow host edits, and the change waits for approval.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(
+        length(min = 1, max = 63),
+        regex(pattern = r"^[a-zA-Z0-9]([a-zA-Z0-9-]*[a-zA-Z0-9])?$")
+    )]
+    pub previous_name: Option<String>,
 }
 
 impl Node {

@@ -12,6 +12,7 @@ mod guest_import;
 mod health;
 mod history;
 mod host;
+mod host_edit;
 mod limits;
 mod migration;
 mod name_conflict;

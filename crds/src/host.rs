@@ -11,6 +11,7 @@ mod health;
 mod link;
 mod qdevice;
 mod removal;
+mod settings;
 mod status;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
@@ -31,6 +32,7 @@ pub use qdevice::{
     ConnectedNodes, HostCertificate, HostDevice, HostWitness, IssuedCertificate, ServedCluster,
 };
 pub use removal::{NodeRootKey, NodeSetting, SettingKind};
+pub use settings::{HostSettings, InterfaceMtu};
 pub use status::{
     AppliedStage, FileView, Files, HostAddress, HostAuthkey, HostCluster, HostDatacenter,
     HostDrift, HostQuorum, HostTransfer, Ledger, LeftoverDirectory, Membership, MissedRollback,

@@ -210,6 +210,8 @@ spec:
                                     - putDeviceAway
                                   - required:
                                     - repair
+                                  - required:
+                                    - editHost
                                   properties:
                                     addRescueLink:
                                       description: |-
@@ -330,6 +332,138 @@ spec:
                                       description: |-
                                         Disarm HA, which releases the watchdogs in the whole cluster, and record that it must be
                                         re-armed.
+                                      type: object
+                                    editHost:
+                                      description: Edit the host's addresses or its name.
+                                      properties:
+                                        edit:
+                                          description: The edit.
+                                          oneOf:
+                                          - required:
+                                            - addAddress
+                                          - required:
+                                            - useAddress
+                                          - required:
+                                            - removeAddresses
+                                          - required:
+                                            - rename
+                                          properties:
+                                            addAddress:
+                                              description: Give an interface an address, unless it has it.
+                                              properties:
+                                                address:
+                                                  description: The address with its prefix length.
+                                                  maxLength: 49
+                                                  minLength: 4
+                                                  type: string
+                                                gateway:
+                                                  description: A gateway that must answer afterwards.
+                                                  maxLength: 45
+                                                  minLength: 2
+                                                  nullable: true
+                                                  type: string
+                                                interface:
+                                                  description: The interface.
+                                                  maxLength: 15
+                                                  minLength: 1
+                                                  type: string
+                                                mtuBytes:
+                                                  description: The interface's new MTU.
+                                                  format: int64
+                                                  maximum: 65535.0
+                                                  minimum: 1280.0
+                                                  nullable: true
+                                                  type: integer
+                                                peers:
+                                                  description: Other nodes' addresses that must answer afterwards.
+                                                  items:
+                                                    maxLength: 45
+                                                    minLength: 2
+                                                    type: string
+                                                  maxItems: 8
+                                                  type: array
+                                                replaces:
+                                                  description: The management address whose place it is to take.
+                                                  maxLength: 45
+                                                  minLength: 2
+                                                  nullable: true
+                                                  type: string
+                                              required:
+                                              - address
+                                              - interface
+                                              type: object
+                                            removeAddresses:
+                                              description: Remove former management addresses.
+                                              properties:
+                                                addresses:
+                                                  description: The addresses.
+                                                  items:
+                                                    maxLength: 45
+                                                    minLength: 2
+                                                    type: string
+                                                  maxItems: 8
+                                                  minItems: 1
+                                                  type: array
+                                              required:
+                                              - addresses
+                                              type: object
+                                            rename:
+                                              description: Rename a node. The other nodes only edit /etc/hosts.
+                                              properties:
+                                                from:
+                                                  description: Its present name.
+                                                  maxLength: 63
+                                                  minLength: 1
+                                                  type: string
+                                                to:
+                                                  description: Its new name.
+                                                  maxLength: 63
+                                                  minLength: 1
+                                                  type: string
+                                              required:
+                                              - from
+                                              - to
+                                              type: object
+                                            useAddress:
+                                              description: |-
+                                                Point a node's name at another of its addresses. That node also announces the address, and
+                                                takes the gateway.
+                                              properties:
+                                                from:
+                                                  description: Its other management addresses.
+                                                  items:
+                                                    maxLength: 45
+                                                    minLength: 2
+                                                    type: string
+                                                  maxItems: 8
+                                                  type: array
+                                                gateway:
+                                                  description: The default gateway.
+                                                  maxLength: 45
+                                                  minLength: 2
+                                                  nullable: true
+                                                  type: string
+                                                node:
+                                                  description: The node's name.
+                                                  maxLength: 63
+                                                  minLength: 1
+                                                  type: string
+                                                to:
+                                                  description: The address to use.
+                                                  maxLength: 45
+                                                  minLength: 2
+                                                  type: string
+                                              required:
+                                              - node
+                                              - to
+                                              type: object
+                                          type: object
+                                        onlyChecks:
+                                          description: Only find out whether the edit is possible.
+                                          type: boolean
+                                      required:
+                                      - edit
+                                      - onlyChecks
                                       type: object
                                     exchangeAuthkey:
                                       description: |-

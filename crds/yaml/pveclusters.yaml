@@ -231,6 +231,30 @@ spec:
                     nullable: true
                     type: boolean
                 type: object
+              management:
+                description: |-
+                  The management network. The hosts must allow host edits. The use of the new addresses and the
+                  removal of the old ones each wait for approval.
+                nullable: true
+                properties:
+                  gateway:
+                    description: The default gateway, an address in `network`. Not managed if unset.
+                    maxLength: 45
+                    minLength: 2
+                    nullable: true
+                    type: string
+                  network:
+                    description: |-
+                      The network in CIDR form. A node outside it moves there, and keeps its interface and the host
+                      part of its address. Not managed if unset.
+                    maxLength: 43
+                    minLength: 1
+                    nullable: true
+                    type: string
+                    x-kubernetes-validations:
+                    - message: must be a network in CIDR form without host bits, such as 10.0.0.0/24
+                      rule: isCIDR(self) && cidr(self) == cidr(self).masked()
+                type: object
               migration:
                 description: |-
                   Network and encryption for guest migration: the `migration` line in /etc/pve/datacenter.cfg.
@@ -274,6 +298,47 @@ spec:
                   rule: '!has(self.network) || self.type != ''Default'''
                 - message: '`type` Insecure sends guest memory, including passwords and keys, over the network unencrypted: it needs `unencryptedTraffic: Accepted`'
                   rule: self.type != 'Insecure' || has(self.unencryptedTraffic)
+              networks:
+                description: |-
+                  Networks in which the agents give every node an address, for links and for migration. The
+                  hosts must allow host edits. An address stays when its entry is removed.
+                items:
+                  description: A network in which every node is to have an address.
+                  properties:
+                    interface:
+                      description: The interface that gets the address. It must exist, and must not be a port of a bridge or bond.
+                      maxLength: 15
+                      minLength: 1
+                      pattern: ^[a-zA-Z0-9][a-zA-Z0-9_.-]*$
+                      type: string
+                    mtuBytes:
+                      description: |-
+                        The interface's MTU, 1280 to 65535. It cannot change while a corosync link uses the interface.
+                        Not managed if unset.
+                      format: int32
+                      maximum: 65535.0
+                      minimum: 1280.0
+                      nullable: true
+                      type: integer
+                    network:
+                      description: |-
+                        The network in CIDR form. A node without an address in it gets one with the host part of its
+                        management address.
+                      maxLength: 43
+                      minLength: 1
+                      type: string
+                      x-kubernetes-validations:
+                      - message: must be a network in CIDR form without host bits, such as 10.0.0.0/24
+                        rule: isCIDR(self) && cidr(self) == cidr(self).masked()
+                  required:
+                  - interface
+                  - network
+                  type: object
+                maxItems: 16
+                type: array
+                x-kubernetes-list-map-keys:
+                - network
+                x-kubernetes-list-type: map
               nodes:
                 description: |-
                   The complete list of members, 1 to 64. A node that you add joins the cluster, and a node
@@ -321,6 +386,45 @@ spec:
                       required:
                       - name
                       type: object
+                    interfaces:
+                      description: Where this node differs from the entries of `networks`.
+                      items:
+                        description: How one node differs from an entry of `networks`.
+                        properties:
+                          address:
+                            description: The node's IP address in the network.
+                            maxLength: 45
+                            minLength: 2
+                            nullable: true
+                            type: string
+                          name:
+                            description: The interface on this node.
+                            maxLength: 15
+                            minLength: 1
+                            nullable: true
+                            pattern: ^[a-zA-Z0-9][a-zA-Z0-9_.-]*$
+                            type: string
+                          network:
+                            description: The `network` of that entry.
+                            maxLength: 43
+                            minLength: 1
+                            type: string
+                        required:
+                        - network
+                        type: object
+                      maxItems: 16
+                      type: array
+                      x-kubernetes-list-map-keys:
+                      - network
+                      x-kubernetes-list-type: map
+                    managementAddress:
+                      description: |-
+                        The IP address that the node's name is to resolve to, in `management.network` or else in its
+                        present network. The host must allow host edits. Not managed if unset.
+                      maxLength: 45
+                      minLength: 2
+                      nullable: true
+                      type: string
                     name:
                       description: 'The node name: the machine''s host name up to the first dot.'
                       maxLength: 63
@@ -336,6 +440,15 @@ spec:
                       minimum: 1.0
                       nullable: true
                       type: integer
+                    previousName:
+                      description: |-
+                        A host with this name is renamed to `name`, with its guests. Set `hostRef` too, because the
+                        `PveHost` keeps its name. The host must allow host edits, and the change waits for approval.
+                      maxLength: 63
+                      minLength: 1
+                      nullable: true
+                      pattern: ^[a-zA-Z0-9]([a-zA-Z0-9-]*[a-zA-Z0-9])?$
+                      type: string
                     votes:
                       description: |-
                         Votes of this node, 0 to 255. With a QDevice, every node must have 1. Not managed if unset;

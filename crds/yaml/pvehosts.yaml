@@ -1826,6 +1826,59 @@ spec:
                 maxLength: 256
                 nullable: true
                 type: string
+              settings:
+                description: The host's network configuration. Only reported if the host allows host edits.
+                nullable: true
+                properties:
+                  gateways:
+                    description: The configured default gateways.
+                    items:
+                      maxLength: 45
+                      minLength: 2
+                      type: string
+                    maxItems: 8
+                    type: array
+                  moving:
+                    description: The management addresses during a move. The one in use comes first.
+                    items:
+                      maxLength: 45
+                      minLength: 2
+                      type: string
+                    maxItems: 8
+                    type: array
+                  mtus:
+                    description: The interfaces that have a configured MTU.
+                    items:
+                      description: The configured MTU of an interface.
+                      properties:
+                        bytes:
+                          description: Its MTU.
+                          format: int64
+                          maximum: 4294967295.0
+                          minimum: 0.0
+                          type: integer
+                        interface:
+                          description: The interface.
+                          maxLength: 64
+                          minLength: 1
+                          type: string
+                      required:
+                      - bytes
+                      - interface
+                      type: object
+                    maxItems: 64
+                    type: array
+                  nameAddress:
+                    description: The address of the host's name in /etc/hosts.
+                    maxLength: 45
+                    minLength: 2
+                    nullable: true
+                    type: string
+                  renaming:
+                    description: The host has its new name, and has yet to move its files in /etc/pve.
+                    type: boolean
+                type: object
+                x-kubernetes-map-type: atomic
               sharedStorages:
                 description: Storages of /etc/pve/storage.cfg that this machine and another node use.
                 items:

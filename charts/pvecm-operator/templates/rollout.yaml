@@ -80,6 +80,12 @@ spec:
       !has(a.sealAuthkey) || a.sealAuthkey.to in variables.hosts)))
     reason: Forbidden
     messageExpression: variables.needsApproval + ' does not list the receiver of the authkey'
+  - expression: >-
+      !variables.applies ||
+      variables.stages.all(s, s.?actions.orValue([]).all(h, h.actions.all(a,
+      !has(a.editHost) || has(a.editHost.edit.addAddress))))
+    reason: Forbidden
+    messageExpression: variables.needsApproval + ' has a host whose address or name it would replace'
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

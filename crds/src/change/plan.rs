@@ -5,6 +5,7 @@ use pvecm_core::ids::Digest;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::host_action::HostAction;
 use super::repair::RepairAction;
 use crate::node_reference::Reference;
 use crate::transfer_type::TransferType;
@@ -414,6 +415,8 @@ pub enum Action {
     PutDeviceAway {},
     /// Repair a problem that the health checks have found.
     Repair(RepairAction),
+    /// Edit the host's addresses or its name.
+    EditHost(HostAction),
 }
 
 /// A line of datacenter.cfg.

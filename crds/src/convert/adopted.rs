@@ -44,6 +44,8 @@ pub fn adopted(
         |traffic| desired.datacenter.get(&traffic).copied().map(super::migration::adopted);
     let spec = PveClusterSpec {
         notifications: None,
+        networks: Vec::new(),
+        management: None,
         repairs: None,
         accepted_risks: Vec::new(),
         cluster_name: Some(desired.name.to_string()).filter(|real| real != name),
@@ -110,6 +112,9 @@ fn node(node: &DesiredNode) -> Node {
     };
     Node {
         name: name.to_string(),
+        management_address: None,
+        interfaces: Vec::new(),
+        previous_name: None,
         host_ref: (!by_name).then(|| HostRef { name: host.to_string() }),
         node_id: node_id.map(|id| number(u32::from(id))),
         votes: votes.map(number),

@@ -8,6 +8,7 @@ use std::time::Duration;
 use ipnet::IpNet;
 use jiff::Timestamp;
 use kube::ResourceExt as _;
+use pvecm_core::host_setup::HostSetup;
 use pvecm_core::ids::{ChangeNumber, HostName};
 use pvecm_core::observed::{Claim, ObservedCluster};
 use pvecm_core::qdevice::SecretView;
@@ -19,7 +20,7 @@ use pvecm_core::rollout::{
 use super::catalog::host_catalog;
 use super::change_record::change_record;
 use super::claim::Claims;
-use super::desired::desired;
+use super::desired::{desired, host_setup};
 use super::history::texts;
 use super::name_conflict::first_of_name;
 use super::observed::{met, observed_with_unreadable};
@@ -87,7 +88,9 @@ impl ClusterObjects<'_> {
     /// The input of a decision. `open` is the result of [`super::open_change`] for these objects.
     #[must_use]
     pub fn state(&self, open: Option<OpenChange>) -> ClusterState {
-        let (observed, witnesses) = self.views();
+        let (mut observed, witnesses) = self.views();
+        let mut cluster = self.cluster.map(|cluster| cluster_record(cluster, &self.other_clusters));
+        let setup = cluster.as_mut().and_then(|record| self.host_setup(record, &mut observed));
         let active = observed.file_in_force().map(|file| file.digest.to_string());
         let is_stored =
             |digest: &String| texts(self.changes.iter().copied()).contains_key(digest.as_str());
@@ -101,7 +104,7 @@ impl ClusterObjects<'_> {
         let maintained = self.cluster.and_then(|cluster| self.maintained(cluster, open.is_some()));
         ClusterState {
             namespace: self.namespace.to_owned(),
-            cluster: self.cluster.map(|cluster| cluster_record(cluster, &self.other_clusters)),
+            cluster,
             hosts: self.hosts.iter().map(record).collect(),
             witnesses,
             changes: self.changes.iter().map(|it| change_record(it, self.cluster)).collect(),
@@ -111,9 +114,26 @@ impl ClusterObjects<'_> {
             awaits_heartbeats: self.awaits_heartbeats,
             plan: PlanCache::new(self.hosts.iter().map(catalog).collect())
                 .repairing(symptoms)
+                .editing(setup.unwrap_or_default())
                 .held_for(maintained),
             observed,
         }
+    }
+
+    /// The hosts' addresses and names of a valid spec.
+    fn host_setup(
+        &self,
+        record: &mut ClusterRecord,
+        observed: &mut ObservedCluster,
+    ) -> Option<HostSetup> {
+        let desired = record.desired.as_mut().ok()?;
+        let mut setup = host_setup(&self.cluster?.spec, &desired.nodes).ok()?;
+        let settings = |host: &HostObject<'_>| {
+            Some((host.name.clone(), host.object.status.as_ref()?.settings.as_ref()?.into()))
+        };
+        setup.settings = self.hosts.iter().filter_map(settings).collect();
+        setup.adjust(desired, observed);
+        Some(setup)
     }
 
     /// The node that holds back changes: from its request until it is seen running again afterwards.

@@ -1,5 +1,6 @@
 //! Converts a `PveCluster`'s spec for the planner, and checks what the API server cannot.
 
+mod host_setup;
 mod logging;
 mod migration;
 mod numbers;
@@ -9,7 +10,6 @@ mod totem;
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
-use ipnet::IpNet;
 use kube::ResourceExt as _;
 use pvecm_core::conf::LinkOptions;
 use pvecm_core::desired::{
@@ -19,7 +19,8 @@ use pvecm_core::desired::{
 use pvecm_core::ids::{IdError, LinkNumber, NodeId};
 use pvecm_core::link_quality::Limits;
 
-use self::numbers::{number, optional};
+pub(super) use self::host_setup::host_setup;
+use self::numbers::{network, number, optional};
 use crate::cluster::{self, DeletionPolicy, Link, LinkAddress, LinkLimits, Node, PveCluster};
 
 /// Validates and converts the spec.
@@ -34,6 +35,7 @@ pub fn desired(cluster: &PveCluster) -> Result<DesiredCluster, InvalidSpec> {
     check_no_overlap(&links)?;
     check_unique_addresses(&nodes)?;
     addresses_fit_links(&nodes, &links)?;
+    host_setup(spec, &nodes)?;
     let totem = spec.totem.as_ref().map(totem::options).transpose()?.unwrap_or_default();
     let key_generation = spec.totem.as_ref().and_then(|totem| totem.key_generation);
     let obsolete_keys = spec.totem.as_ref().and_then(|totem| totem.obsolete_keys);
@@ -134,13 +136,6 @@ fn limits(field: &str, wanted: LinkLimits) -> Result<Limits, InvalidSpec> {
         round_trip_millis: round_trip.unwrap_or(defaults.round_trip_millis),
         loss_percent: loss.unwrap_or(defaults.loss_percent),
     })
-}
-
-fn network(field: &str, text: &str) -> Result<IpNet, InvalidSpec> {
-    let refused =
-        || InvalidSpec::new(field, format!("`{text}` is not a network without host bits"));
-    let network: IpNet = text.parse().map_err(|_| refused())?;
-    if network.trunc() == network { Ok(network) } else { Err(refused()) }
 }
 
 fn node(node: &Node) -> Result<DesiredNode, InvalidSpec> {

@@ -9,6 +9,7 @@ use pvecm_core::ids::{ClusterName, ConfigVersion, Digest, HostName, NodeId, Node
 use pvecm_core::references;
 
 use super::guest_import::import_to_core;
+use super::host_edit::host_action_to_core;
 use super::limits::{limits_from_core, limits_to_core};
 use super::migration::{write_from_core, write_to_core};
 use super::repair::repair_to_core;
@@ -192,6 +193,7 @@ fn action_to_core(action: &Action) -> Result<core::Action, ConvertError> {
             generation: generation.map(|it| number("rejoinCluster.generation", it)).transpose()?,
         },
         Action::Repair(action) => core::Action::Repair(repair_to_core(action)?),
+        Action::EditHost(action) => core::Action::EditHost(host_action_to_core(action)?),
         Action::CheckRescueLink {} => core::Action::CheckRescueLink {},
         Action::AddRescueLink {} => core::Action::AddRescueLink {},
         Action::Reload {} => core::Action::Reload {},
@@ -352,6 +354,7 @@ impl From<&core::Action> for Action {
                 Self::RejoinCluster { generation: of.map(generation) }
             }
             core::Action::Repair(action) => Self::Repair(action.clone().into()),
+            core::Action::EditHost(action) => Self::EditHost(action.into()),
             core::Action::CheckRescueLink {} => Self::CheckRescueLink {},
             core::Action::AddRescueLink {} => Self::AddRescueLink {},
             core::Action::Reload {} => Self::Reload {},

@@ -10,6 +10,7 @@ use super::health::{HostHealth, HostNotifications};
 use super::link::{HostLinkFault, HostMeasured};
 use super::qdevice::{HostDevice, HostWitness, ServedCluster};
 use super::removal::{NodeRootKey, NodeSetting};
+use super::settings::HostSettings;
 use crate::change::{ConfigText, StageLimits, StageResult, Tombstone};
 use crate::node_reference::Reference;
 use crate::transfer_type::TransferType;
@@ -212,6 +213,9 @@ pub struct PveHostStatus {
     /// The results of the agent's health checks. An older agent reports none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub health: Option<HostHealth>,
+    /// The host's network configuration. Only reported if the host allows host edits.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub settings: Option<HostSettings>,
 }
 
 impl PveHostStatus {

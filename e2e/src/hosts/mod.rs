@@ -4,6 +4,7 @@
 //! are in a separate network namespace ([`crate::network`]).
 
 pub mod disk;
+pub mod interfaces;
 pub mod overlay;
 pub mod root;
 

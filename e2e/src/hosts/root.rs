@@ -10,7 +10,8 @@ use anyhow::{Context, Result, bail};
 use crate::binaries;
 
 /// Debian's timers and services that would write to an idle host's disk or set the machine's clock.
-const MASKED: [&str; 9] = [
+/// Most labs set their addresses from outside, and need no ifupdown2.
+const MASKED: [&str; 10] = [
     "apt-daily.timer",
     "apt-daily-upgrade.timer",
     "chrony.service",
@@ -18,6 +19,7 @@ const MASKED: [&str; 9] = [
     "e2scrub_all.timer",
     "fstrim.timer",
     "logrotate.timer",
+    "networking.service",
     "systemd-tmpfiles-clean.timer",
     "systemd-networkd-wait-online.service",
 ];

@@ -27,6 +27,7 @@ mod ha;
 mod ha_removal;
 mod ha_standin;
 mod health;
+mod host_edits;
 mod hung_pmxcfs;
 mod idle_writes;
 mod image;

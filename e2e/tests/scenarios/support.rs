@@ -360,3 +360,11 @@ impl ForeignLock {
         lab.host("n2")?.run(&["rmdir", self.path]).map(drop)
     }
 }
+
+/// Waits until a script succeeds on a host.
+pub fn wait_for(lab: &Lab, name: &str, script: &str) -> Result<()> {
+    let host = lab.host(name)?;
+    wait_until(Duration::from_secs(150), &format!("`{script}` on {name}"), || {
+        host.sh(script).map(drop).map_err(|error| format!("{error:#}"))
+    })
+}

@@ -21,9 +21,17 @@ const EXAMPLES: &[(&str, &str)] = &[
     ("Create a cluster of three hosts", "create prod root@pve1 root@pve2 root@pve3"),
     ("Let a new host join", "node add root@pve4"),
     ("Let a host join with its guests", "node add root@pve4 --with-guests"),
+    (
+        "Let a second host called pve join as pve2",
+        "node add root@10.50.0.4 --name pve2 --allow-host-edits",
+    ),
+    ("Rename a node", "node rename pve3 backup1"),
+    ("Give a node another address", "node address pve3 10.50.0.33"),
+    ("Move the cluster to another subnet", "network move 10.60.0.0/24 --gateway 10.60.0.1"),
     ("Remove a running node", "node remove pve4"),
     ("Remove a node that has failed for good", "node remove pve4 --dead"),
     ("Add a second link", "link add 10.52.0.0/24"),
+    ("Also give the nodes their addresses", "link add 10.52.0.0/24 --interface eno2"),
     ("Print the edited spec for a repository", "link add 10.52.0.0/24 --dry-run -o yaml"),
     ("Move link 0 to another network", "link move 0 10.53.0.0/24"),
     ("Remove link 1", "link remove 1"),
@@ -121,7 +129,7 @@ const EXAMPLES: &[(&str, &str)] = &[
 /// The commands by task, in the order of `--help`.
 const GROUPS: [(&str, &str); 7] = [
     ("Start", "adopt status create ui"),
-    ("Change the cluster", "node link qdevice migration edit undo approve retry history"),
+    ("Change the cluster", "node link network qdevice migration edit undo approve retry history"),
     ("Reboot and upgrade", "maintenance whatif pause resume"),
     ("Find and repair problems", "explain repair recover notify check report"),
     ("Hosts", "hosts host merge-check"),

@@ -39,6 +39,8 @@ pub enum Feature {
     FormerMember,
     /// The repairs of pmxcfs, trust and addresses, and separation without quorum.
     Repairs,
+    /// Reading a change that edits the addresses or the name of a host.
+    HostEdits,
 }
 
 impl Feature {
@@ -53,6 +55,7 @@ impl Feature {
         Self::PackageCheck,
         Self::Qdevice,
         Self::Repairs,
+        Self::HostEdits,
     ];
 
     const OF_COROSYNC: &[Self] = &[
@@ -80,6 +83,7 @@ impl Feature {
             Self::Qdevice => "Qdevice",
             Self::FormerMember => "FormerMember",
             Self::Repairs => "Repairs",
+            Self::HostEdits => "HostEdits",
         }
     }
 

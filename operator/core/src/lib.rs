@@ -40,6 +40,10 @@ pub mod guest_import;
 pub mod ha;
 pub mod health;
 mod host_drift;
+#[doc(hidden)]
+pub mod host_files;
+#[doc(hidden)]
+pub mod host_setup;
 pub mod ids;
 pub mod inventory;
 pub mod join_requirements;

@@ -153,6 +153,21 @@ pub fn remove_node(
     Ok(edited)
 }
 
+/// Gives a node another name in every entry, and keeps every other byte.
+#[must_use]
+pub fn rename_node(kind: ReferenceKind, text: &str, from: &str, to: &str) -> String {
+    let (mut edited, mut rest) = (String::with_capacity(text.len()), 0);
+    for (_, Value { value, at }) in values(kind, text) {
+        edited.push_str(&text[rest..at]);
+        for token in value.split_inclusive(is_separator) {
+            let is_own = name_of(token.trim_end_matches(is_separator)) == from;
+            edited.extend(if is_own { [to, &token[from.len()..]] } else { [token, ""] });
+        }
+        rest = at + value.len();
+    }
+    edited + &text[rest..]
+}
+
 /// Adds a node to the list of a storage, and keeps every other byte. A storage without a list is
 /// available on all nodes already.
 pub(crate) fn add_storage_node(text: &str, storage: &str, node: &str) -> String {
@@ -237,6 +252,15 @@ mod tests {
         let found = references(kind, text, "n4");
         assert!(found.iter().all(|reference| reference.kind == kind));
         found.into_iter().map(|reference| reference.name).collect()
+    }
+
+    #[test]
+    fn a_renamed_node_keeps_its_place_and_its_priority() {
+        let rules = "node-affinity: n4\n\tnodes n40,n4:2, n1\n\tcomment n4\n";
+        assert_eq!(
+            rename_node(ReferenceKind::HaRule, rules, "n4", "b1"),
+            rules.replace("n4:2", "b1:2")
+        );
     }
 
     #[test]

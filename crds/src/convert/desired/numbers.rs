@@ -1,5 +1,6 @@
 //! Converts the numbers of a spec to their core types.
 
+use ipnet::IpNet;
 use pvecm_core::desired::InvalidSpec;
 
 pub(super) fn number<T: TryFrom<i32>>(field: &str, value: i32) -> Result<T, InvalidSpec> {
@@ -11,4 +12,11 @@ pub(super) fn optional<T: TryFrom<i32>>(
     value: Option<i32>,
 ) -> Result<Option<T>, InvalidSpec> {
     value.map(|value| number(field, value)).transpose()
+}
+
+pub(super) fn network(field: &str, text: &str) -> Result<IpNet, InvalidSpec> {
+    let refused =
+        || InvalidSpec::new(field, format!("`{text}` is not a network without host bits"));
+    let network: IpNet = text.parse().map_err(|_| refused())?;
+    if network.trunc() == network { Ok(network) } else { Err(refused()) }
 }

@@ -32,9 +32,19 @@ const ELSEWHERE: [&str; 11] = [
     "pvecm ui",
 ];
 
-/// `ssh::everyday`, `ssh::repairs` and `health::notifications` run these commands, with their own
-/// names. They need SSH, a fourth node, a broken cluster or a mail server.
-const NEED_MORE: [&str; 4] = [" root@", "node remove n4", "repair --standalone ", "notify test"];
+/// `ssh::everyday`, `ssh::repairs`, `host_edits` and `health::notifications` run these commands, with
+/// their own names. They need SSH, a fourth node, a broken cluster, ifupdown2 or a mail server.
+const NEED_MORE: [&str; 9] = [
+    "node address ",
+    "node rename ",
+    "network move ",
+    " --interface ",
+    "host-edits allow",
+    " root@",
+    "node remove n4",
+    "repair --standalone ",
+    "notify test",
+];
 
 /// The database of the pmxcfs stand-in is not in the format of the real one, so a script with this
 /// command cannot run.

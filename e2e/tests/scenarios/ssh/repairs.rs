@@ -11,7 +11,7 @@ use super::workstation::{allow_login, expect, hosts_with_chart, learn_host_key};
 use crate::adoption::{footprint, form, plain};
 use crate::health::{boot, crash};
 use crate::qdevice::kept_quorum;
-use crate::support::{CLUSTER, HOSTS, changes, get, now_ms, record};
+use crate::support::{CLUSTER, HOSTS, changes, get, now_ms, record, wait_for};
 
 const SOON: Duration = Duration::from_secs(120);
 const ADOPT: &str = "adopt root@n1 --package pvecm-agent.deb --yes";
@@ -271,13 +271,6 @@ fn lose_n3(lab: &Lab) -> Result<()> {
 fn reboot(lab: &Lab, name: &str) -> Result<()> {
     lab.host(name)?.power_off()?;
     lab.host(name)?.boot()
-}
-
-fn wait_for(lab: &Lab, name: &str, script: &str) -> Result<()> {
-    let host = lab.host(name)?;
-    wait_until(SOON, &format!("`{script}` on {name}"), || {
-        host.sh(script).map(drop).map_err(|error| format!("{error:#}"))
-    })
 }
 
 /// Each node comes back from a reboot with a writable /etc/pve that has every guest.

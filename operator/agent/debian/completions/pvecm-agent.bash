@@ -28,6 +28,9 @@ _pvecm__agent() {
             pvecm__agent,help)
                 cmd="pvecm__agent__subcmd__help"
                 ;;
+            pvecm__agent,host-edits)
+                cmd="pvecm__agent__subcmd__host__subcmd__edits"
+                ;;
             pvecm__agent,observe)
                 cmd="pvecm__agent__subcmd__observe"
                 ;;
@@ -46,11 +49,56 @@ _pvecm__agent() {
             pvecm__agent__subcmd__help,help)
                 cmd="pvecm__agent__subcmd__help__subcmd__help"
                 ;;
+            pvecm__agent__subcmd__help,host-edits)
+                cmd="pvecm__agent__subcmd__help__subcmd__host__subcmd__edits"
+                ;;
             pvecm__agent__subcmd__help,observe)
                 cmd="pvecm__agent__subcmd__help__subcmd__observe"
                 ;;
             pvecm__agent__subcmd__help,run)
                 cmd="pvecm__agent__subcmd__help__subcmd__run"
+                ;;
+            pvecm__agent__subcmd__help__subcmd__host__subcmd__edits,allow)
+                cmd="pvecm__agent__subcmd__help__subcmd__host__subcmd__edits__subcmd__allow"
+                ;;
+            pvecm__agent__subcmd__help__subcmd__host__subcmd__edits,deny)
+                cmd="pvecm__agent__subcmd__help__subcmd__host__subcmd__edits__subcmd__deny"
+                ;;
+            pvecm__agent__subcmd__help__subcmd__host__subcmd__edits,finish-rename)
+                cmd="pvecm__agent__subcmd__help__subcmd__host__subcmd__edits__subcmd__finish__subcmd__rename"
+                ;;
+            pvecm__agent__subcmd__help__subcmd__host__subcmd__edits,step)
+                cmd="pvecm__agent__subcmd__help__subcmd__host__subcmd__edits__subcmd__step"
+                ;;
+            pvecm__agent__subcmd__host__subcmd__edits,allow)
+                cmd="pvecm__agent__subcmd__host__subcmd__edits__subcmd__allow"
+                ;;
+            pvecm__agent__subcmd__host__subcmd__edits,deny)
+                cmd="pvecm__agent__subcmd__host__subcmd__edits__subcmd__deny"
+                ;;
+            pvecm__agent__subcmd__host__subcmd__edits,finish-rename)
+                cmd="pvecm__agent__subcmd__host__subcmd__edits__subcmd__finish__subcmd__rename"
+                ;;
+            pvecm__agent__subcmd__host__subcmd__edits,help)
+                cmd="pvecm__agent__subcmd__host__subcmd__edits__subcmd__help"
+                ;;
+            pvecm__agent__subcmd__host__subcmd__edits,step)
+                cmd="pvecm__agent__subcmd__host__subcmd__edits__subcmd__step"
+                ;;
+            pvecm__agent__subcmd__host__subcmd__edits__subcmd__help,allow)
+                cmd="pvecm__agent__subcmd__host__subcmd__edits__subcmd__help__subcmd__allow"
+                ;;
+            pvecm__agent__subcmd__host__subcmd__edits__subcmd__help,deny)
+                cmd="pvecm__agent__subcmd__host__subcmd__edits__subcmd__help__subcmd__deny"
+                ;;
+            pvecm__agent__subcmd__host__subcmd__edits__subcmd__help,finish-rename)
+                cmd="pvecm__agent__subcmd__host__subcmd__edits__subcmd__help__subcmd__finish__subcmd__rename"
+                ;;
+            pvecm__agent__subcmd__host__subcmd__edits__subcmd__help,help)
+                cmd="pvecm__agent__subcmd__host__subcmd__edits__subcmd__help__subcmd__help"
+                ;;
+            pvecm__agent__subcmd__host__subcmd__edits__subcmd__help,step)
+                cmd="pvecm__agent__subcmd__host__subcmd__edits__subcmd__help__subcmd__step"
                 ;;
             *)
                 ;;
@@ -59,7 +107,7 @@ _pvecm__agent() {
 
     case "${cmd}" in
         pvecm__agent)
-            opts="-h -V --json --help --version run gate enrol doctor observe help"
+            opts="-h -V --json --help --version run gate enrol host-edits doctor observe help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 1 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -123,7 +171,7 @@ _pvecm__agent() {
             return 0
             ;;
         pvecm__subcmd__agent__subcmd__help)
-            opts="run gate enrol doctor observe help"
+            opts="run gate enrol host-edits doctor observe help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -192,6 +240,76 @@ _pvecm__agent() {
             COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
             return 0
             ;;
+        pvecm__subcmd__agent__subcmd__help__subcmd__host__subcmd__edits)
+            opts="allow deny step finish-rename"
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__subcmd__agent__subcmd__help__subcmd__host__subcmd__edits__subcmd__allow)
+            opts=""
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 4 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__subcmd__agent__subcmd__help__subcmd__host__subcmd__edits__subcmd__deny)
+            opts=""
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 4 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__subcmd__agent__subcmd__help__subcmd__host__subcmd__edits__subcmd__finish__subcmd__rename)
+            opts=""
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 4 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__subcmd__agent__subcmd__help__subcmd__host__subcmd__edits__subcmd__step)
+            opts=""
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 4 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
         pvecm__subcmd__agent__subcmd__help__subcmd__observe)
             opts=""
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
@@ -208,6 +326,160 @@ _pvecm__agent() {
             ;;
         pvecm__subcmd__agent__subcmd__help__subcmd__run)
             opts=""
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__subcmd__agent__subcmd__host__subcmd__edits)
+            opts="-h --json --help allow deny step finish-rename help"
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__subcmd__agent__subcmd__host__subcmd__edits__subcmd__allow)
+            opts="-h --json --help"
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__subcmd__agent__subcmd__host__subcmd__edits__subcmd__deny)
+            opts="-h --json --help"
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__subcmd__agent__subcmd__host__subcmd__edits__subcmd__finish__subcmd__rename)
+            opts="-h --json --help"
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__subcmd__agent__subcmd__host__subcmd__edits__subcmd__help)
+            opts="allow deny step finish-rename help"
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__subcmd__agent__subcmd__host__subcmd__edits__subcmd__help__subcmd__allow)
+            opts=""
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 4 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__subcmd__agent__subcmd__host__subcmd__edits__subcmd__help__subcmd__deny)
+            opts=""
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 4 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__subcmd__agent__subcmd__host__subcmd__edits__subcmd__help__subcmd__finish__subcmd__rename)
+            opts=""
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 4 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__subcmd__agent__subcmd__host__subcmd__edits__subcmd__help__subcmd__help)
+            opts=""
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 4 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__subcmd__agent__subcmd__host__subcmd__edits__subcmd__help__subcmd__step)
+            opts=""
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 4 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__subcmd__agent__subcmd__host__subcmd__edits__subcmd__step)
+            opts="-h --json --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0

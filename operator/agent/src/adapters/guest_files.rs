@@ -74,7 +74,7 @@ impl GuestFiles for RealGuestFiles {
 
     fn write_guest_file(&self, file: ImportFile, bytes: &[u8]) -> io::Result<()> {
         // This also fails while pmxcfs is down. It cannot start on a mount point with files.
-        self.pmxcfs.create_node_directory(self.pmxcfs.hostname())?;
+        self.pmxcfs.create_node_directory(&self.pmxcfs.hostname())?;
         let path = self.path(file);
         if let Some(directory) = path.parent().filter(|directory| !directory.is_dir()) {
             create_if_missing(directory)?;
@@ -144,7 +144,7 @@ impl GuestFiles for RealGuestFiles {
     }
 
     fn write_node_file(&self, name: &str, bytes: &[u8]) -> io::Result<()> {
-        self.pmxcfs.create_node_directory(self.pmxcfs.hostname())?;
+        self.pmxcfs.create_node_directory(&self.pmxcfs.hostname())?;
         self.pmxcfs.put(&self.node_directory().join(name), bytes)
     }
 

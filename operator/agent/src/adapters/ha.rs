@@ -13,6 +13,7 @@ use pvecm_core::ids::NodeName;
 use super::cluster_file::read_cluster_file;
 use super::command::{in_own_unit, run};
 use super::services::{is_enabled, systemctl_on};
+use super::system_info::HostName;
 use crate::ports::{HighAvailability, HostError};
 
 const TOOL: &str = "/usr/sbin/ha-manager";
@@ -33,14 +34,14 @@ const REMOVED_LRM_STATUS: &str =
 #[derive(Debug, Clone)]
 pub struct HaManager {
     root: PathBuf,
-    hostname: String,
+    hostname: HostName,
 }
 
 impl HaManager {
     /// Creates the adapter for a pmxcfs mount point and a host name.
     #[must_use]
-    pub fn new(root: impl Into<PathBuf>, hostname: String) -> Self {
-        Self { root: root.into(), hostname }
+    pub fn new(root: impl Into<PathBuf>, hostname: impl Into<HostName>) -> Self {
+        Self { root: root.into(), hostname: hostname.into() }
     }
 
     fn text(&self, path: &str) -> Option<String> {
@@ -55,7 +56,7 @@ impl HaManager {
 
 impl HighAvailability for HaManager {
     fn files(&self) -> HaFiles {
-        let host = &self.hostname;
+        let host = &self.hostname.get();
         HaFiles {
             manager_status: self.text("ha/manager_status"),
             crm_commands: self.text("ha/crm_commands"),

@@ -27,6 +27,7 @@ mod recycled_connection;
 mod removal_tests;
 mod resolver;
 mod services;
+mod settings;
 mod source_threads;
 mod ssh_keys;
 mod sshd;
@@ -49,23 +50,23 @@ pub use network::Interfaces;
 pub use pmxcfs::RealPmxcfs;
 pub use qnetd::Qnetd;
 pub use services::Systemd;
+pub use settings::{ALLOWS_EDITS, stop_edit_timer};
 pub use source_threads::SourceThreads;
 pub use ssh_keys::NodeTrust;
 pub use start_block::StartBlock;
-pub use system_info::{RealClock, RealSystemInfo, Threads, hostname};
+pub use system_info::{HostName, RealClock, RealSystemInfo, Threads, hostname};
 
 impl Host {
     /// Builds the adapters for the local machine.
     pub fn real() -> std::io::Result<Self> {
-        let hostname = hostname();
-        let files = RealPmxcfs::new("/etc/pve", hostname.clone());
+        let files = RealPmxcfs::new("/etc/pve", HostName::Current);
         Ok(Self {
             corosync: Arc::new(RealCorosync::default()),
             pmxcfs: Arc::new(files.clone()),
             datacenter: Arc::new(files.clone()),
             node_files: Arc::new(files.clone()),
             guest_files: Arc::new(guest_files::RealGuestFiles::new(files.clone())),
-            ha: Arc::new(HaManager::new("/etc/pve", hostname)),
+            ha: Arc::new(HaManager::new("/etc/pve", HostName::Current)),
             disk: Arc::new(RealDisk),
             services: Arc::new(Systemd),
             inspector: Arc::new(inspector::RealInspector(files.clone())),
@@ -74,6 +75,7 @@ impl Host {
             certificates: Arc::new(NodeCertificates::default()),
             issuer: Arc::new(Qnetd::default()),
             machine: Arc::new(RealSystemInfo::default()),
+            settings: Arc::new(settings::RealSettings),
             network: Arc::new(Interfaces),
             clock: Arc::new(RealClock::new()?),
             workers: Arc::new(Threads),

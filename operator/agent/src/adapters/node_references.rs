@@ -71,6 +71,11 @@ impl NodeFiles for RealPmxcfs {
         Ok(read_cluster_file(&self.root().join(kind.file()))?.unwrap_or_default())
     }
 
+    fn take_directory(&self, former: &NodeName) -> io::Result<()> {
+        let own = self.root().join("nodes").join(self.hostname());
+        merge_directory(&node_directory(self.root(), former), &own)
+    }
+
     fn sweep(&self, gone: &Tombstone, keys: &[RootKey]) -> io::Result<()> {
         sweep(self, gone, keys)
     }
@@ -217,7 +222,7 @@ fn archive_other_nodes(
     let mut all = files.node_directories()?;
     all.extend(peers.iter().cloned());
     for name in all.iter().filter(|name| name.as_str() != files.hostname()) {
-        let revocation = Revocation::of_peer(name.as_str(), files.hostname(), keys);
+        let revocation = Revocation::of_peer(name.as_str(), &files.hostname(), keys);
         let node =
             ArchivedNode { name, guests: Guests::Archive, key: KeyAction::Remove, revocation };
         archive_node(files, &archive.join(name.as_str()), &node)?;
@@ -278,6 +283,23 @@ fn move_directory(from: &Path, to: &Path, guests: Guests) -> io::Result<()> {
         }
     }
     fs::remove_dir(from)
+}
+
+/// Moves all files, and keeps the empty directories. The agent and the unit that finishes a rename at
+/// boot may both do this at once.
+fn merge_directory(from: &Path, to: &Path) -> io::Result<()> {
+    let unless_gone = |result: io::Result<()>, path: &Path| {
+        result.or_else(|error| if path.exists() { Err(error) } else { Ok(()) })
+    };
+    fs::create_dir_all(to)?;
+    for entry in entries(from)? {
+        let (path, target) = (entry.path(), to.join(entry.file_name()));
+        unless_gone(
+            if path.is_dir() { merge_directory(&path, &target) } else { fs::rename(&path, target) },
+            &path,
+        )?;
+    }
+    unless_gone(fs::remove_dir(from), from)
 }
 
 #[cfg(test)]

@@ -18,6 +18,7 @@ use super::cluster_file::read_cluster_file;
 use super::lock_directory::{
     ask_for, create_if_missing, keep, lock_directory, take, unix_time, with_path,
 };
+use super::system_info::HostName;
 use crate::STATE_FOLDER;
 use crate::ports::{ConfLock, DatacenterFile, HostError, LogEntry, Pmxcfs};
 
@@ -33,21 +34,25 @@ const LOCK_NOTE: &str = "conf-lock";
 #[derive(Debug, Clone)]
 pub struct RealPmxcfs {
     root: PathBuf,
-    hostname: String,
+    hostname: HostName,
     note: PathBuf,
 }
 
 impl RealPmxcfs {
     /// Creates the adapter for a mount point and a host name.
     #[must_use]
-    pub fn new(root: impl Into<PathBuf>, hostname: String) -> Self {
-        Self { root: root.into(), hostname, note: Path::new(STATE_FOLDER).join(LOCK_NOTE) }
+    pub fn new(root: impl Into<PathBuf>, hostname: impl Into<HostName>) -> Self {
+        Self {
+            root: root.into(),
+            hostname: hostname.into(),
+            note: Path::new(STATE_FOLDER).join(LOCK_NOTE),
+        }
     }
 
     /// Creates and removes a directory. That succeeds only if the cluster commits writes.
     pub(super) fn write_through(&self) -> io::Result<()> {
-        self.create_node_directory(&self.hostname)?;
-        let marker = self.root.join("nodes").join(&self.hostname).join("pvecm-flush");
+        self.create_node_directory(&self.hostname())?;
+        let marker = self.root.join("nodes").join(self.hostname()).join("pvecm-flush");
         create_if_missing(&marker)?;
         fs::remove_dir(&marker).map_err(|error| with_path(&marker, &error))
     }
@@ -76,7 +81,7 @@ impl RealPmxcfs {
 
     fn write_and_rename(&self, path: &Path, bytes: &[u8]) -> io::Result<()> {
         let mut temporary = path.as_os_str().to_owned();
-        temporary.push(format!(".pvecm-{}", self.hostname));
+        temporary.push(format!(".pvecm-{}", self.hostname()));
         let mut file = File::create(&temporary)?;
         file.write_all(bytes)?;
         file.sync_all()?;
@@ -92,13 +97,14 @@ impl RealPmxcfs {
         &self.root
     }
 
-    pub(super) fn hostname(&self) -> &str {
-        &self.hostname
+    pub(super) fn hostname(&self) -> String {
+        self.hostname.get()
     }
 
     fn take_lock(&self, timeout_ms: u64) -> io::Result<Box<dyn ConfLock>> {
         let end = Instant::now() + Duration::from_millis(timeout_ms);
-        let local = local_lock(end).map_err(|error| with_path(Path::new(LOCAL_LOCK), &error))?;
+        let local =
+            lock_file(LOCAL_LOCK, end).map_err(|error| with_path(Path::new(LOCAL_LOCK), &error))?;
         let path = lock_directory(&self.root)?.join("file-corosync_conf");
         while !try_to_take(&path, &self.note)? {
             if Instant::now() >= end {
@@ -187,8 +193,8 @@ impl DatacenterFile for RealPmxcfs {
 }
 
 /// Takes the host-local lock that `pvecm` also uses.
-fn local_lock(end: Instant) -> io::Result<Flock<File>> {
-    let mut file = File::options().create(true).append(true).open(LOCAL_LOCK)?;
+pub(super) fn lock_file(path: &str, end: Instant) -> io::Result<Flock<File>> {
+    let mut file = File::options().create(true).append(true).open(path)?;
     loop {
         match Flock::lock(file, FlockArg::LockExclusiveNonblock) {
             Ok(lock) => return Ok(lock),

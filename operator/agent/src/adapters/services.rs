@@ -128,6 +128,7 @@ pub(super) const fn name(unit: Unit) -> &'static str {
         Unit::Qdevice => "corosync-qdevice.service",
         Unit::Qnetd => "corosync-qnetd.service",
         Unit::Gate => "pvecm-agent-gate.service",
+        Unit::HostEdit => "pvecm-agent-host-edit.service",
     }
 }
 

@@ -210,7 +210,7 @@ impl SshTrust for NodeTrust {
     fn keep_keys(&self, keys: &[RootKey]) -> io::Result<()> {
         let Some(bytes) = read_cluster_file(&self.authorized())? else { return Ok(()) };
         let nodes = fs::read_dir(self.cluster.root().join("nodes"))?.flatten();
-        let own = self.cluster.hostname();
+        let own = &self.cluster.hostname();
         let others: Vec<_> = nodes
             .filter_map(|entry| entry.file_name().into_string().ok())
             .filter(|name| name != own)

@@ -171,6 +171,30 @@ pub fn hostname() -> String {
     full.split('.').next().unwrap_or_default().to_owned()
 }
 
+/// The name under which an adapter looks for this node's files.
+#[derive(Debug, Clone)]
+pub enum HostName {
+    /// The kernel's, which changes when the node is renamed.
+    Current,
+    /// That of a test's host.
+    Fixed(String),
+}
+
+impl HostName {
+    pub(super) fn get(&self) -> String {
+        match self {
+            Self::Current => hostname(),
+            Self::Fixed(name) => name.clone(),
+        }
+    }
+}
+
+impl From<String> for HostName {
+    fn from(name: String) -> Self {
+        Self::Fixed(name)
+    }
+}
+
 fn interface_address(Address { interface, ip, prefix }: Address) -> Option<InterfaceAddress> {
     let useless = match ip {
         IpAddr::V4(v4) => v4.is_loopback() || v4.is_link_local(),

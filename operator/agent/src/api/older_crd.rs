@@ -18,6 +18,7 @@ fn to_485d7cfc(status: &mut PveHostStatus) {
     status.corosync_features = None;
     status.catalog = None;
     status.health = None;
+    status.settings = None;
 }
 
 fn to_c930d4d(status: &mut PveHostStatus) {

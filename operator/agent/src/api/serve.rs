@@ -1,5 +1,6 @@
 //! Runs the tasks that talk to the API server.
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -23,8 +24,8 @@ pub struct AgentChannels {
     pub token_expiry: Arc<latest::Sender<Option<jiff::Timestamp>>>,
 }
 
-/// Runs the API tasks, and restarts them when the CA changes or the API server was restored from a
-/// backup. Returns only if no client can be built.
+/// Runs the API tasks, and restarts them when the CA changes, the API server was restored from a
+/// backup, or the host has lost an address. Returns only if no client can be built.
 pub async fn serve(
     bootstrap: Arc<Bootstrap>,
     path: PathBuf,
@@ -48,8 +49,29 @@ pub async fn serve(
         ));
         tokio::select! {
             () = publish::heartbeat(client.clone(), bootstrap.clone(), published) => {}
+            () = address_lost(outlets.status.clone()) => {}
             () = token::renew_periodically(&client, &bootstrap, &outlets.token_expiry) => {}
         }
         tasks.shutdown().await;
     }
+}
+
+/// Completes when the host no longer has an address or a gateway. A connection that used it would hang
+/// until its timeout.
+async fn address_lost(mut status: latest::Receiver<Option<PveHostStatus>>) {
+    let mut known = BTreeSet::new();
+    status.mark_changed();
+    while status.changed().await.is_ok() {
+        let addresses = |status: &PveHostStatus| {
+            let gateways = status.settings.iter().flat_map(|it| &it.gateways);
+            status.addresses.iter().map(|it| &it.cidr).chain(gateways).cloned().collect()
+        };
+        let now: BTreeSet<String> =
+            status.borrow_and_update().as_ref().map(addresses).unwrap_or_default();
+        if !now.is_superset(&known) {
+            return;
+        }
+        known = now;
+    }
+    std::future::pending::<()>().await;
 }

@@ -21,6 +21,7 @@ use futures::{Stream, StreamExt};
 use pvecm_core::node::boot_check::{Own, Peer, Said, Verdict, Weight};
 
 use crate::adapters::{FileStore, StartBlock};
+use crate::kinds::rename;
 use crate::ledger_file::LedgerFile;
 use crate::ports::{BlockRecord, DiskFile, Host};
 use crate::stage::conf_file;
@@ -97,7 +98,9 @@ pub async fn pass<S: Stream<Item = Said>>(
     };
     let copy = host.pmxcfs.read_conf().ok().flatten();
     let copies = [Some(disk.as_slice()), copy.as_deref()].into_iter().flatten();
-    let Some(own) = Own::read(copies, &host.machine.hostname()) else {
+    let renamed = rename::pending(host).unwrap_or_default().into_iter().flatten();
+    let names = renamed.map(|name| name.to_string()).chain([host.machine.hostname()]);
+    let Some(own) = Own::read_as(copies, names.collect()) else {
         block.lift()?;
         return Ok("corosync.conf cannot be parsed, or does not list this host".to_owned());
     };

@@ -162,6 +162,8 @@ impl Job {
                 | Kind::Trust
                 | Kind::Qdevice
                 | Kind::Ha
+                | Kind::Address
+                | Kind::Rename
                 | Kind::Refresh,
                 _,
             ) => Part::None,

@@ -1,7 +1,7 @@
 //! Runs a stage in which each host acts alone. Each action is idempotent, so it can be repeated
 //! after a crash.
 
-use pvecm_core::change::{Action, RepairAction};
+use pvecm_core::change::{Action, HostAction, HostEdit, RepairAction};
 
 use crate::kinds::authkey::{make_authkey, receive_authkey, seal_authkey, stage_authkey};
 use crate::kinds::form::form;
@@ -12,7 +12,9 @@ use crate::kinds::rejoin::rejoin;
 use crate::kinds::rescue::{add_rescue_link, check_rescue_link};
 use crate::kinds::restart::restart;
 use crate::kinds::restore::{restore_cluster_config, restore_local_config};
-use crate::kinds::{detach, form, ha, pmxcfs, qdevice, recover, remove, reunite, trust};
+use crate::kinds::{
+    address, detach, form, ha, pmxcfs, qdevice, recover, remove, rename, reunite, trust,
+};
 use crate::ports::Host;
 use crate::stage::error::{ActionError, StageError, not_started};
 use crate::stage::task::{EncryptedSecrets, Task};
@@ -100,6 +102,10 @@ async fn run_action(
         Action::StopDevice {} => qdevice::stop(host, task).await?,
         Action::PutDeviceAway {} => qdevice::archive(host, task).await?,
         Action::Repair(action) => repair(host, task, action).await?,
+        Action::EditHost(action @ HostAction { edit: HostEdit::Rename { from, to }, .. }) => {
+            rename::run(host, task, action, from, to).await?;
+        }
+        Action::EditHost(action) => address::run(host, task, action).await?,
         Action::Bury(_) => return Err(needs_group("recording a node's removal")),
     }
     Ok(())

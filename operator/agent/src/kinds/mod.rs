@@ -1,5 +1,6 @@
 //! What each kind of change does to this host: its checks, its actions and its rollback.
 
+pub mod address;
 pub mod authkey;
 pub mod datacenter;
 pub mod detach;
@@ -13,6 +14,7 @@ pub mod refresh;
 pub mod rejoin;
 pub mod reload;
 pub mod remove;
+pub mod rename;
 pub mod rescue;
 pub mod restart;
 pub mod restore;

@@ -170,7 +170,8 @@ pub async fn clean(
         if names.is_empty() {
             continue;
         }
-        let cleaned = clean_file(host, task, kind, node, &names).await;
+        let without = |text: &str| Ok(remove_node(kind, text, node.as_str(), &names)?);
+        let cleaned = edit_references(host, kind, task.left_ms(host), without).await;
         cleaned.map_err(|why| {
             if begun { ActionError::Failed(why) } else { ActionError::NotStarted(why) }
         })?;
@@ -179,21 +180,21 @@ pub async fn clean(
     Ok(())
 }
 
-async fn clean_file(
+/// Edits a file that names nodes, under Proxmox VE's lock on it.
+pub(super) async fn edit_references(
     host: &Host,
-    task: &Task<'_>,
     kind: ReferenceKind,
-    node: &NodeName,
-    names: &BTreeSet<&str>,
+    lock_ms: u64,
+    edit: impl FnOnce(&str) -> Result<String, StageError> + Send,
 ) -> Result<(), StageError> {
     let (files, file) = (&host.node_files, kind.file());
-    let lock = files.lock_references(kind, task.left_ms(host)).await;
+    let lock = files.lock_references(kind, lock_ms).await;
     let lock = lock.map_err(FileOperation::Lock.of(file))?;
     let read = files.read_references(kind).map_err(FileOperation::Read.of(file))?;
     let Some(bytes) = read else { return Ok(()) };
     let text =
         std::str::from_utf8(&bytes).map_err(|source| StageError::NotUtf8 { file, source })?;
-    let cleaned = remove_node(kind, text, node.as_str(), names)?;
+    let cleaned = edit(text)?;
     if cleaned == text {
         return Ok(());
     }

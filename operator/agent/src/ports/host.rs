@@ -16,6 +16,7 @@ use super::notifier::Notifier;
 use super::pmxcfs::Pmxcfs;
 use super::qnetd::QnetdServer;
 use super::services::Services;
+use super::settings::HostSettings;
 use super::sources::{NoAnswer, Source, Sources};
 use super::ssh_trust::SshTrust;
 use super::system_info::SystemInfo;
@@ -48,6 +49,8 @@ pub struct Host {
     pub issuer: Arc<dyn QnetdServer>,
     /// The machine.
     pub machine: Arc<dyn SystemInfo>,
+    /// Its addresses and its name.
+    pub settings: Arc<dyn HostSettings>,
     /// The network paths to the other hosts.
     pub network: Arc<dyn Network>,
     /// The facts for the health checks.
@@ -76,7 +79,7 @@ impl Host {
     where
         P: Corosync + Pmxcfs + DatacenterFile + NodeFiles + HighAvailability + Disk + Services,
         P: Certificates + QnetdServer + SshTrust + SystemInfo + Network + Clock + Workers + 'static,
-        P: GuestFiles + Sources + Inspector + Notifier,
+        P: GuestFiles + Sources + Inspector + Notifier + HostSettings,
     {
         Self {
             corosync: own.clone(),
@@ -91,6 +94,7 @@ impl Host {
             certificates: own.clone(),
             issuer: own.clone(),
             machine: own.clone(),
+            settings: own.clone(),
             network: own.clone(),
             inspector: own.clone(),
             notifier: own.clone(),

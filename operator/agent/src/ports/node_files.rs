@@ -39,6 +39,9 @@ pub trait NodeFiles: Send + Sync {
     /// Reads the file with such node settings, such as SDN settings or resource mappings. A missing
     /// file is returned as an empty one.
     fn read_settings(&self, kind: SettingKind) -> io::Result<Vec<u8>>;
+    /// Moves the files in the directory of this node's former name into its own, and removes that
+    /// directory. A guest's configuration is renamed, never copied.
+    fn take_directory(&self, former: &NodeName) -> io::Result<()>;
     /// Archives a removed node's directory and its lines in the shared key files. Archives its
     /// guests only if they left with it.
     fn sweep(&self, gone: &Tombstone, keys: &[RootKey]) -> io::Result<()>;

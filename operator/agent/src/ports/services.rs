@@ -18,6 +18,8 @@ pub enum Unit {
     Qnetd,
     /// `pvecm-agent-gate.service`, which runs the boot check once per start.
     Gate,
+    /// `pvecm-agent-host-edit.service`, which takes one step of a host edit per start.
+    HostEdit,
 }
 
 /// The service manager. Each call waits for its result.

@@ -7,6 +7,7 @@ use std::str::Utf8Error;
 
 use pvecm_core::conf::ConfError;
 use pvecm_core::ha::{Arming, DisarmObstacle, Ha};
+use pvecm_core::host_files::EditRefusal;
 use pvecm_core::ids::{HostName, NodeName};
 use pvecm_core::node::boot_check::Idle;
 use pvecm_core::node::failure::CheckFailure;
@@ -195,6 +196,54 @@ pub enum StageError {
     /// Two machines would be the same node.
     #[error("corosync still reaches the old machine of {0}; power it off")]
     OldMachineRuns(HostName),
+
+    // Addresses and names
+    /// The host's files do not allow the edit.
+    #[error(transparent)]
+    Edit(#[from] EditRefusal),
+    /// Why the privileged unit refused an edit or took it back.
+    #[error("{0}")]
+    HostEdit(String),
+    /// That unit did not act on the request.
+    #[error("the unit for host edits failed; see `journalctl -u pvecm-agent-host-edit`")]
+    HostEditUnit,
+    /// The cable of this interface is not connected.
+    #[error("{0} has no carrier; check its cable and the switch port")]
+    NoCarrier(String),
+    /// Another machine has the new address.
+    #[error("{0} is in use by the machine with the MAC address {1}; choose another address")]
+    AddressInUse(IpAddr, String),
+    /// The kernel's addresses are not those of the edit.
+    #[error("the kernel has not applied the edit of {0}")]
+    AddressNotApplied(IpAddr),
+    /// Another node does not answer at its new address.
+    #[error(
+        "the node at {0} does not answer on {1}; check that both are in the same switch and VLAN"
+    )]
+    PeerSilent(IpAddr, String),
+    /// Packets of the new MTU are lost.
+    #[error(
+        "packets of the full MTU do not reach {0} on {1}; set the MTU on the switch, or use a lower one"
+    )]
+    MtuTooLarge(IpAddr, String),
+    /// No machine has the gateway's address.
+    #[error("the gateway {0} does not answer on {1}; correct `spec.management.gateway`")]
+    GatewaySilent(IpAddr, String),
+    /// The edit would cut the host off.
+    #[error(
+        "{what} at {at} does not answer after the edit ({source}); check that it runs, and that the gateway forwards to it"
+    )]
+    CutOff {
+        /// The API server or the witness.
+        what: &'static str,
+        /// Its address.
+        at: SocketAddr,
+        /// The cause.
+        source: HostError,
+    },
+    /// The rename would mix up two nodes.
+    #[error("{0} cannot be renamed to {1}: {2}")]
+    NotRenamable(NodeName, NodeName, &'static str),
 
     // Keys
     /// The change's status has no secret for this host.

@@ -5,5 +5,6 @@ pub mod daemon_lock;
 pub mod daemons;
 pub mod database;
 pub mod error;
+pub(crate) mod host_edit;
 pub mod path_check;
 pub mod task;

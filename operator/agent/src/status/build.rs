@@ -9,6 +9,7 @@ use pvecm_core::diagnosis::NodeDirectories;
 use pvecm_core::drift::HostDrift;
 use pvecm_core::feature::Feature;
 use pvecm_core::ha::knows_disarm;
+use pvecm_core::host_files::Settings;
 use pvecm_core::ids::{HostName, NodeName};
 use pvecm_core::join_requirements::{StrayName, stray_names};
 use pvecm_core::node::conf_file::ConfFile;
@@ -18,16 +19,16 @@ use pvecm_core::node::repair::ChangeState;
 use pvecm_core::node::state::{CorosyncView, HostState, InterfaceAddress, StoredCertificate};
 use pvecm_crds::host::{
     AppliedStage, FileView, Files, HostAddress, HostAuthkey, HostCertificate, HostDevice,
-    HostDrift as HostDriftStatus, HostHa, HostQuorum, Ledger as LedgerStatus, LeftoverDirectory,
-    Membership, MissingNode, ObeyedSpec, Pmxcfs, PveHostStatus, Running, SealedSecret, StartedWith,
-    StorageServer, StrayName as StrayNameStatus,
+    HostDrift as HostDriftStatus, HostHa, HostQuorum, HostSettings, Ledger as LedgerStatus,
+    LeftoverDirectory, Membership, MissingNode, ObeyedSpec, Pmxcfs, PveHostStatus, Running,
+    SealedSecret, StartedWith, StorageServer, StrayName as StrayNameStatus,
 };
 
 use crate::api::cache::{ApiCache, number};
 use crate::execute::group::progress;
 use crate::identity::Identity;
 use crate::monitor::broken_links;
-use crate::ports::SystemInfo;
+use crate::ports::{Host, SystemInfo};
 
 /// The default of `quorum.device.net.port`.
 const QNETD_PORT: u16 = 5403;
@@ -101,6 +102,12 @@ pub(crate) fn status(seen: &HostState, identity: &Identity, known: Option<&str>)
         ledger: Some(LedgerStatus::default()),
         ..PveHostStatus::default()
     }
+}
+
+/// The network configuration of a host that allows edits of it.
+pub fn settings(host: &Host) -> Option<HostSettings> {
+    let files = host.settings.allows_edits().then(|| host.settings.read_files(Settings::PATHS))?;
+    Some(Settings::of(&files.ok()?, &host.machine.hostname()).into())
 }
 
 fn features(identity: &Identity) -> Vec<String> {

@@ -168,6 +168,7 @@ impl StatusPublisher {
                 .then(|| PendingImport { error: import_error.map(pvecm_crds::limited) }),
             token_expiry: token_expiry.map(Time),
             health: Some(health(sources)),
+            settings: build::settings(&env.host),
             ..observed
         }
     }

@@ -7,6 +7,7 @@ mod guest_files;
 mod health;
 mod pmxcfs;
 mod qdevice;
+mod settings;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -340,6 +341,7 @@ impl Services for FakeHost {
                 }
             }
             Unit::Qdevice | Unit::Qnetd => return ready(world.start_device(unit)).boxed(),
+            Unit::HostEdit => return ready(Err(failure("no such unit"))).boxed(),
             Unit::Gate => {
                 world.gate_asked += 1;
                 if let Some(text) = world.gate_finds.clone() {
@@ -366,7 +368,7 @@ impl Services for FakeHost {
             }
             Unit::PveCluster => self.world().pmxcfs_runs = false,
             Unit::Qdevice | Unit::Qnetd => self.world().device.stop(unit),
-            Unit::Gate => {}
+            Unit::Gate | Unit::HostEdit => {}
         }
         ready(Ok(())).boxed()
     }

@@ -148,6 +148,9 @@ impl NodeFiles for FakeHost {
     fn read_settings(&self, kind: SettingKind) -> io::Result<Vec<u8>> {
         Ok(self.world().settings.get(&kind).cloned().unwrap_or_default().into_bytes())
     }
+    fn take_directory(&self, _: &NodeName) -> io::Result<()> {
+        Err(io::ErrorKind::Unsupported.into())
+    }
     fn sweep(&self, gone: &Tombstone, _: &[RootKey]) -> io::Result<()> {
         self.world().swept.push(gone.clone());
         Ok(())

@@ -58,6 +58,16 @@ impl Editor {
         Ok(Self { client, namespace, name })
     }
 
+    /// Connects, and applies an edit that needs no preparation.
+    pub async fn edit(
+        connection: &Connection,
+        flags: &EditFlags,
+        edit: impl Fn(&mut Value, &ClusterSnapshot) -> anyhow::Result<()>,
+    ) -> anyhow::Result<Verdict> {
+        let editor = Self::open(connection, flags.cluster_name.as_deref()).await?;
+        Box::pin(editor.apply(&flags.apply, edit)).await
+    }
+
     /// Reads the cluster with its hosts and changes.
     pub async fn snapshot(&self) -> anyhow::Result<ClusterSnapshot> {
         live::snapshot(&self.client, &self.namespace, &self.name).await

@@ -97,7 +97,7 @@ enum Refusal {
 /// Recovers quorum.
 pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
     let (client, namespace) = connection.connect().await?;
-    recover(&client, &namespace, args, &mut prompt::ask).await
+    Box::pin(recover(&client, &namespace, args, &mut prompt::ask)).await
 }
 
 async fn recover(

@@ -283,6 +283,7 @@ mod tests {
 
     fn request(renew: bool) -> Request {
         let settings = Settings {
+            allows_host_edits: false,
             namespace: "pve".to_owned(),
             heartbeat_secs: 30,
             arm_after_secs: 300,

@@ -30,6 +30,9 @@ pub struct SettingsArgs {
     /// of the kubeconfig and the cluster's own.
     #[arg(long, value_name = "FILE")]
     certificate_authority: Option<Input>,
+    /// Let changes edit the addresses, the gateway and the name of the hosts that are reached by SSH.
+    #[arg(long)]
+    allow_host_edits: bool,
 }
 
 /// The settings of an agent, with the defaults from the kubeconfig.
@@ -48,6 +51,8 @@ pub struct Settings {
     pub tls_server_name: Option<String>,
     /// The CA certificates that the host is to trust.
     pub authority: Authority,
+    /// The host is to allow edits of its addresses and name.
+    pub allows_host_edits: bool,
 }
 
 impl SettingsArgs {
@@ -70,6 +75,7 @@ impl SettingsArgs {
             server: server.trim_end_matches('/').to_owned(),
             tls_server_name: self.tls_server_name.clone().or(known_as),
             authority,
+            allows_host_edits: self.allow_host_edits,
         })
     }
 }

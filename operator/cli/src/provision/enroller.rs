@@ -13,7 +13,7 @@ use super::identity::{Identity, identify};
 use super::{Failures, HostError, Inventory, Package, progress};
 use crate::enrolment::{Enrolment, Request, Settings, enrol, lifetime_warning};
 use crate::exit::Verdict;
-use crate::source::live::is_connected;
+use crate::source::live::{allows_edits, is_connected};
 use crate::ssh::{Installed, Session};
 
 /// Enrols machines with the same settings.
@@ -43,12 +43,13 @@ pub struct Checked {
     needs_enrolment: bool,
     /// The `PveHost` belongs to the machine before its reinstallation.
     replaces: bool,
+    needs_consent: bool,
 }
 
 impl Checked {
     /// Whether anything is to be done on the host.
     pub const fn has_steps(&self) -> bool {
-        self.needs_qnetd || self.needs_enrolment
+        self.needs_qnetd || self.needs_enrolment || self.needs_consent
     }
 
     /// The steps, for the user to confirm.
@@ -61,7 +62,9 @@ impl Checked {
             (false, true) => "enrol",
             (false, false) => "already enrolled",
         };
-        let steps = [qnetd, agent, qdevice, Some(enrolment.to_owned())];
+        let consent =
+            self.needs_consent.then(|| "allow edits of its addresses and name".to_owned());
+        let steps = [qnetd, agent, qdevice, Some(enrolment.to_owned()), consent];
         steps.into_iter().flatten().collect::<Vec<_>>().join(", ")
     }
 }
@@ -134,6 +137,8 @@ impl Enroller<'_> {
         let needs_enrolment = self.renew || !identity.is_connected;
         let needs_agent = if needs_enrolment { self.prepare(&mut session).await? } else { None };
         let wants_qdevice = !is_witness && needs_agent.is_some() && session.facts.lacks_qdevice;
+        let has_consent = identity.is_connected && identity.object.is_some_and(allows_edits);
+        let needs_consent = self.settings.allows_host_edits && !is_witness && !has_consent;
         let name = identity.name;
         Ok(Checked {
             session,
@@ -143,6 +148,7 @@ impl Enroller<'_> {
             needs_agent,
             needs_enrolment,
             replaces,
+            needs_consent,
         })
     }
 
@@ -178,6 +184,9 @@ impl Enroller<'_> {
                 let note = "corosync-qdevice is not installed, and only a QDevice needs it";
                 progress(name, format!("{note}: {why}"));
             }
+        }
+        if host.needs_consent {
+            host.session.allow_host_edits().await?;
         }
         if host.needs_enrolment {
             self.enrol(name, &mut host.session, self.renew || host.replaces).await?;

@@ -1,10 +1,10 @@
 //! The changes that follow the next one, as `plan` shows them.
 
-use pvecm_core::catalog::Catalogs;
 use pvecm_core::change::Stage;
 use pvecm_core::desired::DesiredCluster;
 use pvecm_core::observed::ObservedCluster;
 use pvecm_core::plan::{Forecast, forecast_with_catalogs};
+use pvecm_core::rollout::PlanCache;
 use pvecm_core::rollout::approval::{Interruption, need_of_plan};
 
 use super::plan_output::{LaterChange, PlanSource, PlanView, RemainingWork};
@@ -15,10 +15,10 @@ impl RemainingWork {
         stages: &[Stage],
         desired: &DesiredCluster,
         observed: &ObservedCluster,
-        catalogs: &Catalogs,
+        inputs: &PlanCache,
     ) -> Option<Self> {
         let Forecast { changes, blocked } =
-            forecast_with_catalogs(desired, observed, catalogs, stages);
+            forecast_with_catalogs(desired, observed, inputs.catalogs(), inputs.setup(), stages);
         if changes.is_empty() && blocked.is_none() {
             return None;
         }

@@ -230,6 +230,11 @@ pub fn is_connected(host: &PveHost) -> bool {
     conditions.into_iter().any(|c| c.type_ == kind::CONNECTED && c.status == "True")
 }
 
+/// Whether a host allows edits of its addresses and name.
+pub fn allows_edits(host: &PveHost) -> bool {
+    host.status.as_ref().is_some_and(|status| status.settings.is_some())
+}
+
 /// The error message if the nodelist is unknown. The operator learns it from the members' agents.
 pub fn unknown_nodelist(cluster: &str) -> String {
     format!(

@@ -4,7 +4,6 @@ use std::net::IpAddr;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::ResourceExt as _;
-use pvecm_core::catalog::Catalogs;
 use pvecm_core::conf::Config;
 use pvecm_core::desired::DesiredCluster;
 use pvecm_core::ids::Digest;
@@ -34,10 +33,12 @@ pub fn of_cluster(snapshot: &ClusterSnapshot) -> anyhow::Result<PlanOutput> {
             return Ok(answer);
         }
     };
-    let ClusterState { open, observed, plan, .. } = snapshot.state()?;
+    let ClusterState { open, observed, plan, cluster, .. } = snapshot.state()?;
+    // It has the names and addresses that the hosts use during an edit.
+    let desired = cluster.and_then(|it| it.desired.ok()).unwrap_or(desired);
     Ok(match open.zip(snapshot.open()) {
         Some((change, object)) => {
-            of_change(&change, approve_command(object), &desired, observed, plan.catalogs())
+            of_change(&change, approve_command(object), &desired, observed, &plan)
         }
         None => held_back(of_spec(&desired, observed, plan), &snapshot.cluster),
     })
@@ -79,8 +80,7 @@ pub fn of_spec(
         stages: &plan.stages,
     };
     answer.plan = Some(PlanView::of(&source, &state.observed));
-    answer.outlook =
-        RemainingWork::after(&plan.stages, &resumed, &state.observed, state.plan.catalogs());
+    answer.outlook = RemainingWork::after(&plan.stages, &resumed, &state.observed, &state.plan);
     if desired.rollout.paused {
         answer.reason = Reason::Paused.to_string();
         answer.waiting_for.insert(0, PAUSE.to_owned());
@@ -113,7 +113,7 @@ fn of_change(
     approve_with: String,
     desired: &DesiredCluster,
     observed: ObservedCluster,
-    catalogs: &Catalogs,
+    inputs: &PlanCache,
 ) -> PlanOutput {
     let observed = with_secret(desired, observed);
     let is_new = change.released == 0;
@@ -137,7 +137,9 @@ fn of_change(
         (None, true) => Reason::Paused,
         (None, false) => Reason::ChangeInProgress,
     };
-    let outlook = RemainingWork::after(change.unfinished(), desired, &observed, catalogs);
+    let names =
+        name_warnings(desired, &observed).into_iter().filter(|_| !inputs.setup().sets_management());
+    let outlook = RemainingWork::after(change.unfinished(), desired, &observed, inputs);
     PlanOutput {
         cluster: desired.name.to_string(),
         reason: reason.to_string(),
@@ -148,7 +150,7 @@ fn of_change(
         stopped: false,
         plan: Some(PlanView { approve_with: waits.map(|_| approve_with), ..plan }),
         outlook: outlook.filter(|_| !is_outdated),
-        waiting_for: remarks.map(str::to_owned).chain(name_warnings(desired, &observed)).collect(),
+        waiting_for: remarks.map(str::to_owned).chain(names).collect(),
         not_known: Vec::new(),
         is_offline: false,
     }

@@ -17,7 +17,11 @@ pub use self::session::Session;
 
 /// A host as `ssh` takes it: `HOST`, `USER@HOST` or an `ssh://` URL. The default user is root.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Destination(String);
+pub struct Destination {
+    text: String,
+    /// The user gave only a name, which may be that of an enrolled host.
+    is_bare: bool,
+}
 
 /// An argument that `ssh` would not read as a host.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
@@ -29,7 +33,7 @@ impl Destination {
 
     /// This machine, on which the commands run without `ssh`.
     pub fn local() -> Self {
-        Self(Self::LOCAL.to_owned())
+        Self { text: Self::LOCAL.to_owned(), is_bare: false }
     }
 
     /// Root on a host whose name or address was reported by a host, not typed by the user.
@@ -41,8 +45,13 @@ impl Destination {
         format!("root@{host}").parse()
     }
 
+    /// The name, if the user gave nothing else.
+    pub fn bare_name(&self) -> Option<&str> {
+        self.text.strip_prefix("root@").filter(|_| self.is_bare)
+    }
+
     fn is_local(&self) -> bool {
-        self.0 == Self::LOCAL
+        self.text == Self::LOCAL
     }
 }
 
@@ -55,17 +64,19 @@ impl FromStr for Destination {
         if host.is_empty() || is_option || !text.chars().all(|c| c.is_ascii_graphic()) {
             return Err(InvalidDestination);
         }
-        Ok(Self(match text.strip_prefix("ssh://") {
+        let is_bare = !text.contains(['@', '/']);
+        let text = match text.strip_prefix("ssh://") {
             _ if text.contains('@') || text == Self::LOCAL => text.to_owned(),
             Some(rest) => format!("ssh://root@{rest}"),
             None => format!("root@{text}"),
-        }))
+        };
+        Ok(Self { text, is_bare })
     }
 }
 
 impl fmt::Display for Destination {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
+        f.write_str(&self.text)
     }
 }
 

@@ -164,6 +164,7 @@ serve() {
         install-qdevice) install_qdevice ;;
         install-qnetd) install_package corosync-qnetd ;;
         enrol) enrol "$first" ;;
+        allow-host-edits) output=$(pvecm-agent host-edits allow 2>&1) || fail "$output" ;;
         *) fail 'unknown request' ;;
         esac
         reply 'done'

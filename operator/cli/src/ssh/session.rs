@@ -105,6 +105,11 @@ impl Session {
         self.request("enrol the agent", &request, bootstrap.as_bytes()).await.map(drop)
     }
 
+    /// Lets changes edit the host's addresses and name.
+    pub async fn allow_host_edits(&mut self) -> Result<(), SshError> {
+        self.request("allow host edits", "allow-host-edits", &[]).await.map(drop)
+    }
+
     fn spawn(destination: &Destination) -> io::Result<Self> {
         let mut command = Command::new(if destination.is_local() { "sh" } else { "ssh" });
         if destination.is_local() {

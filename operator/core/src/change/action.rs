@@ -5,6 +5,7 @@ use std::net::IpAddr;
 
 use serde::{Deserialize, Serialize};
 
+use super::host_action::HostAction;
 use super::kind::Kind;
 use super::repair_action::RepairAction;
 use super::tombstone::Tombstone;
@@ -180,6 +181,8 @@ pub enum Action {
     PutDeviceAway {},
     /// Repair a problem that the health checks have found.
     Repair(RepairAction),
+    /// Edit the host's addresses or its name.
+    EditHost(HostAction),
 }
 
 impl Action {
@@ -230,6 +233,7 @@ impl Action {
             Self::DisarmHa {} | Self::ArmHa {} => (Kind::Ha, true),
             Self::RefreshStaleConfig {} | Self::Reload {} => (Kind::Refresh, true),
             Self::Repair(action) => action.kind(),
+            Self::EditHost(action) => action.kind(),
         }
     }
 
@@ -240,6 +244,7 @@ impl Action {
             (Self::ImportCertificate { .. }, _) => Some(Feature::CertificateImport),
             (Self::CheckImport(_) | Self::ImportGuests(_), _) => Some(Feature::GuestImport),
             (Self::Repair(_), _) => Some(Feature::Repairs),
+            (Self::EditHost(_), _) => Some(Feature::HostEdits),
             (_, kind) => kind.feature(),
         }
     }

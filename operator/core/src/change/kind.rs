@@ -21,7 +21,7 @@ macro_rules! kinds {
 
 kinds! {
     Restore, Rejoin, Rescue, Reunite, Detach, Pmxcfs, Trust, Form, Join, Remove,
-    Recover, Qdevice, Reload, Restart, Authkey, Datacenter, Ha, Refresh,
+    Recover, Qdevice, Reload, Restart, Authkey, Datacenter, Ha, Address, Rename, Refresh,
 }
 
 impl Kind {

@@ -7,6 +7,7 @@
 
 mod action;
 mod classify;
+mod host_action;
 mod kind;
 mod plan;
 mod probe;
@@ -16,6 +17,7 @@ mod tombstone;
 
 pub use action::Action;
 pub use classify::StageKind;
+pub use host_action::{HostAction, HostEdit};
 pub use kind::Kind;
 pub use plan::{MOST_RESTARTS, Parent, Plan, Proposed, Proven};
 pub use probe::Probe;

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::action::Action;
+use super::host_action::HostAction;
 use super::probe::Probe;
 use super::repair_action::RepairAction;
 use super::tombstone::Tombstone;
@@ -173,6 +174,21 @@ impl Stage {
             Action::Repair(action) => Some((host, action)),
             _other => None,
         })
+    }
+
+    /// The edits of addresses and names, with their hosts.
+    #[doc(hidden)]
+    pub fn host_actions(&self) -> impl Iterator<Item = (&HostName, &HostAction)> {
+        let all = self.actions.iter().flat_map(|(host, own)| own.iter().map(move |a| (host, a)));
+        all.filter_map(|(host, action)| match action {
+            Action::EditHost(action) => Some((host, action)),
+            _other => None,
+        })
+    }
+
+    /// Whether it edits the addresses or the name of a host.
+    pub(crate) fn edits_hosts(&self) -> bool {
+        self.host_actions().next().is_some()
     }
 
     /// The records of the nodes that this stage removes from the nodelist, once per member.

@@ -50,6 +50,9 @@ fn is_allowed(case: &GuardInput<'_>, step: &Step<'_>, host: &HostName, action: &
                 && key == Some(recipient)
                 && case.joining().values().any(|it| *it == new)
         }
+        (Action::EditHost(_), StageKind::Local) => {
+            case.desired.nodes.iter().any(|node| node.host == *host)
+        }
         (Action::CheckImport(_), StageKind::Local) => joins || is_member(case, host),
         (
             Action::RequestCertificate { .. }

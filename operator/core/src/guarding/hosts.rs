@@ -5,6 +5,7 @@ use std::net::IpAddr;
 
 use super::input::{GuardInput, ParsedConfig, Step, members};
 use super::refusal::Refusal;
+use crate::desired::DesiredNode;
 use crate::ids::{HostName, NodeId, NodeName};
 use crate::observed::{Claim, FileView, HostView};
 
@@ -23,7 +24,8 @@ pub(crate) fn check_host_states(case: &GuardInput<'_>) -> Result<(), Refusal> {
                 .map(|listed| listed.id)
         });
         let takes_part = case.steps.iter().any(|step| step.stage.concerns(&node.host));
-        let joins = takes_part && case.parent.is_some()
+        let only_edits = case.steps.iter().any(|step| step.stage.edits_hosts());
+        let joins = takes_part && case.parent.is_some() && !only_edits
             || case.steps.iter().any(|step| step.stage.joining.values().any(|h| *h == node.host));
         let needed = listed.is_some() || takes_part || case.parent.is_none();
         let fault = match (case.view(node), listed, &case.parent) {
@@ -159,8 +161,10 @@ pub(crate) fn check_node_names(case: &GuardInput<'_>) -> Result<(), Refusal> {
         for name in
             step.configs().flat_map(|parsed| parsed.config.nodes.iter().map(|node| &node.name))
         {
-            let view = case.node(name).and_then(|node| case.view(node));
-            if view.is_none_or(|view| view.hostname != name.as_str()) {
+            let has_name = |node: &DesiredNode| {
+                case.view(node).is_some_and(|view| view.hostname == node.name.as_str())
+            };
+            if !case.node(name).is_some_and(has_name) {
                 return Err(Refusal::WrongName { stage: step.number, name: name.to_string() });
             }
         }

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::refusal::Refusal;
-use crate::change::{Action, ConfText, Plan, Proposed, Stage};
+use crate::change::{Action, ConfText, HostEdit, Plan, Proposed, Stage};
 use crate::conf::{Config, Document, Node, edit};
 use crate::desired::{DesiredCluster, DesiredNode};
 use crate::ids::{HostName, NodeId, NodeName};
@@ -122,7 +122,15 @@ impl<'a> GuardInput<'a> {
         let parent = read_parent(plan, observed)?;
         let (members, stopped, away) = (BTreeSet::new(), BTreeSet::new(), BTreeSet::new());
         let nodes = desired.nodes.iter().chain(leaving);
-        let named = nodes.map(|node| (&node.name, node)).collect();
+        let mut named: BTreeMap<_, _> = nodes.map(|node| (&node.name, node)).collect();
+        for (_, action) in plan.stages.iter().flat_map(Stage::host_actions) {
+            // The spec has the old name until corosync.conf has the new one.
+            if let HostEdit::Rename { from, to } = &action.edit
+                && let Some(node) = named.get(from).copied().filter(|_| !action.only_checks)
+            {
+                named.entry(to).or_insert(node);
+            }
+        }
         let steps = Vec::new();
         let mut case =
             Self { desired, observed, leaving, named, stopped, away, parent, members, steps };

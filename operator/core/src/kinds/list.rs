@@ -2,8 +2,8 @@
 
 use super::definition::Definition;
 use super::{
-    authkey, datacenter, detach, form, ha, join, pmxcfs, qdevice, recover, refresh, rejoin, reload,
-    remove, rescue, restart, restore, reunite, trust,
+    address, authkey, datacenter, detach, form, ha, join, pmxcfs, qdevice, recover, refresh,
+    rejoin, reload, remove, rename, rescue, restart, restore, reunite, trust,
 };
 use crate::change::Kind;
 
@@ -26,6 +26,8 @@ pub(crate) const fn definition(kind: Kind) -> &'static Definition {
         Kind::Authkey => &authkey::DEFINITION,
         Kind::Datacenter => &datacenter::DEFINITION,
         Kind::Ha => &ha::DEFINITION,
+        Kind::Address => &address::DEFINITION,
+        Kind::Rename => &rename::DEFINITION,
         Kind::Refresh => &refresh::DEFINITION,
     }
 }

@@ -1,6 +1,7 @@
 //! One folder for each kind of change: its definition in `mod.rs`, its planner, its `guard`, and the
 //! checks of a `host`. A guard never imports a planner.
 
+pub(crate) mod address;
 pub(crate) mod authkey;
 pub(crate) mod checks;
 pub(crate) mod datacenter;
@@ -17,6 +18,7 @@ pub(crate) mod refresh;
 pub(crate) mod rejoin;
 pub(crate) mod reload;
 pub(crate) mod remove;
+pub(crate) mod rename;
 pub(crate) mod rescue;
 pub(crate) mod restart;
 pub(crate) mod restore;

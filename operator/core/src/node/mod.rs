@@ -20,12 +20,16 @@ pub mod state;
 pub mod verify;
 pub(crate) mod violation;
 
+#[doc(hidden)]
+pub use crate::kinds::address::host as address;
 pub use crate::kinds::datacenter::host as datacenter;
 pub use crate::kinds::detach::host as detach;
 pub use crate::kinds::qdevice::host as qdevice;
 pub use crate::kinds::recover::host as recovery;
 pub use crate::kinds::rejoin::host as rejoin;
 pub use crate::kinds::remove::host as removal;
+#[doc(hidden)]
+pub use crate::kinds::rename::host as rename;
 pub use crate::kinds::rescue::host as rescue;
 pub use crate::kinds::rescue::stall;
 pub use crate::kinds::reunite::host as reunion;

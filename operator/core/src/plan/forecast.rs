@@ -4,6 +4,8 @@
 //! The same planner and safety checks (guards) that will run later run now, on the cluster state
 //! that [`super::projection`] predicts.
 
+use std::borrow::Cow;
+
 use super::next::{Next, decide};
 use super::pending::Motive;
 use super::projection;
@@ -11,6 +13,7 @@ use crate::catalog::Catalogs;
 use crate::change::{Action, Plan, Proposed, Stage};
 use crate::desired::DesiredCluster;
 use crate::guard::guard;
+use crate::host_setup::HostSetup;
 use crate::kinds::join::review::JoinReview;
 use crate::observed::ObservedCluster;
 use crate::planning::report::{Blocker, Class, Obstacle, Report};
@@ -35,7 +38,7 @@ pub fn forecast(
     observed: &ObservedCluster,
     stages: &[Stage],
 ) -> Forecast {
-    forecast_with_catalogs(desired, observed, &Catalogs::new(), stages)
+    forecast_with_catalogs(desired, observed, &Catalogs::new(), &HostSetup::default(), stages)
 }
 
 /// Predicts the changes that follow these stages. The catalogs show what a joining host would lose.
@@ -44,27 +47,32 @@ pub fn forecast_with_catalogs(
     desired: &DesiredCluster,
     observed: &ObservedCluster,
     catalogs: &Catalogs,
+    setup: &HostSetup,
     stages: &[Stage],
 ) -> Forecast {
     let (desired, mut changes) = (&*in_effect(desired, observed), Vec::new());
-    let end = follow(JoinReview { desired, present: observed, catalogs }, stages, &mut changes);
+    let end =
+        follow(JoinReview { desired, present: observed, catalogs }, setup, stages, &mut changes);
     Forecast { changes, blocked: end.err().map(Report::from) }
 }
 
 fn follow(
     joins: JoinReview<'_>,
+    setup: &HostSetup,
     stages: &[Stage],
     changes: &mut Vec<Plan<Proposed>>,
 ) -> Result<(), Obstacle> {
-    let (desired, mut projected) = (joins.desired, joins.present.clone());
+    let (mut desired, mut projected, mut setup) =
+        (Cow::Borrowed(joins.desired), joins.present.clone(), setup.clone());
+    projection::edit_hosts(&mut desired, &mut projected, &mut setup, stages);
     projection::apply(&mut projected, stages);
     for _ in 0..MOST_CHANGES {
-        let Some(mut next) = decide(desired, &projected)? else { break };
-        if next.is_only_reported(desired) {
+        let Some(mut next) = decide(&desired, &projected, &setup)? else { break };
+        if next.is_only_reported(&desired) {
             break;
         }
         joins.review(&mut next.plan, &projected)?;
-        let refusal = guard(next.plan.clone(), desired, &projected).err();
+        let refusal = guard(next.plan.clone(), &desired, &projected).err();
         if let Some(refusal) = refusal.filter(|refusal| !refusal.may_pass()) {
             let message = format!(
                 "the spec also needs the change \"{}\", which the guard {} refuses: {refusal}",
@@ -73,6 +81,7 @@ fn follow(
             );
             return Obstacle::stop(Blocker::LaterChangeRefused, message);
         }
+        projection::edit_hosts(&mut desired, &mut projected, &mut setup, &next.plan.stages);
         projection::apply(&mut projected, &next.plan.stages);
         changes.push(next.plan);
     }
@@ -85,6 +94,7 @@ fn follow(
 /// the QDevice. The cluster would stay smaller for as long as the obstacle lasts.
 pub(super) fn refuse_unreachable(
     joins: JoinReview<'_>,
+    setup: &HostSetup,
     Next { plan, motive, .. }: &Next,
 ) -> Result<(), Obstacle> {
     let must_wait = match motive {
@@ -92,7 +102,7 @@ pub(super) fn refuse_unreachable(
         Motive::ResumedRemoval => false,
         Motive::Spec => removes_a_voter(&plan.stages),
     };
-    match follow(joins, &plan.stages, &mut Vec::new()) {
+    match follow(joins, setup, &plan.stages, &mut Vec::new()) {
         Err(Obstacle { blocker, message }) if must_wait || !is_temporary(blocker) => {
             let message = format!(
                 "{message}; no change starts until the whole spec can be applied (the first would \

@@ -38,6 +38,7 @@ pub use forecast::{Forecast, forecast, forecast_with_catalogs};
 use crate::catalog::Catalogs;
 use crate::change::{Plan, Proposed};
 use crate::desired::DesiredCluster;
+use crate::host_setup::HostSetup;
 use crate::kinds::datacenter;
 use crate::kinds::join::guest_import;
 use crate::kinds::join::review::JoinReview;
@@ -67,7 +68,7 @@ pub struct Planned {
 /// Plans the next change of a cluster, without the hosts' catalogs.
 #[must_use]
 pub fn plan(desired: &DesiredCluster, observed: &ObservedCluster) -> Planned {
-    plan_with(desired, observed, &Catalogs::new(), None)
+    plan_with(desired, observed, &Catalogs::new(), &HostSetup::default(), None)
 }
 
 /// Plans the next change of a cluster. The catalogs show what a joining host would lose. With
@@ -76,10 +77,12 @@ pub(crate) fn plan_with(
     desired: &DesiredCluster,
     observed: &ObservedCluster,
     catalogs: &Catalogs,
+    setup: &HostSetup,
     symptoms: Option<&Symptoms>,
 ) -> Planned {
     let desired = &*in_effect(desired, observed);
-    let mut planned = report_next(JoinReview { desired, present: observed, catalogs }, symptoms);
+    let mut planned =
+        report_next(JoinReview { desired, present: observed, catalogs }, setup, symptoms);
     planned.report.waiting_for.extend(baseline::remarks(desired, observed));
     planned.report.waiting_for.extend(away_nodes::remarks(desired, observed));
     planned.report.waiting_for.extend(datacenter::plan::remarks(desired, observed));
@@ -89,23 +92,27 @@ pub(crate) fn plan_with(
     planned.report.waiting_for.extend(corosync_build::remark(desired, observed, has_plan));
     planned.report.waiting_for.extend(preflight::remarks(desired, observed));
     planned.report.waiting_for.extend(shared_nic::remarks(desired, observed));
-    if planned.report.state != State::Settled {
+    if planned.report.state != State::Settled && !setup.sets_management() {
         planned.report.waiting_for.extend(name_warnings(desired, observed));
     }
     planned
 }
 
-fn next(joins: JoinReview<'_>, symptoms: Option<&Symptoms>) -> Result<Option<Next>, Obstacle> {
+fn next(
+    joins: JoinReview<'_>,
+    setup: &HostSetup,
+    symptoms: Option<&Symptoms>,
+) -> Result<Option<Next>, Obstacle> {
     let JoinReview { desired, present: observed, catalogs } = joins;
-    let Some(symptoms) = symptoms else { return decide(desired, observed) };
-    let next = decide_with_repairs(desired, observed, symptoms)?;
+    let Some(symptoms) = symptoms else { return decide(desired, observed, setup) };
+    let next = decide_with_repairs(desired, observed, setup, symptoms)?;
     next.iter().try_for_each(|it| merge_review::review(&it.plan, observed, symptoms, catalogs))?;
     Ok(next)
 }
 
-fn report_next(joins: JoinReview<'_>, symptoms: Option<&Symptoms>) -> Planned {
+fn report_next(joins: JoinReview<'_>, setup: &HostSetup, symptoms: Option<&Symptoms>) -> Planned {
     let JoinReview { desired, present: observed, .. } = joins;
-    match next(joins, symptoms).and_then(|next| reachable(next, joins)) {
+    match next(joins, setup, symptoms).and_then(|next| reachable(next, joins, setup)) {
         Err(obstacle) => Planned { report: obstacle.into(), plan: None },
         Ok(None) => {
             let name = &desired.name;
@@ -146,11 +153,15 @@ fn report_next(joins: JoinReview<'_>, symptoms: Option<&Symptoms>) -> Planned {
 
 /// Returns the next change, unless a change that must follow it is impossible. An unfinished import
 /// stops no change, but the cluster does not match its spec until it has ended.
-fn reachable(mut next: Option<Next>, joins: JoinReview<'_>) -> Result<Option<Next>, Obstacle> {
+fn reachable(
+    mut next: Option<Next>,
+    joins: JoinReview<'_>,
+    setup: &HostSetup,
+) -> Result<Option<Next>, Obstacle> {
     let JoinReview { desired, present: observed, .. } = joins;
     if let Some(next) = next.as_mut().filter(|next| !next.is_only_reported(desired)) {
         joins.review(&mut next.plan, observed)?;
-        forecast::refuse_unreachable(joins, next)?;
+        forecast::refuse_unreachable(joins, setup, next)?;
     }
     match guest_import::unfinished(desired, observed) {
         Some(obstacle) if next.is_none() => Err(obstacle),

@@ -6,9 +6,10 @@ use crate::change::{Plan, Proposed, Stage};
 use crate::desired::{DesiredCluster, Drift};
 use crate::health::Code;
 use crate::health::symptoms::Symptoms;
+use crate::host_setup::HostSetup;
 use crate::kinds::{
-    authkey, detach, form, ha, join, pmxcfs, qdevice, recover, refresh, rejoin, remove, rescue,
-    restore, reunite, trust,
+    address, authkey, detach, form, ha, join, pmxcfs, qdevice, recover, refresh, rejoin, remove,
+    rename, rescue, restore, reunite, trust,
 };
 use crate::observed::ObservedCluster;
 use crate::planning::baseline::{MemberState, StartingState, away_nodes};
@@ -42,10 +43,11 @@ impl Next {
 pub(super) fn decide(
     desired: &DesiredCluster,
     observed: &ObservedCluster,
+    setup: &HostSetup,
 ) -> Result<Option<Next>, Obstacle> {
     let next = match repair(desired, observed)? {
         Some(repair) => Some(repair),
-        None => from_baseline(desired, observed)?,
+        None => from_baseline(desired, observed, setup)?,
     };
     checked(next, observed)
 }
@@ -63,10 +65,11 @@ fn checked(next: Option<Next>, observed: &ObservedCluster) -> Result<Option<Next
 pub(super) fn decide_with_repairs(
     desired: &DesiredCluster,
     observed: &ObservedCluster,
+    setup: &HostSetup,
     symptoms: &Symptoms,
 ) -> Result<Option<Next>, Obstacle> {
     let proposed = |plan| checked(Some(Next::new(plan, Motive::Repair, Vec::new())), observed);
-    let mut ordinary = decide(desired, observed);
+    let mut ordinary = decide(desired, observed, setup);
     let planned = ordinary.as_mut().ok().and_then(Option::as_mut).map(|next| &mut next.plan);
     // A rescue restarts a stuck pmxcfs itself.
     let rescues = planned.as_ref().is_some_and(|plan| plan.stages.iter().any(Stage::rescues));
@@ -115,18 +118,25 @@ fn repair(desired: &DesiredCluster, observed: &ObservedCluster) -> Result<Option
 fn from_baseline(
     desired: &DesiredCluster,
     observed: &ObservedCluster,
+    setup: &HostSetup,
 ) -> Result<Option<Next>, Obstacle> {
     let leaving = leaving(desired, observed);
     let next = match baseline::establish(desired, &leaving, observed)? {
         StartingState::Empty(_) if desired.dissolves => None,
         StartingState::Empty(nodes) => {
+            if let Some(host) = setup.renames.keys().next() {
+                let message = format!(
+                    "{host} can only be renamed once the cluster exists; create that without {host} first"
+                );
+                return Obstacle::stop(Blocker::NameMismatch, message);
+            }
             let (plan, later) = form::plan::plan(desired, observed, &nodes)?;
             Some(Next::new(plan, Motive::Spec, later))
         }
         StartingState::Cluster(baseline) => {
             let context = PlanContext { desired, observed, baseline: &baseline };
             authkey::plan::refuse_differing(context)?;
-            let next = of_cluster(context)?;
+            let next = of_cluster(context, setup)?;
             next.iter().try_for_each(|next| preflight::refuse_mixed(&baseline, &next.plan))?;
             next
         }
@@ -135,7 +145,7 @@ fn from_baseline(
 }
 
 /// Plans the next change of an existing cluster. Lost quorum and missing votes are repaired first.
-fn of_cluster(context: PlanContext<'_>) -> Result<Option<Next>, Obstacle> {
+fn of_cluster(context: PlanContext<'_>, setup: &HostSetup) -> Result<Option<Next>, Obstacle> {
     let PlanContext { desired, baseline, .. } = context;
     let removals = || remove::plan::later(baseline, None);
     if baseline.needs_recovery() {
@@ -168,7 +178,7 @@ fn of_cluster(context: PlanContext<'_>) -> Result<Option<Next>, Obstacle> {
         Some((id, joiner)) => {
             Some(Next::new(join::plan::resume(context, id, joiner)?, Motive::Repair, removals()))
         }
-        None => change(context)?,
+        None => change_with_hosts(context, setup)?,
     };
     with_ha_stages(next, context)
 }
@@ -194,7 +204,24 @@ fn with_ha_stages(next: Option<Next>, context: PlanContext<'_>) -> Result<Option
     next.map(extended).transpose()
 }
 
-/// Plans the next change of a healthy cluster.
+/// Plans the next change of a healthy cluster, with the edits of its hosts. A join or a link may need a
+/// name or an address. A member is renamed last, so that all other changes know it by one name.
+fn change_with_hosts(
+    context: PlanContext<'_>,
+    setup: &HostSetup,
+) -> Result<Option<Next>, Obstacle> {
+    let of_hosts = |plan: Option<_>| plan.map(|plan| Next::new(plan, Motive::Spec, Vec::new()));
+    let steps: [&dyn Fn() -> Result<Option<Next>, Obstacle>; 5] = [
+        &|| rename::plan::plan(context, setup, false).map(of_hosts),
+        &|| address::plan::add(context, setup).map(of_hosts),
+        &|| change(context),
+        &|| address::plan::finish(context, setup).map(of_hosts),
+        &|| rename::plan::plan(context, setup, true).map(of_hosts),
+    ];
+    steps.into_iter().find_map(|step| step().transpose()).transpose()
+}
+
+/// Plans the next change of corosync or /etc/pve.
 fn change(context: PlanContext<'_>) -> Result<Option<Next>, Obstacle> {
     let PlanContext { desired, baseline, .. } = context;
     let mut pending = pending::transport_first(pending::all(context)?, baseline)?.into_iter();

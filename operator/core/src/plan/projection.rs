@@ -3,13 +3,16 @@
 //! The prediction changes only what a stage changes. Every other fact, such as an address, a guest
 //! or a disconnected agent, stays as it is reported now.
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 
-use crate::change::{Action, ConfText, Probe, RepairAction, Stage, StageKind};
+use crate::change::{Action, ConfText, HostEdit, Probe, RepairAction, Stage, StageKind};
 use crate::conf::{Config, values_at_start};
 use crate::datacenter::{DatacenterView, DatacenterWrite};
+use crate::desired::DesiredCluster;
 use crate::guest_import::storage;
 use crate::ha::HaState;
+use crate::host_setup::HostSetup;
 use crate::ids::{Digest, Fingerprint, HostName, NodeId};
 use crate::inventory::InventoryState;
 use crate::observed::{FileView, HostView, KeyView, ObservedCluster};
@@ -25,6 +28,60 @@ pub(super) fn apply(observed: &mut ObservedCluster, stages: &[Stage]) {
     }
     update_membership(observed, &config);
     observed.left = Some(last.config.clone());
+}
+
+/// Applies the edits of addresses and names. The spec has a member's old name until its rename.
+pub(super) fn edit_hosts(
+    desired: &mut Cow<'_, DesiredCluster>,
+    observed: &mut ObservedCluster,
+    setup: &mut HostSetup,
+    stages: &[Stage],
+) {
+    for (host, action) in
+        stages.iter().flat_map(Stage::host_actions).filter(|(_, it)| !it.only_checks)
+    {
+        let Some((view, settings)) = observed.hosts.get_mut(host).zip(setup.settings.get_mut(host))
+        else {
+            continue;
+        };
+        match &action.edit {
+            HostEdit::AddAddress { interface, address, mtu, replaces, .. } => {
+                view.addresses.insert(*address);
+                view.cards.entry(interface.clone()).or_default().insert(*address);
+                settings.mtus.extend(mtu.map(|bytes| (interface.clone(), bytes)));
+                settings.moving.extend(replaces.filter(|_| settings.moving.is_empty()));
+                settings.moving.extend(
+                    replaces.map(|_| address.addr()).filter(|it| !settings.moving.contains(it)),
+                );
+            }
+            HostEdit::UseAddress { node, to, gateway, .. } if node.as_str() == view.hostname => {
+                (settings.name_address, view.fitness.name_addresses) =
+                    (Some(*to), Some([*to].into()));
+                settings.moving.sort_by_key(|address| address != to);
+                settings.gateways =
+                    gateway.map_or_else(|| settings.gateways.clone(), |gateway| vec![gateway]);
+            }
+            HostEdit::RemoveAddresses { addresses } => {
+                for nets in view.cards.values_mut().chain([&mut view.addresses]) {
+                    nets.retain(|net| !addresses.contains(&net.addr()));
+                }
+                settings.moving.clear();
+            }
+            HostEdit::Rename { to, .. }
+                if setup.renames.get(host).is_some_and(|it| it.to == *to) =>
+            {
+                setup.renames.remove(host);
+                view.hostname = to.to_string();
+                desired
+                    .to_mut()
+                    .nodes
+                    .iter_mut()
+                    .filter(|node| node.host == *host)
+                    .for_each(|node| node.name = to.clone());
+            }
+            HostEdit::UseAddress { .. } | HostEdit::Rename { .. } => {}
+        }
+    }
 }
 
 /// Updates the count of temporary extra votes. When a node's votes drop, its temporary votes count
@@ -211,6 +268,7 @@ fn act(view: &mut HostView, action: &Action, conf: &ConfText, member: Option<&Ho
         | Action::ImportCertificate { .. }
         | Action::StopDevice {}
         | Action::PutDeviceAway {}
+        | Action::EditHost(_)
         | Action::Repair(_) => {}
     }
 }

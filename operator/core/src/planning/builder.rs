@@ -261,6 +261,14 @@ impl<'a> PlanBuilder<'a> {
         self.stages.push(Stage { group: BTreeMap::new(), actions, ..stage });
     }
 
+    /// Gives the last stage at least this risk and this timeout.
+    pub fn raise(&mut self, risk: Risk, timeout_secs: u32) {
+        if let Some(stage) = self.stages.last_mut() {
+            stage.risk = stage.risk.max(risk);
+            stage.confirm_timeout_secs = stage.confirm_timeout_secs.max(timeout_secs);
+        }
+    }
+
     /// Adds a stage that starts a host which the previous stage added to the nodelist. Both stages
     /// share one rollback configuration.
     pub fn start(&mut self, summary: String, id: NodeId, host: HostName) {

@@ -6,6 +6,7 @@ pub(crate) mod baseline;
 pub(crate) mod builder;
 pub(crate) mod context;
 pub(crate) mod corosync_build;
+pub(crate) mod host_stage;
 pub(crate) mod managed_keys;
 pub(crate) mod name_resolution;
 pub(crate) mod preflight;

@@ -65,7 +65,7 @@ pages! { Blocker:
         prevents: "Proxmox VE finds its own entry in corosync.conf by the host name. Under another \
             name pmxcfs does not start, and the host has no /etc/pve.",
         act: "If a member was renamed, give it its old name back (`hostnamectl set-hostname`, and \
-            /etc/hosts). For a new name, the node must be removed and joined again. If the spec is \
+            /etc/hosts). Then `kubectl pvecm node rename OLD NEW` can give it a new one. If the spec is \
             wrong, correct the node's name, or point `hostRef` to the right PveHost."
     }
     SealingKeyMissing {
@@ -171,12 +171,12 @@ pages! { Blocker:
     }
     AgentTooOld {
         means: "The agent on a host is too old for something that the change does, or the CRDs are \
-            too old for it to report its features.",
+            too old for it to report its features. Or the host does not allow edits of its addresses and name.",
         prevents: "An agent that cannot read a change takes no part in it, nor in any later one. \
             The change would be rolled back on all hosts at every attempt.",
         act: "Upgrade the CRDs if they are older than the operator. On each host that is named, \
             one after the other, install the agent's package in the operator's version. This \
-            restarts only the agent."
+            restarts only the agent. To allow edits, run `pvecm-agent host-edits allow` on the host."
     }
     SshMissing {
         means: "Nothing accepts connections on port 22 of a host that is to join.",
@@ -352,7 +352,7 @@ pages! { Blocker:
         means: "Something in the cluster still refers to a member that is to leave: guests on it, \
             replication jobs, rules or groups of high availability, `nodes` of storages, backup \
             jobs, SDN zones, exit nodes, controllers and fabrics, or resource mappings. Or Ceph \
-            has a daemon on it.",
+            has a daemon on it. Or something uses an address or a name that is to change, and the message names it.",
         prevents: "The guests on that member could no longer be started, backed up or migrated, \
             not even by the machine itself, and their IDs would stay in use. A replication job to \
             a removed node can neither run nor be deleted. Ceph would lose a monitor, or the \

@@ -9,7 +9,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use super::state::OpenChange;
-use crate::change::{Action, Kind, Risk, Stage, StageKind};
+use crate::change::{Action, HostEdit, Kind, Risk, Stage, StageKind};
 use crate::desired::{Approval, MaxRisk, Rollout};
 use crate::ids::HostName;
 use crate::observed::ObservedCluster;
@@ -73,6 +73,9 @@ pub fn need_of_stages(stages: &[Stage], rollout: &Rollout) -> Option<Need> {
         Action::RestoreLocalConfig { unmanaged: true, .. } => Some(Need::UnmanagedEdit),
         // The host's own report is the only evidence that it is the member that it claims to be.
         Action::RejoinCluster { generation: Some(_) } | Action::Repair(_) => Some(Need::Always),
+        Action::EditHost(it) if !matches!(it.edit, HostEdit::AddAddress { .. }) => {
+            Some(Need::Always)
+        }
         Action::ImportGuests(_) => Some(Need::GuestImport),
         _other => None,
     };
@@ -199,7 +202,9 @@ impl Interruption {
         Self {
             reset_hosts: reset.map(|(host, _)| host.clone()).collect(),
             rescues: stages.iter().any(|stage| {
-                stage.rescues() || [Kind::Pmxcfs, Kind::Trust].contains(&stage.change_kind())
+                stage.rescues()
+                    || stage.edits_hosts()
+                    || [Kind::Pmxcfs, Kind::Trust].contains(&stage.change_kind())
             }),
             risk: Stage::worst(stages),
             hosts: stopping().flat_map(stopped).cloned().collect(),

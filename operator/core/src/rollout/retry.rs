@@ -58,7 +58,10 @@ fn after_failures(state: &ClusterState, proposed: &Plan<Proposed>) -> Option<Del
     if reports_unfit_path(&error) {
         return stalled(StallReason::UnfitPath { change, error });
     }
-    let Some(&delay) = DELAYS.get(times - 1) else {
+    // Each attempt to edit a host could cut it off for a while, so the administrator starts the next.
+    let edits_hosts =
+        last.summary == proposed.summary && proposed.stages.iter().any(Stage::edits_hosts);
+    let Some(&delay) = DELAYS.get(times - 1).filter(|_| !edits_hosts) else {
         return stalled(StallReason::RetriesExhausted { change, error, times });
     };
     wait(WaitReason::RetryBackoff { change, error, delay }, delay, state.outcome_age)

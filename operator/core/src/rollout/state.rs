@@ -9,6 +9,7 @@ use super::wait::StagePosition;
 use crate::catalog::Catalogs;
 use crate::change::{Parent, Stage, StageResult};
 use crate::desired::{DesiredCluster, InvalidSpec};
+use crate::host_setup::HostSetup;
 use crate::ids::{ChangeNumber, Digest, HostName};
 use crate::observed::{AppliedStage, HostView, ObservedCluster};
 use crate::plan::{Planned, Symptoms, plan_with};
@@ -49,6 +50,7 @@ pub struct PlanCache {
     /// Inputs of the planner. They are here because the released types of the others cannot grow.
     catalogs: Catalogs,
     symptoms: Option<Symptoms>,
+    setup: HostSetup,
     /// The node whose maintenance holds back new changes.
     pub(super) maintained: Option<String>,
     planned: OnceLock<Planned>,
@@ -57,14 +59,27 @@ pub struct PlanCache {
 impl PlanCache {
     /// An empty cache for a planner that compares joins with these catalogs.
     #[must_use]
-    pub const fn new(catalogs: Catalogs) -> Self {
-        Self { catalogs, symptoms: None, maintained: None, planned: OnceLock::new() }
+    pub fn new(catalogs: Catalogs) -> Self {
+        Self { catalogs, ..Self::default() }
     }
 
     /// An empty cache for a planner that also repairs these symptoms.
     #[must_use]
     pub fn repairing(self, symptoms: Option<Symptoms>) -> Self {
-        Self { symptoms, ..Self::new(self.catalogs) }
+        Self { symptoms, planned: OnceLock::new(), ..self }
+    }
+
+    /// An empty cache for a planner that also edits the hosts' addresses and names.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn editing(self, setup: HostSetup) -> Self {
+        Self { setup, planned: OnceLock::new(), ..self }
+    }
+
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn setup(&self) -> &HostSetup {
+        &self.setup
     }
 
     /// Holds back new changes during the maintenance of a node.
@@ -114,6 +129,7 @@ impl ClusterState {
             && has_same_stages
             && self.plan.catalogs == earlier.plan.catalogs
             && self.plan.symptoms == earlier.plan.symptoms
+            && self.plan.setup == earlier.plan.setup
         {
             self.plan.planned = earlier.plan.planned;
         }
@@ -121,9 +137,10 @@ impl ClusterState {
 
     /// Returns the planner's result. `desired` is the value of [`Self::desired`].
     pub(super) fn planned(&self, desired: &DesiredCluster) -> &Planned {
-        let PlanCache { catalogs, symptoms, planned, maintained: _ } = &self.plan;
+        let PlanCache { catalogs, symptoms, setup, planned, maintained: _ } = &self.plan;
         planned.get_or_init(|| {
-            let ordinary = || plan_with(desired, &self.observed, catalogs, symptoms.as_ref());
+            let ordinary =
+                || plan_with(desired, &self.observed, catalogs, setup, symptoms.as_ref());
             self.rescue_despite_stage(desired).unwrap_or_else(ordinary)
         })
     }
@@ -139,7 +156,13 @@ impl ClusterState {
         for (_, view) in idle.hosts.iter_mut().filter(|(host, _)| hosts.contains(host)) {
             view.applied = None;
         }
-        let planned = plan_with(desired, &idle, &self.plan.catalogs, self.plan.symptoms.as_ref());
+        let planned = plan_with(
+            desired,
+            &idle,
+            &self.plan.catalogs,
+            &self.plan.setup,
+            self.plan.symptoms.as_ref(),
+        );
         let rescues = planned.plan.iter().flat_map(|plan| &plan.stages).any(Stage::rescues);
         rescues.then_some(planned)
     }

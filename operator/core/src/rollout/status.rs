@@ -186,7 +186,9 @@ pub enum StallReason {
     },
     /// All attempts for this spec were rolled back.
     #[error(
-        "rolled back {times} times, last error: {error}; fix the cause, and run `{}`", retry_command(.change)
+        "rolled back{}: {error}; fix the cause, and run `{}`",
+        if *.times > 1 { format!(" {} times, last error", .times) } else { String::new() },
+        retry_command(.change)
     )]
     RetriesExhausted {
         /// The name of the last change.

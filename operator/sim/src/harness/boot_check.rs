@@ -33,6 +33,7 @@ pub async fn keep_running(shared: Shared) {
 async fn run(shared: Shared, at: usize, pid: u64) {
     let (boot, own) = shared.with(|world| (world.hosts[at].boot, world.newest_copy(at)));
     let port = Port::new(shared.clone(), at, pid).for_boot_check();
+    port.boot_settings();
     let world = shared.clone();
     let pass = tokio::spawn(async move {
         let host = port.host();
@@ -148,7 +149,7 @@ impl World {
     fn answers(&mut self, at: usize, peer: &Peer, address: &str) -> Option<Said> {
         let (name, other) = (self.hosts[at].name.clone(), self.at_address(at, address)?);
         let host = &self.hosts[other];
-        let lets_in = host.name == peer.name.as_str() && host.db.answers(&name);
+        let lets_in = host.hostname == peer.name.as_str() && host.db.answers(&name);
         if host.mode == Mode::Down || !lets_in {
             return None;
         }
@@ -191,14 +192,14 @@ impl World {
         let (theirs, mine) = (self.parse(first), self.parse(own));
         let (Some(config), Some(before)) = (theirs.config(), mine.config()) else { return };
         let host = &self.hosts[at];
-        let me = before.nodes.iter().find(|node| node.name.as_str() == host.name);
+        let me = before.nodes.iter().find(|node| host.is_node(node.name.as_str()));
         let Some(me) = me.filter(|_| theirs.version > mine.version) else { return };
         // A configuration that shares no other node with the old one belongs to another cluster.
         let has_it = |node: &Node| config.node(node.id).is_some_and(|same| same.name == node.name);
         if !before.nodes.iter().any(|node| node.id != me.id && has_it(node)) {
             return;
         }
-        let listed = has_it(me);
+        let listed = config.node(me.id).is_some_and(|same| host.is_node(same.name.as_str()));
         let has = host.disk.get(&DiskFile::Conf) == Some(first);
         if !listed && !host.is_blocked() {
             self.broken(format!(

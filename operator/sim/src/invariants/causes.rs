@@ -112,8 +112,13 @@ impl World {
                     || self.has_path_changed(&ring, &self.ring_of(*other)))
         };
         let votes = |other: usize| {
-            let name = &self.hosts[other].name;
-            Some(config.nodes.iter().find(|node| node.name.as_str() == name)?.votes())
+            Some(
+                config
+                    .nodes
+                    .iter()
+                    .find(|node| self.hosts[other].is_node(node.name.as_str()))?
+                    .votes(),
+            )
         };
         let of_nodes: u32 = (0..self.hosts.len()).filter(is_lost).filter_map(votes).sum();
         // QNetd also withdraws its vote from a ring that has lost members.

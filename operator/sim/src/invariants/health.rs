@@ -82,7 +82,11 @@ impl World {
     fn mistakes(&self, problems: &[Value]) -> BTreeSet<Mistake> {
         let mut mistakes = BTreeSet::new();
         for (at, host) in self.hosts.iter().enumerate() {
-            let is_about = |it: &&Value| it["node"] == host.name || it["peer"] == host.name;
+            let is_about = |it: &&Value| {
+                ["node", "peer"]
+                    .iter()
+                    .any(|key| host.is_node(it[key].as_str().unwrap_or_default()))
+            };
             let own: Vec<&str> =
                 problems.iter().filter(is_about).filter_map(|it| it["code"].as_str()).collect();
             let is_member = |it: &Value| it["name"] == host.name && !it["nodeId"].is_null();

@@ -112,8 +112,9 @@ impl World {
         };
         let quorate = || self.hosts.iter().filter(|h| h.quorate()).flat_map(|h| &h.daemon);
         let online = list("nodes").filter(|node| node["online"] == true);
-        let online =
-            online.filter_map(|node| self.hosts.iter().position(|h| node["name"] == h.name));
+        let online = online.filter_map(|node| {
+            self.hosts.iter().position(|h| h.is_node(node["name"].as_str().unwrap_or_default()))
+        });
         let offline = online.filter(|at| !quorate().any(|daemon| daemon.members.contains(at)));
         let mut claims: Vec<Claim> = offline.map(Claim::Online).collect();
         if quorate().next().is_none() && list("conditions").any(says_quorate) {

@@ -82,8 +82,7 @@ impl World {
         let Some(bytes) = self.hosts[at].disk.get(&DiskFile::Conf).cloned() else { return Ok(()) };
         let parsed = self.parse(&bytes);
         let config = parsed.config.as_ref().map_err(Clone::clone)?;
-        let name = &self.hosts[at].name;
-        let node = config.nodes.iter().find(|node| node.name.as_str() == name);
+        let node = config.nodes.iter().find(|node| self.hosts[at].is_node(node.name.as_str()));
         let id = node.ok_or("no node entry for this host")?.id;
         let key = self.hosts[at].disk.get(&DiskFile::Authkey).cloned();
         let key = key.ok_or("cannot read the authkey")?;

@@ -27,12 +27,31 @@ pub enum Mode {
     Cluster,
 }
 
+/// The part of a host that only host edits use.
+#[derive(Debug, Default)]
+pub struct Settings {
+    /// Whether it allows them. Only then does it have the files.
+    pub allows_edits: bool,
+    /// The files by path, without /etc/hosts.
+    pub files: BTreeMap<String, String>,
+    /// The interface of a network `n`, if it is not `ethn`.
+    pub interfaces: BTreeMap<u8, String>,
+    /// The default route.
+    pub gateway: Option<IpAddr>,
+    /// The name that the spec gives it in place of its first one.
+    pub new_name: Option<String>,
+}
+
 /// A simulated host.
 #[derive(Debug)]
 #[expect(clippy::struct_excessive_bools, reason = "independent fault flags")]
 pub struct Host {
-    /// Its name: `n1`, `n2` ...
+    /// The name of its `PveHost`: `n1`, `n2` ...
     pub name: String,
+    /// Its host name, which is the same until it is renamed.
+    pub hostname: String,
+    /// Its network configuration.
+    pub settings: Settings,
     /// Whether it has power.
     pub up: bool,
     /// Whether the administrator keeps it powered off.
@@ -131,6 +150,8 @@ impl Host {
         let address_on = |network: u8| (network, format!("10.0.{network}.{}", at + 1));
         Self {
             name: format!("n{}", at + 1),
+            hostname: format!("n{}", at + 1),
+            settings: Settings::default(),
             up: true,
             off: false,
             declaration: None,
@@ -176,6 +197,12 @@ impl Host {
             connected_since: 0,
             works: None,
         }
+    }
+
+    /// Whether a node of this name is this host, before or after its rename.
+    #[must_use]
+    pub fn is_node(&self, name: &str) -> bool {
+        self.name == name || self.settings.new_name.as_deref() == Some(name)
     }
 
     /// The network of one of this host's addresses.

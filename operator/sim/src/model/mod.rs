@@ -17,6 +17,7 @@ mod power;
 mod qdevice;
 mod restarts;
 mod rings;
+pub mod settings;
 mod stall;
 mod watch;
 mod writes;

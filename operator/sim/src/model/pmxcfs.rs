@@ -28,6 +28,8 @@ pub struct Db {
     pub removed_nodes: BTreeMap<String, RemovedNodeAccess>,
     /// The guests, each with the index of the host whose directory contains its configuration.
     pub guests: BTreeMap<u32, usize>,
+    /// The new names of the directories of renamed hosts, by their index.
+    pub renamed: BTreeMap<usize, String>,
     /// The guests' firewall rules, and storage.cfg.
     pub guest_files: ImportFiles,
     /// The directories in /etc/pve/nodes that the first node of a new cluster has created.

@@ -35,11 +35,13 @@ pub enum Feature {
     Imports,
     /// After convergence, pmxcfs, addresses or a whole node break, and the spec enables repairs.
     Repairs,
+    /// After convergence, the spec gives the hosts addresses, moves them, or renames a node.
+    HostEdits,
 }
 
 /// Each feature with its command-line name and its chance in a thousand. Those without a chance
 /// are drawn by [`World::choose_features`] and [`World::choose_formation`].
-const ALL: [(Feature, &str, u64); 12] = [
+const ALL: [(Feature, &str, u64); 13] = [
     (Feature::Ha, "ha", 330),
     (Feature::Qdevice, "qdevice", 300),
     (Feature::Guests, "guests", 250),
@@ -52,6 +54,7 @@ const ALL: [(Feature, &str, u64); 12] = [
     (Feature::Rescue, "rescue", 0),
     (Feature::Imports, "imports", 0),
     (Feature::Repairs, "repairs", 0),
+    (Feature::HostEdits, "host-edits", 0),
 ];
 
 /// A set of features.
@@ -144,6 +147,7 @@ impl World {
             0 => drawn.with(Feature::BadEdits),
             1 => drawn.with(Feature::Rescue),
             2 | 3 => drawn.with(Feature::Repairs),
+            4 => drawn.with(Feature::HostEdits),
             _none => drawn,
         });
         let fails_over = features.has(Feature::Ha) || features.has(Feature::Qdevice);

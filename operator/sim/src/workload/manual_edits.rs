@@ -101,7 +101,7 @@ impl World {
         let Some(config) = parsed.config() else { return };
         for at in 0..self.hosts.len() {
             let host = &self.hosts[at];
-            let listed = config.nodes.iter().any(|node| node.name.as_str() == host.name);
+            let listed = config.nodes.iter().any(|node| host.is_node(node.name.as_str()));
             // A host without corosync.conf was never a member, and joining it is not a repair.
             if host.edited && host.up && !listed {
                 // The host has left the cluster, but its agent can report that only if its

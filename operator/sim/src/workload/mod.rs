@@ -7,6 +7,7 @@ pub mod faults;
 pub mod features;
 pub mod formation;
 pub mod guests;
+pub mod host_edits;
 pub mod imports;
 pub mod manual_edits;
 pub mod repairs;

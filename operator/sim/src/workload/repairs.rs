@@ -102,7 +102,7 @@ async fn damage_newest(shared: &Shared, at: usize, members: &[usize]) {
     });
 }
 
-async fn approve_under_faults(shared: &Shared, members: &[usize]) {
+pub(super) async fn approve_under_faults(shared: &Shared, members: &[usize]) {
     let mut cuts_power = shared.with(|world| {
         if world.feature_rng.chance(500) {
             world.rates = Rates { agent_crash: 40, operator_crash: 60, ..Rates::default() };

@@ -161,7 +161,7 @@ impl DesiredSpec {
             return Err(format!("the nodelist is {names:?}"));
         }
         for (at, votes) in &self.nodes {
-            let name = format!("n{}", at + 1);
+            let name = hosts[*at].settings.new_name.as_ref().unwrap_or(&hosts[*at].name);
             let Some(node) = config.nodes.iter().find(|node| node.name.as_str() == name) else {
                 return Err(format!("{name} is not in the nodelist {names:?}"));
             };
@@ -171,7 +171,7 @@ impl DesiredSpec {
                 return Err(format!("{name} has {} votes, not {votes:?}", node.votes()));
             }
             for (number, link) in &self.links {
-                let address = hosts[*at].addresses[&link.network].clone();
+                let address = hosts[*at].addresses.get(&link.network).cloned().unwrap_or_default();
                 let found = node.addresses.iter().find(|(known, _)| known.get() == *number);
                 if found.is_none_or(|(_, known)| *known != address) {
                     return Err(format!("{name} has no {address} on link {number}"));

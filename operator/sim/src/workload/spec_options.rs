@@ -43,6 +43,12 @@ pub struct SpecOptions {
     pub typo: Option<usize>,
     /// `repairs.enabled`.
     pub repairs: bool,
+    /// The network in which the hosts get an address on a free card.
+    pub assigned: Option<u8>,
+    /// The management network, and the last byte of its gateway.
+    pub management: Option<(u8, u8)>,
+    /// The index of a member that is renamed, as from `n3` to `r3`.
+    pub renamed: Option<usize>,
 }
 
 impl SpecOptions {
@@ -51,12 +57,23 @@ impl SpecOptions {
         if self.repairs {
             spec["repairs"] = json!({"enabled": true});
         }
+        if let Some(network) = self.assigned {
+            spec["networks"] = json!([{"network": format!("10.0.{network}.0/24"), "interface": format!("eth{network}")}]);
+        }
+        if let Some((network, gateway)) = self.management {
+            spec["management"] = json!({"network": format!("10.0.{network}.0/24"), "gateway": format!("10.0.{network}.{gateway}")});
+        }
         if self.disarm {
             spec["rollout"]["highAvailability"] = json!("Disarm");
         }
         for node in spec["nodes"].as_array_mut().into_iter().flatten() {
             if let Some(at) = self.typo.filter(|at| node["name"] == format!("n{}", at + 1)) {
                 node["name"] = json!(format!("m{}", at + 1));
+            }
+            if let Some(at) = self.renamed.filter(|at| node["name"] == format!("n{}", at + 1)) {
+                node["hostRef"] = json!({"name": node["name"]});
+                node["previousName"] =
+                    std::mem::replace(&mut node["name"], json!(format!("r{}", at + 1)));
             }
             if self.device.is_some() {
                 node["votes"] = json!(1);

@@ -65,6 +65,8 @@ const ROLLOUT_HANDOFF: &str = "operator/core/src/rollout/handoff.rs";
 const ROLLOUT_PROGRESS: &str = "operator/core/src/rollout/progress.rs";
 const ROLLOUT_RETRY: &str = "operator/core/src/rollout/retry.rs";
 const ROLLOUT_STALENESS: &str = "operator/core/src/rollout/staleness.rs";
+const HOST_EDIT: &str = "operator/agent/src/host_edit.rs";
+const AGENT_RENAME: &str = "operator/agent/src/kinds/rename.rs";
 const TRUST_HOST: &str = "operator/core/src/kinds/trust/host.rs";
 
 /// All mutations, numbered from 1 in this order.
@@ -465,7 +467,7 @@ pub const BUGS: &[Bug] = &[
     },
     Bug {
         name: "the first change starts although the spec cannot be reached",
-        edits: &[(PLAN, "forecast::refuse_unreachable(joins, next)", "Ok(())")],
+        edits: &[(PLAN, "forecast::refuse_unreachable(joins, setup, next)", "Ok(())")],
     },
     Bug {
         name: "a restarting LRM counts as idle",
@@ -536,5 +538,21 @@ pub const BUGS: &[Bug] = &[
     Bug {
         name: "a node that is cut off reports that it is standalone, and stays a member",
         edits: &[(AGENT_DETACH, "remove::become_standalone(host, task, shared).await", "Ok(())")],
+    },
+    Bug {
+        name: "a rollback of a host edit leaves the new files",
+        edits: &[(
+            HOST_EDIT,
+            "record.files.iter().try_for_each(|(path, text)| write(host, path, text))?",
+            "()",
+        )],
+    },
+    Bug {
+        name: "a renamed host leaves its guests in the old directory",
+        edits: &[(
+            AGENT_RENAME,
+            "finish(host, task, from).await.map_err(ActionError::Failed)",
+            "write(host, RENAMING, \"\").map_err(not_started)",
+        )],
     },
 ];

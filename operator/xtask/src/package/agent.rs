@@ -23,6 +23,9 @@ pub fn stage(build: Build) -> Result<Staging> {
     for (from, to) in [
         ("pvecm-agent.service", "pvecm-agent.service"),
         ("pvecm-agent-gate.service", "pvecm-agent-gate.service"),
+        ("pvecm-agent-host-edit.service", "pvecm-agent-host-edit.service"),
+        ("pvecm-agent-host-edit.timer", "pvecm-agent-host-edit.timer"),
+        ("pvecm-agent-rename.service", "pvecm-agent-rename.service"),
         ("corosync-held.conf", "corosync.service.d/pvecm-agent.conf"),
     ] {
         staging.copy(from, &format!("{UNITS}/{to}"), 0o644)?;

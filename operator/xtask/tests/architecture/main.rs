@@ -33,6 +33,7 @@ const AGENT_LAYERS: &[&[&str]] = &[
         "catalog",
         "encryption",
         "guest_import",
+        "host_edit",
         "identity",
         "inspect",
         "inventory",
@@ -50,13 +51,13 @@ const AGENT_LAYERS: &[&[&str]] = &[
     &["execute", "monitor", "qnetd", "repair"],
     &["status"],
     &["notify"],
-    &["agent", "boot_check", "doctor", "enrol"],
+    &["agent", "boot_check", "doctor", "edit_commands", "enrol"],
     &["cli"],
 ];
 
 /// The agent's components. They use no other one, and reach the host only through the ports.
 const COMPONENTS: &[&str] = &["execute", "monitor", "qnetd", "repair"];
-const USE_ADAPTERS: &[&str] = &["api", "boot_check", "cli", "doctor", "enrol"];
+const USE_ADAPTERS: &[&str] = &["api", "boot_check", "cli", "doctor", "edit_commands", "enrol"];
 
 /// The crates that the core may use. None of them does I/O, reads a clock or draws random numbers.
 const PURE_CRATES: &[&str] =

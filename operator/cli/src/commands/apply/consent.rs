@@ -3,7 +3,7 @@
 //! The operator plans each change again when its turn comes, so a later change can differ from its
 //! forecast. Changes are therefore compared by content and not by their summary or position.
 
-use pvecm_core::change::{Action, ConfText, Stage};
+use pvecm_core::change::{Action, ConfText, HostEdit, Stage};
 use pvecm_core::ids::ConfigVersion;
 
 use crate::render::plan_output::{PlanOutput, PlanView};
@@ -18,12 +18,18 @@ struct Accepted {
     /// Why it needs approval. A different reason is a warning that the user has not seen.
     waits: Option<String>,
     stages: Vec<Stage>,
+    /// The user has to see the changes before it work, and is asked again.
+    is_provisional: bool,
 }
 
 impl Consent {
     /// Accepts every change of a plan.
     pub fn to(answer: &PlanOutput) -> Self {
-        Self(answer.changes().map(Accepted::of).collect())
+        let accepted = |(at, change)| Accepted {
+            is_provisional: at > 0 && removes_addresses(change),
+            ..Accepted::of(change)
+        };
+        Self(answer.changes().enumerate().map(accepted).collect())
     }
 
     /// Whether every change of a newer plan was accepted.
@@ -34,7 +40,7 @@ impl Consent {
     /// Uses up the consent to a change; false if there is none. A retry after a rollback interrupts
     /// the cluster a second time, so it needs a new one.
     pub fn take(&mut self, change: &PlanView) -> bool {
-        self.position(change).map(|at| self.0.remove(at)).is_some()
+        self.position(change).map(|at| self.0.remove(at)).is_some_and(|it| !it.is_provisional)
     }
 
     fn position(&self, change: &PlanView) -> Option<usize> {
@@ -53,8 +59,18 @@ impl Accepted {
             summary: change.summary.clone(),
             waits: change.waits.clone(),
             stages: change.planned.iter().map(comparable).collect(),
+            is_provisional: false,
         }
     }
+}
+
+/// Whether a change removes former management addresses.
+pub(super) fn removes_addresses(change: &PlanView) -> bool {
+    change
+        .planned
+        .iter()
+        .flat_map(Stage::host_actions)
+        .any(|(_, it)| matches!(it.edit, HostEdit::RemoveAddresses { .. }))
 }
 
 /// Removes the details that may differ between the previewed change and the real one. A superseded

@@ -9,7 +9,7 @@ use pvecm_crds::condition::{kind, reason};
 use pvecm_crds::{PveChange, PveCluster};
 use tokio::time::{Instant, sleep, timeout};
 
-use super::consent::Consent;
+use super::consent::{Consent, removes_addresses};
 use crate::commands::approve;
 use crate::exit::Verdict;
 use crate::failure;
@@ -183,7 +183,11 @@ impl Rollout<'_> {
             )));
         }
         if !self.consent.take(shown) {
-            output::say(format!("{name} was not in the plan, or is a retry. The plan is now:"))?;
+            output::say(if removes_addresses(shown) {
+                "The new addresses are in use. Check that you reach every node there, before the old ones go:".to_owned()
+            } else {
+                format!("{name} was not in the plan, or is a retry. The plan is now:")
+            })?;
             output::show(&render(&answer, self.options.diff))?;
             if !self.options.may_ask || confirm(ask, "Approve these changes?")? != Some(true) {
                 return Ok(unapproved(format!(

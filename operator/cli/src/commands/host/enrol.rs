@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use anyhow::Context as _;
+use anyhow::{Context as _, ensure};
 use jiff::Timestamp;
 
 use crate::connection::Connection;
@@ -53,6 +53,10 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
 
 async fn print_file(name: &str, args: &Args, connection: &Connection) -> anyhow::Result<()> {
     let settings = args.settings.resolve(connection)?;
+    ensure!(
+        !settings.allows_host_edits,
+        "--allow-host-edits needs --ssh; or run `pvecm-agent host-edits allow` on {name}"
+    );
     let host = name.parse().context("no host can be enrolled under this name")?;
     let request = Request { host, witness: args.witness, renew: args.renew, settings };
     let (client, _) = connection.connect().await?;

@@ -5,6 +5,7 @@ use std::time::Duration;
 use anyhow::{Context as _, bail};
 use kube::api::{Patch, PatchParams};
 use kube::{Api, ResourceExt as _};
+use pvecm_core::ids::NodeName;
 use pvecm_crds::PveHost;
 use pvecm_crds::host::Role;
 use serde_json::{Value, json};
@@ -16,7 +17,7 @@ use crate::enrolment::{Settings, SettingsArgs};
 use crate::exit::Verdict;
 use crate::field_owner::{FIELD_MANAGER, owner};
 use crate::provision::{Checked, Enroller, Failures, Inventory, Package, PackageArg};
-use crate::source::live;
+use crate::source::live::{self, allows_edits};
 use crate::ssh::Destination;
 use crate::{output, prompt};
 
@@ -33,6 +34,7 @@ pub struct EnrolFlags {
 pub struct Enrolment {
     package: Package,
     settings: Settings,
+    name: Option<String>,
 }
 
 impl EnrolFlags {
@@ -41,11 +43,17 @@ impl EnrolFlags {
         Ok(Enrolment {
             package: self.package.read()?,
             settings: self.settings.resolve(connection)?,
+            name: None,
         })
     }
 }
 
 impl Enrolment {
+    /// Names the `PveHost` of a new machine after its future name.
+    pub fn named(self, name: Option<&NodeName>) -> Self {
+        Self { name: name.map(NodeName::to_string), ..self }
+    }
+
     /// Returns the `PveHost`s of these machines, or the command's verdict. A machine is enrolled over SSH,
     /// unless it is given by the name of a connected `PveHost`.
     pub async fn hosts(
@@ -56,12 +64,15 @@ impl Enrolment {
         connection: &Connection,
     ) -> anyhow::Result<Result<Vec<PveHost>, Verdict>> {
         let inventory = &Inventory::read(connection).await?;
-        let is_connected = |name: &str| {
-            inventory.hosts.iter().any(|it| it.name_any() == name && live::is_connected(it))
-        };
+        let needs_consent = self.settings.allows_host_edits && role == Role::Member;
+        let is_ready =
+            |host: &PveHost| live::is_connected(host) && (!needs_consent || allows_edits(host));
+        let is_enrolled =
+            |name: &str| inventory.hosts.iter().any(|it| it.name_any() == name && is_ready(it));
         let (enrolled, others): (Vec<_>, Vec<_>) =
-            given.iter().cloned().partition(|it| is_connected(&it.to_string()));
-        let mut names: Vec<String> = enrolled.iter().map(ToString::to_string).collect();
+            given.iter().cloned().partition(|it| it.bare_name().is_some_and(is_enrolled));
+        let mut names: Vec<String> =
+            enrolled.iter().filter_map(Destination::bare_name).map(str::to_owned).collect();
         if !others.is_empty() {
             match Box::pin(self.enrol(inventory, &others, role, flags)).await? {
                 Ok(more) => names.extend(more),
@@ -70,7 +81,7 @@ impl Enrolment {
         }
         let mut hosts = Vec::new();
         for name in names {
-            let host = reported(inventory, &name).await?;
+            let host = reported(inventory, &name, needs_consent).await?;
             if host.spec.role != role {
                 bail!(
                     "{name} is enrolled as a {:?}, not as a {role:?}; name another host",
@@ -89,7 +100,7 @@ impl Enrolment {
         role: Role,
         flags: &ApplyFlags,
     ) -> anyhow::Result<Result<Vec<String>, Verdict>> {
-        let Self { package, settings } = self;
+        let Self { package, settings, name } = self;
         let enroller = Enroller {
             inventory,
             settings,
@@ -103,7 +114,10 @@ impl Enrolment {
         }
         enroller.check_settings().await?;
         let mut failures = Failures::default();
-        let sessions = failures.log_in(given).await;
+        let mut sessions = failures.log_in(given).await;
+        for (session, name) in sessions.iter_mut().zip(name) {
+            session.facts.hostname.clone_from(name);
+        }
         let hosts = enroller.check(sessions, &mut failures).await;
         if let Some(verdict) = failures.verdict("nothing was changed") {
             return Ok(Err(verdict));
@@ -136,7 +150,11 @@ impl Enrolment {
 }
 
 /// Reads a host. The first status of a new agent lacks facts that it reports moments later.
-async fn reported(inventory: &Inventory, name: &str) -> anyhow::Result<PveHost> {
+async fn reported(
+    inventory: &Inventory,
+    name: &str,
+    needs_consent: bool,
+) -> anyhow::Result<PveHost> {
     let api = Api::namespaced(inventory.client.clone(), &inventory.namespace);
     let deadline = Instant::now() + Duration::from_secs(10);
     loop {
@@ -146,7 +164,8 @@ async fn reported(inventory: &Inventory, name: &str) -> anyhow::Result<PveHost> 
         let is_complete = host
             .status
             .as_ref()
-            .is_some_and(|it| it.name_addresses.is_some() && it.catalog.is_some());
+            .is_some_and(|it| it.name_addresses.is_some() && it.catalog.is_some())
+            && (!needs_consent || allows_edits(&host));
         if is_complete || host.spec.role == Role::Witness || Instant::now() >= deadline {
             return Ok(host);
         }

@@ -7,6 +7,7 @@ use clap::value_parser;
 use ipnet::IpNet;
 use serde_json::{Value, json};
 
+use super::interfaces::InterfaceFlags;
 use crate::commands::editor::{EditFlags, Editor};
 use crate::connection::Connection;
 use crate::exit::Verdict;
@@ -17,7 +18,7 @@ const LAST: u8 = 7;
 /// The `link` commands.
 #[derive(Debug, clap::Subcommand)]
 pub enum Command {
-    /// Add a link. Every node needs one address in its network.
+    /// Add a link. Every node needs one address in its network, or gets it with --interface.
     Add {
         #[command(flatten)]
         network: NetworkArg,
@@ -61,8 +62,10 @@ pub struct LinkArg {
 #[derive(Debug, clap::Args)]
 pub struct NetworkArg {
     /// The network, such as 10.52.0.0/24.
-    #[arg(value_name = "CIDR", value_parser = network)]
+    #[arg(id = "network", value_name = "CIDR", value_parser = network)]
     cidr: IpNet,
+    #[command(flatten)]
+    interface: InterfaceFlags,
 }
 
 /// Parses a network. An address with its prefix length stands for its network.
@@ -78,8 +81,7 @@ impl Command {
         | Self::Move { flags, .. }
         | Self::Remove { flags, .. }
         | Self::Prefer { flags, .. }) = &self;
-        let editor = Editor::open(connection, flags.cluster_name.as_deref()).await?;
-        editor.apply(&flags.apply, |spec, _| self.edit(spec)).await
+        Editor::edit(connection, flags, |spec, _| self.edit(spec)).await
     }
 
     pub(super) fn edit(&self, spec: &mut Value) -> anyhow::Result<()> {
@@ -95,8 +97,11 @@ impl Command {
                 all.join(", ")
             );
         }
+        if let Self::Add { network, .. } | Self::Move { network, .. } = self {
+            network.interface.edit(spec, &network.cidr.to_string());
+        }
         match self {
-            Self::Add { network: NetworkArg { cidr }, .. } => {
+            Self::Add { network: NetworkArg { cidr, .. }, .. } => {
                 // A second run follows the change of the first.
                 if !list(spec).iter().any(|link| link["network"] == cidr.to_string()) {
                     let free = (0..=LAST).find(|number| !numbers.contains(number));

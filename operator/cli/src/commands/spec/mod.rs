@@ -1,7 +1,9 @@
 //! The commands that edit the spec. Each computes an edit, which then takes the path of `apply`.
 
+mod addresses;
 mod create;
 mod hosts;
+mod interfaces;
 pub mod links;
 pub mod nodes;
 mod settings;
@@ -25,12 +27,15 @@ use crate::exit::Verdict;
 pub enum SpecCommand {
     /// Create a cluster from hosts that are in none, and enrol them over SSH.
     Create(create::Args),
-    /// Add or remove a node.
+    /// Add, remove or rename a node, or change its address.
     #[command(subcommand)]
     Node(nodes::Command),
     /// Add, move, remove or prefer a corosync link.
     #[command(subcommand)]
     Link(links::Command),
+    /// Move the management network.
+    #[command(subcommand)]
+    Network(addresses::Command),
     /// Add or remove the QDevice.
     #[command(subcommand)]
     Qdevice(settings::Qdevice),
@@ -57,6 +62,7 @@ impl SpecCommand {
             Self::Create(args) => Box::pin(create::run(&args, connection)).await,
             Self::Node(command) => Box::pin(command.run(connection)).await,
             Self::Link(command) => Box::pin(command.run(connection)).await,
+            Self::Network(command) => Box::pin(command.run(connection)).await,
             Self::Qdevice(command) => Box::pin(command.run(connection)).await,
             Self::Migration(command) => Box::pin(command.run(connection)).await,
             Self::Edit(args) => Box::pin(text::edit(&args, connection)).await,

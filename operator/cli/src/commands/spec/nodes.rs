@@ -1,4 +1,4 @@
-//! `kubectl pvecm node add|remove`.
+//! `kubectl pvecm node add|remove|rename|address`.
 
 use std::net::IpAddr;
 
@@ -6,11 +6,13 @@ use anyhow::{Context as _, ensure};
 use ipnet::IpNet;
 use jiff::Timestamp;
 use kube::ResourceExt as _;
+use pvecm_core::ids::NodeName;
 use pvecm_crds::PveHost;
 use pvecm_crds::cluster::PveClusterSpec;
 use pvecm_crds::host::{AbsenceKind, Role};
 use serde_json::{Value, json};
 
+use super::addresses::move_node;
 use super::hosts::{self, EnrolFlags};
 use crate::commands::editor::{EditFlags, Editor};
 use crate::commands::host::absence::{self, Statement};
@@ -29,6 +31,9 @@ pub enum Command {
         /// Keep its guests, their firewall rules and its local storages.
         #[arg(long, conflicts_with = "dry_run")]
         with_guests: bool,
+        /// Give the host this name before it joins, for example because a member has its present one.
+        #[arg(long, value_name = "NAME")]
+        name: Option<NodeName>,
         #[command(flatten)]
         enrol: EnrolFlags,
         #[command(flatten)]
@@ -51,6 +56,27 @@ pub enum Command {
         #[command(flatten)]
         flags: EditFlags,
     },
+    /// Rename a node. Its guests keep running.
+    Rename {
+        /// The node.
+        node: String,
+        /// Its new name.
+        name: NodeName,
+        #[command(flatten)]
+        flags: EditFlags,
+    },
+    /// Give a node another management address in its network.
+    ///
+    /// Its links on the old address follow. The old address is removed after a second approval.
+    Address {
+        /// The node.
+        node: String,
+        /// Its new address.
+        #[arg(value_name = "IP")]
+        address: IpAddr,
+        #[command(flatten)]
+        flags: EditFlags,
+    },
 }
 
 impl Command {
@@ -62,15 +88,15 @@ impl Command {
             anyhow::Ok(refusal.map_or(Ok(editor), Err))
         };
         match &self {
-            Self::Add { host, with_guests, enrol, flags } => {
-                let enrolment = enrol.read(connection)?;
+            Self::Add { host, with_guests, name, enrol, flags } => {
+                let enrolment = enrol.read(connection)?.named(name.as_ref());
                 let editor = match open(flags, *with_guests).await? {
                     Ok(editor) => editor,
                     Err(refusal) => return Ok(refusal),
                 };
                 let given = std::slice::from_ref(host);
                 match enrolment.hosts(given, Role::Member, &flags.apply, connection).await? {
-                    Ok(hosts) => add(&editor, &hosts[0], *with_guests, flags).await,
+                    Ok(hosts) => add(&editor, &hosts[0], name.as_ref(), *with_guests, flags).await,
                     Err(verdict) => Ok(verdict),
                 }
             }
@@ -79,21 +105,17 @@ impl Command {
                     Ok(editor) => editor,
                     Err(refusal) => return Ok(refusal),
                 };
-                let host = leaving_host(&editor, node).await?;
-                if *standalone {
-                    keep_guests(&editor, &host, share_storage).await?;
-                }
-                if let Some(because) = dead
-                    && let Some(refusal) = declare_dead(&editor, &host, because, flags).await?
-                {
-                    return Ok(refusal);
-                }
-                editor
-                    .apply(&flags.apply, |spec, _| {
-                        without(spec, node);
-                        Ok(())
-                    })
+                remove(&editor, node, standalone.then_some(share_storage), dead.as_deref(), flags)
                     .await
+            }
+            Self::Rename { node, name, flags } => {
+                Editor::edit(connection, flags, |spec, _| rename(spec, node, name)).await
+            }
+            Self::Address { node, address, flags } => {
+                Editor::edit(connection, flags, |spec, snapshot| {
+                    move_node(find(spec, node)?, &snapshot.observed(), *address)
+                })
+                .await
             }
         }
     }
@@ -102,13 +124,62 @@ impl Command {
 async fn add(
     editor: &Editor,
     host: &PveHost,
+    name: Option<&NodeName>,
     with_guests: bool,
     flags: &EditFlags,
 ) -> anyhow::Result<Verdict> {
     if with_guests {
         hosts::set(editor, &host.name_any(), &json!({"importGuests": true})).await?;
     }
-    editor.apply(&flags.apply, |spec, _| with(spec, host)).await
+    editor.apply(&flags.apply, |spec, _| with(spec, host, name)).await
+}
+
+/// A node's entry in the spec.
+fn find<'a>(spec: &'a mut Value, node: &str) -> anyhow::Result<&'a mut Value> {
+    host_of(&serde_json::from_value(spec.clone())?, node)?;
+    let mut nodes = spec["nodes"].as_array_mut().into_iter().flatten();
+    nodes.find(|it| it["name"] == node).context("the spec has no nodes")
+}
+
+pub(super) fn rename(spec: &mut Value, node: &str, name: &NodeName) -> anyhow::Result<()> {
+    let typed: PveClusterSpec = serde_json::from_value(spec.clone())?;
+    if let Some(known) = typed.nodes.iter().find(|it| it.name == name.as_str()) {
+        // A second run follows the change of the first.
+        ensure!(
+            known.previous_name.as_deref() == Some(node),
+            "the cluster already has a node {name}; choose another name"
+        );
+        return Ok(());
+    }
+    let (host, entry) = (host_of(&typed, node)?, find(spec, node)?);
+    (entry["name"], entry["previousName"], entry["hostRef"]) =
+        (name.as_str().into(), node.into(), json!({"name": host}));
+    Ok(())
+}
+
+/// `standalone` has the storages that a node which keeps its guests may share.
+async fn remove(
+    editor: &Editor,
+    node: &str,
+    standalone: Option<&[String]>,
+    dead: Option<&str>,
+    flags: &EditFlags,
+) -> anyhow::Result<Verdict> {
+    let host = leaving_host(editor, node).await?;
+    if let Some(share_storage) = standalone {
+        keep_guests(editor, &host, share_storage).await?;
+    }
+    if let Some(because) = dead
+        && let Some(refusal) = declare_dead(editor, &host, because, flags).await?
+    {
+        return Ok(refusal);
+    }
+    editor
+        .apply(&flags.apply, |spec, _| {
+            without(spec, node);
+            Ok(())
+        })
+        .await
 }
 
 async fn leaving_host(editor: &Editor, node: &str) -> anyhow::Result<String> {
@@ -168,12 +239,24 @@ pub(super) fn entry(host: &PveHost) -> Value {
 }
 
 /// Adds a host to the nodes. On a link without a network, it gets its address beside the first node's.
-pub(super) fn with(spec: &mut Value, host: &PveHost) -> anyhow::Result<()> {
+pub(super) fn with(
+    spec: &mut Value,
+    host: &PveHost,
+    name: Option<&NodeName>,
+) -> anyhow::Result<()> {
     let (typed, mut entry): (PveClusterSpec, _) =
         (serde_json::from_value(spec.clone())?, entry(host));
     if typed.nodes.iter().any(|node| node.host() == host.name_any()) {
         return Ok(());
     }
+    if let Some(name) = name.filter(|name| entry["name"] != name.as_str()) {
+        entry = json!({"name": name, "previousName": entry["name"], "hostRef": {"name": host.name_any()}});
+    }
+    let name = entry["name"].as_str().unwrap_or_default();
+    ensure!(
+        typed.nodes.iter().all(|node| node.name != name),
+        "the cluster already has a node {name}; choose another name with --name"
+    );
     let own = host.status.iter().flat_map(|status| &status.addresses);
     let own: Vec<IpNet> = own.filter_map(|it| it.cidr.parse().ok()).collect();
     let has_network = |link| typed.links.iter().any(|it| it.number == link && it.network.is_some());

@@ -9,6 +9,7 @@ use pvecm_crds::host::Role;
 use serde_json::{Value, json};
 
 use super::hosts::EnrolFlags;
+use super::interfaces::InterfaceFlags;
 use super::links;
 use crate::commands::editor::{EditFlags, Editor};
 use crate::connection::Connection;
@@ -93,6 +94,8 @@ pub enum Migration {
         #[arg(long = "type", value_name = "TYPE", value_parser = ["secure", "insecure"], group = "setting")]
         kind: Option<String>,
         #[command(flatten)]
+        interface: InterfaceFlags,
+        #[command(flatten)]
         flags: EditFlags,
     },
 }
@@ -108,17 +111,18 @@ fn network(text: &str) -> Result<String, &'static str> {
 impl Migration {
     pub async fn run(self, connection: &Connection) -> anyhow::Result<Verdict> {
         let Self::Set { flags, .. } = &self;
-        let editor = Editor::open(connection, flags.cluster_name.as_deref()).await?;
-        editor
-            .apply(&flags.apply, |spec, _| {
-                self.edit(spec);
-                Ok(())
-            })
-            .await
+        Editor::edit(connection, flags, |spec, _| {
+            self.edit(spec);
+            Ok(())
+        })
+        .await
     }
 
     pub(super) fn edit(&self, spec: &mut Value) {
-        let Self::Set { network, kind, .. } = self;
+        let Self::Set { network, kind, interface, .. } = self;
+        if let Some(network) = network {
+            interface.edit(spec, network);
+        }
         let old = spec["migration"].take();
         let is_insecure =
             kind.as_ref().map_or(old["type"] == "Insecure", |kind| kind == "insecure");

@@ -87,7 +87,7 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
     let name = live::cluster_name(&client, &namespace, args.cluster.name()).await?;
     if args.links {
         let timeout = args.measure.then(|| args.timeout.unsigned_abs());
-        return links::run(&client, &namespace, &name, timeout, args.output).await;
+        return Box::pin(links::run(&client, &namespace, &name, timeout, args.output)).await;
     }
     show(args, &client, live::cluster(&client, &namespace, &name).await?).await
 }

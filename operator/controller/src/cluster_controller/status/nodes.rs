@@ -6,7 +6,7 @@ use pvecm_core::conf::Config;
 use pvecm_core::freshness::Freshness;
 use pvecm_core::ids::{HostName, NodeId};
 use pvecm_core::observed::HostView;
-use pvecm_crds::cluster::{LinkAddress, LinkFault, NodeStatus, PveClusterSpec};
+use pvecm_crds::cluster::{LinkAddress, LinkFault, Node, NodeStatus, PveClusterSpec};
 use pvecm_crds::host::{Absence, HostLinkFault};
 
 use crate::cluster_controller::read::Observation;
@@ -17,15 +17,25 @@ pub fn nodes(
     config: Option<&Config>,
     seen: &Observation,
 ) -> Vec<NodeStatus> {
+    // A node that is being renamed has the name that corosync.conf lists.
+    let name_of = |node: &Node| {
+        let mut desired = seen.state.desired().into_iter().flat_map(|it| &it.nodes);
+        desired
+            .find(|it| it.host.as_str() == node.host())
+            .map_or_else(|| node.name.clone(), |it| it.name.to_string())
+    };
+    let is_same = |node: &Node, name: &str| {
+        node.previous_name.as_ref().map_or_else(|| node.name == name, |_| name_of(node) == name)
+    };
     let wanted = spec.nodes.iter().map(|node| {
         let host = node.host().parse::<HostName>().ok();
         let view = host.and_then(|host| seen.state.observed.hosts.get(&host));
         let listed =
-            config.and_then(|config| config.nodes.iter().find(|n| n.name.as_str() == node.name));
+            config.and_then(|config| config.nodes.iter().find(|n| is_same(node, n.name.as_str())));
         (node.name.clone(), listed, Some(view))
     });
     let listed = config.into_iter().flat_map(|config| &config.nodes);
-    let others = listed.filter(|n| spec.nodes.iter().all(|node| node.name != n.name.as_str()));
+    let others = listed.filter(|n| spec.nodes.iter().all(|node| !is_same(node, n.name.as_str())));
     let others = others.map(|node| (node.name.to_string(), Some(node), None));
     let status = |(name, listed, view): (String, Option<&pvecm_core::conf::Node>, _)| NodeStatus {
         node_id: listed.map(|node| i64::from(node.id.get())),

@@ -11,6 +11,7 @@ use super::{Catalog, CatalogReport, Catalogs, Files, HostCatalog, is_parsed};
 use crate::change::{Plan, Proposed};
 use crate::guard::guard;
 use crate::guest_import::storage::storages;
+use crate::host_setup::HostSetup;
 use crate::plan::tests::guest_import::importing;
 use crate::plan::tests::world::{World, host};
 use crate::plan::{Blocker, Planned, State, plan_with};
@@ -62,7 +63,13 @@ impl Join {
     }
 
     fn planned(&self) -> Planned {
-        plan_with(&self.world.desired, &self.world.observed, &self.catalogs, None)
+        plan_with(
+            &self.world.desired,
+            &self.world.observed,
+            &self.catalogs,
+            &HostSetup::default(),
+            None,
+        )
     }
 
     #[track_caller]

@@ -1,6 +1,7 @@
 //! What the plan of a join says, and what it does without a catalog.
 
 use super::*;
+use crate::host_setup::HostSetup;
 use crate::plan::forecast_with_catalogs;
 use crate::plan::tests::advice::case::open_change;
 use crate::plan::tests::formation::new_hosts;
@@ -55,7 +56,13 @@ fn a_new_cluster_and_its_later_joins_list_their_losses() {
     assert_has(&join.summaries(), "with the database of n1; n3 loses its users (ann@pve)");
     join.world.host(1).fitness.features.clear();
     let World { desired, observed, .. } = &join.world;
-    let later = forecast_with_catalogs(desired, observed, &join.catalogs, &join.plan().stages);
+    let later = forecast_with_catalogs(
+        desired,
+        observed,
+        &join.catalogs,
+        &HostSetup::default(),
+        &join.plan().stages,
+    );
     let mut stages = later.changes[1].stages.iter();
     assert!(stages.any(|stage| stage.summary.ends_with("n3 loses its users (ann@pve)")));
 }

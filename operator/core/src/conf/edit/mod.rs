@@ -24,7 +24,7 @@ use super::logging::{self, LoggingOptions};
 use super::options::TotemOptions;
 use super::patch::Patch;
 use super::values::{ConfError, bad_value, check_writable, plain_number};
-use crate::ids::{ConfigVersion, LinkNumber, NodeId};
+use crate::ids::{ConfigVersion, LinkNumber, NodeId, NodeName};
 
 /// The reason why an edit failed. The document is unchanged.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -188,6 +188,18 @@ pub fn remove_section(document: &Document, path: &SectionPath) -> Result<Documen
     let view = section(document, path)?;
     let mut splices = Patch::of(document);
     splices.remove_section(&view);
+    applied(splices)
+}
+
+/// Sets the name of a node.
+pub fn set_name(document: &Document, id: NodeId, name: &NodeName) -> Result<Document, EditError> {
+    let config = Config::borrow(document)?;
+    let (_, view) = node_view(document, &config, id)?;
+    let mut splices = Patch::of(document);
+    match view.place("name") {
+        Some(place) => splices.replace_value(place, name.as_str()),
+        None => splices.insert_keys(&view, &[("name", name.as_str())]),
+    }
     applied(splices)
 }
 

@@ -24,6 +24,8 @@ pub use exit_reason::{Idle, outrun};
 pub struct Own {
     config: Config,
     me: Node,
+    /// The names that it may be listed by.
+    names: Vec<String>,
 }
 
 /// Another node that the boot check can ask.
@@ -107,10 +109,23 @@ impl Own {
     /// not list this host. The boot check does not apply then.
     #[must_use]
     pub fn read<'a>(copies: impl IntoIterator<Item = &'a [u8]>, hostname: &str) -> Option<Self> {
+        Self::read_as(copies, vec![hostname.to_owned()])
+    }
+
+    /// Like [`Self::read`], for a host that has two names during its rename.
+    #[must_use]
+    pub fn read_as<'a>(
+        copies: impl IntoIterator<Item = &'a [u8]>,
+        names: Vec<String>,
+    ) -> Option<Self> {
         let read = |bytes| Config::parse(bytes).ok();
         let config = copies.into_iter().filter_map(read).max_by_key(|config| config.version)?;
-        let me = config.nodes.iter().find(|node| node.name.as_str() == hostname)?.clone();
-        Some(Self { config, me })
+        let me = config
+            .nodes
+            .iter()
+            .find(|node| names.iter().any(|name| name == node.name.as_str()))?
+            .clone();
+        Some(Self { config, me, names })
     }
 
     /// This host's ring addresses.
@@ -186,7 +201,9 @@ impl Own {
     /// Compares the node ID too. After a node is removed and added again with another ID, this
     /// disk's files are obsolete.
     fn is_listed(&self, config: &Config) -> bool {
-        has(config, &self.me)
+        config
+            .node(self.me.id)
+            .is_some_and(|listed| self.names.iter().any(|name| name == listed.name.as_str()))
     }
 }
 

@@ -6,6 +6,7 @@ use super::world::{World, host, link};
 use crate::catalog::Catalogs;
 use crate::guard::guard;
 use crate::health::{Code, Problem, Subject};
+use crate::host_setup::HostSetup;
 use crate::plan::{Symptoms, plan_with};
 
 fn symptoms(code: Code, nodes: &[&str]) -> Symptoms {
@@ -21,7 +22,13 @@ fn symptoms(code: Code, nodes: &[&str]) -> Symptoms {
 
 /// The summary of the next plan, which the guards must accept, or else why there is none.
 fn next(world: &World, symptoms: &Symptoms) -> Result<String, String> {
-    let planned = plan_with(&world.desired, &world.observed, &Catalogs::new(), Some(symptoms));
+    let planned = plan_with(
+        &world.desired,
+        &world.observed,
+        &Catalogs::new(),
+        &HostSetup::default(),
+        Some(symptoms),
+    );
     let plan = planned.plan.ok_or(planned.report.sentence)?;
     assert_eq!(guard(plan.clone(), &world.desired, &world.observed).map(drop), Ok(()));
     Ok(plan.summary)

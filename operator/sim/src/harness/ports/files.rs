@@ -85,7 +85,14 @@ impl NodeFiles for Port {
             if host.mode == Mode::Down {
                 return Err(io::ErrorKind::NotFound.into());
             }
-            Ok(host.db.guests.iter().map(|(id, at)| (*id, world.hosts[*at].name.clone())).collect())
+            Ok(host
+                .db
+                .guests
+                .iter()
+                .map(|(id, at)| {
+                    (*id, host.db.renamed.get(at).unwrap_or(&world.hosts[*at].name).clone())
+                })
+                .collect())
         })
     }
     fn node_addresses(&self) -> BTreeMap<String, IpAddr> {
@@ -125,6 +132,15 @@ impl NodeFiles for Port {
     }
     fn read_settings(&self, _: SettingKind) -> io::Result<Vec<u8>> {
         Ok(Vec::new())
+    }
+    fn take_directory(&self, former: &NodeName) -> io::Result<()> {
+        self.effect(|world| {
+            let (host, name) = (&world.hosts[self.at], world.hosts[self.at].hostname.clone());
+            if host.name != former.as_str() {
+                world.broken(format!("{name} takes the guests of {former}"));
+            }
+            world.edit_db(self.at, |db| _ = db.renamed.insert(self.at, name.clone()))
+        })
     }
     fn sweep(&self, gone: &Tombstone, _: &[RootKey]) -> io::Result<()> {
         let name = gone.name.to_string();
@@ -218,7 +234,7 @@ impl ConfLock for HeldLock {
 
 impl Drop for HeldLock {
     fn drop(&mut self) {
-        let Port { shared, at, pid, is_boot_check: _ } = &self.port;
+        let Port { shared, at, pid, .. } = &self.port;
         shared.with(|world| {
             // A killed process does not release its lock.
             if world.is_running(*at, *pid) {

@@ -1,4 +1,4 @@
-//! The facts for the health checks, and notifications. Interfaces, disks, keys and Proxmox VE's
+//! The facts for the health checks, and notifications. Interfaces are simulated only for host edits. Disks, keys and Proxmox VE's
 //! daemons are not simulated, so they are unknown.
 
 use std::collections::BTreeMap;
@@ -10,8 +10,11 @@ use super::Port;
 use crate::model::Mode;
 
 impl Inspector for Port {
-    fn interface(&self, _: &str) -> Option<Interface> {
-        None
+    fn interface(&self, name: &str) -> Option<Interface> {
+        let mut found = Interface::default();
+        (found.is_up, found.has_carrier, found.mtu) = (true, true, 1500);
+        found.cards.insert(name.to_owned());
+        self.inspect(|world| world.hosts[self.at].settings.allows_edits).then_some(found)
     }
     fn database_disk(&self) -> Option<DiskSpace> {
         None

@@ -10,6 +10,7 @@ mod ha;
 mod health;
 mod qdevice;
 mod services;
+mod settings;
 mod view;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -38,6 +39,7 @@ use self::failure::failure;
 
 pub use files::rename;
 
+use crate::model::settings::{PRINTER, ROUTER, last_byte};
 use crate::model::{Crash, Daemon, Mode, Shared, World};
 use crate::workload::features::Feature;
 
@@ -48,13 +50,15 @@ pub struct Port {
     at: usize,
     pid: u64,
     is_boot_check: bool,
+    /// The boot in which the unit for host edits runs, if this is its process.
+    unit_of_boot: Option<u64>,
 }
 
 impl Port {
     /// Creates the host interfaces of a simulated agent process.
     #[must_use]
     pub const fn new(shared: Shared, at: usize, pid: u64) -> Self {
-        Self { shared, at, pid, is_boot_check: false }
+        Self { shared, at, pid, is_boot_check: false, unit_of_boot: None }
     }
 
     /// Marks the simulated process as a boot check, which only copies configurations from other
@@ -290,14 +294,19 @@ impl SystemInfo for Port {
     fn addresses(&self) -> Vec<InterfaceAddress> {
         self.inspect(|world| {
             let entry = |(network, address): (&u8, &String)| InterfaceAddress {
-                interface: format!("eth{network}"),
+                interface: world.hosts[self.at]
+                    .settings
+                    .interfaces
+                    .get(network)
+                    .cloned()
+                    .unwrap_or_else(|| format!("eth{network}")),
                 cidr: [address, "/24"].concat(),
             };
             world.hosts[self.at].addresses.iter().map(entry).collect()
         })
     }
     fn hostname(&self) -> String {
-        self.inspect(|world| world.hosts[self.at].name.clone())
+        self.inspect(|world| world.hosts[self.at].hostname.clone())
     }
     fn resolved(&self, names: &BTreeSet<String>) -> BTreeMap<String, BTreeSet<IpAddr>> {
         names
@@ -349,8 +358,10 @@ impl Network for Port {
     fn survey(&self, ways: &[NetworkPath<'_>], own: &[NetworkPath<'_>]) -> PathSurvey {
         self.inspect(|world| {
             let reached = |path: &NetworkPath<'_>| {
-                let number = path.nic.strip_prefix("eth");
-                let network = number.and_then(|number| number.parse::<u8>().ok());
+                if [ROUTER, PRINTER].contains(&last_byte(path.address)) {
+                    return true;
+                }
+                let network = world.hosts[self.at].network_of(&path.from.to_string());
                 let address = path.address.to_string();
                 let other =
                     world.hosts.iter().position(|host| host.network_of(&address) == network);
@@ -369,7 +380,11 @@ impl Network for Port {
             }
         })
     }
-    fn answers(&self, _: SocketAddr) -> BoxFuture<'_, Result<(), HostError>> {
+    fn answers(&self, at: SocketAddr) -> BoxFuture<'_, Result<(), HostError>> {
+        if at == settings::API_SERVER {
+            let is_routed = self.inspect(|world| world.hosts[self.at].is_routed());
+            return async move { is_routed.then_some(()).ok_or_else(|| failure("no route to host")) }.boxed();
+        }
         let answer = self.inspect(|world| world.qnetd_from(self.at).map(|_| ()));
         async move { answer.ok_or_else(|| failure("no answer from QNetd")) }.boxed()
     }

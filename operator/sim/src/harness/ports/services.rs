@@ -16,6 +16,9 @@ impl Services for Port {
         if unit == Unit::Gate {
             return self.detached(boot_check::ask_again(shared, self.clone(), at).map_err(failure));
         }
+        if unit == Unit::HostEdit {
+            return self.detached(self.unit().start_host_edit());
+        }
         self.detached(async move {
             let pause = shared.with(|world| world.rng.between(300, 900));
             wait_ms(pause).await;
@@ -30,7 +33,7 @@ impl Services for Port {
                     world.set_qnetd(at, true);
                     Ok(())
                 }
-                Unit::Gate => Ok(()),
+                Unit::Gate | Unit::HostEdit => Ok(()),
             })
         })
     }
@@ -59,7 +62,7 @@ impl Services for Port {
                     world.start_pmxcfs(at);
                     Ok(())
                 }
-                Unit::Qdevice | Unit::Qnetd | Unit::Gate => {
+                Unit::Qdevice | Unit::Qnetd | Unit::Gate | Unit::HostEdit => {
                     Err(failure(format!("a forced restart of {unit:?} is not simulated")))
                 }
             })
@@ -75,7 +78,7 @@ impl Services for Port {
         self.inspect(|world| match unit {
             Unit::Qdevice => world.hosts[self.at].qdevice_files.enabled,
             Unit::Qnetd => world.hosts[self.at].qnetd.as_ref().is_some_and(|qnetd| qnetd.enabled),
-            Unit::Corosync | Unit::PveCluster | Unit::Gate => false,
+            Unit::Corosync | Unit::PveCluster | Unit::Gate | Unit::HostEdit => false,
         })
     }
     fn start_local_pmxcfs(&self) -> BoxFuture<'_, Result<(), HostError>> {
@@ -128,6 +131,6 @@ fn stop(world: &mut World, at: usize, unit: Unit) {
         Unit::PveCluster => world.end_pmxcfs(at),
         Unit::Qdevice => world.stop_qdevice(at),
         Unit::Qnetd => world.set_qnetd(at, false),
-        Unit::Gate => {}
+        Unit::Gate | Unit::HostEdit => {}
     }
 }

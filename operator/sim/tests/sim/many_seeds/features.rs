@@ -132,3 +132,14 @@ fn each_fault_that_needs_a_repair_is_repaired() {
     ];
     assert_events(with_features("repairs", 3), &events);
 }
+
+#[test]
+fn hosts_get_addresses_and_names() {
+    let events = [
+        "link on a free card",
+        "node renamed",
+        "wrong gateway survived",
+        "power cut inside a host edit",
+    ];
+    assert_events(with_features("host-edits", 3), &events);
+}

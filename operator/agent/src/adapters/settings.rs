@@ -1,0 +1,152 @@
+//! Edits the host's files, and changes the kernel with `ip`. It never runs `ifreload`, which would also
+//! apply other people's edits, and briefly deletes an interface's addresses when the first one changes.
+
+use std::fs::{self, File};
+use std::io;
+use std::net::{SocketAddr, ToSocketAddrs as _};
+use std::os::unix::fs::PermissionsExt as _;
+use std::path::Path;
+use std::process::Command;
+use std::time::{Duration, Instant};
+
+use http::Uri;
+use pvecm_core::host_files::KernelStep;
+use pvecm_crds::bootstrap::{BOOTSTRAP_PATH, Bootstrap};
+
+use super::atomic_file::{read_optional, replace_file};
+use super::command::{in_own_unit, run};
+use super::netlink;
+use super::pmxcfs::lock_file;
+use super::services::{is_enabled, systemctl_on};
+use crate::ports::{FileOperation, HostError, HostSettings};
+
+/// The host allows edits while this file exists.
+pub const ALLOWS_EDITS: &str = "/etc/pvecm-agent/allow-host-edits";
+const INTERFACES_LOCK: &str = "/etc/network/.pve-interfaces.lock";
+/// They derive the management network from the host's address when they start.
+const FIREWALLS: [&str; 2] = ["pve-firewall", "proxmox-firewall"];
+/// They read the host's name when they start, as pvedaemon and pveproxy do.
+const NAMED: [&str; 6] =
+    ["pvestatd", "pvescheduler", "spiceproxy", "pve-ha-lrm", "pve-ha-crm", "postfix"];
+/// Writes the address of the web interface to the console's greeting.
+const BANNER: &str = "/usr/bin/pvebanner";
+
+/// Implements [`HostSettings`] for the local machine.
+#[derive(Debug)]
+pub struct RealSettings;
+
+impl HostSettings for RealSettings {
+    fn allows_edits(&self) -> bool {
+        Path::new(ALLOWS_EDITS).exists()
+    }
+
+    fn read_text(&self, path: &str) -> io::Result<Option<String>> {
+        read_optional(Path::new(path))?.map(String::from_utf8).transpose().map_err(io::Error::other)
+    }
+
+    fn write_text(&self, path: &str, text: &str) -> io::Result<()> {
+        let path = &fs::canonicalize(path).unwrap_or_else(|_| path.into());
+        let (directory, known) = (path.parent().unwrap_or(path), fs::metadata(path));
+        if !text.is_empty() {
+            fs::create_dir_all(directory)?;
+            return replace_file(
+                path,
+                text.as_bytes(),
+                known.map_or(0o644, |it| it.permissions().mode()),
+            );
+        }
+        known.map_or(Ok(()), |_| {
+            fs::remove_file(path).and_then(|()| File::open(directory)?.sync_all())
+        })
+    }
+
+    fn lock_interfaces(&self) -> io::Result<Box<dyn Send>> {
+        fs::create_dir_all("/etc/network")?;
+        Ok(Box::new(lock_file(INTERFACES_LOCK, Instant::now() + Duration::from_secs(10))?))
+    }
+
+    fn change_kernel(&self, step: &KernelStep) -> Result<(), HostError> {
+        match step {
+            KernelStep::Link { interface, up } => {
+                ip(&["link", "set", "dev", interface, if *up { "up" } else { "down" }])
+            }
+            KernelStep::Mtu { interface, bytes } => {
+                ip(&["link", "set", "dev", interface, "mtu", &bytes.to_string()])
+            }
+            KernelStep::AddAddress { interface, address } => {
+                ip(&["address", "replace", &address.to_string(), "dev", interface])
+            }
+            KernelStep::RemoveAddress { interface, address } => {
+                if netlink::addresses()?.iter().all(|it| it.ip != address.addr()) {
+                    return Ok(());
+                }
+                keeping_secondaries(interface, || {
+                    ip(&["address", "delete", &address.to_string(), "dev", interface])
+                })
+            }
+            // This is the form in which ifupdown2 sets it, so its next reload changes nothing.
+            KernelStep::Gateway { interface, address } => ip(&[
+                "route",
+                "replace",
+                "default",
+                "via",
+                &address.to_string(),
+                "dev",
+                interface,
+                "proto",
+                "kernel",
+                "onlink",
+            ]),
+            KernelStep::Hostname(name) => Ok(nix::unistd::sethostname(name)?),
+        }
+    }
+
+    fn refresh_daemons(&self, has_new_name: bool) -> Result<(), HostError> {
+        let units = FIREWALLS
+            .iter()
+            .chain(NAMED.iter().filter(|_| has_new_name))
+            .map(|name| format!("{name}.service"));
+        let mut results: Vec<_> = units
+            .filter(|unit| is_enabled(unit))
+            .map(|unit| systemctl_on("try-reload-or-restart", &unit))
+            .collect();
+        let banner = Path::new(BANNER);
+        results.extend(
+            banner.exists().then(|| run(in_own_unit(banner)).map_err(|error| error.of(BANNER))),
+        );
+        results.into_iter().collect()
+    }
+
+    fn api_server(&self) -> Option<SocketAddr> {
+        let bootstrap: Bootstrap = serde_yaml::from_slice(&fs::read(BOOTSTRAP_PATH).ok()?).ok()?;
+        let url: Uri = bootstrap.server.parse().ok()?;
+        (url.host()?.trim_matches(['[', ']']), url.port_u16().unwrap_or(443))
+            .to_socket_addrs()
+            .ok()?
+            .next()
+    }
+}
+
+fn ip(arguments: &[&str]) -> Result<(), HostError> {
+    let mut command = Command::new("ip");
+    command.args(arguments);
+    run(command).map_err(|error| error.of(format!("ip {}", arguments.join(" "))))
+}
+
+/// By default, the kernel deletes a network's other addresses and its routes with the first address.
+fn keeping_secondaries(
+    interface: &str,
+    delete: impl FnOnce() -> Result<(), HostError>,
+) -> Result<(), HostError> {
+    let setting = format!("/proc/sys/net/ipv4/conf/{interface}/promote_secondaries");
+    let write =
+        |value: &[u8]| fs::write(&setting, value).map_err(FileOperation::Write.of(&setting));
+    let before = fs::read(&setting).map_err(FileOperation::Read.of(&setting))?;
+    write(b"1")?;
+    delete().and(write(&before))
+}
+
+/// Stops the timer that each start of the unit for host edits arms.
+pub fn stop_edit_timer() -> Result<(), HostError> {
+    systemctl_on("stop", "pvecm-agent-host-edit.timer")
+}

@@ -1,0 +1,195 @@
+//! The privileged part of a host edit, which runs in its own unit (ADR 28).
+//!
+//! The agent writes a request and later its verdict. The unit writes the record, and alone decides
+//! the outcome. It restores the old state unless the verdict comes in time, and needs neither the agent
+//! nor the API server for that. A timer starts it while a record is open, and so does a boot.
+
+use pvecm_core::change::{HostAction, HostEdit};
+use pvecm_core::host_files::{Changes, EditRefusal, KernelStep};
+use pvecm_core::node::address::{self, Card, Machine};
+use pvecm_core::node::rename;
+use pvecm_core::protocol::Attempt;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+
+use crate::ports::{BootTime, FileOperation, Host, HostError};
+
+pub(crate) const REQUEST: &str = "/var/lib/pvecm-agent/host-edit.json";
+pub(crate) const RECORD: &str = "/var/lib/pvecm-agent/host-edit-record.json";
+
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct Request {
+    pub attempt: Attempt,
+    pub action: HostAction,
+    pub deadline: BootTime,
+    /// `Committed` or `Restored`, once the agent has checked the result.
+    pub verdict: Option<State>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) enum State {
+    Open,
+    Committed,
+    Refused(String),
+    Restored(String),
+    /// The kernel refused to go back. The files are restored.
+    Failed(String),
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct Record {
+    pub attempt: Attempt,
+    pub state: State,
+    boot_id: String,
+    /// The earlier contents by path. They stay as a backup until the next edit.
+    files: Vec<(String, String)>,
+    /// In the order in which they run.
+    undo: Vec<KernelStep>,
+}
+
+#[derive(Debug, thiserror::Error)]
+enum EditError {
+    #[error(transparent)]
+    Refusal(#[from] EditRefusal),
+    #[error(transparent)]
+    Host(#[from] HostError),
+}
+
+pub(crate) fn load<T: DeserializeOwned>(host: &Host, path: &str) -> Result<Option<T>, HostError> {
+    let parse = |text: Option<String>| Ok(text.as_deref().map(serde_json::from_str).transpose()?);
+    host.settings.read_text(path).and_then(parse).map_err(FileOperation::Read.of(path))
+}
+
+pub(crate) fn store(host: &Host, path: &str, value: &impl Serialize) -> Result<(), HostError> {
+    write(host, path, &serde_json::to_string(value).map_err(std::io::Error::from)?)
+}
+
+pub(crate) fn write(host: &Host, path: &str, text: &str) -> Result<(), HostError> {
+    host.settings.write_text(path, text).map_err(FileOperation::Write.of(path))
+}
+
+/// Takes the step that is due. Returns whether an edit is still open.
+pub fn step(host: &Host) -> Result<bool, HostError> {
+    let _lock = host
+        .settings
+        .lock_interfaces()
+        .map_err(FileOperation::Lock.of("/etc/network/interfaces"))?;
+    // A damaged request must not prevent the rollback.
+    let request: Option<Request> = load(host, REQUEST).unwrap_or_default();
+    let (record, now): (Option<Record>, _) = (load(host, RECORD)?, host.clock.now());
+    let is_in_time =
+        |it: &Request| it.deadline.boot_id == now.boot_id && now.millis < it.deadline.millis;
+    let known = record.as_ref().map(|record| record.attempt);
+    if let Some(record) = record.filter(|record| record.state == State::Open) {
+        let own = request.as_ref().filter(|request| request.attempt == record.attempt);
+        match own.and_then(|request| request.verdict.clone()) {
+            Some(State::Committed) => {
+                store(host, RECORD, &Record { state: State::Committed, ..record })?;
+            }
+            Some(State::Restored(why)) => restore(host, record, why)?,
+            _none if own.is_some_and(is_in_time) => return Ok(true),
+            _none if record.boot_id == now.boot_id => {
+                restore(host, record, "the agent did not confirm the edit in time".to_owned())?;
+            }
+            _none => restore(host, record, "the host restarted during the edit".to_owned())?,
+        }
+    }
+    let Some(request) = request.filter(|request| Some(request.attempt) != known) else {
+        return Ok(false);
+    };
+    let mut record = Record {
+        attempt: request.attempt,
+        state: State::Open,
+        boot_id: now.boot_id.clone(),
+        files: Vec::new(),
+        undo: Vec::new(),
+    };
+    let changes = changes(host, &request.action).map_err(|why| why.to_string());
+    match if is_in_time(&request) {
+        changes
+    } else {
+        Err("the host restarted or stalled before the edit".to_owned())
+    } {
+        Ok(changes) => apply(host, record, changes),
+        Err(why) => {
+            record.state = State::Refused(why);
+            store(host, RECORD, &record).map(|()| false)
+        }
+    }
+}
+
+/// The unit derives everything from the typed action and the host's own files.
+fn changes(
+    host: &Host,
+    HostAction { edit, only_checks }: &HostAction,
+) -> Result<Changes, EditError> {
+    if !host.settings.allows_edits() {
+        return Err(EditRefusal::NotAllowed.into());
+    }
+    let paths =
+        if matches!(edit, HostEdit::Rename { .. }) { rename::PATHS } else { address::PATHS };
+    let (name, files) = (host.machine.hostname(), host.settings.read_files(paths)?);
+    let addresses: Vec<_> =
+        host.machine.addresses().iter().filter_map(|it| it.cidr.parse().ok()).collect();
+    let machine = Machine { name: &name, files: &files, addresses: &addresses };
+    let mut of_check = Changes::default();
+    let changes = match edit {
+        HostEdit::AddAddress { interface: name, address, mtu, replaces, .. } => {
+            // The name goes into a file and a path.
+            let is_plain =
+                name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"_.-".contains(&byte));
+            let found = is_plain.then(|| host.inspector.interface(name)).flatten();
+            let found =
+                found.ok_or_else(|| EditRefusal::NoInterface(name.escape_debug().to_string()))?;
+            let card = Card { name, is_up: found.is_up, mtu: found.mtu };
+            of_check.steps.extend(card.up());
+            machine.add(card, *address, *mtu, *replaces)?
+        }
+        HostEdit::UseAddress { node, from, to, gateway } => {
+            machine.switch(node, from, *to, *gateway)?
+        }
+        HostEdit::RemoveAddresses { addresses } => machine.remove(addresses)?,
+        HostEdit::Rename { from, to } => rename::changes(&files, &name, from, to),
+    };
+    Ok(if *only_checks { of_check } else { changes })
+}
+
+fn apply(
+    host: &Host,
+    mut record: Record,
+    Changes { mut files, steps }: Changes,
+) -> Result<bool, HostError> {
+    let old = host.settings.read_files(&files.keys().copied().collect::<Vec<_>>())?;
+    let old = |path: &str| old.get(path).cloned().unwrap_or_default();
+    files.retain(|path, text| *text != old(path));
+    record.files = files.keys().map(|path| ((*path).to_owned(), old(path))).collect();
+    record.undo = steps.iter().rev().map(|[_, undo]| undo.clone()).collect();
+    store(host, RECORD, &record)?;
+    let written = files.iter().try_for_each(|(path, text)| write(host, path, text));
+    match written
+        .and_then(|()| steps.iter().try_for_each(|[step, _]| host.settings.change_kernel(step)))
+    {
+        Ok(()) => Ok(true),
+        Err(error) => restore(host, record, error.to_string()).map(|()| false),
+    }
+}
+
+fn restore(host: &Host, record: Record, why: String) -> Result<(), HostError> {
+    tracing::warn!(why, "restoring the host's addresses and name");
+    // A boot sets the network up from the restored files, but has read the host name already.
+    let is_same_boot = record.boot_id == host.clock.now().boot_id;
+    let steps =
+        record.undo.iter().filter(|step| is_same_boot || matches!(step, KernelStep::Hostname(_)));
+    let errors: Vec<_> = steps.filter_map(|step| host.settings.change_kernel(step).err()).collect();
+    record.files.iter().try_for_each(|(path, text)| write(host, path, text))?;
+    let state = match errors.first() {
+        Some(error) => {
+            State::Failed(format!("{why}; the rollback failed too: {error}; run `ifreload -a`"))
+        }
+        None => State::Restored(why),
+    };
+    store(host, RECORD, &Record { state, ..record })
+}

@@ -1,0 +1,177 @@
+//! Checks, makes and verifies an edit of this host's addresses.
+
+use std::future::ready;
+use std::net::{IpAddr, SocketAddr};
+
+use ipnet::IpNet;
+use pvecm_core::change::{HostAction, HostEdit};
+use pvecm_core::conf::Config;
+use pvecm_core::host_files::EditRefusal;
+use pvecm_core::link_quality::Limits;
+use pvecm_core::node::address::{DEPENDENTS, PATHS, check_dependents};
+
+use super::trust::announce_address;
+use crate::ports::{DiskFile, Host, InterfaceAddress, NetworkPath, Reach};
+use crate::stage::error::{ActionError, StageError, not_started};
+use crate::stage::host_edit::{edit, state, within};
+use crate::stage::task::Task;
+
+/// A card negotiates its speed for a few seconds, and the other hosts begin a little later.
+const SETTLES_MS: u64 = 15_000;
+const SERVER_MS: u64 = 8_000;
+const QNETD_PORT: u16 = 5403;
+
+/// Runs an action that is no rename.
+pub async fn run(host: &Host, task: &Task<'_>, action: &HostAction) -> Result<(), ActionError> {
+    if state(host, task).map_err(not_started)?.is_none() {
+        check(host, &action.edit).map_err(not_started)?;
+    }
+    edit(host, task, action, verify(host, task, action)).await
+}
+
+fn own(host: &Host, address: IpAddr) -> Option<InterfaceAddress> {
+    host.machine.addresses().into_iter().find(|it| it.ip() == Some(address))
+}
+
+fn config(host: &Host) -> Option<Config> {
+    Config::parse(&host.disk.read(DiskFile::Conf).ok()??).ok()
+}
+
+/// Checks what else uses a management address, before the move begins and before that address goes.
+fn check(host: &Host, edit: &HostEdit) -> Result<(), StageError> {
+    let network = |address: IpAddr| own(host, address)?.cidr.parse::<IpNet>().ok();
+    let (former, new) = match edit {
+        HostEdit::AddAddress { address, replaces: Some(old), .. } => {
+            (std::slice::from_ref(old), Some(*address))
+        }
+        HostEdit::RemoveAddresses { addresses } => {
+            check_not_linked(host, addresses)?;
+            let named = host.machine.resolve(&host.machine.hostname()).unwrap_or_default();
+            (addresses.as_slice(), named.into_iter().find_map(network))
+        }
+        HostEdit::AddAddress { .. } | HostEdit::UseAddress { .. } | HostEdit::Rename { .. } => {
+            return Ok(());
+        }
+    };
+    let files = host.settings.read_files(&[DEPENDENTS, PATHS].concat())?;
+    let mut moves = former.iter().filter_map(|old| network(*old).zip(new));
+    Ok(moves.try_for_each(|(old, new)| {
+        check_dependents(&files, host.settings.api_server(), old, new)
+    })?)
+}
+
+/// corosync.conf may have a name for the address, which only this host can resolve.
+fn check_not_linked(host: &Host, addresses: &[IpAddr]) -> Result<(), EditRefusal> {
+    for (link, text) in
+        config(host).into_iter().flat_map(|it| it.nodes).flat_map(|node| node.addresses)
+    {
+        let resolved = text
+            .parse()
+            .map_or_else(|_| host.machine.resolve(&text).unwrap_or_default(), |ip| [ip].into());
+        if let Some(address) = addresses.iter().find(|it| resolved.contains(it)) {
+            return Err(EditRefusal::InUse {
+                what: address.to_string(),
+                users: vec![format!("link {link}")],
+            });
+        }
+    }
+    Ok(())
+}
+
+async fn verify(
+    host: &Host,
+    task: &Task<'_>,
+    HostAction { edit, only_checks }: &HostAction,
+) -> Result<(), StageError> {
+    match edit {
+        HostEdit::AddAddress { interface, address, .. } if *only_checks => {
+            let has_carrier =
+                || host.inspector.interface(interface).is_some_and(|it| it.has_carrier);
+            within(host, SETTLES_MS, || {
+                ready(
+                    has_carrier()
+                        .then_some(())
+                        .ok_or_else(|| StageError::NoCarrier(interface.clone())),
+                )
+            })
+            .await?;
+            check_free(host, interface, address.addr())
+        }
+        HostEdit::AddAddress { address, mtu, peers, gateway, .. } => {
+            within(host, SETTLES_MS, || {
+                ready(reaches(host, address.addr(), peers, mtu.is_some(), *gateway))
+            })
+            .await?;
+            reaches_servers(host).await
+        }
+        HostEdit::UseAddress { node, to, gateway, .. }
+            if node.as_str() == host.machine.hostname() && !only_checks =>
+        {
+            reaches(host, *to, &[], false, *gateway)?;
+            reaches_servers(host).await?;
+            announce_address(host, task).await.map_err(ActionError::into_cause)?;
+            Ok(host.settings.refresh_daemons(false)?)
+        }
+        HostEdit::RemoveAddresses { addresses } => {
+            match addresses.iter().find(|it| own(host, **it).is_some()) {
+                Some(address) => Err(StageError::AddressNotApplied(*address)),
+                None => reaches_servers(host).await,
+            }
+        }
+        HostEdit::UseAddress { .. } | HostEdit::Rename { .. } => Ok(()),
+    }
+}
+
+/// Asks by ARP whether another machine has the address.
+fn check_free(host: &Host, nic: &str, address: IpAddr) -> Result<(), StageError> {
+    let path = NetworkPath { nic, from: address, address, limits: Limits::default() };
+    let claimed = host.network.survey(&[], &[path]).claimed.pop().transpose()?;
+    claimed.flatten().map_or(Ok(()), |mac| Err(StageError::AddressInUse(address, mac)))
+}
+
+/// Checks that this host has an address, and that its neighbours answer there.
+fn reaches(
+    host: &Host,
+    from: IpAddr,
+    peers: &[IpAddr],
+    has_mtu: bool,
+    gateway: Option<IpAddr>,
+) -> Result<(), StageError> {
+    let nic = &own(host, from).ok_or(StageError::AddressNotApplied(from))?.interface;
+    let path =
+        |address: &IpAddr| NetworkPath { nic, from, address: *address, limits: Limits::default() };
+    let paths: Vec<_> = gateway.iter().chain(peers).map(path).collect();
+    for (NetworkPath { address, .. }, found) in
+        paths.iter().copied().zip(host.network.survey(&paths, &[]).ways)
+    {
+        let large = match found?.reach {
+            Reach::Absent | Reach::Unknown if Some(address) == gateway => {
+                return Err(StageError::GatewaySilent(address, nic.clone()));
+            }
+            Reach::Absent | Reach::Unknown => {
+                return Err(StageError::PeerSilent(address, nic.clone()));
+            }
+            Reach::Ping(measured) | Reach::Tcp(measured) => measured.large,
+            Reach::Neighbour(large) => Some(large),
+        };
+        if has_mtu && large.is_some_and(|large| large.fault().is_some()) {
+            return Err(StageError::MtuTooLarge(address, nic.clone()));
+        }
+    }
+    Ok(())
+}
+
+/// Opens new connections, because an existing one says nothing about the new routes.
+async fn reaches_servers(host: &Host) -> Result<(), StageError> {
+    let witness = config(host).and_then(|config| config.quorum.device?.host?.parse().ok());
+    let witness = witness.map(|ip| ("the witness", SocketAddr::new(ip, QNETD_PORT)));
+    for (what, at) in
+        host.settings.api_server().map(|at| ("the API server", at)).into_iter().chain(witness)
+    {
+        within(host, SERVER_MS, move || async move {
+            host.network.answers(at).await.map_err(|source| StageError::CutOff { what, at, source })
+        })
+        .await?;
+    }
+    Ok(())
+}

@@ -1,0 +1,133 @@
+//! Renames this node. Once the host has its new name, the rest only goes forward: here, or at the next
+//! boot before the guests start.
+
+use std::future::ready;
+
+use pvecm_core::change::HostAction;
+use pvecm_core::conf::Config;
+use pvecm_core::host_files::{EditRefusal, RENAMING, renaming};
+use pvecm_core::ids::NodeName;
+use pvecm_core::node::rename::{CARRIED_OVER, DEPENDENTS, check_dependents, is_locked, obstacles};
+use pvecm_core::references::rename_node;
+
+use super::remove::edit_references;
+use super::trust;
+use crate::host_edit::write;
+use crate::inventory::read_inventory;
+use crate::ports::{FileOperation, Host, HostError};
+use crate::stage::daemons::{restart_pmxcfs, write_in_time};
+use crate::stage::error::{ActionError, StageError, not_started};
+use crate::stage::host_edit::{edit, state, within};
+use crate::stage::task::Task;
+
+const LOCK_MS: u64 = 20_000;
+
+/// The old and the new name of this host's unfinished rename.
+pub fn pending(host: &Host) -> Result<Option<[NodeName; 2]>, HostError> {
+    Ok(renaming(&host.settings.read_files(&[RENAMING])?))
+}
+
+/// Runs this host's part, as the renamed node or as another one.
+pub async fn run(
+    host: &Host,
+    task: &Task<'_>,
+    action: &HostAction,
+    from: &NodeName,
+    to: &NodeName,
+) -> Result<(), ActionError> {
+    if host.machine.hostname() == from.as_str() && state(host, task).map_err(not_started)?.is_none()
+    {
+        check(host, from, to, action.only_checks).map_err(not_started)?;
+        // The boot check must know both names before corosync.conf changes.
+        write(host, RENAMING, &format!("{from} {to}\n")).map_err(not_started)?;
+    }
+    edit(host, task, action, ready(Ok(()))).await?;
+    let is_own = pending(host).map_err(not_started)? == Some([from.clone(), to.clone()]);
+    if !is_own || action.only_checks || host.machine.hostname() != to.as_str() {
+        return Ok(());
+    }
+    finish(host, task, from).await.map_err(ActionError::Failed)
+}
+
+fn check(host: &Host, from: &NodeName, to: &NodeName, only_checks: bool) -> Result<(), StageError> {
+    if !host.settings.allows_edits() {
+        return Err(EditRefusal::NotAllowed.into());
+    }
+    let refuse = |why| Err(StageError::NotRenamable(from.clone(), to.clone(), why));
+    let inventory = read_inventory(host, from.as_str())?;
+    if host.node_files.node_directories()?.contains(to) {
+        return refuse("/etc/pve/nodes has a directory of that name; move it away");
+    }
+    if !only_checks && lists(host, from)? {
+        return refuse("corosync.conf still has the old name");
+    }
+    let mut users = obstacles(&inventory.references, &inventory.node_settings);
+    for (id, kind) in inventory.guests.iter().flat_map(|id| [(id, "qemu-server"), (id, "lxc")]) {
+        let config = host.guest_files.read_path(&format!("nodes/{from}/{kind}/{id}.conf"))?;
+        users.extend(
+            config
+                .filter(|it| is_locked(&String::from_utf8_lossy(it)))
+                .map(|_| format!("the locked guest {id}")),
+        );
+    }
+    Ok(check_dependents(&host.settings.read_files(DEPENDENTS)?, from, users)?)
+}
+
+fn lists(host: &Host, name: &NodeName) -> Result<bool, StageError> {
+    let config = host.pmxcfs.read_conf()?.map(|bytes| Config::parse(&bytes)).transpose()?;
+    Ok(config.is_some_and(|config| config.nodes.iter().any(|node| node.name == *name)))
+}
+
+fn has_pmxcfs_the_name(host: &Host) -> bool {
+    let members = host.settings.read_text("/etc/pve/.members").ok().flatten().unwrap_or_default();
+    serde_json::from_str(&members)
+        .is_ok_and(|it: serde_json::Value| it["nodename"] == host.machine.hostname())
+}
+
+async fn finish(host: &Host, task: &Task<'_>, from: &NodeName) -> Result<(), StageError> {
+    // After a boot, pmxcfs has the new name, and guests may be starting.
+    if !has_pmxcfs_the_name(host) {
+        restart_pmxcfs(host, task).await?;
+    }
+    let left_ms = u64::from(task.pending.stage.confirm_timeout_secs) * 1000;
+    let former = from.clone();
+    write_in_time(host, task, async move |host: Host| take_over(&host, &former, left_ms).await)
+        .await?;
+    // Only a new certificate lets the other nodes reach this one, so that comes in any case.
+    let refreshed = host.settings.refresh_daemons(true);
+    trust::update(host, task, true).await.map_err(ActionError::into_cause)?;
+    // A daemon may have written to the old directory until its restart.
+    host.node_files.take_directory(from)?;
+    Ok(refreshed.and_then(|()| write(host, RENAMING, ""))?)
+}
+
+/// Moves the guests and the node's other files, and renames it in the lists of /etc/pve. Waits this long
+/// for quorum.
+pub async fn take_over(host: &Host, from: &NodeName, millis: u64) -> Result<(), StageError> {
+    let to = &host.machine.hostname();
+    let attempt = move || async move {
+        if !host.pmxcfs.writable() {
+            return Err(StageError::PmxcfsDoesNotWork);
+        }
+        // The name belongs to another node by now.
+        if lists(host, from)? {
+            return Ok(());
+        }
+        for kind in CARRIED_OVER {
+            let renamed = |text: &str| rename_node(kind, text, from.as_str(), to);
+            // An unneeded lock could be a dead host's, and last two minutes.
+            let text = String::from_utf8_lossy(
+                &host.node_files.read_references(kind)?.unwrap_or_default(),
+            )
+            .into_owned();
+            if renamed(&text) != text {
+                edit_references(host, kind, LOCK_MS, |text| Ok(renamed(text))).await?;
+            }
+        }
+        Ok(host
+            .node_files
+            .take_directory(from)
+            .map_err(FileOperation::Write.of("/etc/pve/nodes"))?)
+    };
+    within(host, millis, attempt).await
+}

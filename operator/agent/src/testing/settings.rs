@@ -1,0 +1,33 @@
+//! The in-memory host allows no host edits. The simulation and the lab test them.
+
+use std::io;
+use std::net::SocketAddr;
+
+use pvecm_core::host_files::KernelStep;
+
+use super::{FakeHost, failure};
+use crate::ports::{HostError, HostSettings};
+
+impl HostSettings for FakeHost {
+    fn allows_edits(&self) -> bool {
+        false
+    }
+    fn read_text(&self, _: &str) -> io::Result<Option<String>> {
+        Ok(None)
+    }
+    fn write_text(&self, _: &str, _: &str) -> io::Result<()> {
+        Err(io::ErrorKind::Unsupported.into())
+    }
+    fn lock_interfaces(&self) -> io::Result<Box<dyn Send>> {
+        Err(io::ErrorKind::Unsupported.into())
+    }
+    fn change_kernel(&self, _: &KernelStep) -> Result<(), HostError> {
+        Err(failure("this host has no kernel"))
+    }
+    fn refresh_daemons(&self, _: bool) -> Result<(), HostError> {
+        Ok(())
+    }
+    fn api_server(&self) -> Option<SocketAddr> {
+        None
+    }
+}

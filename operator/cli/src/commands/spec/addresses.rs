@@ -1,0 +1,131 @@
+//! `kubectl pvecm network move` and `node address`.
+
+use std::collections::BTreeMap;
+use std::net::IpAddr;
+
+use anyhow::Context as _;
+use ipnet::IpNet;
+use pvecm_core::conf::Config;
+use pvecm_core::datacenter::{Traffic, TransferType};
+use pvecm_core::observed::{HostView, ObservedCluster};
+use serde_json::{Value, json};
+
+use super::links;
+use crate::commands::editor::{EditFlags, Editor};
+use crate::connection::Connection;
+use crate::exit::Verdict;
+
+/// The `network` commands.
+#[derive(Debug, clap::Subcommand)]
+pub enum Command {
+    /// Move every node's management address to another network, while both are reachable.
+    ///
+    /// Each node keeps its interface and the host part of its address. Links and the migration network
+    /// on the old addresses follow. The old addresses are removed after a second approval.
+    Move {
+        /// The network, such as 10.60.0.0/24.
+        #[arg(value_name = "CIDR", value_parser = links::network)]
+        network: IpNet,
+        /// The default gateway in that network.
+        #[arg(long, value_name = "IP")]
+        gateway: Option<IpAddr>,
+        #[command(flatten)]
+        flags: EditFlags,
+    },
+}
+
+impl Command {
+    pub async fn run(self, connection: &Connection) -> anyhow::Result<Verdict> {
+        let Self::Move { network, gateway, flags } = self;
+        Editor::edit(connection, &flags, |spec, snapshot| {
+            move_network(spec, &snapshot.observed(), network, gateway)
+        })
+        .await
+    }
+}
+
+/// The address that a host's name resolves to.
+fn name_address(view: &HostView) -> Option<IpAddr> {
+    let mut resolved = view.fitness.name_addresses.iter().flatten().copied();
+    resolved.find(|ip| view.addresses.iter().any(|net| net.addr() == *ip))
+}
+
+fn config(observed: &ObservedCluster) -> anyhow::Result<Config> {
+    let text = observed.file_in_force().and_then(|file| file.text.as_ref());
+    Ok(Config::parse(
+        text.context("no node with quorum has reported corosync.conf; run `kubectl pvecm status`")?,
+    )?)
+}
+
+pub(super) fn move_network(
+    spec: &mut Value,
+    observed: &ObservedCluster,
+    network: IpNet,
+    gateway: Option<IpAddr>,
+) -> anyhow::Result<()> {
+    spec["management"] = json!({"network": network.to_string()});
+    if let Some(gateway) = gateway {
+        spec["management"]["gateway"] = gateway.to_string().into();
+    }
+    let is_inside = |it: &Value| {
+        it.as_str()
+            .and_then(|text| text.parse().ok())
+            .is_some_and(|ip: IpAddr| network.contains(&ip))
+    };
+    for node in spec["nodes"].as_array_mut().into_iter().flatten().filter_map(Value::as_object_mut)
+    {
+        node.retain(|key, value| key != "managementAddress" || is_inside(value));
+    }
+    let views = observed
+        .hosts
+        .values()
+        .filter_map(|view| Some((view.hostname.as_str(), name_address(view)?)));
+    let now: BTreeMap<_, _> = views.collect();
+    for node in config(observed)?.nodes {
+        let (name, own) = (node.name.as_str(), now.get(node.name.as_str()).map(IpAddr::to_string));
+        for (link, address) in &node.addresses {
+            if Some(address) == own.as_ref() || address.split('.').next() == Some(name) {
+                links::set_network(spec, link.get(), network);
+            }
+        }
+    }
+    let file =
+        observed.hosts.values().find_map(|view| view.datacenter.as_ref().filter(|_| view.quorate));
+    for traffic in [Traffic::Migration, Traffic::Replication] {
+        let Some(line) = file.and_then(|file| file.line(traffic).ok()?) else { continue };
+        if line
+            .network
+            .is_some_and(|old| now.values().any(|ip| old.contains(ip)) && !old.contains(&network))
+        {
+            spec[traffic.key()] = match line.kind {
+                TransferType::Secure => json!({"type": "Secure"}),
+                TransferType::Insecure => {
+                    json!({"type": "Insecure", "unencryptedTraffic": "Accepted"})
+                }
+            };
+            spec[traffic.key()]["network"] = network.to_string().into();
+        }
+    }
+    Ok(())
+}
+
+/// Sets a node's management address. Its links on the old one follow.
+pub(super) fn move_node(
+    node: &mut Value,
+    observed: &ObservedCluster,
+    address: IpAddr,
+) -> anyhow::Result<()> {
+    let name = node["name"].as_str().unwrap_or_default().to_owned();
+    let view = observed.hosts.values().find(|view| view.hostname == name);
+    let old = view.and_then(name_address).with_context(|| {
+        format!("{name} has not reported its address; run `kubectl pvecm status`")
+    })?;
+    node["managementAddress"] = address.to_string().into();
+    for stated in node.get_mut("addresses").and_then(Value::as_array_mut).into_iter().flatten() {
+        let text = stated["address"].as_str().unwrap_or_default();
+        if text.parse() == Ok(old) || text.split('.').next() == Some(&name) {
+            stated["address"] = address.to_string().into();
+        }
+    }
+    Ok(())
+}

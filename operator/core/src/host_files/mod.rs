@@ -1,0 +1,127 @@
+//! The files that hold a host's addresses and its name, and what an edit changes in them (ADR 28).
+
+mod interfaces;
+
+use std::collections::BTreeMap;
+use std::net::IpAddr;
+
+use ipnet::IpNet;
+use serde::{Deserialize, Serialize};
+
+pub(crate) use interfaces::NetworkFiles;
+pub use interfaces::{INTERFACES, OWN_INTERFACES};
+
+use crate::ids::NodeName;
+
+/// The web interface's edits that are not applied yet. They replace the real file at the next boot.
+pub const PENDING_INTERFACES: &str = "/etc/network/interfaces.new";
+pub const HOSTS: &str = "/etc/hosts";
+pub const HOSTNAME: &str = "/etc/hostname";
+/// Has the old and the new name while a rename is unfinished.
+pub const RENAMING: &str = "/var/lib/pvecm-agent/renaming";
+
+/// The contents of the files that exist, by path.
+pub type Files = BTreeMap<&'static str, String>;
+
+/// What a host that allows edits reports of its files.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Settings {
+    /// The address of its name in /etc/hosts.
+    pub name_address: Option<IpAddr>,
+    pub gateways: Vec<IpAddr>,
+    pub mtus: BTreeMap<String, u32>,
+    /// Its management addresses during a move. The one in use comes first.
+    pub moving: Vec<IpAddr>,
+    /// It has its new name, and has yet to move its files.
+    pub is_renaming: bool,
+}
+
+impl Settings {
+    pub const PATHS: &[&str] = &[INTERFACES, OWN_INTERFACES, HOSTS, RENAMING];
+
+    #[must_use]
+    pub fn of(files: &Files, hostname: &str) -> Self {
+        let network = NetworkFiles::read(files);
+        Self {
+            name_address: name_address(files, hostname),
+            gateways: network.gateways().map(|(_, gateway)| gateway).collect(),
+            mtus: network.mtus(),
+            moving: network.moving(),
+            is_renaming: renaming(files).is_some_and(|[_, to]| to.as_str() == hostname),
+        }
+    }
+}
+
+/// The first address that /etc/hosts has for a name, apart from loopback. pmxcfs announces it.
+pub(crate) fn name_address(files: &Files, name: &str) -> Option<IpAddr> {
+    files.get(HOSTS)?.lines().find_map(|line| {
+        let mut words = line.split('#').next()?.split_whitespace();
+        let address: IpAddr = words.next()?.parse().ok()?;
+        (words.any(|word| word.eq_ignore_ascii_case(name)) && !address.is_loopback())
+            .then_some(address)
+    })
+}
+
+/// The old and the new name of an unfinished rename.
+#[must_use]
+pub fn renaming(files: &Files) -> Option<[NodeName; 2]> {
+    let (from, to) = files.get(RENAMING)?.trim().split_once(' ')?;
+    Some([from.parse().ok()?, to.parse().ok()?])
+}
+
+/// A change of the running kernel. Each can be repeated.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum KernelStep {
+    Link { interface: String, up: bool },
+    Mtu { interface: String, bytes: u32 },
+    AddAddress { interface: String, address: IpNet },
+    RemoveAddress { interface: String, address: IpNet },
+    Gateway { interface: String, address: IpAddr },
+    Hostname(String),
+}
+
+/// What an edit does to a host.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Changes {
+    /// The new contents. An empty file is removed.
+    pub files: Files,
+    /// Each step, with the one that reverses it.
+    pub steps: Vec<[KernelStep; 2]>,
+}
+
+/// Why a host refuses an edit.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum EditRefusal {
+    #[error(
+        "this host does not allow edits of its addresses and name; run `pvecm-agent host-edits allow` on it"
+    )]
+    NotAllowed,
+    #[error(
+        "{PENDING_INTERFACES} has edits that would replace this one at the next boot; apply or revert them in \
+         the web interface, under System > Network"
+    )]
+    PendingEdits,
+    #[error("there is no interface {0}; `ip -brief link` lists them")]
+    NoInterface(String),
+    #[error("{0} is a port of {1}; name {1} as the interface")]
+    IsPort(String, String),
+    #[error("{0} gets its address by DHCP; give it a static one in {INTERFACES}")]
+    Dynamic(String),
+    #[error("{INTERFACES} must end with the line `source /etc/network/interfaces.d/*`; add it")]
+    NotSourced,
+    #[error(
+        "{0} is not the only address of its stanza in {INTERFACES} or {OWN_INTERFACES}; correct the file"
+    )]
+    NotInFiles(IpAddr),
+    #[error("{INTERFACES} has no gateway that {0} could replace; add it there")]
+    NoGateway(IpAddr),
+    #[error("the gateway {0} is not in the network of {1}; correct `spec.management.gateway`")]
+    GatewayOutside(IpAddr, IpNet),
+    #[error("/etc/hosts does not give {0} the address {1}; correct it")]
+    NotInHosts(String, IpAddr),
+    #[error("{0} is not a management address that this host moves from or to")]
+    NotMoving(IpAddr),
+    #[error("{what} is used by {}; change that first", users.join("; "))]
+    InUse { what: String, users: Vec<String> },
+}

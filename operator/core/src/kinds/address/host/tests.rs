@@ -1,0 +1,157 @@
+use super::*;
+use crate::host_files::Settings;
+
+const INSTALLED: &str = "auto lo\niface lo inet loopback\n\niface eno1 inet manual\n\niface eno2 inet manual\n#uplink\n\n\
+    auto vmbr0\niface vmbr0 inet static\n        address 10.50.0.3/24\n        gateway 10.50.0.1\n        \
+    bridge-ports eno1\n        bridge-fd 0\n\nsource /etc/network/interfaces.d/*\n";
+
+fn ip(text: &str) -> IpAddr {
+    text.parse().unwrap()
+}
+
+fn net(text: &str) -> IpNet {
+    text.parse().unwrap()
+}
+
+const fn card(name: &str) -> Card<'_> {
+    Card { name, is_up: true, mtu: 1500 }
+}
+
+struct Host {
+    files: Files,
+    addresses: Vec<IpNet>,
+}
+
+impl Host {
+    fn with(interfaces: &str) -> Self {
+        let hosts = "127.0.0.1 localhost\n10.50.0.3 n3.example.com n3\n";
+        Self {
+            files: [(INTERFACES, interfaces.to_owned()), (HOSTS, hosts.to_owned())].into(),
+            addresses: vec![net("10.50.0.3/24")],
+        }
+    }
+
+    fn edit(
+        &mut self,
+        edit: impl FnOnce(Machine<'_>) -> Result<Changes, EditRefusal>,
+    ) -> Result<(), EditRefusal> {
+        let Changes { files, steps } =
+            edit(Machine { name: "n3", files: &self.files, addresses: &self.addresses })?;
+        self.files.extend(files);
+        self.files.retain(|_, text| !text.is_empty());
+        for [step, _] in steps {
+            if let KernelStep::AddAddress { address, .. } = step {
+                self.addresses.push(address);
+            } else if let KernelStep::RemoveAddress { address, .. } = step {
+                self.addresses.retain(|other| *other != address);
+            }
+        }
+        Ok(())
+    }
+
+    fn add(&mut self, address: &str) -> Result<(), EditRefusal> {
+        self.edit(|it| it.add(card("vmbr0"), net(address), None, Some(ip("10.50.0.3"))))
+    }
+
+    fn switch(&mut self, from: &str, to: &str, gateway: Option<&str>) -> Result<(), EditRefusal> {
+        self.edit(|it| it.switch(&"n3".parse().unwrap(), &[ip(from)], ip(to), gateway.map(ip)))
+    }
+
+    fn remove(&mut self, address: &str) -> Result<(), EditRefusal> {
+        self.edit(|it| it.remove(&[ip(address)]))
+    }
+}
+
+#[test]
+fn a_card_without_an_address_gets_it_in_its_own_stanza() {
+    let mut host = Host::with(INSTALLED);
+    for _ in 0..2 {
+        host.edit(|it| it.add(card("eno2"), net("10.52.0.3/24"), Some(9000), None)).unwrap();
+        let stanza = "auto eno2\niface eno2 inet static\n\taddress 10.52.0.3/24\n\tmtu 9000\n";
+        assert_eq!(host.files[INTERFACES], INSTALLED.replace("iface eno2 inet manual\n", stanza));
+    }
+    assert_eq!((host.files.len(), host.addresses.len()), (2, 2));
+}
+
+#[test]
+fn a_move_ends_with_the_installers_file_for_the_new_network() {
+    let old_style = INSTALLED.replace("0.3/24\n", "0.3\n        netmask 255.255.255.0\n");
+    for text in [INSTALLED, &old_style] {
+        let mut host = Host::with(text);
+        host.add("10.60.0.3/24").unwrap();
+        assert_eq!(host.files[INTERFACES], text);
+        assert_eq!(host.remove("10.50.0.3"), Err(EditRefusal::NotMoving(ip("10.50.0.3"))));
+        host.switch("10.50.0.3", "10.60.0.3", Some("10.60.0.1")).unwrap();
+        let settings = Settings::of(&host.files, "n3");
+        assert_eq!(
+            (settings.gateways, settings.moving),
+            (vec![ip("10.60.0.1")], vec![ip("10.60.0.3"), ip("10.50.0.3")])
+        );
+        assert_eq!(host.remove("10.60.0.3"), Err(EditRefusal::NotMoving(ip("10.60.0.3"))));
+        host.remove("10.50.0.3").unwrap();
+        assert_eq!(host.files[INTERFACES], INSTALLED.replace("10.50.", "10.60."));
+        assert_eq!((host.files.len(), host.addresses), (2, vec![net("10.60.0.3/24")]));
+    }
+}
+
+#[test]
+fn a_move_that_is_taken_back_leaves_the_files_as_they_were() {
+    let mut host = Host::with(INSTALLED);
+    host.add("10.60.0.3/24").unwrap();
+    host.switch("10.50.0.3", "10.60.0.3", Some("10.60.0.1")).unwrap();
+    host.switch("10.60.0.3", "10.50.0.3", None).unwrap();
+    assert!(matches!(host.remove("10.60.0.3"), Err(EditRefusal::GatewayOutside(..))));
+    host.switch("10.60.0.3", "10.50.0.3", Some("10.50.0.1")).unwrap();
+    host.remove("10.60.0.3").unwrap();
+    assert_eq!(host.files, Host::with(INSTALLED).files);
+}
+
+#[test]
+fn files_that_the_edit_cannot_handle_are_refused() {
+    let refusal =
+        |from, to| Host::with(&INSTALLED.replace(from, to)).add("10.60.0.3/24").unwrap_err();
+    assert_eq!(refusal("source", "#source"), EditRefusal::NotSourced);
+    assert_eq!(
+        refusal("vmbr0 inet static", "vmbr0 inet dhcp"),
+        EditRefusal::Dynamic("vmbr0".into())
+    );
+    assert_eq!(
+        refusal("gateway 10.50.0.1", "address 10.9.0.1/24"),
+        EditRefusal::NotInFiles(ip("10.50.0.3"))
+    );
+    let mut host = Host::with(INSTALLED);
+    let port = host.edit(|it| it.add(card("eno1"), net("10.52.0.3/24"), None, None));
+    assert_eq!(port, Err(EditRefusal::IsPort("eno1".into(), "vmbr0".into())));
+    host.files.insert(PENDING_INTERFACES, INSTALLED.to_owned());
+    assert_eq!(host.add("10.60.0.3/24"), Err(EditRefusal::PendingEdits));
+}
+
+#[test]
+fn what_depends_on_the_old_address_is_named() {
+    let check = |path, text: &str, new| {
+        let files = [(path, text.to_owned())].into();
+        check_dependents(&files, None, net("10.50.0.3/24"), net(new))
+            .err()
+            .map(|why| why.to_string())
+    };
+    let moved = |path, text: &str| check(path, text, "10.60.0.3/24");
+    let nas = "dir: local\n\tpath /var/lib/vz\n\nnfs: nas\n\tserver 10.50.0.200\n";
+    let named = "10.50.0.3/24 is used by `server 10.50.0.200` of `nfs: nas` in /etc/pve/storage.cfg; change that first";
+    assert_eq!(moved(STORAGES, nas).as_deref(), Some(named));
+    assert_eq!(check(STORAGES, nas, "10.50.0.33/24"), None);
+    let firewall = "[OPTIONS]\nenable: 1\n[IPSET management]\n10.50.0.1-10.50.0.9\n";
+    for (path, text) in [
+        ("/etc/pve/ceph.conf", "mon_host = [v2:10.50.0.3:3300/0]"),
+        ("/etc/pve/sdn/zones.cfg", "vxlan: z\n\tpeers 10.50.0.2,10.50.0.3\n"),
+        ("/etc/default/pveproxy", "ALLOW_FROM=\"10.50.0.0/24\""),
+        (CLUSTER_FIREWALL, firewall),
+        (INTERFACES, "iface vmbr0\n\tpost-up ip route add 10.9.0.0/16 via 10.50.0.7\n"),
+    ] {
+        assert!(moved(path, text).is_some_and(|why| why.contains(path)), "{path}");
+    }
+    assert_eq!(moved(CLUSTER_FIREWALL, &format!("{firewall}10.60.0.0/24\n")), None);
+    assert_eq!(moved(CLUSTER_FIREWALL, &firewall.replace(": 1", ": 0")), None);
+    assert_eq!(moved("/etc/pve/ceph.conf", "mon_host = 10.50.0.30 # 10.50.0.3"), None);
+    let server = "10.50.0.3:6443".parse().ok();
+    check_dependents(&Files::new(), server, net("10.50.0.3/24"), net("10.50.0.33/24")).unwrap_err();
+}

@@ -1,0 +1,332 @@
+//! Plans the hosts' addresses. New ones come before every other change, which may need them. A
+//! management address is used and its predecessor removed after all others, each in a change of its own.
+
+use std::net::IpAddr;
+
+use ipnet::IpNet;
+
+use crate::change::{HostEdit, Plan, Proposed};
+use crate::datacenter::Traffic;
+use crate::host_setup::{HostSetup, Network, is_usable, with_host_part};
+use crate::planning::baseline::{Member, away_nodes, host_list, present};
+use crate::planning::builder::PlanBuilder;
+use crate::planning::context::PlanContext;
+use crate::planning::host_stage::{add_stage, allowing, on_all_members};
+use crate::planning::report::{Blocker, Obstacle};
+
+/// Each stage carries corosync.conf, and all must fit into one Kubernetes object.
+const MOST_HOSTS: usize = 16;
+/// A link measures all its paths itself, so a new address only has to reach a few neighbours.
+const MOST_PEERS: usize = 3;
+
+type Planned = Result<Option<Plan<Proposed>>, Obstacle>;
+
+/// The address that a host is to have in a network.
+struct Wanted<'a> {
+    member: Member<'a>,
+    interface: String,
+    address: IpNet,
+    replaces: Option<IpAddr>,
+    is_due: bool,
+}
+
+/// The nodes of the spec that can act, including those that have yet to join.
+fn hosts(
+    PlanContext { desired, observed, .. }: PlanContext<'_>,
+) -> impl Iterator<Item = Member<'_>> {
+    desired.nodes.iter().filter_map(|node| present(node, observed).ok())
+}
+
+/// Plans the missing addresses of one network.
+pub(crate) fn add(context: PlanContext<'_>, setup: &HostSetup) -> Planned {
+    for network in &setup.networks {
+        let all: Result<Vec<_>, _> =
+            hosts(context).map(|it| in_network(context, setup, network, it)).collect();
+        if let Some(plan) = add_all(context, setup, &all?, network.mtu)? {
+            return Ok(Some(plan));
+        }
+    }
+    let all: Result<Vec<_>, _> = hosts(context).map(|it| in_management(setup, it)).collect();
+    add_all(context, setup, &all?.into_iter().flatten().collect::<Vec<_>>(), None)
+}
+
+fn name_address(setup: &HostSetup, Member { node, view }: Member<'_>) -> Result<IpNet, Obstacle> {
+    setup.name_address(&node.host, view).ok_or_else(|| {
+        let message = format!(
+            "the name {} resolves to no address of {}; correct /etc/hosts there",
+            node.name, node.host
+        );
+        Obstacle::new(Blocker::NameNotResolved, message)
+    })
+}
+
+fn interface_of(member: Member<'_>, address: IpAddr) -> Option<&String> {
+    let mut cards = member.view.cards.iter();
+    cards.find(|(_, nets)| nets.iter().any(|net| net.addr() == address)).map(|(name, _)| name)
+}
+
+fn does_not_fit(member: Member<'_>, now: IpNet, network: IpNet, field: &str) -> Obstacle {
+    let name = &member.node.name;
+    let message = format!(
+        "the host part of {now} of {name} does not fit into {network}; set `spec.nodes[{name}].{field}`"
+    );
+    Obstacle::new(Blocker::AddressMissing, message)
+}
+
+fn in_network<'a>(
+    context: PlanContext<'_>,
+    setup: &HostSetup,
+    wanted: &Network,
+    member: Member<'a>,
+) -> Result<Wanted<'a>, Obstacle> {
+    let (host, network) = (&member.node.host, wanted.network);
+    let known =
+        wanted.addresses.get(host).copied().or_else(|| member.view.addresses_in(&network).next());
+    let address = known.map_or_else(
+        || {
+            let now = name_address(setup, member)?;
+            with_host_part(network, now)
+                .ok_or_else(|| does_not_fit(member, now, network, "interfaces"))
+        },
+        Ok,
+    )?;
+    let has_it = interface_of(member, address);
+    let interface =
+        has_it.or_else(|| wanted.interfaces.get(host)).unwrap_or(&wanted.interface).clone();
+    let mtu = setup.settings.get(host).map(|it| it.mtus.get(&interface).copied().unwrap_or(1500));
+    let changes_mtu = wanted.mtu.zip(mtu).is_some_and(|(wanted, now)| wanted != now);
+    let link = member
+        .view
+        .cards
+        .get(&interface)
+        .into_iter()
+        .flatten()
+        .find_map(|net| link_on(context, net.addr()));
+    if let Some(link) = link.filter(|_| changes_mtu) {
+        // The hosts change it at different moments, and knet needs half a minute to notice.
+        let message = format!(
+            "{link} uses {interface} of {host}, so its MTU cannot change; remove that link first"
+        );
+        return Obstacle::stop(Blocker::StillReferenced, message);
+    }
+    let address = IpNet::new_assert(address, network.prefix_len());
+    Ok(Wanted {
+        member,
+        interface,
+        address,
+        replaces: None,
+        is_due: has_it.is_none() || changes_mtu,
+    })
+}
+
+/// Names the link that has an address in corosync.conf.
+fn link_on(context: PlanContext<'_>, address: IpAddr) -> Option<String> {
+    let mut listed = context.baseline.config.nodes.iter().flat_map(|node| &node.addresses);
+    listed.find(|(_, text)| text.parse() == Ok(address)).map(|(link, _)| format!("link {link}"))
+}
+
+fn in_management<'a>(
+    setup: &HostSetup,
+    member: Member<'a>,
+) -> Result<Option<Wanted<'a>>, Obstacle> {
+    let (host, management) = (&member.node.host, &setup.management);
+    if management.network.is_none() && !management.addresses.contains_key(host) {
+        return Ok(None);
+    }
+    let now = name_address(setup, member)?;
+    let network = management.network.unwrap_or_else(|| now.trunc());
+    let to = setup.management_address(host, member.view);
+    let to = to.ok_or_else(|| does_not_fit(member, now, network, "managementAddress"))?;
+    if !is_usable(network, to) || to.is_ipv4() != now.addr().is_ipv4() {
+        let message = format!(
+            "{host} cannot move from {now} to {to}; choose an address in {}, or see `kubectl pvecm network move --help`",
+            now.trunc()
+        );
+        return Obstacle::stop(Blocker::AddressMissing, message);
+    }
+    let is_due = to != now.addr() && !setup.moving(host).contains(&to);
+    let interface = interface_of(member, now.addr()).cloned().unwrap_or_default();
+    let address = IpNet::new_assert(to, network.prefix_len());
+    Ok(Some(Wanted { member, interface, address, replaces: Some(now.addr()), is_due }))
+}
+
+fn add_all(
+    context: PlanContext<'_>,
+    setup: &HostSetup,
+    all: &[Wanted<'_>],
+    mtu: Option<u32>,
+) -> Planned {
+    let due: Vec<_> = all.iter().enumerate().filter(|(_, it)| it.is_due).collect();
+    let Some((_, first)) = due.first() else { return Ok(None) };
+    let mut edits = Vec::new();
+    for (at, Wanted { member, interface, address, replaces, .. }) in due.iter().copied() {
+        allowing(setup, *member)?;
+        let has_it = |other: &Member<'_>| {
+            interface_of(*other, address.addr()).is_some()
+                || all.iter().any(|it| it.member.node == other.node && it.address == *address)
+        };
+        if let Some(other) = hosts(context).filter(|other| other.node != member.node).find(has_it) {
+            let message = format!(
+                "{} and {} would both have the address {}",
+                member.node.host,
+                other.node.host,
+                address.addr()
+            );
+            return Obstacle::stop(Blocker::AddressTaken, message);
+        }
+        let others = all[at + 1..].iter().chain(&all[..at]).map(|it| it.address.addr());
+        let peers = others.filter(|ip| address.contains(ip)).take(MOST_PEERS).collect();
+        let gateway =
+            setup.management.gateway.filter(|ip| replaces.is_some() && address.contains(ip));
+        let (interface, address, replaces) = (interface.clone(), *address, *replaces);
+        edits.push((
+            &member.node.host,
+            HostEdit::AddAddress { interface, address, mtu, replaces, peers, gateway },
+        ));
+    }
+    let (network, names) =
+        (first.address.trunc(), host_list(due.iter().map(|(_, it)| it.member.node)));
+    let each = due.iter().map(|(_, it)| {
+        format!("{} to {} of {}", it.address.addr(), it.interface, it.member.node.host)
+    });
+    let with_mtu = mtu.map(|bytes| format!(", with the MTU {bytes}")).unwrap_or_default();
+    let mut builder = PlanBuilder::new(context)?;
+    add_stage(
+        &mut builder,
+        "Check the interfaces, and that the addresses are free".to_owned(),
+        edits.clone(),
+        true,
+    );
+    add_stage(&mut builder, format!("Add {}{with_mtu}", abridged(each)), edits, false);
+    Ok(Some(builder.finish(format!("Add addresses in {network} (on {names})"))))
+}
+
+fn abridged(mut items: impl Iterator<Item = String>) -> String {
+    let first = items.by_ref().take(8).collect::<Vec<_>>().join(", ");
+    if items.next().is_some() { format!("{first}, and more") } else { first }
+}
+
+fn listed(addresses: &[IpAddr]) -> String {
+    abridged(addresses.iter().map(IpAddr::to_string))
+}
+
+/// A member whose management address or gateway the spec sets.
+struct Move<'a> {
+    member: Member<'a>,
+    to: IpNet,
+    former: Vec<IpAddr>,
+    is_in_use: bool,
+}
+
+/// Plans the use of the new management addresses, and then the removal of the former ones.
+pub(crate) fn finish(context: PlanContext<'_>, setup: &HostSetup) -> Planned {
+    let mut moves = Vec::new();
+    for (_, member) in context.baseline.up() {
+        let (host, gateway) = (&member.node.host, setup.management.gateway);
+        let Some((wanted, settings)) = in_management(setup, *member)?.zip(setup.settings.get(host))
+        else {
+            continue;
+        };
+        let to = wanted.address.addr();
+        let is_in_use = wanted.replaces == Some(to)
+            && settings.moving.first().is_none_or(|first| *first == to)
+            && gateway.is_none_or(|gateway| settings.gateways.contains(&gateway));
+        let former = settings.moving.iter().copied().filter(|ip| *ip != to).collect();
+        let moving = Move { member: *member, to: wanted.address, former, is_in_use };
+        refuse_users(context, setup, &moving)?;
+        moves.push(moving);
+    }
+    let due = |is_due: fn(&&Move<'_>) -> bool| {
+        moves.iter().filter(is_due).take(MOST_HOSTS).collect::<Vec<_>>()
+    };
+    let (to_use, to_remove) = (due(|it| !it.is_in_use), due(|it| !it.former.is_empty()));
+    if to_use.is_empty() && to_remove.is_empty() {
+        return Ok(None);
+    }
+    away_nodes::refuse(context.baseline, "Move the management address")?;
+    let builder = PlanBuilder::new(context)?;
+    Ok(Some(if to_use.is_empty() {
+        remove(builder, &to_remove)
+    } else {
+        switch(builder, setup, &to_use)
+    }))
+}
+
+/// Refuses a move after which corosync, migrations or the default route would lack their address.
+fn refuse_users(
+    context: PlanContext<'_>,
+    setup: &HostSetup,
+    moving: &Move<'_>,
+) -> Result<(), Obstacle> {
+    let (Member { node, view }, to) = (moving.member, moving.to);
+    let own = context
+        .baseline
+        .config
+        .nodes
+        .iter()
+        .filter(|it| it.name == node.name)
+        .flat_map(|it| &it.addresses);
+    let by_name = own.filter(|(_, text)| text.split('.').next() == Some(node.name.as_str()));
+    let by_name = by_name.map(|(link, _)| format!("link {link}")).next();
+    for old in view.addresses.iter().filter(|net| moving.former.contains(&net.addr())) {
+        let link = link_on(context, old.addr()).or_else(|| by_name.clone());
+        let link = link.map(|link| format!("{link}; move it to {} in the spec", to.trunc()));
+        let traffic = [Traffic::Migration, Traffic::Replication].into_iter().find_map(|traffic| {
+            let network = view.datacenter.as_ref()?.line(traffic).ok()??.network?;
+            (network.contains(&old.addr()) && !network.contains(&to.addr()))
+                .then(|| format!("the {0} network; set `spec.{0}.network`", traffic.key()))
+        });
+        let mut gateways = setup.settings.get(&node.host).into_iter().flat_map(|it| &it.gateways);
+        let gateway = gateways.find(|ip| {
+            setup.management.gateway.is_none() && old.contains(*ip) && !to.contains(*ip)
+        });
+        let gateway = gateway
+            .map(|ip| format!("the route to the gateway {ip}; set `spec.management.gateway`"));
+        if let Some(user) = link.or(traffic).or(gateway) {
+            let message =
+                format!("{} is to give up {}, which is used by {user}", node.host, old.addr());
+            return Obstacle::stop(Blocker::StillReferenced, message);
+        }
+    }
+    Ok(())
+}
+
+fn switch(mut builder: PlanBuilder<'_>, setup: &HostSetup, moves: &[&Move<'_>]) -> Plan<Proposed> {
+    let gateway = setup.management.gateway;
+    let with_gateway = gateway.map(|ip| format!(" and the gateway {ip}")).unwrap_or_default();
+    for Move { member: Member { node, .. }, to, former, .. } in moves {
+        let edit = HostEdit::UseAddress {
+            node: node.name.clone(),
+            from: former.clone(),
+            to: to.addr(),
+            gateway,
+        };
+        let summary = format!(
+            "Use {}{with_gateway} on {}: edit /etc/hosts, restart pve-cluster, and renew the certificate",
+            to.addr(),
+            node.host
+        );
+        let edits = on_all_members(&builder, setup, &edit);
+        add_stage(&mut builder, summary, edits, false);
+    }
+    let names = host_list(moves.iter().map(|it| it.member.node));
+    builder.finish(format!("Use the new management addresses{with_gateway} (on {names})"))
+}
+
+fn remove(mut builder: PlanBuilder<'_>, moves: &[&Move<'_>]) -> Plan<Proposed> {
+    for Move { member: Member { node, .. }, former, .. } in moves {
+        let summary = format!(
+            "Remove {} from {}, which ends the connections that use it",
+            listed(former),
+            node.host
+        );
+        add_stage(
+            &mut builder,
+            summary,
+            [(&node.host, HostEdit::RemoveAddresses { addresses: former.clone() })],
+            false,
+        );
+    }
+    let names = host_list(moves.iter().map(|it| it.member.node));
+    builder.finish(format!("Remove the former management addresses (on {names})"))
+}

@@ -1,0 +1,161 @@
+//! What a rename changes in a host's files, and what prevents it.
+
+use std::collections::BTreeSet;
+
+use crate::host_files::{Changes, EditRefusal, Files, HOSTNAME, HOSTS, KernelStep};
+use crate::ids::NodeName;
+use crate::node_settings::NodeSetting;
+use crate::references::{Reference, ReferenceKind};
+
+const POSTFIX: &str = "/etc/postfix/main.cf";
+/// The files on the host's own disk that have its name.
+pub const PATHS: &[&str] = &[HOSTS, HOSTNAME, "/etc/mailname", POSTFIX];
+const USERS: &str = "/etc/pve/user.cfg";
+const NOTIFICATIONS: &str = "/etc/pve/notifications.cfg";
+const TASKS: &str = "/var/log/pve/tasks/active";
+/// The files that may depend on the name, beside those of the inventory.
+pub const DEPENDENTS: &[&str] = &[USERS, NOTIFICATIONS, TASKS];
+/// The entries that get the new name.
+pub const CARRIED_OVER: [ReferenceKind; 4] = [
+    ReferenceKind::Storage,
+    ReferenceKind::HaRule,
+    ReferenceKind::HaGroup,
+    ReferenceKind::BackupJob,
+];
+
+/// Names the entries of an inventory that keep state under the node's name, or that only a reload of
+/// every node's network applies.
+#[must_use]
+pub fn obstacles(
+    references: &BTreeSet<Reference>,
+    settings: &BTreeSet<NodeSetting>,
+) -> Vec<String> {
+    let kept = references.iter().filter(|it| !CARRIED_OVER.contains(&it.kind));
+    let kept = kept.map(|it| format!("{} in /etc/pve/{}", it.name, it.kind.file()));
+    kept.chain(settings.iter().map(ToString::to_string)).take(16).collect()
+}
+
+/// Refuses a rename that a permission, a notification matcher, a task or one of `users` would not follow.
+pub fn check_dependents(
+    files: &Files,
+    from: &NodeName,
+    mut users: Vec<String>,
+) -> Result<(), EditRefusal> {
+    let lines = |path| files.get(path).into_iter().flat_map(|text| text.lines());
+    let path = format!("/nodes/{from}");
+    let acls = lines(USERS)
+        .filter(|line| line.starts_with("acl:") && line.split([':', ',']).any(|it| it == path));
+    users.extend(acls.take(1).map(|_| format!("a permission on {path}")));
+    let matches = |line: &&str| {
+        let hosts = line.split_once("hostname=").map(|(_, hosts)| hosts).unwrap_or_default();
+        hosts.split(',').any(|host| host.trim() == from.as_str())
+    };
+    users.extend(
+        lines(NOTIFICATIONS)
+            .filter(matches)
+            .map(|line| format!("`{}` in {NOTIFICATIONS}", line.trim())),
+    );
+    // A task that has ended has its end time and its result after the second word.
+    let running = lines(TASKS).filter(|line| line.split_whitespace().count() == 2);
+    users.extend(
+        running
+            .filter_map(|line| line.split(' ').next())
+            .map(|id| format!("the running task {id}")),
+    );
+    users.truncate(8);
+    if users.is_empty() {
+        Ok(())
+    } else {
+        Err(EditRefusal::InUse { what: format!("the name {from}"), users })
+    }
+}
+
+/// Whether a guest is in a backup, a migration or a snapshot.
+#[must_use]
+pub fn is_locked(config: &str) -> bool {
+    config.lines().take_while(|line| !line.starts_with('[')).any(|line| line.starts_with("lock:"))
+}
+
+/// Replaces a name in a line, short or with a domain.
+fn renamed(line: &str, from: &str, to: &str) -> String {
+    let (words, comment) = line.split_at(line.find('#').unwrap_or(line.len()));
+    let is_separator = |c: char| c.is_whitespace() || c == '=' || c == ',';
+    let word = |word: &str| match word.strip_prefix(from) {
+        Some(rest) if rest.chars().next().is_none_or(|c| c == '.' || is_separator(c)) => {
+            format!("{to}{rest}")
+        }
+        Some(_) | None => word.to_owned(),
+    };
+    words.split_inclusive(is_separator).map(word).collect::<String>() + comment
+}
+
+/// The changes on the host `own`. Another node only edits /etc/hosts.
+#[must_use]
+pub fn changes(files: &Files, own: &str, from: &NodeName, to: &NodeName) -> Changes {
+    let (from, to) = (from.as_str(), to.as_str());
+    let edited = |(path, text): (&&'static str, &String)| {
+        let has_name = |line: &str| {
+            *path != POSTFIX || line.starts_with("myhostname") || line.starts_with("mydestination")
+        };
+        let line =
+            |line: &str| if has_name(line) { renamed(line, from, to) } else { line.to_owned() };
+        (*path, text.split_inclusive('\n').map(line).collect::<String>())
+    };
+    let concerned =
+        files.iter().filter(|(path, _)| **path == HOSTS || own == from && PATHS.contains(path));
+    let mut changes = Changes { files: concerned.map(edited).collect(), steps: Vec::new() };
+    if own == from {
+        let stored = files
+            .get(HOSTNAME)
+            .map(|text| text.trim())
+            .filter(|name| name.split('.').next() == Some(from));
+        let old = stored.unwrap_or(from).to_owned();
+        let new = renamed(&old, from, to);
+        changes.files.insert(HOSTNAME, format!("{new}\n"));
+        changes.steps.push([new, old].map(KernelStep::Hostname));
+    }
+    changes
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn name(text: &str) -> NodeName {
+        text.parse().unwrap()
+    }
+
+    #[test]
+    fn only_the_name_itself_is_replaced() {
+        let hosts = "10.0.0.3 pve.example.com pve # pve\n10.0.0.4 pve2.pve.example.com pve-b\n";
+        let postfix = "myhostname=pve.example.com\nrelayhost = pve.example.com\n";
+        let files = [(HOSTS, hosts), (HOSTNAME, "pve\n"), (POSTFIX, postfix)]
+            .map(|(path, text)| (path, text.to_owned()))
+            .into();
+        let own = changes(&files, "pve", &name("pve"), &name("b1"));
+        assert_eq!(own.files[HOSTS], hosts.replace(" pve.example.com pve ", " b1.example.com b1 "));
+        assert_eq!(own.files[POSTFIX], postfix.replacen("pve", "b1", 1));
+        assert_eq!(own.steps, [["b1", "pve"].map(|it| KernelStep::Hostname(it.into()))]);
+        let other = changes(&files, "pve2", &name("pve"), &name("b1"));
+        assert_eq!(
+            (Vec::from_iter(other.files.into_keys()), other.steps),
+            (vec![HOSTS], Vec::new())
+        );
+    }
+
+    #[test]
+    fn permissions_matchers_and_running_tasks_are_named() {
+        let check = |path, text: &str| {
+            check_dependents(&[(path, text.to_owned())].into(), &name("n3"), Vec::new())
+        };
+        for (path, text) in [
+            (USERS, "acl:1:/nodes/n3:anna@pve:PVEAuditor:"),
+            (NOTIFICATIONS, "matcher: m\n\tmatch-field exact:hostname=n1,n3"),
+            (TASKS, "UPID:n3:1:2:3:vzdump::root@pam: 0"),
+        ] {
+            check(path, text).unwrap_err();
+            check(path, &text.replace("n3", "n30").replace(" 0", " 1 6 OK")).unwrap();
+        }
+        assert!(is_locked("lock: backup\n") && !is_locked("name: a\n[snap]\nlock: snapshot\n"));
+    }
+}
