@@ -2,7 +2,7 @@
 
 use std::fs::{self, File, Permissions};
 use std::io;
-use std::os::unix::fs::PermissionsExt;
+use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::Path;
 
 use pvecm_core::protocol::Attempt;
@@ -66,6 +66,13 @@ pub(super) fn sync_database() -> io::Result<()> {
     Ok(())
 }
 
+/// Identifies the state of a database and of its write-ahead log, which has the latest writes after a crash.
+fn stamp(database: &str) -> io::Result<String> {
+    let of = |it: fs::Metadata| (it.ino(), it.len(), it.ctime(), it.ctime_nsec());
+    let log = fs::metadata(format!("{database}-wal")).ok().map(of);
+    Ok(format!("{:?} {log:?}", of(fs::metadata(database)?)))
+}
+
 /// The files of corosync and pmxcfs.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct RealDisk;
@@ -79,6 +86,7 @@ impl RealDisk {
             DiskFile::NewAuthkey => (Path::new("/etc/corosync/authkey.new"), 0o400),
             DiskFile::OldAuthkey => (Path::new("/etc/corosync/authkey.old"), 0o400),
             DiskFile::Hosts => (Path::new("/etc/hosts"), 0o644),
+            DiskFile::CheckedDatabase => (Path::new("/run/pvecm-agent.checked-database"), 0o600),
         }
     }
 }
@@ -133,6 +141,10 @@ impl Disk for RealDisk {
         };
         move_database(DATABASE, &to)?;
         File::open(BACKUPS)?.sync_all()
+    }
+
+    fn database_stamp(&self) -> io::Result<String> {
+        stamp(DATABASE)
     }
 
     fn has_database_backup(&self, attempt: Attempt) -> io::Result<bool> {
@@ -256,6 +268,19 @@ mod tests {
         let read = |name: &str| fs::read_to_string(path(name)).unwrap();
         assert_eq!((read("before.db"), read("before.db-wal")), ("first".into(), "log".into()));
         assert_eq!(read("config.db"), "changed");
+    }
+
+    #[test]
+    fn a_write_to_the_database_or_its_log_changes_the_stamp() {
+        let directory = tempfile::tempdir().unwrap();
+        let database = directory.path().join("config.db").display().to_string();
+        assert!(stamp(&database).is_err());
+        let mut seen = std::collections::BTreeSet::new();
+        for (suffix, text) in [("", "first"), ("", "second"), ("-wal", "log"), ("-wal", "longer")] {
+            fs::write(format!("{database}{suffix}"), text).unwrap();
+            assert!(seen.insert(stamp(&database).unwrap()));
+            assert!(seen.contains(&stamp(&database).unwrap()));
+        }
     }
 
     /// After the agent is purged and reinstalled, change numbers start from the beginning.

@@ -81,13 +81,14 @@ pub async fn join(host: &Host, task: &Task<'_>) -> Result<(), StageError> {
     if observed.disk_conf.as_deref() != Some(config.text.as_bytes()) {
         conf_file::install(host, config.text.as_bytes())?;
     }
+    // knet needs two seconds to connect, and pmxcfs up to two to stop. A standalone pmxcfs ignores corosync.
+    host.services.start(Unit::Corosync).await?;
     // A database that contains corosync.conf was synced from the cluster before a crash.
     if observed.pmxcfs_conf.is_none() {
         host.services.stop(Unit::PveCluster).await?;
         end_local_pmxcfs(host).await?;
         host.disk.set_database_aside(task.pending.attempt)?;
     }
-    host.services.start(Unit::Corosync).await?;
     wait_for_quorum(host, task).await?;
     host.services.start(Unit::PveCluster).await?;
     wait(host, task, |observed| check_applied(config, observed)).await

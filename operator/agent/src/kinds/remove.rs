@@ -68,7 +68,7 @@ async fn stop_or_stay(host: &Host) -> Result<(), ActionError> {
     let ha_ran = host.ha.files().lrm_runs();
     let stopped = async {
         host.ha.stop_daemons().await?;
-        stop_units(host).await
+        database::stop_and_check(host).await
     };
     let Err(why) = stopped.await else { return Ok(()) };
     let mut started = Ok(());

@@ -19,6 +19,8 @@ pub enum DiskFile {
     OldAuthkey,
     /// /etc/hosts, mode 0644.
     Hosts,
+    /// /run/pvecm-agent.checked-database, mode 0600: names the database that had no guests of this host.
+    CheckedDatabase,
 }
 
 /// A file that a repair replaces.
@@ -50,6 +52,8 @@ pub trait Disk: Send + Sync {
     /// Moves the database of the stopped pmxcfs to its backup directory, if it exists. An earlier
     /// backup of this attempt is not overwritten.
     fn set_database_aside(&self, attempt: Attempt) -> io::Result<()>;
+    /// A text that changes with every write to the database of pmxcfs.
+    fn database_stamp(&self) -> io::Result<String>;
     /// Whether this attempt has a backup of the database.
     fn has_database_backup(&self, attempt: Attempt) -> io::Result<bool>;
     /// Restores this attempt's database backup, if there is one.

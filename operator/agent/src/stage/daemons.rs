@@ -32,6 +32,11 @@ pub(crate) async fn end_local_pmxcfs(host: &Host) -> Result<(), StageError> {
 /// Stops both daemons and verifies that they are gone, without trusting the exit status.
 pub(crate) async fn stop_units(host: &Host) -> Result<(), StageError> {
     host.services.stop(Unit::Corosync).await?;
+    stop_pmxcfs_after_corosync(host).await
+}
+
+/// The second half of [`stop_units`].
+pub(super) async fn stop_pmxcfs_after_corosync(host: &Host) -> Result<(), StageError> {
     host.services.stop(Unit::PveCluster).await?;
     end_local_pmxcfs(host).await?;
     Ok(check_daemons_stopped(&observe(host))?)

@@ -9,11 +9,12 @@ use std::collections::BTreeSet;
 use pvecm_core::guest_import::GuestImport;
 use pvecm_core::protocol::Attempt;
 
+use super::daemons::stop_pmxcfs_after_corosync;
 use super::error::StageError;
 use crate::catalog::keep_storage_keys;
 use crate::guest_import;
 use crate::inventory::read_inventory;
-use crate::ports::{FileOperation, Host, Unit};
+use crate::ports::{DiskFile, FileOperation, Host, Unit};
 
 /// The contents of a pmxcfs database that decide whether it may be replaced.
 struct Contents {
@@ -23,8 +24,33 @@ struct Contents {
     is_clustered: bool,
 }
 
-/// Checks the database of a host that has left the cluster.
+/// Stops the daemons of a host that leaves, and checks its database in between, while /etc/pve is
+/// read-only. A later check would have to start and stop pmxcfs, which takes three seconds.
+pub(crate) async fn stop_and_check(host: &Host) -> Result<(), StageError> {
+    host.services.stop(Unit::Corosync).await?;
+    let is_final = host.pmxcfs.mounted() && !host.pmxcfs.writable();
+    let has_no_guests = is_final && read(host).is_ok_and(|contents| contents.guests.is_empty());
+    stop_pmxcfs_after_corosync(host).await?;
+    if let Some(stamp) = stamp(host).filter(|_| has_no_guests)
+        && let Err(error) = host.disk.replace(DiskFile::CheckedDatabase, &stamp)
+    {
+        tracing::warn!(%error, "failed to record the check of the database");
+    }
+    Ok(())
+}
+
+/// Identifies the database of a stopped pmxcfs, and the node whose guests count.
+fn stamp(host: &Host) -> Option<Vec<u8>> {
+    let stamp = host.disk.database_stamp().ok().filter(|_| !host.pmxcfs.mounted())?;
+    Some(format!("{} {stamp}", host.machine.hostname()).into_bytes())
+}
+
+/// Checks the database of a host that has left the cluster, unless it is as [`stop_and_check`] left it.
 pub(crate) async fn check_before_leaving(host: &Host) -> Result<(), StageError> {
+    let checked = host.disk.read(DiskFile::CheckedDatabase).ok().flatten();
+    if checked.is_some() && checked == stamp(host) {
+        return Ok(());
+    }
     refuse_guests(host, &with_database(host, read).await?.guests).await
 }
 

@@ -271,6 +271,9 @@ impl Disk for FakeHost {
         }
         Ok(())
     }
+    fn database_stamp(&self) -> io::Result<String> {
+        Ok(format!("{:?}", self.world().guests))
+    }
     fn has_database_backup(&self, attempt: Attempt) -> io::Result<bool> {
         Ok(self.world().database_aside == Some(attempt))
     }

@@ -41,6 +41,19 @@ fn a_removed_node_keeps_a_database_with_guests_whether_or_not_pmxcfs_runs() {
 }
 
 #[test]
+fn the_check_during_the_stop_holds_only_while_the_database_is_unchanged() {
+    let (unchanged, changed) = (member(), member());
+    for fake in [&unchanged, &changed] {
+        leaving::stop(fake).unwrap();
+    }
+    unchanged.world().inject(Fault::LocalPmxcfsDoesNotStart);
+    archive(&unchanged).unwrap();
+    changed.world().guests.insert(100);
+    let Err(ActionError::NotStarted(why)) = archive(&changed) else { panic!("it was replaced") };
+    assert!(why.to_string().contains("guest 100"), "{why}");
+}
+
+#[test]
 fn a_database_that_cannot_be_checked_is_kept() {
     let faults: [fn(&mut World); 2] = [
         |world| {

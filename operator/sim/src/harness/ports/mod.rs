@@ -229,6 +229,12 @@ impl Disk for Port {
         });
         Ok(())
     }
+    fn database_stamp(&self) -> io::Result<String> {
+        self.inspect(|world| {
+            let db = &world.hosts[self.at].db;
+            Ok(format!("{} {:?}", db.version, db.guests))
+        })
+    }
     fn has_database_backup(&self, attempt: Attempt) -> io::Result<bool> {
         self.inspect(|world| {
             Ok(world.hosts[self.at].aside.as_ref().is_some_and(|(known, _)| *known == attempt))
