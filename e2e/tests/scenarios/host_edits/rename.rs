@@ -33,7 +33,12 @@ fn a_node_keeps_its_guests_under_a_new_name() -> Result<()> {
     drive(&lab, "the removal of the job", || {
         expect(&lab, "node rename n3 backup1 --dry-run", 0, &[]).is_ok()
     })?;
-    expect(&lab, "node rename n3 backup1 --yes", 0, &["Ready"])?;
+    n3.sh(
+        "ip address add 10.52.0.3/24 dev net2; echo 'nameserver 10.49.0.253' > /etc/resolv.conf",
+    )?;
+    expect(&lab, "node rename n3 backup1 --yes", 1, &["reverse lookup of 10.52.0.3"])?;
+    n3.sh("echo '10.52.0.3 storage' >> /etc/hosts")?;
+    expect(&lab, "retry three-nodes --yes", 0, &["Ready"])?;
     ensure!(
         n3.sh(DIGESTS)? == guests && n3.sh("hostname; cat /etc/hostname")? == "backup1\nbackup1\n"
     );

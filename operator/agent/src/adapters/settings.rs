@@ -3,7 +3,7 @@
 
 use std::fs::{self, File};
 use std::io;
-use std::net::{SocketAddr, ToSocketAddrs as _};
+use std::net::{IpAddr, SocketAddr, ToSocketAddrs as _};
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 use std::process::Command;
@@ -14,11 +14,11 @@ use pvecm_core::host_files::KernelStep;
 use pvecm_crds::bootstrap::{BOOTSTRAP_PATH, Bootstrap};
 
 use super::atomic_file::{read_optional, replace_file};
-use super::command::{in_own_unit, run};
+use super::command::{in_own_unit, run, run_within};
 use super::netlink;
 use super::pmxcfs::lock_file;
 use super::services::{is_enabled, systemctl_on};
-use crate::ports::{FileOperation, HostError, HostSettings};
+use crate::ports::{CommandError, FileOperation, HostError, HostSettings};
 
 /// The host allows edits while this file exists.
 pub const ALLOWS_EDITS: &str = "/etc/pvecm-agent/allow-host-edits";
@@ -115,6 +115,12 @@ impl HostSettings for RealSettings {
             banner.exists().then(|| run(in_own_unit(banner)).map_err(|error| error.of(BANNER))),
         );
         results.into_iter().collect()
+    }
+
+    fn is_lookup_slow(&self, address: IpAddr) -> bool {
+        let mut command = Command::new("getent");
+        command.arg("hosts").arg(address.to_string());
+        matches!(run_within(command, Duration::from_secs(1)), Err(CommandError::TimedOut(_)))
     }
 
     fn api_server(&self) -> Option<SocketAddr> {

@@ -58,8 +58,15 @@ fn check(host: &Host, from: &NodeName, to: &NodeName, only_checks: bool) -> Resu
     if host.node_files.node_directories()?.contains(to) {
         return refuse("/etc/pve/nodes has a directory of that name; move it away");
     }
-    if !only_checks && lists(host, from)? {
-        return refuse("corosync.conf still has the old name");
+    if lists(host, from)? {
+        if !only_checks {
+            return refuse("corosync.conf still has the old name");
+        }
+        // corosync looks up the host's addresses if it finds no entry with the host name (facts/corosync.md 5.1).
+        let mut own = host.machine.addresses().into_iter().filter_map(|address| address.ip());
+        if let Some(address) = own.find(|address| host.settings.is_lookup_slow(*address)) {
+            return Err(StageError::SlowLookup(address));
+        }
     }
     let mut users = obstacles(&inventory.references, &inventory.node_settings);
     for (id, kind) in inventory.guests.iter().flat_map(|id| [(id, "qemu-server"), (id, "lxc")]) {

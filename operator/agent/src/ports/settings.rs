@@ -1,7 +1,7 @@
 //! The host's addresses and its name: in its files, and in the kernel.
 
 use std::io;
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 
 use pvecm_core::host_files::{Files, KernelStep};
 
@@ -21,6 +21,8 @@ pub trait HostSettings: Send + Sync {
     fn change_kernel(&self, step: &KernelStep) -> Result<(), HostError>;
     /// Makes the daemons of Proxmox VE that remember the host's address or name read it again.
     fn refresh_daemons(&self, has_new_name: bool) -> Result<(), HostError>;
+    /// Whether the reverse lookup of an address takes more than a second, with any result.
+    fn is_lookup_slow(&self, address: IpAddr) -> bool;
     /// The address of the API server, if it is known.
     fn api_server(&self) -> Option<SocketAddr>;
 

@@ -244,6 +244,12 @@ pub enum StageError {
     /// The rename would mix up two nodes.
     #[error("{0} cannot be renamed to {1}: {2}")]
     NotRenamable(NodeName, NodeName, &'static str),
+    /// corosync would wait for DNS in its main loop, and lose the token.
+    #[error(
+        "the DNS server does not answer the reverse lookup of {0} within a second, and corosync would \
+         wait for it during the rename; repair DNS, or add {0} to /etc/hosts on this host"
+    )]
+    SlowLookup(IpAddr),
 
     // Keys
     /// The change's status has no secret for this host.

@@ -1,7 +1,7 @@
 //! The in-memory host allows no host edits. The simulation and the lab test them.
 
 use std::io;
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 
 use pvecm_core::host_files::KernelStep;
 
@@ -26,6 +26,9 @@ impl HostSettings for FakeHost {
     }
     fn refresh_daemons(&self, _: bool) -> Result<(), HostError> {
         Ok(())
+    }
+    fn is_lookup_slow(&self, _: IpAddr) -> bool {
+        false
     }
     fn api_server(&self) -> Option<SocketAddr> {
         None
