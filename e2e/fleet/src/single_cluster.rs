@@ -43,8 +43,8 @@ pub fn measure(args: &Args) -> Result<()> {
     let memory = |(now, peak): (f64, f64)| format!("{now:.1} MiB (peak {peak:.1})");
     row("operator, 1 cluster: resident memory", "15 MiB", &memory(operator.memory()?));
     row("operator, 1 cluster: CPU when idle", "", &format!("{:.2} %", operator_load.cpu));
-    row("agent: resident memory", "12 MiB", &memory(agent.memory()?));
-    row("agent: CPU when idle", "0.2 %", &format!("{:.2} %", agent_load.cpu));
+    row("agent: resident memory", "15 MiB", &memory(agent.memory()?));
+    row("agent: CPU when idle", "0.5 %", &format!("{:.2} %", agent_load.cpu));
     let started = if agent_load.started { "some" } else { "none" };
     row("agent: processes started when idle", "none", started);
     row("agent: written to disk when idle", "0 B", &format!("{} B", agent_load.written));

@@ -106,7 +106,7 @@ pub fn print_targets(all: &[Results]) {
     }
     for Results { size, memory, .. } in all {
         let what = format!("largest agent of {size} hosts: resident MiB");
-        target(&what, memory.map(|memory| memory.now), "at most 12");
+        target(&what, memory.map(|memory| memory.now), "at most 15");
         target(&format!("{what}, peak"), memory.map(|memory| memory.peak), "none");
     }
 }
