@@ -37,6 +37,10 @@ fn enrols(lab: &Lab) -> Result<()> {
     ensure!(get(lab, &["pvehost", "w1"])?["spec"]["role"] == "Witness");
     let again = expect(lab, &format!("{ENROL} --ssh n1 n2"), 0, &["n2: connected"])?;
     ensure!(!again.contains("enrolling"), "a connected host was enrolled again");
+    let allows = || lab.host("n1")?.sh("test -e /etc/pvecm-agent/allow-host-edits");
+    ensure!(allows().is_err(), "host edits are allowed by default");
+    expect(lab, &format!("{ENROL} --allow-host-edits --ssh n1"), 0, &["n1: connected"])?;
+    allows()?;
     // An installed agent needs no package.
     let account = || get(lab, &["serviceaccount", "pvecm-host-n2"]);
     let before = account()?;
