@@ -1,4 +1,4 @@
-//! The network of a host as Proxmox VE's installer sets it up: ifupdown2, and one card in `vmbr0`.
+//! The network of a host as Proxmox VE's installer sets it up: ifupdown2, and one interface in `vmbr0`.
 
 use anyhow::Result;
 

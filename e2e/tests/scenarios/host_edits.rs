@@ -1,4 +1,4 @@
-//! Addresses and names of hosts whose only card carries management, corosync and the agent's connection.
+//! Addresses and names of hosts whose only interface carries management, corosync and the agent's connection.
 
 mod interruptions;
 mod refusals;

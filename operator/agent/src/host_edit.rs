@@ -6,7 +6,7 @@
 
 use pvecm_core::change::{HostAction, HostEdit};
 use pvecm_core::host_files::{Changes, EditRefusal, KernelStep};
-use pvecm_core::node::address::{self, Card, Machine};
+use pvecm_core::node::address::{self, Interface, Machine};
 use pvecm_core::node::rename;
 use pvecm_core::protocol::Attempt;
 use serde::de::DeserializeOwned;
@@ -144,9 +144,9 @@ fn changes(
             let found = is_plain.then(|| host.inspector.interface(name)).flatten();
             let found =
                 found.ok_or_else(|| EditRefusal::NoInterface(name.escape_debug().to_string()))?;
-            let card = Card { name, is_up: found.is_up, mtu: found.mtu };
-            of_check.steps.extend(card.up());
-            machine.add(card, *address, *mtu, *replaces)?
+            let nic = Interface { name, is_up: found.is_up, mtu: found.mtu };
+            of_check.steps.extend(nic.up());
+            machine.add(nic, *address, *mtu, *replaces)?
         }
         HostEdit::UseAddress { node, from, to, gateway } => {
             machine.switch(node, from, *to, *gateway)?

@@ -16,7 +16,7 @@ use crate::stage::error::{ActionError, StageError, not_started};
 use crate::stage::host_edit::{edit, state, within};
 use crate::stage::task::Task;
 
-/// A card negotiates its speed for a few seconds, and the other hosts begin a little later.
+/// An interface negotiates its speed for a few seconds, and the other hosts begin a little later.
 const SETTLES_MS: u64 = 15_000;
 const SERVER_MS: u64 = 8_000;
 const QNETD_PORT: u16 = 5403;

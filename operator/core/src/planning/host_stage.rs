@@ -12,7 +12,7 @@ use crate::ids::HostName;
 
 /// pve-cluster may need 10 s to stop, and `pvecm updatecerts` 80 s.
 const RESTART_SECS: u32 = 120;
-/// A card may need several seconds to find its carrier.
+/// An interface may need several seconds to find its carrier.
 const EDIT_SECS: u32 = 30;
 
 /// Returns the settings of a host that has to edit them.

@@ -90,7 +90,7 @@ impl World {
         self.disturb("a host edit", at);
         match kind {
             0 => {
-                self.record("link on a free card", at);
+                self.record("link on a free interface", at);
                 desired.options.assigned = Some(FREE);
                 let number = (1..8).find(|number| !desired.links.contains_key(number)).unwrap_or(7);
                 desired

@@ -43,7 +43,7 @@ pub struct SpecOptions {
     pub typo: Option<usize>,
     /// `repairs.enabled`.
     pub repairs: bool,
-    /// The network in which the hosts get an address on a free card.
+    /// The network in which the hosts get an address on a free interface.
     pub assigned: Option<u8>,
     /// The management network, and the last byte of its gateway.
     pub management: Option<(u8, u8)>,

@@ -42,7 +42,7 @@ pub struct Machine<'a> {
 
 /// The interface that gets an address.
 #[derive(Debug, Clone, Copy)]
-pub struct Card<'a> {
+pub struct Interface<'a> {
     /// Its name.
     pub name: &'a str,
     /// Whether it is switched on.
@@ -51,8 +51,8 @@ pub struct Card<'a> {
     pub mtu: u32,
 }
 
-impl Card<'_> {
-    /// Switches it on. A card that is down finds no carrier.
+impl Interface<'_> {
+    /// Switches it on. An interface that is down finds no carrier.
     #[must_use]
     pub fn up(&self) -> Option<[KernelStep; 2]> {
         (!self.is_up).then(|| {
@@ -90,12 +90,12 @@ impl Machine<'_> {
     /// Adds an address. `replaces` makes it a future management address.
     pub fn add(
         &self,
-        card: Card<'_>,
+        nic: Interface<'_>,
         address: IpNet,
         mtu: Option<u32>,
         replaces: Option<IpAddr>,
     ) -> Result<Changes, EditRefusal> {
-        let (mut files, name) = (self.network_files()?, card.name);
+        let (mut files, name) = (self.network_files()?, nic.name);
         if let Some(master) = files.master_of(name) {
             return Err(EditRefusal::IsPort(name.to_owned(), master));
         }
@@ -125,11 +125,10 @@ impl Machine<'_> {
         if let Some(bytes) = mtu {
             files.set_mtu(name, bytes);
             steps.push(
-                [bytes, card.mtu]
-                    .map(|bytes| KernelStep::Mtu { interface: name.to_owned(), bytes }),
+                [bytes, nic.mtu].map(|bytes| KernelStep::Mtu { interface: name.to_owned(), bytes }),
             );
         }
-        steps.extend(card.up());
+        steps.extend(nic.up());
         steps.extend(self.running(address.addr()).is_err().then(|| adding(name, address)));
         Ok(Changes { files: files.texts().into(), steps })
     }

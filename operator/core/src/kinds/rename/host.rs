@@ -138,7 +138,7 @@ mod tests {
         assert_eq!(own.steps, [["b1", "pve"].map(|it| KernelStep::Hostname(it.into()))]);
         let other = changes(&files, "pve2", &name("pve"), &name("b1"));
         assert_eq!(
-            (Vec::from_iter(other.files.into_keys()), other.steps),
+            (other.files.into_keys().collect::<Vec<_>>(), other.steps),
             (vec![HOSTS], Vec::new())
         );
     }

@@ -136,7 +136,7 @@ fn each_fault_that_needs_a_repair_is_repaired() {
 #[test]
 fn hosts_get_addresses_and_names() {
     let events = [
-        "link on a free card",
+        "link on a free interface",
         "node renamed",
         "wrong gateway survived",
         "power cut inside a host edit",

@@ -13,8 +13,8 @@ fn net(text: &str) -> IpNet {
     text.parse().unwrap()
 }
 
-const fn card(name: &str) -> Card<'_> {
-    Card { name, is_up: true, mtu: 1500 }
+const fn nic(name: &str) -> Interface<'_> {
+    Interface { name, is_up: true, mtu: 1500 }
 }
 
 struct Host {
@@ -50,7 +50,7 @@ impl Host {
     }
 
     fn add(&mut self, address: &str) -> Result<(), EditRefusal> {
-        self.edit(|it| it.add(card("vmbr0"), net(address), None, Some(ip("10.50.0.3"))))
+        self.edit(|it| it.add(nic("vmbr0"), net(address), None, Some(ip("10.50.0.3"))))
     }
 
     fn switch(&mut self, from: &str, to: &str, gateway: Option<&str>) -> Result<(), EditRefusal> {
@@ -63,10 +63,10 @@ impl Host {
 }
 
 #[test]
-fn a_card_without_an_address_gets_it_in_its_own_stanza() {
+fn an_interface_without_an_address_gets_it_in_its_own_stanza() {
     let mut host = Host::with(INSTALLED);
     for _ in 0..2 {
-        host.edit(|it| it.add(card("eno2"), net("10.52.0.3/24"), Some(9000), None)).unwrap();
+        host.edit(|it| it.add(nic("eno2"), net("10.52.0.3/24"), Some(9000), None)).unwrap();
         let stanza = "auto eno2\niface eno2 inet static\n\taddress 10.52.0.3/24\n\tmtu 9000\n";
         assert_eq!(host.files[INTERFACES], INSTALLED.replace("iface eno2 inet manual\n", stanza));
     }
@@ -120,7 +120,7 @@ fn files_that_the_edit_cannot_handle_are_refused() {
         EditRefusal::NotInFiles(ip("10.50.0.3"))
     );
     let mut host = Host::with(INSTALLED);
-    let port = host.edit(|it| it.add(card("eno1"), net("10.52.0.3/24"), None, None));
+    let port = host.edit(|it| it.add(nic("eno1"), net("10.52.0.3/24"), None, None));
     assert_eq!(port, Err(EditRefusal::IsPort("eno1".into(), "vmbr0".into())));
     host.files.insert(PENDING_INTERFACES, INSTALLED.to_owned());
     assert_eq!(host.add("10.60.0.3/24"), Err(EditRefusal::PendingEdits));
