@@ -29,6 +29,8 @@ pub struct HealthCheck {
     since: BTreeMap<Mistake, u64>,
     /// A host was cut off from the API server, which counts as no disturbance elsewhere.
     was_cut_off: bool,
+    /// HA became active between two stages, and left a member stopped. That is worth an alarm.
+    was_left_stopped: bool,
     /// The number of notifications.
     pub notified: usize,
 }
@@ -37,6 +39,7 @@ impl World {
     /// Compares the problems with the cluster. Called once per second.
     pub fn check_health(&mut self) {
         self.checks.health.was_cut_off |= self.hosts.iter().any(|host| host.api_cut);
+        self.checks.health.was_left_stopped |= self.waits_for_ha_with_a_stopped_member();
         let (now, problems) = (self.now(), self.listed_faults());
         if let Some(problem) = problems.first().filter(|_| self.has_had_no_fault()) {
             return self.broken(format!("a false alarm: {}", problem["headline"]));
@@ -68,6 +71,14 @@ impl World {
         self.checks.disturbed_at == 0
             && self.checks.restored_at.is_none()
             && !self.checks.health.was_cut_off
+            && !self.checks.health.was_left_stopped
+    }
+
+    fn waits_for_ha_with_a_stopped_member(&self) -> bool {
+        let is_ha = |it: &Value| it["reason"] == "HaNotIdle" || it["reason"] == "HaCannotDisarm";
+        self.cluster_status("conditions").any(is_ha)
+            && !self.has_open_change()
+            && self.hosts.iter().any(|host| host.db.conf.is_some() && host.daemon.is_none())
     }
 
     fn cluster_status(&self, list: &str) -> impl Iterator<Item = &Value> {
