@@ -513,7 +513,7 @@ Details
         let server = fake::server(&measured());
         let client = fake::client(&server);
         let timeout = Some(Duration::ZERO);
-        let verdict = run(&client, "pve", "prod", timeout, Format::Json).await.unwrap();
+        let verdict = Box::pin(run(&client, "pve", "prod", timeout, Format::Json)).await.unwrap();
         assert_eq!(verdict, Verdict::Findings, "n2 and n3 have not measured");
         let writes = server.lock().unwrap().writes.clone();
         assert_eq!(writes.len(), 3);
@@ -533,7 +533,7 @@ Details
         let server = fake::server(&objects);
         let client = fake::client(&server);
         let timeout = Some(Duration::ZERO);
-        let verdict = run(&client, "pve", "prod", timeout, Format::Json).await.unwrap();
+        let verdict = Box::pin(run(&client, "pve", "prod", timeout, Format::Json)).await.unwrap();
         assert_eq!((verdict, server.lock().unwrap().writes.len()), (Verdict::Findings, 0));
     }
 }
