@@ -82,10 +82,10 @@ fn an_import_that_is_interrupted_at_any_write_finishes_on_the_next_attempt() {
 #[test]
 fn a_join_that_resumes_without_its_database_keeps_the_staged_files() {
     let (fake, pending) = joiner();
-    fake.world().inject(Fault::CorosyncDoesNotStart);
+    fake.world().inject(Fault::CorosyncExits);
     run_join(&fake, &pending).unwrap_err();
     assert!(fake.world().guest_files.is_empty() && !fake.mounted());
-    fake.world().clear(Fault::CorosyncDoesNotStart);
+    fake.world().clear(Fault::CorosyncExits);
     run_join(&fake, &pending).unwrap();
     set_storages(&fake, NAS);
     block_on(import(&fake.host())).unwrap();
