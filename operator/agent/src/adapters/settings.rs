@@ -117,10 +117,10 @@ impl HostSettings for RealSettings {
         results.into_iter().collect()
     }
 
-    fn is_lookup_slow(&self, address: IpAddr) -> bool {
+    fn is_lookup_slow(&self, address: IpAddr) -> Result<bool, HostError> {
         let mut command = Command::new("getent");
         command.arg("hosts").arg(address.to_string());
-        matches!(run_within(command, Duration::from_secs(1)), Err(CommandError::TimedOut(_)))
+        is_slow(command).map_err(|error| error.of(format!("getent hosts {address}")))
     }
 
     fn api_server(&self) -> Option<SocketAddr> {
@@ -130,6 +130,15 @@ impl HostSettings for RealSettings {
             .to_socket_addrs()
             .ok()?
             .next()
+    }
+}
+
+/// A lookup that finds nothing exits with an error, and has answered too.
+fn is_slow(lookup: Command) -> Result<bool, CommandError> {
+    match run_within(lookup, Duration::from_secs(1)) {
+        Ok(()) | Err(CommandError::Failed { .. }) => Ok(false),
+        Err(CommandError::TimedOut(_)) => Ok(true),
+        Err(error @ CommandError::Io(_)) => Err(error),
     }
 }
 
@@ -155,4 +164,14 @@ fn keeping_secondaries(
 /// Stops the timer that each start of the unit for host edits arms.
 pub fn stop_edit_timer() -> Result<(), HostError> {
     systemctl_on("stop", "pvecm-agent-host-edit.timer")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_lookup_that_cannot_start_does_not_count_as_fast() {
+        assert!(is_slow(Command::new("/nonexistent/getent")).is_err());
+    }
 }

@@ -63,9 +63,10 @@ fn check(host: &Host, from: &NodeName, to: &NodeName, only_checks: bool) -> Resu
             return refuse("corosync.conf still has the old name");
         }
         // corosync looks up the host's addresses if it finds no entry with the host name (facts/corosync.md 5.1).
-        let mut own = host.machine.addresses().into_iter().filter_map(|address| address.ip());
-        if let Some(address) = own.find(|address| host.settings.is_lookup_slow(*address)) {
-            return Err(StageError::SlowLookup(address));
+        for address in host.machine.addresses().into_iter().filter_map(|address| address.ip()) {
+            if host.settings.is_lookup_slow(address)? {
+                return Err(StageError::SlowLookup(address));
+            }
         }
     }
     let mut users = obstacles(&inventory.references, &inventory.node_settings);

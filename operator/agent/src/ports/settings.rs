@@ -22,7 +22,7 @@ pub trait HostSettings: Send + Sync {
     /// Makes the daemons of Proxmox VE that remember the host's address or name read it again.
     fn refresh_daemons(&self, has_new_name: bool) -> Result<(), HostError>;
     /// Whether the reverse lookup of an address takes more than a second, with any result.
-    fn is_lookup_slow(&self, address: IpAddr) -> bool;
+    fn is_lookup_slow(&self, address: IpAddr) -> Result<bool, HostError>;
     /// The address of the API server, if it is known.
     fn api_server(&self) -> Option<SocketAddr>;
 

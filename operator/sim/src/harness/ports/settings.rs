@@ -117,8 +117,8 @@ impl HostSettings for Port {
     fn refresh_daemons(&self, _: bool) -> Result<(), HostError> {
         Ok(())
     }
-    fn is_lookup_slow(&self, _: IpAddr) -> bool {
-        false
+    fn is_lookup_slow(&self, _: IpAddr) -> Result<bool, HostError> {
+        Ok(false)
     }
     fn api_server(&self) -> Option<SocketAddr> {
         Some(API_SERVER)
