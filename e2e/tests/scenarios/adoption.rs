@@ -194,7 +194,8 @@ pub fn form(lab: &Lab, names: &[&str], conf: &str) -> Result<()> {
             host.sh(&joined).map_err(|error| format!("{error:#}"))
         })?;
     }
-    Ok(())
+    // `pvecm add` ends with this. Without it, a node has no certificate.
+    hosts.iter().try_for_each(|host| host.run(&["pvecm", "updatecerts"]).map(drop))
 }
 
 fn names(lab: &Lab) -> Vec<&str> {

@@ -58,9 +58,6 @@ fn each_problem_is_listed_with_a_repair_that_works() -> Result<()> {
 
 fn build_troubled_cluster(lab: &Lab) -> Result<()> {
     form(lab, &HOSTS, &plain(3, |n| format!("10.50.0.{n}"), ""))?;
-    for host in HOSTS {
-        lab.host(host)?.run(&["pvecm", "updatecerts"])?;
-    }
     allow_login(lab, &HOSTS)?;
     // `pvecm add` creates the directory and the nodelist entry before the new node starts.
     lab.host("n1")?.sh("cd /etc/pve/nodes && mkdir -p n4/qemu-server old/qemu-server && echo \

@@ -232,7 +232,7 @@ fn cluster(name: &str, hosts: u8) -> Result<Lab> {
     form(&lab, &HOSTS, &plain(3, |n| format!("10.50.0.{n}"), ""))?;
     for (name, id) in HOSTS.into_iter().zip(101..) {
         lab.host(name)?.sh(&format!(
-            "pvecm updatecerts; mkdir -p /etc/pve/nodes/{name}/qemu-server; \
+            "mkdir -p /etc/pve/nodes/{name}/qemu-server; \
              echo 'name: {name}' > /etc/pve/nodes/{name}/qemu-server/{id}.conf"
         ))?;
         give_access(&lab, name)?;
