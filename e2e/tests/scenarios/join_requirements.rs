@@ -38,7 +38,7 @@ fn a_join_needs_root_login_a_local_name_and_a_certificate() -> Result<()> {
     stalls(&lab, "RootLoginRefused", "on n3, sshd refuses root's key")?;
 
     n3.sh("cp /etc/hosts /root/hosts; sed -i 's/^.* n3$/10.50.0.77 n3/' /etc/hosts")?;
-    doctor_reports(&n3, "n3 resolves to 10.50.0.77")?;
+    doctor_reports(&n3, "n3 resolves its own name to 10.50.0.77")?;
     stalls(&lab, "NameNotResolved", "the name n3 resolves to 10.50.0.77")?;
     let for_the_cluster = "Match Address 10.50.0.0/24\nPermitRootLogin prohibit-password";
     n3.sh(&format!("echo '{for_the_cluster}' >>/etc/ssh/sshd_config; systemctl reload ssh"))?;
