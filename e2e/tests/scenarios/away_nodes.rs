@@ -9,10 +9,10 @@ use pvecm_e2e::wait::wait_until;
 use serde_json::{Value, json};
 
 use crate::full_restart::ask;
-use crate::removal::{undisturbed_but_for, votes};
+use crate::removal::votes;
 use crate::support::{
-    CLUSTER, apply, changes, cmap, condition, formed, get, now_ms, record, wait_ready,
-    wait_stalled, with_links,
+    CLUSTER, apply, changes, cmap, condition, formed, get, now_ms, record, undisturbed_but_for,
+    wait_ready, wait_stalled, with_links,
 };
 
 /// Includes the 30 s for which a restarted API server denies status writes of changes.

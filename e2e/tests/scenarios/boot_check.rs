@@ -10,9 +10,10 @@ use pvecm_e2e::network::Network;
 use pvecm_e2e::wait::wait_until;
 use serde_json::{Value, json};
 
-use crate::removal::{Votes, undisturbed_but_for, votes};
+use crate::removal::{Votes, votes};
 use crate::support::{
-    CLUSTER, apply, cluster_of, formed, get, knet, kubectl, now_ms, record, wait_ready,
+    CLUSTER, apply, cluster_of, formed, get, knet, kubectl, now_ms, record, undisturbed_but_for,
+    wait_ready,
 };
 
 const LONG: Duration = Duration::from_secs(60);

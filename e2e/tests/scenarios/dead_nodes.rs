@@ -9,8 +9,10 @@ use serde_json::json;
 
 use crate::approval::plugin;
 use crate::boot_check::{assert_start_blocked, trust_each_other};
-use crate::removal::{of, undisturbed_but_for, votes, wait_standalone};
-use crate::support::{apply, changes, condition, get, kubectl, now_ms, wait_ready};
+use crate::removal::{of, votes, wait_standalone};
+use crate::support::{
+    apply, changes, condition, get, kubectl, now_ms, undisturbed_but_for, wait_ready,
+};
 
 const LONG: Duration = Duration::from_secs(60);
 const NODES: &str = "/etc/pve/nodes";

@@ -14,9 +14,10 @@ use serde_json::{Value, json};
 
 use crate::bad_edits::restart_each;
 use crate::full_restart::ask;
-use crate::removal::{of, undisturbed_but_for};
+use crate::removal::of;
 use crate::support::{
-    CLUSTER, HOSTS, apply, changes, get, kubectl, lab, now_ms, wait_ready, wait_stalled,
+    CLUSTER, HOSTS, apply, changes, get, kubectl, lab, now_ms, undisturbed_but_for, wait_ready,
+    wait_stalled,
 };
 
 const LONG: Duration = Duration::from_secs(180);

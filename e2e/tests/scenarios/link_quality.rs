@@ -11,10 +11,9 @@ use serde_json::json;
 
 use crate::full_restart::ask;
 use crate::networks::everywhere;
-use crate::removal::undisturbed_but_for;
 use crate::support::{
-    CLUSTER, HOSTS, apply, changes, condition, formed, get, lab, now_ms, two_links, wait_ready,
-    wait_stalled, with_links,
+    CLUSTER, HOSTS, apply, changes, condition, formed, get, lab, now_ms, two_links,
+    undisturbed_but_for, wait_ready, wait_stalled, with_links,
 };
 
 const SOON: Duration = Duration::from_secs(60);

@@ -8,8 +8,10 @@ use pvecm_e2e::lab::{Lab, Options};
 use pvecm_e2e::wait::wait_until;
 use serde_json::{Value, json};
 
-use crate::removal::{edit, follows, of, undisturbed_but_for, votes};
-use crate::support::{apply, assert_no_alarm, changes, get, kubectl, now_ms, record, wait_ready};
+use crate::removal::{edit, follows, of, votes};
+use crate::support::{
+    apply, assert_no_alarm, changes, get, kubectl, now_ms, record, undisturbed_but_for, wait_ready,
+};
 
 const LONG: Duration = Duration::from_secs(120);
 /// The time that the hosts have to confirm a stage, plus the time for its rollback.

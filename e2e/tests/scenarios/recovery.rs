@@ -12,9 +12,10 @@ use serde_json::{Value, json};
 use crate::approval::{plugin, wait_approval_request};
 use crate::boot_check::trust_each_other;
 use crate::full_restart::ask;
-use crate::removal::{Votes, of, undisturbed_but_for, votes, wait_standalone};
+use crate::removal::{Votes, of, votes, wait_standalone};
 use crate::support::{
-    CLUSTER, apply, apply_sample, changes, condition, get, kubectl, lab, now_ms, record, wait_ready,
+    CLUSTER, apply, apply_sample, changes, condition, get, kubectl, lab, now_ms, record,
+    undisturbed_but_for, wait_ready,
 };
 
 /// Includes the 30 s for which a restarted API server denies status writes of changes.

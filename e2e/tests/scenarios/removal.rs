@@ -12,8 +12,8 @@ use serde_json::{Value, json};
 
 use crate::boot_check::wait_quorate_reason;
 use crate::support::{
-    HOSTS, apply, changes, formed, get, kubectl, now_ms, record, wait_ready, wait_stalled,
-    with_links,
+    HOSTS, apply, changes, formed, get, kubectl, now_ms, undisturbed_but_for, wait_ready,
+    wait_stalled, with_links,
 };
 
 /// Includes the 30 s for which a restarted API server denies status writes of changes.
@@ -206,24 +206,6 @@ pub(crate) fn follows(seen: &[Votes], expected: &[Votes]) -> Result<()> {
     let in_order = seen.iter().all(|votes| rest.any(|expected| expected == votes));
     let whole = seen.first() == expected.first() && seen.last() == expected.last();
     ensure!(in_order && whole, "votes {seen:?}, not {expected:?}");
-    Ok(())
-}
-
-/// Checks that a host stayed quorate and writable, and saw exactly these memberships.
-pub(crate) fn undisturbed_but_for(
-    lab: &Lab,
-    host: &str,
-    from: u64,
-    expected: &[&[u32]],
-) -> Result<()> {
-    let (record, until) = (record(lab, host)?, now_ms());
-    let lost = record.quorum_gaps(from, until);
-    ensure!(lost.is_empty(), "{host} lost quorum: {lost:?}");
-    let read_only = record.read_only_gaps(from, until);
-    ensure!(read_only.is_empty(), "{host}: /etc/pve was read-only: {read_only:?}");
-    let moved = record.membership_changes(from, until);
-    let members: Vec<&[u32]> = moved.iter().map(|change| change.members.as_slice()).collect();
-    ensure!(members == expected, "{host} saw the memberships {moved:?}");
     Ok(())
 }
 

@@ -9,9 +9,10 @@ use pvecm_e2e::wait::wait_until;
 use serde_json::{Value, json};
 
 use crate::full_restart::ask;
-use crate::removal::{authorizes, of, undisturbed_but_for, votes, wait_standalone};
+use crate::removal::{authorizes, of, votes, wait_standalone};
 use crate::support::{
-    CLUSTER, HOSTS, apply, changes, formed, get, kubectl, now_ms, wait_ready, wait_stalled,
+    CLUSTER, HOSTS, apply, changes, formed, get, kubectl, now_ms, undisturbed_but_for, wait_ready,
+    wait_stalled,
 };
 
 const LONG: Duration = Duration::from_secs(60);

@@ -243,16 +243,25 @@ pub fn assert_undisturbed(lab: &Lab, from: u64) -> Result<()> {
 
 /// Like [`assert_undisturbed`], for some of the hosts.
 pub fn undisturbed(lab: &Lab, hosts: &[&str], from: u64) -> Result<()> {
+    hosts.iter().try_for_each(|host| undisturbed_but_for(lab, host, from, &[]))
+}
+
+/// Checks that a host stayed quorate and writable, and saw exactly these memberships.
+pub fn undisturbed_but_for(lab: &Lab, host: &str, from: u64, expected: &[&[u32]]) -> Result<()> {
     let until = now_ms();
-    for host in hosts {
-        let record = record(lab, host)?;
-        let lost = record.quorum_gaps(from, until);
-        ensure!(lost.is_empty(), "{host} lost quorum: {lost:?}");
-        let read_only = record.read_only_gaps(from, until);
-        ensure!(read_only.is_empty(), "{host}: /etc/pve was read-only: {read_only:?}");
-        let moved = record.membership_changes(from, until);
-        ensure!(moved.is_empty(), "{host} saw the membership change: {moved:?}");
-    }
+    let record = record(lab, host)?;
+    // The log tells a stalled machine from a fault of the change.
+    let log = || {
+        let read = format!("journalctl -u corosync -o short-unix --since @{}", from / 1000);
+        lab.host(host).and_then(|host| host.sh(&read)).unwrap_or_default()
+    };
+    let lost = record.quorum_gaps(from, until);
+    ensure!(lost.is_empty(), "{host} lost quorum: {lost:?}\n{}", log());
+    let read_only = record.read_only_gaps(from, until);
+    ensure!(read_only.is_empty(), "{host}: /etc/pve was read-only: {read_only:?}");
+    let moved = record.membership_changes(from, until);
+    let members: Vec<&[u32]> = moved.iter().map(|change| change.members.as_slice()).collect();
+    ensure!(members == expected, "{host} saw the memberships {moved:?}\n{}", log());
     Ok(())
 }
 

@@ -5,8 +5,8 @@ use pvecm_e2e::lab::{Lab, Options};
 use serde_json::{Value, json};
 
 use super::{DEFAULTS, LONG, TANK, approve_next, patch_host, wait_ended, wait_reported, write};
-use crate::removal::{of, undisturbed_but_for};
-use crate::support::{apply, kubectl, now_ms, wait_ready};
+use crate::removal::of;
+use crate::support::{apply, kubectl, now_ms, undisturbed_but_for, wait_ready};
 
 const NAS: &str = "nfs: nas\n\tserver 10.50.0.99\n\texport /vm\n\tcontent images\n\n";
 
