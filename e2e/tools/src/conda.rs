@@ -3,6 +3,7 @@
 
 use std::path::PathBuf;
 use std::process::Command;
+use std::sync::OnceLock;
 
 use anyhow::{Context, Result};
 
@@ -29,7 +30,9 @@ pub(crate) fn is_selected() -> bool {
 /// Whether prebuilt binaries from conda-forge can be installed.
 #[must_use]
 pub fn is_available() -> bool {
-    command::run(Command::new("micromamba").arg("--version")).is_ok()
+    // A lab asks before each run of kubectl.
+    static ANSWER: OnceLock<bool> = OnceLock::new();
+    *ANSWER.get_or_init(|| command::run(Command::new("micromamba").arg("--version")).is_ok())
 }
 
 /// Returns the path of a `go` command, for a machine that has none.

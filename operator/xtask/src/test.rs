@@ -1,7 +1,7 @@
 //! `cargo xtask test`: runs the steps of [`crate::check`], the dependency checks, the tests that
 //! need root and the end-to-end tests (scenarios), and prints the totals.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode, Stdio};
 use std::thread;
 
@@ -17,6 +17,10 @@ const FUZZ_SECONDS: u32 = 10;
 /// End-to-end tests mostly wait for timers, so two cores can run two at once. With more, booting
 /// hosts starve corosync's timers. `RUST_TEST_THREADS` overrides this.
 const LABS_AT_ONCE: &str = "2";
+
+/// The end-to-end test that keeps all cores busy for twenty minutes. Another lab would miss its
+/// deadlines beside it.
+const LOADS_ALL_CORES: &str = "health::idle::";
 
 /// The end-to-end tests that need control over etcd, and so cannot run on an external Kubernetes
 /// cluster.
@@ -41,14 +45,24 @@ pub fn run(all: bool, use_cluster: bool, only: &[String]) -> Result<ExitCode> {
     build(all)?;
     let mut count = Count::default();
     let options: &[&str] = if all { &["--include-ignored"] } else { &[] };
-    let mut scenarios = scenarios(cluster, options, only)?;
+    let program = step("building the scenarios", || cargo::test_binary("scenarios"))?;
+    let mut under_load = scenarios(&program, cluster.as_deref(), options);
+    under_load.arg(LOADS_ALL_CORES);
+    let mut scenarios = scenarios(&program, cluster.as_deref(), options);
+    scenarios.args(only);
+    if all && only.is_empty() {
+        scenarios.args(["--skip", LOADS_ALL_CORES]);
+    }
+    if use_cluster {
+        println!("skipped, because they need their own etcd: {NEED_OWN_STORE:?}");
+    }
     let result = thread::scope(|scope| {
         let background = only.is_empty().then(|| scope.spawn(work_without_timers));
         let scenarios = step("lab and scenarios", || count.add(&mut scenarios));
         let Some(background) = background else { return scenarios };
         let background = background.join().map_err(|_| anyhow!("a background step panicked"))?;
         let others = tests_without_lab(options, &mut count);
-        let thorough = if all { thorough_checks() } else { Ok(()) };
+        let thorough = if all { thorough_checks(&mut under_load, &mut count) } else { Ok(()) };
         scenarios.and(background).and(others).and(thorough)
     });
     if count.ignored > 0 && !all {
@@ -70,24 +84,24 @@ fn build(all: bool) -> Result<()> {
     Ok(())
 }
 
-/// Builds the scenarios and returns the command that runs them.
-fn scenarios(cluster: Option<PathBuf>, options: &[&str], only: &[String]) -> Result<Command> {
-    let program = step("building the scenarios", || cargo::test_binary("scenarios"))?;
+/// Returns the command that runs the scenarios in `program`.
+fn scenarios(program: &Path, cluster: Option<&Path>, options: &[&str]) -> Command {
     let labs = std::env::var("RUST_TEST_THREADS").unwrap_or_else(|_| LABS_AT_ONCE.to_owned());
     // An external Kubernetes cluster can host only one test environment (lab) at a time.
     let labs = if cluster.is_some() { "1" } else { &labs };
     // Without cargo, which would wait for the build directory's lock.
     let mut scenarios = cargo::child(Priority::Normal, program);
     scenarios.current_dir(cargo::root().join("e2e"));
-    scenarios.args(["--nocapture", "--test-threads", labs]).args(options).args(only);
+    scenarios.args(["--nocapture", "--test-threads", labs]).args(options);
     if let Some(kubeconfig) = cluster {
         scenarios.env("PVECM_USE_CLUSTER", kubeconfig);
         scenarios.args(NEED_OWN_STORE.iter().flat_map(|test| ["--skip", test]));
-        println!("skipped, because they need their own etcd: {NEED_OWN_STORE:?}");
     }
+    // Kubernetes then collects garbage less often, which saves a tenth of a short scenario's CPU time.
+    scenarios.env("GOGC", "400");
     // A scenario's error already says where it failed. A backtrace would only show the runner.
     scenarios.env("RUST_LIB_BACKTRACE", "0").stderr(Stdio::piped());
-    Ok(scenarios)
+    scenarios
 }
 
 /// The steps that have no deadline. They run beside the scenarios, which leave half of two cores
@@ -106,9 +120,13 @@ fn tests_without_lab(options: &[&str], count: &mut Count) -> Result<()> {
     units.and(step("tests that need root", || count.add(&mut cargo::command(&as_root))))
 }
 
-/// The steps that only `--all` has time for.
-fn thorough_checks() -> Result<()> {
-    fuzz::run(None, FUZZ_SECONDS).and(mutations::check()).and(semver::check())
+/// The steps that only `--all` has time for. They mostly compile, so the load does not harm them.
+fn thorough_checks(under_load: &mut Command, count: &mut Count) -> Result<()> {
+    thread::scope(|scope| {
+        let lab = scope.spawn(|| step("the scenario under load", || count.add(under_load)));
+        let checks = fuzz::run(None, FUZZ_SECONDS).and(mutations::check()).and(semver::check());
+        checks.and(lab.join().map_err(|_| anyhow!("the scenario under load panicked"))?)
+    })
 }
 
 /// The path in KUBECONFIG, which must be a single file.
