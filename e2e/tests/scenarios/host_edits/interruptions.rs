@@ -60,10 +60,12 @@ pub fn hold(host: &Host<'_>, state: &str, edit: &str) -> Result<()> {
 /// Approves every change, and retries those that were rolled back, until the condition holds.
 pub fn drive(lab: &Lab, what: &str, is_done: impl Fn() -> bool) -> Result<()> {
     wait_until(Duration::from_secs(180), what, || {
+        // Read first, so that a change at which `is_done` stops is never approved.
+        let ready = condition(lab, "Ready");
         if is_done() {
             return Ok(());
         }
-        let (_, reason, message) = condition(lab, "Ready").map_err(|error| format!("{error:#}"))?;
+        let (_, reason, message) = ready.map_err(|error| format!("{error:#}"))?;
         let acted = match reason.as_str() {
             "WaitingForApproval" => approve(lab),
             "RolledBack" => [true, false].into_iter().try_for_each(|paused| {
