@@ -26,6 +26,7 @@ const UNTIL_PENDING: &str =
     r#"until grep -q '"pending":{' /var/lib/pvecm-agent/ledger.json; do :; done"#;
 
 #[test]
+#[ignore = "runs with cargo xtask test --all"]
 fn forms_a_cluster_when_the_operator_is_killed_in_every_stage() -> Result<()> {
     let lab = lab("opkill")?;
     apply_sample(&lab, "three-nodes.yaml")?;

@@ -169,6 +169,7 @@ fn paused(mut spec: Value) -> Value {
 }
 
 #[test]
+#[ignore = "runs with cargo xtask test --all"]
 fn the_first_node_keeps_quorum_when_a_joiner_does_not_start() -> Result<()> {
     let lab = lab_of("nostart", 2)?;
     apply(&lab, &of(&["n1"]))?;
