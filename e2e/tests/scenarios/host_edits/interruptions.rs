@@ -112,26 +112,33 @@ fn interrupt(lab: &Lab, fault: Fault, before: &str) -> Result<()> {
     let (n1, is_restored) = (lab.host("n1")?, format!("grep '\"restored\"' {RECORD}"));
     wait_for(lab, "n1", "test -e /root/held")?;
     ensure!(n1.sh(STATE)? != before, "the edit has changed nothing");
+    // This comes before the agent or the server returns. The next edit replaces the record.
+    let went_back = || {
+        println!("{fault:?}: {}", n1.sh(&format!("grep -o '\"restored\":\"[^\"]*' {RECORD}"))?);
+        let after = n1.sh(STATE)?;
+        ensure!(after == before, "{before}\nbecame\n{after}");
+        Ok(())
+    };
     match fault {
         Fault::AgentKilled => {
             n1.sh("systemctl stop --no-block pvecm-agent; systemctl kill --signal=SIGKILL pvecm-agent || true")?;
             wait_for(lab, "n1", &is_restored)?;
+            went_back()?;
             n1.sh("systemctl start pvecm-agent")?;
         }
         Fault::ServerStopped => {
             lab.control_plane()?.stop_api_server()?;
             n1.sh("systemctl kill --signal=SIGCONT pvecm-agent")?;
             wait_for(lab, "n1", &is_restored)?;
+            went_back()?;
             lab.control_plane()?.start_api_server()?;
         }
         Fault::PowerCut => {
             n1.crash()?;
             n1.boot()?;
+            went_back()?;
         }
     }
-    println!("{fault:?}: {}", n1.sh(&format!("grep -o '\"restored\":\"[^\"]*' {RECORD}"))?);
-    let after = n1.sh(STATE)?;
-    ensure!(after == before, "{before}\nbecame\n{after}");
     lab.host("n2")?.sh("ping -c1 -w10 10.49.0.1")?;
     wait_for(lab, "n1", WRITES)
 }
