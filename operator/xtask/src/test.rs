@@ -24,7 +24,8 @@ const LOADS_ALL_CORES: &str = "health::idle::";
 
 /// The end-to-end tests that need control over etcd, and so cannot run on an external Kubernetes
 /// cluster.
-const NEED_OWN_STORE: [&str; 5] = [
+const NEED_OWN_STORE: [&str; 6] = [
+    LOADS_ALL_CORES,
     "idle_writes::an_idle_cluster_writes_only_leases",
     "lab::the_api_server_keeps_its_data_across_a_restart",
     "lab::a_write_to_the_api_is_seen_in_etcd",
