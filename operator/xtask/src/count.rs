@@ -62,6 +62,16 @@ impl Count {
         Ok(())
     }
 
+    /// Adds the totals of runners that ran at the same time.
+    pub fn include(&mut self, other: Self) {
+        let Self { ok, failed, returned_early, not_started, ignored } = other;
+        self.ok += ok;
+        self.failed += failed;
+        self.returned_early += returned_early;
+        self.not_started += not_started;
+        self.ignored += ignored;
+    }
+
     /// Counts a line such as `test result: ok. 3 passed; 0 failed; 1 ignored; ...`.
     fn read(&mut self, line: &str) {
         self.returned_early += u64::from(line.starts_with(SKIPPED));

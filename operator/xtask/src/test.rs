@@ -22,6 +22,9 @@ const LABS_AT_ONCE: &str = "2";
 /// deadlines beside it.
 const LOADS_ALL_CORES: &str = "health::idle::";
 
+/// The end-to-end test whose hosts fill two cores. Beside other labs, corosync loses its token.
+const NEEDS_ALL_CORES: &str = "sixteen_hosts::";
+
 /// The end-to-end tests that need control over etcd, and so cannot run on an external Kubernetes
 /// cluster.
 const NEED_OWN_STORE: [&str; 6] = [
@@ -47,31 +50,37 @@ pub fn run(all: bool, use_cluster: bool, only: &[String]) -> Result<ExitCode> {
     let mut count = Count::default();
     let options: &[&str] = if all { &["--include-ignored"] } else { &[] };
     let program = step("building the scenarios", || cargo::test_binary("scenarios"))?;
-    let mut under_load = scenarios(&program, cluster.as_deref(), options);
-    under_load.arg(LOADS_ALL_CORES);
-    let mut scenarios = scenarios(&program, cluster.as_deref(), options);
+    let runner = || scenarios(&program, cluster.as_deref(), options);
+    let mut scenarios = runner();
     scenarios.args(only);
-    if all && only.is_empty() {
-        scenarios.args(["--skip", LOADS_ALL_CORES]);
-    }
     if use_cluster {
         println!("skipped, because they need their own etcd: {NEED_OWN_STORE:?}");
     }
+    let largest = if all && only.is_empty() {
+        scenarios.args(["--skip", LOADS_ALL_CORES, "--skip", NEEDS_ALL_CORES]);
+        step("the largest lab", || count.add(runner().arg(NEEDS_ALL_CORES)))
+    } else {
+        Ok(())
+    };
     let result = thread::scope(|scope| {
         let background = only.is_empty().then(|| scope.spawn(work_without_timers));
         let scenarios = step("lab and scenarios", || count.add(&mut scenarios));
         let Some(background) = background else { return scenarios };
         let background = background.join().map_err(|_| anyhow!("a background step panicked"))?;
-        let others = tests_without_lab(options, &mut count);
-        let thorough = if all { thorough_checks(&mut under_load, &mut count) } else { Ok(()) };
-        scenarios.and(background).and(others).and(thorough)
+        let as_root = tests_as_root(options, &mut count);
+        let others = if all {
+            work_under_load(runner(), options, &mut count)
+        } else {
+            check::unit_tests(options, &mut count)
+        };
+        scenarios.and(background).and(as_root).and(others)
     });
     if count.ignored > 0 && !all {
         let skipped = count.ignored;
         println!("skipped {skipped} tests that only `cargo xtask test --all` runs");
     }
     println!("{count}");
-    result.map(|()| ExitCode::SUCCESS)
+    largest.and(result).map(|()| ExitCode::SUCCESS)
 }
 
 /// Builds what the scenarios run and install. Inside a scenario, a build would starve the others.
@@ -114,20 +123,25 @@ fn work_without_timers() -> Result<()> {
     lints.and(built).and(package::lint(Priority::Idle))
 }
 
-/// Runs all tests that need no lab, and returns the first failure.
-fn tests_without_lab(options: &[&str], count: &mut Count) -> Result<()> {
-    let units = check::unit_tests(options, count);
+/// Runs the tests that need root, but no lab.
+fn tests_as_root(options: &[&str], count: &mut Count) -> Result<()> {
     let as_root = [&["test", "--workspace"][..], &check::ROOT_TARGETS, &["--"], options].concat();
-    units.and(step("tests that need root", || count.add(&mut cargo::command(&as_root))))
+    step("tests that need root", || count.add(&mut cargo::command(&as_root)))
 }
 
-/// The steps that only `--all` has time for. They mostly compile, so the load does not harm them.
-fn thorough_checks(under_load: &mut Command, count: &mut Count) -> Result<()> {
-    thread::scope(|scope| {
-        let lab = scope.spawn(|| step("the scenario under load", || count.add(under_load)));
+/// Runs the scenario that loads all cores. The unit tests and the checks that only `--all` has time
+/// for run beside it. They mostly compute and compile, so the load does not harm them.
+fn work_under_load(mut scenarios: Command, options: &[&str], count: &mut Count) -> Result<()> {
+    let under_load = scenarios.arg(LOADS_ALL_CORES);
+    let mut of_lab = Count::default();
+    let result = thread::scope(|scope| {
+        let lab = scope.spawn(|| step("the scenario under load", || of_lab.add(under_load)));
+        let units = check::unit_tests(options, count);
         let checks = fuzz::run(None, FUZZ_SECONDS).and(mutations::check()).and(semver::check());
-        checks.and(lab.join().map_err(|_| anyhow!("the scenario under load panicked"))?)
-    })
+        units.and(checks).and(lab.join().map_err(|_| anyhow!("the scenario under load panicked"))?)
+    });
+    count.include(of_lab);
+    result
 }
 
 /// The path in KUBECONFIG, which must be a single file.

@@ -97,6 +97,7 @@ fn every_scenario_triggers_its_main_event() {
 
 /// Each of these rare seeds once revealed a bug in the agent or in the simulation.
 #[test]
+#[ignore = "runs with cargo xtask test --all"]
 fn regression_seeds_pass() {
     for seed in [3_748, 6_551, 42_731, 76_462, 88_159, 97_699] {
         assert_eq!(
