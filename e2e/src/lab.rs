@@ -349,7 +349,8 @@ impl Lab {
 
 impl Drop for Lab {
     fn drop(&mut self) {
-        if self.options.lifetime == Lifetime::Detached {
+        // A lab that failed to start has stopped already, and `down` would delete its logs.
+        if self.options.lifetime == Lifetime::Detached || self.state.is_kept() {
             return;
         }
         if thread::panicking() {

@@ -83,6 +83,12 @@ impl StateDir {
         fs::write(self.join("kept"), "").context("could not mark the lab's directory as kept")
     }
 
+    /// Whether [`Self::keep`] has marked the directory.
+    #[must_use]
+    pub fn is_kept(&self) -> bool {
+        self.join("kept").exists()
+    }
+
     /// The cgroup of one host in every hierarchy that systemd uses.
     #[must_use]
     pub fn host_cgroups(&self, host: &str) -> Vec<PathBuf> {
@@ -118,7 +124,7 @@ impl StateDir {
     pub fn remove(&self) -> Result<()> {
         self.remove_cgroups()?;
         let path = self.path();
-        if path.exists() && !self.join("kept").exists() {
+        if path.exists() && !self.is_kept() {
             fs::remove_dir_all(&path)
                 .with_context(|| format!("could not remove {}", path.display()))?;
         }

@@ -76,6 +76,25 @@ fn a_crashed_host_keeps_its_disk_and_loses_its_memory() -> Result<()> {
 }
 
 #[test]
+fn a_lab_that_fails_to_start_keeps_its_logs() -> Result<()> {
+    let options = plain("nostart", 1);
+    let mut killed = None;
+    let kill = || {
+        let lab = Lab::open(&options.name)?;
+        lab.supervisor().kill().map(|()| lab.state().join("logs"))
+    };
+    let started = Lab::up(options.clone(), &mut |_| _ = killed.get_or_insert_with(kill));
+    let logs = killed.context("the lab reported no progress")??;
+    let error = started.err().context("the lab started without its supervisor")?.to_string();
+    let is_kept = logs.is_dir();
+    Lab::down(&options.name)?;
+    ensure!(error.contains(&*logs.to_string_lossy()), "{error}");
+    ensure!(is_kept, "{} is gone", logs.display());
+    ensure!(!logs.exists(), "`down` left {}", logs.display());
+    Ok(())
+}
+
+#[test]
 fn down_cleans_up_and_a_killed_lab_does_not_block_the_next() -> Result<()> {
     let options = Options { lifetime: Lifetime::Detached, ..plain("down", 1) };
     let before = nics()?;
