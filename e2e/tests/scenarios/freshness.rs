@@ -36,7 +36,7 @@ fn a_failed_link_node_or_operator_is_shown_with_the_default_heartbeat() -> Resul
     let link = Expected {
         failure: "link 1 of n3",
         corosync: ("stats.knet.node3.link1.connected", "0"),
-        status: "Link 1 from n1 to n3 is not connected",
+        status: &["Link 1 from n1 to n3 is not connected", "Link 1 of n3 is down"],
         metric: ("link_faults", "} 4"),
         whatif: "link 1 is down between n1 and n3",
         after_detection: None,
@@ -48,14 +48,15 @@ fn a_failed_link_node_or_operator_is_shown_with_the_default_heartbeat() -> Resul
     let node = Expected {
         failure: "node n3",
         corosync: ("Total votes", "2"),
-        status: "2 of 3 votes, 2 needed; no node may fail",
+        status: &["2 of 3 votes, 2 needed; no node may fail"],
         metric: ("nodes_online", "} 2"),
         whatif: "Current fault: n3 is offline",
         after_detection: Some(AFTER_DETECTION),
     };
     measure(&lab, &node, || n3.crash())?;
     let status = ask(&lab, &["status", CLUSTER])?.stdout;
-    ensure!(status.contains("Degraded (n3 offline)"), "{status}");
+    let verdict = status.lines().next().unwrap_or_default();
+    ensure!(verdict.contains("Degraded") && verdict.contains("n3"), "{status}");
 
     lab.operator()?.kill()?;
     warns_first(&lab, "old); run `kubectl pvecm check`")?;
@@ -77,7 +78,7 @@ fn a_failed_witness_is_shown_with_the_default_heartbeat() -> Result<()> {
     let witness = Expected {
         failure: "the witness",
         corosync: ("Total votes", "2"),
-        status: "needed; no node may fail",
+        status: &["needed; no node may fail"],
         metric: ("failures_survived", "} 0"),
         whatif: "not survived: n1 lost; n2 lost",
         after_detection: None,
@@ -120,7 +121,8 @@ struct Expected {
     failure: &'static str,
     /// A key of corosync's statistics or a line of `corosync-quorumtool` on n1, and its value.
     corosync: (&'static str, &'static str),
-    status: &'static str,
+    /// One of these texts. `status` replaces a symptom with its cause as soon as that is known.
+    status: &'static [&'static str],
     /// A part of the metric's name, and the end of its line.
     metric: (&'static str, &'static str),
     whatif: &'static str,
@@ -130,16 +132,16 @@ struct Expected {
 
 /// Causes a failure, prints how long it takes to appear in each output, and checks those times.
 fn measure(lab: &Lab, expected: &Expected, fail: impl FnOnce() -> Result<()>) -> Result<()> {
-    let shows = |verb: &str, wanted: &str| {
+    let shows = |verb: &str, wanted: &[&str]| {
         let output = ask(lab, &[verb, CLUSTER])?;
-        ensure!(output.stdout.contains(wanted), "{output:?}");
+        ensure!(wanted.iter().any(|text| output.stdout.contains(text)), "{output:?}");
         Ok(())
     };
     let checks: [&(dyn Fn() -> Result<()> + Sync); 4] = [
         &|| corosync_shows(lab, expected.corosync),
         &|| shows("status", expected.status),
         &|| metrics_show(lab, expected.metric),
-        &|| shows("whatif", expected.whatif),
+        &|| shows("whatif", &[expected.whatif]),
     ];
     ensure!(checks.iter().all(|check| check().is_err()), "{} had failed already", expected.failure);
     let began = Instant::now();

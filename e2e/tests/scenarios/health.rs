@@ -138,10 +138,18 @@ fn check_all(lab: &Lab, table: &[Fault]) -> Result<()> {
         }
         let repaired =
             run(lab, fault.repair, &next.unwrap_or_default()).and_then(|()| wait_healthy(lab));
-        repaired.with_context(|| format!("repairing {name}, after {failures:#?}"))?;
+        repaired
+            .with_context(|| format!("repairing {name}, after {failures:#?}\n{}", logs(lab)))?;
     }
     ensure!(failures.is_empty(), "{failures:#?}");
     Ok(())
+}
+
+/// corosync's state and the latest messages, which tell whether corosync or an agent is stuck.
+fn logs(lab: &Lab) -> String {
+    let read = "timeout 5 corosync-quorumtool -s 2>&1
+        journalctl -o short-precise -n 25 -u corosync -u pvecm-agent";
+    lab.hosts().into_iter().filter_map(|host| host.sh(read).ok()).collect()
 }
 
 /// Returns how long the status took to name the fault.

@@ -122,7 +122,13 @@ fn flap(lab: &Lab) -> Result<()> {
         n1.heal(Net0)?;
         is_down_for(0)?;
     }
-    Ok(())
+    // n1 inspects its interfaces only after the link has returned, and reports the result later.
+    wait_until(SLOW, "the last outage to end", || {
+        let both = get(lab, &["pvehosts,pveclusters"]).map_err(|error| error.to_string())?;
+        let mut objects = both["items"].as_array().into_iter().flatten();
+        let is_open = |it: &&Value| it["status"]["problems"].to_string().contains("NoCarrier");
+        objects.find(is_open).map_or(Ok(()), |it| Err(it["status"]["problems"].to_string()))
+    })
 }
 
 /// Moves a host's switch ports into their VLANs or out of them. The host keeps its carrier.
