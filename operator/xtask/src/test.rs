@@ -22,8 +22,9 @@ const LABS_AT_ONCE: &str = "2";
 /// deadlines beside it.
 const LOADS_ALL_CORES: &str = "health::idle::";
 
-/// The end-to-end test whose hosts fill two cores. Beside other labs, corosync loses its token.
-const NEEDS_ALL_CORES: &str = "sixteen_hosts::";
+/// The other end-to-end tests that fill two cores. They are short, and each runs alone.
+const RUN_ALONE: [&str; 2] =
+    ["sixteen_hosts::", "link_quality::a_sound_link_passes_under_cpu_load"];
 
 /// The end-to-end tests that need control over etcd, and so cannot run on an external Kubernetes
 /// cluster.
@@ -56,12 +57,14 @@ pub fn run(all: bool, use_cluster: bool, only: &[String]) -> Result<ExitCode> {
     if use_cluster {
         println!("skipped, because they need their own etcd: {NEED_OWN_STORE:?}");
     }
-    let largest = if all && only.is_empty() {
-        scenarios.args(["--skip", LOADS_ALL_CORES, "--skip", NEEDS_ALL_CORES]);
-        step("the largest lab", || count.add(runner().arg(NEEDS_ALL_CORES)))
-    } else {
-        Ok(())
-    };
+    let mut alone = Ok(());
+    if all && only.is_empty() {
+        scenarios.args(["--skip", LOADS_ALL_CORES]);
+        for test in RUN_ALONE {
+            scenarios.args(["--skip", test]);
+            alone = alone.and(step(test, || count.add(runner().arg(test))));
+        }
+    }
     let result = thread::scope(|scope| {
         let background = only.is_empty().then(|| scope.spawn(work_without_timers));
         let scenarios = step("lab and scenarios", || count.add(&mut scenarios));
@@ -80,7 +83,7 @@ pub fn run(all: bool, use_cluster: bool, only: &[String]) -> Result<ExitCode> {
         println!("skipped {skipped} tests that only `cargo xtask test --all` runs");
     }
     println!("{count}");
-    largest.and(result).map(|()| ExitCode::SUCCESS)
+    alone.and(result).map(|()| ExitCode::SUCCESS)
 }
 
 /// Builds what the scenarios run and install. Inside a scenario, a build would starve the others.
