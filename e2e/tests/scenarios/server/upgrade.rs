@@ -138,7 +138,9 @@ fn has_content_of_backup(server: &Host<'_>) -> Result<()> {
     let (kept, mut compared) = (entries(&present)?, 0);
     for entry in entries(&stored)? {
         let key = entry["key"].as_str().context("an entry has no key")?;
-        ensure!(kept.iter().any(|own| own["key"] == key), "etcd lost {key}");
+        // The API server deletes its predecessor's expired lease at some time after its start.
+        let expires = key.starts_with("/registry/leases/kube-system/apiserver-");
+        ensure!(expires || kept.iter().any(|own| own["key"] == key), "etcd lost {key}");
         let Some(path) = key.strip_prefix("/registry/pvecm.io/") else { continue };
         let value = BASE64_STANDARD.decode(entry["value"].as_str().unwrap_or_default())?;
         let object: Value = serde_json::from_slice(&value)?;
