@@ -124,10 +124,11 @@ fn flap(lab: &Lab) -> Result<()> {
     }
     // n1 inspects its interfaces only after the link has returned, and reports the result later.
     wait_until(SLOW, "the last outage to end", || {
-        let both = get(lab, &["pvehosts,pveclusters"]).map_err(|error| error.to_string())?;
-        let mut objects = both["items"].as_array().into_iter().flatten();
-        let is_open = |it: &&Value| it["status"]["problems"].to_string().contains("NoCarrier");
-        objects.find(is_open).map_or(Ok(()), |it| Err(it["status"]["problems"].to_string()))
+        let read = |object| get(lab, object).map_err(|error| error.to_string());
+        let (host, clusters) = (read(&["pvehost", "n1"][..])?, read(&["pveclusters"][..])?);
+        let findings = &host["status"]["health"]["findings"];
+        let open = format!("{findings} {}", clusters["items"][0]["status"]["problems"]);
+        if open.contains("NoCarrier") { Err(open) } else { Ok(()) }
     })
 }
 
