@@ -8,7 +8,7 @@ use std::thread;
 use anyhow::{Context as _, Result, ensure};
 
 /// The totals of the test runners.
-#[derive(Debug, Default, Clone, Copy)]
+#[derive(Debug, Default)]
 pub struct Count {
     /// Tests that the runner reports as ok, including those that returned early.
     ok: u64,
@@ -20,6 +20,8 @@ pub struct Count {
     pub not_started: u64,
     /// Tests marked `#[ignore]`, which belong to `cargo xtask test --all`.
     pub ignored: u64,
+    /// The messages of failed scenarios.
+    failures: Vec<String>,
 }
 
 /// The prefix of the line that a test prints when it skips itself for lack of a prerequisite.
@@ -30,6 +32,7 @@ const LINES_OF_A_FAILURE: usize = 80;
 
 impl fmt::Display for Count {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.failures.iter().try_for_each(|failure| writeln!(f, "{failure}"))?;
         write!(
             f,
             "{} passed, {} failed",
@@ -55,8 +58,9 @@ impl Count {
             writeln!(stdout(), "{line}")?;
         }
         let done = child.wait().context("cannot wait for cargo")?;
-        for failure in errors.and_then(|errors| errors.join().ok()).unwrap_or_default() {
-            writeln!(stdout(), "{failure}")?;
+        let failures = errors.and_then(|errors| errors.join().ok()).unwrap_or_default();
+        if !done.success() {
+            self.failures.extend(failures);
         }
         ensure!(done.success(), "{cargo:?} failed");
         Ok(())
@@ -64,12 +68,13 @@ impl Count {
 
     /// Adds the totals of runners that ran at the same time.
     pub fn include(&mut self, other: Self) {
-        let Self { ok, failed, returned_early, not_started, ignored } = other;
+        let Self { ok, failed, returned_early, not_started, ignored, failures } = other;
         self.ok += ok;
         self.failed += failed;
         self.returned_early += returned_early;
         self.not_started += not_started;
         self.ignored += ignored;
+        self.failures.extend(failures);
     }
 
     /// Counts a line such as `test result: ok. 3 passed; 0 failed; 1 ignored; ...`.
@@ -90,8 +95,8 @@ impl Count {
     }
 }
 
-/// Forwards the tests' standard error and returns the failure messages. They are repeated at the
-/// end, because the scenarios may run for another 15 minutes after a failure.
+/// Forwards the tests' standard error and returns the failure messages. They are repeated with the
+/// totals, because thousands of lines may follow a failure, and a CI service may keep only the last.
 fn forward(errors: impl Read, mut to: impl Write) -> Vec<String> {
     let mut failures: Vec<String> = Vec::new();
     for line in BufReader::new(errors).lines().map_while(Result::ok) {
@@ -126,6 +131,16 @@ mod tests {
         assert!(failures[0].starts_with("Error: n1 lost quorum\n\nCaused by:"), "{failures:?}");
         assert_eq!(failures[0].lines().count(), LINES_OF_A_FAILURE);
         assert_eq!(failures[1], "Error: late");
+    }
+
+    #[test]
+    fn the_totals_follow_the_failure_of_an_earlier_runner() {
+        let mut count = Count::default();
+        let mut run =
+            |script| count.add(Command::new("sh").args(["-c", script]).stderr(Stdio::piped()));
+        run("echo 'Error: sample 1' >&2; exit 101").unwrap_err();
+        run("echo 'Error: sample 2' >&2").unwrap();
+        assert_eq!(count.to_string(), "Error: sample 1\n0 passed, 0 failed");
     }
 
     #[test]
