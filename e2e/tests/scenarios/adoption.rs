@@ -276,7 +276,7 @@ pub fn each_survives_a_restart(
     is_settled: impl Fn() -> Result<()>,
 ) -> Result<()> {
     let joined = format!(
-        "corosync-quorumtool -s | grep '^Nodes: *{}$' && mkdir /etc/pve/up && rmdir /etc/pve/up",
+        "corosync-quorumtool -s | grep '^Nodes: *{}$' && mkdir -p /etc/pve/up && rmdir /etc/pve/up",
         nodes.len()
     );
     for node in nodes {

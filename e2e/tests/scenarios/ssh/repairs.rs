@@ -17,7 +17,7 @@ const SOON: Duration = Duration::from_secs(120);
 const ADOPT: &str = "adopt root@n1 --package pvecm-agent.deb --yes";
 const REPAIR: &str = "repair --yes --timeout 6m";
 const N3_IS_OFFLINE: &str = "corosync-quorumtool -s | grep '^Nodes: *2$'";
-const WRITES: &str = "mkdir /etc/pve/up-$(hostname) && rmdir /etc/pve/up-$(hostname)";
+const WRITES: &str = "mkdir -p /etc/pve/up-$(hostname) && rmdir /etc/pve/up-$(hostname)";
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
