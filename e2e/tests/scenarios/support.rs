@@ -198,7 +198,8 @@ pub fn condition(lab: &Lab, kind: &str) -> Result<(String, String, String)> {
 pub fn wait_reason(lab: &Lab, kind: &str, reason: &str) -> Result<()> {
     let expected =
         format!("--for=jsonpath={{.status.conditions[?(@.type==\"{kind}\")].reason}}={reason}");
-    kubectl(lab, &["wait", "pvecluster", CLUSTER, &expected, "--timeout=120s"]).map(drop)
+    let waited = kubectl(lab, &["wait", "pvecluster", CLUSTER, &expected, "--timeout=120s"]);
+    waited.map(drop).with_context(|| explain(lab).unwrap_or_else(|error| format!("{error:#}")))
 }
 
 /// Waits until the cluster is stalled for this reason and returns the message.
