@@ -16,8 +16,9 @@ use rust_corosync::{CsError, DispatchFlags, NodeId, TrackFlags, cmap, cpg, quoru
 use crate::merge::Member;
 use crate::wire::Message;
 
-/// The real pmxcfs joins this name with its terminating zero, so it never receives these messages.
-const GROUP: &str = "pve_dcdb_v1";
+/// The name that the real pmxcfs joins, with its terminating zero. The agent asks for its members.
+/// The messages differ, so the stand-in must never run in a cluster with the real pmxcfs.
+const GROUP: &str = "pve_dcdb_v1\0";
 /// The delay between attempts to connect to corosync.
 const RETRY: Duration = Duration::from_millis(200);
 /// The cmap prefixes that `.members` needs: the cluster's name, version and nodes.

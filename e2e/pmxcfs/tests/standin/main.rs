@@ -6,6 +6,7 @@
     reason = "the lab's helpers are test code, so a failure in them should fail the test"
 )]
 
+mod agent;
 mod cluster;
 mod lab;
 mod local;

@@ -34,7 +34,8 @@ type Counted = BTreeMap<(NodeId, LinkNumber), Pings>;
 const PING_PRECISION: u32 = 2048;
 const GROUP: &str = "pvecm";
 /// The process group in which pmxcfs replicates its database. It leaves after a failed write.
-const PMXCFS_GROUP: &str = "pve_dcdb_v1";
+/// pmxcfs counts the terminating zero as part of the name.
+const PMXCFS_GROUP: &str = "pve_dcdb_v1\0";
 const ECHO: &[u8] = b"echo";
 /// The cmap prefixes that the agent reads: corosync.conf's sections, the effective values, and the
 /// members.
@@ -89,6 +90,7 @@ pub struct RealCorosync {
     reader: Mutex<Reader>,
 }
 
+/// A request holds the lock until it ends, because a connection carries only one at a time.
 static GROUP_HANDLE: Mutex<Option<cpg::Handle>> = Mutex::new(None);
 
 impl std::fmt::Debug for RealCorosync {
@@ -520,16 +522,9 @@ impl Corosync for RealCorosync {
     }
 
     fn pmxcfs_members(&self) -> Option<BTreeSet<NodeId>> {
-        let handle = lock(&GROUP_HANDLE).clone()?;
-        // pmxcfs counts the terminating zero as part of its group's name, so a lookup by name fails.
-        let groups =
-            new_handle(|| cpg::CpgIterStart::new(&handle, "", cpg::CpgIterType::All)).ok()?;
-        let entries: Vec<cpg::CpgIter> = groups.into_iter().collect();
-        // The iterator also ends on an error. The list is complete only if it has this agent.
-        let is_complete =
-            entries.iter().any(|entry| entry.group == GROUP && entry.pid == std::process::id());
-        let members = entries.iter().filter(|entry| entry.group == PMXCFS_GROUP);
-        is_complete.then(|| ids(members.map(|entry| entry.nodeid)))
+        // Iterating over the groups would wait forever if corosync exited meanwhile (corosync.md 7.1).
+        let members = cpg::membership_get(lock(&GROUP_HANDLE).as_ref()?, PMXCFS_GROUP).ok()?;
+        Some(ids(members.into_iter().map(|member| member.nodeid)))
     }
 
     fn retransmits(&self) -> Option<u64> {
@@ -541,8 +536,9 @@ impl Corosync for RealCorosync {
     }
 
     fn send(&self, bytes: &[u8]) -> Result<(), CorosyncError> {
-        let group = lock(&GROUP_HANDLE).clone().ok_or(CorosyncError::NotRunning)?;
-        cpg::mcast_joined(&group, cpg::Guarantee::TypeAgreed, bytes)
+        let group = lock(&GROUP_HANDLE);
+        let group = group.as_ref().ok_or(CorosyncError::NotRunning)?;
+        cpg::mcast_joined(group, cpg::Guarantee::TypeAgreed, bytes)
             .map_err(|error| CorosyncError::Refused(error.into()))
     }
 

@@ -53,6 +53,7 @@ fn check_replaceable(host: &Host) -> Result<(), StageError> {
     {
         return Err(StageError::DatabaseNotDamaged);
     }
-    let has_peer = host.corosync.pmxcfs_members().is_some_and(|members| !members.is_empty());
+    let members = host.ask(Source::Corosync, |host| host.corosync.pmxcfs_members());
+    let has_peer = members.ok().flatten().is_some_and(|members| !members.is_empty());
     if has_peer && observe(host).quorate() { Ok(()) } else { Err(StageError::NoOtherDatabase) }
 }
