@@ -68,7 +68,13 @@ fn two_unrelated_faults_are_two_problems_and_a_hanging_pmxcfs_is_not_ready() -> 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
 fn faults_of_the_network_are_named() -> Result<()> {
-    check_all(&three_nodes("health-net")?, faults::network::ALL)
+    check_all(&three_nodes("health-net")?, faults::network::CONNECTIONS)
+}
+
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn lost_misdirected_and_blocked_packets_are_named() -> Result<()> {
+    check_all(&three_nodes("health-loss")?, faults::network::TRAFFIC)
 }
 
 #[test]

@@ -9,7 +9,8 @@ use crate::health::Step::{Call, Cut, Heal, Sh};
 use crate::health::{Fault, SLOW, USUAL};
 use crate::support::get;
 
-pub const ALL: &[Fault] = &[
+/// No link between two nodes may go down in four rows, because it is then reported as flapping.
+pub const CONNECTIONS: &[Fault] = &[
     Fault {
         inject: &[Cut("n3", Net1)],
         causes: &["NoCarrier n3"],
@@ -55,20 +56,6 @@ pub const ALL: &[Fault] = &[
         ..USUAL
     },
     Fault {
-        inject: &[Sh("w1", "ip addr add 10.51.0.1/24 dev net1")],
-        causes: &["DuplicateAddress n1"],
-        says: "Another machine uses 10.51.0.1",
-        within: SLOW,
-        repair: &[Sh("w1", "ip addr del 10.51.0.1/24 dev net1")],
-    },
-    Fault {
-        inject: &[Sh("n2", "iptables -A INPUT -i net1 -p udp -j DROP")],
-        causes: &["LinkBlocked n2"],
-        says: "UDP port 5406",
-        repair: &[Sh("n2", "iptables -F INPUT")],
-        ..USUAL
-    },
-    Fault {
         inject: &[Call(|lab| in_vlan(lab, "n1", &[Net0], false))],
         causes: &["LinkDown n1"],
         says: "Link 0 of n1 is down",
@@ -82,6 +69,10 @@ pub const ALL: &[Fault] = &[
         repair: &[Call(|lab| in_vlan(lab, "n2", &[Net0, Net1], true))],
         ..USUAL
     },
+];
+
+/// These rows would add a fourth outage to a link of [`CONNECTIONS`], so they have their own cluster.
+pub const TRAFFIC: &[Fault] = &[
     Fault {
         inject: &[Sh(
             "n3",
@@ -91,6 +82,20 @@ pub const ALL: &[Fault] = &[
         says: "Link 0 of n3 loses packets",
         within: SLOW,
         repair: &[Sh("n3", "iptables -F INPUT")],
+    },
+    Fault {
+        inject: &[Sh("w1", "ip addr add 10.51.0.1/24 dev net1")],
+        causes: &["DuplicateAddress n1"],
+        says: "Another machine uses 10.51.0.1",
+        within: SLOW,
+        repair: &[Sh("w1", "ip addr del 10.51.0.1/24 dev net1")],
+    },
+    Fault {
+        inject: &[Sh("n2", "iptables -A INPUT -i net1 -p udp -j DROP")],
+        causes: &["LinkBlocked n2"],
+        says: "UDP port 5406",
+        repair: &[Sh("n2", "iptables -F INPUT")],
+        ..USUAL
     },
 ];
 
