@@ -49,6 +49,11 @@ pub(super) fn progress(
             HostResult::Unseen(why) | HostResult::Working(why) => {
                 running.get_or_insert(why);
             }
+            HostResult::Silent(why @ HostWait::NotReported(_))
+                if members_have_to_roll_back(change, stage, hosts) =>
+            {
+                running.get_or_insert(why);
+            }
             HostResult::Silent(why) => {
                 silent.get_or_insert(why);
             }
@@ -76,6 +81,21 @@ pub(super) fn progress(
         (None, None, None, None) if past => StageProgress::Ended(StageEnd::ConfigReplaced),
         (None, None, None, None) => StageProgress::Applied,
     }
+}
+
+/// Whether only a joining or restarting host has given up so far. It does not wait for the members,
+/// so it can fail before they report. They still have to write the rollback configuration.
+fn members_have_to_roll_back(
+    change: &OpenChange,
+    stage: &Stage,
+    hosts: &BTreeMap<HostName, HostView>,
+) -> bool {
+    let has_given_up = |host: &HostName| {
+        hosts.get(host).and_then(|view| change.result_on(view)).is_some_and(StageResult::is_against)
+    };
+    matches!(stage.kind(), StageKind::Join { .. } | StageKind::RestartOne { .. })
+        && stage.joining.values().any(has_given_up)
+        && !stage.group.values().any(has_given_up)
 }
 
 /// Whether a host without quorum is still in a stage that a member has left for a newer change.

@@ -468,3 +468,20 @@ fn a_rolled_back_join_reports_the_error_of_the_joining_host() {
     let why = ends(&at(&starts, &hosts), Outcome::RolledBack);
     assert_eq!(why, "stage 1 of 2: n3: pmxcfs is not mounted at /etc/pve");
 }
+
+#[test]
+fn the_rollback_of_a_joining_or_restarting_host_waits_for_a_late_member() {
+    for course in [Course::Start, Course::Restart] {
+        let mut starts = change(1);
+        starts.stages[0].course = course;
+        let joiner = starts.stages[0].group.pop_last().unwrap();
+        starts.stages[0].joining.extend([joiner]);
+        let mut hosts = hosts(5, None);
+        let rolled_back = view(5, Some(applied(1, StageResult::RolledBack)));
+        hosts.insert(host("n3"), rolled_back.clone());
+        waits_for(&at(&starts, &hosts), "n1 has not reported yet");
+        // All members reach the same outcome, so the result of one is enough.
+        hosts.insert(host("n2"), rolled_back);
+        ends(&at(&starts, &hosts), Outcome::RolledBack);
+    }
+}
