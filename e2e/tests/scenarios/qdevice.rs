@@ -173,9 +173,10 @@ fn two_nodes_and_a_witness_survive_one_failure() -> Result<()> {
     n1.run(&["systemctl", "stop", "corosync-qdevice"])?;
     all_vote(&lab, &nodes, 3)?;
 
-    // The two nodes keep quorum without the witness.
+    // The two nodes keep quorum without the witness. Its agent would start corosync-qnetd again.
+    w1.run(&["systemctl", "stop", "pvecm-agent"])?;
     w1.run(&["systemctl", "kill", "--signal=KILL", "corosync-qnetd"])?;
-    w1.run(&["systemctl", "stop", "corosync-qnetd", "pvecm-agent"])?;
+    w1.run(&["systemctl", "stop", "corosync-qnetd"])?;
     let output = wait_until(LONG, "the missing vote to be reported", || {
         let ready = condition(&lab, "Ready").map_err(|error| format!("{error:#}"))?;
         if ready.1 == "DeviceNotVoting" { Ok(ready.2) } else { Err(format!("{ready:?}")) }
