@@ -2,6 +2,7 @@
 //! `pvecm`.
 
 mod command_runner;
+mod database;
 
 use std::fs;
 use std::time::Duration;
@@ -60,6 +61,7 @@ fn installs(reader: &mut Reader<'_>) -> Result<()> {
     let lab = reader.lab;
     reader.types("helm install")?;
     lab.operator()?.start_installed()?;
+    reader.types("create namespace")?;
     reader.types("config set-context")?;
     let package = binaries::package()?;
     let there = format!("/root/{}", package.file_name().context("no package")?.display());
@@ -94,6 +96,9 @@ fn forms(reader: &mut Reader<'_>) -> Result<()> {
 fn inspects(reader: &mut Reader<'_>) -> Result<()> {
     reader.types("--for=condition=LinksHealthy")?;
     reader.types_on("n1", "pvecm-agent doctor")?;
+    // The lab starts no pod. These commands must find the operator's pod, and its log is empty.
+    reader.types("deployment/pvecm-operator")?;
+    reader.searches("(WARN|ERROR)")?;
     let shown = [
         ("status prod --links", "Good"),
         ("status prod -n pve --check", "PVECM OK - "),

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, bail, ensure};
 use pvecm_e2e::ha;
 use pvecm_e2e::lab::Lab;
 use pvecm_e2e::wait::wait_until;
@@ -10,9 +10,11 @@ use serde_json::json;
 
 use crate::rolling_restart::one_at_a_time;
 use crate::support::{
-    apply, changes, current_conf, formed, get, now_ms, wait_ready, wait_stalled, with_links,
+    apply, changes, current_conf, formed, get, now_ms, script_under, wait_ready, wait_stalled,
+    with_links,
 };
 
+const GUIDE: &str = include_str!("../../../operator/docs/guides/ha.md");
 const SOON: Duration = Duration::from_secs(60);
 /// The time until HA must be re-armed: the agents' delay after the last stage, plus the time for
 /// the command and the HA stand-in.
@@ -63,6 +65,33 @@ fn a_disruptive_change_waits_for_idle_ha_or_disarms_and_rearms_it() -> Result<()
         clock.elapsed().as_secs_f64()
     );
     wait_ha(&lab, "n2", "Active")
+}
+
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn a_change_starts_once_ha_is_stopped_as_the_guide_says() -> Result<()> {
+    let commands: Vec<&str> = script_under(GUIDE, "## Stop HA yourself")?.lines().collect();
+    let [stop_lrm, stop_crm, start] = commands[..] else {
+        bail!("the guide has other commands: {commands:?}");
+    };
+    let lab = formed("ha-guide")?;
+    let on_all_nodes = |line| lab.hosts().iter().try_for_each(|host| host.sh(line).map(drop));
+    ha::install(&lab)?;
+    ha::add_guest(&lab.host("n2")?, 100)?;
+    wait_ha(&lab, "n2", "Active")?;
+    want_link_mode(&lab, "RoundRobin", "RequireIdle")?;
+    wait_stalled(&lab, "HaActive")?;
+
+    on_all_nodes(stop_lrm)?;
+    on_all_nodes(stop_crm)?;
+    wait_ready(&lab, 4 * SOON)?;
+    ensure!(current_conf(&lab)?.contains("link_mode: rr"), "nothing was changed");
+
+    on_all_nodes(start)?;
+    wait_ha(&lab, "n2", "Active")?;
+    let expired = ha::expired_watchdogs(&lab)?;
+    ensure!(expired.is_empty(), "the watchdog would have reset {expired:?}");
+    Ok(())
 }
 
 /// Requests a link mode, which corosync only reads at startup.

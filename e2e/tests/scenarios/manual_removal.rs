@@ -12,7 +12,9 @@ use crate::approval::wait_approval_request;
 use crate::full_restart::ask;
 use crate::recovery::wait_votes;
 use crate::removal::{of, wait_standalone};
-use crate::support::{CLUSTER, apply, changes, formed, get, kubectl, wait_ready, wait_stalled};
+use crate::support::{
+    CLUSTER, apply, changes, formed, get, kubectl, script_under, wait_ready, wait_stalled,
+};
 
 const LONG: Duration = Duration::from_secs(60);
 const GUEST: &str = "/etc/pve/nodes/n3/qemu-server/100.conf";
@@ -131,9 +133,6 @@ fn restore_backup(n3: &Host<'_>) -> Result<()> {
     })
 }
 
-/// The first shell block below a heading of the guide.
 fn commands(heading: &str) -> Result<String> {
-    let block = GUIDE.split_once(heading).and_then(|(_, rest)| rest.split_once("```sh\n"));
-    let (script, _) = block.and_then(|(_, rest)| rest.split_once("```")).context("no commands")?;
-    Ok(format!("set -e\n{script}"))
+    Ok(format!("set -e\n{}", script_under(GUIDE, heading)?))
 }

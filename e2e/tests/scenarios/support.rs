@@ -371,6 +371,15 @@ impl ForeignLock {
     }
 }
 
+/// The first shell block below a heading of a guide.
+pub fn script_under(guide: &'static str, heading: &str) -> Result<&'static str> {
+    let block = guide.split_once(heading).and_then(|(_, rest)| rest.split_once("```sh\n"));
+    let (script, _) = block
+        .and_then(|(_, rest)| rest.split_once("```"))
+        .with_context(|| format!("the guide has no commands under `{heading}`"))?;
+    Ok(script)
+}
+
 /// Waits until a script succeeds on a host.
 pub fn wait_for(lab: &Lab, name: &str, script: &str) -> Result<()> {
     let host = lab.host(name)?;

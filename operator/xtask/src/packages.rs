@@ -40,6 +40,8 @@ const FOR_RUNNING: &[&str] = &[
     "systemd-container",
     "util-linux",
     "procps",
+    // A command of the manual.
+    "sqlite3",
 ];
 
 /// The browser of the web page's scenarios, and the font of its screenshots.

@@ -16,9 +16,9 @@ use crate::support::{CLUSTER, changes, in_lab};
 
 /// Other tests run the lines that contain these strings. `tour` and `install` run the lab's
 /// commands, and the plugin's tests run the offline ones. `manual_removal` runs the scripts with
-/// `pmxcfs -l`, and xtask runs `cargo test`. The standalone server, the web page and the commands
-/// that use SSH have scenarios of their own.
-const ELSEWHERE: [&str; 11] = [
+/// `pmxcfs -l`, and xtask runs `cargo test`. The standalone server, the web page, HA, the database
+/// and the commands that use SSH have scenarios of their own.
+const ELSEWHERE: [&str; 13] = [
     "cargo xtask ",
     "cargo test ",
     "pvecm conf ",
@@ -30,6 +30,8 @@ const ELSEWHERE: [&str; 11] = [
     "--ssh ",
     "pvecm host upgrade",
     "pvecm ui",
+    " pve-ha-",
+    "sqlite3 ",
 ];
 
 /// `ssh::everyday`, `ssh::repairs`, `host_edits` and `health::notifications` run these commands, with
@@ -46,12 +48,8 @@ const NEED_MORE: [&str; 9] = [
     "notify test",
 ];
 
-/// The database of the pmxcfs stand-in is not in the format of the real one, so a script with this
-/// command cannot run.
-const NEEDS_REAL_PMXCFS: &str = "sqlite3 ";
-
-/// A lab has no pods, jq or HA services, and its namespace `pve` already exists.
-const NOT_IN_A_LAB: [&str; 4] = ["kubectl logs ", "| jq ", " pve-ha-", "kubectl create namespace "];
+/// The lab's hosts have no jq. Only a page for contributors uses it.
+const NOT_IN_A_LAB: [&str; 1] = ["| jq "];
 
 /// The name of the `PveChange` in the documentation's examples.
 const CHANGE: &str = "prod-7";
@@ -98,6 +96,13 @@ impl<'lab> Reader<'lab> {
         Ok(())
     }
 
+    /// Runs a documented command whose output goes to grep. The command must succeed, but grep may
+    /// find nothing.
+    pub fn searches(&mut self, words: &str) -> Result<()> {
+        let script = self.line(words)? + "; [[ ${PIPESTATUS[*]} == 0\\ [01] ]]";
+        command::run(self.at_desk()?.args(["bash", "-c", &script])).map(drop)
+    }
+
     /// Runs a documented interactive command on a terminal with these answers.
     pub fn answers(&mut self, words: &str, answers: &[&str]) -> Result<String> {
         let line = self.line(words)?;
@@ -132,6 +137,8 @@ impl<'lab> Reader<'lab> {
             let newest = changes(self.lab)?.pop().context("there is no change")?;
             line = line.replace(CHANGE, newest["metadata"]["name"].as_str().unwrap_or_default());
         }
+        // The lab has already created the namespace `pve`.
+        let line = line.replace("create namespace pve", "create namespace second");
         let line = line.replace("pvehost n4 ", "pvehost n3 ");
         let line = line.replace("10.1.0.0/", "10.51.0.0/").replace("10.2.0.0/", "10.52.0.0/");
         Ok(line.replace("prod", CLUSTER).replace("CLUSTER", CLUSTER).replace("NAMESPACE", "pve"))
@@ -171,9 +178,7 @@ fn lines_of(block: &str) -> Vec<String> {
     let (prompt, text) = match block.split_once('\n') {
         Some(("console", text)) => ("$ ", text),
         // Every line of a script is a command.
-        Some(("sh", text)) if !has_any(text, &ELSEWHERE) && !text.contains(NEEDS_REAL_PMXCFS) => {
-            ("", text)
-        }
+        Some(("sh", text)) if !has_any(text, &ELSEWHERE) => ("", text),
         _ => return Vec::new(),
     };
     let lines = text.lines().filter_map(|line| line.strip_prefix(prompt)?.split('#').next());
