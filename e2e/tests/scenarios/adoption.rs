@@ -10,7 +10,9 @@ use pvecm_e2e::wait::wait_until;
 use serde_json::{Value, json};
 
 use crate::approval::plugin;
-use crate::support::{CLUSTER, assert_undisturbed, changes, current_conf, get, kubectl, now_ms};
+use crate::support::{
+    CLUSTER, WRITES, assert_undisturbed, changes, current_conf, get, kubectl, now_ms,
+};
 use crate::support::{apply, cmap, record, wait_ready};
 
 const SOON: Duration = Duration::from_secs(60);
@@ -186,7 +188,7 @@ pub fn form(lab: &Lab, names: &[&str], conf: &str) -> Result<()> {
     }
     let joined = format!(
         "corosync-quorumtool -s | grep '^Nodes: *{}$'; test -e /etc/pve/corosync.conf; \
-         mkdir /etc/pve/$(hostname); rmdir /etc/pve/$(hostname)",
+         {WRITES}",
         names.len()
     );
     for host in &hosts {
@@ -275,10 +277,7 @@ pub fn each_survives_a_restart(
     nodes: &[&str],
     is_settled: impl Fn() -> Result<()>,
 ) -> Result<()> {
-    let joined = format!(
-        "corosync-quorumtool -s | grep '^Nodes: *{}$' && mkdir -p /etc/pve/up && rmdir /etc/pve/up",
-        nodes.len()
-    );
+    let joined = format!("corosync-quorumtool -s | grep '^Nodes: *{}$' && {WRITES}", nodes.len());
     for node in nodes {
         let (host, began) = (lab.host(node)?, now_ms());
         host.run(&["systemctl", "restart", "corosync"])?;

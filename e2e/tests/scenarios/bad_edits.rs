@@ -9,8 +9,8 @@ use pvecm_e2e::wait::wait_until;
 use serde_json::{Value, json};
 
 use crate::support::{
-    HOSTS, apply, assert_undisturbed, changes, cmap, condition, current_conf, formed, kubectl,
-    now_ms, record, wait_ready, wait_reason, with_links,
+    HOSTS, WRITES, apply, assert_undisturbed, changes, cmap, condition, current_conf, formed,
+    kubectl, now_ms, record, wait_ready, wait_reason, with_links,
 };
 
 const SOON: Duration = Duration::from_secs(90);
@@ -168,9 +168,8 @@ pub fn restart_each(lab: &Lab) -> Result<()> {
     for host in HOSTS {
         lab.host(host)?.run(&["systemctl", "restart", "corosync"])?;
         wait_until(SOON, &format!("{host} to be back"), || {
-            let script =
-                "corosync-quorumtool -s | grep -q 'Total votes: *3' && touch /etc/pve/back";
-            let back = lab.host(host).and_then(|host| host.sh(script));
+            let script = format!("corosync-quorumtool -s | grep -q 'Total votes: *3' && {WRITES}");
+            let back = lab.host(host).and_then(|host| host.sh(&script));
             back.map(drop).map_err(|error| format!("{error:#}"))
         })?;
     }

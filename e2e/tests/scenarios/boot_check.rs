@@ -12,8 +12,8 @@ use serde_json::{Value, json};
 
 use crate::removal::{Votes, votes};
 use crate::support::{
-    CLUSTER, apply, cluster_of, formed, get, knet, kubectl, now_ms, record, undisturbed_but_for,
-    wait_ready,
+    CLUSTER, WRITES, apply, cluster_of, formed, get, knet, kubectl, now_ms, record,
+    undisturbed_but_for, wait_ready,
 };
 
 const LONG: Duration = Duration::from_secs(60);
@@ -238,7 +238,7 @@ fn comes_back(lab: &Lab, how: &str, all: Votes) -> Result<()> {
     println!("{how}: joined {:.1} s after power-on", power.elapsed().as_secs_f64());
     println!("{}", outcome(&n5)?);
     wait_until(LONG, "n5's /etc/pve to be writable", || {
-        let wrote = n5.exec(&["sh", "-c", "touch /etc/pve/back && rm /etc/pve/back"]);
+        let wrote = n5.exec(&["sh", "-c", WRITES]);
         let wrote = wrote.map_err(|error| format!("{error:#}"))?;
         if wrote.success() { Ok(()) } else { Err(wrote.stderr) }
     })?;

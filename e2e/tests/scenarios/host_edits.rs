@@ -13,13 +13,10 @@ use serde_json::json;
 
 use crate::qdevice::kept_quorum;
 use crate::support::{
-    HOSTS, assert_no_alarm, changes, in_lab, now_ms, wait_for, wait_ready, with_links,
+    HOSTS, WRITES, assert_no_alarm, changes, in_lab, now_ms, wait_for, wait_ready, with_links,
 };
 
 const MOVE: &str = "network move 10.60.0.0/24 --gateway 10.60.0.254 --yes";
-/// An attempt that fails between the two writes leaves the directory, and must not fail the next one.
-const WRITES: &str =
-    "test -L /etc/pve/local && mkdir -p /etc/pve/up-$(hostname) && rmdir /etc/pve/up-$(hostname)";
 /// A stand-in for a guest: a network namespace on the bridge, which pings the router.
 const GUEST: &str = "ip netns add guest; ip link add veth100i0 address fe:00:00:00:01:00 type veth peer name eth0 netns guest
     ip link set veth100i0 master vmbr0 up; ip -n guest address add 10.70.0.100/24 dev eth0; ip -n guest link set eth0 up

@@ -10,7 +10,8 @@ use serde_json::{Value, json};
 
 use crate::removal::{edit, follows, of, votes};
 use crate::support::{
-    apply, assert_no_alarm, changes, get, kubectl, now_ms, record, undisturbed_but_for, wait_ready,
+    WRITES, apply, assert_no_alarm, changes, get, kubectl, now_ms, record, undisturbed_but_for,
+    wait_ready,
 };
 
 const LONG: Duration = Duration::from_secs(120);
@@ -150,11 +151,12 @@ fn wait_two_again(lab: &Lab) -> Result<Duration> {
 /// Waits until n3 has no cluster files and a writable local /etc/pve.
 fn wait_clean(lab: &Lab) -> Result<()> {
     let n3 = lab.host("n3")?;
-    let script = "! test -e /etc/corosync/corosync.conf && ! test -e /etc/corosync/authkey && ! \
-                  systemctl is-active --quiet corosync && ! test -e /etc/pve/corosync.conf && \
-                  touch /etc/pve/own && rm /etc/pve/own";
+    let script = format!(
+        "! test -e /etc/corosync/corosync.conf && ! test -e /etc/corosync/authkey && ! systemctl \
+         is-active --quiet corosync && ! test -e /etc/pve/corosync.conf && {WRITES}"
+    );
     wait_until(LONG, "n3 to be clean", || {
-        let output = n3.exec(&["sh", "-c", script]).map_err(|error| format!("{error:#}"))?;
+        let output = n3.exec(&["sh", "-c", &script]).map_err(|error| format!("{error:#}"))?;
         if output.success() {
             return Ok(());
         }

@@ -14,7 +14,7 @@ use crate::boot_check::trust_each_other;
 use crate::full_restart::ask;
 use crate::removal::{Votes, of, votes, wait_standalone};
 use crate::support::{
-    CLUSTER, apply, apply_sample, changes, condition, get, kubectl, lab, now_ms, record,
+    CLUSTER, WRITES, apply, apply_sample, changes, condition, get, kubectl, lab, now_ms, record,
     undisturbed_but_for, wait_ready,
 };
 
@@ -156,7 +156,7 @@ fn assert_start_blocked(lab: &Lab, dead: &[&Host<'_>]) -> Result<()> {
 }
 
 pub(crate) fn writes(host: &Host<'_>) -> Result<bool> {
-    let wrote = host.exec(&["sh", "-c", "touch /etc/pve/try && rm /etc/pve/try"])?;
+    let wrote = host.exec(&["sh", "-c", WRITES])?;
     Ok(wrote.success())
 }
 
@@ -240,5 +240,5 @@ fn dissolve_survivor(lab: &Lab) -> Result<()> {
     wait_approval_request(lab)?;
     ask(lab, &["approve", CLUSTER])?;
     kubectl(lab, &["wait", "pvecluster", CLUSTER, "--for=delete", "--timeout=60s"])?;
-    lab.host("n1")?.sh("test ! -e /etc/pve/corosync.conf && touch /etc/pve/own").map(drop)
+    lab.host("n1")?.sh(&format!("test ! -e /etc/pve/corosync.conf && {WRITES}")).map(drop)
 }

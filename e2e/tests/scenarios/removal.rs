@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 
 use crate::boot_check::wait_quorate_reason;
 use crate::support::{
-    HOSTS, apply, changes, formed, get, kubectl, now_ms, undisturbed_but_for, wait_ready,
+    HOSTS, WRITES, apply, changes, formed, get, kubectl, now_ms, undisturbed_but_for, wait_ready,
     wait_stalled, with_links,
 };
 
@@ -226,8 +226,8 @@ pub(crate) fn wait_standalone(lab: &Lab, name: &str) -> Result<()> {
         let script = format!(
             "! test -e /etc/corosync/corosync.conf && ! test -e /etc/corosync/authkey && ! \
              systemctl is-active --quiet corosync && ! test -e /etc/pve/corosync.conf && ls \
-             {BACKUPS}/*.corosync.conf {BACKUPS}/*.authkey {BACKUPS}/before-change-*.db && touch \
-             /etc/pve/own && rm /etc/pve/own"
+             {BACKUPS}/*.corosync.conf {BACKUPS}/*.authkey {BACKUPS}/before-change-*.db && \
+             {WRITES}"
         );
         let output = host.exec(&["sh", "-c", &script]).map_err(|error| format!("{error:#}"))?;
         if output.success() { Ok(()) } else { Err(format!("{output:?}")) }

@@ -21,6 +21,12 @@ pub const CLUSTER: &str = "three-nodes";
 /// The hosts of the samples.
 pub const HOSTS: [&str; 3] = ["n1", "n2", "n3"];
 
+/// A script that succeeds if /etc/pve is mounted and writable. It never writes to the bare mount
+/// point, because pmxcfs could then not start. A directory from a failed attempt does not fail the
+/// next one.
+pub const WRITES: &str =
+    "(cd /etc/pve && test -L local && mkdir -p up-$(hostname) && rmdir up-$(hostname))";
+
 /// A command that runs in the lab's control network.
 pub fn in_lab(lab: &Lab, program: impl AsRef<OsStr>) -> Command {
     let mut command = Command::new("nsenter");

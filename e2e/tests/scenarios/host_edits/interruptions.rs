@@ -6,8 +6,8 @@ use anyhow::{Result, ensure};
 use pvecm_e2e::{Host, Lab, Options, wait_until};
 use serde_json::json;
 
-use super::{MOVE, WRITES, approve, cluster, expect};
-use crate::support::{CLUSTER, condition, kubectl, wait_for, wait_ready};
+use super::{MOVE, approve, cluster, expect};
+use crate::support::{CLUSTER, WRITES, condition, kubectl, wait_for, wait_ready};
 
 const RECORD: &str = "/var/lib/pvecm-agent/host-edit-record.json";
 const STATE: &str = "cat /etc/hosts /etc/network/interfaces /etc/network/interfaces.d/* 2>&1 | cat

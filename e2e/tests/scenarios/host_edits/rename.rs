@@ -6,9 +6,9 @@ use anyhow::{Result, ensure};
 use pvecm_e2e::Options;
 
 use super::interruptions::{drive, hold};
-use super::{WRITES, cluster, expect};
+use super::{cluster, expect};
 use crate::qdevice::kept_quorum;
-use crate::support::{HOSTS, assert_no_alarm, condition, now_ms, wait_for, wait_ready};
+use crate::support::{HOSTS, WRITES, assert_no_alarm, condition, now_ms, wait_for, wait_ready};
 
 const GUESTS: &str = r"cd /etc/pve/local; printf 'name: web\n\n[snap]\nparent: x \n' > qemu-server/100.conf
     printf 'hostname: db' > lxc/101.conf; printf '[OPTIONS]\nenable: 0\n' > host.fw

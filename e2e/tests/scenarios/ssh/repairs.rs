@@ -11,13 +11,12 @@ use super::workstation::{allow_login, expect, hosts_with_chart, learn_host_key};
 use crate::adoption::{footprint, form, plain};
 use crate::health::{boot, crash};
 use crate::qdevice::kept_quorum;
-use crate::support::{CLUSTER, HOSTS, changes, get, now_ms, record, wait_for};
+use crate::support::{CLUSTER, HOSTS, WRITES, changes, get, now_ms, record, wait_for};
 
 const SOON: Duration = Duration::from_secs(120);
 const ADOPT: &str = "adopt root@n1 --package pvecm-agent.deb --yes";
 const REPAIR: &str = "repair --yes --timeout 6m";
 const N3_IS_OFFLINE: &str = "corosync-quorumtool -s | grep '^Nodes: *2$'";
-const WRITES: &str = "mkdir -p /etc/pve/up-$(hostname) && rmdir /etc/pve/up-$(hostname)";
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
