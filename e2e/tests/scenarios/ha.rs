@@ -71,7 +71,7 @@ fn a_disruptive_change_waits_for_idle_ha_or_disarms_and_rearms_it() -> Result<()
 #[ignore = "runs with cargo xtask test --all"]
 fn a_change_starts_once_ha_is_stopped_as_the_guide_says() -> Result<()> {
     let commands: Vec<&str> = script_under(GUIDE, "## Stop HA yourself")?.lines().collect();
-    let [stop_lrm, stop_crm, start] = commands[..] else {
+    let [stop_lrms, stop_managers, start] = commands[..] else {
         bail!("the guide has other commands: {commands:?}");
     };
     let lab = formed("ha-guide")?;
@@ -82,8 +82,8 @@ fn a_change_starts_once_ha_is_stopped_as_the_guide_says() -> Result<()> {
     want_link_mode(&lab, "RoundRobin", "RequireIdle")?;
     wait_stalled(&lab, "HaActive")?;
 
-    on_all_nodes(stop_lrm)?;
-    on_all_nodes(stop_crm)?;
+    on_all_nodes(stop_lrms)?;
+    on_all_nodes(stop_managers)?;
     wait_ready(&lab, 4 * SOON)?;
     ensure!(current_conf(&lab)?.contains("link_mode: rr"), "nothing was changed");
 
