@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 
 use crate::support::{
     HOSTS, apply, assert_all_followed_or_one_was_late, assert_undisturbed, changes, cmap, formed,
-    get, kubectl, now_ms, wait_ready, wait_stalled, with_links,
+    get, kubectl, now_ms, wait_ready, wait_stalled_with, with_links,
 };
 
 /// Long enough for a rollback and a retry.
@@ -101,8 +101,7 @@ fn a_different_authkey_on_one_disk_blocks_reloads() -> Result<()> {
     println!("the different key was reported after {:.1} s", seen.elapsed().as_secs_f64());
     let priority = json!([{"number": 0, "network": "10.50.0.0/24", "priority": 9}]);
     apply(&lab, &with_links(&priority))?;
-    let message = wait_stalled(&lab, "AuthkeysDiffer")?;
-    ensure!(message.contains("n3"), "it does not name the host: {message}");
+    wait_stalled_with(&lab, "AuthkeysDiffer", &["n3"])?;
     n3.sh("cd /etc/corosync && mv kept authkey")?;
     wait_ready(&lab, SOON)?;
     let running = cmap(&lab, "n3", "totem.interface.0.knet_link_priority")?;

@@ -12,7 +12,7 @@ use crate::full_restart::ask;
 use crate::removal::votes;
 use crate::support::{
     CLUSTER, apply, changes, cmap, condition, formed, get, now_ms, record, undisturbed_but_for,
-    wait_ready, wait_stalled, with_links,
+    wait_ready, wait_stalled_with, with_links,
 };
 
 /// Includes the 30 s for which a restarted API server denies status writes of changes.
@@ -32,8 +32,7 @@ fn moves_a_link_while_a_host_is_away_and_defers_vote_changes() -> Result<()> {
     wait_disconnected(&lab)?;
     let moved = with_links(&json!([{"number": 0, "network": "10.52.0.0/24"}]));
     apply(&lab, &moved)?;
-    let message = wait_stalled(&lab, "HostNotConnected")?;
-    ensure!(message.contains("has it in the membership"), "{message}");
+    wait_stalled_with(&lab, "HostNotConnected", &["has it in the membership"])?;
     ensure!(
         changes(&lab)?.len() == ended(&lab)?,
         "a change was created while n3 was still a member"
@@ -55,9 +54,8 @@ fn moves_a_link_while_a_host_is_away_and_defers_vote_changes() -> Result<()> {
     let mut votes = moved.clone();
     votes["spec"]["nodes"][0]["votes"] = json!(2);
     apply(&lab, &votes)?;
-    let message = wait_stalled(&lab, "HostAway")?;
+    let message = wait_stalled_with(&lab, "HostAway", &["n3 (new board)"])?;
     println!("{message}");
-    ensure!(message.contains("n3 (new board)"), "{message}");
     votes["spec"]["nodes"][0]["votes"] = json!(1);
     apply(&lab, &votes)?;
 

@@ -17,7 +17,7 @@ use crate::full_restart::ask;
 use crate::removal::of;
 use crate::support::{
     CLUSTER, HOSTS, apply, changes, get, kubectl, lab, now_ms, undisturbed_but_for, wait_ready,
-    wait_stalled,
+    wait_stalled_with,
 };
 
 const LONG: Duration = Duration::from_secs(180);
@@ -48,12 +48,14 @@ fn a_host_joins_with_its_guests_once_the_conflicts_are_gone() -> Result<()> {
     wait_reported(&lab, "n2", "guests", &json!([101]))?;
     let count = changes(&lab)?.len();
     apply(&lab, &of(&HOSTS))?;
-    let message = wait_stalled(&lab, "GuestsOnJoiner")?;
-    ensure!(message.contains("100, 101") && message.contains("importGuests"), "{message}");
+    wait_stalled_with(&lab, "GuestsOnJoiner", &["100, 101", "importGuests"])?;
     patch_host(&lab, "n3", &json!({"importGuests": true}))?;
-    let message = wait_stalled(&lab, "ImportConflict")?;
+    let message = wait_stalled_with(
+        &lab,
+        "ImportConflict",
+        &["n2 has the same guest IDs: 101; storage tank is"],
+    )?;
     println!("{message}");
-    ensure!(message.contains("n2 has the same guest IDs: 101; storage tank is"), "{message}");
     ensure!(changes(&lab)?.len() == count, "a change was made");
 
     // No report shows a guest in the directory of a removed node. The first stage finds it.
@@ -103,8 +105,7 @@ fn a_lost_reference_stops_the_join_until_it_is_accepted() -> Result<()> {
     ensure!(!reported()?.contains("hunter2"), "the status has the key");
     patch_host(&lab, "n3", &json!({"importGuests": true}))?;
     apply(&lab, &of(&HOSTS))?;
-    let message = wait_stalled(&lab, "ImportConflict")?;
-    ensure!(message.contains("guest 100 would be unfiltered"), "{message}");
+    wait_stalled_with(&lab, "ImportConflict", &["guest 100 would be unfiltered"])?;
 
     patch_host(&lab, "n3", &json!({"acceptedLosses": ["firewall/enable"]}))?;
     let change = wait_asked(&lab)?;

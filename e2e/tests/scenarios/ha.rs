@@ -11,7 +11,7 @@ use serde_json::json;
 use crate::rolling_restart::one_at_a_time;
 use crate::support::{
     apply, changes, current_conf, formed, get, now_ms, script_under, wait_ready, wait_stalled,
-    with_links,
+    wait_stalled_with, with_links,
 };
 
 const GUIDE: &str = include_str!("../../../operator/docs/guides/ha.md");
@@ -35,9 +35,8 @@ fn a_disruptive_change_waits_for_idle_ha_or_disarms_and_rearms_it() -> Result<()
     let (before, began) = (current_conf(&lab)?, now_ms());
 
     want_link_mode(&lab, "RoundRobin", "RequireIdle")?;
-    let message = wait_stalled(&lab, "HaActive")?;
+    let message = wait_stalled_with(&lab, "HaActive", &["n2"])?;
     println!("{message}");
-    ensure!(message.contains("n2"), "the host is not named: {message}");
     ensure!(current_conf(&lab)? == before, "it was carried out");
 
     want_link_mode(&lab, "RoundRobin", "Disarm")?;

@@ -9,7 +9,7 @@ use pvecm_e2e::lab::Lab;
 use pvecm_e2e::wait::wait_until;
 
 use crate::removal::of;
-use crate::support::{apply, changes, kubectl, lab, wait_ready, wait_stalled};
+use crate::support::{apply, changes, kubectl, lab, wait_ready, wait_stalled_with};
 
 const LONG: Duration = Duration::from_secs(60);
 const HARDENED: &str = "/etc/ssh/sshd_config.d/hardened.conf";
@@ -80,9 +80,7 @@ fn each_finished_change_is_one_line_in_the_cluster_log() -> Result<()> {
 }
 
 fn stalls(lab: &Lab, reason: &str, expected: &str) -> Result<()> {
-    let message = wait_stalled(lab, reason)?;
-    ensure!(message.contains(expected), "{reason}: {message}");
-    Ok(())
+    wait_stalled_with(lab, reason, &[expected]).map(drop)
 }
 
 fn doctor_reports(host: &Host<'_>, expected: &str) -> Result<()> {

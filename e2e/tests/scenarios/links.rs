@@ -9,7 +9,7 @@ use serde_json::json;
 
 use crate::support::{
     HOSTS, apply, apply_sample, assert_no_alarm, assert_undisturbed, current_conf, formed, get,
-    knet, now_ms, wait_connected, wait_ready, wait_stalled, with_links,
+    knet, now_ms, wait_connected, wait_ready, wait_stalled_with, with_links,
 };
 
 const SOON: Duration = Duration::from_secs(30);
@@ -63,8 +63,7 @@ fn the_last_link_that_works_everywhere_is_not_removed() -> Result<()> {
         if is_reported { Ok(()) } else { Err(format!("{faults:?}")) }
     })?;
     apply(&lab, &with_links(&json!([{"number": 0, "network": "10.50.0.0/24", "priority": 10}])))?;
-    let message = wait_stalled(&lab, "LastLink")?;
-    ensure!(message.contains("n3"), "the message does not name the host: {message}");
+    wait_stalled_with(&lab, "LastLink", &["n3"])?;
     ensure!(current_conf(&lab)? == before, "something was written");
     assert_undisturbed(&lab, began)
 }

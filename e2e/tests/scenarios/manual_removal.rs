@@ -14,6 +14,7 @@ use crate::recovery::wait_votes;
 use crate::removal::{of, wait_standalone};
 use crate::support::{
     CLUSTER, apply, changes, formed, get, kubectl, script_under, wait_ready, wait_stalled,
+    wait_stalled_with,
 };
 
 const LONG: Duration = Duration::from_secs(60);
@@ -82,8 +83,7 @@ fn the_cluster_cleans_up_after_a_manual_separation() -> Result<()> {
            rm -r /etc/pve/corosync.conf /etc/corosync/*
            systemctl stop local-mode
            systemctl start pve-cluster")?;
-    let message = wait_stalled(&lab, "HostNotEmpty")?;
-    ensure!(message.contains("n3 was made standalone manually"), "{message}");
+    wait_stalled_with(&lab, "HostNotEmpty", &["n3 was made standalone manually"])?;
 
     apply(&lab, &of(&["n1", "n2"]))?;
     wait_released(&lab)?;

@@ -13,7 +13,7 @@ use crate::drift::{shown, wait_reverted, watch_drift};
 use crate::full_restart::ask;
 use crate::support::{
     CLUSTER, ForeignLock, HOSTS, apply, assert_no_alarm, assert_undisturbed, changes, condition,
-    current_conf, formed, get, now_ms, wait_ready, wait_stalled, with_links,
+    current_conf, formed, get, now_ms, wait_ready, wait_stalled, wait_stalled_with, with_links,
 };
 
 const SOON: Duration = Duration::from_secs(60);
@@ -84,9 +84,12 @@ fn unusable_networks_are_refused(lab: &Lab, before: &[u8]) -> Result<()> {
     let desired = json!({"migration": {"type": "Secure", "network": "10.52.0.0/24"},
         "replication": {"type": "Secure"}});
     apply(lab, &spec(&desired))?;
-    let message = wait_stalled(lab, "TransferNetworkUnfit")?;
+    let message = wait_stalled_with(
+        lab,
+        "TransferNetworkUnfit",
+        &["n2 has 10.52.0.2 and 10.52.0.33 in 10.52.0.0/24"],
+    )?;
     println!("{message}");
-    ensure!(message.contains("n2 has 10.52.0.2 and 10.52.0.33 in 10.52.0.0/24"), "{message}");
     println!("{}", ask(lab, &["explain", CLUSTER])?);
 
     lab.host("n3")?.sh("ip address del 10.52.0.3/24 dev net2")?;

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 use crate::support::{
     apply, assert_undisturbed, changes, current_conf, formed, kubectl, now_ms, two_links,
-    wait_ready, wait_stalled, with_links,
+    wait_ready, wait_stalled_with, with_links,
 };
 
 const SOON: Duration = Duration::from_secs(40);
@@ -24,9 +24,8 @@ fn changes_wait_for_an_unreachable_host() -> Result<()> {
     lab.host("n2")?.cut(Network::Mgmt)?;
     kubectl(&lab, &["wait", "pvehost/n2", "--for=condition=Connected=False", "--timeout=30s"])?;
     apply(&lab, &two_links())?;
-    let message = wait_stalled(&lab, "HostNotConnected")?;
+    let message = wait_stalled_with(&lab, "HostNotConnected", &["n2"])?;
     println!("Stalled: {message}");
-    ensure!(message.contains("n2"), "the message does not name the host: {message}");
     ensure!(current_conf(&lab)? == before, "something was written");
     ensure!(changes(&lab)?.len() == count, "a change was made");
 
@@ -99,8 +98,7 @@ fn refuses_missing_addresses_hosts_and_secrets() -> Result<()> {
 /// Applies a spec and expects the cluster to stall for this reason, with `named` in the message.
 fn expect(lab: &Lab, spec: &Value, reason: &str, named: &str) -> Result<()> {
     apply(lab, spec)?;
-    let message = wait_stalled(lab, reason)?;
+    let message = wait_stalled_with(lab, reason, &[named])?;
     println!("Stalled, {reason}: {message}");
-    ensure!(message.contains(named), "the message does not name {named}: {message}");
     Ok(())
 }

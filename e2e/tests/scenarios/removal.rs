@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use crate::boot_check::wait_quorate_reason;
 use crate::support::{
     HOSTS, WRITES, apply, changes, formed, get, kubectl, now_ms, undisturbed_but_for, wait_ready,
-    wait_stalled, with_links,
+    wait_stalled_with, with_links,
 };
 
 /// Includes the 30 s for which a restarted API server denies status writes of changes.
@@ -75,9 +75,8 @@ fn a_guest_blocks_the_removal(lab: &Lab) -> Result<()> {
         if guests == &json!([100]) { Ok(()) } else { Err(guests.to_string()) }
     })?;
     apply(lab, &of(&["n1", "n2"]))?;
-    let message = wait_stalled(lab, "StillReferenced")?;
+    let message = wait_stalled_with(lab, "StillReferenced", &["n3", "100"])?;
     println!("{message}");
-    ensure!(message.contains("n3") && message.contains("100"), "{message}");
     apply(lab, &of(&HOSTS))?;
     wait_ready(lab, LONG)?;
     n3.run(&["rm", guest])?;

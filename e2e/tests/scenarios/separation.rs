@@ -12,7 +12,7 @@ use crate::full_restart::ask;
 use crate::removal::{authorizes, of, votes, wait_standalone};
 use crate::support::{
     CLUSTER, HOSTS, apply, changes, formed, get, kubectl, now_ms, undisturbed_but_for, wait_ready,
-    wait_stalled,
+    wait_stalled, wait_stalled_with,
 };
 
 const LONG: Duration = Duration::from_secs(60);
@@ -27,9 +27,8 @@ fn a_member_becomes_standalone_with_its_guests_and_rejoins() -> Result<()> {
     state(&lab, "n3", &json!({"afterRemoval": "LiveAlone"}))?;
     let count = changes(&lab)?.len();
     apply(&lab, &of(&["n1", "n2"]))?;
-    let message = wait_stalled(&lab, "StorageShared")?;
+    let message = wait_stalled_with(&lab, "StorageShared", &["n3", "shared"])?;
     println!("{message}");
-    ensure!(message.contains("n3") && message.contains("shared"), "{message}");
     ensure!(changes(&lab)?.len() == count, "a change was made");
 
     let began = now_ms();
@@ -53,8 +52,7 @@ fn a_member_becomes_standalone_with_its_guests_and_rejoins() -> Result<()> {
 
     // n3 rejoins under its name once it has no guest, and receives the cluster's /etc/pve.
     apply(&lab, &of(&HOSTS))?;
-    let message = wait_stalled(&lab, "GuestsOnJoiner")?;
-    ensure!(message.contains("103"), "{message}");
+    wait_stalled_with(&lab, "GuestsOnJoiner", &["103"])?;
     let began = now_ms();
     n3.run(&["rm", "/etc/pve/nodes/n3/qemu-server/103.conf"])?;
     wait_until(LONG, "n3 to be a member again", || match votes(&n1) {

@@ -210,9 +210,15 @@ pub fn wait_reason(lab: &Lab, kind: &str, reason: &str) -> Result<()> {
 
 /// Waits until the cluster is stalled for this reason and returns the message.
 pub fn wait_stalled(lab: &Lab, reason: &str) -> Result<String> {
-    wait_until(Duration::from_secs(30), &format!("Stalled, reason {reason}"), || {
+    wait_stalled_with(lab, reason, &[])
+}
+
+/// Like [`wait_stalled`], until the message has all `parts`. It grows as more hosts report.
+pub fn wait_stalled_with(lab: &Lab, reason: &str, parts: &[&str]) -> Result<String> {
+    wait_until(Duration::from_secs(30), &format!("Stalled, reason {reason} {parts:?}"), || {
         let seen = condition(lab, "Stalled").map_err(|error| format!("{error:#}"))?;
-        if seen.0 == "True" && seen.1 == reason { Ok(seen.2) } else { Err(format!("{seen:?}")) }
+        let is_complete = seen.1 == reason && parts.iter().all(|part| seen.2.contains(part));
+        if seen.0 == "True" && is_complete { Ok(seen.2) } else { Err(format!("{seen:?}")) }
     })
 }
 

@@ -13,8 +13,8 @@ use crate::approval::wait_approval_request;
 use crate::full_restart::{approved, ask, on_disk, one_outage};
 use crate::rolling_restart::daemons;
 use crate::support::{
-    CLUSTER, HOSTS, apply, cmap, current_conf, formed, now_ms, record, wait_ready, wait_stalled,
-    with_links,
+    CLUSTER, HOSTS, apply, cmap, current_conf, formed, now_ms, record, wait_ready,
+    wait_stalled_with, with_links,
 };
 
 const SOON: Duration = Duration::from_secs(90);
@@ -28,9 +28,8 @@ fn adopts_a_udpu_cluster_and_moves_it_to_knet() -> Result<()> {
 
     spec["spec"]["totem"]["tokenMillis"] = json!(4000);
     apply(&lab, &spec)?;
-    let message = wait_stalled(&lab, "OldTransport")?;
+    let message = wait_stalled_with(&lab, "OldTransport", &["set `totem.transport: Knet` first"])?;
     println!("{message}");
-    ensure!(message.contains("set `totem.transport: Knet` first"), "{message}");
 
     spec["spec"]["totem"]["transport"] = json!("Knet");
     spec["spec"]["totem"]["crypto"] = json!({"cipher": "AES256", "hash": "SHA256"});
