@@ -59,6 +59,26 @@ fn a_dead_node_is_one_problem_before_and_after_its_heartbeat_expires() {
     }
 }
 
+/// knet marks the links to a dead node down long before corosync forms the next membership.
+#[test]
+fn a_dead_node_that_is_still_a_member_is_no_link_fault() {
+    let silent = report(1, |it| it.tests = [((link(0), id(2)), PathTest::Silent)].into());
+    let faults = |world: &World| {
+        let found = problems(world, &silent).into_iter().filter(|it| it.code == Code::LinkDown);
+        found.map(|it| it.is_tentative).collect::<Vec<_>>()
+    };
+    let mut world = World::running(2, &[0]);
+    world.host(1).link_faults.insert((link(0), id(2)));
+    assert_eq!(faults(&world), [false; 0], "the last report of n2 shows no fault");
+
+    world.host(2).connected = false;
+    assert_eq!(faults(&world), [true], "nothing tells whether n2 runs");
+
+    world.host(2).connected = true;
+    world.host(2).link_faults.insert((link(0), id(1)));
+    assert_eq!(faults(&world), [false], "n2 runs and sees the same fault");
+}
+
 #[test]
 fn a_missing_node_that_answers_ping_is_not_called_offline() {
     let answers = report(1, |it| it.tests = [((link(0), id(3)), PathTest::Answers)].into());

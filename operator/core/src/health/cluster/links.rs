@@ -115,9 +115,19 @@ fn is_locked_out(cluster: &Cluster<'_>, member: Member<'_>) -> bool {
     cluster.is_explained(member) && !cluster.main_partition().is_some_and(is_inside)
 }
 
+/// Whether `peer` may have died. knet then marks all its links down, but the peer stays a member
+/// until the token and consensus timeouts have passed, and its last report shows no fault.
+fn may_have_died(peer: Member<'_>, observer: Member<'_>) -> bool {
+    let is_lost =
+        |link: &LinkNumber| observer.is_down(*link, peer) && !peer.is_down(*link, observer);
+    observer.running().is_some_and(|view| view.members.contains(&peer.node.id))
+        && peer.node.addresses.keys().all(is_lost)
+}
+
 fn disconnected(cluster: &Cluster<'_>, nodes: &[Member<'_>], link: LinkNumber) -> Vec<Problem> {
+    // A peer that reports either confirms the fault or leaves the membership.
     let is_down = |from: Member<'_>, to: Member<'_>| {
-        from.running().is_some_and(|view| view.link_faults.contains(&(link, to.node.id)))
+        from.is_down(link, to) && !(to.running().is_some() && may_have_died(to, from))
     };
     let tests = |a: Member<'_>, b: Member<'_>| [a.test(link, b.node.id), b.test(link, a.node.id)];
     let answers = |a: Member<'_>, b: Member<'_>| tests(a, b).contains(&Some(PathTest::Answers));
@@ -125,6 +135,7 @@ fn disconnected(cluster: &Cluster<'_>, nodes: &[Member<'_>], link: LinkNumber) -
         (is_down(a, b) && !answers(a, b)).then(|| tests(a, b) != [None; 2])
     });
     let silent = silent.into_iter().map(|place| {
+        let (one, other) = place.pair;
         let evidence = if place.detail {
             "No packet gets through."
         } else {
@@ -136,7 +147,7 @@ fn disconnected(cluster: &Cluster<'_>, nodes: &[Member<'_>], link: LinkNumber) -
             .problem(Code::LinkDown, "is down")
             .because(evidence)
             .then(next)
-            .tentative(!place.detail)
+            .tentative(!place.detail || may_have_died(one, other) || may_have_died(other, one))
     });
     let blocked = places(nodes, link, |a, b| (is_down(a, b) && answers(a, b)).then_some(()));
     let blocked = blocked.into_iter().map(|place| {

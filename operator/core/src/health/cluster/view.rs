@@ -77,6 +77,11 @@ impl<'a> Member<'a> {
         self.view.filter(|view| !view.members.is_empty())
     }
 
+    /// Whether this node's corosync is not connected to `peer` on a link.
+    pub fn is_down(&self, link: LinkNumber, peer: Self) -> bool {
+        self.running().is_some_and(|view| view.link_faults.contains(&(link, peer.node.id)))
+    }
+
     pub fn test(&self, link: LinkNumber, peer: NodeId) -> Option<PathTest> {
         self.health?.tests.get(&(link, peer)).copied()
     }
