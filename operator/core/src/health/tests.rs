@@ -80,6 +80,16 @@ fn a_dead_node_that_is_still_a_member_is_no_link_fault() {
 }
 
 #[test]
+fn an_earlier_link_fault_does_not_make_a_dead_node_cut_off() {
+    let mut world = World::running(3, &[0, 1]);
+    for other in [1, 2] {
+        world.host(other).link_faults.extend([(link(0), id(3)), (link(1), id(3))]);
+        world.host(3).link_faults.insert((link(1), id(other)));
+    }
+    assert_eq!(headlines(&world, &Reports::new()), ["Link 1 of n3 is down"]);
+}
+
+#[test]
 fn a_missing_node_that_answers_ping_is_not_called_offline() {
     let answers = report(1, |it| it.tests = [((link(0), id(3)), PathTest::Answers)].into());
     assert_eq!(headlines(&crashed(3, &[3]), &answers), ["n3 is not in the cluster"]);

@@ -116,16 +116,18 @@ fn is_locked_out(cluster: &Cluster<'_>, member: Member<'_>) -> bool {
 }
 
 /// Whether `peer` may have died. knet then marks all its links down, but the peer stays a member
-/// until the token and consensus timeouts have passed, and its last report shows no fault.
+/// until the token and consensus timeouts have passed, and its last report shows a working link.
 fn may_have_died(peer: Member<'_>, observer: Member<'_>) -> bool {
-    let is_lost =
-        |link: &LinkNumber| observer.is_down(*link, peer) && !peer.is_down(*link, observer);
+    let has_lost = |from: Member<'_>, to: Member<'_>| {
+        to.node.addresses.keys().all(|link| from.is_down(*link, to))
+    };
     observer.running().is_some_and(|view| view.members.contains(&peer.node.id))
-        && peer.node.addresses.keys().all(is_lost)
+        && has_lost(observer, peer)
+        && !has_lost(peer, observer)
 }
 
 fn disconnected(cluster: &Cluster<'_>, nodes: &[Member<'_>], link: LinkNumber) -> Vec<Problem> {
-    // A peer that reports either confirms the fault or leaves the membership.
+    // Wait until such a peer confirms the fault or leaves the membership.
     let is_down = |from: Member<'_>, to: Member<'_>| {
         from.is_down(link, to) && !(to.running().is_some() && may_have_died(to, from))
     };
