@@ -26,6 +26,19 @@ fn every_host_has_its_own_ssh_keys_and_certificate() -> Result<()> {
     Ok(())
 }
 
+/// `PVECM_PMXCFS` supplies only the binary.
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn a_node_has_the_libraries_of_a_real_pmxcfs() -> Result<()> {
+    let options = Options { level: Level::Hosts, hosts: 1, ..Options::scenario("libraries") };
+    let lab = Lab::up(options, &mut |_| ())?;
+    let installed = lab.host("n1")?.run(&["/sbin/ldconfig", "--print-cache"])?;
+    for library in ["libfuse.so.2", "libglib-2.0.so.0", "libsqlite3.so.0", "librrd.so.8"] {
+        ensure!(installed.contains(library), "n1 lacks {library}");
+    }
+    Ok(())
+}
+
 /// A removed node has an empty pmxcfs database until pveproxy starts again.
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
