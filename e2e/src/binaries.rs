@@ -42,6 +42,13 @@ pub fn image() -> Result<PathBuf> {
     xtask_output("image", &name)
 }
 
+/// Returns the path of the operator that a lab runs. `cargo xtask test --release` selects the
+/// image's binary.
+pub(crate) fn operator() -> Result<PathBuf> {
+    let release = env::var_os("PVECM_RELEASE_OPERATOR").is_some();
+    if release { shipped_operator() } else { find("pvecm-operator") }
+}
+
 /// Returns the path of the binary that goes into the operator's image.
 pub fn shipped_operator() -> Result<PathBuf> {
     xtask_output("image", "image/pvecm-operator")

@@ -72,7 +72,7 @@ impl<'lab> Operator<'lab> {
     /// Starts one pod of the Deployment in `objects`. Pods share the lab's network, so each listens
     /// on a different port.
     pub fn start_pod(&self, pod: u16, objects: &[Value]) -> Result<()> {
-        self.start_program(&binaries::find("pvecm-operator")?, pod, objects)
+        self.start_program(&binaries::operator()?, pod, objects)
     }
 
     /// Like [`Self::start_pod`], with another operator binary.

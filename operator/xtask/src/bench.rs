@@ -82,13 +82,18 @@ pub fn in_lab(benchmark: &str, arguments: &[String]) -> Result<ExitCode> {
     cargo::build_lab()?;
     cargo::build_binaries(&["pvecm-fleet"])?;
     if !arguments.iter().any(|argument| ["--debug", "--help", "-h"].contains(&argument.as_str())) {
-        image::program(true)?;
-        package::build_shipped()?;
+        build_release()?;
     }
     let mut program = Command::new(cargo::target().join("debug/pvecm-fleet"));
     let done = program.arg(benchmark).args(arguments).status();
     let done = done.context("cannot start pvecm-fleet")?;
     Ok(if done.success() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+}
+
+/// Builds the release operator and the release agent's package, where a lab looks for them.
+pub fn build_release() -> Result<()> {
+    image::program(true)?;
+    package::build_shipped()
 }
 
 /// The command that builds and runs a benchmark of `operator/core`.

@@ -46,6 +46,9 @@ enum Command {
         /// control planes.
         #[arg(long)]
         use_cluster: bool,
+        /// Run the named scenarios with the release operator and agent, to measure their times.
+        #[arg(long, requires = "only")]
+        release: bool,
         /// Run only the scenarios whose names contain one of these strings.
         only: Vec<String>,
     },
@@ -142,7 +145,9 @@ fn main() -> Result<ExitCode> {
             cargo::lab(&["demo".to_owned()])
         }
         Command::Check => check::run(),
-        Command::Test { all, use_cluster, only } => test::run(all, use_cluster, &only),
+        Command::Test { all, use_cluster, release, only } => {
+            test::run(all, use_cluster, release, &only)
+        }
         Command::Lab { arguments } => {
             packages::ensure()?;
             if arguments.first().is_some_and(|verb| verb == "up") {

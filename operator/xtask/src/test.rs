@@ -9,7 +9,7 @@ use anyhow::{Context as _, Result, anyhow};
 
 use crate::count::Count;
 use crate::step::{Priority, step};
-use crate::{cargo, check, deny, fuzz, image, mutations, package, packages, semver};
+use crate::{bench, cargo, check, deny, fuzz, image, mutations, package, packages, semver};
 
 /// The fuzzing time per parser, which is enough to rediscover earlier findings.
 const FUZZ_SECONDS: u32 = 10;
@@ -38,7 +38,7 @@ const NEED_OWN_STORE: [&str; 6] = [
 ];
 
 /// Runs all tests, or only the scenarios whose names contain one of the strings in `only`.
-pub fn run(all: bool, use_cluster: bool, only: &[String]) -> Result<ExitCode> {
+pub fn run(all: bool, use_cluster: bool, release: bool, only: &[String]) -> Result<ExitCode> {
     let cluster = use_cluster.then(kubeconfig).transpose()?;
     packages::ensure()?;
     packages::install(packages::FOR_BROWSER_TESTS)?;
@@ -54,6 +54,10 @@ pub fn run(all: bool, use_cluster: bool, only: &[String]) -> Result<ExitCode> {
     let runner = || scenarios(&program, cluster.as_deref(), options);
     let mut scenarios = runner();
     scenarios.args(only);
+    if release {
+        bench::build_release()?;
+        scenarios.env("PVECM_RELEASE_OPERATOR", "1");
+    }
     if use_cluster {
         println!("skipped, because they need their own etcd: {NEED_OWN_STORE:?}");
     }
