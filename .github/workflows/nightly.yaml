@@ -1,0 +1,35 @@
+# Runs every test, including the scenarios that are too long for a pull request.
+name: nightly
+on:
+  schedule:
+  - cron: "17 1 * * *"
+  workflow_dispatch:
+permissions:
+  contents: read
+concurrency:
+  group: nightly
+jobs:
+  all:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 360
+    container:
+      image: debian:trixie
+      # The lab's hosts are systemd containers on overlay mounts, which cannot be stacked on the
+      # job's own overlay.
+      options: >-
+        --privileged --cgroupns=host --volume /sys/fs/cgroup:/sys/fs/cgroup:rw --volume /var/lib/pvecm-lab
+    defaults:
+      run: {shell: bash}
+    steps:
+    # Without git the checkout is not a repository, and the checks cannot list its files.
+    - run: apt-get update && apt-get install --yes --no-install-recommends ca-certificates git
+    - uses: actions/checkout@v4
+      with:
+        fetch-depth: 0 # The upgrade tests build the previous release from the history.
+    - uses: ./.github/actions/setup
+    # The scenarios with a kubelet take their programs from conda-forge.
+    - uses: mamba-org/setup-micromamba@v2
+      with:
+        micromamba-binary-path: /usr/local/bin/micromamba
+        init-shell: none
+    - run: .ci/run --all
