@@ -2,5 +2,6 @@
 
 mod conversion;
 mod generated_crds;
+mod problems;
 mod reference_docs;
 mod rules;

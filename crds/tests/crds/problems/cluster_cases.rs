@@ -1,0 +1,181 @@
+//! The faults that show in corosync.conf or in a comparison of the hosts' reports.
+
+use pvecm_core::drift::HostDrift;
+use pvecm_core::ha::{DisarmObstacle, HaState};
+use pvecm_core::health::{Code, Outages, PathTest};
+use pvecm_core::ids::{ConfigVersion, Fingerprint};
+use pvecm_core::link_quality::{Large, LinkClass};
+use pvecm_core::observed::Absence;
+use pvecm_core::qdevice::DeviceView;
+
+use super::cluster::{Cluster, file, host_name, standalone};
+use super::{Case, id, link};
+
+pub const TABLES: &[&[Case<Cluster>]] = &[MEMBERSHIP, QUORUM, AGREEMENT, LINKS, QDEVICE, HA, RISKS];
+
+const MEMBERSHIP: &[Case<Cluster>] = &[
+    (Code::NodeOffline, "n3 is offline", |cluster| {
+        cluster.isolate_n3(PathTest::Silent);
+        cluster.host(3).connected = false;
+    }),
+    (Code::NodeAway, "reason is: new board", |cluster| {
+        cluster.isolate_n3(PathTest::Silent);
+        cluster.host(3).connected = false;
+        cluster.host(3).absence = Some(Absence { is_dead: false, because: "new board".to_owned() });
+    }),
+    (Code::NodeNotConnected, "run `pvecm-agent doctor` on n3", |cluster| {
+        cluster.isolate_n3(PathTest::Answers);
+        cluster.host(3).connected = false;
+    }),
+    (Code::NodeNeverJoined, "n3 is in the nodelist but has no cluster configuration", |cluster| {
+        cluster.isolate_n3(PathTest::Answers);
+        *cluster.host(3) = standalone(3);
+    }),
+    (Code::NodeCutOff, "n3 is cut off", |cluster| {
+        cluster.isolate_n3(PathTest::Silent);
+    }),
+    (Code::AgentSilent, "The agent on n3 does not report", |cluster| {
+        cluster.host(3).connected = false;
+    }),
+    (Code::NotEnrolled, "host enrol --ssh n3", |cluster| {
+        cluster.observed.hosts.remove(&host_name(3));
+    }),
+];
+
+const QUORUM: &[Case<Cluster>] = &[
+    (Code::Partitioned, "They are [n1, n2] and [n3]", |cluster| {
+        cluster.form_partition(&[1, 2]);
+        cluster.form_partition(&[3]);
+    }),
+    (Code::SplitBrain, "[n1, n2] and [n3] each have quorum", |cluster| {
+        cluster.form_partition(&[1, 2]);
+        cluster.form_partition(&[3]);
+        cluster.host(3).quorate = true;
+    }),
+    (Code::NoQuorum, "The cluster has no quorum", |cluster| {
+        for view in cluster.observed.hosts.values_mut() {
+            (view.quorate, view.pmxcfs_writable) = (false, false);
+        }
+    }),
+];
+
+const AGREEMENT: &[Case<Cluster>] = &[
+    (Code::AuthkeyDiffers, "n3 has another authkey than n1", |cluster| {
+        cluster.isolate_n3(PathTest::Answers);
+        cluster.host(3).authkey.as_mut().unwrap().fingerprint = Fingerprint::of(b"other");
+    }),
+    (Code::RunsOldAddresses, "It still has 10.0.1.22", |cluster| {
+        let key = "nodelist.node[n2].ring1_addr".to_owned();
+        let (disk, running) = (Some("10.0.1.2".to_owned()), Some("10.0.1.22".to_owned()));
+        cluster.host(3).drift.push(HostDrift { key, pmxcfs: disk.clone(), disk, running });
+        cluster.host(3).running_version = Some(ConfigVersion(6));
+        cluster.break_path(1, [2, 3], PathTest::Answers);
+    }),
+    (Code::ConfigsDisagree, "n1 and n3 have different corosync.conf files", |cluster| {
+        cluster.isolate_n3(PathTest::Answers);
+        cluster.form_partition(&[1]);
+        cluster.form_partition(&[2]);
+        cluster.host(3).disk_file = Some(file(cluster.text.replace("secauth: on", "secauth: off")));
+    }),
+    (Code::ConfigDiffers, "n3 has its own corosync.conf", |cluster| {
+        cluster.host(3).disk_file = Some(file(cluster.text.replace("secauth: on", "secauth: off")));
+    }),
+    (Code::ConfigNotLoaded, "It runs version 6, and the file has version 7", |cluster| {
+        cluster.host(3).running_version = Some(ConfigVersion(6));
+    }),
+    (Code::ClockOffset, "The clock of n3 is 10 min behind", |cluster| {
+        cluster.scope.clocks_ahead.insert(host_name(3), -600);
+    }),
+];
+
+const LINKS: &[Case<Cluster>] = &[
+    (Code::LinkDown, "Link 1 between n1 and n3 is down", |cluster| {
+        cluster.break_path(1, [1, 3], PathTest::Silent);
+    }),
+    (Code::LinkBlocked, "UDP port 5406", |cluster| {
+        cluster.break_path(1, [1, 3], PathTest::Answers);
+    }),
+    (Code::PathMtu, "Packets above 1500 bytes are dropped on link 1", |cluster| {
+        cluster.break_path(1, [1, 3], PathTest::OnlySmall(Large { mtu: 9000, passes: Some(1500) }));
+    }),
+    (Code::WrongPrefix, "set 10.0.1.3/24 in /etc/network/interfaces", |cluster| {
+        let addresses = ["10.0.0.3/24", "10.0.1.3/31"];
+        cluster.host(3).addresses = addresses.map(|address| address.parse().unwrap()).into();
+        cluster.break_path(1, [1, 3], PathTest::Silent);
+    }),
+    (Code::LinkLossy, "From n1 to n3, 5% of the packets are lost", |cluster| {
+        let quality = (LinkClass::Lossy, "5% of the packets are lost".to_owned());
+        cluster.health(1).degraded.insert((link(1), id(3)), quality);
+    }),
+    (Code::LinkSlow, "From n1 to n3, round trips take 12 ms", |cluster| {
+        let quality = (LinkClass::Slow, "round trips take 12 ms".to_owned());
+        cluster.health(1).degraded.insert((link(1), id(3)), quality);
+    }),
+    (Code::LinkFlaps, "Link 1 between n1 and n3 went down 5 times", |cluster| {
+        cluster.health(1).outages.insert((link(1), id(3)), Outages { is_recent: true, count: 5 });
+    }),
+];
+
+const QDEVICE: &[Case<Cluster>] = &[
+    (Code::QnetdUnreachable, "n2 cannot reach the witness 10.0.9.9", |cluster| {
+        *cluster = Cluster::with_qdevice();
+        (cluster.host(2).device.unreachable, cluster.host(2).device.casts) = (true, false);
+    }),
+    (Code::QdeviceNoCertificate, "n2 has no certificate", |cluster| {
+        *cluster = Cluster::with_qdevice();
+        cluster.host(2).device = DeviceView::default();
+    }),
+    (Code::QdeviceStopped, "stopped or disabled on n2", |cluster| {
+        *cluster = Cluster::with_qdevice();
+        (cluster.host(2).device.alive, cluster.host(2).device.casts) = (false, false);
+    }),
+    (Code::QdeviceNoVote, "gives no vote to n2", |cluster| {
+        *cluster = Cluster::with_qdevice();
+        cluster.host(2).device.casts = false;
+    }),
+    (Code::QnetdOnMember, "The QNetd host 10.0.9.9 is the member n2", |cluster| {
+        *cluster = Cluster::with_qdevice();
+        cluster.host(2).addresses.insert("10.0.9.9/24".parse().unwrap());
+    }),
+    (Code::QdeviceLeftover, "corosync-qdevice is enabled on n2", |cluster| {
+        cluster.host(2).device.enabled = true;
+    }),
+];
+
+const HA: &[Case<Cluster>] = &[
+    (Code::HaWithoutMaster, "systemctl restart pve-ha-crm", |cluster| {
+        for view in cluster.observed.hosts.values_mut() {
+            view.fitness.disarm_obstacle = Some(DisarmObstacle::CrmStopped);
+        }
+    }),
+    (Code::TimersTooLong, "stalls the cluster for 44 s", |cluster| {
+        cluster.replace("totem {", "totem {\ntoken: 20000\ntoken_coefficient: 0");
+        cluster.host(2).ha = HaState::Active;
+    }),
+];
+
+const RISKS: &[Case<Cluster>] = &[
+    (Code::NoMargin, "has 4 votes and no QDevice", |cluster| {
+        *cluster = Cluster::running(4);
+    }),
+    (Code::TwoNodeOption, "`two_node: 1`", |cluster| {
+        *cluster = Cluster::running(2);
+        cluster.replace("quorum {", "quorum {\ntwo_node: 1");
+    }),
+    (Code::ExpectedVotesSet, "`expected_votes: 5`", |cluster| {
+        cluster.replace("quorum {", "quorum {\nexpected_votes: 5");
+    }),
+    (Code::SingleLink, "Link 0 is the only link", Cluster::remove_link_1),
+    (Code::OldTransport, "uses the transport udpu", |cluster| {
+        cluster.remove_link_1();
+        cluster.replace("secauth: on", "transport: udpu");
+    }),
+    (Code::MixedVersions, "3.1.9 on n1 and n2; 3.2.0 on n3", |cluster| {
+        cluster.host(3).fitness.corosync_version = Some("3.2.0-pve1".to_owned());
+    }),
+    (Code::LeftoverDirectory, "/etc/pve/nodes/n9 is left", |cluster| {
+        for view in cluster.observed.hosts.values_mut() {
+            view.node_directories.leftover.insert("n9".parse().unwrap(), 0);
+        }
+    }),
+];

@@ -1,0 +1,133 @@
+//! The facts that the agent of n1 has about its own host.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use pvecm_core::health::host::{
+    Certificate, DiskSpace, HostFacts, Inspection, Interface, NodeCertificates, TrustFiles,
+    UnitState, findings,
+};
+use pvecm_core::health::{PathTest, Problem};
+use pvecm_core::ids::{Fingerprint, LinkNumber, NodeId};
+use pvecm_core::node::conf_file::ConfFile;
+use pvecm_core::node::ledger::Ledger;
+use pvecm_core::node::state::{CorosyncView, HostState, InterfaceAddress};
+
+use super::{corosync_conf, id};
+
+pub const DAY_SECS: i64 = 86_400;
+
+#[derive(Default)]
+pub struct Host {
+    pub state: HostState,
+    pub inspection: Inspection,
+    pub ledger: Ledger,
+    pub tests: BTreeMap<(LinkNumber, NodeId), PathTest>,
+    pub corosync_hangs: bool,
+    pub pmxcfs_hangs: bool,
+    pub twin: Option<(&'static str, &'static str)>,
+}
+
+impl Host {
+    /// A quorate member of three, whose links use vmbr0 on eno0 and vmbr1 on eno1.
+    pub fn healthy() -> Self {
+        let mut host = Self { state: member_state(), ..Self::default() };
+        host.install(&corosync_conf(3));
+        for number in 0..2 {
+            let (name, cidr) = (format!("vmbr{number}"), format!("10.0.{number}.1/24"));
+            host.state.addresses.push(InterfaceAddress { interface: name.clone(), cidr });
+            let interface = host.inspection.interfaces.entry(name).or_default();
+            (interface.is_up, interface.has_carrier, interface.mtu) = (true, true, 1500);
+            interface.cards.insert(format!("eno{number}"));
+        }
+        host.resolve("n1", "10.0.0.1");
+        host.set_free_mib(50_000);
+        host.inspection.announced_address = "10.0.0.1".parse().ok();
+        host.inspection.trust = Some(trust_files());
+        host
+    }
+
+    pub fn problems(&self) -> Vec<Problem> {
+        let mut facts = HostFacts::new(&self.state, &self.inspection, &self.ledger, &self.tests);
+        facts.corosync_hangs = self.corosync_hangs;
+        facts.pmxcfs_hangs = self.pmxcfs_hangs;
+        facts.twin = self.twin;
+        findings(&facts)
+    }
+
+    /// Puts this corosync.conf into /etc/pve and /etc/corosync.
+    pub fn install(&mut self, text: &str) {
+        let file = Some(ConfFile::from(text.as_bytes().to_vec()));
+        (self.state.pmxcfs_conf, self.state.disk_conf) = (file.clone(), file);
+    }
+
+    pub fn resolve(&mut self, name: &str, address: &str) {
+        self.inspection.resolved.insert(name.to_owned(), [address.parse().unwrap()].into());
+    }
+
+    pub fn set_free_mib(&mut self, mib: u64) {
+        self.inspection.disk = Some(DiskSpace { size: 100 << 30, free: mib << 20 });
+    }
+
+    pub fn stop_corosync(&mut self) -> &mut UnitState {
+        (self.state.corosync, self.state.writable) = (None, false);
+        self.inspection.corosync_unit.insert(UnitState::default())
+    }
+
+    pub fn stop_pmxcfs(&mut self) -> &mut UnitState {
+        (self.state.mounted, self.state.writable, self.state.pmxcfs_conf) = (false, false, None);
+        self.inspection.pmxcfs_unit.insert(UnitState::default())
+    }
+
+    pub fn vmbr1(&mut self) -> &mut Interface {
+        self.inspection.interfaces.get_mut("vmbr1").unwrap()
+    }
+
+    pub fn trust(&mut self) -> &mut TrustFiles {
+        self.inspection.trust.as_mut().unwrap()
+    }
+
+    pub fn certificates(&mut self) -> &mut NodeCertificates {
+        self.trust().certificates.as_mut().unwrap()
+    }
+}
+
+fn member_state() -> HostState {
+    let addresses = |n| {
+        (format!("runtime.members.{n}.ip"), format!("r(0) ip(10.0.0.{n}) r(1) ip(10.0.1.{n}) "))
+    };
+    let corosync = CorosyncView {
+        values: Arc::new([1, 2, 3].map(addresses).into()),
+        quorate: true,
+        members: [1, 2, 3].map(id).into(),
+        local: Some(id(1)),
+        ..CorosyncView::default()
+    };
+    HostState {
+        hostname: "n1".to_owned(),
+        corosync: Some(corosync),
+        authkey: Some(Fingerprint::of(b"key")),
+        mounted: true,
+        writable: true,
+        ..HostState::default()
+    }
+}
+
+fn trust_files() -> TrustFiles {
+    let root_key = |n| format!("ssh-rsa AAAAroot{n} root@n{n}\n");
+    let certificate = |subject: &str| Certificate {
+        subject: subject.to_owned(),
+        issuer: "authority".to_owned(),
+        expires_secs: 365 * DAY_SECS,
+        expires_on: "1971-01-01".to_owned(),
+    };
+    let mut files = TrustFiles::default();
+    files.host_key = Some("ssh-rsa AAAAhost1".to_owned());
+    files.known_hosts = Some("n1 ssh-rsa AAAAhost1".to_owned());
+    files.root_key = Some(root_key(1));
+    files.cluster_keys = [1, 2, 3].map(root_key).concat();
+    files.accepted_keys.clone_from(&files.cluster_keys);
+    let (authority, node) = (Some(certificate("authority")), Some(certificate("n1")));
+    files.certificates = Some(NodeCertificates { authority, node, custom: None });
+    files
+}

@@ -1,0 +1,167 @@
+//! The faults that a host finds by itself.
+
+use pvecm_core::health::host::Bond;
+use pvecm_core::health::{Code, PathTest};
+use pvecm_core::ids::ConfigVersion;
+use pvecm_core::node::boot_check::{Held, Idle};
+
+use super::host::{DAY_SECS, Host};
+use super::{Case, corosync_conf, id, link};
+
+pub const TABLES: &[&[Case<Host>]] = &[NETWORK, NAMES, COROSYNC, PMXCFS, TRUST, DAEMONS];
+
+const NETWORK: &[Case<Host>] = &[
+    (Code::AddressMissing, "n1 is listed as 10.0.1.1 on link 1", |host| {
+        host.state.addresses.pop();
+    }),
+    (Code::BridgeWithoutPort, "vmbr1 on n1 has no port", |host| {
+        (host.vmbr1().lacks_port, host.vmbr1().has_carrier) = (true, false);
+    }),
+    (Code::InterfaceDown, "`ip link set vmbr1 up` on n1", |host| {
+        (host.vmbr1().is_up, host.vmbr1().has_carrier) = (false, false);
+        host.tests.insert((link(1), id(2)), PathTest::NoRoute);
+    }),
+    (Code::NoCarrier, "no carrier on eno1", |host| {
+        host.vmbr1().has_carrier = false;
+    }),
+    (Code::DuplicateAddress, "Another machine uses 10.0.1.1", |host| {
+        let mac = "02:00:00:00:00:09".to_owned();
+        host.inspection.duplicates.insert("10.0.1.1".parse().unwrap(), mac);
+    }),
+    (Code::NoRoute, "n1 has no route to n2 on link 1", |host| {
+        host.tests.insert((link(1), id(2)), PathTest::NoRoute);
+    }),
+    (Code::SharedCard, "If eno0 or its cable fails", |host| {
+        host.vmbr1().cards = ["eno0".to_owned()].into();
+    }),
+    (Code::BondMode, "set `bond-mode active-backup` for bond0", |host| {
+        let (name, mode) = ("bond0".to_owned(), "balance-rr".to_owned());
+        host.vmbr1().bond = Some(Bond { name, mode, is_lacp_slow: false });
+    }),
+];
+
+const NAMES: &[Case<Host>] = &[
+    (Code::DuplicateIdentity, "under the host names copy and n1", |host| {
+        host.twin = Some(("n1", "copy"));
+    }),
+    (Code::NodeRenamed, "n1 has the host name b1", |host| {
+        "b1".clone_into(&mut host.state.hostname);
+        host.resolve("b1", "127.0.1.1");
+        host.stop_pmxcfs();
+    }),
+    (Code::HostNameUnresolved, "resolves to 127.0.1.1", |host| {
+        host.resolve("n1", "127.0.1.1");
+        host.stop_pmxcfs();
+    }),
+    (Code::HostNameWrong, "n1 resolves its own name to 10.0.0.99", |host| {
+        host.resolve("n1", "10.0.0.99");
+    }),
+    (Code::MembersAddressStale, "know n1 as 10.0.0.1", |host| {
+        host.resolve("n1", "10.0.1.1");
+    }),
+    (Code::RingNameMoved, "put `10.0.1.1 n1-ring1` into /etc/hosts on n1", |host| {
+        host.install(&corosync_conf(3).replace("10.0.1.1", "n1-ring1"));
+        host.resolve("n1-ring1", "10.0.1.99");
+    }),
+];
+
+const COROSYNC: &[Case<Host>] = &[
+    (Code::CorosyncStopped, "It was killed by signal 9", |host| {
+        host.stop_corosync().failure = Some("was killed by signal 9".to_owned());
+    }),
+    (Code::CorosyncMasked, "systemctl unmask corosync", |host| {
+        host.stop_corosync().is_masked = true;
+    }),
+    (Code::CorosyncHeld, "found that the cluster has removed n1", |host| {
+        host.stop_corosync();
+        let because = "the cluster has removed n1".to_owned();
+        host.state.idle = Some(Idle::Held(Held { version: ConfigVersion(9), because }));
+    }),
+    (Code::CorosyncOutdated, "has version 7, and the other members run version 9", |host| {
+        host.stop_corosync();
+        host.state.idle = Some(Idle::Outrun { theirs: 9, mine: 7 });
+    }),
+    (Code::AuthkeyMissing, "root@10.0.0.2:/etc/corosync/authkey", |host| {
+        host.stop_corosync();
+        host.state.authkey = None;
+    }),
+    (Code::ConfigRefused, "It says: Missing closing brace", |host| {
+        host.stop_corosync();
+        host.inspection.config_refusal = Some("Missing closing brace".to_owned());
+    }),
+    (Code::CorosyncHangs, "corosync on n1 does not answer", |host| {
+        (host.corosync_hangs, host.pmxcfs_hangs) = (true, true);
+    }),
+    (Code::Retransmits, "corosync on n1 keeps retransmitting", |host| {
+        host.inspection.retransmits = true;
+    }),
+];
+
+const PMXCFS: &[Case<Host>] = &[
+    (Code::PmxcfsStopped, "pve-cluster is stopped on n1", |host| {
+        host.stop_pmxcfs();
+    }),
+    (Code::DatabaseDamaged, "on n1, which fetches their copy", |host| {
+        host.stop_pmxcfs().log.push("crit: memdb_open failed - unable to open database".to_owned());
+    }),
+    (Code::MountPointNotEmpty, "pmxcfs on n1 cannot mount /etc/pve", |host| {
+        host.stop_pmxcfs();
+        host.inspection.has_files_below_mount = true;
+    }),
+    (Code::PmxcfsHangs, "/etc/pve on n1 does not answer", |host| {
+        host.pmxcfs_hangs = true;
+    }),
+    (Code::PmxcfsOutdated, "/etc/pve on n1 is outdated", |host| {
+        host.inspection.has_left_group = true;
+    }),
+    (Code::DiskFull, "config.db on n1 is full", |host| {
+        host.set_free_mib(16);
+        host.inspection.has_left_group = true;
+    }),
+    (Code::DiskNearlyFull, "Less than 1024 MiB are free", |host| {
+        host.set_free_mib(500);
+    }),
+];
+
+const TRUST: &[Case<Host>] = &[
+    (Code::SshStopped, "Migrations to n1 fail", |host| {
+        host.state.lacks_ssh = true;
+    }),
+    (Code::RootLoginRefused, "Next: set `PermitRootLogin yes` on n1", |host| {
+        let refusal = "sshd refuses root: set `PermitRootLogin yes`";
+        host.state.root_login_refusal = Some(refusal.to_owned());
+    }),
+    (Code::HostKeyChanged, "/etc/pve/nodes/n1/ssh_known_hosts", |host| {
+        host.trust().host_key = Some("ssh-rsa AAAAnew".to_owned());
+    }),
+    (Code::RootKeyUnknown, "Migrations from n1 fail", |host| {
+        host.trust().root_key = Some("ssh-rsa AAAAnew root@n1".to_owned());
+    }),
+    (Code::ClusterKeysRefused, "lacks root's key of n2 and n3", |host| {
+        host.trust().accepted_keys.clear();
+    }),
+    (Code::CertificateMissing, "is missing or damaged", |host| {
+        host.certificates().node = None;
+    }),
+    (Code::CertificateMissing, "is from another certificate authority", |host| {
+        "other".clone_into(&mut host.certificates().node.as_mut().unwrap().issuer);
+    }),
+    (Code::CertificateExpired, "The certificate of n1 expires soon", |host| {
+        host.certificates().node.as_mut().unwrap().expires_secs = DAY_SECS;
+    }),
+    (Code::AuthorityExpires, "is valid only until 1971-01-01", |host| {
+        host.inspection.now_secs = 360 * DAY_SECS;
+    }),
+];
+
+const DAEMONS: &[Case<Host>] = &[
+    (Code::DaemonStopped, "`systemctl start pveproxy` on n1", |host| {
+        host.inspection.stopped_daemons.push("pveproxy".to_owned());
+    }),
+    (Code::StatusDaemonStuck, "pvestatd is stuck on n1", |host| {
+        host.inspection.is_status_stuck = true;
+    }),
+    (Code::RebootPending, "runs the kernel 6.14.8, and would start 6.14.11", |host| {
+        host.inspection.kernels = Some(("6.14.8".to_owned(), "6.14.11".to_owned()));
+    }),
+];
