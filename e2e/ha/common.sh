@@ -1,12 +1,14 @@
 # shellcheck shell=bash
+# shellcheck disable=SC2034 # The programs that source this file use its variables.
 # Shared by the programs of the HA stand-in: times, files, locks and the watchdog.
 
-# Times in seconds. README.md compares them with those of pve-ha-manager.
-# shellcheck disable=SC2034 # The programs that source this file use them.
-readonly ROUND=2 WAITING_ROUND=5 FENCE_DELAY=15 LOCK_LIFETIME=30 FORGET_DELAY=30 \
-    LRM_IDLE_DELAY=20 CRM_IDLE_DELAY=30 WATCHDOG_TIMEOUT=60
+# shellcheck source-path=SCRIPTDIR source=../daemons/daemon.sh
+. /usr/share/pve-standin/daemon.sh
 
-readonly HOST=${HOSTNAME%%.*}
+# Times in seconds. README.md compares them with those of pve-ha-manager.
+readonly ROUND=2 WAITING_ROUND=5 FENCE_DELAY=15 LOCK_LIFETIME=30 FORGET_DELAY=30 \
+    LRM_IDLE_DELAY=20 CRM_IDLE_DELAY=30 WATCHDOG_TIMEOUT=60 DEVICE_TIMEOUT=10
+
 readonly LOCKS=/etc/pve/priv/lock
 readonly MANAGER_STATUS=/etc/pve/ha/manager_status
 readonly COMMANDS=/etc/pve/ha/crm_commands
@@ -14,20 +16,12 @@ readonly WATCHDOGS=/run/watchdog-mux.clients
 
 # The content of manager_status, as read_manager_status leaves it.
 declare -A node_state=() service_node=() service_state=()
+# The nodes for which maintenance is requested. By service: where it migrates to, and where it returns to.
+declare -A maintenance=() service_target=() service_home=()
 master_node='' disarm_mode='' disarm_state=''
 
 # The time at which this process last took or renewed each lock.
 declare -A renewed=()
-
-# Unlike a plain sleep, this ends as soon as a signal arrives.
-pause() {
-    sleep "$1" &
-    wait $!
-}
-
-quorate() {
-    [[ $(stat -c %A /etc/pve/local 2>/dev/null) == l?w* ]]
-}
 
 # Replaces file $1 by text $2 in one step.
 replace() {
@@ -50,7 +44,8 @@ hold_lock() {
         if modified=$(stat -c %Y "$lock" 2>/dev/null); then
             ((EPOCHSECONDS - modified >= LOCK_LIFETIME)) && rmdir "$lock" 2>/dev/null
         fi
-        mkdir -p "$LOCKS" 2>/dev/null && mkdir "$lock" 2>/dev/null || return
+        [[ -d $LOCKS ]] || mkdir "$LOCKS" 2>/dev/null
+        mkdir "$lock" 2>/dev/null || return
     fi
     renewed[$1]=$EPOCHSECONDS
 }
@@ -79,8 +74,10 @@ with_command_lock() {
 
 # Opens or feeds watchdog $1. The file holds what watchdog-mux checks: the process and the time.
 feed_watchdog() {
-    [[ -e $WATCHDOGS/$1 ]] || echo "watchdog active"
-    mkdir -p "$WATCHDOGS" /run/watchdog-mux.active
+    if [[ ! -e $WATCHDOGS/$1 ]]; then
+        echo "watchdog active"
+        mkdir -p "$WATCHDOGS" /run/watchdog-mux.active
+    fi
     echo "$$ $EPOCHSECONDS" >"$WATCHDOGS/$1"
 }
 
@@ -94,9 +91,9 @@ close_watchdog() {
 # Parses the JSON that pve-ha-crm writes. Fails, and keeps the last values, while /etc/pve is not mounted.
 read_manager_status() {
     local text=''
-    [[ -L /etc/pve/local ]] || return
+    mounted || return
     if [[ -e $MANAGER_STATUS ]]; then text=$(<"$MANAGER_STATUS") || return; fi
-    node_state=() service_node=() service_state=()
+    node_state=() service_node=() service_state=() maintenance=() service_target=() service_home=()
     master_node='' disarm_mode='' disarm_state=''
     [[ $text =~ \"master_node\":\"([^\"]+)\" ]] && master_node=${BASH_REMATCH[1]}
     if [[ $text =~ \"disarm\":\{\"mode\":\"([a-z]+)\",\"state\":\"([a-z]+)\" ]]; then
@@ -108,18 +105,39 @@ read_manager_status() {
         node_state[${BASH_REMATCH[1]}]=${BASH_REMATCH[2]}
         nodes=${BASH_REMATCH[3]}
     done
-    while [[ $text =~ \"([a-z]+:[0-9]+)\":\{\"node\":\"([^\"]+)\",\"state\":\"([a-z]+)\"(.*) ]]; do
-        service_node[${BASH_REMATCH[1]}]=${BASH_REMATCH[2]}
-        service_state[${BASH_REMATCH[1]}]=${BASH_REMATCH[3]}
-        text=${BASH_REMATCH[4]}
+    nodes=$text
+    while [[ $nodes =~ \"([^\"]+)\":\{\"maintenance\":1(.*) ]]; do
+        maintenance[${BASH_REMATCH[1]}]=1
+        nodes=${BASH_REMATCH[2]}
+    done
+    while [[ $text =~ \"([a-z]+:[0-9]+)\":\{([^\}]*)(.*) ]]; do
+        text=${BASH_REMATCH[3]}
+        parse_service "${BASH_REMATCH[1]}" "${BASH_REMATCH[2]}"
     done
 }
 
-# Whether manager_status assigns this host a service whose state matches the pattern $1.
+# Stores the JSON fields $2 of service $1.
+parse_service() {
+    [[ $2 =~ \"node\":\"([^\"]+) ]] && service_node[$1]=${BASH_REMATCH[1]}
+    [[ $2 =~ \"state\":\"([^\"]+) ]] && service_state[$1]=${BASH_REMATCH[1]}
+    [[ $2 =~ \"target\":\"([^\"]+) ]] && service_target[$1]=${BASH_REMATCH[1]}
+    [[ $2 =~ \"maintenance_node\":\"([^\"]+) ]] && service_home[$1]=${BASH_REMATCH[1]}
+    return 0
+}
+
+# Whether a service whose state matches the pattern $1 is on this host, or migrates to it.
 has_service() {
     local service
     for service in "${!service_node[@]}"; do
-        [[ ${service_node[$service]} == "$HOST" && ${service_state[$service]} =~ ^($1)$ ]] && return
+        [[ ${service_node[$service]} == "$HOST" || ${service_target[$service]:-} == "$HOST" ]] || continue
+        [[ ${service_state[$service]} =~ ^($1)$ ]] && return
     done
     return 1
+}
+
+# Sets variable $1 to the path that the guest configuration of service $2 has on node $3.
+config_path() {
+    local directory=qemu-server
+    [[ $2 == ct:* ]] && directory=lxc
+    printf -v "$1" %s "/etc/pve/nodes/$3/$directory/${2#*:}.conf"
 }

@@ -1,6 +1,5 @@
-//! The stand-in for Proxmox VE's HA stack: its installation, and what scenarios read from it.
-//! e2e/ha/README.md describes its behaviour. Its package has the name and a version that agents
-//! look for.
+//! The stand-in for Proxmox VE's HA stack: its package, and what scenarios read from it. Its daemons
+//! run on every node, and e2e/ha/README.md describes their behaviour.
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -10,21 +9,6 @@ use serde_json::Value;
 use crate::hosts::Host;
 use crate::lab::Lab;
 use crate::wait::wait_until;
-
-const PROGRAMS: [(&str, &str); 4] = [
-    ("ha-manager", include_str!("../ha/ha-manager")),
-    ("pve-ha-crm", include_str!("../ha/pve-ha-crm")),
-    ("pve-ha-lrm", include_str!("../ha/pve-ha-lrm")),
-    ("watchdog-mux", include_str!("../ha/watchdog-mux")),
-];
-
-const OTHER_FILES: [(&str, &str); 5] = [
-    ("lib/systemd/system/pve-ha-crm.service", include_str!("../ha/pve-ha-crm.service")),
-    ("lib/systemd/system/pve-ha-lrm.service", include_str!("../ha/pve-ha-lrm.service")),
-    ("lib/systemd/system/watchdog-mux.service", include_str!("../ha/watchdog-mux.service")),
-    ("share/pve-ha-standin/common.sh", include_str!("../ha/common.sh")),
-    ("share/doc/pve-ha-manager/README.md", include_str!("../ha/README.md")),
-];
 
 const CONTROL: &str = "Package: pve-ha-manager\nVersion: 5.1.3+standin\nArchitecture: all\n\
     Maintainer: pvecm-operator\nDescription: the lab's stand-in for Proxmox VE's HA stack\n";
@@ -38,27 +22,18 @@ const DEADLINE: Duration = Duration::from_secs(150);
 /// A master writes its status at least every 10 s.
 const FRESH_SECONDS: u64 = 12;
 
-/// Installs and starts the HA stand-in on every node.
+/// Runs [`install_on`] for every node.
 pub fn install(lab: &Lab) -> Result<()> {
     lab.hosts().iter().filter(|host| !host.is_witness()).try_for_each(install_on)
 }
 
-/// Installs and starts the HA stand-in on one host, and restarts the agent so that it sees the
-/// package. A host that has an HA manager from `PVECM_HOST_OVERLAY` keeps that one and gets an
-/// empty package.
+/// Installs an empty package `pve-ha-manager`, and restarts the agent so that it sees the package.
+/// Its version tells the agent that HA can be disarmed.
 pub fn install_on(host: &Host<'_>) -> Result<()> {
-    if !host.exec(&["test", "-e", "/usr/sbin/pve-ha-crm"])?.success() {
-        for (name, text) in PROGRAMS {
-            host.write_file(&format!("{PACKAGE}/usr/sbin/{name}"), text.as_bytes(), 0o755)?;
-        }
-        for (path, text) in OTHER_FILES {
-            host.write_file(&format!("{PACKAGE}/usr/{path}"), text.as_bytes(), 0o644)?;
-        }
-    }
     host.write_file(&format!("{PACKAGE}/DEBIAN/control"), CONTROL.as_bytes(), 0o644)?;
     host.sh(&format!(
         "chmod 755 {PACKAGE}/DEBIAN; dpkg-deb --build -Znone {PACKAGE}; dpkg --install \
-         {PACKAGE}.deb; systemctl enable --now pve-ha-crm pve-ha-lrm"
+         {PACKAGE}.deb"
     ))?;
     if host.exec(&["systemctl", "is-active", "pvecm-agent"])?.success() {
         host.run(&["systemctl", "restart", "pvecm-agent"])?;

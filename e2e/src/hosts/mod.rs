@@ -3,6 +3,7 @@
 //! A host's disk is the upper directory of its overlay, and survives a crash or power-off. Its NICs
 //! are in a separate network namespace ([`crate::network`]).
 
+mod daemons;
 pub mod disk;
 pub mod interfaces;
 pub mod overlay;

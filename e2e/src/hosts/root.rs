@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail};
 
+use super::daemons;
 use crate::binaries;
 
 /// Debian's timers and services that would write to an idle host's disk or set the machine's clock.
@@ -31,9 +32,6 @@ const AGENT_DROP_IN: &str = include_str!("units/pvecm-agent.conf");
 /// unit mounts the copy.
 const COPY_BOOT_ID: &str = "C /run/boot_id - - - - /proc/sys/kernel/random/boot_id\n";
 const RECORDER_UNIT: &str = include_str!("units/pvecm-recorder.service");
-const PVECM: &str = include_str!("pvecm");
-const PVEDAEMON_UNIT: &str = include_str!("units/pvedaemon.service");
-const PVEPROXY_UNIT: &str = include_str!("units/pveproxy.service");
 
 /// Writes the files that every host of a lab has on top of the root.
 pub fn write_layer(layer: &Path, hosts_file: &str) -> Result<()> {
@@ -85,9 +83,12 @@ impl Programs {
         fs::create_dir_all(layer.join("etc/pve"))?;
         fs::create_dir_all(layer.join("var/lib/pve-cluster"))?;
         write_and_enable(&units, "pve-cluster.service", PVE_CLUSTER_UNIT)?;
-        write(&layer.join("usr/bin/pvecm"), PVECM, 0o755)?;
-        write_and_enable(&units, "pvedaemon.service", PVEDAEMON_UNIT)?;
-        write_and_enable(&units, "pveproxy.service", PVEPROXY_UNIT)?;
+        for (path, text) in daemons::SCRIPTS {
+            write(&layer.join(path), text, 0o755)?;
+        }
+        for (unit, text) in daemons::UNITS {
+            write_and_enable(&units, unit, text)?;
+        }
         install(&self.recorder, &layer.join("usr/local/bin/pvecm-recorder"))?;
         write_and_enable(&units, "pvecm-recorder.service", RECORDER_UNIT)
     }

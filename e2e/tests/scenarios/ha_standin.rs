@@ -29,11 +29,7 @@ fn a_stopped_lrm_blocks_a_disarm_and_a_started_one_first_waits_for_its_lock() ->
     n1.run(&["ha-manager", "crm-command", "disarm-ha", "freeze"])?;
     wait_for_lrm(&n2, "disarm", "wait_for_agent_lock")?;
     wait_for_lrm(&lab.host("n3")?, "disarm", "wait_for_agent_lock")?;
-    let before = ha::manager_status(&n1)?["timestamp"].as_u64().unwrap_or_default();
-    let later = wait_for_manager(&n1, "a later round", |status| {
-        status["timestamp"].as_u64().is_some_and(|at| at > before + 2)
-    })?;
-    ensure!(later["disarm"]["state"] == "disarming", "{later}");
+    ensure_still_disarming(&n1)?;
     n1.run(&["systemctl", "start", "pve-ha-lrm"])?;
     wait_for_manager(&n1, "the disarm", |status| status["disarm"]["state"] == "disarmed")?;
     n1.run(&["ha-manager", "crm-command", "arm-ha"])?;
@@ -109,8 +105,51 @@ fn the_master_fails_in_every_round_while_the_file_of_a_guest_to_recover_is_elsew
     .map(drop)
 }
 
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn a_guest_is_frozen_for_a_reboot_and_leaves_for_a_maintenance() -> Result<()> {
+    let lab = cluster("ha-reboot")?;
+    let (n1, n2) = (lab.host("n1")?, lab.host("n2")?);
+    ha::add_guest(&n2, 100)?;
+    shut_down_for_reboot(&n2)?;
+    wait_for_guest(&n1, "n2", "freeze")?;
+    n2.boot()?;
+    wait_for_guest(&n1, "n2", "started")?;
+
+    n2.sh("ha-manager crm-command node-maintenance enable n2")?;
+    wait_for_guest(&n1, "n1", "started")?;
+    wait_for_lrm(&n2, "maintenance", "maintenance")?;
+    shut_down_for_reboot(&n2)?;
+    n1.sh("test ! -e /etc/pve/priv/lock/ha_agent_n2_lock")?;
+    let status = ha::manager_status(&n1)?;
+    ensure!(status["node_status"]["n2"] == "maintenance", "{status}");
+    n2.boot()?;
+    wait_for_lrm(&n2, "maintenance", "wait_for_agent_lock")?;
+    n2.sh("ha-manager crm-command node-maintenance disable n2")?;
+    wait_for_guest(&n1, "n2", "started")?;
+    ensure!(ha::expired_watchdogs(&lab)?.is_empty());
+    Ok(())
+}
+
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn a_new_name_in_the_nodelist_blocks_a_disarm() -> Result<()> {
+    let lab = cluster("ha-name")?;
+    let n1 = lab.host("n1")?;
+    ha::add_guest(&n1, 100)?;
+    ha::make_master(&lab, "n1")?;
+    let renamed = conf(2, &[1, 2, 3]).replace("name: n3", "name: new");
+    n1.write_file("/etc/pve/corosync.conf", renamed.as_bytes(), 0o640)?;
+    wait_for_manager(&n1, "the new name", |status| status["node_status"]["new"] == "online")?;
+    n1.sh("ha-manager crm-command disarm-ha freeze")?;
+    for host in lab.hosts() {
+        wait_for_lrm(&host, "disarm", "wait_for_agent_lock")?;
+    }
+    ensure_still_disarming(&n1)
+}
+
 /// Three hosts with HA, joined as `pvecm add` does it.
-fn cluster(name: &str) -> Result<Lab> {
+pub fn cluster(name: &str) -> Result<Lab> {
     let lab = Lab::up(Options { level: Level::Hosts, ..Options::scenario(name) }, &mut |_| ())?;
     for host in lab.hosts() {
         host.write_file("/etc/corosync/corosync.conf", conf(1, &[1, 2, 3]).as_bytes(), 0o644)?;
@@ -132,6 +171,33 @@ fn conf(version: u32, nodes: &[u8]) -> String {
          provider: corosync_votequorum\n}}\nnodelist {{\n{}}}\n",
         nodes.iter().map(node).collect::<String>()
     )
+}
+
+/// A lab host that reboots stays off.
+fn shut_down_for_reboot(host: &Host<'_>) -> Result<()> {
+    host.exec(&["systemctl", "reboot"])?;
+    wait_until(DEADLINE, &format!("{} to be off", host.name()), || match host.is_on() {
+        Ok(false) => Ok(()),
+        other => Err(format!("{other:?}")),
+    })
+}
+
+fn ensure_still_disarming(host: &Host<'_>) -> Result<()> {
+    let before = ha::manager_status(host)?["timestamp"].as_u64().unwrap_or_default();
+    let later = wait_for_manager(host, "a later round", |status| {
+        status["timestamp"].as_u64().is_some_and(|at| at > before + 2)
+    })?;
+    ensure!(later["disarm"]["state"] == "disarming", "{later}");
+    Ok(())
+}
+
+/// Waits until vm:100 has a state on a node, and checks that its configuration is there.
+fn wait_for_guest(host: &Host<'_>, node: &str, state: &str) -> Result<()> {
+    wait_for_manager(host, &format!("vm:100 to be in state {state} on {node}"), |status| {
+        let service = &status["service_status"]["vm:100"];
+        service["node"] == node && service["state"] == state
+    })?;
+    host.sh(&format!("test -e /etc/pve/nodes/{node}/qemu-server/100.conf")).map(drop)
 }
 
 fn wait_for_lrm(host: &Host<'_>, mode: &str, state: &str) -> Result<()> {

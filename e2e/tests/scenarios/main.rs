@@ -11,6 +11,7 @@ mod bad_edits;
 mod boot_check;
 mod cold_start;
 mod crd_validation;
+mod daemon_standins;
 mod dead_nodes;
 mod drift;
 mod enrolment;

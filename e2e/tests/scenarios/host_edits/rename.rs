@@ -14,9 +14,9 @@ const GUESTS: &str = r"cd /etc/pve/local; printf 'name: web\n\n[snap]\nparent: x
     printf 'hostname: db' > lxc/101.conf; printf '[OPTIONS]\nenable: 0\n' > host.fw
     printf 'dir: own\n\tpath /mnt\n\tnodes n1,n3\n' > /etc/pve/storage.cfg";
 const DIGESTS: &str = "cd /etc/pve/local; sha256sum qemu-server/* lxc/* host.fw";
-/// A stand-in for the unit that starts the guests. It records those that it finds.
-const PVE_GUESTS: &str = "[Unit]\nAfter=pve-cluster.service\n[Service]\nType=oneshot\n\
-    ExecStart=/bin/sh -c '(cd /etc/pve/local; sha256sum qemu-server/* lxc/* host.fw) > /root/started'\n[Install]\nWantedBy=multi-user.target\n";
+/// Makes the unit that starts the guests record those that it finds.
+const PVE_GUESTS: &str = "[Service]\n\
+    ExecStart=/bin/sh -c '(cd /etc/pve/local; sha256sum qemu-server/* lxc/* host.fw) > /root/started'\n";
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
@@ -48,7 +48,7 @@ fn a_node_keeps_its_guests_under_a_new_name() -> Result<()> {
 
     // A second host that is called n1 joins with its guest.
     n4.sh("sed -i '/ n1$/d; s/ n4$/ n1/' /etc/hosts; echo n1 > /etc/hostname; hostname n1; systemctl restart pve-cluster pvecm-agent
-        rm -r /etc/pve/nodes/n4; pvecm updatecerts; echo 'name: own' > /etc/pve/local/qemu-server/200.conf")?;
+        systemctl restart pve-ha-lrm pve-ha-crm; rm -r /etc/pve/nodes/n4; pvecm updatecerts; echo 'name: own' > /etc/pve/local/qemu-server/200.conf")?;
     drive(&lab, "the report of n4", || {
         expect(&lab, "node add n4 --dry-run", 2, &["already has a node n1"]).is_ok()
     })?;
@@ -71,8 +71,12 @@ fn an_interrupted_rename_ends_before_the_guests_start() -> Result<()> {
     wait_for(&lab, "n3", "test -d /etc/pve/local/lxc")?;
     n3.sh(GUESTS)?;
     let guests = n3.sh(DIGESTS)?;
-    n3.write_file("/etc/systemd/system/pve-guests.service", PVE_GUESTS.as_bytes(), 0o644)?;
-    n3.sh("systemctl enable pve-guests; systemctl disable pvecm-agent")?;
+    n3.write_file(
+        "/etc/systemd/system/pve-guests.service.d/lab.conf",
+        PVE_GUESTS.as_bytes(),
+        0o644,
+    )?;
+    n3.sh("systemctl disable pvecm-agent")?;
     for (state, name) in [("open", "n3\n"), ("committed", "backup1\n")] {
         hold(&n3, state, "rename")?;
         if state == "open" {

@@ -68,7 +68,7 @@ pub const ALL: &[Fault] = &[
         ..USUAL
     },
     Fault {
-        inject: &[Call(freeze_pvestatd)],
+        inject: &[Sh("n3", "systemctl kill --signal=SIGSTOP pvestatd")],
         causes: &["StatusDaemonStuck n3"],
         says: "grey question mark",
         within: SLOW,
@@ -81,15 +81,6 @@ pub const ALL: &[Fault] = &[
         ..USUAL
     },
 ];
-
-/// The stand-in for pvestatd does nothing but publish its task list.
-fn freeze_pvestatd(lab: &Lab) -> Result<()> {
-    const UNIT: &str =
-        "[Service]\nExecStart=sh -c 'while sleep 2; do echo >> /run/pmxcfs-tasklist; done'\n";
-    let n3 = lab.host("n3")?;
-    n3.write_file("/etc/systemd/system/pvestatd.service", UNIT.as_bytes(), 0o644)?;
-    n3.sh("systemctl start pvestatd; systemctl kill --signal=SIGSTOP pvestatd").map(drop)
-}
 
 /// All hosts share the machine's clock, so libfaketime shifts only the time that the agent reads.
 /// A stand-in for chrony ends that when it starts, as chrony would step a real clock.

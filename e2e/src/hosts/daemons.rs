@@ -1,0 +1,29 @@
+//! The files of the stand-ins for Proxmox VE's daemons, which run on every node. e2e/README.md and
+//! e2e/ha/README.md describe their behaviour.
+
+/// The scripts, by their path below the root.
+pub(super) const SCRIPTS: [(&str, &str); 10] = [
+    ("usr/bin/pvecm", include_str!("pvecm")),
+    ("usr/bin/pveproxy", include_str!("../../daemons/pveproxy")),
+    ("usr/bin/pvestatd", include_str!("../../daemons/pvestatd")),
+    ("usr/sbin/pve-firewall", include_str!("../../daemons/pve-firewall")),
+    ("usr/sbin/ha-manager", include_str!("../../ha/ha-manager")),
+    ("usr/sbin/pve-ha-crm", include_str!("../../ha/pve-ha-crm")),
+    ("usr/sbin/pve-ha-lrm", include_str!("../../ha/pve-ha-lrm")),
+    ("usr/sbin/watchdog-mux", include_str!("../../ha/watchdog-mux")),
+    ("usr/share/pve-standin/daemon.sh", include_str!("../../daemons/daemon.sh")),
+    ("usr/share/pve-standin/ha.sh", include_str!("../../ha/common.sh")),
+];
+
+/// The units that start at boot, by their name.
+pub(super) const UNITS: [(&str, &str); 9] = [
+    ("pvedaemon.service", include_str!("../../daemons/pvedaemon.service")),
+    ("pveproxy.service", include_str!("../../daemons/pveproxy.service")),
+    ("pvestatd.service", include_str!("../../daemons/pvestatd.service")),
+    ("pve-firewall.service", include_str!("../../daemons/pve-firewall.service")),
+    ("watchdog-mux.service", include_str!("../../ha/watchdog-mux.service")),
+    ("pve-ha-crm.service", include_str!("../../ha/pve-ha-crm.service")),
+    ("pve-ha-lrm.service", include_str!("../../ha/pve-ha-lrm.service")),
+    ("pve-guests.service", include_str!("../../daemons/pve-guests.service")),
+    ("pvescheduler.service", include_str!("../../daemons/pvescheduler.service")),
+];
