@@ -30,15 +30,25 @@ pub fn guard(
     let desired = &*in_effect(desired, observed);
     let leaving = leaving(desired, observed);
     let case = GuardInput::read(&plan, desired, &leaving, observed)?;
-    let repair = plan.stages.iter().map(Stage::change_kind).filter(|kind| kind.is_repair()).min();
-    let waived = repair.map_or(&[][..], |kind| definition(kind).waives);
-    let name = |guard: &Guard| guard.path.rsplit([':', ' ']).next();
-    let kinds = Kind::ALL.iter().copied().filter(|kind| !kind.is_repair() || Some(*kind) == repair);
-    let all = kinds.flat_map(|kind| common_before(kind).iter().chain(definition(kind).guards));
-    let mut applying = all
-        .filter(|guard| waived.iter().copied().flatten().all(|other| name(other) != name(guard)));
-    applying.try_for_each(|guard| (guard.check)(&case))?;
+    guards_for(&plan.stages).try_for_each(|guard| (guard.check)(&case))?;
     Ok(plan.proven())
+}
+
+/// The guards that apply to a plan with these stages, in the order in which they run.
+fn guards_for(stages: &[Stage]) -> impl Iterator<Item = &'static Guard> {
+    let repair = stages.iter().map(Stage::change_kind).filter(|kind| kind.is_repair()).min();
+    let waived = repair.map_or(&[][..], |kind| definition(kind).waives);
+    let is_waived = move |guard: &Guard| {
+        waived.iter().copied().flatten().any(|other| other.name() == guard.name())
+    };
+    let applies = move |kind: &Kind| !kind.is_repair() || Some(*kind) == repair;
+    let kinds = Kind::ALL.iter().copied().filter(applies);
+    kinds.flat_map(guards_at).filter(move |guard| !is_waived(guard))
+}
+
+/// The guards of a kind, after the common ones that run before them.
+fn guards_at(kind: Kind) -> impl Iterator<Item = &'static Guard> {
+    common_before(kind).iter().chain(definition(kind).guards)
 }
 
 /// The guards of no single kind. The first refusal is reported, so the basic ones come first.

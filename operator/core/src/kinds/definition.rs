@@ -40,6 +40,13 @@ pub(crate) struct Guard {
     pub check: fn(&GuardInput<'_>) -> Result<(), Refusal>,
 }
 
+impl Guard {
+    /// The name of its function, which no other guard has.
+    pub fn name(&self) -> &'static str {
+        self.path.rsplit([':', ' ']).next().unwrap_or(self.path)
+    }
+}
+
 macro_rules! guards {
     ($($check:path),* $(,)?) => {
         &[$($crate::kinds::definition::Guard { path: stringify!($check), check: $check }),*]

@@ -10,7 +10,7 @@ use crate::observed::KeyView;
 use crate::plan::tests::world::{World, host};
 
 /// Three nodes that rotate their authkey. Stages: stage the new key, switch to it.
-fn rotating() -> World {
+pub(super) fn rotating() -> World {
     let mut world = World::running(3, &[0, 1]);
     world.desired.key_generation = 2;
     world

@@ -10,7 +10,7 @@ use crate::plan::tests::datacenter::line;
 use crate::plan::tests::world::{World, host};
 
 /// Three nodes that get a dedicated migration network.
-fn moving() -> World {
+pub(super) fn moving() -> World {
     let mut world = World::running(3, &[0]);
     let desired_line = TransferWish::Line(line(TransferType::Secure, Some("10.1.2.0/24")));
     world.desired.datacenter.insert(Traffic::Migration, desired_line);

@@ -73,6 +73,7 @@ macro_rules! refuses {
 
 mod authkey;
 mod away_nodes;
+mod cases;
 mod datacenter;
 mod formation;
 mod guest_import;

@@ -17,12 +17,12 @@ use crate::qdevice::{AlgorithmWish, DeviceWish, SecretView, Voter};
 use crate::removed_nodes::{in_effect, leaving};
 
 /// Two nodes that get a QDevice. Stages: request certificates, install them, write, start.
-fn coming() -> World {
+pub(super) fn coming() -> World {
     World::running(2, &[0]).witnessed(AlgorithmWish::Auto)
 }
 
 /// Four nodes whose QDevice changes. Stages: stop, write, start.
-fn changing() -> World {
+pub(super) fn changing() -> World {
     let mut world = World::running(4, &[0]).voting(AlgorithmWish::FfSplit);
     world = world.witnessed(AlgorithmWish::Lms);
     world

@@ -10,7 +10,7 @@ use crate::plan::tests::world::{World, host, id};
 use crate::qdevice::AlgorithmWish;
 
 /// Two of five nodes survive, with 2 of 5 votes.
-fn lost() -> World {
+pub(super) fn lost() -> World {
     World::running(5, &[0]).without(&[2, 4, 5])
 }
 

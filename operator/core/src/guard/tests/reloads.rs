@@ -16,7 +16,7 @@ fn moving() -> World {
 }
 
 /// Three nodes that remove link 0 permanently.
-fn losing_zero() -> World {
+pub(super) fn losing_zero() -> World {
     let mut world = World::running(3, &[0, 1]);
     world.desired.links.remove(0);
     world
@@ -29,7 +29,7 @@ fn encrypting() -> World {
     world
 }
 
-fn timing() -> World {
+pub(super) fn timing() -> World {
     let mut world = World::running(3, &[0]);
     world.desired.totem.token_millis = Some(1000);
     world
@@ -37,14 +37,14 @@ fn timing() -> World {
 
 /// Two nodes that change the link mode. After the write, each restarts while the other has a
 /// temporary extra vote.
-fn restarting() -> World {
+pub(super) fn restarting() -> World {
     let mut world = World::running(2, &[0]);
     world.desired.totem.link_mode = Some(LinkMode::Active);
     world
 }
 
 /// Three nodes that change `ip_version`, which needs a full restart.
-fn stopping() -> World {
+pub(super) fn stopping() -> World {
     let mut world = World::running(3, &[0]);
     world.desired.totem.ip_version = Some(IpVersion::Ipv4);
     world

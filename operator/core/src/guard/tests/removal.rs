@@ -12,7 +12,7 @@ use crate::plan::tests::world::{World, host, id};
 use crate::references::{Reference, ReferenceKind};
 
 /// One of four nodes leaves. Stages: stop it, remove it from the nodelist, archive its files.
-fn leaving() -> World {
+pub(super) fn leaving() -> World {
     let mut world = World::running(4, &[0]);
     world.desired.nodes.pop();
     world
@@ -20,7 +20,7 @@ fn leaving() -> World {
 
 /// One of two nodes leaves. Stages: give the other a temporary vote, stop the node, remove it from
 /// the nodelist, archive its files.
-fn halving() -> World {
+pub(super) fn halving() -> World {
     let mut world = World::running(2, &[0]);
     world.desired.nodes.pop();
     world
@@ -65,7 +65,7 @@ fn refuses_to_leave_a_stopped_node_listed() {
 }
 
 /// Removes the stages for the temporary extra vote from the plan.
-fn without_extra_vote(world: &World, stages: &mut Vec<Stage>) {
+pub(super) fn without_extra_vote(world: &World, stages: &mut Vec<Stage>) {
     let file = world.observed.hosts[&host(1)].pmxcfs_file.clone().unwrap();
     let old = ConfText::new(file.version.unwrap(), file.text.unwrap());
     let document = Document::parse(old.text.as_bytes());
@@ -222,7 +222,7 @@ fn only_the_leaving_node_archives_and_only_once_unlisted() {
 }
 
 /// Four nodes. n4 is declared dead and is unreachable.
-fn dead() -> World {
+pub(super) fn dead() -> World {
     let mut world = World::running(4, &[0]);
     let because = "PDU port 7 off".to_owned();
     world.host(4).absence = Some(crate::observed::Absence { is_dead: true, because });
@@ -425,7 +425,7 @@ fn only_a_remaining_member_may_clean_up() {
 }
 
 /// Like `leaving`, with a storage that names n4 and other nodes. A cleanup stage comes first.
-fn cleaning() -> World {
+pub(super) fn cleaning() -> World {
     let mut world = leaving();
     world.desired.rollout.removal = Removal::CleanReferences;
     let (kind, name) = (ReferenceKind::Storage, "fast".to_owned());

@@ -14,7 +14,7 @@ fn names(all: &[&str]) -> BTreeSet<String> {
 
 /// n4 of four nodes becomes standalone with a guest. Stages: stop it, remove it from the nodelist,
 /// make it standalone, clean up.
-fn separating() -> World {
+pub(super) fn separating() -> World {
     let mut world = World::running(4, &[0]);
     world.desired.nodes.pop();
     world.host(4).guests = [100].into();

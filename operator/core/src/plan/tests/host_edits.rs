@@ -13,12 +13,12 @@ use crate::plan::{forecast_with_catalogs, plan_with};
 use crate::references::{Reference, ReferenceKind};
 use crate::rollout::approval::need_of_stages;
 
-struct Case {
-    world: World,
+pub(crate) struct Case {
+    pub(crate) world: World,
     setup: HostSetup,
 }
 
-fn ip(text: &str) -> IpAddr {
+pub(crate) fn ip(text: &str) -> IpAddr {
     text.parse().unwrap()
 }
 
@@ -42,7 +42,7 @@ impl Case {
         Self { world, setup }
     }
 
-    fn moving() -> Self {
+    pub(crate) fn moving() -> Self {
         let mut case = Self::new();
         (case.setup.management.network, case.setup.management.gateway) =
             ("10.6.0.0/24".parse().ok(), Some(ip("10.6.0.254")));
@@ -50,7 +50,7 @@ impl Case {
         case
     }
 
-    fn renaming() -> Self {
+    pub(crate) fn renaming() -> Self {
         let (mut case, [from, to]) = (Self::new(), ["n3", "b1"].map(|name| name.parse().unwrap()));
         case.world.desired.nodes[2].name = "b1".parse().unwrap();
         case.setup.renames.insert(host(3), Rename { from, to });
@@ -58,7 +58,7 @@ impl Case {
     }
 
     /// Every change until the spec is reached, or else why there is none.
-    fn changes(&mut self) -> Result<Vec<Plan<Proposed>>, String> {
+    pub(crate) fn changes(&mut self) -> Result<Vec<Plan<Proposed>>, String> {
         let World { desired, observed } = &mut self.world;
         self.setup.adjust(desired, observed);
         let planned = plan_with(desired, observed, &Catalogs::new(), &self.setup, None);

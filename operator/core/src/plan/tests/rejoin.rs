@@ -33,7 +33,7 @@ fn with_disk(edit: fn(&str) -> Option<String>) -> World {
     world
 }
 
-pub(super) fn with_other_key() -> World {
+pub(crate) fn with_other_key() -> World {
     let mut world = apart(cluster());
     world.host(3).authkey.as_mut().unwrap().fingerprint = Fingerprint::of(b"other");
     world

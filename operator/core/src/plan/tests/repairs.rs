@@ -9,7 +9,7 @@ use crate::health::{Code, Problem, Subject};
 use crate::host_setup::HostSetup;
 use crate::plan::{Symptoms, plan_with};
 
-fn symptoms(code: Code, nodes: &[&str]) -> Symptoms {
+pub(crate) fn symptoms(code: Code, nodes: &[&str]) -> Symptoms {
     let problem = |node: &&str| {
         Problem::new(
             code,
@@ -35,7 +35,7 @@ fn next(world: &World, symptoms: &Symptoms) -> Result<String, String> {
 }
 
 /// All nodes have moved to other addresses in the network of link 0.
-fn renumbered() -> World {
+pub(crate) fn renumbered() -> World {
     let mut world = cut(cluster());
     for number in 1..=3 {
         let network = world.desired.links[0].network.unwrap();

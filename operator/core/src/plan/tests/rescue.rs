@@ -15,14 +15,14 @@ use crate::plan::{Blocker, State, plan, projection};
 use crate::rollout::approval::{Interruption, Need, need_of_stages};
 
 /// A healthy cluster on link 0 whose spec adds link 1.
-pub(super) fn adding() -> World {
+pub(crate) fn adding() -> World {
     let mut world = cluster();
     world.desired.links.push(wanted_link(1, None));
     world
 }
 
 /// Cuts link 0 between all connected hosts.
-pub(super) fn cut(mut world: World) -> World {
+pub(crate) fn cut(mut world: World) -> World {
     for (number, view) in (1..).zip(world.observed.hosts.values_mut()) {
         if view.connected {
             (view.quorate, view.pmxcfs_writable) = (false, false);

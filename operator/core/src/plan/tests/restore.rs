@@ -27,7 +27,7 @@ pub(super) fn file(text: &str) -> FileView {
 }
 
 /// Three nodes whose agents have all features.
-pub(super) fn cluster() -> World {
+pub(crate) fn cluster() -> World {
     let mut world = World::running(3, &[0]);
     for view in world.observed.hosts.values_mut() {
         view.fitness.features = Feature::ALL.iter().copied().collect();
@@ -36,7 +36,7 @@ pub(super) fn cluster() -> World {
 }
 
 /// The cluster after an edit. pmxcfs copies the file to the disks unless its version is lower.
-pub(super) fn edited(edit: Edit) -> World {
+pub(crate) fn edited(edit: Edit) -> World {
     let mut world = cluster();
     for view in world.observed.hosts.values_mut() {
         view.running_file = view.pmxcfs_file.take();
@@ -49,7 +49,7 @@ pub(super) fn edited(edit: Edit) -> World {
     world
 }
 
-pub(super) const ADDRESS: Edit = |text| Some(bumped(text).replace("10.0.0.3", "10.0.0.33"));
+pub(crate) const ADDRESS: Edit = |text| Some(bumped(text).replace("10.0.0.3", "10.0.0.33"));
 pub(super) const BRACE: Edit = |text| Some(bumped(text).replacen("}\n", "", 1));
 
 /// Each edit, the fault in the plan's summary, and the version of the restored file.

@@ -1,0 +1,102 @@
+//! The guards on edits of the hosts' addresses and names.
+
+use super::{Case, Proposal, Table, case, replace};
+use crate::change::{Action, HostAction, HostEdit, Risk, Stage};
+use crate::inventory::InventoryState;
+use crate::plan::tests::host_edits::{self, ip};
+use crate::plan::tests::world::host;
+use crate::references::{Reference, ReferenceKind};
+
+pub(super) const TABLES: &[Table] = &[addresses, renames];
+
+fn first_change(mut setup: host_edits::Case) -> Proposal {
+    Proposal { plan: setup.changes().unwrap().remove(0), world: setup.world }
+}
+
+fn assign(stage: &mut Stage, number: u32, edit: HostEdit) {
+    let action = Action::EditHost(HostAction { edit, only_checks: false });
+    stage.actions.insert(host(number), vec![action]);
+}
+
+/// Three nodes get addresses in 10.6.0.0/24.
+fn adding() -> Proposal {
+    first_change(host_edits::Case::moving())
+}
+
+/// One stage, in which n1 makes this edit.
+fn editing(edit: HostEdit) -> Proposal {
+    let mut proposal = adding();
+    proposal.plan.stages.truncate(1);
+    let stage = &mut proposal.plan.stages[0];
+    stage.actions.clear();
+    stage.risk = Risk::NodeRestart;
+    assign(stage, 1, edit);
+    proposal
+}
+
+fn switch_to(node: &str, to: &str) -> HostEdit {
+    let (node, from) = (node.parse().unwrap(), vec![ip("10.0.0.1")]);
+    HostEdit::UseAddress { node, from, to: ip(to), gateway: None }
+}
+
+fn removal_of(address: &str) -> HostEdit {
+    HostEdit::RemoveAddresses { addresses: vec![ip(address)] }
+}
+
+fn addresses() -> Vec<Case> {
+    let switching = || editing(switch_to("n1", "10.1.0.1"));
+    let removing = || editing(removal_of("10.1.0.1"));
+    vec![
+        case("check_address_edits", "AddressTwice", adding(), |world, _| {
+            world.host(2).addresses.insert("10.6.0.1/24".parse().unwrap());
+        }),
+        case("check_address_edits", "AddressTwice", adding(), |_, stages| {
+            let of_n1 = stages[0].actions[&host(1)].clone();
+            stages[0].actions.insert(host(2), of_n1);
+        }),
+        case("check_address_edits", "AddressNotOnHost", switching(), |_, stages| {
+            assign(&mut stages[0], 1, switch_to("n1", "10.1.0.2"));
+        }),
+        case("check_address_edits", "ActionMisplaced", switching(), |_, stages| {
+            assign(&mut stages[0], 1, switch_to("n9", "10.1.0.1"));
+        }),
+        case("check_address_edits", "ActionMisplaced", switching(), |_, stages| {
+            assign(&mut stages[0], 2, switch_to("n2", "10.1.0.2"));
+        }),
+        case("check_address_edits", "RiskHidden", switching(), |_, stages| {
+            stages[0].risk = Risk::Live;
+        }),
+        case("check_address_edits", "ActionMisplaced", removing(), |_, stages| {
+            assign(&mut stages[0], 1, removal_of("10.0.0.1"));
+        }),
+        case("check_address_edits", "ActionMisplaced", removing(), |_, stages| {
+            assign(&mut stages[0], 2, removal_of("10.1.0.2"));
+        }),
+    ]
+}
+
+/// n3 becomes b1. The last stage renames the host.
+fn renaming() -> Proposal {
+    first_change(host_edits::Case::renaming())
+}
+
+fn renames() -> Vec<Case> {
+    vec![
+        case("check_renames", "WrongName", renaming(), |_, stages| {
+            replace(stages, "name: b1", "name: n3");
+        }),
+        case("check_renames", "WrongName", renaming(), |world, _| {
+            let (kind, name) = (ReferenceKind::CephService, "osd.3".to_owned());
+            world.host(3).references.insert(Reference { kind, name, names_others: false });
+        }),
+        case("check_renames", "WrongName", renaming(), |world, _| {
+            world.host(3).inventory_state = InventoryState::NotMounted;
+        }),
+        case("check_renames", "ActionMisplaced", renaming(), |_, stages| {
+            stages.last_mut().unwrap().actions.remove(&host(3));
+        }),
+        case("check_renames", "RiskHidden", renaming(), |_, stages| {
+            stages.last_mut().unwrap().risk = Risk::Live;
+        }),
+    ]
+}

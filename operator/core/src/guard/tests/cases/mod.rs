@@ -1,0 +1,135 @@
+//! Shows that every guard refuses some plan. Several guards share a kind of refusal, and an earlier
+//! guard can hide a later one, so each case names its guard and runs it alone too.
+
+mod common;
+mod host_edits;
+mod members;
+mod repairs;
+mod settings;
+
+use std::collections::BTreeSet;
+
+use super::{proposed, rewrite};
+use crate::change::{Kind, Plan, Proposed, Stage};
+use crate::guard::{Refusal, guard, guards_at, guards_for};
+use crate::guarding::input::GuardInput;
+use crate::kinds::definition::Guard;
+use crate::plan::tests::world::World;
+use crate::removed_nodes::{in_effect, leaving};
+
+/// A plan with the cluster that it is for.
+struct Proposal {
+    world: World,
+    plan: Plan<Proposed>,
+}
+
+impl From<World> for Proposal {
+    fn from(world: World) -> Self {
+        Self { plan: proposed(&world), world }
+    }
+}
+
+impl Proposal {
+    fn run_all_guards(&self) -> Result<(), Refusal> {
+        guard(self.plan.clone(), &self.world.desired, &self.world.observed).map(drop)
+    }
+
+    /// Returns the refusal of one guard, or else why there is none.
+    fn refusal_of(&self, name: &str) -> Result<Refusal, String> {
+        let World { desired, observed } = &self.world;
+        let desired = in_effect(desired, observed);
+        let leaving = leaving(&desired, observed);
+        let input = GuardInput::read(&self.plan, &desired, &leaving, observed)
+            .map_err(|refusal| format!("the plan is refused before any guard runs: {refusal:?}"))?;
+        let named = guards_for(&self.plan.stages).find(|guard| guard.name() == name);
+        let named = named.ok_or("no such guard applies to the plan")?;
+        (named.check)(&input).err().ok_or_else(|| "the guard accepts the plan".to_owned())
+    }
+}
+
+/// Breaks a plan, or changes the cluster after the planning.
+type Fault = fn(&mut World, &mut Vec<Stage>);
+
+/// A plan that all guards accept, and a fault for which one guard must refuse it.
+struct Case {
+    guard: &'static str,
+    /// A part of the refusal's debug output, such as the name of its variant.
+    refusal: &'static str,
+    proposal: Proposal,
+    fault: Fault,
+}
+
+fn case(
+    guard: &'static str,
+    refusal: &'static str,
+    valid: impl Into<Proposal>,
+    fault: Fault,
+) -> Case {
+    Case { guard, refusal, proposal: valid.into(), fault }
+}
+
+impl Case {
+    fn run(self) -> Result<(), String> {
+        let mut proposal = self.proposal;
+        if let Err(refusal) = proposal.run_all_guards() {
+            return Err(format!("the plan is refused even without the fault: {refusal:?}"));
+        }
+        (self.fault)(&mut proposal.world, &mut proposal.plan.stages);
+        let refusal = format!("{:?}", proposal.refusal_of(self.guard)?);
+        if !refusal.contains(self.refusal) {
+            return Err(format!("the guard refuses with {refusal}"));
+        }
+        if proposal.run_all_guards().is_ok() {
+            return Err("the guard refuses, but the plan is accepted".to_owned());
+        }
+        Ok(())
+    }
+}
+
+/// Lists the cases of one subject.
+type Table = fn() -> Vec<Case>;
+
+fn all_cases() -> impl Iterator<Item = Case> {
+    let files =
+        [common::TABLES, members::TABLES, settings::TABLES, repairs::TABLES, host_edits::TABLES];
+    files.into_iter().flatten().flat_map(|table| table())
+}
+
+fn all_guard_names() -> impl Iterator<Item = &'static str> {
+    Kind::ALL.iter().copied().flat_map(guards_at).map(Guard::name)
+}
+
+/// Replaces a text in the corosync.conf of every stage.
+fn replace(stages: &mut [Stage], old: &str, new: &str) {
+    for stage in stages {
+        rewrite(&mut stage.config, |text| text.replace(old, new));
+    }
+}
+
+#[test]
+fn each_case_is_refused_by_its_guard() {
+    let mut failures = Vec::new();
+    for case in all_cases() {
+        let title = format!("{} ({})", case.guard, case.refusal);
+        if let Err(why) = case.run() {
+            failures.push(format!("{title}: {why}"));
+        }
+    }
+    assert!(failures.is_empty(), "{}", failures.join("\n"));
+}
+
+#[test]
+fn every_guard_has_a_case() {
+    let covered: BTreeSet<_> = all_cases().map(|case| case.guard).collect();
+    let missing: Vec<_> = all_guard_names().filter(|name| !covered.contains(name)).collect();
+    assert!(missing.is_empty(), "add a case for {missing:?} beside {}", file!());
+}
+
+/// Cases and waivers identify a guard by its name.
+#[test]
+fn no_two_guards_have_the_same_name() {
+    let mut seen = BTreeSet::new();
+    for name in all_guard_names() {
+        assert!(seen.insert(name), "two guards are named {name}");
+    }
+}
