@@ -1,9 +1,10 @@
 //! Builds the previous release from the repository's history, as the starting point of upgrade
 //! tests.
 //!
-//! Until the first release, a fixed commit takes its place. Its binaries are built once and stored
-//! in the [`crate::cache`]. The build reuses the dependencies that this tree has already compiled.
+//! Its binaries are built once and stored in the [`crate::cache`]. The build reuses the
+//! dependencies that this tree has already compiled.
 
+use std::ffi::OsStr;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -72,15 +73,16 @@ const PACKAGES: [&str; 2] = ["pvecm-agent", "pvecm-server"];
 fn build(entry: &Path) -> Result<()> {
     let (source, target) = (entry.join("source"), entry.join("target"));
     check_out(&source)?;
+    let cargo = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
     // The whole workspace and an example select the same features of the dependencies as a build
     // with tests does.
-    let mut build = cargo(&source, &target)?;
+    let mut build = build_command(cargo, &source, &target)?;
     build.args(["build", "--quiet", "--locked", "--workspace", "--example=generate"]);
     build.args(PROGRAMS.iter().chain(&PACKAGES).chain(&["xtask"]).flat_map(|name| ["--bin", name]));
     command::run(&mut build).context("could not build the previous release")?;
-    let mut pack = Command::new(target.join("debug/xtask"));
-    // Everything is already built, so xtask runs `/bin/true` in place of cargo.
-    pack.arg("package").env("CARGO", "true").env("CARGO_TARGET_DIR", &target);
+    // xtask calls cargo too, for example to collect the licences of the linked crates.
+    let mut pack = build_command(target.join("debug/xtask"), &source, &target)?;
+    pack.arg("package");
     let agent = command::run(&mut pack).context("could not package the previous release")?;
     // xtask prints the agent's path. The server's differs only in the package's name.
     let agent = Path::new(agent.trim());
@@ -97,26 +99,25 @@ fn build(entry: &Path) -> Result<()> {
     Ok(fs::remove_dir_all(source)?)
 }
 
-/// Builds a cargo command that reuses this tree's compiled dependencies, and does not overwrite
+/// A command under which cargo reuses this tree's compiled dependencies, and does not overwrite
 /// this tree's own crates.
-fn cargo(source: &Path, target: &Path) -> Result<Command> {
+fn build_command(program: impl AsRef<OsStr>, source: &Path, target: &Path) -> Result<Command> {
     let compiled = binaries::directory()?;
     let compiled = compiled.parent().context("the directory of the binaries has no parent")?;
-    let cargo = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
-    let mut cargo = Command::new(cargo);
-    cargo.current_dir(source);
-    cargo.env("CARGO_TARGET_DIR", target).env("CARGO_BUILD_BUILD_DIR", compiled);
+    let mut build = Command::new(program);
+    build.current_dir(source);
+    build.env("CARGO_TARGET_DIR", target).env("CARGO_BUILD_BUILD_DIR", compiled);
     // The crates of both trees have the same names and may have the same version. Cargo keeps the
     // artifacts of a workspace wrapper apart from those built without one, and `env` only runs
     // rustc.
-    cargo.env("RUSTC_WORKSPACE_WRAPPER", "/usr/bin/env");
+    build.env("RUSTC_WORKSPACE_WRAPPER", "/usr/bin/env");
     // `cargo test` sets these for a scenario. If they are inherited, ring and its dependents are
     // rebuilt.
     for (name, _) in std::env::vars_os() {
         let text = name.to_string_lossy();
         if text.starts_with("CARGO_PKG_") || text.starts_with("CARGO_MANIFEST_") {
-            cargo.env_remove(&name);
+            build.env_remove(&name);
         }
     }
-    Ok(cargo)
+    Ok(build)
 }

@@ -119,8 +119,8 @@ fn helm_installs_upgrades_and_leaves_clusters_alone() -> Result<()> {
     operator.kill()?;
     helm(&lab, &["upgrade", RELEASE, &chart])?;
     operator.start_installed()?;
-    // The CRDs are upgraded first, because the previous ones lack fields that the current agents
-    // report.
+    // The CRDs are upgraded first, because the previous ones may lack fields that the current
+    // agents report.
     lab.install_agents()?;
     apply_sample(&lab, "three-nodes.yaml")?;
     wait_ready(&lab, Duration::from_secs(120))?;

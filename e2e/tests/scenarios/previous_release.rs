@@ -6,7 +6,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use pvecm_compat::FIRST;
+use pvecm_compat::{FIRST, SECOND};
 use pvecm_e2e::chart::{self, RELEASE};
 use pvecm_e2e::lab::{Lab, Level, Options};
 use pvecm_e2e::previous_release::{Previous, released_chart};
@@ -58,9 +58,23 @@ fn each_component_works_with_the_previous_release() -> Result<()> {
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
 fn the_agent_reports_under_the_crds_of_the_first_release() -> Result<()> {
-    let options = Options { hosts: 1, level: Level::Bare, ..Options::scenario("first-crds") };
+    status_under_crds_of(FIRST, "first-crds").map(drop)
+}
+
+/// The agent leaves out only the fields that these CRDs lack.
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn the_agent_reports_under_the_crds_of_the_second_release() -> Result<()> {
+    let status = status_under_crds_of(SECOND, "second-crds")?;
+    ensure!(status["features"].is_array(), "the agent reports no features: {status}");
+    Ok(())
+}
+
+/// Returns what the present agent reports after the CRDs of a release have rejected its status.
+fn status_under_crds_of(release: &str, lab_name: &str) -> Result<Value> {
+    let options = Options { hosts: 1, level: Level::Bare, ..Options::scenario(lab_name) };
     let lab = Lab::up(options, &mut |_| ())?;
-    helm(&lab, &["install", RELEASE, &released_chart(FIRST).display().to_string()])?;
+    helm(&lab, &["install", RELEASE, &released_chart(release).display().to_string()])?;
     kubectl(&lab, &["wait", "--for=condition=Established", "crd", "--all", "--timeout=30s"])?;
     lab.install_agents()?;
     kubectl(
@@ -69,7 +83,7 @@ fn the_agent_reports_under_the_crds_of_the_first_release() -> Result<()> {
     )?;
     let journal = lab.host("n1")?.run(&["journalctl", "--unit=pvecm-agent"])?;
     ensure!(journal.contains("CRD is older than this agent"), "no field was rejected:\n{journal}");
-    Ok(())
+    Ok(get(&lab, &["pvehost", "n1"])?["status"].take())
 }
 
 /// An upgrade in the wrong order: the present agent under the previous CRDs and operator, and back.

@@ -11,7 +11,7 @@ use crate::command;
 /// The commit that this tree stays compatible with. It is built unchanged, so its agent reports the
 /// version that the planner compares on real hosts. That may be this tree's version too: tell the
 /// agents apart by their binaries.
-pub const COMMIT: &str = "485d7cfc7a3dc2607738a8d16f299ca53415c469";
+pub const COMMIT: &str = "d7d065f0e9988c62bd4006b9de47ba43a3969b27";
 
 /// Extracts the commit's files, with the present time so that cargo reuses no crate of another
 /// previous version.

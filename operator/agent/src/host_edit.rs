@@ -193,3 +193,30 @@ fn restore(host: &Host, record: Record, why: String) -> Result<(), HostError> {
     };
     store(host, RECORD, &Record { state, ..record })
 }
+
+#[cfg(test)]
+mod tests {
+    use pvecm_compat::{HOST_EDIT_RELEASES, stored};
+    use pvecm_crds::cases::lost;
+    use serde_json::Value;
+
+    use super::*;
+
+    /// Each line has the bytes of one file.
+    fn assert_round_trips<T: DeserializeOwned + Serialize>(lines: &str) {
+        for line in lines.lines() {
+            let released: Value = serde_json::from_str(line).unwrap();
+            let read: T = serde_json::from_str(line).unwrap();
+            assert_eq!(lost(&released, &serde_json::to_value(read).unwrap()), [""; 0]);
+        }
+    }
+
+    /// The last record stays on the host. If it could not be read, no edit would start or roll back.
+    #[test]
+    fn the_requests_and_records_of_released_agents_round_trip() {
+        for release in HOST_EDIT_RELEASES {
+            assert_round_trips::<Request>(&stored(release, "host-edit/requests.jsonl"));
+            assert_round_trips::<Record>(&stored(release, "host-edit/records.jsonl"));
+        }
+    }
+}

@@ -11,20 +11,27 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 /// The previous version, which is also the name of its directory in `stored/`.
-pub const PREVIOUS: &str = "485d7cfc";
+pub const PREVIOUS: &str = "d7d065f0";
 
 /// The first release. Agents still report their status under its CRDs.
 pub const FIRST: &str = "c930d4d";
 
+/// The second release. Agents still report their status under its CRDs.
+pub const SECOND: &str = "485d7cfc";
+
 /// The versions whose directory in `stored/` has the agent's files and messages.
-pub const RELEASES: [&str; 2] = [FIRST, PREVIOUS];
+pub const RELEASES: [&str; 3] = [FIRST, SECOND, PREVIOUS];
+
+/// The versions whose directory in `stored/` also has the files of host edits, a bulletin and a
+/// catalog.
+pub const HOST_EDIT_RELEASES: [&str; 1] = [PREVIOUS];
 
 /// The versions whose directory in `stored/` has the files of the standalone server.
-pub const SERVER_RELEASES: [&str; 1] = [PREVIOUS];
+pub const SERVER_RELEASES: [&str; 2] = [SECOND, PREVIOUS];
 
 /// Every version that has a directory in `stored/`, the oldest first. API objects outlive several
 /// upgrades.
-pub const VERSIONS: [&str; 3] = ["8a54704", FIRST, PREVIOUS];
+pub const VERSIONS: [&str; 4] = ["8a54704", FIRST, SECOND, PREVIOUS];
 
 /// If this variable is set, [`assert_kept`] adds the present names to the list. It never removes
 /// one.

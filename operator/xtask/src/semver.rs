@@ -82,8 +82,7 @@ fn document(workspace: &Path, directory: &Path, version: &str) -> Result<PathBuf
     };
     // Cargo cannot tell the crates of the two workspaces apart.
     run(&["clean"])?;
-    // The previous pvecm-crds needs kube's client, which only its workspace's other crates enable.
-    run(&["doc", "--no-deps", "--lib", "--all-features", "--features=kube/client"])?;
+    run(&["doc", "--no-deps", "--lib", "--all-features"])?;
     let output = directory.join(version);
     if output.exists() {
         fs::remove_dir_all(&output)?;

@@ -224,3 +224,21 @@ impl Notifications {
         });
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use pvecm_compat::{HOST_EDIT_RELEASES, stored};
+    use pvecm_crds::cases::lost;
+    use serde_json::Value;
+
+    use super::Envelope;
+
+    #[test]
+    fn the_bulletins_of_released_agents_round_trip() {
+        for release in HOST_EDIT_RELEASES {
+            let released: Value = serde_json::from_str(&stored(release, "bulletin.json")).unwrap();
+            let read: Envelope = serde_json::from_value(released.clone()).unwrap();
+            assert_eq!(lost(&released, &serde_json::to_value(read).unwrap()), [""; 0]);
+        }
+    }
+}

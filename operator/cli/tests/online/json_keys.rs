@@ -8,7 +8,8 @@ use crate::plugin::Plugin;
 use crate::server::{Server, stored_objects};
 
 /// Each command with the arguments that together make it print all of its JSON keys.
-const RUNS: [(&str, &[&str]); 12] = [
+const RUNS: [(&str, &[&str]); 14] = [
+    ("check", &[""]),
     ("conf show", &["device.conf", "odd.conf", "invalid.conf"]),
     ("conf lint", &["trap.conf"]),
     ("conf lint --explain", &["comment-in-value"]),
@@ -25,6 +26,7 @@ const RUNS: [(&str, &[&str]); 12] = [
     ("explain --reason", &["NotQuorate"]),
     ("plan", &["prod"]),
     ("status", &["prod"]),
+    ("status --history", &["prod"]),
     ("status --links", &["prod --measure"]),
     ("whatif", &["prod", "--conf odd.conf --lose n1", "--conf two-node.conf", "--conf split.conf"]),
 ];
@@ -75,6 +77,18 @@ fn plugin() -> Plugin {
     plugin
 }
 
+/// The comparison of n1 with a copy that is in no cluster and defines an alias differently.
+fn merge_check_output() -> Value {
+    let objects = stored_objects();
+    let named = |name: &str| objects.iter().find(|object| object["metadata"]["name"] == name);
+    let [cluster, member, mut copy] = ["prod", "n1", "n1"].map(|name| named(name).unwrap().clone());
+    copy["metadata"]["name"] = "copy".into();
+    copy["status"]["cluster"] = Value::Null;
+    copy["status"]["catalog"]["definitions"][0]["settings"][0] = "cidr=10.0.5.2".into();
+    let plugin = Plugin::new(&Server::with(vec![cluster, member, copy]).url());
+    printed(&plugin, "merge-check copy prod")
+}
+
 /// The JSON that the plugin prints for a command line.
 fn printed(plugin: &Plugin, line: &str) -> Value {
     let output = plugin.run(&format!("{line} --output json"));
@@ -95,5 +109,9 @@ fn json_output_keeps_its_keys() {
         let keys = names::keys(&format!("{command}: "), &printed(&plugin, command));
         present.extend(keys.into_iter().filter(|key| key.matches('.').count() <= 2));
     }
+    present.extend(names::keys("merge-check: ", &merge_check_output()));
+    // The deeper keys are version numbers.
+    let versions = names::keys("version: ", &printed(&plugin, "version"));
+    present.extend(versions.into_iter().filter(|key| key.matches('.').count() == 1));
     assert_kept("json-keys", present);
 }

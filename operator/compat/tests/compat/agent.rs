@@ -8,7 +8,9 @@ use pvecm_agent::api::read_bootstrap;
 use pvecm_agent::encryption::SealingKey;
 use pvecm_agent::ledger_file::LedgerFile;
 use pvecm_agent::ports::BlockRecord as _;
-use pvecm_compat::{RELEASES, stored, stored_path};
+use pvecm_compat::{HOST_EDIT_RELEASES, RELEASES, stored, stored_path};
+use pvecm_core::catalog::Catalog;
+use pvecm_core::host_files::{RENAMING, renaming};
 use pvecm_core::protocol::Message;
 use pvecm_crds::yaml;
 use serde_json::Value;
@@ -85,5 +87,22 @@ fn the_message_of_every_phase_round_trips() {
         let mut phases: Vec<_> = lines.lines().map(|line| read(line).phase).collect();
         phases.dedup_by_key(|phase| std::mem::discriminant(phase));
         assert_eq!(phases.len(), 10);
+    }
+}
+
+#[test]
+fn a_rename_that_a_released_agent_began_is_found() {
+    for release in HOST_EDIT_RELEASES {
+        let files = [(RENAMING, stored(release, "host-edit/renaming"))].into();
+        let [from, to] = renaming(&files).unwrap();
+        assert_eq!([from.as_str(), to.as_str()], ["n1", "b1"]);
+    }
+}
+
+/// A host stores its catalog before it joins with its guests, and reads it again for the import.
+#[test]
+fn the_staged_catalog_round_trips() {
+    for release in HOST_EDIT_RELEASES {
+        read_whole::<Catalog>(&json(release, "catalog.json"));
     }
 }

@@ -7,6 +7,7 @@ use pvecm_core::conf::lint::{self, Effect, Reader};
 use pvecm_core::conf::{Dialect, Reload};
 use pvecm_core::datacenter;
 use pvecm_core::guard::Refusal;
+use pvecm_core::health::Code;
 use pvecm_core::plan::Blocker;
 use pvecm_crds::condition::{kind, reason};
 use pvecm_crds::{PveCluster, install};
@@ -42,6 +43,7 @@ fn conditions_keep_their_types_and_reasons() {
         kind::APPLIED,
         kind::CONNECTED,
         kind::DRIFTED,
+        kind::HEALTHY,
         kind::HOSTS_CONNECTED,
         kind::KEYS_SHARED,
         kind::LINKS_HEALTHY,
@@ -55,6 +57,11 @@ fn conditions_keep_their_types_and_reasons() {
     let pages = Blocker::PAGES.iter().chain(Refusal::PAGES).chain(reason::PAGES);
     let reasons = pages.map(|page| format!("reason {}", page.reason));
     assert_kept("reasons", reasons.chain(types.map(|name| format!("type {name}"))));
+}
+
+#[test]
+fn problems_keep_their_codes() {
+    assert_kept("problem-codes", Code::ALL.iter().map(|code| code.name().to_owned()));
 }
 
 #[test]
