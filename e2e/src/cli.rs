@@ -7,7 +7,9 @@ use std::time::Instant;
 use std::{fs, io, thread};
 
 use anyhow::{Context, Result};
-use clap::{Parser, Subcommand};
+use clap::{Parser, Subcommand, ValueEnum};
+use pvecm_e2e::hosts::own_kernel::control;
+use pvecm_e2e::hosts::{Layout, interfaces};
 use pvecm_e2e::network::{self, Network};
 use pvecm_e2e::previous_release::Previous;
 use pvecm_e2e::state::StateDir;
@@ -37,6 +39,10 @@ enum Action {
         /// Number of additional hosts that run corosync-qnetd, named w1, w2, ...
         #[arg(long, default_value_t = 0)]
         witnesses: u8,
+        /// Give a node its own kernel, as in `n3=bond`. The layouts are bond, vlans and
+        /// open-vswitch, and `lab interfaces` applies them. Can be repeated.
+        #[arg(long, value_name = "NODE=LAYOUT", value_parser = node_and_layout)]
+        own_kernel: Vec<(String, Layout)>,
         /// Start only the control plane and the hosts, without the operator and the agents.
         #[arg(long)]
         bare: bool,
@@ -81,6 +87,8 @@ enum Action {
     },
     /// Start or restart the installed operator. The lab has no kubelet to do this.
     Kubelet,
+    /// Let ifupdown2 manage the nodes' interfaces. Only the management addresses remain.
+    Interfaces,
     /// Cut a host's power, which kills all its processes at once.
     Crash {
         /// Host name.
@@ -128,6 +136,16 @@ enum Action {
         #[arg(long)]
         way_out: bool,
     },
+    /// Accept commands inside a host with its own kernel. For internal use.
+    #[command(hide = true)]
+    ServeCommands,
+    /// Send a command to a host with its own kernel. For internal use.
+    #[command(hide = true)]
+    SendCommand {
+        /// Command and its arguments.
+        #[arg(last = true, required = true)]
+        command: Vec<String>,
+    },
     /// Forward connections to an external API server. For internal use.
     #[command(hide = true)]
     Relay {
@@ -147,12 +165,21 @@ impl Arguments {
         let name = self.name.as_deref().unwrap_or(default_name);
         match self.action {
             Action::Demo => demo::run(name)?,
-            Action::Up { hosts, witnesses, bare, use_cluster, bound } => {
+            Action::Up { hosts, witnesses, own_kernel, bare, use_cluster, bound } => {
                 let level = if bare { Level::Bare } else { Level::Full };
                 let lifetime = if bound { Lifetime::Bound } else { Lifetime::Detached };
                 let use_cluster = use_cluster.then(kubeconfig).transpose()?;
                 let name = name.to_owned();
-                up(Options { name, hosts, witnesses, debian: None, level, lifetime, use_cluster })?;
+                up(Options {
+                    name,
+                    hosts,
+                    witnesses,
+                    own_kernel,
+                    debian: None,
+                    level,
+                    lifetime,
+                    use_cluster,
+                })?;
             }
             Action::Down => Lab::down(name)?,
             Action::Render => render()?,
@@ -161,6 +188,9 @@ impl Arguments {
                 supervisor::serve(&StateDir::of(name)?, Life { bound, way_out })?;
             }
             Action::Relay { listen, to } => relay::serve(listen, to)?,
+            Action::ServeCommands => control::serve()?,
+            Action::SendCommand { command } => return control::send(command).map(ExitCode::from),
+            Action::Interfaces => install_interfaces(&Lab::open(name)?)?,
             Action::Status => status(&Lab::open(name)?)?,
             Action::Exec { host, command } => {
                 let argv: Vec<&str> = command.iter().map(String::as_str).collect();
@@ -186,6 +216,16 @@ impl Arguments {
         }
         Ok(ExitCode::SUCCESS)
     }
+}
+
+fn node_and_layout(text: &str) -> Result<(String, Layout), String> {
+    let usage = "use NODE=bond, NODE=vlans or NODE=open-vswitch";
+    let (node, layout) = text.split_once('=').ok_or(usage)?;
+    Ok((node.to_owned(), Layout::from_str(layout, false).map_err(|_| usage)?))
+}
+
+fn install_interfaces(lab: &Lab) -> Result<()> {
+    lab.hosts().iter().filter(|host| !host.is_witness()).try_for_each(interfaces::install)
 }
 
 /// Returns the file that KUBECONFIG names. A list of files is not supported.

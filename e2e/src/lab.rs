@@ -1,20 +1,22 @@
 //! Starts and stops a lab, and gives scenarios and the command line handles on its parts.
 
+mod options;
+
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::thread;
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
-use pvecm_lab_tools::debian::{self, Release};
-use serde::{Deserialize, Serialize};
+use pvecm_lab_tools::debian;
 
+pub use self::options::{Level, Lifetime, Options};
 use crate::agents;
 use crate::controlplane::ControlPlane;
 use crate::etcd::Etcd;
 use crate::hosts::disk::Layers;
 use crate::hosts::overlay::Overlay;
 use crate::hosts::root::Programs;
-use crate::hosts::{Host, Machine, hosts_file, machines};
+use crate::hosts::{Host, Machine, hosts_file};
 use crate::network;
 use crate::operator::Operator;
 use crate::previous_release::Previous;
@@ -24,78 +26,6 @@ use crate::supervisor::{Life, Supervisor};
 /// The maximum number of hosts: a cluster of sixteen, and one that joins it. With many more,
 /// corosync misses its timeouts on two cores.
 const MAX_HOSTS: u8 = 17;
-
-/// How much of a lab to bring up.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub enum Level {
-    /// Hosts with nothing but Debian's own packages, and networks.
-    Debian,
-    /// Networks, and hosts with pmxcfs and the recorder, which logs quorum and membership.
-    Hosts,
-    /// Hosts and a control plane, without the operator and the agents.
-    Bare,
-    /// A complete lab, with the operator running and the agents enrolled.
-    Full,
-}
-
-/// When a lab stops.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Lifetime {
-    /// The lab runs until `down`, even after the process that started it has exited.
-    Detached,
-    /// The lab stops when the process that started it exits or is killed.
-    Bound,
-}
-
-/// The options of a lab.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Options {
-    /// The name, which distinguishes labs on the same machine.
-    pub name: String,
-    /// Number of hosts `n1`, `n2`, ...
-    pub hosts: u8,
-    /// Number of additional hosts `w1`, `w2`, ... with plain Debian (witnesses).
-    pub witnesses: u8,
-    /// The hosts' Debian release. `None`: the one that `PVECM_DEBIAN` names, or else Debian 13.
-    #[serde(skip)]
-    pub debian: Option<Release>,
-    /// How much to bring up.
-    pub level: Level,
-    /// When the lab stops.
-    pub lifetime: Lifetime,
-    /// The kubeconfig of an external cluster to use instead of the lab's own control plane.
-    pub use_cluster: Option<PathBuf>,
-}
-
-/// The variable that sets [`Options::use_cluster`] for all scenarios.
-const USE_CLUSTER_VARIABLE: &str = "PVECM_USE_CLUSTER";
-
-impl Options {
-    /// Returns the options for a complete lab of three hosts for one scenario. `PVECM_LAB` is
-    /// prefixed to the name, so that two test runs can share a machine.
-    #[must_use]
-    pub fn scenario(name: &str) -> Self {
-        let run = std::env::var("PVECM_LAB").ok().filter(|run| !run.is_empty());
-        Self {
-            name: run.map_or_else(|| name.to_owned(), |run| format!("{run}-{name}")),
-            hosts: 3,
-            witnesses: 0,
-            debian: None,
-            level: Level::Full,
-            lifetime: Lifetime::Bound,
-            use_cluster: std::env::var_os(USE_CLUSTER_VARIABLE).map(PathBuf::from),
-        }
-    }
-
-    fn release(&self) -> Result<Release> {
-        self.debian.map_or_else(Release::from_environment, Ok)
-    }
-
-    /// Returns the external cluster's kubeconfig, if one is set and this lab needs a control plane.
-    fn external_kubeconfig(&self) -> Option<&Path> {
-        self.use_cluster.as_deref().filter(|_| self.level >= Level::Bare)
-    }
-}
 
 /// The sources of the hosts' disks.
 struct Disk {
@@ -129,6 +59,7 @@ impl Lab {
         if let Ok(limit) = fs::read_to_string("/proc/sys/fs/inotify/max_user_instances") {
             check_inotify_limit(options.hosts, limit.trim().parse()?)?;
         }
+        let machines = options.machines()?;
         let release = options.release()?;
         if let Some(why) = release.incompatibility()?.filter(|_| options.level >= Level::Hosts) {
             bail!(why);
@@ -142,7 +73,6 @@ impl Lab {
         let bound = options.lifetime == Lifetime::Bound;
         let way_out = options.external_kubeconfig().is_some();
         let supervisor = start_supervisor(&state, Life { bound, way_out })?;
-        let machines = machines(options.hosts, options.witnesses);
         let lab = Self { options, state, supervisor, machines };
         match lab.bring_up(&disk, progress) {
             Ok(()) => Ok(lab),
@@ -160,7 +90,7 @@ impl Lab {
         let text = fs::read(state.join("lab.json")).context("could not read the lab's options")?;
         let mut options: Options = serde_json::from_slice(&text)?;
         options.lifetime = Lifetime::Detached;
-        let machines = machines(options.hosts, options.witnesses);
+        let machines = options.machines()?;
         Ok(Self { options, state, supervisor, machines })
     }
 
@@ -244,6 +174,10 @@ impl Lab {
             host.create(layers)?;
             host.power_on()?;
         }
+        // A kernel that boots takes a whole core, and the API server would miss its deadline.
+        for host in self.hosts().iter().filter(|host| host.has_own_kernel()) {
+            host.wait_until_booted()?;
+        }
         if self.options.level >= Level::Bare {
             progress("starting the Kubernetes control plane");
             self.control_plane()?.start()?;
@@ -264,7 +198,7 @@ impl Lab {
             }
             self.install_agents()?;
         }
-        Ok(())
+        self.hosts().iter().try_for_each(Host::sync)
     }
 
     /// Installs corosync-qdevice on the nodes and corosync-qnetd on the witnesses. Neither Proxmox
@@ -293,7 +227,7 @@ impl Lab {
     }
 
     /// Runs `install` on all hosts in parallel, because dpkg spends most of its time in fsync.
-    fn on_every_host(&self, install: impl Fn(&Host<'_>) -> Result<()> + Sync) -> Result<()> {
+    pub fn on_every_host(&self, install: impl Fn(&Host<'_>) -> Result<()> + Sync) -> Result<()> {
         let hosts = self.hosts();
         thread::scope(|scope| {
             let install = &install;
@@ -319,7 +253,8 @@ impl Lab {
         if self.options.witnesses > 0 {
             host.apt_install(&[qdevice_package(&host)])?;
         }
-        agents::install(&self.supervisor, &self.control_plane()?, &host)
+        agents::install(&self.supervisor, &self.control_plane()?, &host)?;
+        host.sync()
     }
 
     /// Runs `kubectl pvecm host enrol` for a host with extra arguments, and returns its output.

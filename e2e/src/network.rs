@@ -102,6 +102,31 @@ pub fn create_nics(supervisor: &Supervisor, host: &str, number: u8) -> Result<()
         .with_context(|| format!("could not create the NICs of {host}"))
 }
 
+/// Hands a host's NICs over to its own kernel, by bridging each to a tap device. One more tap device
+/// gets `control_address`.
+pub(crate) fn create_taps(
+    supervisor: &Supervisor,
+    host: &str,
+    control_address: &str,
+) -> Result<()> {
+    // User Mode Linux drops frames that are still to be segmented, so large transfers would stall.
+    let up = "gso_max_segs 1 up";
+    let tap = |network| {
+        format!(
+            "addr flush dev {network}\nlink add br-{network} up type bridge mcast_snooping 0\n\
+             tuntap add tap-{network} mode tap\nlink set tap-{network} master br-{network} {up}\n\
+             link set {network} master br-{network}\n"
+        )
+    };
+    let batch = format!(
+        "{}tuntap add tap-control mode tap\naddr add {control_address} dev tap-control\n\
+         link set tap-control {up}\n",
+        Network::ALL.map(tap).concat()
+    );
+    ip_batch(supervisor, &["-n", host], &batch)
+        .with_context(|| format!("could not create the tap devices of {host}"))
+}
+
 /// Connects or disconnects a host's cable. A disconnected NIC loses its carrier.
 pub fn set_cable(supervisor: &Supervisor, host: &str, network: Network, up: bool) -> Result<()> {
     let state = if up { "up" } else { "down" };

@@ -39,6 +39,7 @@ pub fn run(name: &str) -> Result<()> {
         level: Level::Full,
         lifetime: Lifetime::Detached,
         use_cluster: None,
+        own_kernel: Vec::new(),
     };
     let mut result = Ok(());
     let lab = Lab::up(options, &mut |step| result = printer.line(step))?;

@@ -1,10 +1,11 @@
 //! The read-only layers below a host's disk. Nodes and witnesses have different ones.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use anyhow::Result;
-use pvecm_lab_tools::debian::{Release, Roots};
+use pvecm_lab_tools::debian::{self, Release, Roots};
 
+use super::Host;
 use super::overlay::Overlay;
 use super::root::{self, Programs};
 use crate::state::StateDir;
@@ -48,11 +49,13 @@ impl Layers {
     }
 
     /// The layers of a host, the top one first.
-    pub(super) fn below(&self, is_witness: bool) -> [&Path; 2] {
-        if is_witness {
-            [&self.witness, &self.roots.debian]
+    pub(super) fn below(&self, host: &Host<'_>) -> Result<[PathBuf; 2]> {
+        Ok(if host.is_witness() {
+            [self.witness.clone(), self.roots.debian.clone()]
+        } else if host.has_own_kernel() {
+            [self.node.clone(), debian::root_with_kernel(&self.roots)?]
         } else {
-            [&self.node, &self.roots.node]
-        }
+            [self.node.clone(), self.roots.node.clone()]
+        })
     }
 }

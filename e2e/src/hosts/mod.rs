@@ -1,12 +1,14 @@
-//! The hosts: Debian roots that boot a real systemd in systemd-nspawn.
+//! The hosts: Debian roots that boot a real systemd in systemd-nspawn or on their [`own_kernel`].
 //!
-//! A host's disk is the upper directory of its overlay, and survives a crash or power-off. Its NICs
-//! are in a separate network namespace ([`crate::network`]).
+//! A container's disk is the upper directory of its overlay, and survives a crash or power-off. Its
+//! NICs are in a separate network namespace ([`crate::network`]).
 
+mod container;
 mod daemons;
 pub mod disk;
 pub mod interfaces;
 pub mod overlay;
+pub mod own_kernel;
 pub mod root;
 
 use std::fs;
@@ -20,6 +22,7 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
 use self::disk::Layers;
+pub use self::interfaces::Layout;
 use crate::command::{self, Output};
 use crate::network::{self, Network};
 use crate::state::StateDir;
@@ -28,9 +31,6 @@ use crate::wait::wait_until;
 
 /// The last address byte of the first witness (corosync-qnetd host), well above those of the nodes.
 pub const WITNESS_NUMBER: u8 = 101;
-
-/// SIGRTMIN+4, which makes systemd power off when it runs as PID 1.
-const POWER_OFF: i32 = 34 + 4;
 
 /// Gives host `$1` its own host keys and its own key for root, as Proxmox VE's installer does. The
 /// RSA keys are shorter than the real ones, which take seconds to generate.
@@ -46,13 +46,20 @@ pub struct Machine {
     pub name: String,
     /// The last byte of its addresses.
     pub number: u8,
+    /// Its layout if it has its own kernel, or `None` for a container.
+    pub own_kernel: Option<Layout>,
 }
 
 /// Lists the machines of a lab with the given numbers of hosts and witnesses.
 #[must_use]
 pub fn machines(hosts: u8, witnesses: u8) -> Vec<Machine> {
-    let nodes = (1..=hosts).map(|number| Machine { name: format!("n{number}"), number });
-    let witness = |at| Machine { name: format!("w{}", at + 1), number: WITNESS_NUMBER + at };
+    let nodes =
+        (1..=hosts).map(|number| Machine { name: format!("n{number}"), number, own_kernel: None });
+    let witness = |at| Machine {
+        name: format!("w{}", at + 1),
+        number: WITNESS_NUMBER + at,
+        own_kernel: None,
+    };
     nodes.chain((0..witnesses).map(witness)).collect()
 }
 
@@ -92,6 +99,12 @@ impl<'lab> Host<'lab> {
         self.machine.number >= WITNESS_NUMBER
     }
 
+    /// Whether the host runs its own kernel, and is no container.
+    #[must_use]
+    pub fn has_own_kernel(&self) -> bool {
+        self.machine.own_kernel.is_some()
+    }
+
     /// The host's address in a network.
     #[must_use]
     pub fn address(&self, network: Network) -> String {
@@ -101,7 +114,15 @@ impl<'lab> Host<'lab> {
     /// Creates the host's disk and NICs without powering it on.
     pub fn create(&self, layers: &Layers) -> Result<()> {
         self.make_disk(layers)?;
-        network::create_nics(self.supervisor, self.name(), self.machine.number)
+        network::create_nics(self.supervisor, self.name(), self.machine.number)?;
+        if self.has_own_kernel() {
+            network::create_taps(
+                self.supervisor,
+                self.name(),
+                own_kernel::control::CLIENT_ADDRESS,
+            )?;
+        }
+        Ok(())
     }
 
     /// Replaces the disk with an empty one, as a reinstallation does. The host must be off.
@@ -124,7 +145,10 @@ impl<'lab> Host<'lab> {
         fs::set_permissions(&upper, fs::Permissions::from_mode(0o755))?;
         fs::create_dir_all(upper.join("etc"))?;
         fs::write(upper.join("etc/hostname"), format!("{}\n", self.name()))?;
-        let [layer, base] = layers.below(self.is_witness());
+        if self.has_own_kernel() {
+            own_kernel::write_files(self, &upper)?;
+        }
+        let [layer, base] = layers.below(self)?;
         let options = format!(
             "lowerdir={}:{},upperdir={},workdir={}",
             layer.display(),
@@ -138,8 +162,11 @@ impl<'lab> Host<'lab> {
         let mut keys = self.supervisor.enter("chroot");
         keys.arg(&merged).args(["sh", "-ec", MAKE_SSH_KEYS, "sh", self.name()]);
         command::run(keys.env("PATH", command::PATH))
-            .map(drop)
-            .with_context(|| format!("could not generate the SSH keys of {}", self.name()))
+            .with_context(|| format!("could not generate the SSH keys of {}", self.name()))?;
+        if self.has_own_kernel() {
+            own_kernel::make_image(self, &base)?;
+        }
+        Ok(())
     }
 
     /// Powers the host on and waits until its systemd has started everything.
@@ -152,20 +179,11 @@ impl<'lab> Host<'lab> {
     pub fn power_on(&self) -> Result<()> {
         let name = self.name();
         ensure!(!self.is_on()?, "{name} is already on");
-        let cgroups = self.lab.host_cgroups(name);
-        let mut script = Vec::new();
-        for dir in &cgroups {
-            fs::create_dir_all(dir)
-                .with_context(|| format!("could not create {}", dir.display()))?;
-            // If the hosts shared a cgroup, one host's systemd would kill the services of the
-            // others.
-            script.push(format!("echo 0 > {}/cgroup.procs", dir.display()));
-        }
-        // nspawn mounts /sys before it enters the namespace, and /sys/class/net must have its NICs.
-        script.push(format!("exec nsenter --net=/run/netns/{name} systemd-nspawn \"$@\""));
-        let script = script.join(" && ");
-        let mut argv: Vec<String> = ["sh", "-c", &script, "sh"].map(String::from).to_vec();
-        argv.extend(self.nspawn_arguments());
+        let argv = if self.has_own_kernel() {
+            own_kernel::prepare_boot(self)?
+        } else {
+            container::prepare_boot(self)?
+        };
         self.supervisor
             .start(&Process {
                 name: name.to_owned(),
@@ -179,7 +197,7 @@ impl<'lab> Host<'lab> {
 
     /// Waits until the host's systemd has started everything (failed units count as started).
     pub fn wait_until_booted(&self) -> Result<()> {
-        wait_until(Duration::from_secs(60), &format!("{} to boot", self.name()), || {
+        wait_until(self.boot_deadline(), &format!("{} to boot", self.name()), || {
             let output =
                 self.exec(&["systemctl", "is-system-running"]).map_err(|e| format!("{e:#}"))?;
             match output.stdout.trim() {
@@ -187,6 +205,11 @@ impl<'lab> Host<'lab> {
                 state => Err(format!("{state} {}", output.stderr.trim())),
             }
         })
+    }
+
+    /// How long a boot or a shutdown may take.
+    fn boot_deadline(&self) -> Duration {
+        Duration::from_secs(if self.has_own_kernel() { 300 } else { 60 })
     }
 
     /// Fails with the units' log unless the first boot has mounted and filled /etc/pve.
@@ -202,17 +225,34 @@ impl<'lab> Host<'lab> {
 
     /// Shuts the host down cleanly and waits until it is off.
     pub fn power_off(&self) -> Result<()> {
-        let leader = self.leader()?;
-        // SAFETY: kill(2) takes plain numbers; nix has no name for real-time signals.
-        let sent = unsafe { nix::libc::kill(leader, POWER_OFF) };
-        nix::errno::Errno::result(sent).context("could not signal the host")?;
-        self.supervisor.wait_for_end(self.name(), Duration::from_secs(60))
+        if self.has_own_kernel() {
+            // The host may be off before it has answered.
+            self.exec(&[
+                "systemctl",
+                "start",
+                "--no-block",
+                "--job-mode=replace-irreversibly",
+                "poweroff.target",
+            ])?;
+        } else {
+            container::request_power_off(self)?;
+        }
+        self.supervisor.wait_for_end(self.name(), self.boot_deadline())
     }
 
-    /// Cuts the host's power. All its processes are killed at once, and the disk is kept.
+    /// Cuts the host's power. All its processes are killed at once, and the disk is kept. A host
+    /// with its own kernel loses what it has not synced.
     pub fn crash(&self) -> Result<()> {
         kill(Pid::from_raw(self.leader()?), Signal::SIGKILL).context("could not kill the host")?;
         self.supervisor.wait_for_end(self.name(), Duration::from_secs(30))
+    }
+
+    /// Makes everything that was written so far survive a [`Self::crash`].
+    pub fn sync(&self) -> Result<()> {
+        if self.has_own_kernel() {
+            self.run(&["sync"])?;
+        }
+        Ok(())
     }
 
     /// Whether the host has power.
@@ -238,9 +278,9 @@ impl<'lab> Host<'lab> {
     /// Builds a command that runs `argv` on the host, for callers that handle its streams
     /// themselves.
     pub fn command(&self, argv: &[&str]) -> Result<Command> {
-        let mut command = Command::new("nsenter");
+        let mut command =
+            if self.has_own_kernel() { own_kernel::enter(self)? } else { container::enter(self)? };
         command
-            .args(["-t", &self.leader()?.to_string(), "--all", "--wdns=/root", "--"])
             .args(argv)
             .env_clear()
             .env("PATH", command::PATH)
@@ -273,7 +313,15 @@ impl<'lab> Host<'lab> {
 
     /// Disconnects the host's cable from a network.
     pub fn cut(&self, network: Network) -> Result<()> {
-        network::set_cable(self.supervisor, self.name(), network, false)
+        self.set_cable(network, false)
+    }
+
+    fn set_cable(&self, network: Network, up: bool) -> Result<()> {
+        network::set_cable(self.supervisor, self.name(), network, up)?;
+        if self.has_own_kernel() && self.is_on()? {
+            own_kernel::update_carrier(self, network)?;
+        }
+        Ok(())
     }
 
     /// Makes the switch drop packets to this host that are larger than `bytes`. The host's own MTU
@@ -284,7 +332,10 @@ impl<'lab> Host<'lab> {
 
     /// Reconnects the cable, and removes all firewall blocks on that network's NIC.
     pub fn heal(&self, network: Network) -> Result<()> {
-        network::set_cable(self.supervisor, self.name(), network, true)?;
+        self.set_cable(network, true)?;
+        if self.has_own_kernel() && !self.is_on()? {
+            return Ok(());
+        }
         self.iptables(&["-F", &chain(network)]).map(|_| ())
     }
 
@@ -311,16 +362,20 @@ impl<'lab> Host<'lab> {
         Ok(())
     }
 
-    /// Returns the PID of the host's init process in the machine's PID namespace.
+    /// Returns the PID of the host's init process in the machine's PID namespace. For a host with
+    /// its own kernel, it is the kernel's parent, whose /proc shows nothing of the host.
     pub fn leader(&self) -> Result<i32> {
         let off = || format!("{} is off (cargo xtask lab boot {0})", self.name());
-        let nspawn = self.supervisor.outer_pid(self.name()).with_context(off)?;
-        children(nspawn).first().copied().with_context(off)
+        let parent = self.supervisor.outer_pid(self.name()).with_context(off)?;
+        children(parent).first().copied().with_context(off)
     }
 
-    /// The rules are in the host's network namespace, so they survive a crash, like the cable
-    /// states.
+    /// A container's rules are in its network namespace, so they survive a crash, like the cable
+    /// states. A host with its own kernel forgets them.
     fn iptables(&self, arguments: &[&str]) -> Result<Output> {
+        if self.has_own_kernel() {
+            return self.exec(&[&["iptables", "-w"], arguments].concat());
+        }
         let mut ip = self.supervisor.enter("ip");
         ip.args(["netns", "exec", self.name(), "iptables", "-w"]).args(arguments);
         command::output(&mut ip)
@@ -328,28 +383,6 @@ impl<'lab> Host<'lab> {
 
     fn disk(&self, part: &str) -> PathBuf {
         self.lab.join("hosts").join(self.name()).join(part)
-    }
-
-    fn nspawn_arguments(&self) -> Vec<String> {
-        let name = self.name();
-        let mut arguments: Vec<String> = [
-            "--quiet",
-            "--register=no",
-            "--keep-unit",
-            "--bind=/dev/fuse",
-            "--capability=all",
-            "--link-journal=no",
-            "--resolv-conf=off",
-            "--timezone=off",
-            "--boot",
-        ]
-        .map(String::from)
-        .to_vec();
-        arguments.push(format!("--directory={}", self.disk("root").display()));
-        arguments.push(format!("--network-namespace-path=/run/netns/{name}"));
-        arguments.push(format!("--machine={name}"));
-        arguments.push(format!("--hostname={name}"));
-        arguments
     }
 }
 

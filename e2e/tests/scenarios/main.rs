@@ -49,6 +49,7 @@ mod migration_network;
 mod monitoring;
 mod networks;
 mod offline_validation;
+mod own_kernel;
 mod plugin_output;
 mod previous_release;
 mod qdevice;

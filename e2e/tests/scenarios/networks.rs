@@ -3,7 +3,6 @@
 use std::fs::File;
 use std::io::{Read as _, Write as _};
 use std::os::fd::AsRawFd as _;
-use std::process::Command;
 use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant};
@@ -11,13 +10,14 @@ use std::time::{Duration, Instant};
 use anyhow::{Context as _, Result, anyhow, ensure};
 use nix::libc;
 use nix::sched::{CloneFlags, setns};
-use pvecm_e2e::lab::Lab;
+use pvecm_e2e::hosts::Layout;
+use pvecm_e2e::lab::{Lab, Options};
 use pvecm_e2e::network::Network;
 use serde_json::json;
 
 use crate::support::{
-    apply, assert_undisturbed, changes, current_conf, formed, now_ms, report_skipped,
-    wait_connected, wait_ready, with_links,
+    apply, assert_undisturbed, changes, current_conf, formed, now_ms, wait_connected, wait_ready,
+    with_links,
 };
 
 const SOON: Duration = Duration::from_secs(90);
@@ -73,7 +73,7 @@ const INTERFACES: [Kind; 7] = [
 ];
 const TUN: &str = "a tun device";
 
-// Not every kernel has these interfaces, so each has its own test, which counts as skipped then.
+// Not every kernel has these interfaces, so their hosts run their own.
 const DUMMY: Kind = Kind {
     name: "a /32 on a dummy interface",
     setup: "ip link add test0 up type dummy",
@@ -106,44 +106,42 @@ const FIREWALLS: [Kind; 3] = [
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
 fn links_are_added_and_moved_on_common_networks() -> Result<()> {
-    add_and_move_on("networks", INTERFACES.iter().chain(&FIREWALLS))
+    add_and_move_on(&formed("networks")?, INTERFACES.iter().chain(&FIREWALLS))
 }
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
 fn a_link_is_added_and_moved_on_a_dummy_interface() -> Result<()> {
-    if_kernel_has("dummy", &DUMMY)
+    on_own_kernels("dummy", &DUMMY)
 }
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
 fn a_link_is_added_and_moved_on_a_vlan() -> Result<()> {
-    if_kernel_has("vlan", &VLAN)
+    on_own_kernels("vlan", &VLAN)
 }
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
 fn a_link_is_added_and_moved_on_a_bond() -> Result<()> {
-    if_kernel_has("bond", &BOND)
+    on_own_kernels("bond", &BOND)
 }
 
-fn if_kernel_has(link_type: &str, kind: &Kind) -> Result<()> {
-    let add = ["--net", "ip", "link", "add", "test0", "type", link_type];
-    let tried = Command::new("unshare").args(add).output().context("cannot run unshare")?;
-    if String::from_utf8_lossy(&tried.stderr).contains("Unknown device type") {
-        report_skipped(&format!("the kernel has no interfaces of type {link_type}"));
-        return Ok(());
-    }
-    add_and_move_on(link_type, [kind])
+fn on_own_kernels(lab_name: &str, kind: &Kind) -> Result<()> {
+    // The layout is never installed, so the hosts keep the interfaces of a container.
+    let own_kernel = ["n1", "n2", "n3"].map(|name| (name.to_owned(), Layout::Bond)).to_vec();
+    let lab = Lab::up(Options { own_kernel, ..Options::scenario(lab_name) }, &mut |_| ())?;
+    apply(&lab, &with_links(&json!([{"number": 0, "network": "10.50.0.0/24"}])))?;
+    wait_ready(&lab, 2 * SOON)?;
+    add_and_move_on(&lab, [kind])
 }
 
-fn add_and_move_on<'a>(lab_name: &str, kinds: impl IntoIterator<Item = &'a Kind>) -> Result<()> {
-    let lab = formed(lab_name)?;
+fn add_and_move_on<'a>(lab: &Lab, kinds: impl IntoIterator<Item = &'a Kind>) -> Result<()> {
     let began = now_ms();
     for (kind, number) in kinds.into_iter().zip(60..) {
-        add_and_move(&lab, kind, number).context(kind.name)?;
+        add_and_move(lab, kind, number).context(kind.name)?;
     }
-    assert_undisturbed(&lab, began)
+    assert_undisturbed(lab, began)
 }
 
 /// Adds link 1 in one subnet, moves it to another, and removes it.

@@ -8,13 +8,14 @@ use std::os::unix::fs::symlink;
 use std::path::PathBuf;
 use std::process::Command;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 
 pub use self::release::Release;
 use crate::cache::{Cache, tag};
 use crate::command;
 
 const BUILD_ROOTS: &str = include_str!("roots.sh");
+const ADD_KERNEL: &str = include_str!("kernel.sh");
 
 /// The root file systems of one release. Each has an apt mirror in `/srv/mirror`, with corosync,
 /// corosync-qdevice and corosync-qnetd.
@@ -40,6 +41,21 @@ pub fn roots(release: Release) -> Result<Roots> {
         built.map(drop).with_context(|| format!("could not build the hosts' roots of {release}"))
     })?;
     Ok(Roots { release, debian: roots.join("debian"), node: roots.join("node") })
+}
+
+/// Returns the cached node root with User Mode Linux, its modules and Open vSwitch.
+pub fn root_with_kernel(roots: &Roots) -> Result<PathBuf> {
+    ensure!(cfg!(target_arch = "x86_64"), "hosts with their own kernel need an x86-64 machine");
+    let suite = roots.release.suite();
+    let name = format!("kernel-{suite}-{}", tag(&[BUILD_ROOTS, ADD_KERNEL].concat()));
+    Cache::open()?.once(&name, |directory| {
+        let mut script = Command::new("sh");
+        script.args(["-c", ADD_KERNEL, "kernel.sh", suite]).arg(&roots.node).arg(directory);
+        let built = command::run(script.env("PATH", command::PATH));
+        built
+            .map(drop)
+            .with_context(|| format!("could not install the kernel of {}", roots.release))
+    })
 }
 
 /// Returns a directory with the files of these packages, from the machine's own Debian release.
