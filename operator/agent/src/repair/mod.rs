@@ -108,8 +108,10 @@ impl Repairs {
         in_stage: bool,
     ) -> Result<(), LedgerError> {
         self.import.collect(env.state.has_staged_files);
+        let kind = ledger_file.ledger().pending.as_ref().map(|pending| pending.stage.change_kind());
         for (row, repair) in Repair::ALL.into_iter().enumerate() {
-            if in_stage && !repair.policy().during_stage {
+            let is_needed = kind.is_some_and(|kind| repair.is_needed_by(kind));
+            if in_stage && !repair.policy().during_stage && !is_needed {
                 continue;
             }
             let ledger = ledger_file.ledger();

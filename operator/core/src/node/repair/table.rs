@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use super::pause::Work;
+use crate::change::Kind;
 
 /// Something that an agent corrects by itself.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -114,6 +115,15 @@ impl Repair {
         Self::RestoreExpectedVotes,
         Self::RestartQdevice,
     ];
+
+    /// Whether a stage of this kind relies on the repair, which then runs despite its policy.
+    /// corosync-qdevice exits with corosync. These stages restart corosync with HA armed, and may then wait
+    /// for other nodes for longer than the watchdog allows.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn is_needed_by(self, kind: Kind) -> bool {
+        matches!((self, kind), (Self::RestartQdevice, Kind::Rescue | Kind::Reunite | Kind::Rejoin))
+    }
 
     /// This repair's row of the table.
     #[must_use]
