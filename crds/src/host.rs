@@ -32,7 +32,7 @@ pub use qdevice::{
     ConnectedNodes, HostCertificate, HostDevice, HostWitness, IssuedCertificate, ServedCluster,
 };
 pub use removal::{NodeRootKey, NodeSetting, SettingKind};
-pub use settings::{HostSettings, InterfaceMtu};
+pub use settings::{HostSettings, InterfaceMtu, KnownName};
 pub use status::{
     AppliedStage, FileView, Files, HostAddress, HostAuthkey, HostCluster, HostDatacenter,
     HostDrift, HostQuorum, HostTransfer, Ledger, LeftoverDirectory, Membership, MissedRollback,

@@ -1838,6 +1838,27 @@ spec:
                       type: string
                     maxItems: 8
                     type: array
+                  knownNames:
+                    description: The names in /etc/hosts. They show whether the host has missed another node's new name or address.
+                    items:
+                      description: A name in /etc/hosts.
+                      properties:
+                        address:
+                          description: Its address.
+                          maxLength: 45
+                          minLength: 2
+                          type: string
+                        name:
+                          description: The name without its domain.
+                          maxLength: 63
+                          minLength: 1
+                          type: string
+                      required:
+                      - address
+                      - name
+                      type: object
+                    maxItems: 256
+                    type: array
                   moving:
                     description: The management addresses during a move. The one in use comes first.
                     items:

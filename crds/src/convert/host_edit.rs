@@ -7,7 +7,7 @@ use pvecm_core::host_files::Settings;
 
 use super::{ConvertError, id, number};
 use crate::change::{HostAction, HostEdit};
-use crate::host::{HostSettings, InterfaceMtu};
+use crate::host::{HostSettings, InterfaceMtu, KnownName};
 
 const FIELD: &str = "editHost.edit";
 
@@ -80,7 +80,9 @@ impl From<&core::HostAction> for HostAction {
 }
 
 impl From<Settings> for HostSettings {
-    fn from(Settings { name_address, gateways, mtus, moving, is_renaming }: Settings) -> Self {
+    fn from(
+        Settings { name_address, gateways, mtus, moving, is_renaming, known_names }: Settings,
+    ) -> Self {
         let mtus = mtus.into_iter().filter(|(interface, _)| interface.len() <= 64).take(64);
         Self {
             name_address: name_address.map(|it| it.to_string()),
@@ -90,6 +92,10 @@ impl From<Settings> for HostSettings {
                 .collect(),
             moving: texts(&moving),
             renaming: is_renaming,
+            known_names: known_names
+                .into_iter()
+                .map(|(name, address)| KnownName { name, address: address.to_string() })
+                .collect(),
         }
     }
 }
@@ -97,7 +103,7 @@ impl From<Settings> for HostSettings {
 /// An invalid value is left out. Each host checks an edit against its own files.
 impl From<&HostSettings> for Settings {
     fn from(
-        HostSettings { name_address, gateways, mtus, moving, renaming }: &HostSettings,
+        HostSettings { name_address, gateways, mtus, moving, renaming, known_names }: &HostSettings,
     ) -> Self {
         let valid = |texts: &[String]| texts.iter().filter_map(|text| text.parse().ok()).collect();
         Self {
@@ -109,6 +115,10 @@ impl From<&HostSettings> for Settings {
                 .collect(),
             moving: valid(moving),
             is_renaming: *renaming,
+            known_names: known_names
+                .iter()
+                .filter_map(|known| Some((known.name.clone(), known.address.parse().ok()?)))
+                .collect(),
         }
     }
 }

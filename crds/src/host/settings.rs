@@ -27,6 +27,23 @@ pub struct HostSettings {
     /// The host has its new name, and has yet to move its files in /etc/pve.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub renaming: bool,
+    /// The names in /etc/hosts. They show whether the host has missed another node's new name or address.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 256))]
+    pub known_names: Vec<KnownName>,
+}
+
+/// A name in /etc/hosts.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct KnownName {
+    /// The name without its domain.
+    #[schemars(length(min = 1, max = 63))]
+    pub name: String,
+    /// Its address.
+    #[schemars(length(min = 2, max = 45))]
+    pub address: String,
 }
 
 /// The configured MTU of an interface.

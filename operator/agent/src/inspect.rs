@@ -6,6 +6,7 @@ use std::net::IpAddr;
 use pvecm_core::conf::{Config, Node};
 use pvecm_core::health::PathTest;
 use pvecm_core::health::host::Inspection;
+use pvecm_core::host_files::{RENAMING, renaming};
 use pvecm_core::ids::{LinkNumber, NodeId};
 use pvecm_core::link_quality::{Limits, Measured};
 use pvecm_core::node::conf_file::ConfFile;
@@ -45,6 +46,7 @@ pub fn inspect(host: &Host, state: &HostState) -> Reading {
     let names = listed.filter(|text| text.parse::<IpAddr>().is_err()).chain([&state.hostname]);
     found.resolved =
         names.filter_map(|name| Some((name.clone(), host.machine.resolve(name)?))).collect();
+    found.renaming = renaming(&host.settings.read_files(&[RENAMING]).unwrap_or_default());
     found.disk = host.inspector.database_disk();
     found.stopped_daemons = host.inspector.stopped_daemons();
     found.kernels = host.inspector.kernels();

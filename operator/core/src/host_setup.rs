@@ -46,6 +46,29 @@ pub struct Management {
 pub struct Rename {
     pub from: NodeName,
     pub to: NodeName,
+    /// Set by [`HostSetup::adjust`].
+    pub(crate) progress: Progress,
+}
+
+impl Rename {
+    #[must_use]
+    pub const fn new(from: NodeName, to: NodeName) -> Self {
+        Self { from, to, progress: Progress::NotBegun }
+    }
+}
+
+/// Where an unfinished rename has put the new name.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Progress {
+    NotBegun,
+    /// corosync.conf has it, and the host does not.
+    OnlyListed,
+    /// The host has it, and corosync.conf does not. That is how the way back from `OnlyListed` begins.
+    OnlyOnHost,
+    /// Both have it, and the host has yet to move its files.
+    FilesLeft,
+    /// Only /etc/hosts of other members lacks it.
+    PeersLeft,
 }
 
 impl HostSetup {
@@ -61,22 +84,70 @@ impl HostSetup {
                     node.addresses.entry(link.number).or_insert_with(|| target.to_string());
                 }
             }
-            let Some(Rename { from, to }) = self.renames.get(&node.host) else { continue };
-            let is_unfinished = self.settings.get(&node.host).is_some_and(|it| it.is_renaming);
+            let Some(rename) = self.renames.remove(&node.host) else { continue };
             // Another member may have taken the old name since.
             let lists_old = !view.is_empty()
-                && is_listed(observed, from.as_str())
-                && !is_listed(observed, to.as_str());
-            let has_new = view.hostname == to.as_str();
-            if view.hostname != from.as_str() && !(has_new && (lists_old || is_unfinished)) {
-                self.renames.remove(&node.host);
+                && is_listed(observed, rename.from.as_str())
+                && !is_listed(observed, rename.to.as_str());
+            let Some(progress) = self.progress(&node.host, &rename, lists_old, observed) else {
                 continue;
-            }
-            node.name = if lists_old { from } else { to }.clone();
+            };
+            node.name = if lists_old { &rename.from } else { &rename.to }.clone();
+            self.renames.insert(node.host.clone(), Rename { progress, ..rename });
             if let Some(view) = observed.hosts.get_mut(&node.host) {
                 view.hostname = node.name.to_string();
             }
         }
+    }
+
+    /// `None` if the rename is finished, or if the host has neither name.
+    fn progress(
+        &self,
+        host: &HostName,
+        rename: &Rename,
+        lists_old: bool,
+        observed: &ObservedCluster,
+    ) -> Option<Progress> {
+        let (view, to) = (observed.hosts.get(host)?, rename.to.as_str());
+        if view.hostname == rename.from.as_str() {
+            let lists_new = !view.is_empty() && is_listed(observed, to);
+            Some(if lists_new { Progress::OnlyListed } else { Progress::NotBegun })
+        } else if view.hostname != to {
+            None
+        } else if lists_old {
+            Some(Progress::OnlyOnHost)
+        } else if self.settings.get(host).is_some_and(|settings| settings.is_renaming) {
+            Some(Progress::FilesLeft)
+        } else {
+            let is_missed = !view.is_empty()
+                && !self.peers_with_old_name(host, rename, observed).is_empty()
+                && !is_listed(observed, rename.from.as_str());
+            is_missed.then_some(Progress::PeersLeft)
+        }
+    }
+
+    /// The other running members whose /etc/hosts knows a renamed host only by its old name. Each host
+    /// commits its edit alone, so one may have lost power while the others finished.
+    pub(crate) fn peers_with_old_name(
+        &self,
+        host: &HostName,
+        rename: &Rename,
+        observed: &ObservedCluster,
+    ) -> Vec<&HostName> {
+        let own = observed.hosts.get(host).into_iter().flat_map(|view| &view.addresses);
+        let own: Vec<IpAddr> = own.map(IpNet::addr).collect();
+        let mut peers = Vec::new();
+        for (peer, settings) in &self.settings {
+            let runs = observed.hosts.get(peer).is_some_and(|view| view.connected && view.quorate);
+            if peer != host
+                && runs
+                && settings.lists(&rename.from, &own)
+                && !settings.lists(&rename.to, &own)
+            {
+                peers.push(peer);
+            }
+        }
+        peers
     }
 
     /// Whether the spec sets management addresses, so that the names follow their links.

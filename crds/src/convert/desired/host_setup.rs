@@ -79,7 +79,7 @@ fn add_node(
         let from = previous
             .parse()
             .map_err(|why: IdError| InvalidSpec::new(field("previousName"), why.to_string()))?;
-        setup.renames.insert(host.clone(), Rename { from, to: name.clone() });
+        setup.renames.insert(host.clone(), Rename::new(from, name.clone()));
     }
     Ok(())
 }

@@ -7,7 +7,10 @@ use pvecm_core::change::HostAction;
 use pvecm_core::conf::Config;
 use pvecm_core::host_files::{EditRefusal, RENAMING, renaming};
 use pvecm_core::ids::NodeName;
-use pvecm_core::node::rename::{CARRIED_OVER, DEPENDENTS, check_dependents, is_locked, obstacles};
+use pvecm_core::node::rename::{
+    CARRIED_OVER, DEPENDENTS, PATHS, changes, check_dependents, check_resolves, is_locked,
+    obstacles,
+};
 use pvecm_core::references::rename_node;
 
 use super::remove::edit_references;
@@ -58,12 +61,16 @@ fn check(host: &Host, from: &NodeName, to: &NodeName, only_checks: bool) -> Resu
     if host.node_files.node_directories()?.contains(to) {
         return refuse("/etc/pve/nodes has a directory of that name; move it away");
     }
+    let own: Vec<_> =
+        host.machine.addresses().into_iter().filter_map(|address| address.ip()).collect();
+    let edited = changes(&host.settings.read_files(PATHS)?, from.as_str(), from, to).files;
+    check_resolves(&edited, to, &own, || host.machine.resolve(to.as_str()).unwrap_or_default())?;
     if lists(host, from)? {
         if !only_checks {
             return refuse("corosync.conf still has the old name");
         }
         // corosync looks up the host's addresses if it finds no entry with the host name (facts/corosync.md 5.1).
-        for address in host.machine.addresses().into_iter().filter_map(|address| address.ip()) {
+        for address in own {
             if host.settings.is_lookup_slow(address)? {
                 return Err(StageError::SlowLookup(address));
             }
@@ -99,10 +106,13 @@ async fn finish(host: &Host, task: &Task<'_>, from: &NodeName) -> Result<(), Sta
     }
     let left_ms = u64::from(task.pending.stage.confirm_timeout_secs) * 1000;
     let former = from.clone();
-    write_in_time(host, task, async move |host: Host| take_over(&host, &former, left_ms).await)
-        .await?;
-    // Only a new certificate lets the other nodes reach this one, so that comes in any case.
+    let moved =
+        write_in_time(host, task, async move |host: Host| take_over(&host, &former, left_ms).await)
+            .await;
+    // An LRM that kept the old name would prevent the next attempt from disarming HA.
     let refreshed = host.settings.refresh_daemons(true);
+    moved?;
+    // Only a new certificate lets the other nodes reach this one, so that comes in any case.
     trust::update(host, task, true).await.map_err(ActionError::into_cause)?;
     // A daemon may have written to the old directory until its restart.
     host.node_files.take_directory(from)?;

@@ -124,10 +124,11 @@ impl<'a> GuardInput<'a> {
         let nodes = desired.nodes.iter().chain(leaving);
         let mut named: BTreeMap<_, _> = nodes.map(|node| (&node.name, node)).collect();
         for (_, action) in plan.stages.iter().flat_map(Stage::host_actions) {
-            // The spec has the old name until corosync.conf has the new one.
+            // The spec has the name that corosync.conf lists, and the plan may write the other one.
             if let HostEdit::Rename { from, to } = &action.edit
-                && let Some(node) = named.get(from).copied().filter(|_| !action.only_checks)
+                && let Some(node) = named.get(to).or_else(|| named.get(from)).copied()
             {
+                named.entry(from).or_insert(node);
                 named.entry(to).or_insert(node);
             }
         }

@@ -132,7 +132,7 @@ codes! {
         "Two machines report as the same host, as after a disk was cloned.";
     NodeRenamed: Warning, Other,
         [HostNameUnresolved, PmxcfsStopped, CertificateMissing, HostKeyChanged, NotEnrolled], [],
-        "A member has another host name than its entry in the nodelist.";
+        "A member has another host name than its entry in the nodelist, or its rename is unfinished.";
 
     AddressMissing: Warning, Link,
         [HostNameWrong, MembersAddressStale, NoRoute, CorosyncStopped, QdeviceNoVote, QnetdUnreachable], [],

@@ -2,7 +2,7 @@
 
 mod interfaces;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use ipnet::IpNet;
@@ -34,6 +34,8 @@ pub struct Settings {
     pub moving: Vec<IpAddr>,
     /// It has its new name, and has yet to move its files.
     pub is_renaming: bool,
+    /// The names in /etc/hosts without their domains, each with its address.
+    pub known_names: BTreeSet<(String, IpAddr)>,
 }
 
 impl Settings {
@@ -48,18 +50,45 @@ impl Settings {
             mtus: network.mtus(),
             moving: network.moving(),
             is_renaming: renaming(files).is_some_and(|[_, to]| to.as_str() == hostname),
+            known_names: known_names(files),
         }
     }
+
+    /// Whether /etc/hosts gives a node one of these addresses.
+    pub(crate) fn lists(&self, node: &NodeName, addresses: &[IpAddr]) -> bool {
+        self.known_names.iter().any(|(name, ip)| name == node.as_str() && addresses.contains(ip))
+    }
+}
+
+/// Each name in /etc/hosts with its address, if that can be the address of a node.
+fn hosts_entries(files: &Files) -> impl Iterator<Item = (&str, IpAddr)> {
+    let lines = files.get(HOSTS).into_iter().flat_map(|text| text.lines());
+    let entries = lines.filter_map(|line| {
+        let mut words = line.split('#').next()?.split_whitespace();
+        let address: IpAddr = words.next()?.parse().ok()?;
+        Some(words.map(move |name| (name, address)))
+    });
+    entries
+        .flatten()
+        .filter(|(_, ip)| !ip.is_loopback() && !ip.is_unspecified() && !ip.is_multicast())
+}
+
+/// The bounds are those of the host's status.
+fn known_names(files: &Files) -> BTreeSet<(String, IpAddr)> {
+    let mut known = BTreeSet::new();
+    for (name, address) in hosts_entries(files) {
+        let short = name.split('.').next().unwrap_or(name);
+        if (1..=63).contains(&short.len()) && known.len() < 256 {
+            known.insert((short.to_owned(), address));
+        }
+    }
+    known
 }
 
 /// The first address that /etc/hosts has for a name, apart from loopback. pmxcfs announces it.
 pub(crate) fn name_address(files: &Files, name: &str) -> Option<IpAddr> {
-    files.get(HOSTS)?.lines().find_map(|line| {
-        let mut words = line.split('#').next()?.split_whitespace();
-        let address: IpAddr = words.next()?.parse().ok()?;
-        (words.any(|word| word.eq_ignore_ascii_case(name)) && !address.is_loopback())
-            .then_some(address)
-    })
+    let entry = hosts_entries(files).find(|(known, _)| known.eq_ignore_ascii_case(name));
+    entry.map(|(_, address)| address)
 }
 
 /// The old and the new name of an unfinished rename.
@@ -124,4 +153,13 @@ pub enum EditRefusal {
     NotMoving(IpAddr),
     #[error("{what} is used by {}; change that first", users.join("; "))]
     InUse { what: String, users: Vec<String> },
+    #[error(
+        "the name {0} would not resolve on this host, and pve-cluster does not start without it; add {0} \
+         with this host's management address to /etc/hosts on it, or to DNS"
+    )]
+    NameUnresolved(NodeName),
+    #[error(
+        "the name {0} would resolve to {1}, which this host does not have; correct /etc/hosts on it, or DNS"
+    )]
+    NameOfAnother(NodeName, IpAddr),
 }

@@ -13,7 +13,7 @@ use crate::desired::DesiredCluster;
 use crate::guest_import::storage;
 use crate::ha::HaState;
 use crate::host_setup::HostSetup;
-use crate::ids::{Digest, Fingerprint, HostName, NodeId};
+use crate::ids::{Digest, Fingerprint, HostName, NodeId, NodeName};
 use crate::inventory::InventoryState;
 use crate::observed::{FileView, HostView, KeyView, ObservedCluster};
 use crate::qdevice::{Authority, CertificateView, DeviceView, SecretView, StagedCertificateView};
@@ -44,6 +44,9 @@ pub(super) fn edit_hosts(
         else {
             continue;
         };
+        if let HostEdit::UseAddress { node, from, .. } = &action.edit {
+            settings.known_names.retain(|(name, ip)| name != node.as_str() || !from.contains(ip));
+        }
         match &action.edit {
             HostEdit::AddAddress { interface, address, mtu, replaces, .. } => {
                 view.addresses.insert(*address);
@@ -67,21 +70,29 @@ pub(super) fn edit_hosts(
                 }
                 settings.moving.clear();
             }
-            HostEdit::Rename { to, .. }
-                if setup.renames.get(host).is_some_and(|it| it.to == *to) =>
-            {
-                setup.renames.remove(host);
-                view.hostname = to.to_string();
-                desired
-                    .to_mut()
-                    .nodes
-                    .iter_mut()
-                    .filter(|node| node.host == *host)
-                    .for_each(|node| node.name = to.clone());
-            }
             HostEdit::UseAddress { .. } | HostEdit::Rename { .. } => {}
         }
     }
+    for (host, name) in take_finished_renames(setup, stages) {
+        if let Some(view) = observed.hosts.get_mut(&host) {
+            view.hostname = name.to_string();
+        }
+        if let Some(node) = desired.to_mut().nodes.iter_mut().find(|node| node.host == host) {
+            node.name = name;
+        }
+    }
+}
+
+/// Returns the hosts that have a new name after these stages. The way back has only a check as its action.
+fn take_finished_renames(setup: &mut HostSetup, stages: &[Stage]) -> Vec<(HostName, NodeName)> {
+    let mut finished = Vec::new();
+    for (_, action) in stages.iter().flat_map(Stage::host_actions) {
+        let HostEdit::Rename { to, .. } = &action.edit else { continue };
+        let renamed = setup.renames.iter().filter(|(_, rename)| rename.to == *to);
+        finished.extend(renamed.map(|(host, _)| (host.clone(), to.clone())));
+        setup.renames.retain(|_, rename| rename.to != *to);
+    }
+    finished
 }
 
 /// Updates the count of temporary extra votes. When a node's votes drop, its temporary votes count

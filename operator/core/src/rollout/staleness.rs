@@ -158,7 +158,12 @@ pub(super) fn lacks_disarming(change: &OpenChange, hosts: &BTreeMap<HostName, Ho
     let needs_none =
         |stage: &Stage| stage.has_action(&Action::DisarmHa {}) || stage.risk == Risk::Recovery;
     let risky = change.remaining().iter().filter(|stage| stage.risk > Risk::Live);
-    let mut members = risky.flat_map(|stage| stage.group.values().chain(stage.joining.values()));
+    let mut members = risky.flat_map(|stage| {
+        // Disarming the cluster does not reach a host that has yet to join.
+        let is_member = |host: &&HostName| hosts.get(*host).is_some_and(|view| !view.is_empty());
+        let editing = stage.host_actions().map(|(host, _)| host).filter(is_member);
+        stage.group.values().chain(stage.joining.values()).chain(editing)
+    });
     !change.stages.iter().any(needs_none) && members.any(|host| runs_watchdog(hosts.get(host)))
 }
 

@@ -45,11 +45,17 @@ pub fn find(
         (Some(seen.key.namespace.clone()), Some(seen.key.name.clone()));
     scope.clocks_ahead.clone_from(&seen.clocks_ahead);
     scope.plans_repairs = cluster.spec.plans_repairs();
+    scope.is_changing = is_changing(seen);
+    scope.renames = seen.state.plan.setup().renames.values().cloned().collect();
     scope.repair = waiting_repair(seen, status);
     let mut found = diagnose(config?, &seen.state.observed, &reports.collect(), &scope);
     let is_accepted = |code: Code| cluster.spec.accepted_risks.iter().any(|it| it == code.name());
     found.retain(|it| it.severity != Severity::Risk || !is_accepted(it.code));
     Some(found)
+}
+
+fn is_changing(seen: &Observation) -> bool {
+    seen.state.open.as_ref().is_some_and(|change| change.released > 0)
 }
 
 fn waiting_repair(seen: &Observation, status: &Status) -> Option<WaitingRepair> {
@@ -82,7 +88,7 @@ impl Problems {
         let mut problems = Self { is_undecided: found.is_none(), ..Self::default() };
         // After its start, the operator needs a heartbeat to tell a silent agent from a running one.
         let is_sure = !seen.state.awaits_heartbeats;
-        let is_changing = seen.state.open.as_ref().is_some_and(|change| change.released > 0);
+        let is_changing = is_changing(seen);
         let mut found = found.unwrap_or_default();
         found.retain(|it| is_sure || it.code != Code::AgentSilent);
         onsets.update(

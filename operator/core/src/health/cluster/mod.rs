@@ -5,6 +5,7 @@ mod links;
 mod membership;
 mod qdevice;
 mod quorum;
+mod renames;
 mod risks;
 mod view;
 
@@ -38,6 +39,7 @@ pub fn diagnose(
     cluster.found.extend(membership::check(&cluster));
     cluster.found.extend(links::check(&cluster));
     cluster.found.extend(qdevice::check(&cluster));
+    renames::explain(&mut cluster);
     cluster.found.extend(risks::check(&cluster));
     let mut problems = without_symptoms(std::mem::take(&mut cluster.found));
     quorum::rate(&cluster, &mut problems);

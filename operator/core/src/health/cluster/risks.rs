@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use super::renames::is_directory_in_use;
 use super::view::{Cluster, Member};
 use crate::conf::{Config, Node};
 use crate::ha::{ADVISED_STALL_MILLIS, URGENT_STALL_MILLIS};
@@ -152,6 +153,8 @@ fn versions(cluster: &Cluster<'_>) -> Vec<Problem> {
 fn leftover_directories(cluster: &Cluster<'_>) -> Vec<Problem> {
     let quorate = cluster.running().filter(|(_, view)| view.quorate);
     let leftover = quorate.flat_map(|(_, view)| &view.node_directories.leftover);
+    let leftover = leftover.filter(|(node, _)| !is_directory_in_use(cluster, node));
+    let knows_all_names = cluster.members.iter().all(|member| member.host.is_some());
     let problem = |(node, guests): (&crate::ids::NodeName, &usize)| {
         let path = format!("/etc/pve/nodes/{node}");
         let remove = format!("run `cp -r {path} /root/ && rm -r {path}` on a member");
@@ -160,15 +163,24 @@ fn leftover_directories(cluster: &Cluster<'_>) -> Vec<Problem> {
             Subject::default().part(node),
             format!("{path} is left from a node that is not in the nodelist"),
         );
+        let condition = if knows_all_names {
+            String::new()
+        } else {
+            format!("unless a member has the host name {node} or is being renamed, ")
+        };
         if *guests == 0 {
-            return problem.because("The web interface may still show that node.").then(remove);
+            return problem
+                .because("The web interface may still show that node.")
+                .then(format!("{condition}{remove}"));
         }
         problem
             .because(format!(
                 "It has the configurations of {guests} guests. HA recovers its \
             own guests, so never move those."
             ))
-            .then(format!("move the others that you need to a member's directory, then {remove}"))
+            .then(format!(
+                "{condition}move the others that you need to a member's directory, then {remove}"
+            ))
     };
     leftover.map(problem).collect()
 }

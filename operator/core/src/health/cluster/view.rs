@@ -8,6 +8,7 @@ use crate::freshness::Freshness;
 use crate::health::code::{Code, Effect};
 use crate::health::problem::Problem;
 use crate::health::report::{HostHealth, PathTest};
+use crate::host_setup::Rename;
 use crate::ids::{HostName, LinkNumber, NodeId};
 use crate::observed::{HostView, ObservedCluster};
 
@@ -29,6 +30,11 @@ pub struct Scope {
     pub repair: Option<WaitingRepair>,
     /// The spec enables repairs.
     pub plans_repairs: bool,
+    /// A change has begun and has not ended.
+    pub is_changing: bool,
+    /// The unfinished renames of the spec.
+    #[doc(hidden)]
+    pub renames: Vec<Rename>,
 }
 
 /// A repair that the operator has planned.

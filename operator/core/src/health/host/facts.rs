@@ -8,7 +8,7 @@ use crate::conf::{Config, Node};
 use crate::health::code::Code;
 use crate::health::problem::{Problem, Subject};
 use crate::health::report::PathTest;
-use crate::ids::{LinkNumber, NodeId};
+use crate::ids::{LinkNumber, NodeId, NodeName};
 use crate::node::conf_file::ConfFile;
 use crate::node::ledger::Ledger;
 use crate::node::state::{HostState, InterfaceAddress};
@@ -89,6 +89,8 @@ pub struct Inspection {
     pub duplicates: BTreeMap<IpAddr, String>,
     /// What the host's own name and the names in `ringX_addr` resolve to.
     pub resolved: BTreeMap<String, BTreeSet<IpAddr>>,
+    /// The old and the new name of the last rename that the host has begun and not finished.
+    pub renaming: Option<[NodeName; 2]>,
     /// corosync's unit, if corosync does not run.
     pub corosync_unit: Option<UnitState>,
     /// corosync's reason to refuse the file on disk, if it does not run that file.

@@ -35,9 +35,14 @@ fn renamed(facts: &HostFacts<'_>) -> Option<Problem> {
     let (name, own) = (facts.name(), &facts.state.hostname);
     (name != own).then(|| {
         let problem = facts.problem(Code::NodeRenamed, format!("{name} has the host name {own}"));
-        problem
-            .because("Proxmox VE finds a node's guests and certificates by its host name.")
-            .then_run(&format!("hostnamectl set-hostname {name}"))
+        let problem =
+            problem.because("Proxmox VE finds a node's guests and certificates by its host name.");
+        match &facts.inspection.renaming {
+            // A new host name alone would leave the guests in the old directory.
+            Some([from, to]) if from.as_str() == own && to.as_str() == name => problem
+                .then(format!("finish its rename with `kubectl pvecm node rename {from} {to}`")),
+            Some(_) | None => problem.then_run(&format!("hostnamectl set-hostname {name}")),
+        }
     })
 }
 

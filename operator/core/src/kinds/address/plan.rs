@@ -228,10 +228,14 @@ pub(crate) fn finish(context: PlanContext<'_>, setup: &HostSetup) -> Planned {
             continue;
         };
         let to = wanted.address.addr();
+        let former: Vec<_> = settings.moving.iter().copied().filter(|ip| *ip != to).collect();
+        // Each host commits its /etc/hosts alone, so one may have lost power while the others finished.
+        let mut peers =
+            context.baseline.up().filter_map(|(_, peer)| setup.settings.get(&peer.node.host));
         let is_in_use = wanted.replaces == Some(to)
+            && !peers.any(|peer| peer.lists(&member.node.name, &former))
             && settings.moving.first().is_none_or(|first| *first == to)
             && gateway.is_none_or(|gateway| settings.gateways.contains(&gateway));
-        let former = settings.moving.iter().copied().filter(|ip| *ip != to).collect();
         let moving = Move { member: *member, to: wanted.address, former, is_in_use };
         refuse_users(context, setup, &moving)?;
         moves.push(moving);

@@ -2,7 +2,8 @@
 
 use super::host::obstacles;
 use crate::change::{HostEdit, Risk};
-use crate::guarding::input::GuardInput;
+use crate::conf::Config;
+use crate::guarding::input::{GuardInput, Step};
 use crate::guarding::refusal::Refusal;
 use crate::ids::NodeName;
 
@@ -12,29 +13,44 @@ pub(crate) fn check_renames(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
         for (host, action) in step.stage.host_actions().filter(|(_, action)| !action.only_checks) {
             let HostEdit::Rename { from, to } = &action.edit else { continue };
-            let (stage, nodes) = (step.number, &step.config.config.nodes);
-            let own = case.node(to).filter(|node| step.stage.concerns(&node.host));
-            let Some(view) = own.and_then(|node| case.view(node)) else {
+            let stage = step.number;
+            let Some((node, view)) = case.node(to).and_then(|node| Some((node, case.view(node)?)))
+            else {
                 return Err(Refusal::ActionMisplaced { stage, host: host.clone() });
             };
+            let (config, takes_part) = (&step.config.config, step.stage.concerns(&node.host));
+            // Other members may correct /etc/hosts alone, but only for a name that is in use already.
+            let was_listed = case.parent.as_ref().is_some_and(|parent| lists(&parent.config, to));
+            if !takes_part && !was_listed {
+                return Err(Refusal::ActionMisplaced { stage, host: host.clone() });
+            }
             // A member may have the old name of a host that has yet to join.
-            let lists = |name: &NodeName| nodes.iter().any(|node| node.name == *name);
             let fits = if view.is_empty() {
-                !lists(to) && step.stage.actions.len() == 1
+                !lists(config, to) && step.stage.actions.len() == 1
             } else {
-                lists(to) && !lists(from)
+                lists(config, to) && !lists(config, from)
             };
-            if !fits
-                || view
-                    .inventory()
-                    .is_none_or(|it| !obstacles(it.references, it.node_settings).is_empty())
-            {
+            let is_used = view
+                .inventory()
+                .is_none_or(|it| !obstacles(it.references, it.node_settings).is_empty());
+            if !fits || takes_part && is_used {
                 return Err(Refusal::WrongName { stage, name: to.to_string() });
             }
-            if step.stage.risk < Risk::NodeRestart {
-                return Err(Refusal::RiskHidden { stage });
+            // HA cannot be disarmed between the two stages, so the guards on HA must see both.
+            let mut both = case.steps.iter().filter(|other| adds_name(other, to)).chain([step]);
+            if let Some(hidden) = both.find(|step| step.stage.risk < Risk::NodeRestart) {
+                return Err(Refusal::RiskHidden { stage: hidden.number });
             }
         }
     }
     Ok(())
+}
+
+fn lists(config: &Config, name: &NodeName) -> bool {
+    config.nodes.iter().any(|node| node.name == *name)
+}
+
+fn adds_name(step: &Step<'_>, name: &NodeName) -> bool {
+    lists(&step.config.config, name)
+        && step.before.as_ref().is_some_and(|before| !lists(&before.config, name))
 }

@@ -1,9 +1,11 @@
 //! What a rename changes in a host's files, and what prevents it.
 
 use std::collections::BTreeSet;
+use std::net::IpAddr;
 
-use crate::host_files::{Changes, EditRefusal, Files, HOSTNAME, HOSTS, KernelStep};
+use crate::host_files::{Changes, EditRefusal, Files, HOSTNAME, HOSTS, KernelStep, name_address};
 use crate::ids::NodeName;
+use crate::join_requirements::foreign_address;
 use crate::node_settings::NodeSetting;
 use crate::references::{Reference, ReferenceKind};
 
@@ -67,6 +69,23 @@ pub fn check_dependents(
         Ok(())
     } else {
         Err(EditRefusal::InUse { what: format!("the name {from}"), users })
+    }
+}
+
+/// Refuses a new name with which pmxcfs would not start, or would announce another machine's address.
+/// `edited` has the files after the rename. `look_up` is asked if /etc/hosts lacks the name.
+pub fn check_resolves(
+    edited: &Files,
+    to: &NodeName,
+    own: &[IpAddr],
+    look_up: impl FnOnce() -> BTreeSet<IpAddr>,
+) -> Result<(), EditRefusal> {
+    let resolved =
+        name_address(edited, to.as_str()).map_or_else(look_up, |address| [address].into());
+    match foreign_address(&resolved, own) {
+        Some(address) => Err(EditRefusal::NameOfAnother(to.clone(), address)),
+        None if own.iter().any(|address| resolved.contains(address)) => Ok(()),
+        None => Err(EditRefusal::NameUnresolved(to.clone())),
     }
 }
 
@@ -141,6 +160,31 @@ mod tests {
             (other.files.into_keys().collect::<Vec<_>>(), other.steps),
             (vec![HOSTS], Vec::new())
         );
+    }
+
+    #[test]
+    fn the_new_name_must_resolve_to_the_host() {
+        let [own, other, loopback]: [IpAddr; 3] =
+            ["10.0.0.3", "10.0.0.9", "127.0.1.1"].map(|text| text.parse().unwrap());
+        let unresolved = Err(EditRefusal::NameUnresolved(name("b1")));
+        let foreign = Err(EditRefusal::NameOfAnother(name("b1"), other));
+        for (hosts, in_dns, expected) in [
+            ("10.0.0.3 n3.example.com n3", Some(other), &Ok(())),
+            ("10.0.0.3 b1", None, &Ok(())),
+            ("", Some(own), &Ok(())),
+            ("", None, &unresolved),
+            ("", Some(loopback), &unresolved),
+            ("10.0.0.3 n3.example.com # n3", None, &unresolved),
+            ("10.0.0.3 N3", None, &unresolved),
+            ("", Some(other), &foreign),
+            ("10.0.0.9 b1\n10.0.0.3 n3", None, &foreign),
+        ] {
+            let edited =
+                changes(&[(HOSTS, hosts.to_owned())].into(), "n3", &name("n3"), &name("b1"));
+            let found =
+                check_resolves(&edited.files, &name("b1"), &[own], || in_dns.into_iter().collect());
+            assert_eq!(found, *expected, "{hosts:?}, {in_dns:?}");
+        }
     }
 
     #[test]

@@ -1,9 +1,13 @@
 //! Plans the rename of one node: its checks, the new name in corosync.conf, and then the host.
+//!
+//! HA's CRM takes the nodes' names from corosync.conf, and an LRM takes its own from the host. While the
+//! two differ, the CRM waits for an LRM that does not exist, and HA cannot be disarmed.
 
 use super::host::obstacles;
-use crate::change::{HostEdit, Plan, Proposed};
+use crate::change::{HostEdit, Plan, Proposed, Risk};
 use crate::conf::edit;
-use crate::host_setup::{HostSetup, Rename};
+use crate::host_setup::{HostSetup, Progress, Rename};
+use crate::ids::{HostName, NodeName};
 use crate::planning::baseline::{Member, away_nodes, present};
 use crate::planning::builder::PlanBuilder;
 use crate::planning::context::PlanContext;
@@ -26,44 +30,117 @@ pub(crate) fn plan(
             .filter(|_| is_member == of_member)
             .map(|rename| (node, rename))
     });
-    let Some((node, Rename { from, to })) = due else { return Ok(None) };
-    let (member, host) = (present(node, observed)?, &node.host);
-    allowing(setup, member)?;
-    refuse_references(context, member, from.as_str())?;
-    let (mut builder, edit) =
-        (PlanBuilder::new(context)?, HostEdit::Rename { from: from.clone(), to: to.clone() });
-    let mut edits = vec![(host, edit.clone())];
-    add_stage(
-        &mut builder,
-        format!("Check that nothing on {host} depends on the name {from}"),
-        edits.clone(),
-        true,
-    );
+    let Some((node, rename)) = due else { return Ok(None) };
+    let (member, Rename { from, to, progress }) = (present(node, observed)?, rename);
+    let mut stages =
+        Stages { builder: PlanBuilder::new(context)?, setup, host: &node.host, rename };
+    if *progress != Progress::PeersLeft {
+        allowing(setup, member)?;
+        refuse_references(context, member, rename)?;
+        stages.check();
+    }
     if of_member {
         away_nodes::refuse(baseline, "Rename a node")?;
-        if let Some(listed) =
-            baseline.config.nodes.iter().find(|listed| listed.name == *from && node.name == *from)
-        {
-            let (summary, links) =
-                (format!("Name node {} {to} in corosync.conf", listed.id), builder.links().clone());
-            builder.write(summary, &links, |document| edit::set_name(document, listed.id, to))?;
-        }
-        edits = on_all_members(&builder, setup, &edit);
+        stages.rename_member()?;
+    } else {
+        stages.rename_host(vec![(&node.host, stages.edit())]);
     }
-    let summary = format!(
-        "Set the host name {to} on {host}, restart pve-cluster, move its guests, and renew its certificate"
-    );
-    add_stage(&mut builder, summary, edits, false);
-    Ok(Some(builder.finish(format!("Rename {from} to {to}"))))
+    Ok(Some(stages.builder.finish(format!("Rename {from} to {to}"))))
+}
+
+/// The stages of one rename.
+struct Stages<'a> {
+    builder: PlanBuilder<'a>,
+    setup: &'a HostSetup,
+    host: &'a HostName,
+    rename: &'a Rename,
+}
+
+impl Stages<'_> {
+    fn edit(&self) -> HostEdit {
+        HostEdit::Rename { from: self.rename.from.clone(), to: self.rename.to.clone() }
+    }
+
+    fn check(&mut self) {
+        let (host, edit) = (self.host, self.edit());
+        let summary =
+            format!("Check that nothing on {host} depends on the name {}", self.rename.from);
+        add_stage(&mut self.builder, summary, [(host, edit)], true);
+    }
+
+    fn rename_member(&mut self) -> Result<(), Obstacle> {
+        let Rename { from, to, progress } = self.rename;
+        let baseline = self.builder.context().baseline;
+        let is_ha_armed = baseline.up().any(|(_, member)| member.view.ha.may_reset());
+        match progress {
+            Progress::NotBegun => self.list_new_name(is_ha_armed)?,
+            Progress::OnlyListed if is_ha_armed => {
+                self.list_as(from)?;
+                self.list_new_name(is_ha_armed)?;
+            }
+            Progress::OnlyListed | Progress::FilesLeft => {}
+            Progress::OnlyOnHost => return self.list_as(to),
+            Progress::PeersLeft => {
+                self.correct_peers();
+                return Ok(());
+            }
+        }
+        self.rename_host(on_all_members(&self.builder, self.setup, &self.edit()));
+        Ok(())
+    }
+
+    /// The risk of these stages has HA disarmed before them.
+    fn list_new_name(&mut self, is_ha_armed: bool) -> Result<(), Obstacle> {
+        if is_ha_armed {
+            // HA may move a guest to the node until it is disarmed.
+            self.check();
+            self.builder.raise(Risk::NodeRestart, 0);
+        }
+        self.list_as(&self.rename.to)?;
+        self.builder.raise(Risk::NodeRestart, 0);
+        Ok(())
+    }
+
+    fn list_as(&mut self, name: &NodeName) -> Result<(), Obstacle> {
+        let baseline = self.builder.context().baseline;
+        let Some((id, _)) = baseline.up().find(|(_, member)| member.node.host == *self.host) else {
+            return Ok(());
+        };
+        let (summary, links) =
+            (format!("Name node {id} {name} in corosync.conf"), self.builder.links().clone());
+        self.builder.write(summary, &links, |document| edit::set_name(document, *id, name))
+    }
+
+    fn rename_host(&mut self, edits: Vec<(&HostName, HostEdit)>) {
+        let (host, to) = (self.host, &self.rename.to);
+        let summary = format!(
+            "Set the host name {to} on {host}, restart pve-cluster, move its guests, and renew its certificate"
+        );
+        add_stage(&mut self.builder, summary, edits, false);
+    }
+
+    fn correct_peers(&mut self) {
+        let Rename { from, to, .. } = self.rename;
+        let peers =
+            self.setup.peers_with_old_name(self.host, self.rename, self.builder.context().observed);
+        let edits: Vec<_> = peers.into_iter().map(|peer| (peer, self.edit())).collect();
+        let summary =
+            format!("Replace {from} with {to} in /etc/hosts of the members that still have it");
+        add_stage(&mut self.builder, summary, edits, false);
+    }
 }
 
 fn refuse_references(
     context: PlanContext<'_>,
     Member { node, view }: Member<'_>,
-    from: &str,
+    rename: &Rename,
 ) -> Result<(), Obstacle> {
-    let inventory = view.inventory().ok_or_else(|| guests_unknown(&node.host, view))?;
-    let mut found = obstacles(inventory.references, inventory.node_settings);
+    let (from, mut found) = (rename.from.as_str(), Vec::new());
+    // The inventory lists the users of the host name, which stays on the way back.
+    if rename.progress != Progress::OnlyOnHost {
+        let inventory = view.inventory().ok_or_else(|| guests_unknown(&node.host, view))?;
+        found = obstacles(inventory.references, inventory.node_settings);
+    }
     let own = context
         .baseline
         .config

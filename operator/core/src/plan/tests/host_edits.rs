@@ -1,12 +1,16 @@
 //! Edits of the hosts' addresses and names (ADR 28).
 
+use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use super::world::{World, host};
 use crate::catalog::Catalogs;
-use crate::change::{Action, HostEdit, Plan, Proposed};
+use crate::change::{Action, HostEdit, Plan, Proposed, Risk};
+use crate::desired::HighAvailability;
 use crate::feature::Feature;
 use crate::guard::{Refusal, guard};
+use crate::ha::HaState;
+use crate::health::{Code, Scope, diagnose};
 use crate::host_files::Settings;
 use crate::host_setup::{HostSetup, Network, Rename};
 use crate::plan::{forecast_with_catalogs, plan_with};
@@ -53,8 +57,50 @@ impl Case {
     pub(crate) fn renaming() -> Self {
         let (mut case, [from, to]) = (Self::new(), ["n3", "b1"].map(|name| name.parse().unwrap()));
         case.world.desired.nodes[2].name = "b1".parse().unwrap();
-        case.setup.renames.insert(host(3), Rename { from, to });
+        case.setup.renames.insert(host(3), Rename::new(from, to));
         case
+    }
+
+    /// corosync.conf has the new name, and the host has the old one.
+    fn half_renamed() -> Self {
+        let mut case = Self::renaming();
+        case.world.rewrite(|text| text.replace("name: n3", "name: b1"));
+        case.world.host(1).node_directories.leftover = [("n3".parse().unwrap(), 1)].into();
+        case
+    }
+
+    fn with_armed_ha(mut self) -> Self {
+        self.world.desired.rollout.high_availability = HighAvailability::Disarm;
+        for view in self.world.observed.hosts.values_mut() {
+            (view.ha, view.can_disarm) = (HaState::Active, true);
+        }
+        self
+    }
+
+    fn with_ha_guest_on_n3(mut self) -> Self {
+        let (kind, name) = (ReferenceKind::HaResource, "vm:100".to_owned());
+        self.world.host(3).references = [Reference { kind, name, names_others: false }].into();
+        self
+    }
+
+    /// The first word of each stage until the spec is reached.
+    fn verbs(&mut self) -> String {
+        let changes = self.changes().unwrap();
+        let stages = changes.iter().flat_map(|plan| &plan.stages);
+        stages.filter_map(|stage| stage.summary.split(' ').next()).collect::<Vec<_>>().join(" ")
+    }
+
+    /// The next steps of the problems with this code.
+    fn advice(&mut self, code: Code) -> Vec<String> {
+        self.setup.adjust(&mut self.world.desired, &mut self.world.observed);
+        let renames = self.setup.renames.values().cloned().collect();
+        let scope = Scope { cluster: Some("prod".to_owned()), renames, ..Scope::default() };
+        let found = diagnose(&self.world.text(), &self.world.observed, &BTreeMap::new(), &scope);
+        found
+            .into_iter()
+            .filter(|problem| problem.code == code)
+            .map(|problem| problem.next)
+            .collect()
     }
 
     /// Every change until the spec is reached, or else why there is none.
@@ -186,4 +232,66 @@ fn a_node_with_a_ceph_service_keeps_its_name() {
         [reference(ReferenceKind::Storage, "own"), reference(ReferenceKind::CephService, "osd.3")]
             .into();
     case.assert_refused("used by osd.3 in /etc/pve/ceph.conf; change");
+}
+
+#[test]
+fn ha_is_disarmed_only_while_corosync_conf_has_the_host_name() {
+    assert_eq!(Case::renaming().with_armed_ha().verbs(), "Check Disarm Check Name Set Re-arm");
+    assert_eq!(
+        Case::half_renamed().with_armed_ha().verbs(),
+        "Check Name Disarm Check Name Set Re-arm"
+    );
+}
+
+#[test]
+fn the_guard_refuses_a_new_name_that_hides_its_risk() {
+    let mut case = Case::renaming();
+    let mut plan = case.changes().unwrap().remove(0);
+    plan.stages[1].risk = Risk::Live;
+    let refusal = guard(plan, &case.world.desired, &case.world.observed).map(drop);
+    assert_eq!(refusal, Err(Refusal::RiskHidden { stage: 2 }));
+}
+
+#[test]
+fn what_stops_a_rename_does_not_stop_the_way_back() {
+    Case::half_renamed().with_ha_guest_on_n3().assert_refused("vm:100");
+    let mut case = Case::half_renamed().with_armed_ha().with_ha_guest_on_n3();
+    case.setup.renames.insert(host(3), Rename::new("b1".parse().unwrap(), "n3".parse().unwrap()));
+    assert_eq!(case.verbs(), "Check Name");
+}
+
+#[test]
+fn a_peer_gets_a_missed_name_and_keeps_an_alias() {
+    let peer_knows = |names: &[&str], address| {
+        let mut case = Case::half_renamed().with_ha_guest_on_n3();
+        "b1".clone_into(&mut case.world.host(3).hostname);
+        case.setup.settings.get_mut(&host(1)).unwrap().known_names =
+            names.iter().map(|&name| (name.to_owned(), ip(address))).collect();
+        case
+    };
+    assert_eq!(peer_knows(&["n3"], "10.0.0.3").verbs(), "Replace");
+    peer_knows(&["n3", "b1"], "10.0.0.3").assert_refused("matches the spec");
+    peer_knows(&["n3"], "10.7.0.3").assert_refused("matches the spec");
+}
+
+#[test]
+fn the_directory_of_a_half_renamed_node_is_no_leftover() {
+    assert_eq!(Case::half_renamed().advice(Code::LeftoverDirectory), [""; 0]);
+    let mut case = Case::half_renamed();
+    case.setup.renames.clear();
+    assert_eq!(case.advice(Code::LeftoverDirectory), [""; 0], "without the spec");
+    case.world.observed.hosts.remove(&host(3));
+    assert!(
+        case.advice(Code::LeftoverDirectory)[0].starts_with("unless a member has the host name n3")
+    );
+}
+
+#[test]
+fn a_host_with_its_new_name_is_only_told_to_finish() {
+    assert_eq!(Case::renaming().advice(Code::NodeRenamed), [""; 0]);
+    let mut case = Case::half_renamed();
+    "b1".clone_into(&mut case.world.host(3).hostname);
+    case.setup.settings.get_mut(&host(3)).unwrap().is_renaming = true;
+    assert_eq!(case.advice(Code::NodeRenamed), ["finish it with `kubectl pvecm retry prod`"]);
+    assert_eq!(case.advice(Code::LeftoverDirectory), [""; 0]);
 }
