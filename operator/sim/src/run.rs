@@ -128,7 +128,8 @@ async fn play(seed: u64, options: Options) -> Report {
 }
 
 /// Spawns the tasks that start agents, operators and boot checks.
-pub(crate) fn keep_all_running(shared: &Shared) -> [JoinHandle<()>; 3] {
+#[must_use]
+pub fn keep_all_running(shared: &Shared) -> [JoinHandle<()>; 3] {
     [
         tokio::spawn(agent::keep_running(shared.clone(), keys())),
         tokio::spawn(operator::keep_running(shared.clone())),
@@ -171,7 +172,7 @@ fn begin(world: &mut World, options: Options) -> (DesiredSpec, Rates) {
 }
 
 /// Advances the clock, and checks the periodic invariants once per second.
-pub(crate) async fn pause(shared: &Shared, millis: u64) {
+pub async fn pause(shared: &Shared, millis: u64) {
     let mut left = millis;
     while left > 0 && shared.with(|world| world.checks.broken.is_none()) {
         let now = left.min(1_000);
@@ -289,7 +290,7 @@ async fn settle(shared: &Shared, desired: &mut DesiredSpec) {
 
 /// Waits until the cluster matches its spec. The administrator retries a change that was rolled
 /// back too often.
-pub(crate) async fn converge(shared: &Shared, desired: &mut DesiredSpec) {
+pub async fn converge(shared: &Shared, desired: &mut DesiredSpec) {
     const BOUND_MS: u64 = 900_000;
     let begun = shared.with(|world| world.now());
     let (mut stalled, mut round) = (0, 0);

@@ -40,6 +40,8 @@ pub struct Settings {
     pub gateway: Option<IpAddr>,
     /// The name that the spec gives it in place of its first one.
     pub new_name: Option<String>,
+    /// The names that its DNS server knows.
+    pub dns: BTreeMap<String, IpAddr>,
 }
 
 /// A simulated host.
@@ -211,11 +213,19 @@ impl Host {
         self.addresses.iter().find(|(_, own)| own.as_str() == address).map(|(network, _)| *network)
     }
 
-    /// The address of a name in its /etc/hosts. Only runs that change addresses have that file.
+    /// The address of a name in its /etc/hosts, or else in DNS. Only runs that change addresses have that file.
     #[must_use]
     pub fn resolve(&self, name: &str) -> Option<IpAddr> {
         let text = std::str::from_utf8(self.disk.get(&DiskFile::Hosts)?).ok()?;
-        text.lines().find_map(|line| line.strip_suffix(name)?.strip_suffix(' ')?.parse().ok())
+        let listed =
+            text.lines().find_map(|line| line.strip_suffix(name)?.strip_suffix(' ')?.parse().ok());
+        listed.or_else(|| self.settings.dns.get(name).copied())
+    }
+
+    /// pmxcfs does not start otherwise. Only a host edit can break that.
+    #[must_use]
+    pub fn resolves_itself(&self) -> bool {
+        !self.settings.allows_edits || self.resolve(&self.hostname).is_some()
     }
 
     /// Whether the boot check blocks corosync's start. A different corosync.conf on disk lifts the

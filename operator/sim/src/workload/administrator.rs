@@ -208,6 +208,7 @@ impl World {
             self.apply_spec(desired);
         }
         self.evacuate_guests(desired);
+        self.evacuate_for_rename(desired);
         let member =
             (0..self.hosts.len()).find(|at| self.hosts[*at].quorate() && self.can_commit(*at));
         if let Some(at) = member.filter(|_| self.waits_for_idle_ha(desired)) {

@@ -87,6 +87,17 @@ impl World {
         }
     }
 
+    /// The administrator migrates the HA guests of a node that the spec renames.
+    pub fn evacuate_for_rename(&mut self, desired: &DesiredSpec) {
+        let Some(at) = desired.options.renamed else { return };
+        let Some(&to) = desired.nodes.keys().find(|other| **other != at) else { return };
+        for (id, host) in self.guests.hosts.clone() {
+            if host == at && self.hosts[to].db.ha.manages(id) {
+                self.migrate_guest(id, at, to);
+            }
+        }
+    }
+
     /// Moves a guest into its host's own directory if it is to be imported, and else destroys it.
     fn prepare_for_join(&mut self, id: u32, at: usize) {
         if self.features.has(Feature::Imports) {

@@ -20,12 +20,29 @@ const FREE: u8 = 5;
 /// The longest stage and the unit's margin.
 const RESTORED_WITHIN_MS: u64 = 140_000;
 
+/// An edit of the spec.
+#[derive(Debug, Clone, Copy)]
+pub enum Edit {
+    /// A link on a free interface.
+    AddLink,
+    /// A new name for a node that has a guest.
+    Rename,
+    /// Another management network.
+    Move {
+        /// The last byte of its gateway.
+        gateway: u8,
+    },
+}
+
 /// Makes one edit, and waits for its end.
 pub async fn play(shared: &Shared, desired: &mut DesiredSpec) {
     let members: Vec<usize> = desired.nodes.keys().copied().collect();
-    let Some(kind) = shared.with(|world| world.allow_host_edits(&members)) else { return };
+    let Some(kind) = shared.with(|world| world.draw_host_edit(&members)) else { return };
     pause(shared, 5_000).await;
-    shared.with(|world| world.edit_hosts(desired, kind, &members));
+    shared.with(|world| {
+        let at = members[world.feature_rng.index(members.len())];
+        world.edit_hosts(desired, kind, at);
+    });
     approve_under_faults(shared, &members).await;
     shared.with(|world| world.rates = Rates::default());
     if let Some((_, gateway @ PRINTER)) = &mut desired.options.management {
@@ -41,6 +58,10 @@ pub async fn play(shared: &Shared, desired: &mut DesiredSpec) {
     pause(shared, 20_000).await;
     converge(shared, desired).await;
     shared.with(|world| {
+        // An earlier violation has ended the run in the middle of the edit.
+        if world.checks.broken.is_some() {
+            return;
+        }
         match members.iter().find_map(|at| world.host_fault(*at, desired, &members)) {
             Some(fault) => world.broken(fault),
             None => world.record("converged after a host edit", 0),
@@ -49,15 +70,29 @@ pub async fn play(shared: &Shared, desired: &mut DesiredSpec) {
 }
 
 impl World {
-    /// Gives the members the installer's files, and draws the edit.
-    fn allow_host_edits(&mut self, members: &[usize]) -> Option<u64> {
+    /// Prepares the members and draws the edit, if the run has one.
+    fn draw_host_edit(&mut self, members: &[usize]) -> Option<Edit> {
         // The models of these features know a host by its first name and its first addresses.
-        let conflicts = [Feature::Ha, Feature::Qdevice, Feature::Imports, Feature::OldAgents];
+        let conflicts = [Feature::Qdevice, Feature::Imports, Feature::OldAgents];
+        // The HA guests of a node need another one during its rename.
         let is_due = self.features.has(Feature::HostEdits)
-            && !conflicts.iter().any(|it| self.features.has(*it));
+            && !conflicts.iter().any(|it| self.features.has(*it))
+            && (members.len() > 1 || !self.features.has(Feature::Ha));
         if !is_due || self.ends || self.checks.broken.is_some() {
             return None;
         }
+        self.allow_host_edits(members);
+        let edits = [
+            Edit::AddLink,
+            Edit::Rename,
+            Edit::Move { gateway: ROUTER },
+            Edit::Move { gateway: PRINTER },
+        ];
+        self.feature_rng.pick(&edits).copied()
+    }
+
+    /// Gives the members the installer's files.
+    pub fn allow_host_edits(&mut self, members: &[usize]) {
         let line =
             |at: &usize| format!("{} {}\n", self.hosts[*at].addresses[&0], self.hosts[*at].name);
         let names = members.iter().map(line).collect::<String>().into_bytes();
@@ -82,14 +117,13 @@ impl World {
             host.disk.insert(DiskFile::Hosts, names.clone());
             host.start_networking();
         }
-        Some(self.feature_rng.below(4))
     }
 
-    fn edit_hosts(&mut self, desired: &mut DesiredSpec, kind: u64, members: &[usize]) {
-        let at = members[self.feature_rng.index(members.len())];
+    /// Puts an edit into the spec. A rename is that of the host `at`.
+    pub fn edit_hosts(&mut self, desired: &mut DesiredSpec, kind: Edit, at: usize) {
         self.disturb("a host edit", at);
         match kind {
-            0 => {
+            Edit::AddLink => {
                 self.record("link on a free interface", at);
                 desired.options.assigned = Some(FREE);
                 let number = (1..8).find(|number| !desired.links.contains_key(number)).unwrap_or(7);
@@ -97,16 +131,16 @@ impl World {
                     .links
                     .insert(number, LinkSpec { network: FREE, priority: None, port: None });
             }
-            1 => {
+            Edit::Rename => {
                 self.record("node renamed", at);
                 self.create_guest(at);
                 self.hosts[at].settings.new_name = Some(format!("r{}", at + 1));
                 desired.options.renamed = Some(at);
+                self.evacuate_for_rename(desired);
             }
-            _ => {
+            Edit::Move { gateway } => {
                 self.record("management network moved", at);
-                desired.options.management =
-                    Some((MANAGEMENT, if kind == 2 { ROUTER } else { PRINTER }));
+                desired.options.management = Some((MANAGEMENT, gateway));
                 desired
                     .links
                     .values_mut()
@@ -118,7 +152,13 @@ impl World {
     }
 
     /// Invariant: the kernel has what the next boot would give it, and nothing of the old state is left.
-    fn host_fault(&self, at: usize, desired: &DesiredSpec, members: &[usize]) -> Option<String> {
+    #[must_use]
+    pub fn host_fault(
+        &self,
+        at: usize,
+        desired: &DesiredSpec,
+        members: &[usize],
+    ) -> Option<String> {
         let host = &self.hosts[at];
         let (configured, gateway) = host.configured();
         let configured: BTreeSet<_> =

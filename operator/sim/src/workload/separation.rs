@@ -84,16 +84,16 @@ impl World {
         self.approve("Dissolution");
     }
 
-    /// Gives a guest to each host that will become standalone, and removes the guests of hosts that
+    /// Gives a guest to each host that will become standalone, and removes it from the hosts that
     /// are to join.
     pub fn move_guests(&mut self, desired: &DesiredSpec) {
         for at in 0..self.hosts.len() {
             let host = &self.hosts[at];
-            let has = host.db.guests.values().any(|of| *of == at);
+            let has = host.db.guests.contains_key(&guest_of(at));
             match (desired.nodes.contains_key(&at), host.daemon.is_some()) {
                 (true, _) => {
                     if has {
-                        let _later = self.edit_db(at, |db| db.guests.retain(|_, of| *of != at));
+                        let _later = self.edit_db(at, |db| _ = db.guests.remove(&guest_of(at)));
                     }
                     self.hosts[at].keeps_guest = false;
                 }

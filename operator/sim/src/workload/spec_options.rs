@@ -49,6 +49,8 @@ pub struct SpecOptions {
     pub management: Option<(u8, u8)>,
     /// The index of a member that is renamed, as from `n3` to `r3`.
     pub renamed: Option<usize>,
+    /// That member is to get its first name again.
+    pub takes_rename_back: bool,
 }
 
 impl SpecOptions {
@@ -72,8 +74,9 @@ impl SpecOptions {
             }
             if let Some(at) = self.renamed.filter(|at| node["name"] == format!("n{}", at + 1)) {
                 node["hostRef"] = json!({"name": node["name"]});
-                node["previousName"] =
-                    std::mem::replace(&mut node["name"], json!(format!("r{}", at + 1)));
+                let (old, new) = (node["name"].take(), json!(format!("r{}", at + 1)));
+                (node["previousName"], node["name"]) =
+                    if self.takes_rename_back { (new, old) } else { (old, new) };
             }
             if self.device.is_some() {
                 node["votes"] = json!(1);

@@ -3,3 +3,4 @@
 mod few_seeds;
 mod many_seeds;
 mod protocol_sim;
+mod scripted;

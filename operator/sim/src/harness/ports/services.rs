@@ -57,6 +57,9 @@ impl Services for Port {
             wait_ms(pause).await;
             shared.with(|world| match unit {
                 _ if world.hosts[at].boot != boot => Ok(()),
+                Unit::PveCluster if !world.hosts[at].resolves_itself() => {
+                    Err(failure("pmxcfs cannot resolve the node name"))
+                }
                 Unit::Corosync => world.start_corosync(at).map_err(failure),
                 Unit::PveCluster => {
                     world.start_pmxcfs(at);

@@ -114,7 +114,14 @@ impl HostSettings for Port {
             world.settle();
         })?)
     }
-    fn refresh_daemons(&self, _: bool) -> Result<(), HostError> {
+    fn refresh_daemons(&self, has_new_name: bool) -> Result<(), HostError> {
+        if has_new_name {
+            self.effect(|world| {
+                world.restart_lrm(self.at);
+                world.stop_crm(self.at);
+                world.start_ha_daemons(self.at);
+            });
+        }
         Ok(())
     }
     fn is_lookup_slow(&self, _: IpAddr) -> Result<bool, HostError> {

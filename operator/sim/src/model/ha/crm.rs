@@ -8,7 +8,7 @@ use super::store::{
     ServiceState,
 };
 use super::{ACTIVE_ROUND_MS, RETRY_MS, WAITING_ROUND_MS};
-use crate::model::World;
+use crate::model::{Host, World};
 
 /// The master fences a node that has been offline for this long.
 const FENCE_DELAY_MS: u64 = 60_000;
@@ -104,7 +104,7 @@ impl World {
             matches!(service.state, ServiceState::Fence | ServiceState::Recovery)
         };
         if status.disarm.is_some() && !status.services.values().any(is_recovering) {
-            disarm(&store, &mut status);
+            disarm(&store, &self.listed_names(at), &self.hosts, &mut status);
         } else {
             if status.disarm.is_none() {
                 self.update_services(&store, crm, &mut status);
@@ -125,18 +125,22 @@ impl World {
         debug_assert!(written.is_ok(), "the manager lock was just renewed");
     }
 
-    fn update_nodes(&mut self, at: usize, crm: &mut Crm, status: &mut ManagerStatus) {
-        let (now, online) = (self.now(), self.replicas(at));
+    fn listed_names(&mut self, at: usize) -> Vec<String> {
         let parsed = self.hosts[at].db.conf.clone().map(|conf| self.parse(&conf));
         let nodes = parsed.as_ref().and_then(|parsed| parsed.config()).map(|config| &config.nodes);
+        nodes.into_iter().flatten().map(|node| node.name.to_string()).collect()
+    }
+
+    fn update_nodes(&mut self, at: usize, crm: &mut Crm, status: &mut ManagerStatus) {
+        let (now, online) = (self.now(), self.replicas(at));
+        let listed = self.listed_names(at);
         for node in &online {
             crm.last_online.insert(*node, now);
             status.nodes.entry(*node).or_insert(NodeState::Online);
         }
         for (node, state) in &mut status.nodes {
             crm.last_online.entry(*node).or_insert(now);
-            let name = &self.hosts[*node].name;
-            let is_listed = nodes.into_iter().flatten().any(|listed| listed.name.as_str() == name);
+            let is_listed = listed.iter().any(|name| self.hosts[*node].is_node(name));
             *state = match *state {
                 NodeState::Fence => NodeState::Fence,
                 _ if online.contains(node) => NodeState::Online,
@@ -187,11 +191,20 @@ impl World {
     }
 }
 
-/// Freezes all services. HA is disarmed once the LRMs of all online nodes have followed.
-fn disarm(store: &HaStore, status: &mut ManagerStatus) {
+/// Freezes all services. HA is disarmed once the LRMs of all online nodes have followed. The CRM looks
+/// for each one's status under the name in corosync.conf.
+fn disarm(store: &HaStore, listed: &[String], hosts: &[Host], status: &mut ManagerStatus) {
+    let has_followed = |node: usize| {
+        let lists_new_name =
+            hosts[node].settings.new_name.as_ref().is_some_and(|name| listed.contains(name));
+        store
+            .lrms
+            .get(&node)
+            .is_some_and(|lrm| lrm.mode == LrmMode::Disarm && lrm.has_new_name == lists_new_name)
+    };
     status.services.values_mut().for_each(|service| service.state = ServiceState::Freeze);
     let mut online = status.nodes.iter().filter(|(_, state)| **state == NodeState::Online);
-    if online.all(|(node, _)| store.lrm_mode(*node) == LrmMode::Disarm) {
+    if online.all(|(node, _)| has_followed(*node)) {
         status.disarm = Some(DisarmState::Disarmed);
     }
 }

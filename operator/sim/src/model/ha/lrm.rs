@@ -23,6 +23,8 @@ pub(super) struct Lrm {
     pub idle_rounds: u32,
     /// systemd starts it again after it has exited.
     restarts: bool,
+    /// It reads the host name only at its start.
+    has_new_name: bool,
 }
 
 impl World {
@@ -41,6 +43,7 @@ impl World {
             watchdog: None,
             idle_rounds: 0,
             restarts: false,
+            has_new_name: self.hosts[at].hostname != self.hosts[at].name,
         });
         let wait = self.feature_rng.between(500, 3_000);
         self.schedule_rounds(wait, move |world| {
@@ -142,7 +145,12 @@ impl World {
     ) -> io::Result<()> {
         let node = self.hosts.iter().position(|host| host.name == node.as_str());
         let node = node.ok_or(io::ErrorKind::NotFound)?;
-        let status = LrmStatus { state: LrmState::Waiting, mode: LrmMode::Shutdown, written: 0 };
+        let status = LrmStatus {
+            state: LrmState::Waiting,
+            mode: LrmMode::Shutdown,
+            has_new_name: false,
+            written: 0,
+        };
         if keep {
             self.edit_ha(at, |store| _ = store.lrms.insert(node, status))
         } else if self.hosts[at].db.ha.lrm_mode(node) == status.mode {
@@ -153,7 +161,12 @@ impl World {
     }
 
     fn write_lrm_status(&mut self, at: usize, lrm: Lrm) {
-        let status = LrmStatus { state: lrm.state, mode: lrm.mode, written: self.now() };
+        let status = LrmStatus {
+            state: lrm.state,
+            mode: lrm.mode,
+            has_new_name: lrm.has_new_name,
+            written: self.now(),
+        };
         // Without quorum the file keeps its old contents.
         let _outdated = self.edit_ha(at, |store| _ = store.lrms.insert(at, status));
     }

@@ -64,6 +64,8 @@ pub(super) struct Service {
 pub(super) struct LrmStatus {
     pub state: LrmState,
     pub mode: LrmMode,
+    /// The file is in the directory of the host's new name.
+    pub has_new_name: bool,
     pub written: u64,
 }
 
@@ -140,6 +142,12 @@ impl LrmStatus {
 }
 
 impl HaStore {
+    /// Whether a guest is an HA resource.
+    #[must_use]
+    pub fn manages(&self, guest: u32) -> bool {
+        self.resources.contains(&guest)
+    }
+
     /// `ha/resources.cfg`, if there are resources.
     #[must_use]
     pub fn resources_cfg(&self) -> Option<Vec<u8>> {

@@ -143,3 +143,10 @@ fn hosts_get_addresses_and_names() {
     ];
     assert_events(with_features("host-edits", 3), &events);
 }
+
+#[test]
+fn hosts_get_addresses_and_names_with_ha() {
+    let events =
+        ["node renamed", "management network moved", "HA disarmed", "converged after a host edit"];
+    assert_events(with_features("host-edits,ha", 3), &events);
+}

@@ -1,0 +1,6 @@
+//! Runs in which each fault strikes in a stated situation. Unlike a seed, they keep their meaning when
+//! the product or the model changes.
+
+mod host_edits;
+mod rescue;
+mod script;
