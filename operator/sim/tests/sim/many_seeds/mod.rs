@@ -9,7 +9,7 @@ use pvecm_sim::workload::absence::Scenario;
 use pvecm_sim::workload::faults::Rates;
 use pvecm_sim::workload::features::Features;
 
-/// The number of seeds in `cargo xtask test --all`. `cargo xtask sim` runs more.
+/// The number of seeds in a normal test run. `cargo xtask sim` runs more.
 const SEEDS: u64 = 60;
 
 /// Options without optional features.
@@ -39,7 +39,6 @@ fn no_change_fails_on_three_hosts_without_faults() {
 }
 
 #[test]
-#[ignore = "runs with cargo xtask test --all"]
 fn no_seed_violates_an_invariant() {
     let threads = std::thread::available_parallelism().map_or(1, std::num::NonZero::get) as u64;
     let reports: Vec<(u64, Report)> = std::thread::scope(|scope| {
