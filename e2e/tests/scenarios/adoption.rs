@@ -196,8 +196,9 @@ pub fn form(lab: &Lab, names: &[&str], conf: &str) -> Result<()> {
             host.sh(&joined).map_err(|error| format!("{error:#}"))
         })?;
     }
-    // `pvecm add` ends with this. Without it, a node has no certificate.
-    hosts.iter().try_for_each(|host| host.run(&["pvecm", "updatecerts"]).map(drop))
+    // `pvecm add` ends with this. Without it, a node serves no certificate of the cluster.
+    let finish = "pvecm updatecerts; systemctl reload-or-restart pvedaemon pveproxy";
+    hosts.iter().try_for_each(|host| host.sh(finish).map(drop))
 }
 
 fn names(lab: &Lab) -> Vec<&str> {
