@@ -215,6 +215,7 @@ impl Agent {
         if is_current {
             qnetd.supervise(env, ledger_file)?;
             monitors.measure(env);
+            monitors.remember_addresses(env, ledger_file);
         }
         executor.begin_released(env, ledger_file)
     }

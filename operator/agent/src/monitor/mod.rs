@@ -116,6 +116,19 @@ impl Monitors {
         self.maintenance.update(env);
     }
 
+    /// Stores the host's addresses, so that a new one can be told from them after a boot.
+    pub fn remember_addresses(&self, env: &Env, ledger_file: &mut LedgerFile) {
+        let ledger = ledger_file.ledger();
+        let facts =
+            HostFacts::new(&env.state, self.inspections.current(), ledger, self.tests.results());
+        if let Some(addresses) = facts.addresses_to_remember()
+            && addresses != ledger.own_addresses
+        {
+            // The next iteration tries again.
+            let _disk_is_full = ledger_file.change(|ledger| ledger.own_addresses = addresses);
+        }
+    }
+
     /// Call with each version of the PveHost that the API server has stored.
     pub fn on_stored(&mut self, env: &Env, host: &PveHost) {
         self.twin.on_stored(env, host);

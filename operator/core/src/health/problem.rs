@@ -18,7 +18,7 @@ pub struct Subject {
     pub peer: Option<String>,
     /// The link.
     pub link: Option<LinkNumber>,
-    /// A unit, a file or the witness.
+    /// A unit, a file, a new address or the witness.
     pub component: Option<String>,
 }
 

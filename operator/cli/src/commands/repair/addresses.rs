@@ -9,6 +9,7 @@ use pvecm_core::health::Code;
 use pvecm_core::ids::LinkNumber;
 use pvecm_core::observed::HostView;
 use pvecm_crds::convert;
+use pvecm_crds::problem::Problem;
 use serde_json::Value;
 
 use crate::commands::spec::links::set_network;
@@ -19,50 +20,92 @@ use crate::{output, prompt};
 pub(super) struct StaleLink {
     pub link: LinkNumber,
     candidates: Vec<IpNet>,
+    /// The candidate in which each node that has lost its address reports a new one.
+    evident: Option<IpNet>,
 }
 
-/// Returns the first such link for which all running nodes share another network.
+/// The nodes of the spec that report their addresses.
+struct RunningNodes<'a> {
+    snapshot: &'a ClusterSnapshot,
+    desired: &'a DesiredCluster,
+    nodes: Vec<(&'a DesiredNode, &'a HostView)>,
+}
+
+/// Returns the first such link for which all running nodes share a network that fits.
 pub(super) fn stale_link(snapshot: &ClusterSnapshot) -> anyhow::Result<Option<StaleLink>> {
     let (desired, observed) = (convert::desired(&snapshot.cluster)?, snapshot.observed());
     let nodes =
         desired.nodes.iter().filter_map(|node| Some((node, observed.hosts.get(&node.host)?)));
-    let nodes: Vec<_> =
-        nodes.filter(|(_, view)| view.connected && !view.addresses.is_empty()).collect();
-    let problems = || snapshot.cluster.reported().into_iter().flat_map(|status| &status.problems);
-    let is_stale = |link: LinkNumber| {
-        nodes.iter().any(|(node, view)| {
-            match node.addresses.get(&link).map(|it| it.parse::<IpAddr>()) {
-                // Only the host knows what a name resolves to.
-                Some(Err(_)) => problems().any(|it| {
-                    it.code == Code::AddressMissing.name()
-                        && it.link == Some(link.get().into())
-                        && it.node.as_deref() == Some(node.name.as_str())
-                }),
-                Some(Ok(_)) | None => subnet(&desired, node, view, link).is_none(),
-            }
-        })
-    };
-    let links: Vec<LinkNumber> = desired.links.iter().map(|link| link.number).collect();
-    Ok(links.iter().copied().filter(|link| is_stale(*link)).find_map(|link| {
-        let of = |link| {
-            nodes
-                .iter()
-                .filter_map(|(node, view)| subnet(&desired, node, view, link))
-                .collect::<Vec<_>>()
-        };
-        let taken: Vec<IpNet> =
-            links.iter().filter(|it| **it != link).flat_map(|it| of(*it)).collect();
-        let mut shared: BTreeSet<IpNet> =
-            nodes.first()?.1.addresses.iter().map(IpNet::trunc).collect();
-        shared.retain(|net| {
+    let nodes = nodes.filter(|(_, view)| view.connected && !view.addresses.is_empty()).collect();
+    let running = RunningNodes { snapshot, desired: &desired, nodes };
+    Ok(desired.links.iter().find_map(|link| running.stale_link(link.number)))
+}
+
+/// Whether a problem says that a node lacks its address on this link.
+pub(super) fn is_missing_address(problem: &Problem, link: LinkNumber) -> bool {
+    problem.code == Code::AddressMissing.name() && problem.link == Some(link.get().into())
+}
+
+impl RunningNodes<'_> {
+    fn stale_link(&self, link: LinkNumber) -> Option<StaleLink> {
+        let lacking = self.nodes.iter().filter(|(node, view)| self.lacks_address(node, view, link));
+        let successors: Vec<_> = lacking.map(|(node, _)| self.successor(node, link)).collect();
+        if successors.is_empty() {
+            return None;
+        }
+        let has_all_successors =
+            |net: &IpNet| successors.iter().all(|new| new.is_some_and(|new| net.contains(&new)));
+        let mut candidates = self.free_networks(link);
+        // The link has not moved while some nodes keep their addresses. If the spec has names for
+        // those, only the successors show the network.
+        if successors.len() < self.nodes.len() {
+            let kept = self.subnets(link);
+            candidates
+                .retain(|net| kept.contains(net) || kept.is_empty() && has_all_successors(net));
+        }
+        let evident = candidates.iter().copied().find(has_all_successors);
+        (!candidates.is_empty()).then_some(StaleLink { link, candidates, evident })
+    }
+
+    fn lacks_address(&self, node: &DesiredNode, view: &HostView, link: LinkNumber) -> bool {
+        match node.addresses.get(&link).map(|stated| stated.parse::<IpAddr>()) {
+            // Only the host knows what a name resolves to.
+            Some(Err(_)) => self.finding(node, link).is_some(),
+            Some(Ok(_)) | None => subnet(self.desired, node, view, link).is_none(),
+        }
+    }
+
+    /// The report of a node's agent that its address on a link is missing.
+    fn finding(&self, node: &DesiredNode, link: LinkNumber) -> Option<&Problem> {
+        let health = self.snapshot.hosts.get(&node.host)?.status.as_ref()?.health.as_ref()?;
+        health.findings.iter().find(|problem| is_missing_address(problem, link))
+    }
+
+    /// Only the agent knows which of its addresses is new.
+    fn successor(&self, node: &DesiredNode, link: LinkNumber) -> Option<IpAddr> {
+        self.finding(node, link)?.component.as_ref()?.parse().ok()
+    }
+
+    /// The subnets of the nodes that have their address on a link.
+    fn subnets(&self, link: LinkNumber) -> Vec<IpNet> {
+        self.nodes
+            .iter()
+            .filter_map(|(node, view)| subnet(self.desired, node, view, link))
+            .collect()
+    }
+
+    /// The networks in which each node has one address, and which no other link uses.
+    fn free_networks(&self, link: LinkNumber) -> Vec<IpNet> {
+        let Some((_, first)) = self.nodes.first() else { return Vec::new() };
+        let others = self.desired.links.iter().filter(|other| other.number != link);
+        let taken: Vec<IpNet> = others.flat_map(|other| self.subnets(other.number)).collect();
+        let mut free: BTreeSet<IpNet> = first.addresses.iter().map(IpNet::trunc).collect();
+        free.retain(|net| {
             !taken.contains(net)
-                && nodes.iter().all(|(_, view)| view.addresses_in(net).count() == 1)
+                && self.nodes.iter().all(|(_, view)| view.addresses_in(net).count() == 1)
         });
-        // The nodes that have kept their addresses show the network.
-        let kept = of(link).into_iter().find(|net| shared.contains(net));
-        let candidates: Vec<_> = kept.map_or_else(|| shared.into_iter().collect(), |net| vec![net]);
-        (!candidates.is_empty()).then_some(StaleLink { link, candidates })
-    }))
+        free.into_iter().collect()
+    }
 }
 
 /// The subnet of the address that the spec gives a node on a link, if the host has that address.
@@ -81,11 +124,12 @@ fn subnet(
 }
 
 impl StaleLink {
-    /// The only candidate, the one that a flag names, or the user's answer.
+    /// The candidate that a flag names, the evident one, or the user's answer.
     pub fn choose(&self, given: &[IpNet], is_silent: bool) -> anyhow::Result<Option<IpNet>> {
-        let Self { link, candidates } = self;
-        let only = candidates.first().filter(|_| candidates.len() == 1);
-        if let Some(network) = given.iter().find(|net| candidates.contains(net)).or(only) {
+        let Self { link, candidates, evident } = self;
+        if let Some(network) =
+            given.iter().find(|net| candidates.contains(net)).or(evident.as_ref())
+        {
             return Ok(Some(*network));
         }
         let names: Vec<String> = candidates.iter().map(IpNet::to_string).collect();
@@ -93,7 +137,8 @@ impl StaleLink {
         let chosen = if is_silent { None } else { prompt::choose(&question, &names)? };
         if chosen.is_none() {
             output::note(format!(
-                "link {link} may have moved to {}; name its network with --network",
+                "if link {link} has moved to {}, name its network with --network; otherwise \
+                 restore its addresses",
                 names.join(" or ")
             ));
         }

@@ -268,7 +268,7 @@ pub(super) fn packet_sizes(cluster: &Cluster<'_>) -> Vec<Problem> {
     cluster.config.links().into_iter().flat_map(of_link).collect()
 }
 
-fn network_of(member: Member<'_>, link: LinkNumber) -> Option<IpNet> {
+pub(super) fn network_of(member: Member<'_>, link: LinkNumber) -> Option<IpNet> {
     let ip: IpAddr = member.node.addresses.get(&link)?.parse().ok()?;
     member.view?.addresses.iter().find(|net| net.addr() == ip).copied()
 }

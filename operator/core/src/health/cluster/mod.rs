@@ -45,7 +45,7 @@ pub fn diagnose(
     quorum::rate(&cluster, &mut problems);
     for problem in &mut problems {
         let repair = scope.cluster.as_ref().filter(|_| scope.plans_repairs);
-        if let Some(name) = repair.filter(|_| problem.code == Code::AddressMissing) {
+        if let Some(name) = repair.filter(|_| may_have_moved(&cluster, problem)) {
             let command = cluster.plugin(&format!("repair {name}"));
             problem.next = format!("restore that address, or follow the new one with {command}");
         }
@@ -54,6 +54,15 @@ pub fn diagnose(
         }
     }
     problems
+}
+
+/// Whether a missing address has a successor, or no node is known to have kept its own on that link.
+fn may_have_moved(cluster: &Cluster<'_>, problem: &Problem) -> bool {
+    let (Code::AddressMissing, Some(link)) = (problem.code, problem.subject.link) else {
+        return false;
+    };
+    problem.subject.component.is_some()
+        || cluster.members.iter().all(|member| links::network_of(*member, link).is_none())
 }
 
 /// A repair that the operator has planned is safer than the manual one.

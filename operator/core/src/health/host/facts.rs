@@ -60,6 +60,21 @@ impl<'a> HostFacts<'a> {
         named.or_else(|| nodes.iter().find(|node| node.addresses.values().any(is_own)))
     }
 
+    /// The new value of [`Ledger::own_addresses`]. `None` unless the host has the address of each link.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn addresses_to_remember(&self) -> Option<BTreeSet<IpAddr>> {
+        for listed in self.node()?.addresses.values() {
+            self.interface_of(self.resolve(listed)?)?;
+        }
+        Some(self.state.addresses.iter().filter_map(InterfaceAddress::ip).collect())
+    }
+
+    /// The address that a value of `ringX_addr` stands for.
+    pub(super) fn resolve(&self, listed: &str) -> Option<IpAddr> {
+        listed.parse().ok().or_else(|| self.inspection.resolved.get(listed)?.first().copied())
+    }
+
     pub(super) fn name(&self) -> &'a str {
         self.node().map_or(&self.state.hostname, |node| node.name.as_str())
     }

@@ -26,11 +26,8 @@ struct End<'a> {
 
 pub(super) fn check(facts: &HostFacts<'_>) -> Vec<Problem> {
     let Some(node) = facts.node() else { return Vec::new() };
-    let resolve = |text: &String| {
-        text.parse().ok().or_else(|| facts.inspection.resolved.get(text)?.first().copied())
-    };
     let ends = node.addresses.iter().filter_map(|(link, text)| {
-        let ip = resolve(text).filter(|ip: &IpAddr| !ip.is_loopback())?;
+        let ip = facts.resolve(text).filter(|ip: &IpAddr| !ip.is_loopback())?;
         Some(End { facts, node, link: *link, ip })
     });
     let (mut found, mut cards) = (Vec::new(), BTreeMap::<&str, Vec<LinkNumber>>::new());
@@ -58,7 +55,8 @@ pub(super) fn check(facts: &HostFacts<'_>) -> Vec<Problem> {
     found
 }
 
-/// The problem of a node that lacks the address `ip`, and may have another one in its place.
+/// The problem of a node that lacks the address `ip`, and may have another one in its place. That
+/// successor is the component of the subject, from which `kubectl pvecm repair` reads it.
 pub fn missing_address(
     name: &str,
     link: LinkNumber,
@@ -67,9 +65,14 @@ pub fn missing_address(
 ) -> Problem {
     let instead = successor.map_or("lacks that address".to_owned(), |new| format!("has {new}"));
     let headline = format!("{name} is listed as {ip} on link {link}, but {instead}");
-    Problem::new(Code::AddressMissing, Subject::node(name).on(link), headline)
-        .because("None of its interfaces has the listed address.")
-        .then(format!("restore {ip} in /etc/network/interfaces, and run `ifreload -a` on {name}"))
+    let component = successor.map(|new| new.to_string());
+    Problem::new(
+        Code::AddressMissing,
+        Subject { component, ..Subject::node(name).on(link) },
+        headline,
+    )
+    .because("None of its interfaces has the listed address.")
+    .then(format!("restore {ip} in /etc/network/interfaces, and run `ifreload -a` on {name}"))
 }
 
 impl End<'_> {
@@ -85,16 +88,21 @@ impl End<'_> {
             .because(format!("It has {own}."))
     }
 
-    /// The address that has replaced the listed one, if only one can have.
+    /// The address that has replaced the listed one, if only one can have. An address that the host
+    /// had beside the listed one has another purpose, such as storage. If the earlier addresses are
+    /// unknown, that may be true of any address in another subnet.
     fn successor(&self) -> Option<IpAddr> {
+        let earlier = &self.facts.ledger.own_addresses;
         let is_listed = |ip: IpAddr| self.node.addresses.values().any(|it| it.parse() == Ok(ip));
         let own = self.facts.state.addresses.iter().filter_map(|it| it.cidr.parse::<IpNet>().ok());
         let spare: Vec<IpNet> = own
             .filter(|net| net.addr().is_ipv4() == self.ip.is_ipv4() && !is_listed(net.addr()))
+            .filter(|net| !earlier.contains(&net.addr()))
             .collect();
         let near: Vec<IpNet> = spare.iter().filter(|net| net.contains(&self.ip)).copied().collect();
         match (&near[..], &spare[..]) {
-            ([only], _) | ([], [only]) => Some(only.addr()),
+            ([only], _) => Some(only.addr()),
+            ([], [only]) if earlier.contains(&self.ip) => Some(only.addr()),
             _ => None,
         }
     }

@@ -34,7 +34,7 @@ pub(crate) fn plan(
     let is_listed = |it: &Member<'_>| symptoms.of(&it.node.name).contains(&Code::HostNameWrong);
     // Nodes that were renumbered together are corrected together.
     let moved = members.iter().filter(|_| members.iter().any(is_listed));
-    let moved = moved.filter_map(|member| Some((*member, moved_name(*member, &file)?)));
+    let moved = moved.filter_map(|member| Some((*member, moved_name(*member, &members, &file)?)));
     let moved: Vec<_> = moved.take(MOST_MOVES).collect();
     if !moved.is_empty() {
         return Some(correct_names(desired, &file, &members, &moved));
@@ -98,8 +98,13 @@ fn correct_names(
 }
 
 /// The address that replaces the one that a node's name resolves to. It is the only one in the old
-/// subnet, or else that of the management bridge, or else that of the first link.
-fn moved_name(Member { node, view }: Member<'_>, file: &KnownFile) -> Option<MovedName> {
+/// subnet, or else that of the management bridge, or else that of the first link. A name does not leave
+/// a subnet that the other members still use, because its node may only lack an interface.
+fn moved_name(
+    Member { node, view }: Member<'_>,
+    members: &[Member<'_>],
+    file: &KnownFile,
+) -> Option<MovedName> {
     let from = view.foreign_name_address()?;
     let only = |nets: Vec<&IpNet>| {
         let mut fitting = nets.into_iter().filter(|net| net.addr().is_ipv4() == from.is_ipv4());
@@ -112,5 +117,13 @@ fn moved_name(Member { node, view }: Member<'_>, file: &KnownFile) -> Option<Mov
         .or_else(|| {
             only(view.addresses.iter().filter(|net| Some(net.addr()) == of_link).collect())
         })?;
+    let stays_in_subnet = view.addresses.iter().any(|net| net.addr() == to && net.contains(&from));
+    let uses_old_subnet = |other: &Member<'_>| {
+        other.view.foreign_name_address().is_none()
+            && other.view.addresses.iter().any(|net| net.contains(&from))
+    };
+    if !stays_in_subnet && members.iter().any(uses_old_subnet) {
+        return None;
+    }
     Some(MovedName { node: node.name.clone(), from, to })
 }

@@ -75,6 +75,10 @@ pub struct Ledger {
     /// The addresses that the other nodes' own names resolve to, by node name.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub node_addresses: BTreeMap<String, IpAddr>,
+    /// All addresses that this host had when it last had those of its links. Empty if the agent has
+    /// never seen that.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub own_addresses: BTreeSet<IpAddr>,
     /// This host became standalone without quorum, so the other nodes still list it.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub detached: bool,

@@ -99,3 +99,20 @@ fn the_administrator_chooses_among_files_of_one_version() {
     found.chosen_config = Some(other.digest.to_string());
     assert!(next(&world, &found).unwrap().contains("on n2"));
 }
+
+#[test]
+fn a_name_gets_no_successor_outside_the_network_that_the_others_still_use() {
+    let without_management_address = |nodes: &[u32]| {
+        let mut world = cluster();
+        for number in 1..=3 {
+            let address: ipnet::IpNet = format!("192.0.2.{number}/24").parse().unwrap();
+            world.host(number).fitness.name_addresses = Some([address.addr()].into());
+            if !nodes.contains(&number) {
+                world.host(number).addresses.insert(address);
+            }
+        }
+        next(&world, &symptoms(Code::HostNameWrong, &["n3"])).ok()
+    };
+    assert!(without_management_address(&[1, 2, 3]).unwrap().starts_with("Correct /etc/hosts"));
+    assert_eq!(without_management_address(&[3]), None);
+}
