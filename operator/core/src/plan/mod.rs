@@ -98,6 +98,19 @@ pub(crate) fn plan_with(
     planned
 }
 
+/// The summary of the next change, if that restores quorum, votes or consistency. `None` if it only
+/// follows the spec.
+#[doc(hidden)]
+#[must_use]
+pub fn next_repair(
+    desired: &DesiredCluster,
+    observed: &ObservedCluster,
+    setup: &HostSetup,
+) -> Option<String> {
+    let next = decide(&in_effect(desired, observed), observed, setup).ok()??;
+    (next.motive == pending::Motive::Repair).then_some(next.plan.summary)
+}
+
 fn next(
     joins: JoinReview<'_>,
     setup: &HostSetup,

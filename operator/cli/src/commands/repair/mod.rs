@@ -5,18 +5,20 @@
 
 mod addresses;
 mod choice;
+mod mandate;
 pub mod standalone;
 
 use std::time::Duration;
 
 use ipnet::IpNet;
 use kube::ResourceExt as _;
-use pvecm_core::change::Risk;
+use pvecm_crds::change::Risk;
 use pvecm_crds::condition::kind;
 use pvecm_crds::{PveChange, PveCluster};
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 
+use self::mandate::Mandate;
 use super::apply::progress;
 use super::approve;
 use super::cluster_arg::ClusterArg;
@@ -24,6 +26,7 @@ use super::editor::Editor;
 use crate::connection::Connection;
 use crate::exit::Verdict;
 use crate::output::{self, Text, Tone};
+use crate::render::plan_output::PlanOutput;
 use crate::render::plan_text::render;
 use crate::render::problems;
 use crate::source::live::{self, ClusterSnapshot};
@@ -44,7 +47,7 @@ pub struct Args {
     /// Do not ask. Approves each repair once, and the changes that follow from it.
     #[arg(short, long)]
     yes: bool,
-    /// The new network of a link whose addresses have changed, if several would fit.
+    /// The new network of a link whose addresses have changed, if the nodes cannot tell it.
     #[arg(long, value_name = "CIDR")]
     network: Vec<IpNet>,
     /// The node whose corosync.conf counts, if the files differ and none is clearly right.
@@ -66,6 +69,7 @@ pub struct Args {
 struct Session<'a> {
     args: &'a Args,
     editor: Editor,
+    mandate: Mandate,
     /// The summaries of the approved changes.
     approved: Vec<String>,
     /// What was printed last, which is not repeated.
@@ -78,7 +82,9 @@ struct Session<'a> {
 /// Runs `repair`. The exit code is 0 only if the cluster ends healthy, or is dissolved.
 pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
     let editor = Editor::open(connection, args.cluster.name()).await?;
+    let mut mandate = Mandate::default();
     if !args.standalone.is_empty() {
+        mandate = Mandate::for_standalone(&args.standalone, &editor.snapshot().await?);
         let request = standalone::Request {
             nodes: &args.standalone,
             storages: &args.share_storage,
@@ -92,6 +98,7 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
     let mut session = Session {
         args,
         editor,
+        mandate,
         approved: Vec::new(),
         shown: Default::default(),
         active_at: began,
@@ -110,6 +117,7 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
         }
         sleep(POLL_INTERVAL).await;
     }
+    session.name_other_change(&session.editor.snapshot().await?)?;
     Ok(Verdict::refused("the timeout expired; run the command again"))
 }
 
@@ -121,6 +129,24 @@ fn condition<'a>(cluster: &'a PveCluster, kind: &str, status: &str) -> Option<&'
     Some(&found.message)
 }
 
+/// The plan of the open change, if that waits for approval.
+fn waiting_plan(
+    snapshot: &ClusterSnapshot,
+    change: &PveChange,
+) -> anyhow::Result<Option<PlanOutput>> {
+    let is_current = Some(change.spec.plan.generation) == snapshot.cluster.metadata.generation;
+    if !is_current || change.spec.approved || live::released(change) > 0 {
+        return Ok(None);
+    }
+    let answer = plan::of_cluster(snapshot)?;
+    Ok(answer.plan.as_ref().is_some_and(|plan| plan.waits.is_some()).then_some(answer))
+}
+
+/// Only `recover` approves such a change.
+fn removes_dead_nodes(change: &PveChange) -> bool {
+    change.spec.plan.risk == Risk::Recovery && !change.spec.plan.reconnects()
+}
+
 impl Session<'_> {
     /// Takes the next step. Returns the verdict once there is none.
     async fn step(&mut self, snapshot: &ClusterSnapshot) -> anyhow::Result<Option<Verdict>> {
@@ -130,13 +156,9 @@ impl Session<'_> {
         if is_healthy && !self.has_acted {
             return self.end(snapshot, true).map(Some);
         }
-        let headlines: Vec<String> =
-            faults.iter().map(|it| format!("{}. {}", it.headline, it.evidence)).collect();
-        for line in headlines.iter().filter(|line| !self.shown.0.contains(line)) {
-            output::say(line)?;
-            self.active_at = Instant::now();
-        }
-        self.shown.0 = headlines;
+        self.show_new(
+            faults.iter().map(|it| format!("{}. {}", it.headline, it.evidence)).collect(),
+        )?;
         let has_work = self.has_acted || !faults.is_empty();
         if has_work && !cluster.spec.plans_repairs() {
             let question = "Let the operator plan repairs? Each waits for your approval.";
@@ -144,7 +166,8 @@ impl Session<'_> {
                 .edit(snapshot, question, |spec| spec["repairs"]["enabled"] = json!(true))
                 .await;
         }
-        if let Some(change) = snapshot.open().filter(|_| has_work) {
+        let other_waits = self.other_change(snapshot)?.is_some();
+        if let Some(change) = snapshot.open().filter(|_| has_work && !other_waits) {
             return self.follow(snapshot, change).await;
         }
         if has_work && let Some(found) = addresses::stale_link(snapshot)? {
@@ -165,10 +188,45 @@ impl Session<'_> {
             return self.edit(snapshot, &question, |spec| *spec = chosen).await;
         }
         let is_done = is_healthy
-            && condition(cluster, kind::READY, "True").is_some()
+            && (other_waits || condition(cluster, kind::READY, "True").is_some())
             && cluster.metadata.deletion_timestamp.is_none();
         let patience = if is_done { STAYS_HEALTHY } else { NOTHING_FOLLOWS };
         (self.active_at.elapsed() >= patience).then(|| self.end(snapshot, is_done)).transpose()
+    }
+
+    /// Prints the problems that were not there at the last step.
+    fn show_new(&mut self, headlines: Vec<String>) -> anyhow::Result<()> {
+        for line in headlines.iter().filter(|line| !self.shown.0.contains(line)) {
+            output::say(line)?;
+            self.active_at = Instant::now();
+        }
+        self.shown.0 = headlines;
+        Ok(())
+    }
+
+    /// The open change, if it waits for approval and is not a repair.
+    fn other_change<'s>(
+        &self,
+        snapshot: &'s ClusterSnapshot,
+    ) -> anyhow::Result<Option<&'s PveChange>> {
+        let Some(change) = snapshot.open() else { return Ok(None) };
+        let is_repair = removes_dead_nodes(change) || self.mandate.covers(snapshot)?;
+        Ok((!is_repair && waiting_plan(snapshot, change)?.is_some()).then_some(change))
+    }
+
+    fn name_other_change(&self, snapshot: &ClusterSnapshot) -> anyhow::Result<()> {
+        if let Some(change) = self.other_change(snapshot)? {
+            let Editor { name, namespace, .. } = &self.editor;
+            output::note(format!(
+                "{} waits for approval, but is not a repair: {}",
+                change.name_any(),
+                change.spec.plan.summary
+            ));
+            output::note(format!(
+                "It holds back other changes. Review it with `kubectl pvecm plan {name} -n {namespace}`."
+            ));
+        }
+        Ok(())
     }
 
     async fn edit(
@@ -201,12 +259,7 @@ impl Session<'_> {
         change: &PveChange,
     ) -> anyhow::Result<Option<Verdict>> {
         let (name, planned) = (change.name_any(), &change.spec.plan);
-        let is_current = Some(planned.generation) == snapshot.cluster.metadata.generation;
-        let answer = (is_current && !change.spec.approved && live::released(change) == 0)
-            .then(|| plan::of_cluster(snapshot))
-            .transpose()?;
-        let waiting = answer.filter(|it| it.plan.as_ref().is_some_and(|plan| plan.waits.is_some()));
-        let Some(answer) = waiting else {
+        let Some(answer) = waiting_plan(snapshot, change)? else {
             let line = progress(change);
             if line != self.shown.1 {
                 output::say(&line)?;
@@ -224,7 +277,7 @@ impl Session<'_> {
         text.blank();
         text.append(render(&answer, false));
         output::show(&text)?;
-        if answer.plan.is_some_and(|plan| plan.risk == Risk::Recovery) && !planned.reconnects() {
+        if removes_dead_nodes(change) {
             return Ok(Some(Verdict::refused(
                 "this removes dead nodes without quorum; see `kubectl pvecm recover --help`",
             )));
@@ -254,6 +307,7 @@ impl Session<'_> {
             text.facts(&Vec::from_iter(cause.map(|cause| ("Blocked", cause.to_owned()))));
         }
         output::show(&text)?;
+        self.name_other_change(snapshot)?;
         Ok(Verdict::when(is_healthy))
     }
 }

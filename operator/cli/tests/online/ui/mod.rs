@@ -4,7 +4,7 @@ mod access;
 mod approval;
 mod client;
 mod escaping;
-mod fixture;
+pub mod fixture;
 mod pages;
 
 use std::sync::{Arc, Mutex};
