@@ -69,7 +69,7 @@ const EXAMPLES: &[(&str, &str)] = &[
     ("Wait until the node is healthy again", "maintenance end"),
     (
         "Upgrade and reboot all nodes",
-        "maintenance each -- ssh root@{} \"apt -y full-upgrade && reboot\"",
+        "maintenance each -- ssh root@{address} \"apt -y full-upgrade && reboot\"",
     ),
     ("Keep changes from starting", "pause prod"),
     ("Allow them again", "resume prod"),

@@ -230,6 +230,18 @@ pub fn is_connected(host: &PveHost) -> bool {
     conditions.into_iter().any(|c| c.type_ == kind::CONNECTED && c.status == "True")
 }
 
+/// The addresses of a host's interfaces, without their prefix lengths.
+pub fn own_addresses(host: &PveHost) -> impl Iterator<Item = &str> {
+    let addresses = host.status.iter().flat_map(|status| &status.addresses);
+    addresses.filter_map(|address| address.cidr.split('/').next())
+}
+
+/// The address of a host that its name resolves to there. Debian also resolves it to a loopback address.
+pub fn management_address(host: &PveHost) -> Option<&str> {
+    let mut named = host.status.as_ref()?.name_addresses.iter().flatten().map(String::as_str);
+    named.find(|address| own_addresses(host).any(|own| own == *address))
+}
+
 /// Whether a host allows edits of its addresses and name.
 pub fn allows_edits(host: &PveHost) -> bool {
     host.status.as_ref().is_some_and(|status| status.settings.is_some())

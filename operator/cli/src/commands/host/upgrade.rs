@@ -13,7 +13,7 @@ use crate::output::{self, Text};
 use crate::prompt;
 use crate::provision::identity::{enrolled_as, machine_id};
 use crate::provision::{Failures, HostError, Inventory, Package, PackageArg, progress};
-use crate::source::live::is_connected;
+use crate::source::live::{is_connected, management_address, own_addresses};
 use crate::ssh::{Destination, Installed, Session, Upload};
 
 /// The arguments of `host upgrade`.
@@ -102,10 +102,7 @@ async fn log_in(host: &PveHost) -> Result<Session, HostError> {
     {
         return Ok(session);
     }
-    // Debian resolves a machine's own name to a loopback address.
-    let own: Vec<_> = status.addresses.iter().filter_map(|it| it.cidr.split('/').next()).collect();
-    let named = status.name_addresses.iter().flatten().map(String::as_str);
-    let address = named.filter(|it| own.contains(it)).chain(own.iter().copied()).next();
+    let address = management_address(host).or_else(|| own_addresses(host).next());
     let address = address.and_then(|address| Destination::root_at(address).ok());
     let name = Destination::root_at(&hostname).context("cannot use its host name")?;
     let session = Session::open_named(&name, address).await?;

@@ -1,23 +1,14 @@
 //! `kubectl pvecm maintenance each`: runs the administrator's command for one node after the other.
 
-use anyhow::Context as _;
-use kube::{Api, ResourceExt as _};
-use pvecm_crds::PveHost;
+use kube::ResourceExt as _;
 use pvecm_crds::maintenance::MaintenanceState;
 use serde_json::json;
-use tokio::process::Command;
-use tokio::time::{Instant, sleep};
 
-use super::permission::{Answer, Flags, Gate, POLL_INTERVAL, Refusal};
+use super::permission::{Answer, Flags, Gate, Refusal};
+use super::turn::{REMAINING, Turn};
 use crate::commands::spec::nodes::host_of;
 use crate::connection::Connection;
 use crate::output;
-use crate::source::live;
-
-/// The annotation with the nodes whose command has not succeeded yet. It exists until the run has ended.
-const REMAINING: &str = "pvecm.io/maintenance-remaining";
-/// ssh exits with this code if the connection ends.
-const CONNECTION_LOST: i32 = 255;
 
 /// The arguments of `maintenance each`.
 #[derive(Debug, clap::Args)]
@@ -36,7 +27,7 @@ pub struct Args {
     restart: bool,
     #[command(flatten)]
     flags: Flags,
-    /// The command. `{}` stands for the node's name.
+    /// The command. `{}` stands for the node's name, and `{address}` for its management address.
     #[arg(last = true, required = true)]
     command: Vec<String>,
 }
@@ -55,10 +46,10 @@ pub async fn run(args: &Args, connection: &Connection) -> Answer {
         }
         _ => args.nodes.clone(),
     };
-    let hosts = nodes
-        .iter()
-        .map(|node| host_of(&cluster.spec, node))
-        .collect::<anyhow::Result<Vec<_>>>()?;
+    let mut turns = Vec::new();
+    for node in &nodes {
+        turns.push(Turn::prepare(&gate, node, host_of(&cluster.spec, node)?, &args.command).await?);
+    }
     let claimed = gate.annotate(|now| match now.annotations().get(REMAINING) {
         Some(left) if !args.resume && !args.restart => Err(Refusal(format!(
             "another run has not ended (remaining: {left}); if it was interrupted, add --resume or --restart"
@@ -84,78 +75,13 @@ pub async fn run(args: &Args, connection: &Connection) -> Answer {
     {
         return Ok(Err(why));
     }
-    for (at, (node, host)) in nodes.iter().zip(&hosts).enumerate() {
-        let turn = Turn { args, gate: &gate, node, host, later: &nodes[at + 1..] };
-        if let Err(why) = turn.take(kept == Some(node)).await? {
+    for (at, turn) in turns.iter().enumerate() {
+        if let Err(why) = turn.take(kept == Some(&nodes[at]), args.ha, &nodes[at + 1..]).await? {
             return Ok(Err(Refusal(format!(
-                "{why}\nWhen that is fixed, run the command again with --resume."
+                "{why}. When that is fixed, run the command again with --resume."
             ))));
         }
     }
     output::say("all nodes are done and healthy")?;
     gate.annotate(|_| Ok(json!({REMAINING: null}))).await
-}
-
-/// The maintenance of one node.
-struct Turn<'a> {
-    args: &'a Args,
-    gate: &'a Gate,
-    node: &'a str,
-    host: &'a str,
-    later: &'a [String],
-}
-
-impl Turn<'_> {
-    async fn take(&self, has_permission: bool) -> Answer {
-        let Self { args, gate, node, .. } = *self;
-        // Ceph and HA need some time to recover from the node before.
-        if !has_permission && let Err(why) = gate.begin(node, args.ha, gate.timeout).await? {
-            return Ok(Err(why));
-        }
-        let boot = self.boot_id().await?;
-        let words: Vec<String> = args.command.iter().map(|word| word.replace("{}", node)).collect();
-        output::say(format!("{node}: running {}", words.join(" ")))?;
-        let status = Command::new(&words[0])
-            .args(&words[1..])
-            .status()
-            .await
-            .with_context(|| format!("cannot run {}", words[0]))?;
-        if !(status.success()
-            || status.code() == Some(CONNECTION_LOST) && self.boots_again(boot).await)
-        {
-            return Ok(Err(Refusal(format!(
-                "the command has failed for {node} ({status}), which stays in maintenance"
-            ))));
-        }
-        self.patiently(async || {
-            gate.annotate(|_| Ok(json!({REMAINING: self.later.join(",")}))).await.is_ok()
-        })
-        .await;
-        gate.end(node).await
-    }
-
-    async fn boot_id(&self) -> anyhow::Result<Option<String>> {
-        let api = Api::namespaced(self.gate.editor.client.clone(), &self.gate.editor.namespace);
-        Ok(live::get::<PveHost>(&api, self.host).await?.and_then(|host| host.status?.boot_id))
-    }
-
-    async fn boots_again(&self, before: Option<String>) -> bool {
-        output::note(format!("waiting for {} to boot", self.node));
-        self.patiently(async || {
-            self.boot_id().await.is_ok_and(|now| now.is_some() && now != before)
-        })
-        .await
-    }
-
-    /// Whether something becomes true in time. The API server may be down together with the node.
-    async fn patiently(&self, is_done: impl AsyncFn() -> bool) -> bool {
-        let began = Instant::now();
-        while !is_done().await {
-            if began.elapsed() >= self.gate.timeout {
-                return false;
-            }
-            sleep(POLL_INTERVAL).await;
-        }
-        true
-    }
 }

@@ -2,6 +2,7 @@
 
 mod each;
 mod permission;
+mod turn;
 
 use std::time::Duration;
 

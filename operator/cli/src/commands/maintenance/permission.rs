@@ -134,8 +134,8 @@ impl Gate {
         }))
     }
 
-    /// A request for another node stays.
-    async fn withdraw(&self, node: &str) -> anyhow::Result<()> {
+    /// Gives the permission back. A request for another node stays.
+    pub async fn withdraw(&self, node: &str) -> anyhow::Result<()> {
         let own = |cluster: &PveCluster| cluster.maintenance_request() == Some(node);
         self.annotate(|it| {
             Ok(if own(it) {

@@ -1,0 +1,156 @@
+//! The turn of one node in `maintenance each`: the permission, the command, and the node's return.
+
+use anyhow::Context as _;
+use kube::Api;
+use pvecm_crds::PveHost;
+use serde_json::json;
+use tokio::process::Command;
+use tokio::time::{Instant, sleep};
+
+use super::permission::{Answer, Gate, POLL_INTERVAL, Refusal};
+use crate::output;
+use crate::source::live;
+
+/// The annotation with the nodes whose command has not succeeded yet. It exists until the run has ended.
+pub const REMAINING: &str = "pvecm.io/maintenance-remaining";
+/// ssh exits with this code if its connection ends, and also if it gets none.
+const SSH_ERROR: i32 = 255;
+const ADDRESS: &str = "{address}";
+/// This is a variable in the administrator's script, and no placeholder.
+const SHELL_VARIABLE: &str = "${address}";
+
+/// The maintenance of one node.
+pub struct Turn<'a> {
+    gate: &'a Gate,
+    node: &'a str,
+    host: String,
+    command: Vec<String>,
+}
+
+impl<'a> Turn<'a> {
+    /// Fills in the placeholders of the command.
+    pub async fn prepare(
+        gate: &'a Gate,
+        node: &'a str,
+        host: String,
+        template: &[String],
+    ) -> anyhow::Result<Self> {
+        let mut turn = Self { gate, node, host, command: Vec::new() };
+        for word in template {
+            let mut parts: Vec<_> =
+                word.split(SHELL_VARIABLE).map(|part| part.replace("{}", node)).collect();
+            for part in parts.iter_mut().filter(|part| part.contains(ADDRESS)) {
+                *part = part.replace(ADDRESS, &turn.address().await?);
+            }
+            turn.command.push(parts.join(SHELL_VARIABLE));
+        }
+        Ok(turn)
+    }
+
+    /// Runs the command with the permission, and waits until the node is healthy.
+    pub async fn take(
+        &self,
+        has_permission: bool,
+        moves_ha_guests: bool,
+        later: &[String],
+    ) -> Answer {
+        let Self { gate, node, .. } = *self;
+        // Ceph and HA need some time to recover from the node before.
+        if !has_permission && let Err(why) = gate.begin(node, moves_ha_guests, gate.timeout).await?
+        {
+            return Ok(Err(why));
+        }
+        if let Err(why) = self.run_command().await? {
+            return Ok(Err(why));
+        }
+        self.wait_for(async || {
+            gate.annotate(|_| Ok(json!({REMAINING: later.join(",")}))).await.ok()
+        })
+        .await;
+        gate.end(node).await
+    }
+
+    async fn run_command(&self) -> Answer {
+        let Self { gate, node, command, .. } = self;
+        let boot_id = self.read_host().await?.and_then(|host| host.status?.boot_id);
+        output::say(format!("{node}: running {}", command.join(" ")))?;
+        match Command::new(&command[0]).args(&command[1..]).status().await {
+            Ok(status) if status.success() => Ok(Ok(())),
+            Ok(status) if status.code() == Some(SSH_ERROR) => {
+                Ok(self.expect_boot(boot_id.as_deref()).await)
+            }
+            // The command may have left the node half upgraded.
+            Ok(status) => Ok(Err(Refusal(format!(
+                "the command has failed for {node} ({status}), which stays in maintenance until `{}`",
+                gate.end_command()
+            )))),
+            Err(error) => {
+                gate.withdraw(node).await?;
+                Err(error).with_context(|| format!("cannot run {}", command[0]))
+            }
+        }
+    }
+
+    /// Tells a reboot from a failure of ssh. Once the permission is given back, the node's agent says
+    /// whether it is shutting down. No other node gets the permission until this one is healthy.
+    async fn expect_boot(&self, boot_id: Option<&str>) -> Result<(), Refusal> {
+        let Self { gate, node, .. } = *self;
+        output::note(format!("waiting to see whether {node} reboots"));
+        if self.wait_for(async || gate.withdraw(node).await.ok()).await.is_none() {
+            return Err(Refusal(format!(
+                "cannot end the maintenance of {node}; run `{}`",
+                gate.end_command()
+            )));
+        }
+        match self.wait_for(async || self.has_rebooted(boot_id).await).await {
+            Some(true) => Ok(()),
+            Some(false) => Err(Refusal(format!(
+                "the command has failed for {node} (exit status: {SSH_ERROR}), and {node} does not \
+                 reboot; if ssh cannot resolve the name, use {ADDRESS} in place of {{}}"
+            ))),
+            None => Err(Refusal(format!("{node} has not booted in time; check its console"))),
+        }
+    }
+
+    /// `None` while the node is shutting down or silent.
+    async fn has_rebooted(&self, before: Option<&str>) -> Option<bool> {
+        // The host is read last, so that its boot ID is not older than the end of the maintenance.
+        let cluster = self.gate.cluster().await.ok()?;
+        let status = self.read_host().await.ok()??.status?;
+        if status.boot_id.is_some() && status.boot_id.as_deref() != before {
+            return Some(true);
+        }
+        let Some(returning) = cluster.maintenance().filter(|held| held.node == self.node) else {
+            return Some(false);
+        };
+        let answer = status.health?.maintenance?;
+        let keeps_running = Some(answer.task) == returning.task() && answer.obstacle.is_none();
+        keeps_running.then_some(false)
+    }
+
+    async fn address(&self) -> anyhow::Result<String> {
+        let (node, host) = (self.node, self.read_host().await?);
+        let address = host.as_ref().and_then(live::management_address);
+        address.map(str::to_owned).with_context(|| {
+            format!("the address of {node} is unknown; run `pvecm-agent doctor` on {node}")
+        })
+    }
+
+    async fn read_host(&self) -> anyhow::Result<Option<PveHost>> {
+        let api = Api::namespaced(self.gate.editor.client.clone(), &self.gate.editor.namespace);
+        live::get(&api, &self.host).await
+    }
+
+    /// Repeats an attempt until it has a result or the time is up. The API server may be down together
+    /// with the node.
+    async fn wait_for<T>(&self, attempt: impl AsyncFn() -> Option<T>) -> Option<T> {
+        let began = Instant::now();
+        loop {
+            let result = attempt().await;
+            if result.is_some() || began.elapsed() >= self.gate.timeout {
+                return result;
+            }
+            sleep(POLL_INTERVAL).await;
+        }
+    }
+}

@@ -1,0 +1,131 @@
+//! `maintenance each` with stand-ins for ssh and for the operator.
+
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+
+use pvecm_crds::maintenance::NODE_ANNOTATION;
+use serde_json::{Value, json};
+
+use crate::plugin::{Output, Plugin};
+use crate::server::{Request, Server, look_up};
+use crate::ui::fixture;
+
+const CLUSTER: usize = 0;
+const N1: usize = 2;
+/// The number of requests that a shutdown outlasts.
+const SHUTDOWN_REQUESTS: u32 = 8;
+
+/// The behaviour of n1 after its command.
+#[derive(Clone, Copy, PartialEq)]
+enum Node {
+    StaysUp,
+    StaysUpUnhealthy,
+    Reboots,
+}
+
+/// A stand-in for the operator and the agent. It grants each request at once.
+struct Operator {
+    objects: Vec<Value>,
+    node: Node,
+    requests_since_return: u32,
+}
+
+impl Operator {
+    fn is_requested(&self) -> bool {
+        self.objects[CLUSTER]["metadata"]["annotations"][NODE_ANNOTATION] == "n1"
+    }
+
+    fn answer(&mut self, request: &Request) -> (u16, String) {
+        if let Ok(patch) = serde_json::from_slice::<Value>(&request.body) {
+            let stored = self.objects[CLUSTER]["metadata"]["annotations"].as_object_mut().unwrap();
+            stored.extend(patch["metadata"]["annotations"].as_object().unwrap().clone());
+            stored.retain(|_, value| !value.is_null());
+        }
+        let state = self.next_state();
+        let maintenance = state
+            .map(|state| json!({"node": "n1", "state": state, "since": "2026-01-01T00:00:00Z"}));
+        self.objects[CLUSTER]["status"]["maintenance"] = json!(maintenance);
+        look_up(&request.path, &self.objects)
+    }
+
+    fn next_state(&mut self) -> Option<&'static str> {
+        if self.is_requested() {
+            return Some("Granted");
+        }
+        self.objects[CLUSTER]["status"]["maintenance"].as_object()?;
+        self.requests_since_return += 1;
+        let host = &mut self.objects[N1]["status"];
+        let answer = match self.node {
+            Node::StaysUp => None,
+            Node::StaysUpUnhealthy => Some(json!({"task": "Return"})),
+            Node::Reboots if self.requests_since_return < SHUTDOWN_REQUESTS => {
+                Some(json!({"task": "Return", "obstacle": "n1 is starting or shutting down"}))
+            }
+            Node::Reboots => {
+                host["bootId"] = json!("second");
+                None
+            }
+        };
+        host["health"] = json!({"maintenance": answer});
+        answer.map(|_| "Returning")
+    }
+}
+
+/// Runs `maintenance each` with this script as ssh. Also returns whether n1 keeps the permission.
+fn each(node: Node, ssh: &str, arguments: &str) -> (Output, bool) {
+    let mut objects = fixture::objects(3, 2);
+    objects[CLUSTER]["metadata"]["annotations"] = json!({});
+    objects[N1]["status"]["bootId"] = json!("first");
+    objects[N1]["status"]["nameAddresses"] = json!(["127.0.1.1", "10.1.0.1"]);
+    let operator = Arc::new(Mutex::new(Operator { objects, node, requests_since_return: 0 }));
+    let shared = Arc::clone(&operator);
+    let server = Server::start(move |request| shared.lock().unwrap().answer(request));
+    let plugin = Plugin::new(&server.url());
+    plugin.install("ssh", ssh);
+    let began = Instant::now();
+    let output = plugin.run(&format!("maintenance each --timeout 20s {arguments}"));
+    assert!(began.elapsed() < Duration::from_secs(20), "it waited for the timeout: {output:?}");
+    (output, operator.lock().unwrap().is_requested())
+}
+
+#[test]
+fn ssh_that_cannot_connect_fails_at_once_and_the_permission_is_given_back() {
+    for node in [Node::StaysUp, Node::StaysUpUnhealthy] {
+        let (output, is_held) = each(node, "exit 255", "-- ssh root@{} reboot");
+        assert_eq!((output.code, is_held), (Some(1), false), "{output:?}");
+        assert!(output.stderr.contains("{address}") && !output.stdout.contains("n2"), "{output:?}");
+    }
+}
+
+#[test]
+fn a_lost_connection_is_a_success_if_the_node_boots_after_a_slow_shutdown() {
+    let (output, _) = each(Node::Reboots, "exit 255", "--nodes n1 -- ssh root@{} reboot");
+    assert!(output.success().contains("all nodes are done"));
+}
+
+#[test]
+fn a_command_that_cannot_start_gives_the_permission_back() {
+    let (output, is_held) = each(Node::StaysUp, "", "-- shh root@{} reboot");
+    output.assert_error("cannot run shh");
+    assert!(!is_held);
+}
+
+#[test]
+fn a_command_that_fails_keeps_the_permission_and_says_how_to_end_it() {
+    let (output, is_held) = each(Node::StaysUp, "exit 100", "-- ssh root@{} apt");
+    assert!(is_held && output.stderr.contains("maintenance end --in prod -n pve"), "{output:?}");
+}
+
+#[test]
+fn the_address_is_the_one_that_the_name_resolves_to_on_the_node() {
+    let (output, _) =
+        each(Node::StaysUp, "echo got $*", "--nodes n1 -- ssh root@{address} {} ${address}");
+    assert!(output.success().contains("got root@10.1.0.1 n1 ${address}\n"));
+}
+
+#[test]
+fn nothing_runs_if_the_address_of_a_later_node_is_unknown() {
+    let (output, is_held) = each(Node::StaysUp, "exit 1", "-- ssh root@{address} reboot");
+    output.assert_error("the address of n2 is unknown");
+    assert!(!is_held && output.stdout.is_empty(), "{output:?}");
+}
