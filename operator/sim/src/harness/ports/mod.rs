@@ -471,7 +471,8 @@ impl LedgerStore for Port {
 }
 
 /// Whether a write to the agent's state file (ledger) changes only the last observed start of
-/// corosync. The agent records each start once, even directly after its installation.
+/// corosync. The agent records each start once, even directly after its installation. So it does
+/// with the addresses that the host has at that installation.
 fn notes_a_start(before: Option<&[u8]>, now: &[u8]) -> bool {
     let read = |bytes: &[u8]| serde_json::from_slice::<Ledger>(bytes).ok();
     let before = before.map_or_else(|| Some(Ledger::default()), read);
@@ -479,5 +480,9 @@ fn notes_a_start(before: Option<&[u8]>, now: &[u8]) -> bool {
     let start = |ledger: &Ledger| ledger.started.as_ref().map(|s| (s.boot_id.clone(), s.ticks));
     let another = start(&before) != start(&now);
     before.started.clone_from(&now.started);
-    another && before == now
+    let are_first_addresses = before.own_addresses.is_empty() && !now.own_addresses.is_empty();
+    if are_first_addresses {
+        before.own_addresses.clone_from(&now.own_addresses);
+    }
+    (another || are_first_addresses) && before == now
 }
