@@ -68,6 +68,7 @@ mod sixteen_hosts;
 mod ssh;
 mod stored_objects;
 mod support;
+mod spec_writers;
 mod threat_model;
 mod threat_model_host;
 mod totem;

@@ -13,8 +13,7 @@ use serde_json::{Value, json};
 
 use crate::field_owner::FIELD_MANAGER;
 
-/// The manager of `kubectl apply --server-side`. For this name the API server also updates the
-/// last-applied annotation, so both forms of `kubectl apply` keep working on the object.
+/// The manager of `kubectl apply --server-side`, which therefore has no conflict with the plugin.
 pub(super) const MANAGER: &str = "kubectl";
 
 const SPEC: &str = "f:spec";

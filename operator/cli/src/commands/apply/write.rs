@@ -8,9 +8,12 @@ use serde_json::{Value, json};
 
 use super::ownership::{self, MANAGER};
 use crate::source::preview::{Preview, Target};
+use crate::{failure, output};
 
 /// `kubectl apply` keeps its last file in this annotation.
 pub const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
+/// The manager under which `kubectl apply` writes that annotation.
+const CLIENT_SIDE_MANAGER: &str = "kubectl-client-side-apply";
 /// The operator's status updates also change the resource version, so a conflict is retried.
 const ATTEMPTS: usize = 10;
 
@@ -49,7 +52,8 @@ async fn attempt(
         let patched = api.patch(&name, &PatchParams::default(), &Patch::Merge(patch)).await?;
         version = patched.resource_version();
     }
-    let patch = Patch::Apply(manifest(target, version));
+    let manifest = manifest(target, live.as_ref());
+    let patch = Patch::Apply(with_precondition(manifest.clone(), version));
     let params = PatchParams::apply(MANAGER).force().validation_strict();
     let result = api.patch(&name, &params.clone().dry_run(), &patch).await?;
     ensure!(
@@ -57,31 +61,63 @@ async fn attempt(
         "the API server would store a different spec than the one that was planned; compare them \
          with `kubectl diff --server-side -f FILE`"
     );
-    Ok(api.patch(&name, &params, &patch).await?)
+    let applied = api.patch(&name, &params, &patch).await?;
+    record_as_last_applied(target, &manifest).await;
+    Ok(applied)
 }
 
 /// The object to apply. A file from `kubectl get -o yaml` has more fields, which the server owns.
-fn manifest(target: &Target<'_>, resource_version: Option<String>) -> Value {
+fn manifest(target: &Target<'_>, live: Option<&PveCluster>) -> Value {
     let file = &target.file.json;
     let mut metadata = json!({"name": target.name(), "namespace": target.namespace});
-    for key in ["labels", "annotations"] {
-        if let Some(value) = file["metadata"].get(key) {
-            metadata[key] = value.clone();
+    for section in ["labels", "annotations"] {
+        for (key, value) in file["metadata"][section].as_object().into_iter().flatten() {
+            let is_copied = live.is_some_and(|live| is_set_elsewhere(live, section, key, value));
+            if key != LAST_APPLIED && !is_copied {
+                metadata[section][key] = value.clone();
+            }
         }
     }
-    let mut object = json!({
+    json!({
         "apiVersion": PveCluster::api_version(&()), "kind": PveCluster::kind(&()),
         "metadata": metadata, "spec": file["spec"],
+    })
+}
+
+/// Whether the object has this label or annotation already, for example from Helm or `kubectl label`.
+/// If the plugin applied it too, the next `kubectl apply` would remove it.
+fn is_set_elsewhere(live: &PveCluster, section: &str, key: &str, value: &Value) -> bool {
+    let stored = if section == "labels" { live.labels() } else { live.annotations() };
+    let was_applied = live.managed_fields().iter().any(|entry| {
+        let Some(fields) = &entry.fields_v1 else { return false };
+        matches!(entry.manager.as_deref(), Some(MANAGER | CLIENT_SIDE_MANAGER))
+            && fields.0["f:metadata"][format!("f:{section}")].get(format!("f:{key}")).is_some()
     });
-    // Without this annotation, `kubectl apply` warns, and does not remove what its file lacks.
-    if let Some(annotations) =
-        object.pointer_mut("/metadata/annotations").and_then(Value::as_object_mut)
-    {
-        annotations.remove(LAST_APPLIED);
-    }
-    object["metadata"]["annotations"][LAST_APPLIED] = object.to_string().into();
+    !was_applied && stored.get(key).is_some_and(|stored| value == stored)
+}
+
+/// The API server copies the whole request into the last-applied annotation, unless that is empty.
+/// With a resource version in there, every later `kubectl apply` would fail.
+fn with_precondition(mut manifest: Value, resource_version: Option<String>) -> Value {
+    manifest["metadata"]["annotations"][LAST_APPLIED] = "".into();
     if let Some(version) = resource_version {
-        object["metadata"]["resourceVersion"] = version.into();
+        manifest["metadata"]["resourceVersion"] = version.into();
     }
-    object
+    manifest
+}
+
+/// Without the annotation, `kubectl apply` does not remove what its file lacks. A failure is only a
+/// warning, because the spec is stored already.
+async fn record_as_last_applied(target: &Target<'_>, manifest: &Value) {
+    let patch = json!({"metadata": {"annotations": {LAST_APPLIED: manifest.to_string()}}});
+    let params = PatchParams {
+        field_manager: Some(CLIENT_SIDE_MANAGER.to_owned()),
+        ..PatchParams::default()
+    };
+    if let Err(error) = target.api().patch(&target.name(), &params, &Patch::Merge(patch)).await {
+        let cause = failure::describe(&error.into());
+        output::note(format!(
+            "warning: the next `kubectl apply` may keep fields that its file lacks: {cause}"
+        ));
+    }
 }
