@@ -1,7 +1,9 @@
 //! Converts problems, and what a host reports for the health checks.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
+use jiff::Timestamp;
 use kube::ResourceExt as _;
 use pvecm_core::health::{self, Code, Outages, PathTest, Subject};
 use pvecm_core::ids::{LinkNumber, NodeId};
@@ -12,6 +14,9 @@ use crate::condition::{kind, reason};
 use crate::host::{self, HostHealth, HostNotifications, LinkClass, PathResult, PveHostStatus};
 use crate::maintenance::MaintenanceState;
 use crate::problem::Problem;
+
+/// A permission to go down that is held for longer may have been forgotten.
+const LONGEST_MAINTENANCE_SECS: i64 = 60 * 60;
 
 impl From<&health::Problem> for Problem {
     fn from(problem: &health::Problem) -> Self {
@@ -121,6 +126,36 @@ impl HostHealth {
     }
 }
 
+impl PveCluster {
+    /// The time until the permission to go down has been held for too long. `None` if no node has it.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn maintenance_time_left(&self, now: Timestamp) -> Option<Duration> {
+        let held = self.maintenance()?;
+        let left = held.since.0.as_second() + LONGEST_MAINTENANCE_SECS - now.as_second();
+        matches!(held.state, MaintenanceState::Granted | MaintenanceState::Evacuating)
+            .then(|| Duration::from_secs(left.try_into().unwrap_or(0)))
+    }
+
+    /// The problem of a permission that is held for too long. The permission stays, because its node may
+    /// still go down at any moment.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn maintenance_problem(&self, now: Timestamp) -> Option<health::Problem> {
+        self.maintenance_time_left(now).filter(Duration::is_zero)?;
+        let (node, name, namespace) =
+            (&self.maintenance()?.node, self.name_any(), self.namespace()?);
+        let mut subject = Subject::default();
+        subject.node = Some(node.clone());
+        let headline = format!("{node} has been in maintenance for more than an hour");
+        let end = format!("kubectl pvecm maintenance end --in {name} -n {namespace}");
+        let problem = health::Problem::new(Code::MaintenanceTooLong, subject, headline)
+            .because("Meanwhile no change starts, and no other node may go down.")
+            .then(format!("when the work on {node} is over, run `{end}`"));
+        Some(problem)
+    }
+}
+
 /// What the cluster's agents need for notifications, from its spec and its last status. `None` if
 /// they send none.
 pub(super) fn notifications(cluster: &PveCluster) -> Option<HostNotifications> {
@@ -129,7 +164,9 @@ pub(super) fn notifications(cluster: &PveCluster) -> Option<HostNotifications> {
     let Some(status) = &cluster.status else { return Some(notifications) };
     let is_expected =
         |state| matches!(state, MaintenanceState::Granted | MaintenanceState::Returning);
-    let maintained = cluster.maintenance().filter(|it| is_expected(it.state)).map(|it| &it.node);
+    let is_too_long = status.problems.iter().any(|it| it.code == Code::MaintenanceTooLong.name());
+    let maintained =
+        cluster.maintenance().filter(|it| is_expected(it.state) && !is_too_long).map(|it| &it.node);
     let absent =
         status.nodes.iter().filter(|node| node.absence.is_some() || Some(&node.name) == maintained);
     notifications.quiet_nodes = absent.take(64).map(|node| node.name.clone()).collect();

@@ -1,7 +1,7 @@
 //! Shows that the health checks produce every problem code. Each case gives a healthy host or
 //! cluster one fault, and expects exactly one problem.
 //!
-//! The test is in this crate because one code comes from the conversion of a PveCluster.
+//! The test is in this crate because two codes come from the conversion of a PveCluster.
 
 #![cfg(test)]
 
@@ -84,6 +84,18 @@ fn passed_to_agents(reason: &str) -> Vec<Problem> {
     notifications.problems.iter().map(Problem::from).collect()
 }
 
+/// The problems of a cluster in which n1 has had the permission to go down for some minutes.
+fn after_maintenance_of(minutes: i64) -> Vec<Problem> {
+    let maintenance = json!({"node": "n1", "state": "Granted", "since": "1970-01-01T00:00:00Z"});
+    let cluster = json!({
+        "metadata": {"name": "prod", "namespace": "pve"},
+        "spec": {"nodes": [{"name": "n1"}]},
+        "status": {"maintenance": maintenance},
+    });
+    let cluster: PveCluster = serde_json::from_value(cluster).unwrap();
+    Vec::from_iter(cluster.maintenance_problem(jiff::Timestamp::from_second(minutes * 60).unwrap()))
+}
+
 fn run_all_cases() -> Vec<Outcome> {
     let mut outcomes = Vec::new();
     for (code, text, fault) in host_cases::TABLES.concat() {
@@ -98,6 +110,8 @@ fn run_all_cases() -> Vec<Outcome> {
     }
     let found = passed_to_agents("WaitingForApproval");
     outcomes.push(Outcome { code: Code::ChangeWaiting, text: "prod-7 waits for approval", found });
+    let found = after_maintenance_of(60);
+    outcomes.push(Outcome { code: Code::MaintenanceTooLong, text: "n1 has been in", found });
     outcomes
 }
 
@@ -107,6 +121,7 @@ fn there_is_no_problem_without_a_fault() {
     assert_eq!(cluster::Cluster::running(3).problems(), []);
     assert_eq!(cluster::Cluster::with_qdevice().problems(), []);
     assert_eq!(passed_to_agents("Progressing"), []);
+    assert_eq!(after_maintenance_of(59), []);
 }
 
 #[test]

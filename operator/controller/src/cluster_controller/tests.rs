@@ -34,6 +34,7 @@ mod freshness;
 mod handoff;
 mod isolation;
 mod links;
+mod maintenance;
 mod manual_procedures;
 mod pace;
 mod quorum;

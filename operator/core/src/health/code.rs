@@ -121,6 +121,7 @@ impl Code {
                 | Self::ClockOffset
                 | Self::AgentSilent
                 | Self::ChangeWaiting
+                | Self::MaintenanceTooLong
         )
     }
 }
@@ -293,4 +294,7 @@ codes! {
         "The nodes run different releases of corosync or Proxmox VE.";
     LeftoverDirectory: Risk, Other, [], [],
         "/etc/pve/nodes has the directory of a node that is not in the nodelist.";
+
+    MaintenanceTooLong: Warning, Other, [], [],
+        "A node has been in maintenance for more than an hour. Its problems are notified again.";
 }

@@ -31,7 +31,13 @@ use crate::object_key::ClusterKey;
 
 /// When the status changes without a watch event.
 pub fn recheck(seen: &Observation, context: &Context) -> Option<Duration> {
-    quorate::recheck(seen).into_iter().chain(context.onsets.due_in(&seen.key)).min()
+    let now = (context.time)();
+    let permission = seen.cluster.as_ref().and_then(|cluster| cluster.maintenance_time_left(now));
+    let permission = permission.filter(|left| !left.is_zero());
+    [quorate::recheck(seen), context.onsets.due_in(&seen.key), permission]
+        .into_iter()
+        .flatten()
+        .min()
 }
 
 /// Writes the status if it changed.
@@ -165,6 +171,7 @@ fn status(
         seen,
         &decision.status,
         config.or(last_known.as_ref().map(|it| &it.config)),
+        now,
     );
     let problems = context.onsets.with(&seen.key, |onsets, monotonic| {
         let problems = Problems::of(cluster, seen, found, onsets, Now { time: now, monotonic });

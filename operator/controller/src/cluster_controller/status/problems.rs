@@ -34,6 +34,7 @@ pub fn find(
     seen: &Observation,
     status: &Status,
     config: Option<&Config>,
+    now: Timestamp,
 ) -> Option<Vec<health::Problem>> {
     let reports = seen
         .hosts
@@ -49,6 +50,7 @@ pub fn find(
     scope.renames = seen.state.plan.setup().renames.values().cloned().collect();
     scope.repair = waiting_repair(seen, status);
     let mut found = diagnose(config?, &seen.state.observed, &reports.collect(), &scope);
+    found.extend(cluster.maintenance_problem(now));
     let is_accepted = |code: Code| cluster.spec.accepted_risks.iter().any(|it| it == code.name());
     found.retain(|it| it.severity != Severity::Risk || !is_accepted(it.code));
     Some(found)

@@ -1,0 +1,62 @@
+//! A permission to go down that is not given back.
+
+use pvecm_crds::host::HostNotifications;
+
+use super::freshness::{healthy, operator};
+use super::*;
+
+/// A healthy cluster in which the maintenance of n3 has had this state for some minutes.
+async fn held(state: &str, minutes: u64) -> Shared {
+    let server = healthy().await;
+    let since = jiff::Timestamp::now() - Duration::from_mins(minutes);
+    edit(&server, "pveclusters/prod", |cluster| {
+        cluster["metadata"]["annotations"] = json!({"pvecm.io/maintenance": "n3"});
+        cluster["spec"]["notifications"] = json!({"enabled": true});
+        cluster["status"]["maintenance"] =
+            json!({"node": "n3", "state": state, "since": since.to_string()});
+    });
+    settle(&server).await;
+    server
+}
+
+/// Reconciles until the status and the claims of all hosts are written.
+async fn settle(server: &Shared) {
+    for _ in 0..5 {
+        pass(server).await;
+    }
+}
+
+/// The settings that the agent of n1 gets once the problems have lasted.
+async fn notifications(server: &Shared) -> HostNotifications {
+    let context = operator(server, false);
+    reconcile(ClusterKey::new("pve", "prod"), context.clone()).await;
+    tokio::time::advance(Duration::from_secs(6)).await;
+    reconcile(ClusterKey::new("pve", "prod"), context).await;
+    // Server-side apply removes omitted fields. The mock only merges.
+    edit(server, "pvehosts/n1", |host| {
+        host["status"]["cluster"]["notifications"]["quietNodes"] = json!([])
+    });
+    settle(server).await;
+    let host: PveHost = object(server, "pvehosts/n1").unwrap();
+    host.status.unwrap().cluster.unwrap().notifications.unwrap()
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_recent_permission_silences_its_node_until_the_operator_looks_again() {
+    let server = held("Granted", 59).await;
+    let sent = notifications(&server).await;
+    assert_eq!((sent.quiet_nodes, sent.problems), (vec!["n3".to_owned()], Vec::new()));
+    let delay = reconcile(ClusterKey::new("pve", "prod"), operator(&server, false)).await;
+    assert!(delay.unwrap() <= Duration::from_mins(1), "{delay:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_permission_that_is_held_for_long_is_a_problem_and_silences_nothing() {
+    for state in ["Granted", "Evacuating"] {
+        let sent = notifications(&held(state, 61).await).await;
+        assert_eq!(sent.quiet_nodes, [""; 0]);
+        let [problem] = &sent.problems[..] else { panic!("{sent:?}") };
+        assert_eq!((&*problem.code, problem.node.as_deref()), ("MaintenanceTooLong", Some("n3")));
+        assert!(problem.next.contains("`kubectl pvecm maintenance end --in prod -n pve`"));
+    }
+}
