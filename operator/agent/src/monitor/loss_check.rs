@@ -74,11 +74,19 @@ impl LossCheck {
     fn measure(&mut self, env: &Env, suspects: &BTreeSet<At>) {
         let Some((config, me)) = env.config().zip(env.node_id()) else { return };
         let mut paths = asks(config, None, me);
-        paths.retain(|path| suspects.contains(&(path.node, path.link)));
+        let (suspected, mut others): (Vec<_>, Vec<_>) =
+            paths.iter().cloned().partition(|path| suspects.contains(&(path.node, path.link)));
+        let known = self.lossy.clone();
         let (host, nics) = (env.host.clone(), env.state.addresses.clone());
         let limits = env.api.link_limits();
         self.job.start(&env.host, async move {
-            let mut found = heavy_losses(&host, &paths, &nics, &limits);
+            let mut found = heavy_losses(&host, &suspected, &nics, &limits);
+            // The fault may be at this host. One path alone would also blame its peer.
+            let links = links_with_new_loss(&found, &known);
+            others.retain(|path| links.contains(&path.link));
+            if !others.is_empty() {
+                found.extend(heavy_losses(&host, &others, &nics, &limits));
+            }
             if !found.is_empty() {
                 host.clock.sleep_ms(CONFIRM_AFTER_MS).await;
                 paths.retain(|path| found.contains_key(&(path.node, path.link)));
@@ -104,6 +112,10 @@ impl LossCheck {
         faults.sort_by_key(|fault| (fault.node_id, fault.link));
         faults
     }
+}
+
+fn links_with_new_loss(found: &Losses, known: &Losses) -> BTreeSet<LinkNumber> {
+    found.keys().filter(|at| !known.contains_key(at)).map(|(_, link)| *link).collect()
 }
 
 fn heavy_losses(

@@ -74,9 +74,11 @@ pub const CONNECTIONS: &[Fault] = &[
 /// These rows would add a fourth outage to a link of [`CONNECTIONS`], so they have their own cluster.
 pub const TRAFFIC: &[Fault] = &[
     Fault {
+        // Each peer has its own rule. If their packets alternate, one rule hits only one peer.
         inject: &[Sh(
             "n3",
-            "iptables -A INPUT -i net0 -m statistic --mode nth --every 10 --packet 0 -j DROP",
+            "iptables -A INPUT -i net0 -s 10.50.0.1,10.50.0.2 \
+             -m statistic --mode nth --every 10 --packet 0 -j DROP",
         )],
         causes: &["LinkLossy n3"],
         says: "Link 0 of n3 loses packets",

@@ -101,6 +101,30 @@ async fn heavy_loss_is_measured_after_one_lost_ping_or_when_corosync_hangs() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_newly_lossy_path_has_the_other_paths_of_its_link_measured() {
+    for (addresses, expected) in [
+        (&["10.1.0.3", "10.1.0.2", "10.0.0.2"][..], &[(1, 2), (1, 3)][..]),
+        (&["10.1.0.3"], &[(1, 3)]),
+        (&["10.1.0.2"], &[]),
+    ] {
+        let (fake, mut agent) = member(TEXT);
+        ping(&fake, 0);
+        assert_eq!(look(&mut agent, Duration::ZERO).await, []);
+        for address in addresses {
+            let measured = Measured { sent: 140, round_trips_us: vec![100; 126], large: None };
+            fake.world().measured.insert(address.parse().unwrap(), Reach::Ping(measured));
+        }
+        ping(&fake, 1);
+        let faults = look(&mut agent, SAMPLE_INTERVAL).await;
+        let paths: Vec<_> = faults.iter().map(|fault| (fault.link, fault.node_id)).collect();
+        assert_eq!(paths, expected);
+        fake.world().asked.clear();
+        look(&mut agent, SAMPLE_INTERVAL).await;
+        assert_eq!(fake.world().asked.len(), 2 * expected.len(), "only lossy paths are repeated");
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_restarted_agent_resumes_published_faults_except_broken() {
     let (fake, mut agent) = member(TEXT);
     let broken = HostLinkFault { link: 0, ..fault(ApiLinkClass::Broken) };
