@@ -109,6 +109,30 @@ fn a_different_authkey_on_one_disk_blocks_reloads() -> Result<()> {
     assert_undisturbed(&lab, began)
 }
 
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn a_node_that_reloads_late_stays_a_member() -> Result<()> {
+    let lab = formed("keylate")?;
+    // corosync parses this file before it reads the key.
+    lab.host("n1")?.sh("mkdir -p /etc/corosync/uidgid.d
+        seq -f '# %g' 1000000 > /etc/corosync/uidgid.d/comments")?;
+    // The main thread now switches the key before knet's thread has sent the last messages.
+    for host in ["n2", "n3"] {
+        lab.host(host)?.sh("pid=$(pidof corosync); core=$(cut -d' ' -f39 /proc/$pid/stat)
+            taskset --all-tasks --cpu-list --pid $core $pid && chrt --rr --pid 1 $pid")?;
+    }
+    let began = now_ms();
+    for generation in 1..=3 {
+        want_generation(&lab, generation)?;
+        assert_undisturbed(&lab, began)?;
+    }
+    let rejected = lab.host("n1")?.sh("journalctl -u corosync | grep 'Unable to decrypt'");
+    rejected.context("n1 was never late")?;
+    let miss_count = cmap(&lab, "n1", "runtime.config.totem.miss_count_const")?;
+    ensure!(miss_count == "5", "miss_count_const is still {miss_count}");
+    Ok(())
+}
+
 /// Edits the spec and waits until the cluster has rotated its authkey to this generation.
 fn want_generation(lab: &Lab, generation: i32) -> Result<()> {
     let mut spec = with_links(&serde_json::from_str::<Value>(LINKS)?);

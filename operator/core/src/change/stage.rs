@@ -55,10 +55,9 @@ impl Risk {
     /// The risk of a reload from one configuration to another. `exchanges` means that the authkey
     /// changes too.
     ///
-    /// A reload that changes the cipher, the hash or the authkey is not live. The requesting host
-    /// switches all daemons to the new keys as soon as its own daemon has read them. A daemon that
-    /// is milliseconds late misses the reload and drops out until the stage is rolled back
-    /// (measured: three times in twelve on two busy cores).
+    /// A reload that changes the cipher, the hash or the authkey is not live. The daemons discard
+    /// the old keys without waiting for each other. One that misses the reload drops out until the
+    /// stage is rolled back (corosync.md 5.5).
     #[must_use]
     pub fn of_reload(old: &Config, new: &Config, exchanges: bool) -> Self {
         let same_keys = old.crypto() == new.crypto() && !exchanges;

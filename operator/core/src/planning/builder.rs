@@ -10,6 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use super::context::PlanContext;
+use super::miss_count;
 use super::report::{Blocker, Obstacle};
 use crate::change::{
     Action, ConfText, Course, Parent, Plan, Probe, Proposed, Risk, Stage, Tombstone,
@@ -211,15 +212,15 @@ impl<'a> PlanBuilder<'a> {
         Ok(())
     }
 
-    /// Adds a stage that switches all members to the new authkey. It only increments the version,
-    /// because any reload makes corosync read the key.
+    /// Adds a stage that switches all members to the new authkey. Any reload makes corosync read
+    /// the key. [`miss_count::restore`] must follow.
     pub fn exchange(
         &mut self,
         summary: String,
         links: &BTreeSet<LinkNumber>,
         generation: u32,
     ) -> Result<(), Obstacle> {
-        self.write(summary, links, |document| Ok(document.clone()))?;
+        self.write(summary, links, miss_count::lower)?;
         let actions = self.group.values().map(|host| {
             let exchange = Action::ExchangeAuthkey { generation };
             (host.clone(), vec![exchange])

@@ -8,6 +8,7 @@ pub(crate) mod context;
 pub(crate) mod corosync_build;
 pub(crate) mod host_stage;
 pub(crate) mod managed_keys;
+pub(crate) mod miss_count;
 pub(crate) mod name_resolution;
 pub(crate) mod preflight;
 pub(crate) mod qdevice_takeover;

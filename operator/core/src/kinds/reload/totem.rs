@@ -11,6 +11,7 @@ use crate::ids::LinkNumber;
 use crate::planning::baseline::Baseline;
 use crate::planning::builder::PlanBuilder;
 use crate::planning::context::PlanContext;
+use crate::planning::miss_count;
 use crate::planning::report::Obstacle;
 
 /// Returns the desired options that differ from the file. `rolling_restart` handles the link mode.
@@ -57,8 +58,11 @@ pub fn plan(context: PlanContext<'_>, goal: TotemOptions) -> Result<Plan<Propose
     for (description, group) in groups(goal) {
         let before = builder.config().token_in_force_millis();
         builder.write(format!("Set {description}"), &links, |document| {
-            edit::set_totem(document, &group)
+            let edited = edit::set_totem(document, &group)?;
+            let changes_crypto = group.cipher.is_some() || group.hash.is_some();
+            if changes_crypto { miss_count::lower(&edited) } else { Ok(edited) }
         })?;
+        miss_count::restore(&mut builder)?;
         builder.follow_token(before, &links)?;
     }
     let members = context.baseline.hosts_up();

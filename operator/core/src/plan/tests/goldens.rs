@@ -109,7 +109,39 @@ fn the_rotation_timeout_covers_its_probe() {
     world.rewrite(|text| text.replace("  version: 2\n", "  version: 2\n  token: 20000\n"));
     let plan = plan(&world.desired, &world.observed).plan.unwrap();
     let times: Vec<u32> = plan.stages.iter().map(|stage| stage.confirm_timeout_secs).collect();
-    assert_eq!(times, [5, 10 + 11]);
+    assert_eq!(times, [5, 10 + 11, 5]);
+}
+
+/// The value of `miss_count_const` after each stage of the next plan.
+fn miss_counts(world: &World) -> Vec<Option<u32>> {
+    let plan = plan(&world.desired, &world.observed).plan.unwrap();
+    let plan = guard(plan, &world.desired, &world.observed).unwrap();
+    let value = |line: &str| line.strip_prefix("  miss_count_const: ")?.parse().ok();
+    plan.stages.iter().map(|stage| stage.config.text.lines().find_map(value)).collect()
+}
+
+#[test]
+fn the_miss_count_is_lowered_only_while_the_authkey_changes() {
+    for (nodes, line, expected) in [
+        (2, "", &[None, Some(1), None][..]),
+        (3, "  miss_count_const: 8\n", &[Some(8), Some(1), Some(8)]),
+        (3, "  miss_count_const: 1\n", &[Some(1), Some(1)]),
+        (1, "", &[None, None]),
+    ] {
+        let mut world = World::running(nodes, &[0]);
+        world.rewrite(|text| text.replace("  version: 2\n", &format!("  version: 2\n{line}")));
+        world.desired.key_generation = 1;
+        assert_eq!(miss_counts(&world), expected);
+    }
+}
+
+#[test]
+fn the_miss_count_is_lowered_only_while_the_cipher_changes() {
+    let mut world = World::running(3, &[0]);
+    world.desired.totem.mtu_bytes = Some(1400);
+    world.desired.totem.cipher = Some(Cipher::Aes128);
+    world.desired.totem.hash = Some(Hash::Sha256);
+    assert_eq!(miss_counts(&world), [None, Some(1), None]);
 }
 
 #[test]
