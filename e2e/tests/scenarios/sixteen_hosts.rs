@@ -56,6 +56,7 @@ fn sixteen_hosts_form_and_move_without_losing_quorum() -> Result<()> {
         ensure!(conf.contains(&expected), "no {expected} in\n{conf}");
         assert_quorate_since_its_start(&lab, host.name())?;
         assert_no_network_tool_was_started(&host)?;
+        assert_mtu_discovery_was_paused(&host)?;
     }
     Ok(())
 }
@@ -75,6 +76,16 @@ fn assert_quorate_since_its_start(lab: &Lab, host: &str) -> Result<()> {
     let first =
         record.first_quorate_after(0).with_context(|| format!("{host} never had quorum"))?;
     record.assert_quorate_throughout(host, first, now_ms())
+}
+
+/// The move removes two links. Without a pause corosync stalls only in some runs, so this reads
+/// knet's log.
+fn assert_mtu_discovery_was_paused(host: &Host<'_>) -> Result<()> {
+    let log =
+        host.sh("journalctl -u corosync -o cat | grep -o 'MTU manually set to: .*' | uniq")?;
+    let values: Vec<&str> = log.lines().filter_map(|line| line.rsplit(' ').next()).collect();
+    ensure!(values == ["0", "576", "0", "576", "0"], "knet_mtu on {}: {values:?}", host.name());
+    Ok(())
 }
 
 fn assert_no_network_tool_was_started(host: &Host<'_>) -> Result<()> {

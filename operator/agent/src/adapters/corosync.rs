@@ -32,6 +32,10 @@ type Counted = BTreeMap<(NodeId, LinkNumber), Pings>;
 
 /// The default number of samples in knet's latency average.
 const PING_PRECISION: u32 = 2048;
+
+const KNET_MTU: &str = "totem.knet_mtu";
+/// The MTU in bytes that knet itself assumes for a path that it has not measured.
+const SMALLEST_MTU: u32 = 576;
 const GROUP: &str = "pvecm";
 /// The process group in which pmxcfs replicates its database. It leaves after a failed write.
 /// pmxcfs counts the terminating zero as part of the name.
@@ -562,6 +566,28 @@ impl Corosync for RealCorosync {
         let handle = handle.map_err(|_| CorosyncError::NotRunning)?;
         votequorum::set_expected(&handle, votes)
             .map_err(|error| CorosyncError::Refused(error.into()))
+    }
+
+    fn pause_mtu_discovery(&self) -> Result<(), CorosyncError> {
+        let icmap = new_handle(|| cmap::initialize(cmap::Map::Icmap));
+        let icmap = icmap.map_err(|_| CorosyncError::NotRunning)?;
+        cmap::set_u32(&icmap, KNET_MTU, SMALLEST_MTU)
+            .map_err(|error| CorosyncError::Refused(error.into()))
+    }
+
+    fn resume_mtu_discovery(&self, configured: Option<u32>) -> Result<(), CorosyncError> {
+        let icmap = new_handle(|| cmap::initialize(cmap::Map::Icmap));
+        let icmap = icmap.map_err(|_| CorosyncError::NotRunning)?;
+        if !matches!(cmap::get(&icmap, KNET_MTU), Ok(cmap::Data::UInt32(SMALLEST_MTU))) {
+            return Ok(());
+        }
+        // The crate cannot delete a key.
+        let mut command = Command::new("corosync-cmapctl");
+        match configured {
+            Some(bytes) => command.args(["-s", KNET_MTU, "u32", &bytes.to_string()]),
+            None => command.args(["-d", KNET_MTU]),
+        };
+        run(command).map_err(|error| CorosyncError::Refused(error.into()))
     }
 
     fn check(&self, text: &str) -> Result<(), HostError> {

@@ -32,6 +32,7 @@ use crate::observe::observe;
 use crate::ports::{CorosyncError, Host, Source};
 use crate::stage::daemon_lock::DaemonLock;
 use crate::stage::error::StageError;
+use crate::stage::mtu_discovery;
 use crate::stage::path_check::with_firewall_hint;
 use crate::telemetry::spans::{Step, step};
 
@@ -291,6 +292,9 @@ impl GroupRun {
 
     fn persist(&mut self, record: Record, ledger_file: &mut LedgerFile) -> Result<(), LedgerError> {
         tracing::info!(phase = ?record.phase, "the stage entered a new phase");
+        if self.pending.record.as_ref().is_none_or(|last| last.phase != record.phase) {
+            mtu_discovery::follow_phase(&self.jobs.host, &self.pending, &record.phase);
+        }
         let begins = step(&record.phase)
             .filter(|next| self.steps.last().map(|(step, _)| step) != Some(next));
         self.steps.extend(begins.map(|step| (step, self.jobs.host.clock.time())));

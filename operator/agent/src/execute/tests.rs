@@ -38,6 +38,7 @@ mod datacenter;
 mod importing;
 mod joining;
 mod leaving;
+mod mtu_discovery;
 mod node_cleanup;
 mod outdated_stage;
 mod qdevice;

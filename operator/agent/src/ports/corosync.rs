@@ -69,6 +69,10 @@ pub trait Corosync: Send + Sync {
     /// Sets the expected votes on all members and drops this node's QDevice votes, until the next
     /// reload or until a node joins that expects more.
     fn set_expected_votes(&self, votes: u32) -> Result<(), CorosyncError>;
+    /// Gives knet a small fixed MTU until the next reload, so that it probes no path.
+    fn pause_mtu_discovery(&self) -> Result<(), CorosyncError>;
+    /// Ends that pause, unless a reload has ended it. `configured` is `knet_mtu` in corosync.conf.
+    fn resume_mtu_discovery(&self, configured: Option<u32>) -> Result<(), CorosyncError>;
     /// Validates a configuration with this host's corosync.
     fn check(&self, text: &str) -> Result<(), HostError>;
 }

@@ -6,5 +6,6 @@ pub mod daemons;
 pub mod database;
 pub mod error;
 pub(crate) mod host_edit;
+pub(crate) mod mtu_discovery;
 pub mod path_check;
 pub mod task;

@@ -124,6 +124,18 @@ impl Corosync for FakeHost {
         world.expect(votes);
         Ok(())
     }
+    fn pause_mtu_discovery(&self) -> Result<(), CorosyncError> {
+        let mut world = self.world();
+        let running = world.running.as_ref().ok_or(CorosyncError::NotRunning)?;
+        let version = Document::parse(running.as_bytes()).version();
+        world.mtu_discovery_pauses.extend(version.map(|version| version.0));
+        world.fixed_mtu = Some(576);
+        Ok(())
+    }
+    fn resume_mtu_discovery(&self, configured: Option<u32>) -> Result<(), CorosyncError> {
+        self.world().fixed_mtu = configured;
+        Ok(())
+    }
     fn check(&self, _: &str) -> Result<(), HostError> {
         if self.world().has(Fault::ConfigRejected) {
             Err(failure("corosync says no"))

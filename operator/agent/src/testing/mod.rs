@@ -126,6 +126,10 @@ pub struct World {
     pub links: BTreeMap<(NodeId, LinkNumber), bool>,
     pub pings: BTreeMap<(NodeId, LinkNumber), Pings>,
     pub reloads: u32,
+    /// The running version at each pause of knet's path MTU discovery.
+    pub mtu_discovery_pauses: Vec<u64>,
+    /// The MTU of a pause that the agent has not ended.
+    pub fixed_mtu: Option<u32>,
     pub echoes: u64,
     /// Each forced restart, with its time.
     pub restarts: Vec<(Unit, u64)>,

@@ -184,6 +184,13 @@ impl Corosync for Port {
         self.effect(|world| world.expect(self.at, votes))
             .map_err(|why| CorosyncError::Refused(why.into()))
     }
+    // The simulated knet has no path MTU discovery.
+    fn pause_mtu_discovery(&self) -> Result<(), CorosyncError> {
+        Ok(())
+    }
+    fn resume_mtu_discovery(&self, _: Option<u32>) -> Result<(), CorosyncError> {
+        Ok(())
+    }
     fn check(&self, text: &str) -> Result<(), HostError> {
         let parsed = self.shared.with(|world| world.parse(text.as_bytes()));
         parsed.config.as_ref().map(|_| ()).map_err(failure)
