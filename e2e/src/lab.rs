@@ -290,9 +290,15 @@ impl Drop for Lab {
         }
         if thread::panicking() {
             eprintln!("lab: logs and disks are kept in {}", self.abandon().display());
-        } else if let Err(error) = Self::down(&self.options.name) {
+            return;
+        }
+        let verdict = crate::verdict::check_ready_clusters(self);
+        if let Err(error) = Self::down(&self.options.name) {
             eprintln!("lab: {error:#}");
         }
+        // Here no scenario can forget the judge, but only a panic can fail the test.
+        let findings = verdict.err().map(|error| format!("{error:#}")).unwrap_or_default();
+        assert!(findings.is_empty(), "Error: {findings}");
     }
 }
 

@@ -17,6 +17,7 @@ pub mod etcd;
 pub mod ha;
 pub mod hosts;
 pub mod image;
+pub mod judge;
 pub mod kubernetes_node;
 pub mod lab;
 pub mod network;
@@ -28,6 +29,7 @@ pub mod relay;
 pub mod server;
 pub mod state;
 pub mod supervisor;
+mod verdict;
 pub mod wait;
 
 pub use hosts::Host;

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
+use pvecm_e2e::judge::remember_guests;
 use pvecm_e2e::lab::{Lab, Options};
 use pvecm_e2e::wait::wait_until;
 use serde_json::json;
@@ -40,6 +41,7 @@ fn removes_a_dead_host_once_it_is_unreachable_and_rotates_the_authkey() -> Resul
     let dir = format!("{NODES}/n1/qemu-server");
     lab.host("n1")?.sh(&format!("mkdir -p {dir} && mv {NODES}/n3/{GUEST} {dir}/"))?;
     let moved = now_ms();
+    remember_guests(lab.state(), &lab.host("n1")?)?;
     wait_until(2 * LONG, "n3 to be removed and the authkey to be rotated", || {
         authkey_is_rotated(&lab).map_err(|error| format!("{error:#}"))
     })?;

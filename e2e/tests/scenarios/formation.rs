@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use pvecm_e2e::Host;
+use pvecm_e2e::judge::remember_guests;
 use pvecm_e2e::lab::Lab;
 
 use crate::removal::authorizes;
@@ -17,35 +18,40 @@ use crate::support::{
 const GUEST: &str = "/etc/pve/nodes/n1/qemu-server/100.conf";
 
 #[test]
+#[ignore = "CI runs it in shared_cluster"]
 fn one_apply_forms_a_quorate_cluster() -> Result<()> {
-    let lab = lab("forms")?;
-    create_guest(&lab)?;
-    apply_sample(&lab, "three-nodes.yaml")?;
-    let took = wait_ready(&lab, Duration::from_secs(60))?;
-    println!("apply to Ready, three hosts: {:.1} s", took.as_secs_f64());
-    print!("{}", kubectl(&lab, &["get", "pve"])?);
+    form_with_one_apply(&lab("forms")?)
+}
 
-    let conf = current_conf(&lab)?;
+pub fn form_with_one_apply(lab: &Lab) -> Result<()> {
+    create_guest(lab)?;
+    apply_sample(lab, "three-nodes.yaml")?;
+    let took = wait_ready(lab, Duration::from_secs(60))?;
+    println!("apply to Ready, three hosts: {:.1} s", took.as_secs_f64());
+    print!("{}", kubectl(lab, &["get", "pve"])?);
+
+    let conf = current_conf(lab)?;
     for host in HOSTS {
         ensure!(conf.contains(&format!("name: {host}")), "{host} is not listed in\n{conf}");
         let votes = lab.host(host)?.run(&["corosync-quorumtool", "-s"])?;
         ensure!(votes.contains("Expected votes:   3"), "{host}: {votes}");
         ensure!(votes.contains("Total votes:      3"), "{host}: {votes}");
     }
-    let all = changes(&lab)?;
+    let all = changes(lab)?;
     ensure!(all.len() == 1, "the cluster needed several changes: {all:?}");
     for host in lab.hosts() {
         assert_guest(&host)?;
-        assert_quorum_kept(&lab, host.name())?;
+        assert_quorum_kept(lab, host.name())?;
     }
-    authorizes(&lab, "n1", &HOSTS)?;
-    assert_second_apply_changes_nothing(&lab)?;
-    assert_no_alarm(&lab)
+    authorizes(lab, "n1", &HOSTS)?;
+    assert_second_apply_changes_nothing(lab)?;
+    assert_no_alarm(lab)
 }
 
 fn create_guest(lab: &Lab) -> Result<()> {
     let script = format!("mkdir -p $(dirname {GUEST}) && echo 'memory: 512' >{GUEST}");
-    lab.host("n1")?.sh(&script).map(drop)
+    lab.host("n1")?.sh(&script)?;
+    remember_guests(lab.state(), &lab.host("n1")?)
 }
 
 /// Checks that a host has the first node's guest.

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use pvecm_e2e::Host;
+use pvecm_e2e::judge::remember_guests;
 use pvecm_e2e::lab::Lab;
 use pvecm_e2e::wait::wait_until;
 use serde_json::{Value, json};
@@ -137,6 +138,7 @@ fn equip(lab: &Lab) -> Result<()> {
     write(&n3, "/etc/pve/own", "n3")?;
     write(&n3, "/etc/pve/storage.cfg", &format!("{DEFAULTS}{TANK}"))?;
     FILES.iter().try_for_each(|(path, text)| write(&n3, &format!("/etc/pve/{path}"), text))?;
+    remember_guests(lab.state(), &n3)?;
     wait_reported(lab, "n3", "guests", &json!([100, 101]))
 }
 

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use pvecm_e2e::ha;
+use pvecm_e2e::judge::remember_guests;
 use pvecm_e2e::lab::Lab;
 use pvecm_e2e::wait::wait_until;
 use serde_json::{Value, json};
@@ -41,6 +42,7 @@ fn a_node_that_crashed_with_an_ha_guest_is_replaced_while_the_survivors_use_ha()
     eventually("n3 to be declared dead", || ask(&lab, &dead))?;
     // HA recovers guest 300 by itself. Moving guest 301 is the only manual step.
     n1.sh("mv /etc/pve/nodes/n3/qemu-server/301.conf /etc/pve/nodes/n1/qemu-server/")?;
+    remember_guests(lab.state(), &n1)?;
     eventually("n3 to be removed and the authkey to be rotated", || {
         let status = get(&lab, &["pvehost", "n1"])?["status"].take();
         ensure!(status["authkey"]["generation"] == 1, "{}", outcomes(&lab)?);

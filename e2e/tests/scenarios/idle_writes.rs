@@ -21,39 +21,43 @@ const WRITTEN: &str = "find / /etc/pve -ignore_readdir_race -xdev -type f \
     -cnewer /run/rest";
 
 #[test]
+#[ignore = "CI runs it in shared_cluster"]
 fn an_idle_cluster_writes_only_leases() -> Result<()> {
-    let lab = formed("rest")?;
+    stay_idle(&formed("rest")?)
+}
+
+pub fn stay_idle(lab: &Lab) -> Result<()> {
     wait_until(Duration::from_secs(20), "the last change to lose its finalizer", || {
         let has_finalizer = |change: &Value| !change["metadata"]["finalizers"].is_null();
-        match changes(&lab) {
+        match changes(lab) {
             Ok(changes) if !changes.iter().any(has_finalizer) => Ok(()),
             other => Err(format!("{other:?}")),
         }
     })?;
     // A new member shares its SSH keys only after it has joined.
     wait_until(Duration::from_secs(20), "every member's keys to be shared", || {
-        let hosts = statuses(&lab).map_err(|error| format!("{error:#}"))?;
+        let hosts = statuses(lab).map_err(|error| format!("{error:#}"))?;
         if hosts.contains("KeysShared") { Err(hosts) } else { Ok(()) }
     })?;
     for host in HOSTS {
         lab.host(host)?.run(&["touch", "/run/rest"])?;
     }
-    let before = statuses(&lab)?;
+    let before = statuses(lab)?;
     let written = lab.etcd()?.watch_writes(IDLE_PERIOD)?;
     // The API server also renews a Lease of its own.
     let leases = ["/registry/leases/", "/registry/peerserverleases/"];
     let others: Vec<_> =
         written.iter().filter(|key| !leases.iter().any(|lease| key.starts_with(lease))).collect();
     println!("writes in 60 s: {}, of which not Leases: {}", written.len(), others.len());
-    let after = || statuses(&lab).unwrap_or_default();
+    let after = || statuses(lab).unwrap_or_default();
     ensure!(others.is_empty(), "written while idle: {others:?}\n{before}\n{}", after());
     ensure!(written.len() > HOSTS.len(), "not even the heartbeats were seen: {written:?}");
     for host in HOSTS {
-        let files = files_written(&lab, host)?;
+        let files = files_written(lab, host)?;
         ensure!(files.is_empty(), "written on {host}: {files:?}");
     }
-    assert_no_alarm(&lab)?;
-    assert_a_write_would_be_seen(&lab)
+    assert_no_alarm(lab)?;
+    assert_a_write_would_be_seen(lab)
 }
 
 /// Returns the status of each host, one per line.

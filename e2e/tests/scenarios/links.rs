@@ -15,32 +15,36 @@ use crate::support::{
 const SOON: Duration = Duration::from_secs(30);
 
 #[test]
+#[ignore = "CI runs it in shared_cluster"]
 fn a_link_is_added_preferred_and_removed_without_a_membership_change() -> Result<()> {
-    let lab = formed("links")?;
+    add_prefer_and_remove(&formed("links")?)
+}
+
+pub fn add_prefer_and_remove(lab: &Lab) -> Result<()> {
     let began = now_ms();
 
-    apply_sample(&lab, "three-nodes-two-links.yaml")?;
-    let took = wait_connected(&lab, 1, SOON)?;
+    apply_sample(lab, "three-nodes-two-links.yaml")?;
+    let took = wait_connected(lab, 1, SOON)?;
     println!("link 1 added: connected on every pair {:.1} s after the apply", took.as_secs_f64());
-    wait_ready(&lab, SOON)?;
-    wait_preferred(&lab, 1, 0)?;
+    wait_ready(lab, SOON)?;
+    wait_preferred(lab, 1, 0)?;
 
     apply(
-        &lab,
+        lab,
         &with_links(&json!([
             {"number": 0, "network": "10.50.0.0/24", "priority": 30},
             {"number": 1, "network": "10.51.0.0/24", "priority": 20},
         ])),
     )?;
-    wait_ready(&lab, SOON)?;
-    wait_preferred(&lab, 0, 1)?;
+    wait_ready(lab, SOON)?;
+    wait_preferred(lab, 0, 1)?;
 
-    apply(&lab, &with_links(&json!([{"number": 0, "network": "10.50.0.0/24", "priority": 30}])))?;
-    wait_ready(&lab, SOON)?;
-    let conf = current_conf(&lab)?;
+    apply(lab, &with_links(&json!([{"number": 0, "network": "10.50.0.0/24", "priority": 30}])))?;
+    wait_ready(lab, SOON)?;
+    let conf = current_conf(lab)?;
     ensure!(!conf.contains("ring1_addr"), "link 1 is still in the file:\n{conf}");
-    assert_undisturbed(&lab, began)?;
-    assert_no_alarm(&lab)
+    assert_undisturbed(lab, began)?;
+    assert_no_alarm(lab)
 }
 
 #[test]

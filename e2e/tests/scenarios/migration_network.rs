@@ -26,28 +26,32 @@ const BY_HAND: &[u8] =
 mac_prefix: BC:24:11\n\n# the end\n";
 
 #[test]
+#[ignore = "CI runs it in shared_cluster"]
 fn sets_changes_and_removes_the_migration_network() -> Result<()> {
-    let lab = formed("migration")?;
-    let reported = watch_drift(&lab)?;
-    let (began, corosync) = (now_ms(), current_conf(&lab)?);
+    set_change_and_remove(&formed("migration")?)
+}
+
+pub fn set_change_and_remove(lab: &Lab) -> Result<()> {
+    let reported = watch_drift(lab)?;
+    let (began, corosync) = (now_ms(), current_conf(lab)?);
     lab.host("n1")?.write_file("/root/datacenter.cfg", BY_HAND, 0o644)?;
     lab.host("n1")?.run(&["cp", "/root/datacenter.cfg", FILE])?;
 
     let set = json!({"migration": {"type": "Secure", "network": "10.52.0.0/24"}});
-    want(&lab, &set)?;
-    reads(&lab, &with("migration: secure,network=10.52.0.0/24\n"))?;
+    want(lab, &set)?;
+    reads(lab, &with("migration: secure,network=10.52.0.0/24\n"))?;
 
     let insecure =
         json!({"type": "Insecure", "network": "10.51.0.0/24", "unencryptedTraffic": "Accepted"});
     let changed = json!({"migration": insecure, "replication": {"type": "Secure"}});
-    the_plan_shows_the_lines(&lab, &changed)?;
-    want(&lab, &changed)?;
+    the_plan_shows_the_lines(lab, &changed)?;
+    want(lab, &changed)?;
     let text = "migration: insecure,network=10.51.0.0/24\nreplication: secure\n";
-    reads(&lab, &with(text))?;
+    reads(lab, &with(text))?;
 
     let before = with(text);
-    unusable_networks_are_refused(&lab, &before)?;
-    reads(&lab, &with("migration: secure,network=10.52.0.0/24\nreplication: secure\n"))?;
+    unusable_networks_are_refused(lab, &before)?;
+    reads(lab, &with("migration: secure,network=10.52.0.0/24\nreplication: secure\n"))?;
 
     // A manual edit of a line that the spec manages is reverted. An edit of any other line stays.
     let edit = format!(
@@ -58,18 +62,18 @@ fn sets_changes_and_removes_the_migration_network() -> Result<()> {
     let edited = Instant::now();
     let expected = Some("secure,network=10.52.0.0/24");
     shown(&reported, edited, "in datacenter.cfg", "datacenter.migration", &HOSTS, expected)?;
-    wait_reverted(&lab, edited)?;
+    wait_reverted(lab, edited)?;
     let keyboard = |bytes: Vec<u8>| replaced(&bytes, b"keyboard: de", b"keyboard: fr");
     let text = "migration: secure,network=10.52.0.0/24\nreplication: secure\n";
-    reads(&lab, &keyboard(with(text)))?;
+    reads(lab, &keyboard(with(text)))?;
 
-    want(&lab, &json!({"migration": {"type": "Default"}, "replication": {"type": "Default"}}))?;
-    reads(&lab, &keyboard(BY_HAND.to_vec()))?;
-    ensure!(current_conf(&lab)? == corosync, "corosync.conf was touched");
-    let all = changes(&lab)?;
+    want(lab, &json!({"migration": {"type": "Default"}, "replication": {"type": "Default"}}))?;
+    reads(lab, &keyboard(BY_HAND.to_vec()))?;
+    ensure!(current_conf(lab)? == corosync, "corosync.conf was touched");
+    let all = changes(lab)?;
     println!("{} changes", all.len());
-    assert_undisturbed(&lab, began)?;
-    assert_no_alarm(&lab)
+    assert_undisturbed(lab, began)?;
+    assert_no_alarm(lab)
 }
 
 /// A host with two addresses in the network, or none, blocks the change until that is fixed.

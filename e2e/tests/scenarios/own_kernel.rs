@@ -110,9 +110,8 @@ fn a_power_cut_loses_unsynced_data(lab: &Lab, host: &Host<'_>) -> Result<()> {
 }
 
 fn the_watchdog_resets_the_host(host: &Host<'_>) -> Result<()> {
-    // The device is closed without the magic character, so the watchdog keeps running.
-    host.sh("test $(systemd-detect-virt) = uml
-        rmmod softdog; modprobe softdog soft_margin=5; echo > /dev/watchdog")?;
+    // This client last reported in 1970, so the stand-in for watchdog-mux stops feeding the softdog.
+    host.sh("mkdir -p /run/watchdog-mux.clients; echo 1 0 > /run/watchdog-mux.clients/lrm")?;
     ensure!(!host.exec(&["sleep", "60"])?.success(), "a command outlived the watchdog");
     wait_off(host)?;
     host.boot()?;

@@ -59,40 +59,44 @@ fn refuses_a_network_that_is_down_on_one_host() -> Result<()> {
 }
 
 #[test]
+#[ignore = "CI runs it in shared_cluster"]
 fn refuses_missing_addresses_hosts_and_secrets() -> Result<()> {
-    let lab = formed("nohost")?;
-    let (before, count, began) = (current_conf(&lab)?, changes(&lab)?.len(), now_ms());
+    refuse_what_is_missing(&formed("nohost")?)
+}
+
+pub fn refuse_what_is_missing(lab: &Lab) -> Result<()> {
+    let (before, count, began) = (current_conf(lab)?, changes(lab)?.len(), now_ms());
     let link0 = json!({"number": 0, "network": "10.50.0.0/24"});
 
     let nowhere = json!([link0, {"number": 1, "network": "10.77.0.0/24"}]);
-    expect(&lab, &with_links(&nowhere), "AddressMissing", "10.77.0.0/24")?;
+    expect(lab, &with_links(&nowhere), "AddressMissing", "10.77.0.0/24")?;
 
     let mut stated = with_links(&json!([link0, {"number": 1}]));
     for (node, address) in ["10.51.0.1", "10.51.0.2", "10.51.0.99"].iter().enumerate() {
         stated["spec"]["nodes"][node]["addresses"] = json!([{"link": 1, "address": address}]);
     }
-    expect(&lab, &stated, "AddressNotOnHost", "10.51.0.99")?;
+    expect(lab, &stated, "AddressNotOnHost", "10.51.0.99")?;
 
     let mut stranger = with_links(&json!([link0]));
     stranger["spec"]["nodes"].as_array_mut().context("no nodes")?.push(json!({"name": "n9"}));
-    expect(&lab, &stranger, "HostMissing", "n9")?;
+    expect(lab, &stranger, "HostMissing", "n9")?;
 
     let mut transport = with_links(&json!([link0]));
     transport["spec"]["totem"] = json!({"transport": "Udpu"});
-    expect(&lab, &transport, "OldTransport", "set cipher and hash in `crypto`")?;
+    expect(lab, &transport, "OldTransport", "set cipher and hash in `crypto`")?;
 
     let mut device = with_links(&json!([link0]));
     device["spec"]["quorum"] = json!({"device": {"type": "External", "address": "10.9.0.1",
         "algorithm": "LMS", "certificatesSecretRef": {"name": "qnetd"}}});
-    expect(&lab, &device, "DeviceUnfit", "corosync-qdevice is not installed on n1, n2, n3")?;
+    expect(lab, &device, "DeviceUnfit", "corosync-qdevice is not installed on n1, n2, n3")?;
     lab.install_qdevice_packages()?;
-    expect(&lab, &device, "SecretUnusable", "the Secret qnetd")?;
+    expect(lab, &device, "SecretUnusable", "the Secret qnetd")?;
 
-    ensure!(current_conf(&lab)? == before, "something was written");
-    ensure!(changes(&lab)?.len() == count, "a change was made");
-    apply(&lab, &with_links(&json!([link0])))?;
-    wait_ready(&lab, SOON)?;
-    assert_undisturbed(&lab, began)
+    ensure!(current_conf(lab)? == before, "something was written");
+    ensure!(changes(lab)?.len() == count, "a change was made");
+    apply(lab, &with_links(&json!([link0])))?;
+    wait_ready(lab, SOON)?;
+    assert_undisturbed(lab, began)
 }
 
 /// Applies a spec and expects the cluster to stall for this reason, with `named` in the message.

@@ -47,7 +47,6 @@ fn rolls_back_a_link_that_never_connects_without_the_api_server() -> Result<()> 
 }
 
 #[test]
-#[ignore = "runs with cargo xtask test --all"]
 fn rolls_back_a_stage_that_broke_quorum_without_the_operator() -> Result<()> {
     let lab = formed("lied")?;
     let before = current_conf(&lab)?;

@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
+use pvecm_e2e::judge::remember_guests;
 use pvecm_e2e::lab::Lab;
 use pvecm_e2e::wait::wait_until;
 use serde_json::{Value, json};
@@ -55,6 +56,7 @@ fn a_member_becomes_standalone_with_its_guests_and_rejoins() -> Result<()> {
     wait_stalled_with(&lab, "GuestsOnJoiner", &["103"])?;
     let began = now_ms();
     n3.run(&["rm", "/etc/pve/nodes/n3/qemu-server/103.conf"])?;
+    remember_guests(lab.state(), &n3)?;
     wait_until(LONG, "n3 to be a member again", || match votes(&n1) {
         Some((3, 3)) => Ok(()),
         other => Err(format!("{other:?}")),
@@ -109,6 +111,7 @@ fn add_guests_and_storage(lab: &Lab) -> Result<()> {
         let guest = format!("/etc/pve/nodes/{host}/qemu-server/{id}.conf");
         let text = format!("name: of-{host}\n");
         lab.host(host)?.write_file(&guest, text.as_bytes(), 0o640)?;
+        remember_guests(lab.state(), &lab.host(host)?)?;
     }
     let n1 = lab.host("n1")?;
     authorizes(lab, "n1", &HOSTS)?;

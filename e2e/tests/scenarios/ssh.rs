@@ -7,4 +7,4 @@ mod faults;
 mod first_run;
 mod repairs;
 mod token_watch;
-mod workstation;
+pub mod workstation;

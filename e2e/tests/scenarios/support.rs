@@ -177,7 +177,7 @@ fn explain(lab: &Lab) -> Result<String> {
 
 /// Returns the last journal lines of the agent, corosync and pmxcfs. The newest host comes first,
 /// because a joining host fails most often.
-fn journals(lab: &Lab, lines: u16) -> String {
+pub fn journals(lab: &Lab, lines: u16) -> String {
     let mut text = String::new();
     for host in lab.hosts().iter().rev().filter(|host| !host.is_witness()) {
         let units = "journalctl -u pvecm-agent -u corosync -u pve-cluster -o short-precise";
@@ -240,6 +240,13 @@ pub fn faults(lab: &Lab, list: &str) -> Result<Vec<Value>> {
     let clusters = clusters["items"].as_array().into_iter().flatten();
     let all = clusters.flat_map(|cluster| cluster["status"][list].as_array().into_iter().flatten());
     Ok(all.filter(|problem| problem["severity"] != "Risk").cloned().collect())
+}
+
+/// Checks that these hosts work together, whatever the product says. Each lab does that by itself
+/// at its end, if its cluster is Ready.
+pub fn judge(lab: &Lab, names: &[&str]) -> Result<()> {
+    let hosts = names.iter().map(|name| lab.host(name)).collect::<Result<Vec<_>>>()?;
+    pvecm_e2e::judge::examine(lab.state(), &hosts)
 }
 
 /// Checks that no problem has ever been listed.

@@ -15,24 +15,28 @@ use crate::support::{
 const SOON: Duration = Duration::from_secs(60);
 
 #[test]
+#[ignore = "CI runs it in shared_cluster"]
 fn changes_the_token_and_cipher_live() -> Result<()> {
-    let lab = formed("totem")?;
+    change_token_and_cipher(&formed("totem")?)
+}
+
+pub fn change_token_and_cipher(lab: &Lab) -> Result<()> {
     let began = now_ms();
-    apply_totem(&lab, &json!({"tokenMillis": 5000}))?;
+    apply_totem(lab, &json!({"tokenMillis": 5000}))?;
     // The token coefficient adds 125 ms for the third node. The ping times are derived from the
     // sum.
-    expect(&lab, "runtime.config.totem.token", "5125")?;
-    expect(&lab, "runtime.config.totem.interface.0.knet_ping_timeout", "2562")?;
-    expect(&lab, "runtime.config.totem.interface.0.knet_ping_interval", "1281")?;
+    expect(lab, "runtime.config.totem.token", "5125")?;
+    expect(lab, "runtime.config.totem.interface.0.knet_ping_timeout", "2562")?;
+    expect(lab, "runtime.config.totem.interface.0.knet_ping_interval", "1281")?;
 
-    assert_undisturbed(&lab, began)?;
+    assert_undisturbed(lab, began)?;
 
     let began = now_ms();
     let crypto = json!({"tokenMillis": 5000, "crypto": {"cipher": "AES128", "hash": "SHA512"}});
-    apply_totem(&lab, &crypto)?;
-    expect(&lab, "totem.crypto_cipher", "aes128")?;
-    expect(&lab, "totem.crypto_hash", "sha512")?;
-    assert_all_followed_or_one_was_late(&lab, began)
+    apply_totem(lab, &crypto)?;
+    expect(lab, "totem.crypto_cipher", "aes128")?;
+    expect(lab, "totem.crypto_hash", "sha512")?;
+    assert_all_followed_or_one_was_late(lab, began)
 }
 
 #[test]

@@ -22,14 +22,23 @@ const LABS_AT_ONCE: &str = "2";
 /// deadlines beside it.
 const LOADS_ALL_CORES: &str = "health::idle::";
 
-/// The other end-to-end tests that fill two cores. They are short, and each runs alone.
-const RUN_ALONE: [&str; 2] =
-    ["sixteen_hosts::", "link_quality::a_sound_link_passes_under_cpu_load"];
+/// The other end-to-end tests that fill two cores. Each runs alone. Only `--all` has them.
+const RUN_ALONE: [&str; 4] = [
+    "sixteen_hosts::",
+    "link_quality::a_sound_link_passes_under_cpu_load",
+    "own_kernel::",
+    "production::every_command_",
+];
+
+/// The short production scenario. Its host with its own kernel needs a core, so no other lab runs
+/// beside it.
+const NEEDS_A_CORE: &str = "production::everyday_";
 
 /// The end-to-end tests that need control over etcd, and so cannot run on an external Kubernetes
 /// cluster.
-const NEED_OWN_STORE: [&str; 6] = [
+const NEED_OWN_STORE: [&str; 7] = [
     LOADS_ALL_CORES,
+    "shared_cluster::",
     "idle_writes::an_idle_cluster_writes_only_leases",
     "lab::the_api_server_keeps_its_data_across_a_restart",
     "lab::a_write_to_the_api_is_seen_in_etcd",
@@ -71,6 +80,11 @@ pub fn run(all: bool, use_cluster: bool, release: bool, only: &[String]) -> Resu
     }
     let result = thread::scope(|scope| {
         let background = only.is_empty().then(|| scope.spawn(work_without_timers));
+        let mut production = Ok(());
+        if only.is_empty() {
+            scenarios.args(["--skip", NEEDS_A_CORE]);
+            production = step(NEEDS_A_CORE, || count.add(runner().arg(NEEDS_A_CORE)));
+        }
         let scenarios = step("lab and scenarios", || count.add(&mut scenarios));
         let Some(background) = background else { return scenarios };
         let background = background.join().map_err(|_| anyhow!("a background step panicked"))?;
@@ -80,7 +94,7 @@ pub fn run(all: bool, use_cluster: bool, release: bool, only: &[String]) -> Resu
         } else {
             check::unit_tests(options, &mut count)
         };
-        scenarios.and(background).and(as_root).and(others)
+        production.and(scenarios).and(background).and(as_root).and(others)
     });
     if count.ignored > 0 && !all {
         let skipped = count.ignored;

@@ -1,6 +1,7 @@
 //! Two clusters are merged node by node, as guides/merge.md describes.
 
 use anyhow::{Result, ensure};
+use pvecm_e2e::judge::remember_guests;
 use pvecm_e2e::lab::{Lab, Options};
 use serde_json::{Value, json};
 
@@ -39,6 +40,7 @@ fn the_nodes_of_one_cluster_move_to_another_with_their_guests() -> Result<()> {
     for (node, id) in guests {
         let host = lab.host(node)?;
         files(node, id).iter().try_for_each(|(path, text)| write(&host, path, text))?;
+        remember_guests(lab.state(), &host)?;
         wait_reported(&lab, node, "guests", &json!([id]))?;
     }
     let began = now_ms();

@@ -13,7 +13,6 @@ use crate::support::{CLUSTER, HOSTS};
 const QUIET: Duration = Duration::from_secs(40);
 
 #[test]
-#[ignore = "runs with cargo xtask test --all"]
 fn a_crash_its_end_and_lost_quorum_are_each_announced_once() -> Result<()> {
     let lab = three_nodes("notify")?;
     let refusal = say(&lab, &["notify", "test", CLUSTER])?;

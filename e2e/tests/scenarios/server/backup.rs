@@ -8,7 +8,6 @@ use super::{Site, refuses};
 const RESTORE: &str = "pvecm-server restore /root/pvecm.json.gz";
 
 #[test]
-#[ignore = "runs with cargo xtask test --all"]
 fn a_backup_restores_the_server_on_a_new_machine() -> Result<()> {
     let site = Site::up("server-restore", 1, Level::Hosts)?;
     let server = site.server()?;

@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
+use pvecm_e2e::judge::remember_guests;
 use pvecm_e2e::network::Network;
 use pvecm_e2e::{Lab, wait_until};
 
@@ -234,6 +235,7 @@ fn cluster(name: &str, hosts: u8) -> Result<Lab> {
             "mkdir -p /etc/pve/nodes/{name}/qemu-server; \
              echo 'name: {name}' > /etc/pve/nodes/{name}/qemu-server/{id}.conf"
         ))?;
+        remember_guests(lab.state(), &lab.host(name)?)?;
         give_access(&lab, name)?;
     }
     Ok(lab)

@@ -23,13 +23,18 @@ pub fn hosts_with_chart(name: &str, hosts: u8) -> Result<Lab> {
     let lab = Lab::up(options, &mut |_| ())?;
     lab.operator()?.install()?;
     lab.operator()?.start()?;
+    install_plugin(&lab)?;
+    Ok(lab)
+}
+
+/// Gives the workstation the plugin, the agent's package and access to the lab's API server.
+pub fn install_plugin(lab: &Lab) -> Result<()> {
     let desk = lab.host("w1")?;
     let plugin = fs::read(binaries::find("kubectl-pvecm")?)?;
     desk.write_file("/usr/local/bin/kubectl-pvecm", &plugin, 0o755)?;
     desk.write_file(PACKAGE, &fs::read(binaries::package()?)?, 0o644)?;
-    let kubeconfig = kubectl(&lab, &["config", "view", "--raw", "--flatten"])?;
-    desk.write_file("/root/.kube/config", kubeconfig.as_bytes(), 0o600)?;
-    Ok(lab)
+    let kubeconfig = kubectl(lab, &["config", "view", "--raw", "--flatten"])?;
+    desk.write_file("/root/.kube/config", kubeconfig.as_bytes(), 0o600)
 }
 
 /// Forms a cluster of n1, n2 and n3 as `pvecm` would, and gives the workstation access to it.

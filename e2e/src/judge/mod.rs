@@ -1,0 +1,81 @@
+//! Judges a cluster by trying what Proxmox VE does with it.
+//!
+//! The judge knows nothing of the product. It reads no API object, and asks no agent. It uses only
+//! the files and ports that Proxmox VE's own programs use.
+
+mod guests;
+mod ha;
+mod node;
+mod peers;
+
+use std::thread;
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result, anyhow, ensure};
+
+pub use self::guests::remember_guests;
+use self::node::Node;
+use crate::hosts::Host;
+use crate::state::StateDir;
+use crate::wait::wait_until;
+
+/// The time in which a trial must succeed. Proxmox VE's firewall follows a change within 10 s.
+const PATIENCE: Duration = Duration::from_secs(25);
+/// HA needs longer, because the lock of a crashed node expires only after two minutes.
+const HA_PATIENCE: Duration = Duration::from_secs(240);
+
+/// Fails unless these hosts, and no others, work together as a cluster. A single host may also be
+/// standalone. The error has one line for each trial that failed on a node.
+pub fn examine(lab: &StateDir, hosts: &[Host<'_>]) -> Result<()> {
+    let nodes = hosts.iter().map(Node::of).collect::<Result<Vec<_>>>()?;
+    let mut findings = Vec::new();
+    thread::scope(|scope| {
+        let running: Vec<_> =
+            nodes.iter().map(|node| scope.spawn(|| findings_on(lab, node, &nodes))).collect();
+        for trials in running {
+            findings.extend(trials.join().map_err(|_| anyhow!("a trial panicked"))?);
+        }
+        anyhow::Ok(())
+    })?;
+    ensure!(findings.is_empty(), "the judge finds:\n{}", findings.join("\n"));
+    Ok(())
+}
+
+/// Runs all trials from one node.
+fn findings_on(lab: &StateDir, node: &Node<'_>, nodes: &[Node<'_>]) -> Vec<String> {
+    let began = Instant::now();
+    let mut findings = Vec::new();
+    let mut attempt = |what: &str, patience: Duration, trial: &dyn Fn() -> Result<()>| {
+        let remaining = patience.saturating_sub(began.elapsed());
+        let result = wait_until(remaining, "it", || trial().map_err(|error| format!("{error:#}")));
+        if let Err(error) = result {
+            findings.push(format!("{what} fails on {}: {error}", node.name));
+        }
+    };
+    attempt("the list of members", PATIENCE, &|| node.sees_online(nodes));
+    attempt("a write to /etc/pve", PATIENCE, &|| write_is_shared(node, nodes));
+    for peer in nodes.iter().filter(|peer| peer.name != node.name) {
+        attempt(&format!("SSH to {}", peer.name), PATIENCE, &|| peers::log_in(node, peer));
+        attempt(&format!("TLS to {}", peer.name), PATIENCE, &|| peers::shake_hands(node, peer));
+    }
+    attempt("HA", HA_PATIENCE, &|| ha::check(node, nodes));
+    attempt("the comparison of guests", PATIENCE, &|| guests::compare(lab, node, nodes));
+    findings
+}
+
+/// Writes a file on one node, and reads it on all.
+fn write_is_shared(writer: &Node<'_>, nodes: &[Node<'_>]) -> Result<()> {
+    let (file, text) = (format!("judge-{}", writer.name), jiff::Timestamp::now().to_string());
+    // A file on the bare mount point would keep pmxcfs from starting.
+    writer.host.sh(&format!("cd /etc/pve; test -L local; printf {text} > {file}"))?;
+    let seen = nodes.iter().try_for_each(|reader| {
+        wait_until(Duration::from_secs(5), &format!("{} to see the write", reader.name), || {
+            match reader.read(&file) {
+                Ok(found) if found == text => Ok(()),
+                other => Err(format!("{other:?}")),
+            }
+        })
+    });
+    writer.host.run(&["rm", &format!("/etc/pve/{file}")]).context("the file cannot be removed")?;
+    seen
+}

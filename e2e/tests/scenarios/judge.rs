@@ -1,0 +1,36 @@
+//! The judge finds each kind of fault that it is meant for. No part of the product runs here.
+
+use anyhow::{Context as _, Result, ensure};
+use pvecm_e2e::judge::remember_guests;
+use pvecm_e2e::{Lab, Level, Options};
+
+use crate::adoption::{form, plain};
+use crate::support::judge;
+
+const PAIR: [&str; 2] = ["n1", "n2"];
+
+#[test]
+fn each_broken_function_is_a_finding() -> Result<()> {
+    let options = Options { hosts: 2, level: Level::Hosts, ..Options::scenario("judge") };
+    let lab = Lab::up(options, &mut |_| ())?;
+    form(&lab, &PAIR, &plain(2, |n| format!("10.50.0.{n}"), ""))?;
+    let n2 = lab.host("n2")?;
+    n2.sh("echo 'cores: 1' > /etc/pve/local/qemu-server/100.conf")?;
+    remember_guests(lab.state(), &n2)?;
+    judge(&lab, &PAIR)?;
+
+    n2.sh("echo 'cores: 2' > /etc/pve/local/qemu-server/100.conf; pvecm updatecerts --force
+        sed -i '1i echo welcome' /root/.bashrc; systemctl stop corosync")?;
+    let findings = judge(&lab, &PAIR).err().context("the judge finds nothing")?.to_string();
+    for (trial, cause) in [
+        ("the list of members fails on n1", "are online"),
+        ("a write to /etc/pve fails on n1", "Permission denied"),
+        ("SSH to n2 fails on n1", "welcome"),
+        ("TLS to n2 fails on n1", "serves another certificate"),
+        ("the comparison of guests fails on n1", "the configuration of vm:100 has changed"),
+    ] {
+        let is_found = findings.lines().any(|line| line.starts_with(trial) && line.contains(cause));
+        ensure!(is_found, "expected `{trial}` with `{cause}`, but {findings}");
+    }
+    Ok(())
+}

@@ -1,0 +1,212 @@
+//! One step of the production scenario: its actions, and the checks that follow them.
+
+use std::time::Duration;
+use std::{fs, thread};
+
+use anyhow::{Context as _, Result, anyhow, bail, ensure};
+use pvecm_e2e::operator::repository;
+use pvecm_e2e::{Lab, ha, judge, wait_until};
+use serde::Deserialize;
+
+use super::site;
+use crate::qdevice::kept_quorum;
+use crate::ssh::workstation::{expect, pvecm};
+use crate::support::{condition, judge, kubectl, now_ms, wait_for};
+
+/// The time for everything that one command starts.
+const DEADLINE: Duration = Duration::from_mins(8);
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
+pub struct Step {
+    pub name: String,
+    /// Whether the short form has this step.
+    #[serde(default)]
+    pub short: bool,
+    #[serde(rename = "do")]
+    actions: Vec<Action>,
+    /// The hosts that must work together afterwards.
+    #[serde(default = "all_nodes")]
+    members: Vec<String>,
+    /// The hosts that must work alone afterwards.
+    #[serde(default)]
+    standalone: Vec<String>,
+    /// The members that may lack quorum during the step.
+    #[serde(default)]
+    interrupts: Vec<String>,
+    known_failure: Option<KnownFailure>,
+}
+
+/// A fault of the product that is not fixed yet. Its step must fail, so a fix has to remove the
+/// entry.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct KnownFailure {
+    fault: String,
+    /// Phrases of the step's error.
+    says: Vec<String>,
+    /// What the administrator does to make the cluster work again.
+    cure: Vec<Action>,
+}
+
+#[derive(Deserialize)]
+#[serde(untagged, deny_unknown_fields, rename_all_fields = "camelCase")]
+enum Action {
+    /// Runs the plugin on the workstation.
+    Plugin {
+        run: String,
+        #[serde(default)]
+        exit: i32,
+        #[serde(default)]
+        says: Vec<String>,
+        /// The hosts that the command reboots. A lab host stays off until it is switched on.
+        #[serde(default)]
+        reboots: Vec<String>,
+    },
+    /// Approves each change that waits, until the condition `Ready` has this reason.
+    Approve {
+        approve_until: String,
+    },
+    Kubectl {
+        kubectl: String,
+    },
+    Script {
+        on: Vec<String>,
+        sh: String,
+    },
+    Wait {
+        on: Vec<String>,
+        until: String,
+    },
+    RememberGuests {
+        remember_guests_of: Vec<String>,
+    },
+    Crash {
+        crash: Vec<String>,
+    },
+    Boot {
+        boot: String,
+    },
+    Reinstall {
+        reinstall: String,
+    },
+}
+
+fn all_nodes() -> Vec<String> {
+    ["n1", "n2", "n3", "n4"].map(String::from).to_vec()
+}
+
+impl Step {
+    /// Reads the file at run time, so that an edit of a step needs no compilation.
+    pub fn all() -> Result<Vec<Self>> {
+        let path = repository().join("e2e/tests/scenarios/production/steps.yaml");
+        serde_yaml::from_str(&fs::read_to_string(&path)?)
+            .with_context(|| format!("cannot parse {}", path.display()))
+    }
+
+    /// The plugin's command lines. Those of a known failure do not count, because they do not work.
+    pub fn command_lines(&self) -> Vec<&str> {
+        let mut lines = Vec::new();
+        for action in &self.actions {
+            if let (Action::Plugin { run, .. }, None) = (action, &self.known_failure) {
+                lines.push(run.as_str());
+            }
+        }
+        lines
+    }
+
+    pub fn run(&self, lab: &Lab) -> Result<()> {
+        let began = now_ms();
+        let result = self.act_and_judge(lab, &self.actions);
+        match (&self.known_failure, result) {
+            (None, result) => result?,
+            (Some(known), Ok(())) => bail!("{} no longer fails; remove its entry", known.fault),
+            (Some(known), Err(error)) => {
+                let (fault, error) = (&known.fault, format!("{error:#}"));
+                let is_expected = known.says.iter().all(|phrase| error.contains(phrase));
+                ensure!(is_expected, "{fault} should fail with {:?}: {error}", known.says);
+                println!("{fault} fails as expected: {error}");
+                self.act_and_judge(lab, &known.cure)?;
+            }
+        }
+        let steady = self.members.iter().filter(|name| !self.interrupts.contains(name));
+        kept_quorum(lab, &steady.map(String::as_str).collect::<Vec<_>>(), began)?;
+        let expired = ha::expired_watchdogs(lab)?;
+        ensure!(expired.is_empty(), "the watchdog would have reset {expired:?}");
+        Ok(())
+    }
+
+    fn act_and_judge(&self, lab: &Lab, actions: &[Action]) -> Result<()> {
+        actions.iter().try_for_each(|action| action.run(lab))?;
+        judge(lab, &self.members.iter().map(String::as_str).collect::<Vec<_>>())?;
+        self.standalone.iter().try_for_each(|name| judge(lab, &[name]))
+    }
+}
+
+impl Action {
+    fn run(&self, lab: &Lab) -> Result<()> {
+        match self {
+            Self::Plugin { run, exit, says, reboots } => {
+                let says: Vec<&str> = says.iter().map(String::as_str).collect();
+                with_reboots(lab, reboots, || expect(lab, run, *exit, &says).map(drop))
+            }
+            Self::Approve { approve_until } => approve_all(lab, approve_until),
+            Self::Kubectl { kubectl: line } => {
+                kubectl(lab, &line.split(' ').collect::<Vec<_>>()).map(drop)
+            }
+            Self::Script { on, sh } => {
+                on.iter().try_for_each(|name| lab.host(name)?.sh(sh).map(drop))
+            }
+            Self::Wait { on, until } => on.iter().try_for_each(|name| wait_for(lab, name, until)),
+            Self::RememberGuests { remember_guests_of: names } => names
+                .iter()
+                .try_for_each(|name| judge::remember_guests(lab.state(), &lab.host(name)?)),
+            Self::Crash { crash } => crash.iter().try_for_each(|name| lab.host(name)?.crash()),
+            Self::Boot { boot } => lab.host(boot)?.boot(),
+            Self::Reinstall { reinstall } => {
+                lab.reinstall(reinstall)?;
+                site::set_up_node(lab, &lab.host(reinstall)?)
+            }
+        }
+    }
+}
+
+/// Runs a command, and switches each of these hosts on again once the command has shut it down.
+fn with_reboots(
+    lab: &Lab,
+    names: &[String],
+    command: impl FnOnce() -> Result<()> + Send,
+) -> Result<()> {
+    thread::scope(|scope| {
+        let running = scope.spawn(command);
+        let mut rebooted = Vec::new();
+        for name in names {
+            let host = lab.host(name)?;
+            wait_until(DEADLINE, &format!("the reboot of {name}"), || {
+                let is_over = running.is_finished() || matches!(host.is_on(), Ok(false));
+                is_over.then_some(()).ok_or_else(|| "it is on".to_owned())
+            })?;
+            if !host.is_on()? {
+                host.boot()?;
+                rebooted.push(name.clone());
+            }
+        }
+        running.join().map_err(|_| anyhow!("the command panicked"))??;
+        ensure!(rebooted == names, "only {rebooted:?} have rebooted");
+        Ok(())
+    })
+}
+
+fn approve_all(lab: &Lab, goal: &str) -> Result<()> {
+    wait_until(DEADLINE, &format!("the reason {goal}"), || {
+        let (_, reason, message) = condition(lab, "Ready").map_err(|error| format!("{error:#}"))?;
+        if reason == goal {
+            return Ok(());
+        }
+        if reason == "WaitingForApproval" {
+            // The change may be replaced meanwhile. The next round then approves the new one.
+            pvecm(lab, "approve --yes").map_err(|error| format!("{error:#}"))?;
+        }
+        Err(format!("{reason}: {message}"))
+    })
+}

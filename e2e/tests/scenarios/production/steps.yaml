@@ -1,0 +1,295 @@
+# The steps of the production scenario. step.rs describes the keys.
+# The guests are stand-ins: they have files, and nothing runs.
+
+- name: create
+  short: true
+  members: [n1, n2, n3]
+  interrupts: [n1, n2, n3]
+  do:
+  - on: [n1]
+    sh: |
+      cd /etc/pve
+      printf 'dir: local\n\tpath /var/lib/vz\n\tcontent backup,images,iso,rootdir,snippets,vztmpl\n\n' > storage.cfg
+      printf 'dir: fast\n\tpath /mnt/fast\n\tcontent images\n\tnodes n1,n2\n\n' >> storage.cfg
+      printf 'dir: backup\n\tpath /mnt/backup\n\tcontent backup\n\tshared 1\n' >> storage.cfg
+      printf 'cores: 1\nname: web\n\n[before]\ncores: 2\n' > local/qemu-server/101.conf
+      printf '[RULES]\nIN ACCEPT -p tcp -dport 443\n' > firewall/101.fw
+  # Besides Proxmox VE's default rules, the firewall admits the workstation, and SSH on the links.
+  - on: [n1, n2, n3, n4]
+    sh: |
+      cat > /etc/pve/firewall/cluster.fw <<END
+      [OPTIONS]
+      enable: 1
+
+      [IPSET management]
+      10.49.0.101
+
+      [RULES]
+      IN ACCEPT -source 10.50.0.0/24 -p tcp -dport 22
+      IN ACCEPT -source 10.51.0.0/24 -p tcp -dport 22
+      IN ACCEPT -source 10.52.0.0/24 -p tcp -dport 22
+      END
+  - {on: [n1, n2, n3, n4], until: iptables-save | grep PVEFW-HOST-IN}
+  - rememberGuestsOf: [n1]
+  - run: create three-nodes root@n1 root@n2 root@n3 --package pvecm-agent.deb --yes
+
+- name: guests
+  short: true
+  members: [n1, n2, n3]
+  do:
+  - on: [n1]
+    sh: |
+      cd /etc/pve
+      echo 'cores: 1' > nodes/n1/qemu-server/100.conf
+      echo 'name: mail' > nodes/n2/qemu-server/201.conf
+      echo 'hostname: db' > nodes/n2/lxc/202.conf
+      printf '[RULES]\nIN ACCEPT -p tcp -dport 25\n' > firewall/201.fw
+      echo 'cores: 1' > nodes/n3/qemu-server/300.conf
+      echo 'name: files' > nodes/n3/qemu-server/301.conf
+      printf 'vzdump: nightly\n\tschedule 02:00\n\tnode n2\n\tstorage backup\n\tvmid 201,202\n' > jobs.cfg
+      printf 'vm: 100\n\nvm: 300\n' > ha/resources.cfg
+  - {on: [n2, n3], until: grep 300 /etc/pve/ha/resources.cfg}
+  - rememberGuestsOf: [n1, n2, n3]
+
+- name: adopt
+  members: [n1, n2, n3]
+  do:
+  - kubectl: delete pvecluster three-nodes
+  - run: adopt root@n1 --package pvecm-agent.deb --output adopted.yaml --yes
+
+- name: apply
+  short: true
+  members: [n1, n2, n3]
+  do:
+  - run: export > spec.yaml
+  - on: [w1]
+    sh: |
+      sed -i '/highAvailability:/d; /confirmTimeoutSeconds:/d' spec.yaml
+      sed -i 's/^  rollout:/&\n    highAvailability: Disarm\n    confirmTimeoutSeconds: 40/' spec.yaml
+  - run: apply -f spec.yaml --yes
+
+- name: node-add
+  short: true
+  interrupts: [n4]
+  do:
+  - {on: [n4], sh: "echo 'name: own' > /etc/pve/local/qemu-server/401.conf"}
+  - rememberGuestsOf: [n4]
+  - kubectl: wait pvehost/n4 --for=jsonpath={.status.guests[0]}=401 --timeout=90s
+  - run: node add root@n4 --with-guests --package pvecm-agent.deb --yes
+
+- name: qdevice-add
+  short: true
+  do:
+  - run: qdevice add localhost --address 10.49.0.101 --package pvecm-agent.deb --yes
+  - {on: [n3], until: "corosync-quorumtool -s | grep 'Total votes: *5'"}
+
+- name: link-add
+  short: true
+  do:
+  - run: link add 10.51.0.0/24 --interface net1 --yes
+
+- name: link-prefer
+  short: true
+  do:
+  - run: link prefer 1 --yes
+  - {on: [n3], sh: corosync-cmapctl -g totem.interface.1.knet_link_priority | grep '= 11$'}
+
+- name: undo
+  short: true
+  do:
+  - run: undo --yes
+  - {on: [n3], sh: corosync-cmapctl -g totem.interface.1.knet_link_priority | grep '= 1$'}
+
+- name: link-move
+  do:
+  - run: link move 1 10.52.0.0/24 --interface net2 --yes
+  - {on: [n4], sh: corosync-cfgtool -s | grep 10.52.0.4}
+
+- name: migration-set
+  do:
+  - run: migration set --network 10.50.0.0/24 --interface net0 --yes
+  - {on: [n4], sh: grep 10.50.0.0/24 /etc/pve/datacenter.cfg}
+
+- name: retry
+  do:
+  - {on: [n2], sh: ip link set net1 mtu 1300}
+  - {run: link add 10.51.0.0/24 --yes, exit: 1, says: [MTU]}
+  - {on: [n2], sh: ip link set net1 mtu 1500}
+  - run: retry --yes
+  - {on: [n4], sh: corosync-cfgtool -s | grep 10.51.0.4}
+
+- name: pause
+  do:
+  - run: pause
+  - {run: link remove 2 --yes, exit: 1, says: [paused]}
+  - {on: [n4], sh: corosync-cfgtool -s | grep 10.51.0.4}
+
+- name: resume
+  do:
+  - run: resume
+  - approveUntil: AsWanted
+  - {on: [n4], sh: "! corosync-cfgtool -s | grep 10.51.0.4"}
+
+# A new authkey, and a setting that needs a rolling restart.
+- name: edit
+  interrupts: [n1, n2, n3, n4]
+  do:
+  - on: [w1]
+    sh: |
+      cat > /usr/local/bin/editor <<'END'
+      #!/bin/sh
+      sed -i '/linkMode:/d; /keyGeneration:/d; s/^  totem:/&\n    linkMode: Active\n    keyGeneration: 1/' "$1"
+      END
+      chmod +x /usr/local/bin/editor
+  - run: edit --yes
+  - {on: [n4], sh: corosync-cmapctl -g totem.link_mode | grep active}
+
+- name: repair
+  short: true
+  do:
+  - on: [n2]
+    sh: |
+      systemctl stop pve-cluster
+      head -c 8192 /dev/zero | tr '\0' '\377' > /var/lib/pve-cluster/config.db
+      systemctl start pve-cluster || true
+  - {on: [w1], until: kubectl-pvecm status | grep 'on n2 is damaged'}
+  - {run: repair --yes, says: [Back up the damaged database of n2, Healthy]}
+
+- name: repair-keys
+  do:
+  - {on: [n1], sh: rm /etc/ssh/ssh_host_*; ssh-keygen -A; systemctl restart ssh}
+  - {on: [w1], until: kubectl-pvecm status | grep 'host key'}
+  - {run: repair --yes, says: [Healthy]}
+
+- name: node-rename
+  short: true
+  do:
+  - run: node rename n2 mail1 --yes
+  - {on: [n1], sh: "cd /etc/pve; test ! -e nodes/n2/lxc; grep n1,mail1 storage.cfg; grep 'node mail1' jobs.cfg"}
+
+- name: new-name-in-commands
+  do:
+  - run: host back mail1
+  knownFailure: {fault: D9, says: [mail1], cure: []}
+
+- name: maintenance
+  short: true
+  interrupts: [n3]
+  do:
+  - run: maintenance begin n3
+  - {on: [n3], sh: systemctl --no-block reboot}
+  - {run: maintenance end, reboots: [n3]}
+
+- name: node-address
+  do:
+  - {run: node address n4 10.49.0.44 --yes, exit: 1, says: [needs approval]}
+  - run: approve --yes
+  - approveUntil: AsWanted
+  - {on: [n4], sh: "ip address | grep 10.49.0.44/; ! ip address | grep 10.49.0.4/"}
+
+- name: network-move
+  do:
+  - {run: network move 10.60.0.0/24 --gateway 10.60.0.254 --yes, exit: 1, says: [needs approval]}
+  - approveUntil: AsWanted
+  - {on: [n1, n2, n3, n4], sh: "! ip address | grep 10.49.0"}
+
+- name: maintenance-each
+  interrupts: [n1, n2, n3, n4]
+  do:
+  - run: maintenance each -- ssh root@{address} reboot
+    reboots: [n1, n2, n3, n4]
+
+# A rule that covers both networks hides from the product that `local_network` covers only the old one.
+- name: network-move-with-an-alias
+  do:
+  - on: [n1]
+    sh: |
+      cd /etc/pve/firewall; cp cluster.fw /root/cluster.fw
+      printf 'IN ACCEPT -source 10.0.0.0/8 -p tcp -dport 9100\n\n[ALIASES]\nlocal_network 10.60.0.0/24\n' |
+        cat /root/cluster.fw - > cluster.fw
+  - {run: network move 10.49.0.0/24 --gateway 10.49.0.254 --yes, exit: 1, says: [needs approval]}
+  - approveUntil: AsWanted
+  knownFailure:
+    fault: D1
+    says: [SSH to n3 fails on n1, TLS to n3 fails on n1]
+    cure:
+    - {on: [n1], sh: cat /root/cluster.fw > /etc/pve/firewall/cluster.fw}
+
+- name: blocked-ports
+  do:
+  - {on: [n1], sh: "iptables -I INPUT -p tcp -m multiport --dports 22,8006 -j DROP"}
+  knownFailure:
+    fault: C1
+    says: [SSH to n1 fails on n3, TLS to n1 fails on n3]
+    cure:
+    # The fault is that the product sees no problem.
+    - {run: status --check, says: [PVECM OK]}
+    - {on: [n1], sh: "iptables -D INPUT -p tcp -m multiport --dports 22,8006 -j DROP"}
+
+- name: host-upgrade
+  do:
+  - on: [w1]
+    sh: |
+      dpkg-deb --raw-extract pvecm-agent.deb newer
+      sed -i 's/^Version: .*/&+1/' newer/DEBIAN/control
+      dpkg-deb --build -Znone newer
+  - {run: host upgrade n1 --package newer.deb --yes, says: ["n1: installing", "n1: connected"]}
+
+- name: host-enrol
+  do:
+  - run: host enrol --renew --ssh n1 --heartbeat 2 --package pvecm-agent.deb
+
+- name: host-away
+  members: [n1, n2, n4]
+  do:
+  - crash: [n3]
+  - kubectl: wait pvehost/n3 --for=condition=Connected=False --timeout=3m
+  - run: host away n3 --because 'new board'
+
+- name: host-back
+  interrupts: [n3]
+  do:
+  - boot: n3
+  - run: host back n3
+  - approveUntil: AsWanted
+
+- name: node-remove
+  members: [n1, n2, n3]
+  standalone: [n4]
+  do:
+  - run: node remove n4 --standalone --share-storage backup --yes
+
+- name: qdevice-remove
+  members: [n1, n2, n3]
+  do:
+  - run: qdevice remove --yes
+
+- name: host-dead
+  members: [n1, n2]
+  do:
+  - crash: [n3]
+  - kubectl: wait pvehost/n3 --for=condition=Connected=False --timeout=3m
+  - {on: [n1], sh: cd /etc/pve/nodes; mv n3/qemu-server/301.conf n1/qemu-server/}
+  - rememberGuestsOf: [n1]
+  - run: host dead n3 --because 'disk died'
+  - approveUntil: AsWanted
+
+- name: host-replace
+  members: [n1, n2, n3]
+  interrupts: [n3]
+  do:
+  - reinstall: n3
+  - kubectl: wait pvehost/n3 --for=condition=Connected --timeout=3m
+  - run: host replace n3
+  - approveUntil: AsWanted
+
+# The survivor restarts too, because its watchdog would reset it without quorum.
+- name: recover
+  members: [n1]
+  interrupts: [n1]
+  do:
+  - crash: [n1, n2, n3]
+  - boot: n1
+  - kubectl: wait pvehost/n2 pvehost/n3 --for=condition=Connected=False --timeout=3m
+  - kubectl: wait pvehost/n1 --for=condition=Connected --timeout=3m
+  - run: recover three-nodes --survivors n1 --dead mail1,n3 --because fire --yes-they-are-off mail1,n3
