@@ -1,6 +1,7 @@
 //! `kubectl pvecm maintenance each`: runs the administrator's command for one node after the other.
 
 use kube::ResourceExt as _;
+use pvecm_crds::PveCluster;
 use pvecm_crds::maintenance::MaintenanceState;
 use serde_json::json;
 
@@ -36,15 +37,9 @@ pub async fn run(args: &Args, connection: &Connection) -> Answer {
     let gate = Gate::open(connection, &args.flags).await?;
     let cluster = gate.cluster().await?;
     let stored = cluster.annotations().get(REMAINING);
-    let nodes: Vec<String> = match stored {
-        Some(left) if args.resume => left.split_terminator(',').map(str::to_owned).collect(),
-        None if args.resume => {
-            return Ok(Err(Refusal("no run was interrupted; leave out --resume".to_owned())));
-        }
-        _ if args.nodes.is_empty() => {
-            cluster.spec.nodes.iter().map(|node| node.name.clone()).collect()
-        }
-        _ => args.nodes.clone(),
+    let nodes = match nodes_in_order(args, &cluster) {
+        Ok(nodes) => nodes,
+        Err(why) => return Ok(Err(why)),
     };
     let mut turns = Vec::new();
     for node in &nodes {
@@ -84,4 +79,17 @@ pub async fn run(args: &Args, connection: &Connection) -> Answer {
     }
     output::say("all nodes are done and healthy")?;
     gate.annotate(|_| Ok(json!({REMAINING: null}))).await
+}
+
+fn nodes_in_order(args: &Args, cluster: &PveCluster) -> Result<Vec<String>, Refusal> {
+    match cluster.annotations().get(REMAINING) {
+        Some(left) if args.resume => Ok(left.split_terminator(',').map(str::to_owned).collect()),
+        None if args.resume => {
+            Err(Refusal("no run was interrupted; leave out --resume".to_owned()))
+        }
+        _ if args.nodes.is_empty() => {
+            Ok(cluster.spec.nodes.iter().map(|node| node.name.clone()).collect())
+        }
+        _ => Ok(args.nodes.clone()),
+    }
 }

@@ -34,7 +34,7 @@ async fn notifications(server: &Shared) -> HostNotifications {
     reconcile(ClusterKey::new("pve", "prod"), context).await;
     // Server-side apply removes omitted fields. The mock only merges.
     edit(server, "pvehosts/n1", |host| {
-        host["status"]["cluster"]["notifications"]["quietNodes"] = json!([])
+        host["status"]["cluster"]["notifications"]["quietNodes"] = json!([]);
     });
     settle(server).await;
     let host: PveHost = object(server, "pvehosts/n1").unwrap();
