@@ -238,11 +238,10 @@ fn read_runtime(handle: &cmap::Handle) -> Result<Runtime, CsError> {
     };
     for index in 0.. {
         let key = |name: &str| list.get(&format!("nodelist.node.{index}.{name}"));
-        if key("ring0_addr").is_none() {
-            break;
-        }
+        // A cluster need not have link 0. Its address names only a node that has no `name`.
+        let Some(name) = key("name").or_else(|| key("ring0_addr")) else { break };
         let id = u32::try_from(number(key("nodeid"))).unwrap_or_default();
-        runtime.nodes.insert(id, text(key("name")));
+        runtime.nodes.insert(id, text(Some(name)));
     }
     Ok(runtime)
 }

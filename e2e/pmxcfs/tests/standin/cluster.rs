@@ -18,6 +18,16 @@ fn a_new_corosync_conf_is_active_everywhere_when_the_rename_returns() {
 }
 
 #[test]
+fn a_cluster_without_link_0_lists_its_members() {
+    let lab = Lab::bare(1);
+    let n1 = &lab.hosts[0];
+    n1.conf(&conf(1, &[1]).replace("ring0", "ring1").replace("linknumber: 0", "linknumber: 1"));
+    n1.corosync();
+    n1.mount();
+    n1.until(10, r#"grep -q '"n1":{"id":1,.*"online":1}' /run/pve/.members"#);
+}
+
+#[test]
 fn a_host_without_quorum_is_read_only_and_syncs_after_reconnecting() {
     let lab = Lab::formed(3);
     let [n1, n2, n3] = &lab.hosts[..] else { panic!("three hosts") };
