@@ -10,6 +10,10 @@ set -eu
 action=$1 directory=${0%/*}
 tools=$(readlink "$directory/tools")
 
+# Without this, the whole host would get the CPU share of one service of a container. The share
+# belongs to a session, and the kernel starts a new one unless it leads its session already.
+RAISE_SHARE='[[ ! -e /proc/self/autogroup ]] || echo -6 >/proc/self/autogroup'
+
 install_disk() {
     rm -rf "$directory/image" "$directory/shared"
     mkdir "$directory/shared"
@@ -40,11 +44,10 @@ run_kernel() {
     done
     mount_devices
     mount --bind -o ro "$program" "$tools/mnt/shared/pvecm-lab"
-    # Otherwise the whole host would get the share of one service of a container.
-    [[ ! -e /proc/self/autogroup ]] || echo -6 >/proc/self/autogroup
     # On one core, a process starts twice as fast. To reboot, the kernel executes its own argv[0].
     # That is `true` here, so the host stays off, as a container does. The console must be a pipe.
-    taskset --cpu-list "$core" chroot "$tools" bash -c 'exec -a true linux.uml "$@"' bash "${arguments[@]}" 2>&1 | cat
+    setsid taskset --cpu-list "$core" chroot "$tools" \
+        bash -c "$RAISE_SHARE"'; exec -a true linux.uml "$@"' bash "${arguments[@]}" 2>&1 | cat
 }
 
 mount --rbind "$directory" "$tools/mnt"

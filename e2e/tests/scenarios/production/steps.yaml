@@ -66,6 +66,8 @@
     sh: |
       sed -i '/highAvailability:/d; /confirmTimeoutSeconds:/d' spec.yaml
       sed -i 's/^  rollout:/&\n    highAvailability: Disarm\n    confirmTimeoutSeconds: 40/' spec.yaml
+  # A host with its own kernel answers late while it starts a process, so its links are slow.
+  - {on: [w1], sh: "sed -i 's/^    number: 0/&\\n    limits: {roundTripMillis: 100}/' spec.yaml"}
   - run: apply -f spec.yaml --yes
 
 - name: node-add
@@ -87,6 +89,9 @@
   short: true
   do:
   - run: link add 10.51.0.0/24 --interface net1 --yes
+  - run: export > spec.yaml
+  - {on: [w1], sh: "sed -i 's/^    number: 1/&\\n    limits: {roundTripMillis: 100}/' spec.yaml"}
+  - run: apply -f spec.yaml --yes
 
 - name: link-prefer
   short: true
