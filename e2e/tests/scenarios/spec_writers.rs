@@ -45,12 +45,14 @@ fn a_file_reverts_a_command_and_nothing_else(lab: &Lab) -> Result<()> {
     kubectl(lab, &["label", "pvecluster", CLUSTER, "team=infra"])?;
     let labels = || anyhow::Ok(get(lab, &["pvecluster", CLUSTER])?["metadata"]["labels"].take());
     for writer in [ClientSide, ServerSide, Plugin] {
-        let mut labelled = one_link(1);
-        labelled["metadata"]["labels"] = json!({"from": "file"});
-        write(lab, writer, &labelled)?;
+        let mut file = one_link(1);
+        file["metadata"]["labels"] = json!({"app": "pve", "from": "file"});
+        write(lab, writer, &file)?;
         run_plugin(lab, &["link", "add", "10.51.0.0/24"])?;
         ensure!(labels()?["from"] == "file", "the command has removed a label of {writer:?}");
-        write(lab, writer, &one_link(1)).with_context(|| format!("{writer:?} after `link add`"))?;
+        // One label stays, because kubectl removes all labels when a file loses its last one.
+        file["metadata"]["labels"] = json!({"app": "pve"});
+        write(lab, writer, &file).with_context(|| format!("{writer:?} after `link add`"))?;
         let left = labels()?;
         ensure!(left["team"] == "infra" && left["from"].is_null(), "{writer:?} has left {left}");
     }
