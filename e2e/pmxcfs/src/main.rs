@@ -42,6 +42,9 @@ struct Options {
     /// The PID file
     #[arg(long, default_value = "/run/pve-cluster.pid")]
     pid_file: PathBuf,
+    /// Flush each new database before it replaces the old one. A power cut could otherwise leave zeros
+    #[arg(long, env = "PMXCFS_STANDIN_FLUSH")]
+    flush: bool,
     /// Set by the parent that waits for the mount
     #[arg(long, hide = true)]
     detached: bool,
@@ -68,7 +71,7 @@ fn main() -> Result<()> {
 
 fn run(options: &Options) -> Result<()> {
     let signals = daemon::hold_signals()?;
-    let store = Store::lock(&options.database)?;
+    let store = Store::lock(&options.database, options.flush)?;
     let host = host_name()?;
     let setup = Setup {
         address: address_of(&host)?,

@@ -22,12 +22,14 @@ const LOCK_TRIES: u32 = 10;
 #[derive(Debug)]
 pub struct Store {
     file: PathBuf,
+    flushes: bool,
     _lock: Flock<File>,
 }
 
 impl Store {
     /// Locks the directory of `file`. Waits up to ten seconds for another process to exit.
-    pub fn lock(file: &Path) -> Result<Self> {
+    /// With `flushes`, a power cut leaves the last or an earlier tree, as `SQLite` does.
+    pub fn lock(file: &Path, flushes: bool) -> Result<Self> {
         let dir = file.parent().context("the database needs a directory")?;
         fs::create_dir_all(dir)?;
         let path = dir.join(".pmxcfs.lockfile");
@@ -40,7 +42,7 @@ impl Store {
             .with_context(|| format!("opening {}", path.display()))?;
         for _ in 0..LOCK_TRIES {
             match Flock::lock(lock, FlockArg::LockExclusiveNonblock) {
-                Ok(locked) => return Ok(Self { file: file.to_owned(), _lock: locked }),
+                Ok(locked) => return Ok(Self { file: file.to_owned(), flushes, _lock: locked }),
                 Err((free, _)) => lock = free,
             }
             tracing::warn!("[main] notice: unable to acquire pmxcfs lock - trying again");
@@ -68,11 +70,14 @@ impl Store {
         let mut file =
             OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&temp)?;
         file.write_all(&bytes)?;
+        if self.flushes {
+            file.sync_data()?;
+        }
         fs::rename(&temp, &self.file)
     }
 
-    /// Flushes the stored tree to disk. `save` does not, because pmxcfs does not flush every change
-    /// either.
+    /// Flushes the stored tree to disk. `save` need not, because pmxcfs does not flush every
+    /// change either.
     pub fn sync(&self) -> io::Result<()> {
         File::open(&self.file)?.sync_all()
     }
@@ -107,7 +112,7 @@ mod tests {
     fn loads_a_saved_tree_and_locks_out_a_second_process() {
         let dir = tempfile::tempdir().unwrap();
         let file = dir.path().join("config.db");
-        let store = Store::lock(&file).unwrap();
+        let store = Store::lock(&file, false).unwrap();
         assert_eq!(store.load().unwrap(), None);
         let tree = fresh(Some(b"config_version: 1".to_vec()));
         store.save(&tree).unwrap();

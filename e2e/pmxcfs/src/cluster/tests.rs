@@ -6,7 +6,7 @@ const N1: Member = Member { node: 1, pid: 10 };
 const N2: Member = Member { node: 2, pid: 20 };
 
 fn member(dir: &tempfile::TempDir) -> Cfs {
-    let store = Store::lock(&dir.path().join("config.db")).unwrap();
+    let store = Store::lock(&dir.path().join("config.db"), false).unwrap();
     let corosync_conf = dir.path().join(CONF);
     let address = [10, 0, 0, 1].into();
     Cfs::new(Setup { host: "n1".into(), address, corosync_conf, store }, fresh(None), true)

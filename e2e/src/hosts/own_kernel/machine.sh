@@ -37,6 +37,8 @@ run_kernel() {
     local arguments=(mem=2G ubd0=/mnt/image root=/dev/ubda rw hostfs=/mnt/shared uml_dir=/dev/shm
         con=null ssl=null 'con0=null,fd:1' loglevel=5 initcall_blacklist=harddog_miscdev_init
         softdog.nowayout=0 bonding.max_bonds=0 dummy.numdummies=0)
+    # Only these hosts lose unsynced data. Containers would wait for the machine's disk in vain.
+    arguments+=(systemd.setenv=PMXCFS_STANDIN_FLUSH=true)
     for tap in control mgmt net0 net1 net2; do
         printf -v mac 52:54:01:00:%02x:%02x "$number" $card
         arguments+=("vec$card:transport=tap,ifname=tap-$tap,mac=$mac")
