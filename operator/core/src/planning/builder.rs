@@ -212,8 +212,8 @@ impl<'a> PlanBuilder<'a> {
         Ok(())
     }
 
-    /// Adds a stage that switches all members to the new authkey. Any reload makes corosync read
-    /// the key. [`miss_count::restore`] must follow.
+    /// Adds the stages that switch all members to the new authkey. Any reload makes corosync read
+    /// the key.
     pub fn exchange(
         &mut self,
         summary: String,
@@ -234,7 +234,18 @@ impl<'a> PlanBuilder<'a> {
             stage.probes.push(Probe::AuthkeyTaken {});
             stage.confirm_timeout_secs = stage.confirm_timeout_secs.max(needed_secs);
         }
-        Ok(())
+        self.restore_miss_count()
+    }
+
+    /// Adds a stage that restores `miss_count_const`, if an earlier stage has lowered it.
+    pub fn restore_miss_count(&mut self) -> Result<(), Obstacle> {
+        let original = &self.context.baseline.document;
+        if miss_count::written_value(&self.document) == miss_count::written_value(original) {
+            return Ok(());
+        }
+        let summary = "Restore `miss_count_const`, which was lowered for the switch".to_owned();
+        let links = self.connected.clone();
+        self.write(summary, &links, |document| miss_count::restore(document, original))
     }
 
     /// Adds a stage that stops corosync on all members and starts it with an edited configuration.

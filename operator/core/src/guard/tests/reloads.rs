@@ -135,6 +135,7 @@ fn refuses_lost_or_unrequested_encryption() {
     });
     assert_eq!(lost, Err(plain));
     refuses!(encrypting(), Refusal::CryptoMoves { stage: 1, hash: Hash::Sha256, .. }, |stages| {
+        stages.truncate(1);
         rewrite(&mut stages[0].config, |text| text.replace("sha512", "sha256"));
     });
 }

@@ -12,7 +12,6 @@ use crate::ids::HostName;
 use crate::planning::baseline::{Baseline, Member, sealing_key};
 use crate::planning::builder::PlanBuilder;
 use crate::planning::context::PlanContext;
-use crate::planning::miss_count;
 use crate::planning::report::{Blocker, Obstacle};
 use crate::removed_nodes::is_key_lost;
 
@@ -79,7 +78,6 @@ pub fn plan(context: PlanContext<'_>, generation: u32) -> Result<Plan<Proposed>,
     let members = baseline.member_hosts();
     let summary = format!("Switch to the new authkey on {members} at the same time");
     builder.exchange(summary, &links, generation)?;
-    miss_count::restore(&mut builder)?;
     Ok(builder.finish(format!("Rotate the authkey to generation {generation} (on {members})")))
 }
 

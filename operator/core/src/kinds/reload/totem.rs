@@ -62,7 +62,7 @@ pub fn plan(context: PlanContext<'_>, goal: TotemOptions) -> Result<Plan<Propose
             let changes_crypto = group.cipher.is_some() || group.hash.is_some();
             if changes_crypto { miss_count::lower(&edited) } else { Ok(edited) }
         })?;
-        miss_count::restore(&mut builder)?;
+        builder.restore_miss_count()?;
         builder.follow_token(before, &links)?;
     }
     let members = context.baseline.hosts_up();

@@ -77,7 +77,7 @@ fn the_authkey_is_staged_before_disarming_and_switched_after_it() {
         (world.host(number).ha, world.host(number).can_disarm) = (HaState::Active, true);
     }
     let plan = plan(&world.desired, &world.observed).plan.unwrap();
-    assert_eq!(shape(&plan), "live disarm risky arm");
+    assert_eq!(shape(&plan), "live disarm risky arm live");
     assert!(guard(plan, &world.desired, &world.observed).is_ok());
 }
 
