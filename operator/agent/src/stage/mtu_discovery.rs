@@ -4,7 +4,7 @@
 //! It holds a lock that the reload needs, so corosync stalls and can drop out of the membership
 //! (facts/corosync.md 5.2). The reload ends the pause after it has removed the link.
 
-use pvecm_core::change::Course;
+use pvecm_core::change::StageKind;
 use pvecm_core::conf::Config;
 use pvecm_core::node::ledger::Pending;
 use pvecm_core::protocol::Phase;
@@ -46,7 +46,7 @@ pub(crate) fn follow_phase(host: &Host, pending: &Pending, phase: &Phase) {
 
 /// The configurations before and after a reload that adds or removes a link.
 fn configs_with_different_links(pending: &Pending) -> Option<(Config, Config)> {
-    if pending.stage.course != Course::Write {
+    if !matches!(pending.stage.kind(), StageKind::Reload { .. }) {
         return None;
     }
     let old = Config::parse(pending.parent.as_ref()?.as_bytes()).ok()?;
