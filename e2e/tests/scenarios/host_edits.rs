@@ -45,7 +45,7 @@ fn the_cluster_moves_to_another_subnet_and_gets_a_second_link() -> Result<()> {
     )?;
     for name in HOSTS {
         lab.host(name)?
-            .sh("ip address | grep 10.49.0 && ! grep 10.49 /etc/hosts /etc/pve/.members")?;
+            .sh("ip address | grep 10.49.0 && ! grep -F 10.49. /etc/hosts /etc/pve/.members")?;
     }
     approve(&lab)?;
     wait_ready(&lab, Duration::from_secs(90))?;
@@ -75,7 +75,7 @@ fn the_cluster_moves_to_another_subnet_and_gets_a_second_link() -> Result<()> {
     HOSTS.iter().try_for_each(|name| lab.host(name)?.power_on())?;
     for (name, number) in HOSTS.into_iter().zip(1..) {
         wait_for(&lab, name, WRITES)?;
-        lab.host(name)?.sh(&format!("ip address | grep 10.52.0.{number}/; ip link show net2 | grep 'mtu 1400'; ip route | grep 'default via 10.60.0.254'; ! ip address | grep 10.49"))?;
+        lab.host(name)?.sh(&format!("ip address | grep 10.52.0.{number}/; ip link show net2 | grep 'mtu 1400'; ip route | grep 'default via 10.60.0.254'; ! ip address | grep -F 10.49."))?;
     }
     wait_ready(&lab, Duration::from_secs(60)).map(drop)
 }

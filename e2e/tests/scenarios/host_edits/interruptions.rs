@@ -103,7 +103,7 @@ fn at_each_step(name: &str, fault: Fault) -> Result<()> {
         condition(&lab, "Ready").is_ok_and(|(status, ..)| status == "True")
     })?;
     wait_ready(&lab, Duration::from_secs(30))?;
-    n1.sh("ping -c1 -w5 10.49.0.254 && ! ip address | grep 10.49").map(drop)
+    n1.sh("ping -c1 -w5 10.49.0.254 && ! ip address | grep -F 10.49.").map(drop)
 }
 
 /// Injects the fault once the agent is frozen, and checks that the host goes back by itself.
