@@ -63,7 +63,7 @@ enum Action {
         #[serde(default)]
         reboots: Vec<String>,
     },
-    /// Approves each change that waits, until the condition `Ready` has this reason.
+    /// Approves each change that waits, until the reason or message of `Ready` has this text.
     Approve {
         approve_until: String,
     },
@@ -198,9 +198,9 @@ fn with_reboots(
 }
 
 fn approve_all(lab: &Lab, goal: &str) -> Result<()> {
-    wait_until(DEADLINE, &format!("the reason {goal}"), || {
+    wait_until(DEADLINE, &format!("`{goal}` in the condition Ready"), || {
         let (_, reason, message) = condition(lab, "Ready").map_err(|error| format!("{error:#}"))?;
-        if reason == goal {
+        if reason == goal || message.contains(goal) {
             return Ok(());
         }
         if reason == "WaitingForApproval" {

@@ -277,7 +277,7 @@
   - {on: [n1], sh: cd /etc/pve/nodes; mv n3/qemu-server/301.conf n1/qemu-server/}
   - rememberGuestsOf: [n1]
   - run: host dead n3 --because 'disk died'
-  - approveUntil: AsWanted
+  - approveUntil: matches the spec on n1, n2
 
 - name: host-replace
   members: [n1, n2, n3]
