@@ -27,7 +27,8 @@ pub fn command(arguments: &[&str]) -> Command {
     command_at(Priority::Normal, arguments)
 }
 
-fn command_at(priority: Priority, arguments: &[&str]) -> Command {
+/// Like [`command`], at a chosen priority.
+pub fn command_at(priority: Priority, arguments: &[&str]) -> Command {
     let mut cargo = child(priority, std::env::var("CARGO").unwrap_or_else(|_| "cargo".to_owned()));
     cargo.current_dir(root()).args(arguments);
     cargo

@@ -19,10 +19,13 @@ pub const ROOT_TARGETS: [&str; 2] = ["--test=standin", "--test=recorder"];
 /// would be compiled again.
 pub const UNIT_TESTS: [&str; 3] = ["test", "--workspace", "--no-fail-fast"];
 
+/// The tests that run many seeds of the simulation. They only compute, for minutes.
+const MANY_SEEDS: &str = "many_seeds::";
+
 /// The tests that only `cargo xtask test` runs. They run many seeds of a simulation, or start
 /// corosync hundreds of times.
 const SLOW_TESTS: [&str; 4] = [
-    "many_seeds::",
+    MANY_SEEDS,
     "protocol_sim::every_seed_finishes_without_a_violation",
     "real_keys::",
     "verdicts::lints_and_corosync_agree_on_generated_and_mutated_files",
@@ -77,10 +80,18 @@ pub fn clippy(priority: Priority) -> Result<()> {
     step("lints", || cargo::run_at(priority, &arguments.concat()))
 }
 
-/// Runs the tests that a plain `cargo test` runs. `options` go to the test runners.
+/// Runs the simulation's many seeds in the time that labs leave. `options` go to the test runner.
+pub fn many_seeds(options: &[&str], count: &mut Count) -> Result<()> {
+    let mut tests = cargo::command_at(Priority::Idle, &UNIT_TESTS);
+    tests.args(["--test=sim", "--", MANY_SEEDS]).args(options);
+    step("the simulation's seeds", || count.add(&mut tests))
+}
+
+/// Runs the other tests that a plain `cargo test` runs. `options` go to the test runners.
 pub fn unit_tests(options: &[&str], count: &mut Count) -> Result<()> {
     let mut tests = cargo::command(&UNIT_TESTS);
-    step("unit tests", || count.add(tests.env_remove(MAY_SKIP).arg("--").args(options)))
+    tests.env_remove(MAY_SKIP).args(["--", "--skip", MANY_SEEDS]).args(options);
+    step("unit tests", || count.add(&mut tests))
 }
 
 /// Prints the names of the chart's tests, and returns their number.

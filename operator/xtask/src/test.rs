@@ -78,8 +78,10 @@ pub fn run(all: bool, use_cluster: bool, release: bool, only: &[String]) -> Resu
             alone = alone.and(step(test, || count.add(runner().arg(test))));
         }
     }
+    let mut in_background = Count::default();
     let result = thread::scope(|scope| {
-        let background = only.is_empty().then(|| scope.spawn(work_without_timers));
+        let work = || work_without_timers(options, &mut in_background);
+        let background = only.is_empty().then(|| scope.spawn(work));
         let mut production = Ok(());
         if only.is_empty() {
             scenarios.args(["--skip", NEEDS_A_CORE]);
@@ -96,6 +98,7 @@ pub fn run(all: bool, use_cluster: bool, release: bool, only: &[String]) -> Resu
         };
         production.and(scenarios).and(background).and(as_root).and(others)
     });
+    count.include(in_background);
     if count.ignored > 0 && !all {
         let skipped = count.ignored;
         println!("skipped {skipped} tests that only `cargo xtask test --all` runs");
@@ -137,11 +140,12 @@ fn scenarios(program: &Path, cluster: Option<&Path>, options: &[&str]) -> Comman
 
 /// The steps that have no deadline. They run beside the scenarios, which leave half of two cores
 /// idle.
-fn work_without_timers() -> Result<()> {
+fn work_without_timers(options: &[&str], count: &mut Count) -> Result<()> {
     let lints = check::clippy(Priority::Idle);
     let no_run = [&check::UNIT_TESTS[..], &["--quiet", "--no-run"]].concat();
     let built = step("building the unit tests", || cargo::run_at(Priority::Idle, &no_run));
-    lints.and(built).and(package::lint(Priority::Idle))
+    let seeds = check::many_seeds(options, count);
+    lints.and(built).and(seeds).and(package::lint(Priority::Idle))
 }
 
 /// Runs the tests that need root, but no lab.
