@@ -69,13 +69,23 @@ fn assert_quorum_kept(lab: &Lab, host: &str) -> Result<()> {
     Ok(())
 }
 
+/// The operator may still be updating the status. So the apply is repeated until no write coincides.
 fn assert_second_apply_changes_nothing(lab: &Lab) -> Result<()> {
-    let before = get(lab, &["pvecluster", "three-nodes"])?["metadata"]["resourceVersion"].take();
+    let version = || {
+        anyhow::Ok(get(lab, &["pvecluster", "three-nodes"])?["metadata"]["resourceVersion"].take())
+    };
     let count = changes(lab)?.len();
-    let output = apply_sample(lab, "three-nodes.yaml")?;
-    ensure!(output.contains("unchanged"), "the second apply changed the object: {output}");
-    let after = get(lab, &["pvecluster", "three-nodes"])?["metadata"]["resourceVersion"].take();
-    ensure!(before == after, "the cluster's object was written: {before} is now {after}");
+    let mut is_quiet = false;
+    for _ in 0..10 {
+        let before = version()?;
+        let output = apply_sample(lab, "three-nodes.yaml")?;
+        ensure!(output.contains("unchanged"), "the second apply changed the object: {output}");
+        is_quiet = version()? == before;
+        if is_quiet {
+            break;
+        }
+    }
+    ensure!(is_quiet, "the cluster's object was written during each of ten applies");
     ensure!(changes(lab)?.len() == count, "the second apply caused a change");
     Ok(())
 }
