@@ -39,6 +39,11 @@ pub fn stay_idle(lab: &Lab) -> Result<()> {
         let hosts = statuses(lab).map_err(|error| format!("{error:#}"))?;
         if hosts.contains("KeysShared") { Err(hosts) } else { Ok(()) }
     })?;
+    // A join replaces the node's /etc/pve, and its LRM writes a new status only in its next round.
+    wait_until(Duration::from_secs(60), "every member to report its LRM", || {
+        let hosts = statuses(lab).map_err(|error| format!("{error:#}"))?;
+        if hosts.matches(r#""state":"Idle""#).count() == HOSTS.len() { Ok(()) } else { Err(hosts) }
+    })?;
     for host in HOSTS {
         lab.host(host)?.run(&["touch", "/run/rest"])?;
     }
