@@ -578,8 +578,10 @@ impl Corosync for RealCorosync {
     fn resume_mtu_discovery(&self, configured: Option<u32>) -> Result<(), CorosyncError> {
         let icmap = new_handle(|| cmap::initialize(cmap::Map::Icmap));
         let icmap = icmap.map_err(|_| CorosyncError::NotRunning)?;
-        if !matches!(cmap::get(&icmap, KNET_MTU), Ok(cmap::Data::UInt32(SMALLEST_MTU))) {
-            return Ok(());
+        match cmap::get(&icmap, KNET_MTU) {
+            Ok(cmap::Data::UInt32(SMALLEST_MTU)) => {}
+            Ok(_) | Err(rust_corosync::CsError::CsErrNotExist) => return Ok(()),
+            Err(error) => return Err(CorosyncError::Refused(error.into())),
         }
         // The crate cannot delete a key.
         let mut command = Command::new("corosync-cmapctl");
