@@ -27,16 +27,28 @@ kinds! {
 impl Kind {
     /// Whether it starts without a consistent cluster.
     pub(crate) const fn is_repair(self) -> bool {
-        matches!(
-            self,
+        match self {
             Self::Restore
-                | Self::Rejoin
-                | Self::Rescue
-                | Self::Reunite
-                | Self::Detach
-                | Self::Pmxcfs
-                | Self::Trust
-        )
+            | Self::Rejoin
+            | Self::Rescue
+            | Self::Reunite
+            | Self::Detach
+            | Self::Pmxcfs
+            | Self::Trust => true,
+            Self::Form
+            | Self::Join
+            | Self::Remove
+            | Self::Recover
+            | Self::Qdevice
+            | Self::Reload
+            | Self::Restart
+            | Self::Authkey
+            | Self::Datacenter
+            | Self::Ha
+            | Self::Address
+            | Self::Rename
+            | Self::Refresh => false,
+        }
     }
 
     pub(super) const fn feature(self) -> Option<Feature> {

@@ -16,7 +16,8 @@ use crate::change::{Kind, Plan, Proposed, Proven, Stage};
 use crate::desired::DesiredCluster;
 use crate::guarding::input::GuardInput;
 use crate::guarding::{actions, away_nodes, config, hosts, lint, quorum_options, votes};
-use crate::kinds::definition::{Guard, guards};
+use crate::kinds::definition::{ArmedHa, Guard, guards};
+use crate::kinds::ha;
 use crate::kinds::list::definition;
 use crate::observed::ObservedCluster;
 use crate::removed_nodes::{in_effect, leaving};
@@ -37,13 +38,21 @@ pub fn guard(
 /// The guards that apply to a plan with these stages, in the order in which they run.
 fn guards_for(stages: &[Stage]) -> impl Iterator<Item = &'static Guard> {
     let repair = stages.iter().map(Stage::change_kind).filter(|kind| kind.is_repair()).min();
-    let waived = repair.map_or(&[][..], |kind| definition(kind).waives);
-    let is_waived = move |guard: &Guard| {
-        waived.iter().copied().flatten().any(|other| other.name() == guard.name())
-    };
+    let is_waived = move |guard: &Guard| repair.is_some_and(|kind| waives(kind, guard));
     let applies = move |kind: &Kind| !kind.is_repair() || Some(*kind) == repair;
     let kinds = Kind::ALL.iter().copied().filter(applies);
     kinds.flat_map(guards_at).filter(move |guard| !is_waived(guard))
+}
+
+/// Whether the definition of a repair exempts it from a guard.
+fn waives(repair: Kind, guard: &Guard) -> bool {
+    let repair = definition(repair);
+    let for_ha: &[Guard] = match repair.ha {
+        ArmedHa::MustBeDisarmed => &[],
+        ArmedHa::MayStayArmed => guards![ha::guard::check_no_host_fenced],
+    };
+    let mut waived = repair.waives.iter().copied().flatten().chain(for_ha);
+    waived.any(|other| other.name() == guard.name())
 }
 
 /// The guards of a kind, after the common ones that run before them.

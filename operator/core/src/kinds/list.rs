@@ -31,3 +31,33 @@ pub(crate) const fn definition(kind: Kind) -> &'static Definition {
         Kind::Refresh => &refresh::DEFINITION,
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::health::Code;
+    use crate::kinds::definition::ArmedHa;
+
+    #[test]
+    fn only_a_repair_or_a_recovery_may_leave_ha_armed() {
+        for &kind in Kind::ALL {
+            if definition(kind).ha == ArmedHa::MayStayArmed {
+                assert!(kind.is_repair() || kind == Kind::Recover, "{kind:?}");
+            }
+        }
+    }
+
+    #[test]
+    fn every_repair_names_a_problem() {
+        for &kind in Kind::ALL.iter().filter(|kind| kind.is_repair()) {
+            assert!(Code::ALL.iter().copied().any(definition(kind).repairs), "{kind:?}");
+        }
+    }
+
+    #[test]
+    fn only_a_rescue_or_a_reunion_repairs_a_missing_address() {
+        let repairs = |kind: &Kind| (definition(*kind).repairs)(Code::AddressMissing);
+        let kinds: Vec<_> = Kind::ALL.iter().copied().filter(repairs).collect();
+        assert_eq!(kinds, [Kind::Rescue, Kind::Reunite]);
+    }
+}

@@ -11,6 +11,7 @@ pub(crate) mod form;
 pub(crate) mod ha;
 pub(crate) mod join;
 pub(crate) mod list;
+pub(crate) mod need;
 pub(crate) mod pmxcfs;
 pub(crate) mod qdevice;
 pub(crate) mod recover;

@@ -1,7 +1,7 @@
 //! The guards that several repairs waive for the same reason.
 
 use super::definition::{Guard, guards};
-use super::{ha, remove, restart};
+use super::{remove, restart};
 use crate::guarding::{actions, away_nodes, hosts, votes};
 
 /// The nodelist stays as it is, whichever nodes are away, dead or missing from the spec. The hosts
@@ -16,9 +16,6 @@ pub(super) const SAME_NODELIST: &[Guard] = guards![
     away_nodes::check_away_nodes_not_needed,
 ];
 
-/// No corosync that has quorum reloads or restarts, so no host loses quorum or is fenced for it.
-pub(super) const SAME_QUORUM: &[Guard] = guards![
-    votes::check_quorum_kept,
-    restart::guard::check_legacy_transport,
-    ha::guard::check_no_host_fenced,
-];
+/// No corosync that has quorum reloads or restarts, so no host loses quorum.
+pub(super) const SAME_QUORUM: &[Guard] =
+    guards![votes::check_quorum_kept, restart::guard::check_legacy_transport,];

@@ -14,6 +14,8 @@ use super::state::OpenChange;
 use super::wait::{CertificateWait, StageWait, Unready};
 use crate::change::{Action, Risk, Stage};
 use crate::ids::{Digest, HostName};
+use crate::kinds::definition::ArmedHa;
+use crate::kinds::list::definition;
 use crate::observed::{Claim, HostView};
 
 /// The inputs for deciding a change's next step, other than the change itself.
@@ -204,11 +206,8 @@ fn may_reset(
     stage: &Stage,
     hosts: &BTreeMap<HostName, HostView>,
 ) -> Option<Unready> {
-    // A quorum recovery is exempt, because it would lose quorum again without its next stage. The
-    // plan's safety checks (guards) decide for it.
-    // A member that is locked out is fenced unless it gets quorum back. No other repair costs quorum.
-    let recovers = stage.risk == Risk::Recovery || stage.repairs();
-    let exposed = change.released > 0 && stage.may_stall() && !recovers;
+    let needs_disarmed_ha = definition(stage.change_kind()).ha == ArmedHa::MustBeDisarmed;
+    let exposed = change.released > 0 && stage.may_stall() && needs_disarmed_ha;
     let resets = |host: &&HostName| hosts.get(*host).is_some_and(|view| view.ha.may_reset());
     let host = stage.hosts().filter(|_| exposed).find(resets)?;
     Some(Unready::HaActive(host.clone()))

@@ -9,40 +9,21 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use super::state::OpenChange;
-use crate::change::{Action, HostEdit, Kind, Risk, Stage, StageKind};
+use crate::change::{Action, Risk, Stage};
 use crate::desired::{Approval, MaxRisk, Rollout};
 use crate::ids::HostName;
+use crate::kinds::definition::Interrupts;
+use crate::kinds::list::definition;
 use crate::observed::ObservedCluster;
 use crate::watchdog::endangers_return;
+
+pub use crate::kinds::need::Need;
 
 /// How long a host is without quorum while its corosync restarts. Measured: 3.7 s with 3 hosts, up
 /// to 5.7 s with 5 (corosync.md 6.1, rolling restart).
 const RESTART_SECS: &str = "4 to 6 s";
 /// How long three hosts were without quorum when all were stopped and started (corosync.md 6.1).
 const OUTAGE_SECS: &str = "7 s";
-
-/// Why a change needs approval.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Need {
-    /// `rollout.approval` is `Manual`.
-    Manual,
-    /// The risk is above `rollout.maxRisk`.
-    Above(MaxRisk),
-    /// This kind of change always needs approval, regardless of the rollout settings.
-    Always,
-    /// The spec is older than one that the hosts have already applied.
-    Restored,
-    /// The change archives or resets the cluster files of a host that was removed from the nodelist
-    /// manually.
-    RemovedManually,
-    /// A member that is declared temporarily off (away) misses the change. Its return with the old
-    /// corosync.conf could get the cluster fenced.
-    AwayMember,
-    /// The change reverts a manual edit of something that the spec does not manage.
-    UnmanagedEdit,
-    /// A host joins with its guests, and loses the rest of its configuration.
-    GuestImport,
-}
 
 /// Returns why a plan with this risk needs approval, or `None` if it starts automatically.
 #[must_use]
@@ -66,26 +47,17 @@ pub fn need(risk: Risk, rollout: &Rollout) -> Option<Need> {
 /// removed host, so its cleanup always needs approval.
 #[must_use]
 pub fn need_of_stages(stages: &[Stage], rollout: &Rollout) -> Option<Need> {
-    if stages.iter().any(cleans_manual_removal) {
+    let mut needs = Vec::new();
+    for stage in stages {
+        for action in stage.actions.values().flatten() {
+            let (kind, _) = action.kind();
+            needs.extend(definition(kind).approval.need(stage, action));
+        }
+    }
+    if needs.contains(&Need::RemovedManually) {
         return Some(Need::RemovedManually);
     }
-    let of_action = |action: &Action| match action {
-        Action::RestoreLocalConfig { unmanaged: true, .. } => Some(Need::UnmanagedEdit),
-        // The host's own report is the only evidence that it is the member that it claims to be.
-        Action::RejoinCluster { generation: Some(_) } | Action::Repair(_) => Some(Need::Always),
-        Action::EditHost(it) if !matches!(it.edit, HostEdit::AddAddress { .. }) => {
-            Some(Need::Always)
-        }
-        Action::ImportGuests(_) => Some(Need::GuestImport),
-        _other => None,
-    };
-    let mut actions = stages.iter().flat_map(|stage| stage.actions.values().flatten());
-    actions.find_map(of_action).or_else(|| need(Stage::worst(stages), rollout))
-}
-
-/// Whether a stage clears the cluster's files from a host that was removed manually.
-pub(super) fn cleans_manual_removal(stage: &Stage) -> bool {
-    stage.risk == Risk::NodeRestart && stage.actions.values().flatten().any(Action::leaves_for_good)
+    needs.first().copied().or_else(|| need(Stage::worst(stages), rollout))
 }
 
 /// Requires approval if the spec is older than one that the hosts have already applied. The API
@@ -138,33 +110,6 @@ impl From<MaxRisk> for Risk {
     }
 }
 
-impl fmt::Display for Need {
-    /// Writes a clause to embed in a longer message.
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Manual => f.write_str("`rollout.approval` is Manual"),
-            Self::Above(max) => write!(f, "`rollout.maxRisk` is {max:?}"),
-            Self::Always => f.write_str("this kind of change never starts automatically"),
-            Self::RemovedManually => f.write_str("the operator did not remove this node"),
-            Self::UnmanagedEdit => {
-                f.write_str("the rejected corosync.conf has edits that the spec may not manage")
-            }
-            Self::GuestImport => {
-                f.write_str("the host keeps only its guests and storages when it joins")
-            }
-            Self::AwayMember => f.write_str(
-                "a member is away and will boot with an outdated corosync.conf, which before \
-                 corosync 3.1.10-pve3 can hang /etc/pve on all nodes until the HA watchdog resets \
-                 them",
-            ),
-            Self::Restored => f.write_str(
-                "the API server was restored from a backup: the hosts have already applied a \
-                 newer spec",
-            ),
-        }
-    }
-}
-
 /// The hosts that some stages interrupt, and for how long at most.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -183,8 +128,8 @@ pub struct Interruption {
     /// The hosts that leave and continue with an empty configuration database.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub reset_hosts: BTreeSet<HostName>,
-    /// Whether the risk is that of a rescue link or a repair of pmxcfs, which restart no corosync that
-    /// works.
+    /// Whether the stages restart only pmxcfs or a stalled corosync. That applies to a rescue link,
+    /// to a repair of pmxcfs or of the nodes' trust, and to an edit of addresses or names.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub rescues: bool,
 }
@@ -201,22 +146,33 @@ impl Interruption {
         let reset = actions.filter(|(_, actions)| actions.contains(&Action::LeaveCluster {}));
         Self {
             reset_hosts: reset.map(|(host, _)| host.clone()).collect(),
-            rescues: stages.iter().any(|stage| {
-                stage.rescues()
-                    || stage.edits_hosts()
-                    || [Kind::Pmxcfs, Kind::Trust].contains(&stage.change_kind())
-            }),
+            rescues: stages.iter().any(spares_corosync),
             risk: Stage::worst(stages),
             hosts: stopping().flat_map(stopped).cloned().collect(),
-            restarts: stopping().any(|stage| {
-                stage.rejoins()
-                    || stage.change_kind() == Kind::Reunite
-                    || matches!(stage.kind(), StageKind::RestartOne { .. })
-            }),
+            restarts: stopping().any(restarts_corosync),
             removes: stopping().any(|stage| stage.actions.values().flatten().any(ends)),
             most_secs: stopping().map(|stage| stage.confirm_timeout_secs).max().unwrap_or(0),
         }
     }
+}
+
+/// What the kind of a stage and the kinds of its actions interrupt.
+fn interrupted(stage: &Stage) -> impl Iterator<Item = Interrupts> {
+    let of_actions = stage.actions.values().flatten().map(|action| action.kind().0);
+    of_actions.chain([stage.change_kind()]).map(|kind| definition(kind).interrupts)
+}
+
+/// Whether a stage restarts something, but no corosync that works.
+fn spares_corosync(stage: &Stage) -> bool {
+    interrupted(stage).any(|what| match what {
+        Interrupts::Pmxcfs | Interrupts::StalledDaemons => true,
+        Interrupts::Nothing | Interrupts::Membership | Interrupts::Corosync => false,
+    })
+}
+
+/// A restart of all members is left out, because its risk `Outage` describes it.
+fn restarts_corosync(stage: &Stage) -> bool {
+    !stage.restarts_all() && interrupted(stage).any(|what| what == Interrupts::Corosync)
 }
 
 /// The hosts that stop in a stage: those with an action in a rolling restart, otherwise all.

@@ -19,6 +19,7 @@ use super::{approval, certificates, claims, handoff, progress, retry};
 use crate::change::{Plan, Risk, Stage, StageResult};
 use crate::desired::{DesiredCluster, HighAvailability};
 use crate::guard::{Refusal, guard};
+use crate::kinds::remove::cleans_manual_removal;
 use crate::kinds::rescue::host::may_interrupt;
 use crate::observed::HostView;
 use crate::plan::{Blocker, Class, Planned, Report, State};
@@ -220,7 +221,7 @@ fn cleans_disconnected_host(state: &ClusterState, change: &OpenChange) -> bool {
     let is_off = |host| state.observed.hosts.get(host).is_some_and(|view| !view.connected);
     let due = if change.released == 0 { change.stages.len() } else { 1 };
     let stages = change.remaining().iter().take(due);
-    let mut hosts = stages.filter(|it| approval::cleans_manual_removal(it)).flat_map(Stage::hosts);
+    let mut hosts = stages.filter(|it| cleans_manual_removal(it)).flat_map(Stage::hosts);
     !state.awaits_heartbeats && hosts.any(is_off)
 }
 

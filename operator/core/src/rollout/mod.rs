@@ -22,6 +22,7 @@ mod staleness;
 mod state;
 mod status;
 mod wait;
+mod waiting_repair;
 mod witness;
 
 pub use decide::{Decision, decide};

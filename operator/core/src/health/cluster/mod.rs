@@ -14,10 +14,9 @@ use std::collections::BTreeMap;
 pub use view::{Scope, WaitingRepair};
 
 use self::view::Cluster;
-use super::code::{Code, Effect};
+use super::code::Code;
 use super::problem::{Problem, without_symptoms};
 use super::report::HostHealth;
-use crate::change::Kind;
 use crate::conf::Config;
 use crate::ids::HostName;
 use crate::observed::ObservedCluster;
@@ -66,27 +65,9 @@ fn may_have_moved(cluster: &Cluster<'_>, problem: &Problem) -> bool {
 }
 
 /// A repair that the operator has planned is safer than the manual one.
-fn offer(WaitingRepair { nodes, kind, command }: &WaitingRepair, problem: &mut Problem) {
-    let code = problem.code;
-    let of_corosync = matches!(code, Code::ConfigNotLoaded | Code::ConfigDiffers)
-        || code.effect() == Effect::Absence;
-    let fits = match kind {
-        Kind::Qdevice => matches!(code, Code::QdeviceStopped | Code::QdeviceNoCertificate),
-        Kind::Pmxcfs => code.effect() == Effect::Files,
-        Kind::Trust => matches!(
-            code,
-            Code::HostNameWrong
-                | Code::MembersAddressStale
-                | Code::HostKeyChanged
-                | Code::RootKeyUnknown
-                | Code::ClusterKeysRefused
-                | Code::CertificateMissing
-                | Code::CertificateExpired
-        ),
-        Kind::Reunite | Kind::Rescue => of_corosync || code == Code::AddressMissing,
-        _of_corosync => of_corosync,
-    };
-    if fits && problem.subject.node.as_ref().is_none_or(|node| nodes.contains(node)) {
+fn offer(WaitingRepair { nodes, repairs, command }: &WaitingRepair, problem: &mut Problem) {
+    let is_on_its_nodes = problem.subject.node.as_ref().is_none_or(|node| nodes.contains(node));
+    if repairs(problem.code) && is_on_its_nodes {
         problem.next = format!("approve the repair with `{command}`");
     }
 }

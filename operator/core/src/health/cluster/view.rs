@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::change::{Action, Kind, Stage};
 use crate::conf::{Config, Node};
 use crate::freshness::Freshness;
 use crate::health::code::{Code, Effect};
@@ -41,24 +40,11 @@ pub struct Scope {
 #[derive(Debug, Clone)]
 pub struct WaitingRepair {
     /// The nodes on which it acts.
-    pub(super) nodes: BTreeSet<String>,
-    pub(super) kind: Kind,
+    pub(crate) nodes: BTreeSet<String>,
+    /// Whether it repairs a problem.
+    pub(crate) repairs: fn(Code) -> bool,
     /// The command that approves it.
-    pub(super) command: String,
-}
-
-impl WaitingRepair {
-    /// `None` if these stages repair nothing.
-    #[must_use]
-    pub fn of(stages: &[Stage], observed: &ObservedCluster, command: &str) -> Option<Self> {
-        let starts_qdevice = stages.iter().any(|stage| stage.has_action(&Action::StartDevice {}));
-        let repair = stages.iter().find(|it| it.repairs() || it.repair_actions().next().is_some());
-        let kind = repair.map(Stage::change_kind).or(starts_qdevice.then_some(Kind::Qdevice))?;
-        let views =
-            stages.iter().flat_map(Stage::hosts).filter_map(|host| observed.hosts.get(host));
-        let nodes = views.map(|view| view.hostname.clone()).collect();
-        Some(Self { nodes, kind, command: command.to_owned() })
-    }
+    pub(crate) command: String,
 }
 
 /// A node of the nodelist.

@@ -3,12 +3,17 @@
 pub(crate) mod guard;
 pub(crate) mod plan;
 
-use super::definition::{Definition, Rollback, guards};
+use super::definition::{Approval, ArmedHa, Definition, Interrupts, Rollback, guards};
 use super::waivers::{SAME_NODELIST, SAME_QUORUM};
 use crate::change::Risk;
+use crate::health::Effect;
 
 pub(super) const DEFINITION: Definition = Definition {
     risk: Risk::NodeRestart,
+    approval: Approval::Always,
+    interrupts: Interrupts::Pmxcfs,
+    ha: ArmedHa::MayStayArmed,
+    repairs: |code| code.effect() == Effect::Files,
     guards: guards![guard::check_pmxcfs],
     waives: &[SAME_NODELIST, SAME_QUORUM],
     rollback: Rollback::NO_FILE,

@@ -5,11 +5,16 @@ pub mod host;
 pub(crate) mod plan;
 pub(crate) mod source;
 
-use super::definition::{Definition, Rollback, guards};
+use super::definition::{Approval, ArmedHa, Definition, Interrupts, Rollback, guards};
 use crate::change::Risk;
+use crate::health::Code;
 
 pub(super) const DEFINITION: Definition = Definition {
     risk: Risk::Live,
+    approval: Approval::ByRisk,
+    interrupts: Interrupts::Nothing,
+    ha: ArmedHa::MustBeDisarmed,
+    repairs: |code| matches!(code, Code::QdeviceStopped | Code::QdeviceNoCertificate),
     guards: guards![
         guard::check_qdevice_can_start,
         guard::check_qdevice_matches_spec,

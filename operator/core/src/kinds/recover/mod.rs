@@ -4,11 +4,16 @@ pub(crate) mod guard;
 pub mod host;
 pub(crate) mod plan;
 
-use super::definition::{Definition, Rollback, guards};
+use super::definition::{Approval, ArmedHa, Definition, Interrupts, Rollback, guards, no_problem};
 use crate::change::Risk;
 
 pub(super) const DEFINITION: Definition = Definition {
     risk: Risk::Recovery,
+    approval: Approval::ByRisk,
+    interrupts: Interrupts::Membership,
+    // The cluster would lose quorum again without the next stage.
+    ha: ArmedHa::MayStayArmed,
+    repairs: no_problem,
     guards: guards![
         guard::check_recovery_needed,
         guard::check_witness_cannot_vote,

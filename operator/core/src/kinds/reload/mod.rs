@@ -7,11 +7,15 @@ pub(crate) mod obsolete_keys;
 pub(crate) mod totem;
 pub(crate) mod votes;
 
-use super::definition::{Definition, Rollback, guards};
+use super::definition::{Approval, ArmedHa, Definition, Interrupts, Rollback, guards, no_problem};
 use crate::change::Risk;
 
 pub(super) const DEFINITION: Definition = Definition {
     risk: Risk::Live,
+    approval: Approval::ByRisk,
+    interrupts: Interrupts::Membership,
+    ha: ArmedHa::MustBeDisarmed,
+    repairs: no_problem,
     guards: guards![
         guard::check_addresses_unchanged,
         guard::check_ports_unchanged,

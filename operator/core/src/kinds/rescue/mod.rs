@@ -6,7 +6,9 @@ pub(crate) mod members;
 pub(crate) mod plan;
 pub mod stall;
 
-use super::definition::{Definition, Rollback, guards};
+use super::definition::{
+    Approval, ArmedHa, Definition, Interrupts, Rollback, guards, is_corosync_or_address_problem,
+};
 use super::waivers::SAME_NODELIST;
 use super::{ha, reload};
 use crate::change::Risk;
@@ -14,6 +16,11 @@ use crate::guarding::{config, votes};
 
 pub(super) const DEFINITION: Definition = Definition {
     risk: Risk::Recovery,
+    approval: Approval::ByRisk,
+    interrupts: Interrupts::StalledDaemons,
+    // HA cannot be disarmed without a working ring, and the watchdogs expire without the link.
+    ha: ArmedHa::MayStayArmed,
+    repairs: is_corosync_or_address_problem,
     guards: guards![guard::check_rescue],
     waives: &[
         SAME_NODELIST,
@@ -21,8 +28,6 @@ pub(super) const DEFINITION: Definition = Definition {
             // The hosts may have no quorum and different files, so each writes in a local stage.
             config::check_versions_increase,
             votes::check_quorum_kept,
-            // HA cannot be disarmed without a working ring, and the watchdogs expire without the link.
-            ha::guard::check_no_host_fenced,
             // A new link 0 lengthens the token timeout, which matters less than a working ring.
             ha::guard::check_token_fits_watchdog,
             reload::guard::check_ping_times_updated,

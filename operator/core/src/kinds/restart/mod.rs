@@ -5,11 +5,15 @@ pub(crate) mod guard;
 pub mod host;
 pub(crate) mod rolling_restart;
 
-use super::definition::{Definition, Rollback, guards};
+use super::definition::{Approval, ArmedHa, Definition, Interrupts, Rollback, guards, no_problem};
 use crate::change::Risk;
 
 pub(super) const DEFINITION: Definition = Definition {
     risk: Risk::NodeRestart,
+    approval: Approval::ByRisk,
+    interrupts: Interrupts::Corosync,
+    ha: ArmedHa::MustBeDisarmed,
+    repairs: no_problem,
     guards: guards![
         guard::check_legacy_transport,
         guard::check_transport_matches_spec,

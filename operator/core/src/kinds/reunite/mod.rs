@@ -5,13 +5,19 @@ pub(crate) mod guard;
 pub mod host;
 pub(crate) mod plan;
 
-use super::definition::{Definition, Rollback, guards};
+use super::definition::{
+    Approval, ArmedHa, Definition, Interrupts, Rollback, guards, is_corosync_or_address_problem,
+};
 use super::waivers::{SAME_NODELIST, SAME_QUORUM};
 use crate::change::Risk;
 use crate::guarding::config;
 
 pub(super) const DEFINITION: Definition = Definition {
     risk: Risk::Recovery,
+    approval: Approval::Always,
+    interrupts: Interrupts::Corosync,
+    ha: ArmedHa::MayStayArmed,
+    repairs: is_corosync_or_address_problem,
     guards: guards![guard::check_reunite],
     waives: &[
         SAME_NODELIST,

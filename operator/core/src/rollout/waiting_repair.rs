@@ -1,0 +1,20 @@
+//! Tells the health checks which problems an open change would repair.
+
+use crate::change::{Action, Kind, Stage};
+use crate::health::WaitingRepair;
+use crate::kinds::list::definition;
+use crate::observed::ObservedCluster;
+
+impl WaitingRepair {
+    /// `None` if these stages repair nothing.
+    #[must_use]
+    pub fn of(stages: &[Stage], observed: &ObservedCluster, command: &str) -> Option<Self> {
+        let starts_qdevice = stages.iter().any(|stage| stage.has_action(&Action::StartDevice {}));
+        let repair = stages.iter().find(|it| it.repairs() || it.repair_actions().next().is_some());
+        let kind = repair.map(Stage::change_kind).or(starts_qdevice.then_some(Kind::Qdevice))?;
+        let views =
+            stages.iter().flat_map(Stage::hosts).filter_map(|host| observed.hosts.get(host));
+        let nodes = views.map(|view| view.hostname.clone()).collect();
+        Some(Self { nodes, repairs: definition(kind).repairs, command: command.to_owned() })
+    }
+}
