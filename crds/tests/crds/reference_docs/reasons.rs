@@ -2,7 +2,7 @@
 
 use pvecm_core::guard::Refusal;
 use pvecm_core::health::Code;
-use pvecm_core::plan::Blocker;
+use pvecm_core::plan::{Blocker, Cause};
 use pvecm_core::reason::Page;
 use pvecm_crds::condition::reason;
 
@@ -34,7 +34,10 @@ These are the other reasons in the conditions of PveCluster and PveHost. Reasons
 
 #[test]
 fn the_reason_pages_match_the_help_texts() {
-    check_page("reference/blockers.md", &render(BLOCKERS, Blocker::PAGES));
+    check_page(
+        "reference/blockers.md",
+        &render(BLOCKERS, &[Blocker::PAGES, Cause::PAGES].concat()),
+    );
     check_page("reference/guards.md", &render(GUARDS, Refusal::PAGES));
     check_page("reference/reasons.md", &render(OTHERS, reason::PAGES));
 }

@@ -141,9 +141,10 @@ async fn expected(client: &Client, namespace: &str, cluster: PveCluster) -> Opti
         return None;
     }
     let snapshot = live::snapshot_of(client, namespace, cluster).await.ok()?;
-    let status = decide(&snapshot.state().ok()?).status;
-    let reason = status.reason();
-    Some(Expected { reason: reason.as_str(), sentence: status.to_string(), page: reason.page() })
+    let state = snapshot.state().ok()?;
+    let status = decide(&state).status;
+    let page = state.exact_reason(&status);
+    Some(Expected { reason: page.reason, sentence: status.to_string(), page })
 }
 
 fn page(reason: &str, sentence: &str) -> Option<&'static Page> {

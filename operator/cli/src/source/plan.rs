@@ -61,7 +61,7 @@ pub fn of_spec(
     });
     let mut answer = PlanOutput {
         cluster: desired.name.to_string(),
-        reason: status.reason().to_string(),
+        reason: state.exact_reason(&status).reason.to_owned(),
         sentence: status.to_string(),
         stopped: status.is_blocked(),
         plan: None,

@@ -8,7 +8,7 @@ use pvecm_core::conf::{Dialect, Reload};
 use pvecm_core::datacenter;
 use pvecm_core::guard::Refusal;
 use pvecm_core::health::Code;
-use pvecm_core::plan::Blocker;
+use pvecm_core::plan::{Blocker, Cause};
 use pvecm_crds::condition::{kind, reason};
 use pvecm_crds::{PveCluster, install};
 use pvecm_operator::metrics::Metrics;
@@ -54,7 +54,8 @@ fn conditions_keep_their_types_and_reasons() {
         kind::ROOT_LOGIN_ALLOWED,
         kind::STALLED,
     ];
-    let pages = Blocker::PAGES.iter().chain(Refusal::PAGES).chain(reason::PAGES);
+    let pages =
+        Blocker::PAGES.iter().chain(Cause::PAGES).chain(Refusal::PAGES).chain(reason::PAGES);
     let reasons = pages.map(|page| format!("reason {}", page.reason));
     assert_kept("reasons", reasons.chain(types.map(|name| format!("type {name}"))));
 }

@@ -103,13 +103,13 @@ pub(super) fn refuse_unreachable(
         Motive::Spec => removes_a_voter(&plan.stages),
     };
     match follow(joins, setup, &plan.stages, &mut Vec::new()) {
-        Err(Obstacle { blocker, message }) if must_wait || !is_temporary(blocker) => {
+        Err(obstacle) if must_wait || !is_temporary(obstacle.blocker) => {
             let message = format!(
-                "{message}; no change starts until the whole spec can be applied (the first would \
+                "{}; no change starts until the whole spec can be applied (the first would \
                  be: {})",
-                plan.summary
+                obstacle.message, plan.summary
             );
-            Obstacle::stop(blocker, message)
+            Err(obstacle.with_message(message))
         }
         Ok(()) | Err(_) => Ok(()),
     }

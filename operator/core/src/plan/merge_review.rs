@@ -8,7 +8,7 @@ use crate::change::{Kind, Plan, Proposed};
 use crate::health::symptoms::Symptoms;
 use crate::ids::HostName;
 use crate::observed::ObservedCluster;
-use crate::planning::report::{Blocker, Obstacle};
+use crate::planning::report::{Cause, Obstacle};
 
 type Written = BTreeMap<u32, i64>;
 
@@ -44,7 +44,7 @@ pub(super) fn review(
                      join that node again with its guests, or add guest/{guest} to \
                      `spec.acceptedLosses` of PveHost {host}"
                 );
-                return Obstacle::stop(Blocker::HostsDisagree, message);
+                return Err(Obstacle::caused_by(Cause::MergeLosesGuests, message));
             }
         }
     }

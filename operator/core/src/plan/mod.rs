@@ -31,7 +31,7 @@ pub(crate) mod tests;
 pub use crate::health::symptoms::Symptoms;
 pub use crate::planning::managed_keys::{ManagedKeys, is_managed};
 pub use crate::planning::name_resolution::name_warnings;
-pub use crate::planning::report::{Blocker, Class, Report, State};
+pub use crate::planning::report::{Blocker, Cause, Class, Report, State};
 pub use differing_keys::wishes;
 pub use forecast::{Forecast, forecast, forecast_with_catalogs};
 
@@ -65,10 +65,18 @@ pub struct Planned {
     pub plan: Option<Plan<Proposed>>,
 }
 
+/// The planner's result, with the exact reason that its released type has no room for.
+#[derive(Debug)]
+pub(crate) struct Explained {
+    pub planned: Planned,
+    /// Only set with [`State::Blocked`], if the blocker only stands for this cause.
+    pub cause: Option<Cause>,
+}
+
 /// Plans the next change of a cluster, without the hosts' catalogs.
 #[must_use]
 pub fn plan(desired: &DesiredCluster, observed: &ObservedCluster) -> Planned {
-    plan_with(desired, observed, &Catalogs::new(), &HostSetup::default(), None)
+    plan_with(desired, observed, &Catalogs::new(), &HostSetup::default(), None).planned
 }
 
 /// Plans the next change of a cluster. The catalogs show what a joining host would lose. With
@@ -79,10 +87,12 @@ pub(crate) fn plan_with(
     catalogs: &Catalogs,
     setup: &HostSetup,
     symptoms: Option<&Symptoms>,
-) -> Planned {
+) -> Explained {
     let desired = &*in_effect(desired, observed);
-    let mut planned =
-        report_next(JoinReview { desired, present: observed, catalogs }, setup, symptoms);
+    let joins = JoinReview { desired, present: observed, catalogs };
+    let next = next(joins, setup, symptoms).and_then(|next| reachable(next, joins, setup));
+    let cause = next.as_ref().err().and_then(|obstacle| obstacle.cause);
+    let mut planned = report_next(next, desired, observed);
     planned.report.waiting_for.extend(baseline::remarks(desired, observed));
     planned.report.waiting_for.extend(away_nodes::remarks(desired, observed));
     planned.report.waiting_for.extend(datacenter::plan::remarks(desired, observed));
@@ -95,7 +105,7 @@ pub(crate) fn plan_with(
     if planned.report.state != State::Settled && !setup.sets_management() {
         planned.report.waiting_for.extend(name_warnings(desired, observed));
     }
-    planned
+    Explained { planned, cause }
 }
 
 /// The summary of the next change, if that restores quorum, votes or consistency. `None` if it only
@@ -123,9 +133,12 @@ fn next(
     Ok(next)
 }
 
-fn report_next(joins: JoinReview<'_>, setup: &HostSetup, symptoms: Option<&Symptoms>) -> Planned {
-    let JoinReview { desired, present: observed, .. } = joins;
-    match next(joins, setup, symptoms).and_then(|next| reachable(next, joins, setup)) {
+fn report_next(
+    next: Result<Option<Next>, Obstacle>,
+    desired: &DesiredCluster,
+    observed: &ObservedCluster,
+) -> Planned {
+    match next {
         Err(obstacle) => Planned { report: obstacle.into(), plan: None },
         Ok(None) => {
             let name = &desired.name;

@@ -14,7 +14,7 @@ use crate::kinds::{
 use crate::observed::ObservedCluster;
 use crate::planning::baseline::{MemberState, StartingState, away_nodes};
 use crate::planning::context::PlanContext;
-use crate::planning::report::{Blocker, Obstacle};
+use crate::planning::report::{Blocker, Cause, Obstacle};
 use crate::planning::{baseline, preflight, transport};
 use crate::removed_nodes::leaving;
 
@@ -128,7 +128,7 @@ fn from_baseline(
                 let message = format!(
                     "{host} can only be renamed once the cluster exists; create that without {host} first"
                 );
-                return Obstacle::stop(Blocker::NameMismatch, message);
+                return Err(Obstacle::caused_by(Cause::RenameNeedsCluster, message));
             }
             let (plan, later) = form::plan::plan(desired, observed, &nodes)?;
             Some(Next::new(plan, Motive::Spec, later))

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::baseline::Member;
 use super::builder::PlanBuilder;
-use super::report::{Blocker, Obstacle};
+use super::report::{Cause, Obstacle};
 use crate::change::{Action, HostAction, HostEdit, Risk};
 use crate::host_files::Settings;
 use crate::host_setup::HostSetup;
@@ -25,7 +25,7 @@ pub(crate) fn allowing<'a>(
         let message = format!(
             "{host} does not allow edits of its addresses and name; run `pvecm-agent host-edits allow` on {host}"
         );
-        Obstacle::new(Blocker::AgentTooOld, message)
+        Obstacle::caused_by(Cause::EditsNotAllowed, message)
     })
 }
 

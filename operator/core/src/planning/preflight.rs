@@ -148,7 +148,7 @@ pub fn refuse(faults: &[Obstacle]) -> Result<(), Obstacle> {
     let messages: Vec<_> = faults.iter().map(|fault| fault.message.as_str()).collect();
     let message = messages.join("; ");
     match faults.first() {
-        Some(first) => Obstacle::stop(first.blocker, message),
+        Some(first) => Err(first.with_message(message)),
         None => Ok(()),
     }
 }

@@ -248,27 +248,79 @@ impl Blocker {
     }
 }
 
+/// A reason not to plan that no [`Blocker`] names. That enum is released and cannot grow, so a new
+/// reason is a variant here. The variant's name is the reason in the condition.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Cause {
+    /// A host has to edit its addresses or its name, and has not allowed that.
+    EditsNotAllowed,
+    /// The address that a host is to get does not fit its network.
+    AddressUnusable,
+    /// A host is to give up an address that is still in use.
+    AddressInUse,
+    /// The MTU of an interface that a link uses is to change.
+    InterfaceInUse,
+    /// A node is to give up a name that is still in use.
+    NameInUse,
+    /// A host is to be renamed before its cluster exists.
+    RenameNeedsCluster,
+    /// The nodes have different corosync.conf files, and none is clearly right.
+    ConfigChoiceNeeded,
+    /// A repair would merge partitions that have both changed guests.
+    MergeLosesGuests,
+    /// A node without quorum is to become standalone with a guest that HA manages.
+    GuestWouldRunTwice,
+}
+
+impl Cause {
+    /// The blocker that stands for this cause in a [`Report`].
+    const fn blocker(self) -> Blocker {
+        match self {
+            Self::EditsNotAllowed => Blocker::AgentTooOld,
+            Self::AddressUnusable => Blocker::AddressMissing,
+            Self::AddressInUse
+            | Self::InterfaceInUse
+            | Self::NameInUse
+            | Self::GuestWouldRunTwice => Blocker::StillReferenced,
+            Self::RenameNeedsCluster => Blocker::NameMismatch,
+            Self::ConfigChoiceNeeded | Self::MergeLosesGuests => Blocker::HostsDisagree,
+        }
+    }
+}
+
 /// A reason why nothing can be planned, with its message.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Obstacle {
     pub blocker: Blocker,
+    /// The exact reason, if the blocker only stands for it.
+    pub cause: Option<Cause>,
     pub message: String,
 }
 
 impl Obstacle {
     pub fn new(blocker: Blocker, message: impl Into<String>) -> Self {
-        Self { blocker, message: message.into() }
+        Self { blocker, cause: None, message: message.into() }
+    }
+
+    pub fn caused_by(cause: Cause, message: String) -> Self {
+        Self { blocker: cause.blocker(), cause: Some(cause), message }
     }
 
     /// Returns the obstacle as an error.
     pub fn stop<T>(blocker: Blocker, message: impl Into<String>) -> Result<T, Self> {
         Err(Self::new(blocker, message))
     }
+
+    /// The same reason with another message.
+    pub fn with_message(&self, message: String) -> Self {
+        Self { blocker: self.blocker, cause: self.cause, message }
+    }
 }
 
 impl From<Obstacle> for Report {
     fn from(obstacle: Obstacle) -> Self {
-        let Obstacle { blocker, message } = obstacle;
+        let Obstacle { blocker, cause: _, message } = obstacle;
         Self { sentence: message, state: State::Blocked(blocker), waiting_for: Vec::new() }
     }
 }

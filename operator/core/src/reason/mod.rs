@@ -5,12 +5,15 @@
 //! names the specific host or link.
 
 mod blockers;
+mod causes;
 mod conditions;
 mod guards;
 mod page;
+mod symptoms;
 
 pub use conditions::{GuardReason, Reason};
 pub use page::Page;
+pub use symptoms::repeats_a_problem;
 
 #[cfg(test)]
 mod tests;

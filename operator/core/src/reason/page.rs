@@ -3,7 +3,7 @@
 use serde::Serialize;
 
 use crate::guard::Refusal;
-use crate::plan::Blocker;
+use crate::plan::{Blocker, Cause};
 
 /// The help text for one reason.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
@@ -20,15 +20,15 @@ pub struct Page {
 }
 
 impl Page {
-    /// Finds the help text for a reason why the planner cannot plan (blocker) or a safety check
-    /// refuses a plan (guard). If a reason exists for both, the guard's text is used when the
-    /// message says that the plan is refused.
+    /// Finds the help text for a reason why the planner cannot plan (blocker or cause) or a
+    /// safety check refuses a plan (guard). If a reason exists for both, the guard's text is used
+    /// when the message says that the plan is refused.
     #[must_use]
     pub fn of(reason: &str, sentence: &str) -> Option<&'static Self> {
         let (blockers, guards) = (Blocker::PAGES, Refusal::PAGES);
         let (first, then) =
             if is_refusal(sentence) { (guards, blockers) } else { (blockers, guards) };
-        first.iter().chain(then).find(|page| page.reason == reason)
+        first.iter().chain(then).chain(Cause::PAGES).find(|page| page.reason == reason)
     }
 }
 

@@ -1,10 +1,10 @@
 use super::*;
 use crate::guard::Refusal;
-use crate::plan::Blocker;
+use crate::plan::{Blocker, Cause};
 
 #[test]
 fn every_help_text_has_a_meaning_an_outage_and_a_next_step() {
-    for page in Blocker::PAGES.iter().chain(Refusal::PAGES) {
+    for page in Blocker::PAGES.iter().chain(Cause::PAGES).chain(Refusal::PAGES) {
         for text in [page.means, page.prevents, page.act] {
             assert!(text.ends_with('.') && text.len() > 20, "{}: `{text}`", page.reason);
         }
@@ -52,7 +52,11 @@ fn every_blocker_and_guard_is_triggered_by_a_test() {
         include_str!("../plan/tests/qdevice.rs"),
     ]
     .concat();
+    let causes =
+        [include_str!("../plan/tests/host_edits.rs"), include_str!("../plan/tests/repairs.rs")]
+            .concat();
     let tests = [
+        ("Cause", Cause::PAGES, causes.as_str()),
         ("Blocker", Blocker::PAGES, blockers.as_str()),
         ("Refusal", Refusal::PAGES, guards.as_str()),
     ];
@@ -86,4 +90,14 @@ fn every_kind_of_reason_has_its_name_and_its_help_text() {
         assert_eq!(reason.as_str(), name);
         assert!(pages.contains(reason.page()), "{reason:?}");
     }
+}
+
+#[test]
+fn a_cause_has_its_own_name_and_is_never_hidden_as_a_symptom() {
+    for page in Cause::PAGES {
+        assert_eq!(Page::of(page.reason, ""), Some(page));
+        assert!(Reason::PAGES.iter().all(|other| other.reason != page.reason), "{}", page.reason);
+        assert!(!repeats_a_problem(page.reason), "{}", page.reason);
+    }
+    assert!(repeats_a_problem(Blocker::HostsDisagree.reason()));
 }

@@ -14,6 +14,7 @@ mod claims;
 mod decide;
 mod effect;
 mod ending;
+mod exact_reason;
 mod handoff;
 mod outcome;
 mod progress;

@@ -12,7 +12,7 @@ use crate::desired::{DesiredCluster, InvalidSpec};
 use crate::host_setup::HostSetup;
 use crate::ids::{ChangeNumber, Digest, HostName};
 use crate::observed::{AppliedStage, HostView, ObservedCluster};
-use crate::plan::{Planned, Symptoms, plan_with};
+use crate::plan::{Explained, Planned, Symptoms, plan_with};
 use crate::qdevice::WitnessView;
 
 /// One cluster at one moment.
@@ -53,7 +53,7 @@ pub struct PlanCache {
     setup: HostSetup,
     /// The node whose maintenance holds back new changes.
     pub(super) maintained: Option<String>,
-    planned: OnceLock<Planned>,
+    planned: OnceLock<Explained>,
 }
 
 impl PlanCache {
@@ -137,6 +137,11 @@ impl ClusterState {
 
     /// Returns the planner's result. `desired` is the value of [`Self::desired`].
     pub(super) fn planned(&self, desired: &DesiredCluster) -> &Planned {
+        &self.explained(desired).planned
+    }
+
+    /// Like [`Self::planned`], with the exact reason why there is no plan.
+    pub(super) fn explained(&self, desired: &DesiredCluster) -> &Explained {
         let PlanCache { catalogs, symptoms, setup, planned, maintained: _ } = &self.plan;
         planned.get_or_init(|| {
             let ordinary =
@@ -147,7 +152,7 @@ impl ClusterState {
 
     /// Plans a rescue although hosts are in a stage. The planner alone does not, because it cannot
     /// know which `config_version` that stage has reserved.
-    fn rescue_despite_stage(&self, desired: &DesiredCluster) -> Option<Planned> {
+    fn rescue_despite_stage(&self, desired: &DesiredCluster) -> Option<Explained> {
         let hosts: BTreeSet<_> = self.interruptible_hosts().collect();
         if hosts.is_empty() || !self.has_failing_links() {
             return None;
@@ -156,15 +161,16 @@ impl ClusterState {
         for (_, view) in idle.hosts.iter_mut().filter(|(host, _)| hosts.contains(host)) {
             view.applied = None;
         }
-        let planned = plan_with(
+        let explained = plan_with(
             desired,
             &idle,
             &self.plan.catalogs,
             &self.plan.setup,
             self.plan.symptoms.as_ref(),
         );
-        let rescues = planned.plan.iter().flat_map(|plan| &plan.stages).any(Stage::rescues);
-        rescues.then_some(planned)
+        let plan = explained.planned.plan.as_ref()?;
+        let rescues = plan.stages.iter().any(Stage::rescues);
+        rescues.then_some(explained)
     }
 
     /// The hosts that are still in a stage of an open ordinary change, or of a superseded one.

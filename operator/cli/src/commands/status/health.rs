@@ -2,6 +2,7 @@
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use pvecm_core::plan::Blocker;
+use pvecm_core::reason::repeats_a_problem;
 use pvecm_crds::PveCluster;
 use pvecm_crds::cluster::PveClusterStatus;
 use pvecm_crds::condition::{kind, reason};
@@ -130,24 +131,9 @@ pub fn is_progress(code: &str) -> bool {
 /// Whether a condition with this reason only repeats a listed problem. It says more if an edit of
 /// the spec waits because of it.
 pub fn is_symptom(cluster: &PveCluster, kind: &str, code: &str) -> bool {
-    const OF_FAULTS: [&str; 12] = [
-        "AddressMissing",
-        "AddressNotOnHost",
-        "NameMismatch",
-        "AuthkeysDiffer",
-        "ConfigUnknown",
-        "HostAway",
-        "HostNotConnected",
-        "HostsDisagree",
-        "LinkNotConnected",
-        "NodeUnhealthy",
-        "NotQuorate",
-        "ReadOnly",
-    ];
     let has_faults = cluster.reported().is_some_and(|status| !problems::faults(status).is_empty());
     has_faults && [kind::QUORATE, kind::HOSTS_CONNECTED, kind::LINKS_HEALTHY].contains(&kind)
-        || only_has_faults(cluster)
-            && (OF_FAULTS.contains(&code) || code == reason::DEVICE_NOT_VOTING)
+        || only_has_faults(cluster) && repeats_a_problem(code)
 }
 
 /// Whether problems are listed, and the spec has not been edited since it was last met.
@@ -232,6 +218,13 @@ mod tests {
         assert_eq!(with("NotQuorate", vec![problem; 2].into()), expected);
         let risk = fake::with_dead_node()["status"]["problems"][1].clone();
         assert_eq!(with("Quorate", vec![risk].into()), Health::new(Level::Healthy, "Ready"));
+    }
+
+    #[test]
+    fn the_refusal_of_a_merge_is_shown_beside_the_problems() {
+        let cluster = serde_json::from_value(fake::with_dead_node()).unwrap();
+        assert!(is_symptom(&cluster, kind::STALLED, "HostsDisagree"));
+        assert!(!is_symptom(&cluster, kind::STALLED, "MergeLosesGuests"));
     }
 
     #[test]

@@ -43,9 +43,9 @@ pub struct Facts<'a> {
 /// Returns all conditions. A transition time changes only when the condition's status does.
 pub fn conditions(cluster: &PveCluster, facts: &Facts<'_>) -> Vec<Condition> {
     let drafts = [
-        ready(facts.status, facts.nodes, facts.links, facts.device),
-        reconciling(facts.status),
-        stalled(facts.status),
+        with_exact_reason(ready(facts.status, facts.nodes, facts.links, facts.device), facts),
+        with_exact_reason(reconciling(facts.status), facts),
+        with_exact_reason(stalled(facts.status), facts),
         quorate(facts.seen, facts.now),
         unreadable_hosts(facts.seen).unwrap_or_else(|| hosts_connected(facts.seen)),
         links_healthy(facts),
@@ -54,6 +54,14 @@ pub fn conditions(cluster: &PveCluster, facts: &Facts<'_>) -> Vec<Condition> {
         healthy(cluster, facts.problems),
     ];
     with_times(cluster, drafts, facts.now)
+}
+
+/// The status of a stalled cluster may have a blocker that only stands for its cause.
+fn with_exact_reason(draft: Draft, facts: &Facts<'_>) -> Draft {
+    if !matches!(facts.status, Status::Stalled(_)) {
+        return draft;
+    }
+    Draft { reason: facts.seen.state.exact_reason(facts.status).reason, ..draft }
 }
 
 /// The conditions of a cluster whose hosts cannot be observed.

@@ -70,6 +70,7 @@ impl Join {
             &HostSetup::default(),
             None,
         )
+        .planned
     }
 
     #[track_caller]

@@ -12,7 +12,7 @@ use crate::planning::baseline::{Member, away_nodes, host_list, present};
 use crate::planning::builder::PlanBuilder;
 use crate::planning::context::PlanContext;
 use crate::planning::host_stage::{add_stage, allowing, on_all_members};
-use crate::planning::report::{Blocker, Obstacle};
+use crate::planning::report::{Blocker, Cause, Obstacle};
 
 /// Each stage carries corosync.conf, and all must fit into one Kubernetes object.
 const MOST_HOSTS: usize = 16;
@@ -70,7 +70,7 @@ fn does_not_fit(member: Member<'_>, now: IpNet, network: IpNet, field: &str) -> 
     let message = format!(
         "the host part of {now} of {name} does not fit into {network}; set `spec.nodes[{name}].{field}`"
     );
-    Obstacle::new(Blocker::AddressMissing, message)
+    Obstacle::caused_by(Cause::AddressUnusable, message)
 }
 
 fn in_network<'a>(
@@ -107,7 +107,7 @@ fn in_network<'a>(
         let message = format!(
             "{link} uses {interface} of {host}, so its MTU cannot change; remove that link first"
         );
-        return Obstacle::stop(Blocker::StillReferenced, message);
+        return Err(Obstacle::caused_by(Cause::InterfaceInUse, message));
     }
     let address = IpNet::new_assert(address, network.prefix_len());
     Ok(Wanted {
@@ -142,7 +142,7 @@ fn in_management<'a>(
             "{host} cannot move from {now} to {to}; choose an address in {}, or see `kubectl pvecm network move --help`",
             now.trunc()
         );
-        return Obstacle::stop(Blocker::AddressMissing, message);
+        return Err(Obstacle::caused_by(Cause::AddressUnusable, message));
     }
     let is_due = to != now.addr() && !setup.moving(host).contains(&to);
     let interface = interface_of(member, now.addr()).cloned().unwrap_or_default();
@@ -289,7 +289,7 @@ fn refuse_users(
         if let Some(user) = link.or(traffic).or(gateway) {
             let message =
                 format!("{} is to give up {}, which is used by {user}", node.host, old.addr());
-            return Obstacle::stop(Blocker::StillReferenced, message);
+            return Err(Obstacle::caused_by(Cause::AddressInUse, message));
         }
     }
     Ok(())

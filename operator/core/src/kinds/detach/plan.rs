@@ -7,7 +7,7 @@ use crate::kinds::remove::removal_checks::refuse_shared;
 use crate::observed::ObservedCluster;
 use crate::planning::baseline::{Member, host_list};
 use crate::planning::repair_stage::{KnownFile, available};
-use crate::planning::report::{Blocker, Obstacle};
+use crate::planning::report::{Blocker, Cause, Obstacle};
 use crate::removed_nodes::leaving;
 use crate::separation::separates;
 
@@ -41,7 +41,7 @@ pub(crate) fn plan(
                 "{host} cannot become standalone alone, because HA on the other nodes would start \
                  {guest} a second time; make all nodes standalone, or bring {host} back first"
             );
-            return Obstacle::stop(Blocker::StillReferenced, message);
+            return Err(Obstacle::caused_by(Cause::GuestWouldRunTwice, message));
         }
         if view.ha.may_reset() {
             let message =

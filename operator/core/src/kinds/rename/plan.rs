@@ -13,7 +13,7 @@ use crate::planning::builder::PlanBuilder;
 use crate::planning::context::PlanContext;
 use crate::planning::host_stage::{add_stage, allowing, on_all_members};
 use crate::planning::preflight::guests_unknown;
-use crate::planning::report::{Blocker, Obstacle};
+use crate::planning::report::{Cause, Obstacle};
 
 /// Plans the next rename of a member, or else of a host that has yet to join.
 pub(crate) fn plan(
@@ -157,5 +157,5 @@ fn refuse_references(
         "{from} cannot be renamed while its name is used by {}; change that first",
         found.join("; ")
     );
-    Obstacle::stop(Blocker::StillReferenced, message)
+    Err(Obstacle::caused_by(Cause::NameInUse, message))
 }

@@ -34,12 +34,13 @@ pub(crate) fn plan(
     let Some(rejection) = Rejection::find(desired, observed) else { return Ok(None) };
     let assumed = rejection.as_if_restored(observed);
     let leaving = leaving(desired, &assumed);
-    let explained = |Obstacle { blocker, message }| {
+    let explained = |obstacle: Obstacle| {
         let message = format!(
-            "{message}; /etc/pve/corosync.conf {}, and is restored once that is resolved",
+            "{}; /etc/pve/corosync.conf {}, and is restored once that is resolved",
+            obstacle.message,
             rejection.fault()
         );
-        Obstacle::new(blocker, message)
+        obstacle.with_message(message)
     };
     match establish(desired, &leaving, &assumed).map_err(explained)? {
         StartingState::Cluster(baseline) => rejection.plan(desired, observed, &baseline).map(Some),

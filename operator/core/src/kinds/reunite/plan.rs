@@ -15,7 +15,7 @@ use crate::planning::addresses;
 use crate::planning::baseline::{Member, away_nodes, host_list};
 use crate::planning::builder::{conf_text, first_free, formation_secs, limits, not_editable};
 use crate::planning::repair_stage::{KnownFile, available};
-use crate::planning::report::{Blocker, Obstacle};
+use crate::planning::report::{Cause, Obstacle};
 use crate::quorum::{expected, needed_by};
 
 /// A file from a host's disk, with the addresses that the hosts have now.
@@ -115,7 +115,7 @@ fn choose<'a>(
          with `kubectl pvecm repair`, or in `spec.repairs.chosenConfig`",
         each.join(", ")
     );
-    Obstacle::stop(Blocker::HostsDisagree, message)
+    Err(Obstacle::caused_by(Cause::ConfigChoiceNeeded, message))
 }
 
 impl std::fmt::Display for Candidate<'_> {

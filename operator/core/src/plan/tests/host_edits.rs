@@ -13,7 +13,7 @@ use crate::ha::HaState;
 use crate::health::{Code, Scope, diagnose};
 use crate::host_files::Settings;
 use crate::host_setup::{HostSetup, Network, Rename};
-use crate::plan::{forecast_with_catalogs, plan_with};
+use crate::plan::{Cause, forecast_with_catalogs, plan_with};
 use crate::references::{Reference, ReferenceKind};
 use crate::rollout::approval::need_of_stages;
 
@@ -107,13 +107,19 @@ impl Case {
     pub(crate) fn changes(&mut self) -> Result<Vec<Plan<Proposed>>, String> {
         let World { desired, observed } = &mut self.world;
         self.setup.adjust(desired, observed);
-        let planned = plan_with(desired, observed, &Catalogs::new(), &self.setup, None);
+        let planned = plan_with(desired, observed, &Catalogs::new(), &self.setup, None).planned;
         let first = planned.plan.ok_or(planned.report.sentence)?;
         assert_eq!(guard(first.clone(), desired, observed).map(drop), Ok(()));
         let later =
             forecast_with_catalogs(desired, observed, &Catalogs::new(), &self.setup, &first.stages);
         assert_eq!(later.blocked, None);
         Ok([first].into_iter().chain(later.changes).collect())
+    }
+
+    fn cause(&mut self) -> Option<Cause> {
+        let World { desired, observed } = &mut self.world;
+        self.setup.adjust(desired, observed);
+        plan_with(desired, observed, &Catalogs::new(), &self.setup, None).cause
     }
 
     fn assert_refused(mut self, cause: &str) {
@@ -187,7 +193,33 @@ fn the_mtu_of_a_link_in_use_stays() {
         interfaces,
         addresses,
     });
+    assert_eq!(case.cause(), Some(Cause::InterfaceInUse));
     case.assert_refused("link 0 uses vmbr0 of n1");
+}
+
+#[test]
+fn a_refused_move_names_its_cause() {
+    let cause_after = |edit: fn(&mut Case)| {
+        let mut case = Case::moving();
+        edit(&mut case);
+        case.cause()
+    };
+    assert_eq!(cause_after(|_| {}), None);
+    let forbidden = cause_after(|case| _ = case.setup.settings.remove(&host(2)));
+    assert_eq!(forbidden, Some(Cause::EditsNotAllowed));
+    let too_small = cause_after(|case| case.setup.management.network = "10.6.0.0/30".parse().ok());
+    assert_eq!(too_small, Some(Cause::AddressUnusable));
+    // Only the last change of the move meets this obstacle.
+    let still_used = cause_after(|case| case.world.desired.links[0].network = None);
+    assert_eq!(still_used, Some(Cause::AddressInUse));
+}
+
+#[test]
+fn a_refused_rename_names_its_cause() {
+    assert_eq!(Case::renaming().with_ha_guest_on_n3().cause(), Some(Cause::NameInUse));
+    let mut unformed = Case::renaming();
+    unformed.world.observed = World::new(3).observed;
+    assert_eq!(unformed.cause(), Some(Cause::RenameNeedsCluster));
 }
 
 #[test]

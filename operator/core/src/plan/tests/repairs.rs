@@ -7,7 +7,9 @@ use crate::catalog::Catalogs;
 use crate::guard::guard;
 use crate::health::{Code, Problem, Subject};
 use crate::host_setup::HostSetup;
-use crate::plan::{Symptoms, plan_with};
+use crate::plan::{Blocker, Cause, Symptoms, plan_with};
+use crate::references::{Reference, ReferenceKind};
+use crate::rollout::{ClusterState, PlanCache, decide};
 
 pub(crate) fn symptoms(code: Code, nodes: &[&str]) -> Symptoms {
     let problem = |node: &&str| {
@@ -28,10 +30,21 @@ fn next(world: &World, symptoms: &Symptoms) -> Result<String, String> {
         &Catalogs::new(),
         &HostSetup::default(),
         Some(symptoms),
-    );
+    )
+    .planned;
     let plan = planned.plan.ok_or(planned.report.sentence)?;
     assert_eq!(guard(plan.clone(), &world.desired, &world.observed).map(drop), Ok(()));
     Ok(plan.summary)
+}
+
+/// Asserts the reason of the conditions, and the blocker that a caller of the released API gets.
+#[track_caller]
+fn assert_stalled(world: &World, symptoms: &Symptoms, cause: Cause, blocker: Blocker) {
+    let mut state = ClusterState::for_preview(world.desired.clone(), world.observed.clone());
+    state.plan = PlanCache::default().repairing(Some(symptoms.clone()));
+    let status = decide(&state).status;
+    assert_eq!(state.exact_reason(&status), cause.page(), "{status}");
+    assert_eq!(status.reason(), blocker.into());
 }
 
 /// All nodes have moved to other addresses in the network of link 0.
@@ -86,6 +99,18 @@ fn partitions_that_have_both_changed_guests_are_not_merged() {
     found.newest_guests.insert(host(2), [(100, 7)].into());
     let why = next(&renumbered(), &found).unwrap_err();
     assert!(why.contains("n2 lacks the configuration of guest 101"), "{why}");
+    assert_stalled(&renumbered(), &found, Cause::MergeLosesGuests, Blocker::HostsDisagree);
+}
+
+#[test]
+fn a_node_with_a_guest_under_ha_does_not_become_standalone_alone() {
+    let mut world = cut(cluster());
+    world.desired.nodes.pop();
+    world.host(3).lives_alone = true;
+    let (kind, name) = (ReferenceKind::HaResource, "vm:100".to_owned());
+    world.host(3).references.insert(Reference { kind, name, names_others: false });
+    let found = symptoms(Code::NodeCutOff, &["n3"]);
+    assert_stalled(&world, &found, Cause::GuestWouldRunTwice, Blocker::StillReferenced);
 }
 
 #[test]
@@ -96,6 +121,7 @@ fn the_administrator_chooses_among_files_of_one_version() {
     let mut found = symptoms(Code::ConfigsDisagree, &["n2"]);
     world.host(2).disk_file = Some(other.clone());
     assert!(next(&world, &found).unwrap_err().contains("none is clearly right"));
+    assert_stalled(&world, &found, Cause::ConfigChoiceNeeded, Blocker::HostsDisagree);
     found.chosen_config = Some(other.digest.to_string());
     assert!(next(&world, &found).unwrap().contains("on n2"));
 }

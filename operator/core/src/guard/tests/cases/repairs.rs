@@ -21,7 +21,8 @@ pub(super) const TABLES: &[Table] = &[corosync, reunite, detach, pmxcfs, trust];
 
 fn repair(world: World, symptoms: &Symptoms) -> Proposal {
     let (catalogs, setup) = (Catalogs::new(), HostSetup::default());
-    let planned = plan_with(&world.desired, &world.observed, &catalogs, &setup, Some(symptoms));
+    let planned =
+        plan_with(&world.desired, &world.observed, &catalogs, &setup, Some(symptoms)).planned;
     Proposal { plan: planned.plan.expect(&planned.report.sentence), world }
 }
 
