@@ -38,7 +38,7 @@ pub use host::host_view;
 pub use limits::{limits_to_core, stated_limits};
 pub use observed::{HostNotUnderstood, met, observed, observed_with_unreadable};
 pub use plan::{plan_from_core, plan_stages, stage_from_core, stage_to_core};
-pub use pvecm_core::desired::InvalidSpec;
+pub use pvecm_core::situation::desired::InvalidSpec;
 pub use qdevice::{Holder, witness_view};
 pub use unreadable::host_view_or_unreadable;
 

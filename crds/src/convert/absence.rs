@@ -1,7 +1,7 @@
 //! Converts the declaration that a member or a witness is powered off.
 
 use jiff::Timestamp;
-use pvecm_core::observed::Absence;
+use pvecm_core::situation::observed::Absence;
 
 use crate::host::{self, AbsenceKind};
 

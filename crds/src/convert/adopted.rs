@@ -7,9 +7,9 @@ use std::fmt;
 
 use kube::CustomResourceExt as _;
 use pvecm_core::conf::{self, LoggingOptions, TotemOptions};
-use pvecm_core::datacenter::Traffic;
-use pvecm_core::desired::{DesiredCluster, DesiredLink, DesiredNode};
-use pvecm_core::qdevice::{DesiredDevice, DeviceWish, Voter};
+use pvecm_core::pve::datacenter::Traffic;
+use pvecm_core::situation::desired::{DesiredCluster, DesiredLink, DesiredNode};
+use pvecm_core::situation::qdevice::{DesiredDevice, DeviceWish, Voter};
 use serde_json::Value;
 
 use super::ConvertError;

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use pvecm_core::catalog::{self as core, Catalog, CatalogReport, Settings};
+use pvecm_core::situation::catalog::{self as core, Catalog, CatalogReport, Settings};
 
 use crate::host::{CatalogDefinition, CatalogGuests, HostCatalog, PveHost};
 

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 
 use kube::ResourceExt as _;
 use pvecm_core::ids::HostName;
-use pvecm_core::observed::ObservedCluster;
-use pvecm_core::removed_nodes::was_dead;
+use pvecm_core::situation::observed::ObservedCluster;
+use pvecm_core::situation::removed_nodes::was_dead;
 
 use super::health::notifications;
 use super::limits::stated_limits;

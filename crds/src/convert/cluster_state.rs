@@ -8,14 +8,14 @@ use std::time::Duration;
 use ipnet::IpNet;
 use jiff::Timestamp;
 use kube::ResourceExt as _;
-use pvecm_core::host_setup::HostSetup;
 use pvecm_core::ids::{ChangeNumber, HostName};
-use pvecm_core::observed::{Claim, ObservedCluster};
-use pvecm_core::qdevice::SecretView;
 use pvecm_core::rollout::{
     ClusterRecord, ClusterState, ConfirmedStage, Deletion, HostRecord, OpenChange, PlanCache,
     SecretOffer, Witness, WitnessEntry,
 };
+use pvecm_core::situation::host_setup::HostSetup;
+use pvecm_core::situation::observed::{Claim, ObservedCluster};
+use pvecm_core::situation::qdevice::SecretView;
 
 use super::catalog::host_catalog;
 use super::change_record::change_record;

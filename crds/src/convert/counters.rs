@@ -1,6 +1,6 @@
 //! Finds hosts that report an implausible change number or `config_version`.
 
-use pvecm_core::counters::highest_plausible;
+use pvecm_core::change::counters::highest_plausible;
 
 use super::{ConvertError, texts};
 use crate::change::PveChange;

@@ -12,12 +12,12 @@ use std::net::IpAddr;
 
 use kube::ResourceExt as _;
 use pvecm_core::conf::LinkOptions;
-use pvecm_core::desired::{
+use pvecm_core::ids::{IdError, LinkNumber, NodeId};
+use pvecm_core::net::link_quality::Limits;
+use pvecm_core::situation::desired::{
     Approval, DesiredCluster, DesiredLink, DesiredNode, Drift, HighAvailability, InvalidSpec,
     MaxRisk, Removal, Rollout,
 };
-use pvecm_core::ids::{IdError, LinkNumber, NodeId};
-use pvecm_core::link_quality::Limits;
 
 pub(super) use self::host_setup::host_setup;
 use self::numbers::{network, number, optional};

@@ -1,7 +1,7 @@
 //! Converts the parts of hosts and plans that concern a join with guests.
 
-use pvecm_core::guest_import::storage::Storage;
-use pvecm_core::guest_import::{self as core, ImportState, ImportView};
+use pvecm_core::pve::guest_import::storage::Storage;
+use pvecm_core::pve::guest_import::{self as core, ImportState, ImportView};
 
 use super::{ConvertError, id, number};
 use crate::change::GuestImport;

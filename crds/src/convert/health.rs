@@ -7,7 +7,7 @@ use jiff::Timestamp;
 use kube::ResourceExt as _;
 use pvecm_core::health::{self, Code, Outages, PathTest, Subject};
 use pvecm_core::ids::{LinkNumber, NodeId};
-use pvecm_core::link_quality::Large;
+use pvecm_core::net::link_quality::Large;
 
 use crate::cluster::PveCluster;
 use crate::condition::{kind, reason};

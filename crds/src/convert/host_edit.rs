@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 
 use pvecm_core::change as core;
-use pvecm_core::host_files::Settings;
+use pvecm_core::net::host_files::Settings;
 
 use super::{ConvertError, id, number};
 use crate::change::{HostAction, HostEdit};

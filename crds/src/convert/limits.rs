@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use pvecm_core::ids::LinkNumber;
-use pvecm_core::link_quality::Limits;
+use pvecm_core::net::link_quality::Limits;
 
 use super::{ConvertError, id_number, number};
 use crate::change::StageLimits;

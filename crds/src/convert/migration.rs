@@ -1,6 +1,6 @@
 //! Converts the lines of datacenter.cfg between their API types and their core types.
 
-use pvecm_core::datacenter::{
+use pvecm_core::pve::datacenter::{
     self as core, DatacenterView, DatacenterWrite, Lines, Traffic, TransferWish,
 };
 

@@ -5,16 +5,16 @@ use std::collections::BTreeMap;
 use jiff::Timestamp;
 use kube::ResourceExt as _;
 use pvecm_core::change::ConfText;
-use pvecm_core::datacenter::Lines;
+use pvecm_core::conf::quorum::Votes;
 use pvecm_core::ids::{ChangeNumber, ConfigVersion, HostName};
-use pvecm_core::inventory::InventoryState;
-use pvecm_core::observed::{HostView, LastSynced, ObservedCluster};
-use pvecm_core::quorum::Votes;
-use pvecm_core::removed_nodes::was_separated_manually;
+use pvecm_core::pve::datacenter::Lines;
+use pvecm_core::pve::inventory::InventoryState;
+use pvecm_core::situation::observed::{HostView, LastSynced, ObservedCluster};
+use pvecm_core::situation::removed_nodes::was_separated_manually;
 
 use pvecm_core::conf::Config;
 use pvecm_core::ids::Digest;
-use pvecm_core::observed::FileView;
+use pvecm_core::situation::observed::FileView;
 
 use super::counters::CounterLimits;
 use super::history::{left, read, texts};

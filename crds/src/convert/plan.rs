@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use pvecm_core::change as core;
-use pvecm_core::datacenter::{DatacenterWrite, Traffic};
 use pvecm_core::ids::{ClusterName, ConfigVersion, Digest, HostName, NodeId, NodeName};
-use pvecm_core::references;
+use pvecm_core::pve::datacenter::{DatacenterWrite, Traffic};
+use pvecm_core::pve::references;
 
 use super::guest_import::import_to_core;
 use super::host_edit::host_action_to_core;

@@ -5,7 +5,7 @@ use std::net::IpAddr;
 
 use jiff::Timestamp;
 use pvecm_core::ids::ClusterName;
-use pvecm_core::qdevice::{
+use pvecm_core::situation::qdevice::{
     Authority, CertificateView, DeviceView, StagedCertificateView, WitnessView,
 };
 

@@ -2,8 +2,8 @@
 //! interrupted. A spec without `votes` would never remove them.
 
 use pvecm_core::conf::Config;
-use pvecm_core::observed::ObservedCluster;
-use pvecm_core::quorum::Votes;
+use pvecm_core::conf::quorum::Votes;
+use pvecm_core::situation::observed::ObservedCluster;
 
 use super::history::{left, read, released};
 use crate::change::{ConfigText, PveChange};

@@ -10,8 +10,8 @@ use std::net::IpAddr;
 
 use jiff::Timestamp;
 use kube::core::ObjectMeta;
-use pvecm_core::observed::HostView;
-use pvecm_core::qdevice::WitnessView;
+use pvecm_core::situation::observed::HostView;
+use pvecm_core::situation::qdevice::WitnessView;
 
 use super::{ConvertError, Holder, host_view, witness_view};
 use crate::host::{PveHost, PveHostSpec, PveHostStatus, ServedCluster};

@@ -1,7 +1,8 @@
 //! Conversions between the API's enums and the core's enums that have the same variants.
 
-use pvecm_core::qdevice::AlgorithmWish;
-use pvecm_core::{change as core, conf, health, references, rollout};
+use pvecm_core::pve::references;
+use pvecm_core::situation::qdevice::AlgorithmWish;
+use pvecm_core::{change as core, conf, health, rollout};
 
 use crate::change::{Course, Outcome, Risk, StageResult};
 use crate::cluster::{
@@ -30,21 +31,21 @@ macro_rules! same_variants {
 }
 
 same_variants!(Risk, core::Risk: Live, NodeRestart, Outage, Recovery, Dissolution);
-same_variants!(LinkClass, pvecm_core::link_quality::LinkClass: Good, Slow, Lossy, Broken);
-same_variants!(DisarmObstacle, pvecm_core::ha::DisarmObstacle:
+same_variants!(LinkClass, pvecm_core::net::link_quality::LinkClass: Good, Slow, Lossy, Broken);
+same_variants!(DisarmObstacle, pvecm_core::pve::ha::DisarmObstacle:
     LrmStopped, CrmStopped, ResourcesBusy
 );
-same_variants!(HaState, pvecm_core::ha::HaState: Absent, Idle, Active, Disarmed, Unknown);
+same_variants!(HaState, pvecm_core::pve::ha::HaState: Absent, Idle, Active, Disarmed, Unknown);
 same_variants!(
     ReferenceKind, references::ReferenceKind:
     ReplicationJob, HaRule, HaGroup, Storage, BackupJob, HaResource, CephService
 );
 same_variants!(
-    SettingKind, pvecm_core::node_settings::SettingKind:
+    SettingKind, pvecm_core::pve::node_settings::SettingKind:
     SdnZone, SdnExitNode, SdnController, SdnFabric, PciMapping, UsbMapping, DirectoryMapping,
     CronBackupJob
 );
-same_variants!(StorageScope, pvecm_core::guest_import::storage::StorageScope: Local, Shared, Ceph);
+same_variants!(StorageScope, pvecm_core::pve::guest_import::storage::StorageScope: Local, Shared, Ceph);
 same_variants!(Course, core::Course: Local, Write, Start, Restart, Outage, Datacenter);
 same_variants!(
     StageResult, core::StageResult: Prepared, Acting, Confirmed, RolledBack, Refused, Failed

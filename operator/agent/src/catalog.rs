@@ -3,8 +3,10 @@
 use std::collections::BTreeSet;
 use std::io;
 
-use pvecm_core::catalog::{Catalog, Files, KEY_DIRECTORY, directories, is_parsed, is_storage_key};
 use pvecm_core::protocol::Attempt;
+use pvecm_core::situation::catalog::{
+    Catalog, Files, KEY_DIRECTORY, directories, is_parsed, is_storage_key,
+};
 use zeroize::Zeroizing;
 
 use crate::ports::Host;

@@ -8,13 +8,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::string::FromUtf8Error;
 
-use pvecm_core::catalog::{self, Catalog, NODE_FILES};
-use pvecm_core::guest_import::files::{
+use pvecm_core::pve::guest_import::files::{
     GuestConflict, GuestContents, ImportFile, ImportFiles, Placement, has_running_task, placement,
 };
-use pvecm_core::guest_import::storage::{self, StorageConflict};
-use pvecm_core::guest_import::{GuestImport, listed};
-use pvecm_core::references::ReferenceKind;
+use pvecm_core::pve::guest_import::storage::{self, StorageConflict};
+use pvecm_core::pve::guest_import::{GuestImport, listed};
+use pvecm_core::pve::references::ReferenceKind;
+use pvecm_core::situation::catalog::{self, Catalog, NODE_FILES};
 
 use crate::catalog::read_catalog;
 use crate::ports::Host;

@@ -5,7 +5,7 @@
 //! nor the API server for that. A timer starts it while a record is open, and so does a boot.
 
 use pvecm_core::change::{HostAction, HostEdit};
-use pvecm_core::host_files::{Changes, EditRefusal, KernelStep};
+use pvecm_core::net::host_files::{Changes, EditRefusal, KernelStep};
 use pvecm_core::node::address::{self, Interface, Machine};
 use pvecm_core::node::rename;
 use pvecm_core::protocol::Attempt;

@@ -6,11 +6,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
-use pvecm_core::guest_import::storage::storages;
 use pvecm_core::node::inventory::Inventory;
-use pvecm_core::node_settings::{NodeSetting, SettingKind, settings_of};
-use pvecm_core::references::{Reference, ReferenceKind, references};
-use pvecm_core::separation::{ha_resources, shared_storages, storage_servers};
+use pvecm_core::pve::guest_import::storage::storages;
+use pvecm_core::pve::node_settings::{NodeSetting, SettingKind, settings_of};
+use pvecm_core::pve::references::{Reference, ReferenceKind, references};
+use pvecm_core::situation::separation::{ha_resources, shared_storages, storage_servers};
 
 use crate::ports::Host;
 

@@ -3,12 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
-use pvecm_core::diagnosis::NodeDirectories;
-use pvecm_core::ha::Ha;
 use pvecm_core::ids::{Fingerprint, NodeId, NodeName};
 use pvecm_core::node::conf_file::ConfFile;
 use pvecm_core::node::inventory::Inventory;
 use pvecm_core::node::state::HostState;
+use pvecm_core::pve::ha::Ha;
+use pvecm_core::situation::host_faults::NodeDirectories;
 use zeroize::Zeroizing;
 
 use crate::inventory::read_inventory;

@@ -6,7 +6,7 @@ use std::net::{IpAddr, ToSocketAddrs as _};
 use ipnet::IpNet;
 use pvecm_core::conf::{Config, Node};
 use pvecm_core::ids::{LinkNumber, NodeId};
-use pvecm_core::link_quality::{Limits, Passage};
+use pvecm_core::net::link_quality::{Limits, Passage};
 
 use crate::ports::{Host, HostError, InterfaceAddress, NetworkPath, Reach};
 

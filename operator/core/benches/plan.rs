@@ -14,18 +14,18 @@ use pvecm_core::conf::{
     Config, Document, Formation, LinkOptions, LoggingOptions, NodeEntry, TotemOptions, form,
     values_at_start,
 };
-use pvecm_core::desired::{
+use pvecm_core::guard::guard;
+use pvecm_core::ids::{ConfigVersion, Fingerprint, HostName, LinkNumber, NodeId};
+use pvecm_core::plan::plan;
+use pvecm_core::pve::ha::HaState;
+use pvecm_core::pve::inventory::InventoryState;
+use pvecm_core::situation::desired::{
     Approval, DesiredCluster, DesiredLink, DesiredNode, Drift, HighAvailability, MaxRisk, Removal,
     Rollout,
 };
-use pvecm_core::guard::guard;
-use pvecm_core::ha::HaState;
-use pvecm_core::ids::{ConfigVersion, Fingerprint, HostName, LinkNumber, NodeId};
-use pvecm_core::inventory::InventoryState;
-use pvecm_core::join_requirements::Fitness;
-use pvecm_core::observed::{Claim, FileView, HostView, KeyView, ObservedCluster};
-use pvecm_core::plan::plan;
-use pvecm_core::qdevice::DeviceView;
+use pvecm_core::situation::join_requirements::Fitness;
+use pvecm_core::situation::observed::{Claim, FileView, HostView, KeyView, ObservedCluster};
+use pvecm_core::situation::qdevice::DeviceView;
 
 const NODES: [u32; 5] = [3, 8, 16, 32, 64];
 
@@ -177,13 +177,13 @@ fn machine(n: u32) -> HostView {
         guests: BTreeSet::new(),
         absence: None,
         references: BTreeSet::new(),
-        node_directories: pvecm_core::diagnosis::NodeDirectories::default(),
+        node_directories: pvecm_core::situation::host_faults::NodeDirectories::default(),
         node_settings: BTreeSet::new(),
         shared_storages: BTreeSet::new(),
         device: DeviceView::default(),
         lives_alone: false,
         may_share: BTreeSet::new(),
-        import: pvecm_core::guest_import::ImportView::default(),
+        import: pvecm_core::pve::guest_import::ImportView::default(),
         pmxcfs_file: None,
         disk_file: None,
         datacenter: None,

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use pvecm_agent::encryption::SealingKey;
 use pvecm_agent::ports::LedgerStore;
-use pvecm_core::watchdog::MAX_CONFIRM_TIMEOUT_SECS;
+use pvecm_core::situation::watchdog::MAX_CONFIRM_TIMEOUT_SECS;
 use tokio::task::JoinHandle;
 
 use crate::harness::{agent, boot_check, operator};

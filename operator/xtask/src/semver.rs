@@ -163,8 +163,8 @@ A pub struct constructible with a struct literal has a new pub field.
 
 Failed in:
   field PveHostStatus.new in crds/src/host/status.rs:30
-  field HostView.new in operator/core/src/observed.rs:40
-  field FileView.new in operator/core/src/observed.rs:50
+  field HostView.new in operator/core/src/situation/observed.rs:40
+  field FileView.new in operator/core/src/situation/observed.rs:50
 
 --- failure enum_struct_variant_field_added: pub enum struct variant field added ---
 

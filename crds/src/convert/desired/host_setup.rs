@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use ipnet::IpNet;
-use pvecm_core::desired::{DesiredNode, InvalidSpec};
-use pvecm_core::host_setup::{HostSetup, Network, Rename, is_usable};
 use pvecm_core::ids::IdError;
+use pvecm_core::situation::desired::{DesiredNode, InvalidSpec};
+use pvecm_core::situation::host_setup::{HostSetup, Network, Rename, is_usable};
 
 use super::numbers::{network, optional};
 use crate::cluster::{HostNetwork, Node, PveClusterSpec};

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use ipnet::IpNet;
-use pvecm_core::datacenter::{self as core, Traffic, TransferWish};
-use pvecm_core::desired::InvalidSpec;
+use pvecm_core::pve::datacenter::{self as core, Traffic, TransferWish};
+use pvecm_core::situation::desired::InvalidSpec;
 
 use crate::cluster::{PveClusterSpec, Transfer, TransferType, UnencryptedTraffic};
 

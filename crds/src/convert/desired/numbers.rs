@@ -1,7 +1,7 @@
 //! Converts the numbers of a spec to their core types.
 
 use ipnet::IpNet;
-use pvecm_core::desired::InvalidSpec;
+use pvecm_core::situation::desired::InvalidSpec;
 
 pub(super) fn number<T: TryFrom<i32>>(field: &str, value: i32) -> Result<T, InvalidSpec> {
     T::try_from(value).map_err(|_| InvalidSpec::new(field, format!("{value} is out of range")))

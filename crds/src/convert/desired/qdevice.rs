@@ -2,9 +2,9 @@
 
 use std::net::{AddrParseError, IpAddr};
 
-use pvecm_core::desired::InvalidSpec;
 use pvecm_core::ids::IdError;
-use pvecm_core::qdevice::{AlgorithmWish, DesiredDevice, DeviceWish, Voter};
+use pvecm_core::situation::desired::InvalidSpec;
+use pvecm_core::situation::qdevice::{AlgorithmWish, DesiredDevice, DeviceWish, Voter};
 
 use super::numbers::optional;
 use crate::cluster::{Device, DeviceType};

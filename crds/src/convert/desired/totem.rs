@@ -1,7 +1,7 @@
 //! Maps `spec.totem` to corosync.conf values.
 
 use pvecm_core::conf::TotemOptions;
-use pvecm_core::desired::InvalidSpec;
+use pvecm_core::situation::desired::InvalidSpec;
 
 use super::numbers::optional;
 use crate::cluster::{Compression, Crypto, Totem};

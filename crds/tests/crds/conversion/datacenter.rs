@@ -1,6 +1,6 @@
 //! The managed lines of datacenter.cfg.
 
-use pvecm_core::datacenter::{DatacenterView, TransferWish};
+use pvecm_core::pve::datacenter::{DatacenterView, TransferWish};
 use pvecm_crds::host::HostDatacenter;
 
 use super::*;

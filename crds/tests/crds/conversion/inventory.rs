@@ -1,6 +1,6 @@
 //! An empty list of guests means "none" only if the agent could read /etc/pve.
 
-use pvecm_core::inventory::InventoryState;
+use pvecm_core::pve::inventory::InventoryState;
 
 use super::*;
 

@@ -14,12 +14,12 @@ use pvecm_core::conf::{
     Cipher, Compression, Hash, IpVersion, LinkMode, LinkOptions, LoggingOptions, TotemOptions,
     Transport,
 };
-use pvecm_core::datacenter::{DatacenterWrite, Traffic, Transfer, TransferType};
-use pvecm_core::guest_import::GuestImport;
 use pvecm_core::ids::{ConfigVersion, Digest, HostName, LinkNumber, NodeId};
-use pvecm_core::link_quality::Limits;
-use pvecm_core::observed::Claim;
-use pvecm_core::references::{Reference, ReferenceKind};
+use pvecm_core::net::link_quality::Limits;
+use pvecm_core::pve::datacenter::{DatacenterWrite, Traffic, Transfer, TransferType};
+use pvecm_core::pve::guest_import::GuestImport;
+use pvecm_core::pve::references::{Reference, ReferenceKind};
+use pvecm_core::situation::observed::Claim;
 use pvecm_crds::convert::{
     ConvertError, adopted, desired, host_view, observed, plan_from_core, plan_stages,
     stage_from_core, stage_to_core, was_in_force,

@@ -1,6 +1,6 @@
 //! Tests the conversion of the QDevice spec and status.
 
-use pvecm_core::qdevice::{
+use pvecm_core::situation::qdevice::{
     AlgorithmWish, CertificateView, DeviceView, DeviceWish, StagedCertificateView, Voter,
     WitnessView,
 };

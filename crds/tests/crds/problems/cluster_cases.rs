@@ -1,12 +1,12 @@
 //! The faults that show in corosync.conf or in a comparison of the hosts' reports.
 
-use pvecm_core::drift::HostDrift;
-use pvecm_core::ha::{DisarmObstacle, HaState};
 use pvecm_core::health::{Code, Outages, PathTest};
 use pvecm_core::ids::{ConfigVersion, Fingerprint};
-use pvecm_core::link_quality::{Large, LinkClass};
-use pvecm_core::observed::Absence;
-use pvecm_core::qdevice::DeviceView;
+use pvecm_core::net::link_quality::{Large, LinkClass};
+use pvecm_core::plan::drift::HostDrift;
+use pvecm_core::pve::ha::{DisarmObstacle, HaState};
+use pvecm_core::situation::observed::Absence;
+use pvecm_core::situation::qdevice::DeviceView;
 
 use super::cluster::{Cluster, file, host_name, standalone};
 use super::{Case, id, link};

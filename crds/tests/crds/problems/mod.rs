@@ -14,7 +14,7 @@ use std::collections::BTreeSet;
 
 use pvecm_core::health::{Code, Problem};
 use pvecm_core::ids::{LinkNumber, NodeId};
-use pvecm_core::observed::ObservedCluster;
+use pvecm_core::situation::observed::ObservedCluster;
 use pvecm_crds::PveCluster;
 use pvecm_crds::convert::Claims;
 use serde_json::json;

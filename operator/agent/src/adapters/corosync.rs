@@ -16,7 +16,7 @@ use std::time::Duration;
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use pvecm_core::conf::Transport;
 use pvecm_core::ids::{LinkNumber, NodeId};
-use pvecm_core::link_quality::Pings;
+use pvecm_core::net::link_quality::Pings;
 use pvecm_core::node::state::{QDEVICE_MODEL, runs_on};
 use rust_corosync::{self as cs, DispatchFlags, TrackFlags, cfg, cmap, cpg, quorum, votequorum};
 use tokio::sync::mpsc::UnboundedSender;

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::{fs, io};
 
-use pvecm_core::guest_access::without_guests;
+use pvecm_core::pve::guest_access::without_guests;
 
 use super::archive::{append, entries, free_name};
 use super::cluster_file::read_cluster_file;

@@ -6,8 +6,8 @@ use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
 
-use pvecm_core::guest_import::files::{ImportFile, ImportFiles};
 use pvecm_core::protocol::Attempt;
+use pvecm_core::pve::guest_import::files::{ImportFile, ImportFiles};
 
 use super::archive::entries;
 use super::atomic_file::{read_optional, replace_file};

@@ -7,8 +7,8 @@ use std::{fs, io};
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
-use pvecm_core::ha::HaFiles;
 use pvecm_core::ids::NodeName;
+use pvecm_core::pve::ha::HaFiles;
 
 use super::cluster_file::read_cluster_file;
 use super::command::{in_own_unit, run};
@@ -145,7 +145,7 @@ fn crm_command(arguments: &[&str]) -> Result<(), HostError> {
 
 #[cfg(test)]
 mod tests {
-    use pvecm_core::ha::{Ha, HaState};
+    use pvecm_core::pve::ha::{Ha, HaState};
 
     use super::*;
 

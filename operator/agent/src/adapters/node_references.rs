@@ -10,9 +10,9 @@ use futures::FutureExt;
 use futures::future::BoxFuture;
 use pvecm_core::change::Tombstone;
 use pvecm_core::ids::NodeName;
-use pvecm_core::node_settings::SettingKind;
-use pvecm_core::references::ReferenceKind;
-use pvecm_core::root_keys::{Revocation, RootKey, key_digest};
+use pvecm_core::node::root_keys::{Revocation, RootKey, key_digest};
+use pvecm_core::pve::node_settings::SettingKind;
+use pvecm_core::pve::references::ReferenceKind;
 use serde_json::Value;
 
 use super::archive::{append, entries, free_name};

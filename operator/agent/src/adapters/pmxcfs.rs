@@ -10,8 +10,8 @@ use std::time::{Duration, Instant};
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use nix::fcntl::{Flock, FlockArg};
-use pvecm_core::node_settings::SettingKind;
-use pvecm_core::references::ReferenceKind;
+use pvecm_core::pve::node_settings::SettingKind;
+use pvecm_core::pve::references::ReferenceKind;
 use serde_json::Value;
 
 use super::cluster_file::read_cluster_file;

@@ -3,7 +3,7 @@
 use std::fs;
 
 use pvecm_core::change::Tombstone;
-use pvecm_core::root_keys::{RootKey, key_digest};
+use pvecm_core::node::root_keys::{RootKey, key_digest};
 
 use super::node_references::tests::{files, tombstone};
 use super::pmxcfs::RealPmxcfs;

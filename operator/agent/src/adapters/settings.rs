@@ -10,7 +10,7 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 
 use http::Uri;
-use pvecm_core::host_files::KernelStep;
+use pvecm_core::net::host_files::KernelStep;
 use pvecm_crds::bootstrap::{BOOTSTRAP_PATH, Bootstrap};
 
 use super::atomic_file::{read_optional, replace_file};

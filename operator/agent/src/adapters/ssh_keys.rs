@@ -12,7 +12,7 @@ use std::time::Duration;
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use pvecm_core::ids::Digest;
-use pvecm_core::root_keys::{Revocation, RootKey, key_data, key_digest};
+use pvecm_core::node::root_keys::{Revocation, RootKey, key_data, key_digest};
 
 use super::atomic_file::read_optional;
 use super::boot_query::asks_only;

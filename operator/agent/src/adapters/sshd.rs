@@ -8,7 +8,7 @@ use std::process::{Command, Stdio};
 use std::sync::{Mutex, PoisonError};
 use std::time::SystemTime;
 
-use pvecm_core::join_requirements::root_login_refusal;
+use pvecm_core::situation::join_requirements::root_login_refusal;
 
 /// sshd rewrites its PID file at each start and reload. That covers files that are included from
 /// other directories.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use pvecm_core::ids::{ChangeNumber, LinkNumber};
-use pvecm_core::link_quality::Limits;
+use pvecm_core::net::link_quality::Limits;
 use pvecm_core::node::ledger::Ledger;
 use pvecm_core::node::repair::{ChangeState, Pause};
 use pvecm_crds::convert::limits_to_core;

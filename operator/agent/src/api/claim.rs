@@ -2,7 +2,7 @@
 //! hosts' root SSH keys, and whether it may join with its guests.
 
 use pvecm_core::node::ledger::ClaimFacts;
-use pvecm_core::root_keys::RootKey;
+use pvecm_core::node::root_keys::RootKey;
 use pvecm_crds::PveHost;
 use pvecm_crds::host::{AbsenceKind, NodeRootKey, PveHostStatus};
 

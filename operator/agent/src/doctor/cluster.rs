@@ -1,11 +1,11 @@
 //! The health checks in `doctor`: the problems of this host, and of the cluster as it sees it.
 
-use pvecm_core::adopt::read_alone;
 use pvecm_core::health::host::{HostFacts, findings};
 use pvecm_core::health::{Problem, Scope, Severity};
 use pvecm_core::node::conf_file::ConfFile;
 use pvecm_core::node::ledger::Ledger;
 use pvecm_core::node::state::HostState;
+use pvecm_core::plan::adopt::read_alone;
 use pvecm_crds::PveHost;
 use pvecm_crds::host::{HostHealth, PveHostStatus};
 

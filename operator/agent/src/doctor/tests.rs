@@ -17,7 +17,7 @@ use crate::api::{ConnectivityError, ConnectivityInfo};
 use crate::ports::{CorosyncView, InterfaceAddress};
 
 /// Three nodes, at version 7.
-const CONF: &str = include_str!("../../../core/src/adopt/tests/single.conf");
+const CONF: &str = include_str!("../../../core/src/plan/adopt/tests/single.conf");
 
 fn host(extra: &serde_json::Value) -> PveHost {
     let mut host = json!({"apiVersion": "pvecm.io/v1alpha1", "kind": "PveHost",

@@ -6,8 +6,8 @@ use std::net::{IpAddr, SocketAddr};
 use ipnet::IpNet;
 use pvecm_core::change::{HostAction, HostEdit};
 use pvecm_core::conf::Config;
-use pvecm_core::host_files::EditRefusal;
-use pvecm_core::link_quality::Limits;
+use pvecm_core::net::host_files::EditRefusal;
+use pvecm_core::net::link_quality::Limits;
 use pvecm_core::node::address::{DEPENDENTS, PATHS, check_dependents};
 
 use super::trust::announce_address;

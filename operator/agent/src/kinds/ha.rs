@@ -4,10 +4,10 @@
 //! A duplicate command is harmless, because the CRM ignores it (facts/pve.md 7).
 
 use pvecm_core::change::Stage;
-use pvecm_core::ha::{Arming, Asked, Ha};
 use pvecm_core::ids::NodeName;
 use pvecm_core::node::failure::CheckFailure;
 use pvecm_core::node::precheck;
+use pvecm_core::pve::ha::{Arming, Asked, Ha};
 
 use crate::ports::{Host, HostError};
 use crate::stage::error::{ActionError, StageError};

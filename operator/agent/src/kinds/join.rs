@@ -1,7 +1,6 @@
 //! Joins a cluster, and rolls a join back.
 
 use pvecm_core::change::Stage;
-use pvecm_core::guest_import::GuestImport;
 use pvecm_core::ids::HostName;
 use pvecm_core::node::failure::CheckFailure;
 use pvecm_core::node::ledger::Pending;
@@ -9,6 +8,7 @@ use pvecm_core::node::precheck::may_form;
 use pvecm_core::node::removal::check_daemons_stopped;
 use pvecm_core::node::verify::{check_applied, needs_joiner};
 use pvecm_core::protocol::Attempt;
+use pvecm_core::pve::guest_import::GuestImport;
 
 use crate::guest_import;
 use crate::guest_import::ImportError;

@@ -15,8 +15,8 @@ use pvecm_core::node::removal::{
     allows_removal, check_all_nodes_online, check_may_archive, check_may_separate, check_may_stop,
     check_no_guests_left, check_standalone, nodelist, refuse_shared,
 };
-use pvecm_core::references::{Reference, ReferenceKind, remove_node};
-use pvecm_core::separation::outlasts_removal;
+use pvecm_core::pve::references::{Reference, ReferenceKind, remove_node};
+use pvecm_core::situation::separation::outlasts_removal;
 
 use super::qdevice::decommission;
 use crate::guest_import;

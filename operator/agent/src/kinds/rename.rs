@@ -5,13 +5,13 @@ use std::future::ready;
 
 use pvecm_core::change::HostAction;
 use pvecm_core::conf::Config;
-use pvecm_core::host_files::{EditRefusal, RENAMING, renaming};
 use pvecm_core::ids::NodeName;
+use pvecm_core::net::host_files::{EditRefusal, RENAMING, renaming};
 use pvecm_core::node::rename::{
     CARRIED_OVER, DEPENDENTS, PATHS, changes, check_dependents, check_resolves, is_locked,
     obstacles,
 };
-use pvecm_core::references::rename_node;
+use pvecm_core::pve::references::rename_node;
 
 use super::remove::edit_references;
 use super::trust;

@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use pvecm_core::drift::HostDrift;
+use pvecm_core::plan::drift::HostDrift;
 use tokio::time::Instant;
 
 /// How long a difference must last before it is reported.

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use pvecm_core::ids::{LinkNumber, NodeId};
-use pvecm_core::link_quality::{LinkClass, LinkWatch};
+use pvecm_core::net::link_quality::{LinkClass, LinkWatch};
 use pvecm_core::node::state::CorosyncView;
 use pvecm_crds::PveHost;
 use pvecm_crds::host::HostLinkFault;

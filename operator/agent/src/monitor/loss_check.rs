@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use pvecm_core::ids::{LinkNumber, NodeId};
-use pvecm_core::link_quality::{Limits, Pings};
+use pvecm_core::net::link_quality::{Limits, Pings};
 use pvecm_crds::host::{HostLinkFault, LinkClass};
 use tokio::time::Instant;
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use pvecm_core::ha::Evacuation;
+use pvecm_core::pve::ha::Evacuation;
 use pvecm_crds::maintenance::{MaintenanceAnswer, MaintenanceTask};
 use tokio::time::Instant;
 
@@ -90,7 +90,7 @@ fn set_ha_mode(host: &Host, name: &str, now: &Evacuation, is_on: bool) -> Option
 
 #[cfg(test)]
 mod tests {
-    use pvecm_core::ha::HaFiles;
+    use pvecm_core::pve::ha::HaFiles;
 
     use super::*;
     use crate::testing::FakeHost;

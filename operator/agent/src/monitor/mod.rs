@@ -15,12 +15,12 @@ mod poll;
 mod running_config;
 mod twin;
 
-use pvecm_core::drift::HostDrift;
 use pvecm_core::health::Problem;
 use pvecm_core::health::host::{HostFacts, findings};
 use pvecm_core::node::conf_file::ConfFile;
 use pvecm_core::node::ledger::{Ledger, Started};
 use pvecm_core::node::state::HostState;
+use pvecm_core::plan::drift::HostDrift;
 use pvecm_crds::PveHost;
 use pvecm_crds::host::GuestWritten;
 use pvecm_crds::host::{HostCatalog, HostHealth, HostLinkFault, HostMeasured};

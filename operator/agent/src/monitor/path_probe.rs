@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use pvecm_core::conf::Config;
 use pvecm_core::ids::LinkNumber;
-use pvecm_core::link_quality::{Limits, LinkClass, Measured};
+use pvecm_core::net::link_quality::{Limits, LinkClass, Measured};
 use pvecm_crds::host::{DuplicateAddress, HostMeasured, MeasuredWay};
 use pvecm_crds::limited;
 

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use pvecm_core::ha::Ha;
+use pvecm_core::pve::ha::Ha;
 
 use crate::env::Env;
 use crate::observe::fingerprint;

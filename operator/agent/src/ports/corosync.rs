@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::error::Error;
 
 use pvecm_core::ids::{LinkNumber, NodeId};
-use pvecm_core::link_quality::Pings;
+use pvecm_core::net::link_quality::Pings;
 use pvecm_core::node::state::{CorosyncView, DeviceState};
 
 use super::error::HostError;

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::io;
 
-use pvecm_core::guest_import::files::{ImportFile, ImportFiles};
 use pvecm_core::protocol::Attempt;
+use pvecm_core::pve::guest_import::files::{ImportFile, ImportFiles};
 
 /// This node's guest configurations, their firewall rules, and the files that they refer to. Paths
 /// are relative to /etc/pve.

@@ -3,8 +3,8 @@
 use std::io;
 
 use futures::future::BoxFuture;
-use pvecm_core::ha::HaFiles;
 use pvecm_core::ids::NodeName;
+use pvecm_core::pve::ha::HaFiles;
 
 use super::error::HostError;
 

@@ -3,7 +3,7 @@
 use std::net::{IpAddr, SocketAddr};
 
 use futures::future::BoxFuture;
-use pvecm_core::link_quality::{Large, Limits, Measured};
+use pvecm_core::net::link_quality::{Large, Limits, Measured};
 
 use super::error::HostError;
 

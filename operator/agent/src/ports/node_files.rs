@@ -7,9 +7,9 @@ use std::net::IpAddr;
 use futures::future::BoxFuture;
 use pvecm_core::change::Tombstone;
 use pvecm_core::ids::NodeName;
-use pvecm_core::node_settings::SettingKind;
-use pvecm_core::references::ReferenceKind;
-use pvecm_core::root_keys::RootKey;
+use pvecm_core::node::root_keys::RootKey;
+use pvecm_core::pve::node_settings::SettingKind;
+use pvecm_core::pve::references::ReferenceKind;
 
 use super::pmxcfs::ConfLock;
 

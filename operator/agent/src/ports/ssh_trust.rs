@@ -5,7 +5,7 @@ use std::io;
 use futures::future::BoxFuture;
 use pvecm_core::ids::Digest;
 use pvecm_core::node::ledger::Arrival;
-use pvecm_core::root_keys::RootKey;
+use pvecm_core::node::root_keys::RootKey;
 
 use super::error::HostError;
 

@@ -6,8 +6,8 @@
 
 use std::collections::BTreeSet;
 
-use pvecm_core::guest_import::GuestImport;
 use pvecm_core::protocol::Attempt;
+use pvecm_core::pve::guest_import::GuestImport;
 
 use super::daemons::stop_pmxcfs_after_corosync;
 use super::error::StageError;

@@ -6,12 +6,12 @@ use std::net::{IpAddr, SocketAddr};
 use std::str::Utf8Error;
 
 use pvecm_core::conf::ConfError;
-use pvecm_core::ha::{Arming, DisarmObstacle, Ha};
-use pvecm_core::host_files::EditRefusal;
 use pvecm_core::ids::{HostName, NodeName};
+use pvecm_core::net::host_files::EditRefusal;
 use pvecm_core::node::boot_check::Idle;
 use pvecm_core::node::failure::CheckFailure;
-use pvecm_core::references::OnlyNode;
+use pvecm_core::pve::ha::{Arming, DisarmObstacle, Ha};
+use pvecm_core::pve::references::OnlyNode;
 
 use super::path_check::PathFault;
 use crate::encryption::SealError;

@@ -9,7 +9,7 @@ use std::fmt;
 use pvecm_core::change::Stage;
 use pvecm_core::conf::{Config, Node};
 use pvecm_core::ids::{LinkNumber, NodeId};
-use pvecm_core::link_quality::UNFIT;
+use pvecm_core::net::link_quality::UNFIT;
 use pvecm_core::node::excluded_nodes;
 use pvecm_core::node::failure::CheckFailure;
 use pvecm_core::node::state::HostState;
@@ -234,7 +234,7 @@ mod tests {
 
     use pvecm_core::change::{ConfText, Course, Risk};
     use pvecm_core::ids::ConfigVersion;
-    use pvecm_core::link_quality::{Large, Limits, Measured};
+    use pvecm_core::net::link_quality::{Large, Limits, Measured};
 
     use super::*;
     use crate::ports::InterfaceAddress;

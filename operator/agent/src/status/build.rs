@@ -3,20 +3,20 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
 
+use pvecm_core::change::feature::Feature;
 use pvecm_core::change::{StageKind, StageResult};
-use pvecm_core::datacenter::DatacenterView;
-use pvecm_core::diagnosis::NodeDirectories;
-use pvecm_core::drift::HostDrift;
-use pvecm_core::feature::Feature;
-use pvecm_core::ha::knows_disarm;
-use pvecm_core::host_files::Settings;
 use pvecm_core::ids::{HostName, NodeName};
-use pvecm_core::join_requirements::{StrayName, stray_names};
+use pvecm_core::net::host_files::Settings;
 use pvecm_core::node::conf_file::ConfFile;
 use pvecm_core::node::inventory::Inventory;
 use pvecm_core::node::ledger::{AskedBy, Last, Ledger};
 use pvecm_core::node::repair::ChangeState;
 use pvecm_core::node::state::{CorosyncView, HostState, InterfaceAddress, StoredCertificate};
+use pvecm_core::plan::drift::HostDrift;
+use pvecm_core::pve::datacenter::DatacenterView;
+use pvecm_core::pve::ha::knows_disarm;
+use pvecm_core::situation::host_faults::NodeDirectories;
+use pvecm_core::situation::join_requirements::{StrayName, stray_names};
 use pvecm_crds::host::{
     AppliedStage, FileView, Files, HostAddress, HostAuthkey, HostCertificate, HostDevice,
     HostDrift as HostDriftStatus, HostHa, HostQuorum, HostSettings, Ledger as LedgerStatus,
@@ -286,7 +286,7 @@ pub(super) fn sealed(ledger: &Ledger, api: &ApiCache) -> Vec<SealedSecret> {
 
 #[cfg(test)]
 mod tests {
-    use pvecm_core::references::ReferenceKind;
+    use pvecm_core::pve::references::ReferenceKind;
 
     use super::*;
     use crate::observe::observe;

@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use pvecm_core::change::StageResult;
-use pvecm_core::drift::HostDrift;
 use pvecm_core::node::boot_check::Idle;
 use pvecm_core::node::ledger::Ledger;
 use pvecm_core::node::state::HostState;
 use pvecm_core::plan::Blocker;
+use pvecm_core::plan::drift::HostDrift;
 use pvecm_core::reason::Reason;
 use pvecm_crds::condition::kind;
 use pvecm_crds::host::{AppliedStage, HostLinkFault, LinkClass};

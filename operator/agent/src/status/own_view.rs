@@ -4,7 +4,7 @@ use pvecm_core::health::{Problem, Scope, diagnose, without_symptoms};
 use pvecm_core::ids::HostName;
 use pvecm_core::node::conf_file::ConfFile;
 use pvecm_core::node::state::HostState;
-use pvecm_core::observed::ObservedCluster;
+use pvecm_core::situation::observed::ObservedCluster;
 use pvecm_crds::convert::{host_health, host_view_or_unreadable};
 use pvecm_crds::host::PveHostStatus;
 use pvecm_crds::{PveHost, PveHostSpec};

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use pvecm_core::conf::{Document, flat};
 use pvecm_core::ids::{LinkNumber, NodeId};
-use pvecm_core::link_quality::Pings;
+use pvecm_core::net::link_quality::Pings;
 
 use super::{FakeHost, Fault, World, failure};
 use crate::ports::{Corosync, CorosyncError, CorosyncView, DeviceState, DiskFile, HostError};

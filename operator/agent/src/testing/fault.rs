@@ -1,6 +1,6 @@
 //! The faults that a test can inject into the in-memory host.
 
-use pvecm_core::references::ReferenceKind;
+use pvecm_core::pve::references::ReferenceKind;
 
 use crate::ports::Source;
 

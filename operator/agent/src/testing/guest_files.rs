@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
-use pvecm_core::guest_import::files::{ImportFile, ImportFiles};
 use pvecm_core::protocol::Attempt;
-use pvecm_core::references::ReferenceKind;
+use pvecm_core::pve::guest_import::files::{ImportFile, ImportFiles};
+use pvecm_core::pve::references::ReferenceKind;
 
 use super::FakeHost;
 use crate::ports::{GuestFiles, NodeFiles, Pmxcfs};

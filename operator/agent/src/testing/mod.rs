@@ -18,15 +18,15 @@ use std::time::{Duration, Instant, SystemTime};
 use futures::FutureExt;
 use futures::future::{BoxFuture, ready};
 use pvecm_core::change::Tombstone;
-use pvecm_core::guest_import::files::ImportFiles;
-use pvecm_core::ha::HaFiles;
 use pvecm_core::ids::{Digest, LinkNumber, NodeId, NodeName};
-use pvecm_core::link_quality::{Measured, Pings};
+use pvecm_core::net::link_quality::{Measured, Pings};
 use pvecm_core::node::boot_check::Idle;
-use pvecm_core::node_settings::SettingKind;
+use pvecm_core::node::root_keys::RootKey;
 use pvecm_core::protocol::Attempt;
-use pvecm_core::references::ReferenceKind;
-use pvecm_core::root_keys::RootKey;
+use pvecm_core::pve::guest_import::files::ImportFiles;
+use pvecm_core::pve::ha::HaFiles;
+use pvecm_core::pve::node_settings::SettingKind;
+use pvecm_core::pve::references::ReferenceKind;
 
 use crate::ports::{
     Arrival, BootTime, Clock, Disk, DiskFile, Host, HostError, InterfaceAddress, LedgerStore,

@@ -3,7 +3,7 @@
 use std::io;
 use std::net::{IpAddr, SocketAddr};
 
-use pvecm_core::host_files::KernelStep;
+use pvecm_core::net::host_files::KernelStep;
 
 use super::{FakeHost, failure};
 use crate::ports::{HostError, HostSettings};

@@ -7,11 +7,11 @@ use clap::ValueEnum;
 use jiff::Timestamp;
 use kube::api::ListParams;
 use kube::{Api, Client, ResourceExt as _};
-use pvecm_core::adopt::{
+use pvecm_core::ids::HostName;
+use pvecm_core::plan::adopt::{
     Adoption, Finding, Kind, adopt, adopt_broken, adopt_with_health, choose, places, read_alone,
 };
-use pvecm_core::ids::HostName;
-use pvecm_core::observed::HostView;
+use pvecm_core::situation::observed::HostView;
 use pvecm_crds::decode::Decoded;
 use pvecm_crds::{PveChange, PveCluster, PveHost, convert, yaml};
 use serde_json::{Value, json};
@@ -308,18 +308,18 @@ fn bare(cluster: &PveCluster) -> anyhow::Result<Value> {
 
 #[cfg(test)]
 mod tests {
-    use pvecm_core::datacenter::DatacenterView;
     use pvecm_core::plan::{State, plan};
+    use pvecm_core::pve::datacenter::DatacenterView;
 
     use super::*;
     use crate::fake;
 
-    const GROWN: &str = include_str!("../../../core/src/adopt/tests/grown.conf");
-    const OLD: &str = include_str!("../../../core/src/adopt/tests/old.conf");
+    const GROWN: &str = include_str!("../../../core/src/plan/adopt/tests/grown.conf");
+    const OLD: &str = include_str!("../../../core/src/plan/adopt/tests/old.conf");
     const ALL: [(&str, &str); 5] = [
-        ("pair", include_str!("../../../core/src/adopt/tests/pair.conf")),
-        ("single", include_str!("../../../core/src/adopt/tests/single.conf")),
-        ("names", include_str!("../../../core/src/adopt/tests/names.conf")),
+        ("pair", include_str!("../../../core/src/plan/adopt/tests/pair.conf")),
+        ("single", include_str!("../../../core/src/plan/adopt/tests/single.conf")),
+        ("names", include_str!("../../../core/src/plan/adopt/tests/names.conf")),
         ("old", OLD),
         ("grown", GROWN),
     ];
@@ -375,7 +375,8 @@ mod tests {
             let written: PveCluster = yaml::read(&import.as_yaml().unwrap()).unwrap();
             assert_eq!(written.spec.cluster_name.as_deref(), Some(name));
             let desired = convert::desired(&written).unwrap();
-            let observed = pvecm_core::observed::ObservedCluster { hosts, ..Default::default() };
+            let observed =
+                pvecm_core::situation::observed::ObservedCluster { hosts, ..Default::default() };
             let report = plan(&desired, &observed).report;
             assert_eq!(report.state, State::Settled, "{name}: {}", report.sentence);
         }
@@ -392,7 +393,8 @@ mod tests {
             let yaml = import.as_yaml().unwrap();
             let written: PveCluster = yaml::read(&yaml).unwrap();
             let desired = convert::desired(&written).unwrap();
-            let observed = pvecm_core::observed::ObservedCluster { hosts, ..Default::default() };
+            let observed =
+                pvecm_core::situation::observed::ObservedCluster { hosts, ..Default::default() };
             let report = plan(&desired, &observed).report;
             assert_eq!(report.state, State::Settled, "{}", report.sentence);
             (yaml, serde_json::to_value(written.spec).unwrap())

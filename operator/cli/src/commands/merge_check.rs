@@ -3,10 +3,10 @@
 use anyhow::{Context as _, bail, ensure};
 use jiff::Timestamp;
 use kube::{Api, Client, ResourceExt as _};
-use pvecm_core::catalog::{
+use pvecm_core::situation::catalog::{
     CatalogReport, Conflict, HostCatalog, HostComparison, Node, compare_clusters,
 };
-use pvecm_core::observed::HostView;
+use pvecm_core::situation::observed::HostView;
 use pvecm_crds::convert::{host_catalog, host_view};
 use pvecm_crds::decode::Decoded;
 use pvecm_crds::{PveCluster, PveHost};

@@ -10,9 +10,9 @@ use std::time::Duration;
 
 use jiff::{SignedDuration, Timestamp};
 use kube::{Client, ResourceExt as _};
+use pvecm_core::conf::quorum::is_quorate;
 use pvecm_core::conf::{Config, Quorum};
-use pvecm_core::desired::DesiredCluster;
-use pvecm_core::quorum::is_quorate;
+use pvecm_core::situation::desired::DesiredCluster;
 use pvecm_crds::change::{Plan, Risk};
 use pvecm_crds::condition::kind;
 use pvecm_crds::host::AbsenceKind;

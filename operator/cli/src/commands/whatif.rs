@@ -9,8 +9,8 @@ use anyhow::{Context as _, ensure};
 use clap::ArgGroup;
 use kube::ResourceExt as _;
 use pvecm_core::conf::Document;
-use pvecm_core::ha::HaState;
-use pvecm_core::observed::{Claim, HostView, ObservedCluster};
+use pvecm_core::pve::ha::HaState;
+use pvecm_core::situation::observed::{Claim, HostView, ObservedCluster};
 use pvecm_core::whatif::{
     Asked, Event, Faults, NoBaseline, Outcome, Part, SplitBrain, VoteModel, pairs,
     quorate_partition, singles,

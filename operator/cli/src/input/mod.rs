@@ -21,7 +21,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use anyhow::{Context as _, Result, anyhow, bail, ensure};
 use kube::config::Kubeconfig;
 use pvecm_core::conf::Document;
-use pvecm_core::encoding::Encoding;
+use pvecm_core::conf::encoding::Encoding;
 
 pub use manifest::{Invalid, Manifests, Object};
 pub use validate::Validator;

@@ -1,11 +1,11 @@
 //! The changes that follow the next one, as `plan` shows them.
 
 use pvecm_core::change::Stage;
-use pvecm_core::desired::DesiredCluster;
-use pvecm_core::observed::ObservedCluster;
 use pvecm_core::plan::{Forecast, forecast_with_catalogs};
 use pvecm_core::rollout::PlanCache;
 use pvecm_core::rollout::approval::{Interruption, need_of_plan};
+use pvecm_core::situation::desired::DesiredCluster;
+use pvecm_core::situation::observed::ObservedCluster;
 
 use super::plan_output::{LaterChange, PlanSource, PlanView, RemainingWork};
 

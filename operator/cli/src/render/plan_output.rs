@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 
 use pvecm_core::change::{Action, Parent, Risk, Stage};
-use pvecm_core::datacenter::{DatacenterWrite, Traffic, Transfer};
 use pvecm_core::ids::{Digest, Fingerprint, HostName};
-use pvecm_core::observed::ObservedCluster;
+use pvecm_core::pve::datacenter::{DatacenterWrite, Traffic, Transfer};
 use pvecm_core::reason::Reason;
 use pvecm_core::rollout::approval::{Interruption, Need};
+use pvecm_core::situation::observed::ObservedCluster;
 use serde::Serialize;
 
 use crate::render::diff::unified;

@@ -5,14 +5,14 @@ use std::net::IpAddr;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::ResourceExt as _;
 use pvecm_core::conf::Config;
-use pvecm_core::desired::DesiredCluster;
 use pvecm_core::ids::Digest;
-use pvecm_core::observed::{HostView, ObservedCluster};
 use pvecm_core::plan::name_warnings;
-use pvecm_core::qdevice::{Authority, DesiredDevice, DeviceWish, SecretView, Voter};
 use pvecm_core::reason::Reason;
 use pvecm_core::rollout::approval::{need_of_change, need_of_plan};
 use pvecm_core::rollout::{ClusterState, Decision, Effect, OpenChange, PlanCache, decide};
+use pvecm_core::situation::desired::DesiredCluster;
+use pvecm_core::situation::observed::{HostView, ObservedCluster};
+use pvecm_core::situation::qdevice::{Authority, DesiredDevice, DeviceWish, SecretView, Voter};
 use pvecm_crds::condition::kind;
 use pvecm_crds::{PveChange, PveCluster, convert};
 

@@ -1,7 +1,7 @@
 //! datacenter.cfg and the property strings in it.
 
-use pvecm_core::datacenter::edit::{remove, set_network, set_type};
-use pvecm_core::datacenter::{Document, Traffic, Transfer, TransferType, lint};
+use pvecm_core::pve::datacenter::edit::{remove, set_network, set_type};
+use pvecm_core::pve::datacenter::{Document, Traffic, Transfer, TransferType, lint};
 
 use crate::is_within;
 

@@ -9,11 +9,11 @@ use super::host_action::HostAction;
 use super::kind::Kind;
 use super::repair_action::RepairAction;
 use super::tombstone::Tombstone;
-use crate::datacenter::DatacenterWrite;
-use crate::feature::Feature;
-use crate::guest_import::GuestImport;
+use crate::change::feature::Feature;
 use crate::ids::{ClusterName, Digest, HostName, NodeId, NodeName};
-use crate::references::Reference;
+use crate::pve::datacenter::DatacenterWrite;
+use crate::pve::guest_import::GuestImport;
+use crate::pve::references::Reference;
 
 /// An action of one host in a stage. Every action is idempotent and detects that it is already
 /// done.

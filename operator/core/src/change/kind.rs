@@ -1,6 +1,6 @@
 //! The list of all kinds of change.
 
-use crate::feature::Feature;
+use crate::change::feature::Feature;
 
 macro_rules! kinds {
     ($($kind:ident,)+) => {

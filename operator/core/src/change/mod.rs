@@ -7,6 +7,8 @@
 
 mod action;
 mod classify;
+pub mod counters;
+pub mod feature;
 mod host_action;
 mod kind;
 mod plan;

@@ -9,12 +9,12 @@ use super::host_action::HostAction;
 use super::probe::Probe;
 use super::repair_action::RepairAction;
 use super::tombstone::Tombstone;
+use crate::change::feature::Feature;
 use crate::conf::Config;
-use crate::datacenter::DatacenterWrite;
-use crate::feature::Feature;
-use crate::guest_import::GuestImport;
 use crate::ids::{ConfigVersion, Digest, HostName, LinkNumber, NodeId};
-use crate::link_quality::Limits;
+use crate::net::link_quality::Limits;
+use crate::pve::datacenter::DatacenterWrite;
+use crate::pve::guest_import::GuestImport;
 
 /// The contents of corosync.conf, with the version and the digest that identify them.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

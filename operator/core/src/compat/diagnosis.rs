@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use crate::diagnosis::{NodeDirectories, QdeviceFault};
 use crate::ids::NodeName;
-use crate::qdevice::DeviceView;
+use crate::situation::host_faults::{NodeDirectories, QdeviceFault};
+use crate::situation::qdevice::DeviceView;
 
 /// A problem. Its `Display` names the repair.
 #[deprecated(note = "use `health::diagnose`")]

@@ -15,8 +15,8 @@ use super::options::{
 use super::values::{
     ConfError, bad_value, first_version_for_pmxcfs, from_text, plain, plain_number, text,
 };
+use crate::conf::quorum::{Votes, expected};
 use crate::ids::{ClusterName, ConfigVersion, LinkNumber, NodeId, NodeName};
-use crate::quorum::{Votes, expected};
 
 /// The part of a corosync.conf that the operator manages.
 ///

@@ -8,7 +8,7 @@ use std::ops::Range;
 
 use super::reader::{Mark, Place, Read, Reader};
 use super::scan::{Problem, Rare};
-use crate::text::lines;
+use crate::conf::text::lines;
 
 /// A corosync.conf, kept byte for byte.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -11,7 +11,7 @@ use super::defaults::{
 };
 use super::dialect::Dialect;
 use super::settings::{NodeSettings, Settings};
-use crate::quorum::{expected_in_force, needed_by};
+use crate::conf::quorum::{expected_in_force, needed_by};
 
 /// Clamps a number to the 32 bits that corosync stores it in.
 pub(super) fn u32_of(number: u64) -> u32 {

@@ -9,6 +9,7 @@
 //!   convert it to knet, even if [`Config`] rejects it.
 //! - [`diff`](mod@diff): the changes between two files, and the effect of a reload.
 //! - [`keys`]: all known keys, their valid values, and how a change takes effect.
+//! - [`quorum`]: the arithmetic of votes.
 //! - [`flat`](flat()): the keys of a file or of a running daemon, under common names.
 //! - [`running_values`] and [`changed_values`]: the cmap keys that show that a configuration is
 //!   active.
@@ -29,7 +30,9 @@ mod document;
 mod duplicate_addresses;
 pub mod edit;
 mod effective;
+pub mod encoding;
 mod flat;
+pub(crate) mod host_drift;
 pub mod keys;
 mod link_additions;
 pub mod lint;
@@ -38,10 +41,13 @@ mod old_transports;
 mod options;
 pub mod overview;
 mod patch;
+pub mod quorum;
 mod reader;
 mod running;
 mod scan;
 mod settings;
+pub(crate) mod stall;
+pub(crate) mod text;
 mod validation_errors;
 mod values;
 

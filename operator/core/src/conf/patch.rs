@@ -9,7 +9,7 @@ use memchr::memrchr;
 
 use super::document::{Document, SectionView};
 use super::reader::{Mark, Moved, Place, Reader};
-use crate::text::{Spliced, Splices, line_end};
+use crate::conf::text::{Spliced, Splices, line_end};
 
 /// Changes of a document, collected first and made in one pass.
 #[derive(Debug)]

@@ -6,7 +6,7 @@
 use std::ops::Range;
 
 use super::scan::{Line, Problem, ProblemKind, is_storable, scan};
-use crate::text::lines;
+use crate::conf::text::lines;
 
 /// The shortest and longest name that cmap stores (measured with corosync 3.1.7).
 const SHORTEST_PATH: usize = 3;

@@ -5,22 +5,24 @@
 //! outage that it prevents, and a [`Refusal`] reports which one failed. Guards never repair a plan.
 //! They refuse it as a whole.
 //!
-//! Each kind of change has its guards in `kinds`, and the others are in `guarding`.
+//! Each kind of change has its guards in `kinds`, and the others are in `kinds::common::guard`.
 
 #[cfg(test)]
 mod tests;
 
-pub use crate::guarding::refusal::Refusal;
+pub use crate::reason::refusal::Refusal;
 
 use crate::change::{Kind, Plan, Proposed, Proven, Stage};
-use crate::desired::DesiredCluster;
-use crate::guarding::input::GuardInput;
-use crate::guarding::{actions, away_nodes, config, hosts, lint, quorum_options, votes};
+use crate::kinds::common::guard::input::GuardInput;
+use crate::kinds::common::guard::{
+    actions, away_nodes, config, hosts, lint, quorum_options, votes,
+};
 use crate::kinds::definition::{ArmedHa, Guard, guards};
 use crate::kinds::ha;
 use crate::kinds::list::definition;
-use crate::observed::ObservedCluster;
-use crate::removed_nodes::{in_effect, leaving};
+use crate::situation::desired::DesiredCluster;
+use crate::situation::observed::ObservedCluster;
+use crate::situation::removed_nodes::{in_effect, leaving};
 
 /// Runs all guards on a plan. Returns the verified plan, or the first guard's refusal.
 pub fn guard(

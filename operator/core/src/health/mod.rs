@@ -5,18 +5,14 @@
 //! holds a problem back until it has lasted, and [`notify`] decides what to send.
 
 mod cluster;
-mod code;
 pub mod host;
 pub mod notify;
 mod onsets;
-mod problem;
-mod report;
-pub(crate) mod symptoms;
 #[cfg(test)]
 mod tests;
 
+pub use crate::reason::code::{Code, Effect, Severity};
+pub use crate::situation::host_health::{HostHealth, Outages, PathTest};
+pub use crate::situation::problem::{Problem, Subject, without_symptoms};
 pub use cluster::{Scope, WaitingRepair, diagnose};
-pub use code::{Code, Effect, Severity};
 pub use onsets::Onsets;
-pub use problem::{Problem, Subject, without_symptoms};
-pub use report::{HostHealth, Outages, PathTest};

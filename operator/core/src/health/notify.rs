@@ -8,11 +8,11 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::code::{Code, Effect, Severity};
 use super::onsets::Onsets;
-use super::problem::Problem;
 use crate::node::ledger::notifications::Entry;
 pub use crate::node::ledger::notifications::{Journal, Settings};
+use crate::reason::code::{Code, Effect, Severity};
+use crate::situation::problem::Problem;
 
 const QUORUM: &str = "quorum";
 /// HA resets a host a minute after it has lost quorum. A restart of corosync is shorter than this.

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::code::Severity;
-use super::problem::Problem;
+use crate::reason::code::Severity;
+use crate::situation::problem::Problem;
 
 /// When each of the current states was first seen, by key. Times are on any monotonic clock.
 #[derive(Debug, Clone, Default)]

@@ -3,12 +3,12 @@
 use super::need::Need;
 use crate::change::{Action, Risk, Stage};
 use crate::conf::Config;
-use crate::guarding::config::check_returns_to_previous;
-use crate::guarding::input::{GuardInput, Step};
-use crate::guarding::refusal::Refusal;
 use crate::health::{Code, Effect};
+use crate::kinds::common::guard::config::check_returns_to_previous;
+use crate::kinds::common::guard::input::{GuardInput, Step};
 use crate::node::state::CorosyncView;
 use crate::node::verify::reload_must_stay;
+use crate::reason::refusal::Refusal;
 
 pub(crate) struct Definition {
     /// The lowest risk that a stage with its decisive action may declare.

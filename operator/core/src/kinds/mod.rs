@@ -1,9 +1,10 @@
 //! One folder for each kind of change: its definition in `mod.rs`, its planner, its `guard`, and the
-//! checks of a `host`. A guard never imports a planner.
+//! checks of a `host`. A guard never imports a planner. `common` has what all kinds share.
 
 pub(crate) mod address;
 pub(crate) mod authkey;
 pub(crate) mod checks;
+pub(crate) mod common;
 pub(crate) mod datacenter;
 pub(crate) mod definition;
 pub(crate) mod detach;

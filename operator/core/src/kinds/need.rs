@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::desired::MaxRisk;
+use crate::situation::desired::MaxRisk;
 
 /// Why a change needs approval.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -2,7 +2,7 @@
 
 use super::definition::{Guard, guards};
 use super::{remove, restart};
-use crate::guarding::{actions, away_nodes, hosts, votes};
+use crate::kinds::common::guard::{actions, away_nodes, hosts, votes};
 
 /// The nodelist stays as it is, whichever nodes are away, dead or missing from the spec. The hosts
 /// differ or lack quorum, so the repair's own guard checks their state and prescribes their actions.

@@ -8,10 +8,10 @@ use ipnet::IpNet;
 
 use super::violation::Violation;
 use crate::conf::ConfError;
-use crate::datacenter::{Traffic, WriteError};
 use crate::ids::{ConfigVersion, HostName, LinkNumber, NodeId, NodeName};
-use crate::node_settings::NodeSetting;
-use crate::references::ReferenceKind;
+use crate::pve::datacenter::{Traffic, WriteError};
+use crate::pve::node_settings::NodeSetting;
+use crate::pve::references::ReferenceKind;
 
 /// A file that stages write.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
-use crate::guest_import::storage::Storage;
-use crate::node_settings::NodeSetting;
-use crate::references::Reference;
+use crate::pve::guest_import::storage::Storage;
+use crate::pve::node_settings::NodeSetting;
+use crate::pve::references::Reference;
 
 /// The parts of /etc/pve that belong to one node.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

@@ -14,6 +14,7 @@ pub mod inventory;
 pub mod ledger;
 pub mod precheck;
 pub mod repair;
+pub mod root_keys;
 pub mod running_config;
 pub mod select;
 pub mod state;

@@ -8,8 +8,8 @@ use super::state::{CorosyncView, HostState};
 use super::verify::runs;
 use crate::change::{Parent, Probe, Risk, Stage};
 use crate::conf::Config;
-use crate::ha::Ha;
 use crate::ids::{HostName, LinkNumber};
+use crate::pve::ha::Ha;
 
 pub use crate::kinds::checks::{check_member, check_still_prepared, verify_stage};
 

@@ -9,9 +9,9 @@ use super::conf_file::ConfFile;
 use super::failure::CheckFailure;
 use super::state::{CorosyncView, HostState};
 use crate::change::ConfText;
+use crate::conf::host_drift::{CmapMatch, compare_with_cmap};
 use crate::conf::lint::{Effect, Reader, lint};
 use crate::conf::{Config, Document, Node, edit, flat_cmap, running_values};
-use crate::host_drift::{CmapMatch, compare_with_cmap};
 use crate::ids::ConfigVersion;
 
 /// Returns the file that corosync runs. `earlier` has the files that it ran before, newest first.

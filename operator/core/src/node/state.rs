@@ -7,11 +7,11 @@ use std::sync::Arc;
 use super::conf_file::ConfFile;
 use super::inventory::Inventory;
 use crate::conf::{TRANSPORT, Transport, WAIT_FOR_ALL, values_at_start};
-use crate::diagnosis::NodeDirectories;
-use crate::drift::{HostDrift, Places, of_host};
-use crate::ha::Ha;
 use crate::ids::{ConfigVersion, Digest, Fingerprint, LinkNumber, NodeId};
 use crate::node::boot_check::Idle;
+use crate::plan::drift::{HostDrift, Places, of_host};
+use crate::pve::ha::Ha;
+use crate::situation::host_faults::NodeDirectories;
 
 /// The cmap key that corosync-qdevice needs in order to start.
 pub const QDEVICE_MODEL: &str = "quorum.device.model";
@@ -315,7 +315,7 @@ mod tests {
 
     #[test]
     fn records_that_corosync_started_with_wait_for_all() {
-        let text = include_str!("../adopt/tests/single.conf");
+        let text = include_str!("../plan/adopt/tests/single.conf");
         let values = [("totem.config_version", "7"), (WAIT_FOR_ALL, "1")];
         let values = values.map(|(key, value)| (key.to_owned(), value.to_owned()));
         let corosync = CorosyncView { values: Arc::new(values.into()), ..CorosyncView::default() };

@@ -4,10 +4,10 @@ use super::failure::{CheckFailure, ManagedFile};
 use super::ledger::Pending;
 use super::state::{CorosyncView, HostState};
 use crate::change::{ConfText, Probe, Stage, StageKind};
+use crate::conf::quorum;
 use crate::conf::{Config, Node};
 use crate::ids::{ConfigVersion, LinkNumber, NodeId};
 use crate::protocol::WhichConfig;
-use crate::quorum;
 
 pub use crate::kinds::authkey::host::AuthkeyProof;
 pub use crate::kinds::checks::{current_file, has_taken_effect, must_stay};

@@ -7,14 +7,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::change::ConfText;
 use crate::conf::{Config, Document, LINK_MODE};
-use crate::desired::DesiredCluster;
+use crate::kinds::common::plan::baseline::{Baseline, Member, MemberState};
+use crate::kinds::common::plan::context::PlanContext;
+use crate::kinds::common::plan::managed_keys::{ManagedKeys, node_key};
 use crate::kinds::qdevice;
 use crate::kinds::reload::{links, logging, totem, votes};
 use crate::kinds::restart::{full_restart, rolling_restart};
-use crate::observed::ObservedCluster;
-use crate::planning::baseline::{Baseline, Member, MemberState};
-use crate::planning::context::PlanContext;
-use crate::planning::managed_keys::{ManagedKeys, node_key};
+use crate::situation::desired::DesiredCluster;
+use crate::situation::observed::ObservedCluster;
 
 /// Returns the keys in which a configuration differs from the spec. Empty if it cannot be parsed.
 #[must_use]

@@ -9,15 +9,15 @@ use std::borrow::Cow;
 use super::next::{Next, decide};
 use super::pending::Motive;
 use super::projection;
-use crate::catalog::Catalogs;
 use crate::change::{Action, Plan, Proposed, Stage};
-use crate::desired::DesiredCluster;
 use crate::guard::guard;
-use crate::host_setup::HostSetup;
 use crate::kinds::join::review::JoinReview;
-use crate::observed::ObservedCluster;
-use crate::planning::report::{Blocker, Class, Obstacle, Report};
-use crate::removed_nodes::in_effect;
+use crate::reason::obstacle::{Blocker, Class, Obstacle, Report};
+use crate::situation::catalog::Catalogs;
+use crate::situation::desired::DesiredCluster;
+use crate::situation::host_setup::HostSetup;
+use crate::situation::observed::ObservedCluster;
+use crate::situation::removed_nodes::in_effect;
 
 /// Bounds the loop. A cluster has at most 64 nodes, and each takes one change to leave or to join.
 const MOST_CHANGES: usize = 256;

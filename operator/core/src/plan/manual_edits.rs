@@ -8,10 +8,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::differing_keys::wishes;
 use crate::change::ConfText;
 use crate::conf::{Document, Flat, flat};
-use crate::datacenter::{Traffic, TransferWish};
-use crate::desired::DesiredCluster;
 use crate::ids::Digest;
-use crate::observed::ObservedCluster;
+use crate::pve::datacenter::{Traffic, TransferWish};
+use crate::situation::desired::DesiredCluster;
+use crate::situation::observed::ObservedCluster;
 
 /// Returns whether every difference between this configuration and the spec is a manual edit since
 /// the last change, so that a plan would only revert edits. Returns false if there is no

@@ -3,12 +3,12 @@
 
 use std::collections::BTreeMap;
 
-use crate::catalog::Catalogs;
 use crate::change::{Kind, Plan, Proposed};
-use crate::health::symptoms::Symptoms;
 use crate::ids::HostName;
-use crate::observed::ObservedCluster;
-use crate::planning::report::{Cause, Obstacle};
+use crate::reason::obstacle::{Cause, Obstacle};
+use crate::situation::catalog::Catalogs;
+use crate::situation::observed::ObservedCluster;
+use crate::situation::symptoms::Symptoms;
 
 type Written = BTreeMap<u32, i64>;
 

@@ -15,9 +15,11 @@
 //! Where to read next:
 //! - the choice: `next` (repairs first), `pending` (the order above), `forecast` (plans all
 //!   remaining changes), `projection` (the state after a plan);
-//! - the planners: `crate::kinds`, and what they share in `crate::planning`.
+//! - the planners: `crate::kinds`, and what they share in `crate::kinds::common::plan`.
 
+pub mod adopt;
 mod differing_keys;
+pub mod drift;
 mod forecast;
 pub(crate) mod manual_edits;
 mod merge_review;
@@ -28,28 +30,28 @@ mod projection;
 #[cfg(test)]
 pub(crate) mod tests;
 
-pub use crate::health::symptoms::Symptoms;
-pub use crate::planning::managed_keys::{ManagedKeys, is_managed};
-pub use crate::planning::name_resolution::name_warnings;
-pub use crate::planning::report::{Blocker, Cause, Class, Report, State};
+pub use crate::kinds::common::plan::managed_keys::{ManagedKeys, is_managed};
+pub use crate::kinds::common::plan::name_resolution::name_warnings;
+pub use crate::reason::obstacle::{Blocker, Cause, Class, Report, State};
+pub use crate::situation::symptoms::Symptoms;
 pub use differing_keys::wishes;
 pub use forecast::{Forecast, forecast, forecast_with_catalogs};
 
-use crate::catalog::Catalogs;
 use crate::change::{Plan, Proposed};
-use crate::desired::DesiredCluster;
-use crate::host_setup::HostSetup;
+use crate::kinds::common::plan::baseline::{away_nodes, host_list};
+use crate::kinds::common::plan::preflight;
+use crate::kinds::common::plan::{baseline, corosync_build, quorum_options};
 use crate::kinds::datacenter;
 use crate::kinds::join::guest_import;
 use crate::kinds::join::review::JoinReview;
 use crate::kinds::qdevice;
 use crate::kinds::reload::links::shared_nic;
-use crate::observed::ObservedCluster;
-use crate::planning::baseline::{away_nodes, host_list};
-use crate::planning::preflight;
-use crate::planning::report::Obstacle;
-use crate::planning::{baseline, corosync_build, quorum_options};
-use crate::removed_nodes::in_effect;
+use crate::reason::obstacle::Obstacle;
+use crate::situation::catalog::Catalogs;
+use crate::situation::desired::DesiredCluster;
+use crate::situation::host_setup::HostSetup;
+use crate::situation::observed::ObservedCluster;
+use crate::situation::removed_nodes::in_effect;
 use next::{Next, decide, decide_with_repairs};
 
 #[allow(deprecated, reason = "keeps the paths of the first release")]

@@ -3,20 +3,20 @@
 use super::pending;
 use super::pending::Motive;
 use crate::change::{Plan, Proposed, Stage};
-use crate::desired::{DesiredCluster, Drift};
 use crate::health::Code;
-use crate::health::symptoms::Symptoms;
-use crate::host_setup::HostSetup;
+use crate::kinds::common::plan::baseline::{MemberState, StartingState, away_nodes};
+use crate::kinds::common::plan::context::PlanContext;
+use crate::kinds::common::plan::{baseline, preflight, transport};
 use crate::kinds::{
     address, authkey, detach, form, ha, join, pmxcfs, qdevice, recover, refresh, rejoin, remove,
     rename, rescue, restore, reunite, trust,
 };
-use crate::observed::ObservedCluster;
-use crate::planning::baseline::{MemberState, StartingState, away_nodes};
-use crate::planning::context::PlanContext;
-use crate::planning::report::{Blocker, Cause, Obstacle};
-use crate::planning::{baseline, preflight, transport};
-use crate::removed_nodes::leaving;
+use crate::reason::obstacle::{Blocker, Cause, Obstacle};
+use crate::situation::desired::{DesiredCluster, Drift};
+use crate::situation::host_setup::HostSetup;
+use crate::situation::observed::ObservedCluster;
+use crate::situation::removed_nodes::leaving;
+use crate::situation::symptoms::Symptoms;
 
 /// A plan and the summaries of the changes after it.
 pub(super) struct Next {

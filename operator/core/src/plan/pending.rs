@@ -5,17 +5,17 @@ use std::collections::BTreeSet;
 
 use super::manual_edits::{is_only_edited, only_edited};
 use crate::change::{Plan, Proposed};
+use crate::conf::quorum::Votes;
 use crate::conf::{LoggingOptions, TotemOptions};
-use crate::datacenter::Traffic;
-use crate::desired::DesiredNode;
+use crate::kinds::common::plan::baseline::{Baseline, Member, away_nodes};
+use crate::kinds::common::plan::context::PlanContext;
+use crate::kinds::common::plan::{corosync_build, transport};
 use crate::kinds::reload::{links, logging, obsolete_keys, totem, votes};
 use crate::kinds::restart::{full_restart, rolling_restart};
 use crate::kinds::{authkey, datacenter, join, qdevice, remove};
-use crate::planning::baseline::{Baseline, Member, away_nodes};
-use crate::planning::context::PlanContext;
-use crate::planning::report::Obstacle;
-use crate::planning::{corosync_build, transport};
-use crate::quorum::Votes;
+use crate::pve::datacenter::Traffic;
+use crate::reason::obstacle::Obstacle;
+use crate::situation::desired::DesiredNode;
 
 /// One difference, which gets a plan of its own.
 #[derive(Debug)]

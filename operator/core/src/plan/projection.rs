@@ -8,15 +8,17 @@ use std::collections::BTreeSet;
 
 use crate::change::{Action, ConfText, HostEdit, Probe, RepairAction, Stage, StageKind};
 use crate::conf::{Config, values_at_start};
-use crate::datacenter::{DatacenterView, DatacenterWrite};
-use crate::desired::DesiredCluster;
-use crate::guest_import::storage;
-use crate::ha::HaState;
-use crate::host_setup::HostSetup;
 use crate::ids::{Digest, Fingerprint, HostName, NodeId, NodeName};
-use crate::inventory::InventoryState;
-use crate::observed::{FileView, HostView, KeyView, ObservedCluster};
-use crate::qdevice::{Authority, CertificateView, DeviceView, SecretView, StagedCertificateView};
+use crate::pve::datacenter::{DatacenterView, DatacenterWrite};
+use crate::pve::guest_import::storage;
+use crate::pve::ha::HaState;
+use crate::pve::inventory::InventoryState;
+use crate::situation::desired::DesiredCluster;
+use crate::situation::host_setup::HostSetup;
+use crate::situation::observed::{FileView, HostView, KeyView, ObservedCluster};
+use crate::situation::qdevice::{
+    Authority, CertificateView, DeviceView, SecretView, StagedCertificateView,
+};
 
 /// Applies confirmed stages to the hosts' reports.
 pub(super) fn apply(observed: &mut ObservedCluster, stages: &[Stage]) {

@@ -1,8 +1,8 @@
 //! The help text for each reason why no change can be planned (blocker). The behaviour of hosts and
 //! corosync is documented in corosync.md and pmxcfs.md.
 
+use super::obstacle::Blocker;
 use super::page::pages;
-use crate::plan::Blocker;
 
 pages! { Blocker:
     HostMissing {

@@ -1,7 +1,7 @@
 //! The help text for each reason not to plan that no blocker names.
 
+use super::obstacle::Cause;
 use super::page::pages;
-use crate::plan::Cause;
 
 pages! { Cause:
     EditsNotAllowed {

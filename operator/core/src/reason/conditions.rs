@@ -2,9 +2,9 @@
 
 use std::fmt;
 
+use super::obstacle::Blocker;
 use super::page::Page;
-use crate::guard::Refusal;
-use crate::plan::Blocker;
+use super::refusal::Refusal;
 
 /// The reason of a [`Refusal`], without its details.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -2,7 +2,7 @@
 //! a bug in the planner.
 
 use super::page::pages;
-use crate::guard::Refusal;
+use super::refusal::Refusal;
 
 pages! { Refusal:
     EmptyPlan {

@@ -6,9 +6,12 @@
 
 mod blockers;
 mod causes;
+pub(crate) mod code;
 mod conditions;
 mod guards;
+pub(crate) mod obstacle;
 mod page;
+pub(crate) mod refusal;
 mod symptoms;
 
 pub use conditions::{GuardReason, Reason};

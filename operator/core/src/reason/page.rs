@@ -2,8 +2,8 @@
 
 use serde::Serialize;
 
-use crate::guard::Refusal;
-use crate::plan::{Blocker, Cause};
+use super::obstacle::{Blocker, Cause};
+use super::refusal::Refusal;
 
 /// The help text for one reason.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]

@@ -1,7 +1,7 @@
 //! The reasons that say no more than the list of problems does.
 
 use super::conditions::Reason;
-use crate::plan::Blocker;
+use super::obstacle::Blocker;
 
 /// The health checks report each of these faults with its cause. No [`crate::plan::Cause`] belongs
 /// here, because each of those asks for a decision that no problem mentions.

@@ -16,7 +16,7 @@ use crate::change::{Action, Risk, Stage};
 use crate::ids::{Digest, HostName};
 use crate::kinds::definition::ArmedHa;
 use crate::kinds::list::definition;
-use crate::observed::{Claim, HostView};
+use crate::situation::observed::{Claim, HostView};
 
 /// The inputs for deciding a change's next step, other than the change itself.
 #[derive(Debug, Clone, Copy)]

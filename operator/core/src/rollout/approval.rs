@@ -10,12 +10,12 @@ use serde::{Deserialize, Serialize};
 
 use super::state::OpenChange;
 use crate::change::{Action, Risk, Stage};
-use crate::desired::{Approval, MaxRisk, Rollout};
 use crate::ids::HostName;
 use crate::kinds::definition::Interrupts;
 use crate::kinds::list::definition;
-use crate::observed::ObservedCluster;
-use crate::watchdog::endangers_return;
+use crate::situation::desired::{Approval, MaxRisk, Rollout};
+use crate::situation::observed::ObservedCluster;
+use crate::situation::watchdog::endangers_return;
 
 pub use crate::kinds::need::Need;
 
@@ -292,8 +292,8 @@ mod tests {
 
     use super::*;
     use crate::change::{ConfText, Course};
-    use crate::desired::{Drift, HighAvailability, Removal};
     use crate::ids::{ConfigVersion, NodeId};
+    use crate::situation::desired::{Drift, HighAvailability, Removal};
 
     const RISKS: [Risk; 5] =
         [Risk::Live, Risk::NodeRestart, Risk::Outage, Risk::Recovery, Risk::Dissolution];

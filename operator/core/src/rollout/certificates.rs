@@ -8,8 +8,8 @@ use super::state::{ClusterState, OpenChange, Witness};
 use super::wait::CertificateWait;
 use crate::change::Stage;
 use crate::ids::{Digest, HostName};
-use crate::observed::HostView;
-use crate::qdevice::{SecretView, StagedCertificateView};
+use crate::situation::observed::HostView;
+use crate::situation::qdevice::{SecretView, StagedCertificateView};
 
 /// The state of a host's next certificate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

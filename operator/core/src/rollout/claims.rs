@@ -7,8 +7,8 @@ use super::state::{ClusterRecord, ClusterState, Deletion, HostRecord};
 use crate::change::StageResult;
 use crate::conf::Config;
 use crate::ids::HostName;
-use crate::observed::{Claim, HostView};
-use crate::removed_nodes::{
+use crate::situation::observed::{Claim, HostView};
+use crate::situation::removed_nodes::{
     awaits_cleanup, is_listed, is_off_and_unlisted, was_dead, was_removed_by_operator,
 };
 

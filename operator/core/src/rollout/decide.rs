@@ -17,12 +17,12 @@ use super::wait::{StageWait, Unready};
 use super::witness::witness_registration;
 use super::{approval, certificates, claims, handoff, progress, retry};
 use crate::change::{Plan, Risk, Stage, StageResult};
-use crate::desired::{DesiredCluster, HighAvailability};
 use crate::guard::{Refusal, guard};
 use crate::kinds::remove::cleans_manual_removal;
 use crate::kinds::rescue::host::may_interrupt;
-use crate::observed::HostView;
 use crate::plan::{Blocker, Class, Planned, Report, State};
+use crate::situation::desired::{DesiredCluster, HighAvailability};
+use crate::situation::observed::HostView;
 
 /// The number of changes to keep per cluster.
 const HISTORY_LIMIT: usize = 20;

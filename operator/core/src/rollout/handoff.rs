@@ -12,7 +12,7 @@ use super::effect::Handoff;
 use super::state::{ClusterState, HostRecord, OpenChange, Relayed};
 use crate::change::{Action, Stage};
 use crate::ids::HostName;
-use crate::qdevice::SecretView;
+use crate::situation::qdevice::SecretView;
 
 /// Returns the data that the open change should contain, if it differs from the current data.
 pub(super) fn update(change: &OpenChange, state: &ClusterState) -> Option<Handoff> {

@@ -14,7 +14,7 @@ use super::state::OpenChange;
 use super::wait::HostWait;
 use crate::change::{ConfText, Stage, StageKind, StageResult};
 use crate::ids::HostName;
-use crate::observed::HostView;
+use crate::situation::observed::HostView;
 
 /// The progress of the current stage across all hosts.
 pub(super) enum StageProgress {

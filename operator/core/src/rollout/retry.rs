@@ -7,9 +7,9 @@ use super::outcome::Outcome;
 use super::state::{ChangeRecord, ClusterState};
 use super::status::{StallReason, Status, WaitReason};
 use crate::change::{Action, Plan, Proposed, Risk, Stage, Tombstone};
-use crate::ha::HaState;
-use crate::link_quality::reports_unfit_path;
+use crate::net::link_quality::reports_unfit_path;
 use crate::plan::Blocker;
+use crate::pve::ha::HaState;
 
 /// How long to wait after the first and the second failure of a spec generation. There is no retry
 /// after the third.
@@ -130,7 +130,7 @@ mod tests {
     use super::super::advance::tests::{host, view};
     use super::*;
     use crate::ids::Digest;
-    use crate::observed::HostView;
+    use crate::situation::observed::HostView;
 
     fn plan(risk: &str, actions: &Value) -> Plan<Proposed> {
         let stage = json!({

@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::ending::{GoneHost, SupersededBy};
 use super::state::OpenChange;
 use crate::change::{Action, Risk, Stage};
-use crate::ha::HaState;
 use crate::ids::{Digest, HostName};
-use crate::observed::{Absence, FileView, HostView};
+use crate::pve::ha::HaState;
+use crate::situation::observed::{Absence, FileView, HostView};
 
 /// Returns why the next stage is obsolete. A change may wait days for approval, and the cluster may
 /// change in that time.

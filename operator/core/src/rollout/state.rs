@@ -6,14 +6,14 @@ use std::time::Duration;
 
 use super::outcome::Outcome;
 use super::wait::StagePosition;
-use crate::catalog::Catalogs;
 use crate::change::{Parent, Stage, StageResult};
-use crate::desired::{DesiredCluster, InvalidSpec};
-use crate::host_setup::HostSetup;
 use crate::ids::{ChangeNumber, Digest, HostName};
-use crate::observed::{AppliedStage, HostView, ObservedCluster};
 use crate::plan::{Explained, Planned, Symptoms, plan_with};
-use crate::qdevice::WitnessView;
+use crate::situation::catalog::Catalogs;
+use crate::situation::desired::{DesiredCluster, InvalidSpec};
+use crate::situation::host_setup::HostSetup;
+use crate::situation::observed::{AppliedStage, HostView, ObservedCluster};
+use crate::situation::qdevice::WitnessView;
 
 /// One cluster at one moment.
 #[derive(Debug, Default)]

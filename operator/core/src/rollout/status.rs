@@ -6,10 +6,10 @@ use std::time::Duration;
 use super::approval::ApprovalRequest;
 use super::ending::Ending;
 use super::wait::StageWait;
-use crate::desired::InvalidSpec;
 use crate::guard::Refusal;
 use crate::plan::Blocker;
 use crate::reason::Reason;
+use crate::situation::desired::InvalidSpec;
 
 /// The state of a cluster.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

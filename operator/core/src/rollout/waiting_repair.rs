@@ -3,7 +3,7 @@
 use crate::change::{Action, Kind, Stage};
 use crate::health::WaitingRepair;
 use crate::kinds::list::definition;
-use crate::observed::ObservedCluster;
+use crate::situation::observed::ObservedCluster;
 
 impl WaitingRepair {
     /// `None` if these stages repair nothing.

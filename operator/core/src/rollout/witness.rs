@@ -15,8 +15,8 @@ use super::state::{ClusterRecord, ClusterState, Witness, WitnessEntry};
 use crate::change::Tombstone;
 use crate::conf::{Config, Document, Overview};
 use crate::ids::ClusterName;
-use crate::observed::{Claim, HostView, ObservedCluster};
-use crate::qdevice::StagedCertificateView;
+use crate::situation::observed::{Claim, HostView, ObservedCluster};
+use crate::situation::qdevice::StagedCertificateView;
 
 /// Returns the first witness entry that has to change.
 #[must_use]

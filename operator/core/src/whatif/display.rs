@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use super::outcome::{Member, Outcome, Part};
-use crate::ha::HaState;
 use crate::ids::NodeId;
+use crate::pve::ha::HaState;
 
 /// The HA state of each node for which it is known.
 type Ha = BTreeMap<NodeId, HaState>;

@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::event::{Event, Side, names};
 use super::vote_model::VoteModel;
-use crate::freshness::split_brain;
 use crate::ids::{LinkNumber, NodeId};
-use crate::observed::HostView;
+use crate::situation::freshness::split_brain;
+use crate::situation::observed::HostView;
 
 /// Why a running cluster has no state to predict from.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

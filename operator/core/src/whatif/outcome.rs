@@ -8,8 +8,8 @@ use super::event::{Event, Side, names};
 use super::partitions::two_way_splits;
 use super::unclear::Unclear;
 use super::vote_model::{TieBreaker, VoteModel};
+use crate::conf::quorum::needed_by;
 use crate::ids::NodeId;
-use crate::quorum::needed_by;
 
 /// The stable state after a simulated failure.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]

@@ -6,9 +6,9 @@ use super::qdevice::{Device, Preferred};
 use super::unclear::{Unclear, has};
 use crate::conf::lint::{Effect, Finding, Reader, lint};
 use crate::conf::overview::{NodeView, QuorumView, Row};
+use crate::conf::quorum::{expected_in_force, needed_by};
 use crate::conf::{Document, Overview};
 use crate::ids::{LinkNumber, NodeId};
-use crate::quorum::{expected_in_force, needed_by};
 
 /// One node.
 #[derive(Debug, Clone, PartialEq, Eq)]

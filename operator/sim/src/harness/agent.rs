@@ -10,7 +10,7 @@ use pvecm_agent::encryption::SealingKey;
 use pvecm_agent::identity::Identity;
 use pvecm_agent::ledger_file::LedgerFile;
 use pvecm_agent::ports::LedgerStore;
-use pvecm_core::feature::Feature;
+use pvecm_core::change::feature::Feature;
 use pvecm_crds::host::PveHostStatus;
 use pvecm_crds::{PveChange, PveHost};
 use serde_json::json;

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use pvecm_agent::ports::DiskFile;
-use pvecm_core::guest_import::files::ImportFiles;
 use pvecm_core::node::boot_check::{Held, Idle, Said};
 use pvecm_core::protocol::Attempt;
+use pvecm_core::pve::guest_import::files::ImportFiles;
 
 use super::agents::AgentProcess;
 use super::corosync::Daemon;

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use pvecm_agent::ports::DiskFile;
-use pvecm_core::guest_import::files::ImportFiles;
+use pvecm_core::pve::guest_import::files::ImportFiles;
 
 use super::host::Mode;
 use super::{HaStore, World};

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
-use pvecm_core::host_files::{INTERFACES, KernelStep, OWN_INTERFACES};
+use pvecm_core::net::host_files::{INTERFACES, KernelStep, OWN_INTERFACES};
 
 use super::host::Host;
 

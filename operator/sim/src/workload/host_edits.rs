@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use pvecm_agent::ports::DiskFile;
-use pvecm_core::host_files::{INTERFACES, OWN_INTERFACES, RENAMING};
+use pvecm_core::net::host_files::{INTERFACES, OWN_INTERFACES, RENAMING};
 
 use crate::model::settings::{PRINTER, ROUTER};
 use crate::model::{Host, Shared, World};

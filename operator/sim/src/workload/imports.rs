@@ -4,8 +4,8 @@
 use std::collections::BTreeSet;
 use std::io;
 
-use pvecm_core::guest_import::files::{ImportFile, ImportFiles};
 use pvecm_core::node::ledger::Ledger;
+use pvecm_core::pve::guest_import::files::{ImportFile, ImportFiles};
 
 use crate::model::{World, denied};
 use crate::workload::features::Feature;

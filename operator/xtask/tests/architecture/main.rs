@@ -84,9 +84,9 @@ const IMPURE_NAMES: &[&str] = &[
 
 /// The released public signatures with a `Result<_, String>`, which must stay as they are.
 const RELEASED_STRING_RESULTS: &[&str] = &[
-    "operator/core: datacenter::lines::DatacenterView",
+    "operator/core: pve::datacenter::lines::DatacenterView",
     "operator/core: protocol::event::Event",
-    "operator/core: references::without",
+    "operator/core: pve::references::without",
 ];
 
 /// The shipped crates by directory. Parsing takes seconds, so all tests share the result.
@@ -154,16 +154,48 @@ fn the_layers_of_the_agent_depend_one_way() {
 fn a_guard_uses_no_planner() {
     let is_guard = |path: &[String]| match path {
         [top, _, file, ..] if top == "kinds" => file == "guard",
-        path => path.first().is_some_and(|top| top == "guard" || top == "guarding"),
+        path => path.first().is_some_and(|top| top == "guard"),
     };
     let is_planner = |path: &[String]| match path {
         [top, _, file, ..] if top == "kinds" => file != "guard" && file != "host",
-        path => path.first().is_some_and(|top| top == "plan" || top == "planning"),
+        path => path.first().is_some_and(|top| top == "plan"),
     };
     let all = CRATES["operator/core"][0].dependencies();
     assert!(all.iter().any(|it| is_guard(&it.from)) && all.iter().any(|it| is_planner(&it.to)));
     let forbidden = all.iter().filter(|it| is_guard(&it.from) && is_planner(&it.to));
     assert_none("a guard derives its own view", forbidden.map(ToString::to_string));
+}
+
+/// The core's top-level modules, without `compat`.
+fn parts_of_the_core() -> BTreeSet<&'static str> {
+    let paths = CRATES["operator/core"][0].0.keys();
+    let parts = paths.filter_map(|path| path.first().map(String::as_str));
+    parts.filter(|part| *part != "compat").collect()
+}
+
+#[test]
+fn the_core_has_few_parts_with_distinct_names() {
+    let parts = parts_of_the_core();
+    assert!(parts.len() <= 15, "put the new module into one of the other parts: {parts:?}");
+    for part in &parts {
+        let similar = parts.iter().filter(|other| *other != part && other.starts_with(part));
+        assert_none(&format!("these names begin with {part}"), similar.map(ToString::to_string));
+    }
+}
+
+#[test]
+fn the_architecture_page_shows_the_parts_of_the_core_from_the_bottom_up() {
+    let page = std::fs::read_to_string(workspace().join("operator/docs/architecture.md")).unwrap();
+    let section = page.split("\n## ").find(|section| section.starts_with("The core")).unwrap();
+    let rows = section.lines().filter_map(|line| line.strip_prefix("| `"));
+    let shown: Vec<_> = rows.filter_map(|row| row.split(['/', '.']).next()).collect();
+    assert_eq!(shown.last(), Some(&"compat"));
+    assert_eq!(parts_of_the_core(), shown[..shown.len() - 1].iter().copied().collect());
+    let row =
+        |path: &[String]| shown.iter().position(|part| path.first().is_some_and(|top| top == part));
+    let all = CRATES["operator/core"][0].dependencies();
+    let upwards = all.iter().filter(|found| row(&found.from) < row(&found.to));
+    assert_none("a part uses only those listed before it", upwards.map(ToString::to_string));
 }
 
 /// The source files of a crate whose code outside of tests contains one of these texts.
@@ -190,8 +222,12 @@ fn one_module_of_the_agent_writes_corosync_conf() {
 #[test]
 fn the_stored_type_of_a_stage_is_read_in_one_place() {
     // The others create stages, or get the type without a stage.
-    let expected =
-        ["change::classify", "kinds::form::plan", "planning::builder", "protocol::setup"];
+    let expected = [
+        "change::classify",
+        "kinds::common::plan::builder",
+        "kinds::form::plan",
+        "protocol::setup",
+    ];
     assert_eq!(files_with("operator/core", &["Course::"]), expected);
     assert_eq!(files_with("operator/agent", &["Course::"]), [""; 0]);
 }

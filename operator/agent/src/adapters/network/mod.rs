@@ -11,7 +11,7 @@ use std::{io, thread};
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
-use pvecm_core::link_quality::{Large, Measured};
+use pvecm_core::net::link_quality::{Large, Measured};
 
 use self::duplicate::DuplicateCheck;
 use self::pace::Pace;

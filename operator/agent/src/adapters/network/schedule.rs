@@ -3,7 +3,7 @@
 
 use std::time::{Duration, Instant};
 
-use pvecm_core::link_quality::{Large, Limits, Loss, Measured};
+use pvecm_core::net::link_quality::{Large, Limits, Loss, Measured};
 
 use super::pace::Pace;
 use crate::ports::Reach;

@@ -1,7 +1,7 @@
 //! Importing staged guests between stages.
 
 use futures::FutureExt as _;
-use pvecm_core::guest_import::files::ImportFile;
+use pvecm_core::pve::guest_import::files::ImportFile;
 
 use super::*;
 

@@ -1,6 +1,6 @@
 //! Rating links, and diagnosing those that are down.
 
-use pvecm_core::link_quality::{Measured, Pings};
+use pvecm_core::net::link_quality::{Measured, Pings};
 use pvecm_crds::host::LinkClass as ApiLinkClass;
 
 use super::*;

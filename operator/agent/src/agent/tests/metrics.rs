@@ -1,6 +1,6 @@
 //! The agent's metrics.
 
-use pvecm_core::link_quality::Pings;
+use pvecm_core::net::link_quality::Pings;
 use std::io;
 use std::sync::Mutex;
 

@@ -1,6 +1,6 @@
 //! Measuring the network paths on request.
 
-use pvecm_core::link_quality::Measured;
+use pvecm_core::net::link_quality::Measured;
 use pvecm_crds::host::{HostCluster, HostMeasured, LinkClass as ApiLinkClass, MeasuredWay};
 
 use super::*;

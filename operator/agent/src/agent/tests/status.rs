@@ -89,7 +89,8 @@ fn a_refused_root_login_is_noticed_by_the_timer_and_reaches_the_planner() {
     let fake = FakeHost::fresh();
     let mut agent = settled(&fake);
     agent.on_api(ApiUpdate::Host(Box::new(PveHost::new("n1", PveHostSpec::default()))));
-    let refusal = pvecm_core::join_requirements::root_login_refusal("permitrootlogin no\n");
+    let refusal =
+        pvecm_core::situation::join_requirements::root_login_refusal("permitrootlogin no\n");
     fake.world().root_login_refusal.clone_from(&refusal);
     assert!(agent.on_timer().unwrap());
     agent.observe().unwrap();

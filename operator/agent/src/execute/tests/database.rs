@@ -1,6 +1,6 @@
 //! A database that contains guests is never replaced.
 
-use pvecm_core::node_settings::SettingKind;
+use pvecm_core::pve::node_settings::SettingKind;
 use pvecm_crds::PveHost;
 use serde_json::json;
 

@@ -1,8 +1,8 @@
 //! Writing datacenter.cfg and rolling it back.
 
-use pvecm_core::datacenter::{DatacenterWrite, Traffic, Transfer, TransferType};
 use pvecm_core::ids::Digest;
 use pvecm_core::node::datacenter::{checks, which};
+use pvecm_core::pve::datacenter::{DatacenterWrite, Traffic, Transfer, TransferType};
 
 use super::*;
 use crate::kinds::datacenter::{write, write_back};

@@ -1,9 +1,9 @@
 //! Joining with guests: the checks, the staging, the import and the rollback.
 
-use pvecm_core::guest_import::GuestImport;
-use pvecm_core::guest_import::files::{ImportFile, ImportFiles};
-use pvecm_core::guest_import::storage::storages;
-use pvecm_core::references::ReferenceKind;
+use pvecm_core::pve::guest_import::GuestImport;
+use pvecm_core::pve::guest_import::files::{ImportFile, ImportFiles};
+use pvecm_core::pve::guest_import::storage::storages;
+use pvecm_core::pve::references::ReferenceKind;
 
 use super::*;
 use crate::guest_import::{check_references, check_staged, import};

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use pvecm_core::node::removal::check_removed_nodes_stopped;
-use pvecm_core::references::ReferenceKind;
+use pvecm_core::pve::references::ReferenceKind;
 
 use super::*;
 use crate::kinds::remove::check_removed_nodes_not_needed;
@@ -332,7 +332,7 @@ fn qdevice_votes_count_in_the_rollback_decision() {
 /// A member that is the CRM master of a disarmed cluster, and whose LRM is in this mode.
 fn disarmed_master(lrm_mode: &str) -> FakeHost {
     let fake = member();
-    fake.world().ha = pvecm_core::ha::HaFiles {
+    fake.world().ha = pvecm_core::pve::ha::HaFiles {
         node: "n1".to_owned(),
         manager_status: Some(r#"{"master_node":"n1","disarm":{"state":"disarmed"}}"#.to_owned()),
         lrm_status: Some(format!(r#"{{"state":"wait_for_agent_lock","mode":"{lrm_mode}"}}"#)),

@@ -1,7 +1,7 @@
 //! Cleaning up the references to a removed node, and its files.
 
 use pvecm_core::change::Tombstone;
-use pvecm_core::references::{Reference, ReferenceKind};
+use pvecm_core::pve::references::{Reference, ReferenceKind};
 
 use super::leaving::{listing, member, node};
 use super::*;

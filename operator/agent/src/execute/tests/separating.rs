@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use pvecm_core::change::Tombstone;
-use pvecm_core::references::ReferenceKind;
+use pvecm_core::pve::references::ReferenceKind;
 
 use super::leaving::{listing, member, node};
 use super::*;

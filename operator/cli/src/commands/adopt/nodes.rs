@@ -1,7 +1,7 @@
 //! Finds the nodes of a cluster from one of them, and logs in to all.
 
-use pvecm_core::adopt::read_alone;
 use pvecm_core::conf::{Config, Node};
+use pvecm_core::plan::adopt::read_alone;
 
 use crate::provision::{Failures, HostError, progress};
 use crate::ssh::{Destination, Facts, Session, SshError};

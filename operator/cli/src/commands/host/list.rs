@@ -3,7 +3,7 @@
 use jiff::Timestamp;
 use kube::api::ListParams;
 use kube::{Api, ResourceExt as _};
-use pvecm_core::freshness::Freshness;
+use pvecm_core::situation::freshness::Freshness;
 use pvecm_crds::condition::kind;
 use pvecm_crds::convert::host_view_or_unreadable;
 use pvecm_crds::decode::Decoded;

@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use ipnet::IpNet;
-use pvecm_core::desired::{DesiredCluster, DesiredNode};
 use pvecm_core::health::Code;
 use pvecm_core::ids::LinkNumber;
-use pvecm_core::observed::HostView;
+use pvecm_core::situation::desired::{DesiredCluster, DesiredNode};
+use pvecm_core::situation::observed::HostView;
 use pvecm_crds::convert;
 use pvecm_crds::problem::Problem;
 use serde_json::Value;

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use pvecm_core::change::{Action, Kind, RepairAction, Stage};
 use pvecm_core::conf::Config;
 use pvecm_core::ids::{HostName, LinkNumber, NodeId};
-use pvecm_core::observed::ObservedCluster;
 use pvecm_core::plan::next_repair;
 use pvecm_core::rollout::ClusterState;
+use pvecm_core::situation::observed::ObservedCluster;
 
 use super::addresses::is_missing_address;
 use crate::source::live::{ClusterSnapshot, is_connected};

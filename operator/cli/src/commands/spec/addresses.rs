@@ -6,8 +6,8 @@ use std::net::IpAddr;
 use anyhow::Context as _;
 use ipnet::IpNet;
 use pvecm_core::conf::Config;
-use pvecm_core::datacenter::{Traffic, TransferType};
-use pvecm_core::observed::{HostView, ObservedCluster};
+use pvecm_core::pve::datacenter::{Traffic, TransferType};
+use pvecm_core::situation::observed::{HostView, ObservedCluster};
 use serde_json::{Value, json};
 
 use super::links;

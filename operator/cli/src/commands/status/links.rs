@@ -10,7 +10,7 @@ use kube::api::{Patch, PatchParams};
 use kube::{Api, Client, ResourceExt as _};
 use pvecm_core::conf::{Config, LinkMode};
 use pvecm_core::ids::LinkNumber;
-use pvecm_core::link_quality::advice::{LinkFigures, sentence};
+use pvecm_core::net::link_quality::advice::{LinkFigures, sentence};
 use pvecm_crds::PveHost;
 use pvecm_crds::host::{HostMeasured, LinkClass, MeasuredWay};
 use serde::Serialize;

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1::Secret;
 use pvecm_core::ids::Digest;
-use pvecm_core::qdevice::{Authority, SecretView};
+use pvecm_core::situation::qdevice::{Authority, SecretView};
 use pvecm_crds::PveCluster;
 use x509_cert::Certificate;
 use x509_cert::der::pem::LineEnding;

@@ -2,10 +2,10 @@
 
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
-use pvecm_core::drift::Difference;
 use pvecm_core::health::Code;
 use pvecm_core::ids::HostName;
 use pvecm_core::plan::Blocker;
+use pvecm_core::plan::drift::Difference;
 use pvecm_core::reason::Reason;
 use pvecm_core::rollout::Status;
 use pvecm_crds::cluster::{LinkFault, NodeStatus};
@@ -262,7 +262,7 @@ fn links_healthy(facts: &Facts<'_>) -> Draft {
     Draft::new(kind::LINKS_HEALTHY, "False", reason, named(said, worst.len()))
 }
 
-fn severity(class: LinkClass) -> pvecm_core::link_quality::LinkClass {
+fn severity(class: LinkClass) -> pvecm_core::net::link_quality::LinkClass {
     class.into()
 }
 

@@ -2,7 +2,7 @@
 
 use pvecm_core::conf::Config;
 use pvecm_core::ids::Digest;
-use pvecm_core::observed::HostView;
+use pvecm_core::situation::observed::HostView;
 
 use crate::cluster_controller::read::Observation;
 

@@ -1,6 +1,6 @@
 //! Reports out-of-band edits in the status.
 
-use pvecm_core::drift::{self, Difference};
+use pvecm_core::plan::drift::{self, Difference};
 use pvecm_core::rollout::ClusterState;
 use pvecm_crds::cluster::Drifted;
 

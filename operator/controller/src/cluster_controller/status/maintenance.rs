@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use kube::ResourceExt as _;
-use pvecm_core::ha::DisarmObstacle;
+use pvecm_core::pve::ha::DisarmObstacle;
 use pvecm_crds::cluster::{NodeStatus, PveClusterStatus};
 use pvecm_crds::maintenance::MaintenanceState::{
     Checking, Evacuating, Granted, Overdue, Refused, Returning,

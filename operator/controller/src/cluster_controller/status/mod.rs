@@ -15,8 +15,8 @@ mod ssh_keys;
 use std::time::Duration;
 
 use kube::ResourceExt;
-use pvecm_core::observed::{HostView, KeyView};
 use pvecm_core::rollout::{Decision, Status};
+use pvecm_core::situation::observed::{HostView, KeyView};
 use pvecm_crds::cluster::{Authkey, ChangeProgress, PlanReport, PveClusterStatus, SpecMet};
 use pvecm_crds::problem::Problem;
 use pvecm_crds::{PveCluster, limited};

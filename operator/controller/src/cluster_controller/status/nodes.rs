@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use pvecm_core::conf::Config;
-use pvecm_core::freshness::Freshness;
 use pvecm_core::ids::{HostName, NodeId};
-use pvecm_core::observed::HostView;
+use pvecm_core::situation::freshness::Freshness;
+use pvecm_core::situation::observed::HostView;
 use pvecm_crds::cluster::{LinkAddress, LinkFault, Node, NodeStatus, PveClusterSpec};
 use pvecm_crds::host::{Absence, HostLinkFault};
 

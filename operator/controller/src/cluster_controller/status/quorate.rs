@@ -8,9 +8,9 @@ use std::time::Duration;
 
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
-use pvecm_core::freshness::{Freshness, split_brain};
 use pvecm_core::plan::Blocker;
 use pvecm_core::reason::Reason;
+use pvecm_core::situation::freshness::{Freshness, split_brain};
 use pvecm_crds::condition::kind;
 use pvecm_crds::limited;
 

@@ -2,7 +2,7 @@
 //! QDevice's votes. It does no I/O, and caches only the last computed failure tolerance.
 
 use pvecm_core::conf::{Document, Overview};
-use pvecm_core::observed::HostView;
+use pvecm_core::situation::observed::HostView;
 use pvecm_core::whatif::{Margin, Standing, VoteModel};
 use pvecm_crds::cluster::{NodeStatus, QuorumStatus};
 use pvecm_crds::host::HostQuorum;

@@ -2,8 +2,8 @@
 
 use age::x25519::Identity;
 use k8s_openapi::ByteString;
-use pvecm_core::qdevice::SecretView;
 use pvecm_core::rollout::Ending;
+use pvecm_core::situation::qdevice::SecretView;
 use pvecm_crds::PveChangeStatus;
 use pvecm_crds::change::SealedFor;
 

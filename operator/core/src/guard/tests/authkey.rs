@@ -6,8 +6,8 @@ use super::{adding, starting, verdict};
 use crate::change::{Action, Probe, Risk, Stage};
 use crate::guard::Refusal;
 use crate::ids::{Fingerprint, HostName};
-use crate::observed::KeyView;
 use crate::plan::tests::world::{World, host};
+use crate::situation::observed::KeyView;
 
 /// Three nodes that rotate their authkey. Stages: stage the new key, switch to it.
 pub(super) fn rotating() -> World {

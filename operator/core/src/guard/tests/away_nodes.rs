@@ -4,8 +4,8 @@ use super::{edited, proposed, verdict};
 use crate::change::{Action, Course, Plan, Probe, Proposed, Stage};
 use crate::conf::{Cipher, Hash, TotemOptions, edit};
 use crate::guard::{Refusal, guard};
-use crate::observed::{Absence, Claim};
 use crate::plan::tests::world::{World, host, id, link, moved};
+use crate::situation::observed::{Absence, Claim};
 
 /// Three nodes. A link moves while n3 is away.
 fn moving() -> World {

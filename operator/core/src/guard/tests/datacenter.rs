@@ -2,12 +2,14 @@
 
 use super::verdict;
 use crate::change::{Action, ConfText, Course, Plan, Stage};
-use crate::datacenter::{DatacenterView, DatacenterWrite, Traffic, TransferType, TransferWish};
 use crate::guard::{Refusal, guard};
 use crate::ids::{ConfigVersion, Digest};
 use crate::plan::plan;
 use crate::plan::tests::datacenter::line;
 use crate::plan::tests::world::{World, host};
+use crate::pve::datacenter::{
+    DatacenterView, DatacenterWrite, Traffic, TransferType, TransferWish,
+};
 
 /// Three nodes that get a dedicated migration network.
 pub(super) fn moving() -> World {

@@ -2,11 +2,11 @@
 
 use super::{swapping, verdict};
 use crate::change::{Action, Course, Risk, Stage};
-use crate::desired::HighAvailability;
 use crate::guard::Refusal;
-use crate::ha::HaState;
 use crate::ids::HostName;
 use crate::plan::tests::world::{World, host};
+use crate::pve::ha::HaState;
+use crate::situation::desired::HighAvailability;
 
 /// Two stages; high availability is active on n2.
 fn active(rollout: HighAvailability) -> World {

@@ -4,9 +4,9 @@ use crate::change::{Action, ConfText, Plan, Probe, Proposed, Stage};
 use crate::conf::{Document, NodeEntry, edit};
 use crate::guard::{Refusal, guard};
 use crate::ids::{ConfigVersion, Digest};
-use crate::observed::Claim;
 use crate::plan::plan;
 use crate::plan::tests::world::{World, host, id, link, wanted_link};
+use crate::situation::observed::Claim;
 
 /// Three nodes get a second link. The plan has one stage: version 8, rollback version 9.
 fn adding() -> World {

@@ -5,16 +5,16 @@ use crate::change::{Action, ConfText, Course, Parent, Plan, Proposed, Stage};
 use crate::conf::edit::{remove_device, remove_node, set, set_device, set_version};
 use crate::conf::{Document, LinkMode, QuorumDevice, SectionPath};
 use crate::guard::{Refusal, guard};
-use crate::guarding::input::GuardInput;
-use crate::guarding::votes::check_quorum_options;
+use crate::kinds::common::guard::input::GuardInput;
+use crate::kinds::common::guard::votes::check_quorum_options;
 use crate::kinds::qdevice::guard::{
     check_qdevice_stopped_for_change, check_quorum_without_qdevice,
 };
 use crate::plan::plan;
 use crate::plan::tests::qdevice::widowed;
 use crate::plan::tests::world::{World, host, id, read};
-use crate::qdevice::{AlgorithmWish, DeviceWish, SecretView, Voter};
-use crate::removed_nodes::{in_effect, leaving};
+use crate::situation::qdevice::{AlgorithmWish, DeviceWish, SecretView, Voter};
+use crate::situation::removed_nodes::{in_effect, leaving};
 
 /// Two nodes that get a QDevice. Stages: request certificates, install them, write, start.
 pub(super) fn coming() -> World {

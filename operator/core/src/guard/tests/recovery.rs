@@ -7,7 +7,7 @@ use crate::guard::{Refusal, guard};
 use crate::ids::ConfigVersion;
 use crate::plan::tests::recovery::{bereft, waiting};
 use crate::plan::tests::world::{World, host, id};
-use crate::qdevice::AlgorithmWish;
+use crate::situation::qdevice::AlgorithmWish;
 
 /// Two of five nodes survive, with 2 of 5 votes.
 pub(super) fn lost() -> World {

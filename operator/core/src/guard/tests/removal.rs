@@ -3,13 +3,13 @@
 use super::{joining, proposed, verdict};
 use crate::change::{Action, ConfText, Course, Risk, Stage, Tombstone};
 use crate::conf::{Document, edit};
-use crate::desired::Removal;
 use crate::guard::{Refusal, guard};
 use crate::ids::{ConfigVersion, Fingerprint};
-use crate::inventory::InventoryState;
-use crate::observed::KeyView;
 use crate::plan::tests::world::{World, host, id};
-use crate::references::{Reference, ReferenceKind};
+use crate::pve::inventory::InventoryState;
+use crate::pve::references::{Reference, ReferenceKind};
+use crate::situation::desired::Removal;
+use crate::situation::observed::KeyView;
 
 /// One of four nodes leaves. Stages: stop it, remove it from the nodelist, archive its files.
 pub(super) fn leaving() -> World {
@@ -46,7 +46,7 @@ fn refuses_to_remove_a_node_that_is_in_the_spec() {
 fn refuses_to_remove_an_unclaimed_node() {
     let mut world = leaving();
     let plan = proposed(&world);
-    world.host(4).claim = crate::observed::Claim::Free;
+    world.host(4).claim = crate::situation::observed::Claim::Free;
     // n4's host is no longer assigned to this cluster, so no host matches the node's name.
     let verdict = guard(plan, &world.desired, &world.observed);
     assert_eq!(verdict, Err(Refusal::WrongName { stage: 1, name: "n4".to_owned() }));
@@ -225,7 +225,7 @@ fn only_the_leaving_node_archives_and_only_once_unlisted() {
 pub(super) fn dead() -> World {
     let mut world = World::running(4, &[0]);
     let because = "PDU port 7 off".to_owned();
-    world.host(4).absence = Some(crate::observed::Absence { is_dead: true, because });
+    world.host(4).absence = Some(crate::situation::observed::Absence { is_dead: true, because });
     world.host(4).connected = false;
     for number in 1..4 {
         world.host(number).members.remove(&id(4));

@@ -6,7 +6,7 @@ use super::{proposed, verdict};
 use crate::change::{Action, Risk, Stage};
 use crate::guard::{Refusal, guard};
 use crate::plan::tests::world::{World, host};
-use crate::references::{Reference, ReferenceKind};
+use crate::pve::references::{Reference, ReferenceKind};
 
 fn names(all: &[&str]) -> BTreeSet<String> {
     all.iter().map(ToString::to_string).collect()

@@ -3,11 +3,11 @@
 use std::cmp::Reverse;
 
 use super::view::{Cluster, Member};
-use crate::health::code::Code;
+use crate::conf::host_drift::HostDrift;
 use crate::health::host::copy_authkey;
-use crate::health::problem::{Problem, Subject};
-use crate::host_drift::HostDrift;
-use crate::observed::HostView;
+use crate::reason::code::Code;
+use crate::situation::observed::HostView;
+use crate::situation::problem::{Problem, Subject};
 
 const COPY: &str = "cp /etc/pve/corosync.conf /etc/corosync/";
 /// A smaller offset does no harm, and a slow API server can feign one.
@@ -119,7 +119,7 @@ fn files(member: Member<'_>, view: &HostView) -> Option<Problem> {
             .and(view.pmxcfs_file.as_ref())
             .map(|_| problem.tentative(true));
     };
-    let version = |file: &crate::observed::FileView| file.version.unwrap_or_default();
+    let version = |file: &crate::situation::observed::FileView| file.version.unwrap_or_default();
     // Without quorum, /etc/pve may be the older copy.
     if let Some(shared) =
         view.pmxcfs_file.as_ref().filter(|it| view.quorate && it.digest != disk.digest)

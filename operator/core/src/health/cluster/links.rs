@@ -7,12 +7,12 @@ use std::net::IpAddr;
 use ipnet::IpNet;
 
 use super::view::{Cluster, Member};
-use crate::health::code::{Code, Severity};
 use crate::health::host::missing_address;
-use crate::health::problem::{Problem, Subject, listed};
-use crate::health::report::{HostHealth, PathTest};
 use crate::ids::LinkNumber;
-use crate::link_quality::{KEEPS_GOING_DOWN, Large, LinkClass, Passage};
+use crate::net::link_quality::{KEEPS_GOING_DOWN, Large, LinkClass, Passage};
+use crate::reason::code::{Code, Severity};
+use crate::situation::host_health::{HostHealth, PathTest};
+use crate::situation::problem::{Problem, Subject, listed};
 
 /// With more faulty pairs than this, the link as a whole is the subject.
 const MOST_PAIRS: usize = 3;
@@ -110,8 +110,9 @@ pub(super) fn check(cluster: &Cluster<'_>) -> Vec<Problem> {
 
 /// Whether a known problem keeps the node out of the main partition, and so breaks all its links.
 fn is_locked_out(cluster: &Cluster<'_>, member: Member<'_>) -> bool {
-    let is_inside =
-        |view: &crate::observed::HostView| view.quorate && view.members.contains(&member.node.id);
+    let is_inside = |view: &crate::situation::observed::HostView| {
+        view.quorate && view.members.contains(&member.node.id)
+    };
     cluster.is_explained(member) && !cluster.main_partition().is_some_and(is_inside)
 }
 
@@ -204,7 +205,7 @@ fn degraded(nodes: &[Member<'_>], link: LinkNumber) -> Vec<Problem> {
 fn flapping(nodes: &[Member<'_>], link: LinkNumber) -> Vec<Problem> {
     let outages =
         |from: Member<'_>, to: Member<'_>| from.health?.outages.get(&(link, to.node.id)).copied();
-    let problem = |place: Place<'_, crate::health::report::Outages>| {
+    let problem = |place: Place<'_, crate::situation::host_health::Outages>| {
         let problem = place
             .problem(Code::LinkFlaps, &format!("went down {} times this week", place.detail.count))
             .because("It came back each time, and no node was restarted.")

@@ -1,11 +1,11 @@
 //! Nodes that are in no membership, and members without an agent.
 
 use super::view::{Cluster, Member};
-use crate::health::code::Code;
-use crate::health::problem::{Problem, Subject, listed};
-use crate::health::report::PathTest;
 use crate::ids::LinkNumber;
-use crate::observed::HostView;
+use crate::reason::code::Code;
+use crate::situation::host_health::PathTest;
+use crate::situation::observed::HostView;
+use crate::situation::problem::{Problem, Subject, listed};
 
 pub(super) fn check(cluster: &Cluster<'_>) -> Vec<Problem> {
     let mut found = Vec::new();

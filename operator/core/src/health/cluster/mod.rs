@@ -14,12 +14,12 @@ use std::collections::BTreeMap;
 pub use view::{Scope, WaitingRepair};
 
 use self::view::Cluster;
-use super::code::Code;
-use super::problem::{Problem, without_symptoms};
-use super::report::HostHealth;
 use crate::conf::Config;
 use crate::ids::HostName;
-use crate::observed::ObservedCluster;
+use crate::reason::code::Code;
+use crate::situation::host_health::HostHealth;
+use crate::situation::observed::ObservedCluster;
+use crate::situation::problem::{Problem, without_symptoms};
 
 /// Lists what is wrong with the cluster that `config` describes, the most urgent problem first.
 #[must_use]

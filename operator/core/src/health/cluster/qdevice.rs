@@ -1,11 +1,11 @@
 //! The QDevice, and HA's master.
 
 use super::view::{Cluster, Member};
-use crate::diagnosis::QdeviceFault;
-use crate::ha::DisarmObstacle;
-use crate::health::code::{Code, Effect};
-use crate::health::problem::{Problem, Subject, listed};
-use crate::observed::HostView;
+use crate::pve::ha::DisarmObstacle;
+use crate::reason::code::{Code, Effect};
+use crate::situation::host_faults::QdeviceFault;
+use crate::situation::observed::HostView;
+use crate::situation::problem::{Problem, Subject, listed};
 
 pub(super) fn check(cluster: &Cluster<'_>) -> Vec<Problem> {
     let Some(main) = cluster.main_partition() else { return Vec::new() };

@@ -4,9 +4,9 @@
 use std::collections::BTreeSet;
 
 use super::view::Cluster;
-use crate::freshness::split_brain;
-use crate::health::code::{Code, Effect, Severity};
-use crate::health::problem::{Problem, Subject, listed};
+use crate::reason::code::{Code, Effect, Severity};
+use crate::situation::freshness::split_brain;
+use crate::situation::problem::{Problem, Subject, listed};
 
 pub(super) fn rate(cluster: &Cluster<'_>, problems: &mut Vec<Problem>) {
     let is_cause =
@@ -68,7 +68,7 @@ fn is_lost(cluster: &Cluster<'_>) -> bool {
 
 /// Each membership as its names in brackets.
 fn partitions(cluster: &Cluster<'_>) -> BTreeSet<String> {
-    let names = |(_, view): (_, &crate::observed::HostView)| {
+    let names = |(_, view): (_, &crate::situation::observed::HostView)| {
         let inside = cluster.members.iter().filter(|it| view.members.contains(&it.node.id));
         format!("[{}]", inside.map(super::view::Member::name).collect::<Vec<_>>().join(", "))
     };

@@ -1,10 +1,10 @@
 //! Renames that have stopped halfway.
 
 use super::view::{Cluster, Member};
-use crate::health::code::{Code, Effect};
-use crate::health::problem::{Problem, Subject};
-use crate::host_setup::{Progress, Rename};
 use crate::ids::NodeName;
+use crate::reason::code::{Code, Effect};
+use crate::situation::host_setup::{Progress, Rename};
+use crate::situation::problem::{Problem, Subject};
 
 /// Adds a problem for each. It replaces the host's own finding, because the host does not know the spec.
 pub(super) fn explain(cluster: &mut Cluster<'_>) {

@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 
 use super::renames::is_directory_in_use;
 use super::view::{Cluster, Member};
+use crate::conf::stall::{ADVISED_STALL_MILLIS, URGENT_STALL_MILLIS};
 use crate::conf::{Config, Node};
-use crate::ha::{ADVISED_STALL_MILLIS, URGENT_STALL_MILLIS};
-use crate::health::code::{Code, Severity};
-use crate::health::problem::{Problem, Subject, listed};
-use crate::watchdog::stall_millis;
+use crate::reason::code::{Code, Severity};
+use crate::situation::problem::{Problem, Subject, listed};
+use crate::situation::watchdog::stall_millis;
 
 pub(super) fn check(cluster: &Cluster<'_>) -> Vec<Problem> {
     let config = cluster.config;

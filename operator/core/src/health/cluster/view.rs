@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::conf::{Config, Node};
-use crate::freshness::Freshness;
-use crate::health::code::{Code, Effect};
-use crate::health::problem::Problem;
-use crate::health::report::{HostHealth, PathTest};
-use crate::host_setup::Rename;
 use crate::ids::{HostName, LinkNumber, NodeId};
-use crate::observed::{HostView, ObservedCluster};
+use crate::reason::code::{Code, Effect};
+use crate::situation::freshness::Freshness;
+use crate::situation::host_health::{HostHealth, PathTest};
+use crate::situation::host_setup::Rename;
+use crate::situation::observed::{HostView, ObservedCluster};
+use crate::situation::problem::Problem;
 
 /// Whose reports a diagnosis has, and how its commands name the cluster.
 #[derive(Debug, Clone, Default)]

@@ -1,9 +1,9 @@
 //! Why corosync does not work on this host.
 
 use super::facts::{HostFacts, UnitState};
-use crate::health::code::Code;
-use crate::health::problem::Problem;
 use crate::node::boot_check::Idle;
+use crate::reason::code::Code;
+use crate::situation::problem::Problem;
 
 const START: &str = "systemctl reset-failed corosync; systemctl start corosync";
 

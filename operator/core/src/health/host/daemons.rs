@@ -1,8 +1,8 @@
 //! Proxmox VE's own daemons, and its kernel.
 
 use super::facts::HostFacts;
-use crate::health::code::Code;
-use crate::health::problem::{Problem, Subject};
+use crate::reason::code::Code;
+use crate::situation::problem::{Problem, Subject};
 
 const GREY: &str = "The web interface shows the node and its guests with a grey question mark.";
 

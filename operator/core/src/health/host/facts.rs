@@ -5,13 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use crate::conf::{Config, Node};
-use crate::health::code::Code;
-use crate::health::problem::{Problem, Subject};
-use crate::health::report::PathTest;
 use crate::ids::{LinkNumber, NodeId, NodeName};
 use crate::node::conf_file::ConfFile;
 use crate::node::ledger::Ledger;
 use crate::node::state::{HostState, InterfaceAddress};
+use crate::reason::code::Code;
+use crate::situation::host_health::PathTest;
+use crate::situation::problem::{Problem, Subject};
 
 /// Everything that one host knows about itself.
 #[derive(Debug, Clone, Copy)]

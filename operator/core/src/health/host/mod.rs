@@ -16,7 +16,7 @@ pub use facts::{
 pub(super) use corosync::copy_authkey;
 pub(super) use network::missing_address;
 
-use super::problem::{Problem, without_symptoms};
+use crate::situation::problem::{Problem, without_symptoms};
 
 /// What is wrong with this host. It need not be a member.
 #[must_use]

@@ -3,10 +3,10 @@
 use std::net::IpAddr;
 
 use super::facts::HostFacts;
-use crate::health::code::Code;
-use crate::health::problem::{Problem, Subject, listed};
-use crate::join_requirements::foreign_address;
 use crate::node::state::InterfaceAddress;
+use crate::reason::code::Code;
+use crate::situation::join_requirements::foreign_address;
+use crate::situation::problem::{Problem, Subject, listed};
 
 pub(super) fn check(facts: &HostFacts<'_>) -> Vec<Problem> {
     let mut found: Vec<_> =

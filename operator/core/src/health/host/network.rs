@@ -7,11 +7,11 @@ use ipnet::IpNet;
 
 use super::facts::{Bond, HostFacts, Interface};
 use crate::conf::Node;
-use crate::health::code::Code;
-use crate::health::problem::{Problem, Subject, listed};
-use crate::health::report::PathTest;
 use crate::ids::LinkNumber;
 use crate::node::state::InterfaceAddress;
+use crate::reason::code::Code;
+use crate::situation::host_health::PathTest;
+use crate::situation::problem::{Problem, Subject, listed};
 
 /// With these modes a failed card cuts only some pairs of nodes, and HA may fence the others.
 const BALANCING_MODES: [&str; 4] = ["balance-rr", "balance-xor", "balance-tlb", "balance-alb"];

@@ -2,8 +2,8 @@
 
 use super::corosync::ending;
 use super::facts::{DiskSpace, HostFacts, UnitState};
-use crate::health::code::Code;
-use crate::health::problem::Problem;
+use crate::reason::code::Code;
+use crate::situation::problem::Problem;
 
 const MIB: u64 = 1 << 20;
 const RESTART: &str = "systemctl restart pve-cluster";

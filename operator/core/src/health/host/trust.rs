@@ -2,9 +2,9 @@
 //! because a login would leave a trail in the logs.
 
 use super::facts::{Certificate, HostFacts, NodeCertificates, TrustFiles};
-use crate::health::code::Code;
-use crate::health::problem::{Problem, Subject, listed};
-use crate::root_keys::key_data;
+use crate::node::root_keys::key_data;
+use crate::reason::code::Code;
+use crate::situation::problem::{Problem, Subject, listed};
 
 const DAY: i64 = 86_400;
 const UPDATE: &str = "pvecm updatecerts";

@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use crate::change::{HostEdit, Risk};
-use crate::guarding::input::GuardInput;
-use crate::guarding::refusal::Refusal;
 use crate::ids::HostName;
-use crate::observed::HostView;
+use crate::kinds::common::guard::input::GuardInput;
+use crate::reason::refusal::Refusal;
+use crate::situation::observed::HostView;
 
 fn has(view: &HostView, address: IpAddr) -> bool {
     view.addresses.iter().any(|net| net.addr() == address)

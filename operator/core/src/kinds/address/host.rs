@@ -5,12 +5,12 @@ use std::net::{IpAddr, SocketAddr};
 use ipnet::IpNet;
 
 use crate::change::MovedName;
-use crate::host_files::{
+use crate::ids::NodeName;
+use crate::kinds::trust::host::corrected_hosts;
+use crate::net::host_files::{
     Changes, EditRefusal, Files, HOSTS, INTERFACES, KernelStep, NetworkFiles, OWN_INTERFACES,
     PENDING_INTERFACES, name_address,
 };
-use crate::ids::NodeName;
-use crate::kinds::trust::host::corrected_hosts;
 
 /// The files that an edit reads.
 pub const PATHS: &[&str] = &[INTERFACES, OWN_INTERFACES, PENDING_INTERFACES, HOSTS];

@@ -6,13 +6,13 @@ use std::net::IpAddr;
 use ipnet::IpNet;
 
 use crate::change::{HostEdit, Plan, Proposed};
-use crate::datacenter::Traffic;
-use crate::host_setup::{HostSetup, Network, is_usable, with_host_part};
-use crate::planning::baseline::{Member, away_nodes, host_list, present};
-use crate::planning::builder::PlanBuilder;
-use crate::planning::context::PlanContext;
-use crate::planning::host_stage::{add_stage, allowing, on_all_members};
-use crate::planning::report::{Blocker, Cause, Obstacle};
+use crate::kinds::common::plan::baseline::{Member, away_nodes, host_list, present};
+use crate::kinds::common::plan::builder::PlanBuilder;
+use crate::kinds::common::plan::context::PlanContext;
+use crate::kinds::common::plan::host_stage::{add_stage, allowing, on_all_members};
+use crate::pve::datacenter::Traffic;
+use crate::reason::obstacle::{Blocker, Cause, Obstacle};
+use crate::situation::host_setup::{HostSetup, Network, is_usable, with_host_part};
 
 /// Each stage carries corosync.conf, and all must fit into one Kubernetes object.
 const MOST_HOSTS: usize = 16;

@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 
 use crate::change::{Action, Probe};
 use crate::conf::{Cipher, Hash};
-use crate::guarding::input::{GuardInput, ParsedConfig, Step, members};
-use crate::guarding::refusal::Refusal;
 use crate::ids::HostName;
-use crate::observed::KeyView;
-use crate::removed_nodes::is_key_lost;
+use crate::kinds::common::guard::input::{GuardInput, ParsedConfig, Step, members};
+use crate::reason::refusal::Refusal;
+use crate::situation::observed::KeyView;
+use crate::situation::removed_nodes::is_key_lost;
 
 /// Prevents a leak of the authkey. It may be encrypted only for a member or a joiner, and only with
 /// the public key that this host published.

@@ -9,11 +9,11 @@ use std::collections::BTreeMap;
 use crate::change::{Action, Departure, Plan, Proposed, Tombstone};
 use crate::conf::{Cipher, Hash};
 use crate::ids::HostName;
-use crate::planning::baseline::{Baseline, Member, sealing_key};
-use crate::planning::builder::PlanBuilder;
-use crate::planning::context::PlanContext;
-use crate::planning::report::{Blocker, Obstacle};
-use crate::removed_nodes::is_key_lost;
+use crate::kinds::common::plan::baseline::{Baseline, Member, sealing_key};
+use crate::kinds::common::plan::builder::PlanBuilder;
+use crate::kinds::common::plan::context::PlanContext;
+use crate::reason::obstacle::{Blocker, Obstacle};
+use crate::situation::removed_nodes::is_key_lost;
 
 /// Returns the generation (rotation counter) of the current authkey. A host that only received the
 /// key may not know that number.

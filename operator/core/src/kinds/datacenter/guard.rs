@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use crate::change::{Action, StageKind};
-use crate::datacenter::{DatacenterWrite, Traffic, Transfer};
-use crate::guarding::input::{GuardInput, Step};
-use crate::guarding::refusal::Refusal;
 use crate::ids::HostName;
-use crate::observed::HostView;
+use crate::kinds::common::guard::input::{GuardInput, Step};
+use crate::pve::datacenter::{DatacenterWrite, Traffic, Transfer};
+use crate::reason::refusal::Refusal;
+use crate::situation::observed::HostView;
 
 /// Prevents hosts from disagreeing about the new datacenter.cfg. Each host derives it locally, so a
 /// host with a different edit would time out or confirm the wrong content. The rollback restores

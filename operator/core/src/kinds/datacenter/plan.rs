@@ -11,16 +11,16 @@ use std::net::IpAddr;
 use ipnet::IpNet;
 
 use crate::change::{Plan, Proposed};
-use crate::datacenter::{DatacenterView, DatacenterWrite, Lines, Traffic, TransferWish};
-use crate::desired::DesiredCluster;
 use crate::ids::HostName;
-use crate::join_requirements::REPLICATION_SINCE;
-use crate::observed::{HostView, ObservedCluster};
-use crate::planning::baseline;
-use crate::planning::baseline::{Baseline, Member, MemberState};
-use crate::planning::builder::PlanBuilder;
-use crate::planning::context::PlanContext;
-use crate::planning::report::{Blocker, Obstacle};
+use crate::kinds::common::plan::baseline;
+use crate::kinds::common::plan::baseline::{Baseline, Member, MemberState};
+use crate::kinds::common::plan::builder::PlanBuilder;
+use crate::kinds::common::plan::context::PlanContext;
+use crate::pve::datacenter::{DatacenterView, DatacenterWrite, Lines, Traffic, TransferWish};
+use crate::reason::obstacle::{Blocker, Obstacle};
+use crate::situation::desired::DesiredCluster;
+use crate::situation::join_requirements::REPLICATION_SINCE;
+use crate::situation::observed::{HostView, ObservedCluster};
 
 /// Returns the lines that differ from the spec on some member, or that a member has not reported.
 pub fn goal(desired: &DesiredCluster, baseline: &Baseline<'_>) -> BTreeSet<Traffic> {

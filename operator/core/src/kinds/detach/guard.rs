@@ -2,9 +2,9 @@
 
 use super::host::ha_guests;
 use crate::change::{RepairAction, Risk};
-use crate::guarding::input::GuardInput;
-use crate::guarding::refusal::Refusal;
-use crate::guarding::repairs::{first_fault, parts};
+use crate::kinds::common::guard::input::GuardInput;
+use crate::kinds::common::guard::repairs::{first_fault, parts};
+use crate::reason::refusal::Refusal;
 
 /// Prevents a quorate partition from losing a vote, and a guest from running on both sides.
 pub(crate) fn check_detach(case: &GuardInput<'_>) -> Result<(), Refusal> {

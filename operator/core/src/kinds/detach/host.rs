@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use crate::references::Reference;
-use crate::separation::outlasts_removal;
+use crate::pve::references::Reference;
+use crate::situation::separation::outlasts_removal;
 
 /// The node's guests that the other nodes' HA would start a second time.
 pub fn ha_guests(references: &BTreeSet<Reference>) -> impl Iterator<Item = &str> {

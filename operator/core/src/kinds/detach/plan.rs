@@ -2,14 +2,14 @@
 
 use super::host::ha_guests;
 use crate::change::{Action, Plan, Proposed, RepairAction, Risk};
-use crate::desired::DesiredCluster;
+use crate::kinds::common::plan::baseline::{Member, host_list};
+use crate::kinds::common::plan::repair_stage::{KnownFile, available};
 use crate::kinds::remove::removal_checks::refuse_shared;
-use crate::observed::ObservedCluster;
-use crate::planning::baseline::{Member, host_list};
-use crate::planning::repair_stage::{KnownFile, available};
-use crate::planning::report::{Blocker, Cause, Obstacle};
-use crate::removed_nodes::leaving;
-use crate::separation::separates;
+use crate::reason::obstacle::{Blocker, Cause, Obstacle};
+use crate::situation::desired::DesiredCluster;
+use crate::situation::observed::ObservedCluster;
+use crate::situation::removed_nodes::leaving;
+use crate::situation::separation::separates;
 
 /// The other nodes keep such a node in their nodelist, until they have quorum and remove it.
 pub(crate) fn plan(

@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 
 use crate::change::{Action, Probe};
-use crate::guarding::input::{GuardInput, Step};
-use crate::guarding::refusal::Refusal;
 use crate::ids::HostName;
-use crate::observed::HostView;
+use crate::kinds::common::guard::input::{GuardInput, Step};
+use crate::reason::refusal::Refusal;
+use crate::situation::observed::HostView;
 
 /// Prevents the loss of the first node's guests, and a cluster that starts with a missing vote.
 ///

@@ -8,19 +8,19 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::change::feature::Feature;
 use crate::change::{Action, ConfText, Course, Plan, Probe, Proposed, Stage};
 use crate::conf::{ConfError, Formation, LinkOptions, NodeEntry, form};
-use crate::desired::DesiredCluster;
-use crate::feature::Feature;
 use crate::ids::{ConfigVersion, LinkNumber, NodeId};
+use crate::kinds::common::plan::addresses::Owners;
+use crate::kinds::common::plan::baseline::{Member, host_list, sealing_key};
+use crate::kinds::common::plan::builder::{empty_stage, first_free};
+use crate::kinds::common::plan::preflight::node_id;
+use crate::kinds::common::plan::{addresses, corosync_build, preflight, transport};
 use crate::kinds::join;
-use crate::observed::ObservedCluster;
-use crate::planning::addresses::Owners;
-use crate::planning::baseline::{Member, host_list, sealing_key};
-use crate::planning::builder::{empty_stage, first_free};
-use crate::planning::preflight::node_id;
-use crate::planning::report::{Blocker, Obstacle};
-use crate::planning::{addresses, corosync_build, preflight, transport};
+use crate::reason::obstacle::{Blocker, Obstacle};
+use crate::situation::desired::DesiredCluster;
+use crate::situation::observed::ObservedCluster;
 
 /// The largest number of hosts that the summary of a plan names.
 const NAMED: usize = 8;

@@ -4,12 +4,12 @@
 use std::collections::BTreeSet;
 
 use crate::change::{Action, Stage};
-use crate::guarding::input::{GuardInput, Step};
-use crate::guarding::refusal::Refusal;
-use crate::ha::MAX_STALL_MILLIS;
 use crate::ids::{HostName, NodeId};
-use crate::observed::HostView;
-use crate::watchdog::{MAX_CONFIRM_TIMEOUT_SECS, stall_millis};
+use crate::kinds::common::guard::input::{GuardInput, Step};
+use crate::pve::ha::MAX_STALL_MILLIS;
+use crate::reason::refusal::Refusal;
+use crate::situation::observed::HostView;
+use crate::situation::watchdog::{MAX_CONFIRM_TIMEOUT_SECS, stall_millis};
 
 /// Prevents the reset of all HA hosts and their guests by a stage that may stall the cluster while
 /// watchdogs are open (pve.md 7).

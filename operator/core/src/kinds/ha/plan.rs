@@ -7,12 +7,12 @@
 //! host that has stopped pmxcfs cannot read the HA files.
 
 use crate::change::{Action, Plan, Proposed, Stage};
-use crate::desired::{DesiredCluster, HighAvailability};
-use crate::ha::{DISARM_SINCE, HaState, STOP_BY_HAND};
 use crate::ids::HostName;
-use crate::planning::baseline::{Baseline, Member};
-use crate::planning::builder::empty_stage;
-use crate::planning::report::{Blocker, Obstacle};
+use crate::kinds::common::plan::baseline::{Baseline, Member};
+use crate::kinds::common::plan::builder::empty_stage;
+use crate::pve::ha::{DISARM_SINCE, HaState, STOP_BY_HAND};
+use crate::reason::obstacle::{Blocker, Obstacle};
+use crate::situation::desired::{DesiredCluster, HighAvailability};
 
 /// How long the hosts wait for Proxmox VE. Its CRM and LRMs poll every 10 s, one after the other
 /// (pve.md 7), and running migrations must finish first.

@@ -2,12 +2,12 @@
 
 use crate::change::Action;
 use crate::conf::edit;
-use crate::guarding::input::{GuardInput, Step, members};
-use crate::guarding::refusal::Refusal;
-use crate::guest_import::{GuestImport, storage};
 use crate::ids::HostName;
-use crate::observed::HostView;
-use crate::references::ReferenceKind;
+use crate::kinds::common::guard::input::{GuardInput, Step, members};
+use crate::pve::guest_import::{GuestImport, storage};
+use crate::pve::references::ReferenceKind;
+use crate::reason::refusal::Refusal;
+use crate::situation::observed::HostView;
 
 /// Prevents the loss of a joining host's guests, two guests with one ID, and a guest whose storage
 /// ID means other disks after the join. The plan must import exactly what the host has now, because

@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 
 use crate::change::Action;
-use crate::desired::DesiredCluster;
-use crate::guest_import::{GuestImport, ImportState, listed, storage};
 use crate::ids::HostName;
-use crate::observed::ObservedCluster;
-use crate::planning::baseline;
-use crate::planning::baseline::{Baseline, Member};
-use crate::planning::builder::PlanBuilder;
-use crate::planning::report::{Blocker, Obstacle};
+use crate::kinds::common::plan::baseline;
+use crate::kinds::common::plan::baseline::{Baseline, Member};
+use crate::kinds::common::plan::builder::PlanBuilder;
+use crate::pve::guest_import::{GuestImport, ImportState, listed, storage};
+use crate::reason::obstacle::{Blocker, Obstacle};
+use crate::situation::desired::DesiredCluster;
+use crate::situation::observed::ObservedCluster;
 
 /// A joining host that has asked to keep its guests.
 pub struct Importer<'a> {

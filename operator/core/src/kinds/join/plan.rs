@@ -8,18 +8,20 @@ use std::collections::BTreeMap;
 
 use super::guest_import::Importer;
 use crate::change::{Action, Plan, Proposed, Tombstone};
+use crate::conf::quorum;
 use crate::conf::{NodeEntry, edit};
-use crate::desired::{DesiredCluster, DesiredNode};
 use crate::ids::NodeId;
+use crate::kinds::common::plan::addresses::Owners;
+use crate::kinds::common::plan::baseline::{Baseline, Member, away_nodes, present, sealing_key};
+use crate::kinds::common::plan::builder::PlanBuilder;
+use crate::kinds::common::plan::context::PlanContext;
+use crate::kinds::common::plan::preflight::node_id;
+use crate::kinds::common::plan::{
+    addresses, corosync_build, preflight, quorum_options, vote_steps,
+};
 use crate::kinds::{authkey, qdevice};
-use crate::planning::addresses::Owners;
-use crate::planning::baseline::{Baseline, Member, away_nodes, present, sealing_key};
-use crate::planning::builder::PlanBuilder;
-use crate::planning::context::PlanContext;
-use crate::planning::preflight::node_id;
-use crate::planning::report::Obstacle;
-use crate::planning::{addresses, corosync_build, preflight, quorum_options, vote_steps};
-use crate::quorum;
+use crate::reason::obstacle::Obstacle;
+use crate::situation::desired::{DesiredCluster, DesiredNode};
 
 /// Plans the join of a node that is not in the current nodelist.
 pub fn plan(context: PlanContext<'_>, node: &DesiredNode) -> Result<Plan<Proposed>, Obstacle> {

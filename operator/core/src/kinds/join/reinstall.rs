@@ -3,9 +3,9 @@
 
 use crate::change::{Action, Plan, Proposed, RepairAction, StageKind};
 use crate::conf::Config;
-use crate::desired::DesiredCluster;
-use crate::observed::ObservedCluster;
-use crate::planning::repair_stage::local;
+use crate::kinds::common::plan::repair_stage::local;
+use crate::situation::desired::DesiredCluster;
+use crate::situation::observed::ObservedCluster;
 
 /// Begins the join of a former member with the approval of its new identity. The members refuse to
 /// send the authkey to another machine than the one that they know.

@@ -3,16 +3,16 @@
 
 use std::collections::BTreeSet;
 
-use crate::catalog::{
+use crate::change::{Action, Plan, Proposed, Stage};
+use crate::ids::HostName;
+use crate::kinds::common::plan::preflight::guests_unknown;
+use crate::pve::guest_import::listed;
+use crate::reason::obstacle::{Blocker, Obstacle};
+use crate::situation::catalog::{
     CatalogReport, Catalogs, Conflict, HostCatalog, Node, join_conflicts, losses, notes,
 };
-use crate::change::{Action, Plan, Proposed, Stage};
-use crate::desired::DesiredCluster;
-use crate::guest_import::listed;
-use crate::ids::HostName;
-use crate::observed::{HostView, ObservedCluster};
-use crate::planning::preflight::guests_unknown;
-use crate::planning::report::{Blocker, Obstacle};
+use crate::situation::desired::DesiredCluster;
+use crate::situation::observed::{HostView, ObservedCluster};
 
 /// The limit of a message or summary in the API, less room for its ending.
 const MOST_CHARS: usize = 950;

@@ -2,9 +2,9 @@
 
 use crate::change::{RepairAction, Risk};
 use crate::conf::Node;
-use crate::guarding::input::{GuardInput, ParsedConfig};
-use crate::guarding::refusal::Refusal;
-use crate::guarding::repairs::{Part, first_fault, parts};
+use crate::kinds::common::guard::input::{GuardInput, ParsedConfig};
+use crate::kinds::common::guard::repairs::{Part, first_fault, parts};
+use crate::reason::refusal::Refusal;
 
 /// Prevents pmxcfs from stopping on several nodes at once, which can lose writes.
 pub(crate) fn check_pmxcfs(case: &GuardInput<'_>) -> Result<(), Refusal> {

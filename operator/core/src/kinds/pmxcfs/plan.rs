@@ -1,12 +1,12 @@
 //! Plans the repair of one node's pmxcfs.
 
 use crate::change::{Plan, Proposed, RepairAction, Risk};
-use crate::desired::DesiredCluster;
 use crate::health::Code;
-use crate::health::symptoms::Symptoms;
-use crate::observed::ObservedCluster;
-use crate::planning::baseline::Member;
-use crate::planning::repair_stage::{KnownFile, available};
+use crate::kinds::common::plan::baseline::Member;
+use crate::kinds::common::plan::repair_stage::{KnownFile, available};
+use crate::situation::desired::DesiredCluster;
+use crate::situation::observed::ObservedCluster;
+use crate::situation::symptoms::Symptoms;
 
 /// Restarts come first, because a damaged database needs all other copies to work.
 pub(crate) fn plan(

@@ -6,12 +6,12 @@ use std::net::IpAddr;
 
 use crate::change::Action;
 use crate::conf::QuorumDevice;
-use crate::guarding::input::{GuardInput, ParsedConfig, Step};
-use crate::guarding::refusal::Refusal;
-use crate::guarding::votes::is_removed_with_dead_nodes;
+use crate::conf::quorum::{expected, is_quorate};
 use crate::ids::{ClusterName, HostName};
-use crate::qdevice::{AlgorithmWish, DesiredDevice, DeviceWish, SecretView, Voter};
-use crate::quorum::{expected, is_quorate};
+use crate::kinds::common::guard::input::{GuardInput, ParsedConfig, Step};
+use crate::kinds::common::guard::votes::is_removed_with_dead_nodes;
+use crate::reason::refusal::Refusal;
+use crate::situation::qdevice::{AlgorithmWish, DesiredDevice, DeviceWish, SecretView, Voter};
 
 /// Prevents a split brain while a QDevice change propagates. One node with the votes of an `lms`
 /// QDevice and the other nodes without them could both be quorate. The only exception is a QDevice

@@ -11,19 +11,19 @@ use std::net::IpAddr;
 use super::source;
 use super::source::Source;
 use crate::change::{Action, Plan, Proposed};
+use crate::conf::quorum::{expected, is_quorate, parts_meet};
 use crate::conf::{Config, Node, QuorumDevice, edit};
-use crate::desired::DesiredCluster;
 use crate::ids::HostName;
-use crate::planning::baseline::{Baseline, sealing_key};
-use crate::planning::builder::PlanBuilder;
-use crate::planning::context::PlanContext;
-use crate::planning::managed_keys::ManagedKeys;
-use crate::planning::quorum_options;
-use crate::planning::report::{Blocker, Obstacle};
-use crate::qdevice::{
+use crate::kinds::common::plan::baseline::{Baseline, sealing_key};
+use crate::kinds::common::plan::builder::PlanBuilder;
+use crate::kinds::common::plan::context::PlanContext;
+use crate::kinds::common::plan::managed_keys::ManagedKeys;
+use crate::kinds::common::plan::quorum_options;
+use crate::reason::obstacle::{Blocker, Obstacle};
+use crate::situation::desired::DesiredCluster;
+use crate::situation::qdevice::{
     AlgorithmWish, Authority, CertificateView, DesiredDevice, DeviceView, DeviceWish, Voter,
 };
-use crate::quorum::{expected, is_quorate, parts_meet};
 
 /// The pending change of the QDevice.
 #[derive(Debug)]

@@ -3,12 +3,12 @@
 use std::fmt;
 use std::net::IpAddr;
 
-use crate::desired::DesiredCluster;
 use crate::ids::HostName;
-use crate::observed::ObservedCluster;
-use crate::planning::baseline::check_readable;
-use crate::planning::report::{Blocker, Obstacle};
-use crate::qdevice::{Authority, DeviceView, SecretView, Voter, WitnessView};
+use crate::kinds::common::plan::baseline::check_readable;
+use crate::reason::obstacle::{Blocker, Obstacle};
+use crate::situation::desired::DesiredCluster;
+use crate::situation::observed::ObservedCluster;
+use crate::situation::qdevice::{Authority, DeviceView, SecretView, Voter, WitnessView};
 
 /// The QNetd server and the source of its client certificates.
 #[derive(Debug)]

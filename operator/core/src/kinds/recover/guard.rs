@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 
 use crate::change::Action;
-use crate::guarding::input::{GuardInput, ParsedConfig, Step, members};
-use crate::guarding::refusal::Refusal;
+use crate::conf::quorum::{Votes, expected, is_quorate};
 use crate::ids::HostName;
-use crate::qdevice::{DeviceWish, Voter, WitnessView};
-use crate::quorum::{Votes, expected, is_quorate};
+use crate::kinds::common::guard::input::{GuardInput, ParsedConfig, Step, members};
+use crate::reason::refusal::Refusal;
+use crate::situation::qdevice::{DeviceWish, Voter, WitnessView};
 
 /// Prevents a split brain through a needless recovery. If the survivors are quorate, or would be
 /// once they reconnect, lowering the expected votes only lets two partitions have a majority.

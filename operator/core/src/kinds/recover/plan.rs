@@ -13,15 +13,15 @@
 //! nodelist.
 
 use crate::change::{Departure, Plan, Proposed, Tombstone};
+use crate::conf::quorum::{expected, is_quorate};
 use crate::ids::{HostName, NodeId};
+use crate::kinds::common::plan::baseline::{Baseline, Member, MemberState, host_list};
+use crate::kinds::common::plan::builder::PlanBuilder;
+use crate::kinds::common::plan::context::PlanContext;
+use crate::kinds::common::plan::{quorum_options, transport};
 use crate::kinds::{authkey, qdevice};
-use crate::planning::baseline::{Baseline, Member, MemberState, host_list};
-use crate::planning::builder::PlanBuilder;
-use crate::planning::context::PlanContext;
-use crate::planning::report::{Blocker, Obstacle};
-use crate::planning::{quorum_options, transport};
-use crate::qdevice::{DesiredDevice, DeviceWish, Voter, WitnessView};
-use crate::quorum::{expected, is_quorate};
+use crate::reason::obstacle::{Blocker, Obstacle};
+use crate::situation::qdevice::{DesiredDevice, DeviceWish, Voter, WitnessView};
 
 /// Plans the recovery of a cluster that [`Baseline::needs_recovery`].
 pub fn plan(context: PlanContext<'_>) -> Result<Plan<Proposed>, Obstacle> {

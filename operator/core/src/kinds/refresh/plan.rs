@@ -8,10 +8,10 @@ use std::collections::BTreeMap;
 
 use crate::change::{Action, Plan, Proposed};
 use crate::ids::HostName;
-use crate::planning::baseline::{Baseline, MemberDrift};
-use crate::planning::builder::PlanBuilder;
-use crate::planning::context::PlanContext;
-use crate::planning::report::Obstacle;
+use crate::kinds::common::plan::baseline::{Baseline, MemberDrift};
+use crate::kinds::common::plan::builder::PlanBuilder;
+use crate::kinds::common::plan::context::PlanContext;
+use crate::reason::obstacle::Obstacle;
 
 /// Plans the correction of the drifted members.
 pub(crate) fn plan(context: PlanContext<'_>) -> Result<Plan<Proposed>, Obstacle> {

@@ -4,11 +4,11 @@ use std::net::IpAddr;
 
 use crate::change::{Action, Risk};
 use crate::conf::Node;
-use crate::guarding::input::{GuardInput, ParsedConfig, Step};
-use crate::guarding::refusal::Refusal;
-use crate::guarding::repairs::{check_common, first_fault, listed, only_action};
 use crate::ids::HostName;
-use crate::observed::HostView;
+use crate::kinds::common::guard::input::{GuardInput, ParsedConfig, Step};
+use crate::kinds::common::guard::repairs::{check_common, first_fault, listed, only_action};
+use crate::reason::refusal::Refusal;
+use crate::situation::observed::HostView;
 
 /// Prevents a removed node from getting the authkey or a place in the cluster, and a member with
 /// quorum from being restarted without the usual checks.

@@ -3,13 +3,13 @@
 
 use std::net::IpAddr;
 
+use crate::change::feature::Feature;
 use crate::change::{Action, ConfText, Parent, Plan, Proposed, Risk, Stage, StageResult};
 use crate::conf::{Config, Node};
-use crate::desired::DesiredCluster;
-use crate::feature::Feature;
-use crate::observed::{Claim, FileView, HostView, KeyView, ObservedCluster};
-use crate::planning::baseline::{Member, present};
-use crate::planning::repair_stage::local;
+use crate::kinds::common::plan::baseline::{Member, present};
+use crate::kinds::common::plan::repair_stage::local;
+use crate::situation::desired::DesiredCluster;
+use crate::situation::observed::{Claim, FileView, HostView, KeyView, ObservedCluster};
 
 /// The members that have quorum, and what they all run.
 #[derive(Debug)]

@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use crate::change::Probe;
 use crate::conf::{Config, derived_pings};
-use crate::guarding::input::{GuardInput, ParsedConfig, Step};
-use crate::guarding::refusal::Refusal;
 use crate::ids::{LinkNumber, NodeId};
+use crate::kinds::common::guard::input::{GuardInput, ParsedConfig, Step};
+use crate::reason::refusal::Refusal;
 
 /// Prevents a reload that silently applies nothing. corosync rejects the whole file if an existing
 /// link's address changes, and reports the error only on the issuing node (corosync.md 5.2).

@@ -2,11 +2,11 @@
 
 use crate::change::{Plan, Proposed};
 use crate::conf::{LoggingOptions, edit};
-use crate::desired::DesiredCluster;
-use crate::planning::baseline::Baseline;
-use crate::planning::builder::PlanBuilder;
-use crate::planning::context::PlanContext;
-use crate::planning::report::Obstacle;
+use crate::kinds::common::plan::baseline::Baseline;
+use crate::kinds::common::plan::builder::PlanBuilder;
+use crate::kinds::common::plan::context::PlanContext;
+use crate::reason::obstacle::Obstacle;
+use crate::situation::desired::DesiredCluster;
 
 /// Returns the desired options that differ from the file.
 pub fn goal(desired: &DesiredCluster, baseline: &Baseline<'_>) -> LoggingOptions {

@@ -3,11 +3,11 @@
 
 use crate::change::{Plan, Proposed};
 use crate::conf::{convert_running, obsolete_keys};
-use crate::desired::DesiredCluster;
-use crate::planning::baseline::Baseline;
-use crate::planning::builder::PlanBuilder;
-use crate::planning::context::PlanContext;
-use crate::planning::report::{Blocker, Obstacle};
+use crate::kinds::common::plan::baseline::Baseline;
+use crate::kinds::common::plan::builder::PlanBuilder;
+use crate::kinds::common::plan::context::PlanContext;
+use crate::reason::obstacle::{Blocker, Obstacle};
+use crate::situation::desired::DesiredCluster;
 
 /// Describes the change for the report. The plan's summary starts with the same words.
 pub const SUMMARY: &str = "Remove the keys of corosync 2";

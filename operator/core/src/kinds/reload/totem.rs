@@ -6,13 +6,13 @@
 
 use crate::change::{Plan, Proposed};
 use crate::conf::{Config, Crypto, TotemOptions, edit, token_growth_millis};
-use crate::desired::DesiredCluster;
 use crate::ids::LinkNumber;
-use crate::planning::baseline::Baseline;
-use crate::planning::builder::PlanBuilder;
-use crate::planning::context::PlanContext;
-use crate::planning::miss_count;
-use crate::planning::report::Obstacle;
+use crate::kinds::common::plan::baseline::Baseline;
+use crate::kinds::common::plan::builder::PlanBuilder;
+use crate::kinds::common::plan::context::PlanContext;
+use crate::kinds::common::plan::miss_count;
+use crate::reason::obstacle::Obstacle;
+use crate::situation::desired::DesiredCluster;
 
 /// Returns the desired options that differ from the file. `rolling_restart` handles the link mode.
 /// `full_restart` handles the IP version, the transport, and encryption that changes with the

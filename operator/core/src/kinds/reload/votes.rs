@@ -1,16 +1,16 @@
 //! Changes the votes of members, one vote per stage.
 
 use crate::change::{Plan, Proposed};
+use crate::conf::quorum::{Votes, expected};
 use crate::ids::NodeId;
+use crate::kinds::common::plan::baseline::Baseline;
+use crate::kinds::common::plan::builder::PlanBuilder;
+use crate::kinds::common::plan::context::PlanContext;
+use crate::kinds::common::plan::quorum_options;
+use crate::kinds::common::plan::vote_steps::{Step, step};
 use crate::kinds::qdevice;
-use crate::observed::ObservedCluster;
-use crate::planning::baseline::Baseline;
-use crate::planning::builder::PlanBuilder;
-use crate::planning::context::PlanContext;
-use crate::planning::quorum_options;
-use crate::planning::report::{Blocker, Obstacle};
-use crate::planning::vote_steps::{Step, step};
-use crate::quorum::{Votes, expected};
+use crate::reason::obstacle::{Blocker, Obstacle};
+use crate::situation::observed::ObservedCluster;
 
 /// Limits the stages of one plan, because all its configurations must fit into one object.
 const MOST_STAGES: usize = 8;

@@ -3,21 +3,21 @@
 use std::collections::BTreeSet;
 
 use crate::change::{Action, Tombstone};
-use crate::desired::Removal;
-use crate::guarding::input::{GuardInput, ParsedConfig, Step, is_last_node, members};
-use crate::guarding::refusal::Refusal;
 use crate::ids::{HostName, NodeId, NodeName};
-use crate::inventory::Inventory;
 use crate::kinds::authkey;
-use crate::observed::HostView;
-use crate::references::Reference;
-use crate::removed_nodes::{
+use crate::kinds::common::guard::input::{GuardInput, ParsedConfig, Step, is_last_node, members};
+use crate::pve::inventory::Inventory;
+use crate::pve::references::Reference;
+use crate::reason::refusal::Refusal;
+use crate::situation::desired::Removal;
+use crate::situation::observed::HostView;
+use crate::situation::removed_nodes::{
     is_listed, lacks_inventory, was_dead, was_removed_by_operator, was_separated_manually,
 };
-use crate::separation::{goes_along, outlasts_removal};
+use crate::situation::separation::{goes_along, outlasts_removal};
 
 /// Prevents a working node from being cut off with its guests. Only a node that was in the spec and
-/// was deleted from it may be removed (see [`crate::removed_nodes`]).
+/// was deleted from it may be removed (see [`crate::situation::removed_nodes`]).
 pub(crate) fn check_only_leaving_nodes_removed(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
         let before = step.before.iter().flat_map(|before| &before.config.nodes);

@@ -8,8 +8,8 @@ use crate::ids::NodeId;
 use crate::node::failure::CheckFailure;
 use crate::node::inventory::Inventory;
 use crate::node::state::{CorosyncView, HostState};
-use crate::references::Reference;
-use crate::separation::goes_along;
+use crate::pve::references::Reference;
+use crate::situation::separation::goes_along;
 
 /// Returns the nodelist of a corosync.conf.
 pub fn nodelist(text: &[u8]) -> Result<Vec<Node>, CheckFailure> {

@@ -6,13 +6,13 @@ use super::removal_checks::{orphaned_guests, truncated_list};
 use crate::change::{Departure, Tombstone};
 use crate::conf::{Config, Document};
 use crate::ids::NodeId;
-use crate::planning::baseline::Member;
-use crate::planning::builder::PlanBuilder;
-use crate::planning::context::PlanContext;
-use crate::planning::preflight::node_id;
-use crate::planning::report::{Blocker, Obstacle};
-use crate::removed_nodes::leftover_guests;
-use crate::separation::own_ids;
+use crate::kinds::common::plan::baseline::Member;
+use crate::kinds::common::plan::builder::PlanBuilder;
+use crate::kinds::common::plan::context::PlanContext;
+use crate::kinds::common::plan::preflight::node_id;
+use crate::reason::obstacle::{Blocker, Obstacle};
+use crate::situation::removed_nodes::leftover_guests;
+use crate::situation::separation::own_ids;
 
 /// Adds the stages that record the removal of a node which is out of the nodelist, and archive its
 /// files in the cluster. `keeps_guests`: the host is or becomes standalone.

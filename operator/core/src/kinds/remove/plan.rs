@@ -6,7 +6,7 @@
 //! the node has stopped, its votes are expected but missing. So the others first get temporary
 //! votes if they would be left with only half.
 //!
-//! A host that becomes standalone ([`crate::separation`]) keeps its guests. It removes the cluster
+//! A host that becomes standalone ([`crate::situation::separation`]) keeps its guests. It removes the cluster
 //! from its own database instead of archiving that database.
 
 use std::collections::BTreeSet;
@@ -17,21 +17,21 @@ use super::removal_checks::{
     truncated_list,
 };
 use crate::change::{Action, Departure, Plan, Proposed, Risk, Tombstone};
-use crate::desired::{DesiredCluster, Removal};
 use crate::ids::{HostName, NodeId};
+use crate::kinds::common::plan::baseline::{Baseline, Member, MemberState, host_list};
+use crate::kinds::common::plan::builder::PlanBuilder;
+use crate::kinds::common::plan::context::PlanContext;
+use crate::kinds::common::plan::preflight::guests_unknown;
+use crate::kinds::common::plan::{quorum_options, vote_steps};
 use crate::kinds::{authkey, ha, qdevice};
-use crate::observed::HostView;
-use crate::planning::baseline::{Baseline, Member, MemberState, host_list};
-use crate::planning::builder::PlanBuilder;
-use crate::planning::context::PlanContext;
-use crate::planning::preflight::guests_unknown;
-use crate::planning::report::{Blocker, Obstacle};
-use crate::planning::{quorum_options, vote_steps};
-use crate::references::Reference;
-use crate::removed_nodes::{
+use crate::pve::references::Reference;
+use crate::reason::obstacle::{Blocker, Obstacle};
+use crate::situation::desired::{DesiredCluster, Removal};
+use crate::situation::observed::HostView;
+use crate::situation::removed_nodes::{
     lacks_inventory, was_dead, was_removed_by_operator, was_separated_manually,
 };
-use crate::separation::{outlasts_removal, own_tombstones, separates};
+use crate::situation::separation::{outlasts_removal, own_tombstones, separates};
 
 /// Whether a removal comes next. An interrupted join is finished first, because its vote is already
 /// missing. If a second vote is missing too, [`refuse`] reports that.

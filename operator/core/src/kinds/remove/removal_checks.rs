@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 
 use crate::ids::HostName;
-use crate::observed::HostView;
-use crate::planning::report::{Blocker, Obstacle};
-use crate::references::{Reference, ReferenceKind};
-use crate::separation::goes_along;
+use crate::pve::references::{Reference, ReferenceKind};
+use crate::reason::obstacle::{Blocker, Obstacle};
+use crate::situation::observed::HostView;
+use crate::situation::separation::goes_along;
 
 /// Refuses to remove a dead node before HA has recovered its guests. The CRM moves their files
 /// itself, and fails in every round if one is not where it expects it (pve.md 7).

@@ -3,9 +3,9 @@
 use super::host::obstacles;
 use crate::change::{HostEdit, Risk};
 use crate::conf::Config;
-use crate::guarding::input::{GuardInput, Step};
-use crate::guarding::refusal::Refusal;
 use crate::ids::NodeName;
+use crate::kinds::common::guard::input::{GuardInput, Step};
+use crate::reason::refusal::Refusal;
 
 /// Prevents a node whose host name differs from its name in corosync.conf, and guests that HA, Ceph or
 /// a replication job look for under the old name.

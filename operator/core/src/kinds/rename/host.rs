@@ -3,11 +3,13 @@
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
-use crate::host_files::{Changes, EditRefusal, Files, HOSTNAME, HOSTS, KernelStep, name_address};
 use crate::ids::NodeName;
-use crate::join_requirements::foreign_address;
-use crate::node_settings::NodeSetting;
-use crate::references::{Reference, ReferenceKind};
+use crate::net::host_files::{
+    Changes, EditRefusal, Files, HOSTNAME, HOSTS, KernelStep, name_address,
+};
+use crate::pve::node_settings::NodeSetting;
+use crate::pve::references::{Reference, ReferenceKind};
+use crate::situation::join_requirements::foreign_address;
 
 const POSTFIX: &str = "/etc/postfix/main.cf";
 /// The files on the host's own disk that have its name.

@@ -6,14 +6,14 @@
 use super::host::obstacles;
 use crate::change::{HostEdit, Plan, Proposed, Risk};
 use crate::conf::edit;
-use crate::host_setup::{HostSetup, Progress, Rename};
 use crate::ids::{HostName, NodeName};
-use crate::planning::baseline::{Member, away_nodes, present};
-use crate::planning::builder::PlanBuilder;
-use crate::planning::context::PlanContext;
-use crate::planning::host_stage::{add_stage, allowing, on_all_members};
-use crate::planning::preflight::guests_unknown;
-use crate::planning::report::{Cause, Obstacle};
+use crate::kinds::common::plan::baseline::{Member, away_nodes, present};
+use crate::kinds::common::plan::builder::PlanBuilder;
+use crate::kinds::common::plan::context::PlanContext;
+use crate::kinds::common::plan::host_stage::{add_stage, allowing, on_all_members};
+use crate::kinds::common::plan::preflight::guests_unknown;
+use crate::reason::obstacle::{Cause, Obstacle};
+use crate::situation::host_setup::{HostSetup, Progress, Rename};
 
 /// Plans the next rename of a member, or else of a host that has yet to join.
 pub(crate) fn plan(

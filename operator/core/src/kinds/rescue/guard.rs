@@ -5,12 +5,12 @@ use std::collections::BTreeSet;
 
 use crate::change::{Action, Probe, Risk};
 use crate::conf::{Config, Document, edit, only_adds_links};
-use crate::freshness::split_brain;
-use crate::guarding::input::{GuardInput, ParsedConfig, Step};
-use crate::guarding::refusal::Refusal;
-use crate::guarding::repairs::{check_all, first_fault, is_local, listed};
 use crate::ids::{HostName, LinkNumber, NodeId};
-use crate::observed::{FileView, HostView};
+use crate::kinds::common::guard::input::{GuardInput, ParsedConfig, Step};
+use crate::kinds::common::guard::repairs::{check_all, first_fault, is_local, listed};
+use crate::reason::refusal::Refusal;
+use crate::situation::freshness::split_brain;
+use crate::situation::observed::{FileView, HostView};
 
 /// Allows exactly one form of plan: all members check the file, and then all load it.
 pub(crate) fn check_rescue(case: &GuardInput<'_>) -> Result<(), Refusal> {

@@ -7,13 +7,13 @@ use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::change::StageResult;
+use crate::conf::host_drift::HostDrift;
 use crate::conf::{Config, Document, Transport, only_adds_links};
-use crate::desired::DesiredNode;
-use crate::freshness::{Freshness, split_brain};
-use crate::host_drift::HostDrift;
 use crate::ids::{Digest, LinkNumber, NodeId};
-use crate::observed::{FileView, HostView, ObservedCluster};
-use crate::planning::baseline::present;
+use crate::kinds::common::plan::baseline::present;
+use crate::situation::desired::DesiredNode;
+use crate::situation::freshness::{Freshness, split_brain};
+use crate::situation::observed::{FileView, HostView, ObservedCluster};
 
 /// A valid corosync.conf.
 #[derive(Debug)]

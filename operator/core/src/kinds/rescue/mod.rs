@@ -12,7 +12,7 @@ use super::definition::{
 use super::waivers::SAME_NODELIST;
 use super::{ha, reload};
 use crate::change::Risk;
-use crate::guarding::{config, votes};
+use crate::kinds::common::guard::{config, votes};
 
 pub(super) const DEFINITION: Definition = Definition {
     risk: Risk::Recovery,

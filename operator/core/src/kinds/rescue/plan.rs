@@ -7,20 +7,22 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use super::members::{Files, Members};
+use crate::change::feature::Feature;
 use crate::change::{Action, ConfText, Parent, Plan, Probe, Proposed, Risk, Stage};
+use crate::conf::quorum::needed_by;
 use crate::conf::{Config, Document, EditError, LinkMode, LinkOptions, edit};
-use crate::desired::DesiredCluster;
-use crate::feature::Feature;
 use crate::ids::LinkNumber;
+use crate::kinds::common::plan::baseline::{Baseline, MemberState, StartingState, establish};
+use crate::kinds::common::plan::builder::{
+    conf_text, first_free, formation_secs, limits, not_editable,
+};
+use crate::kinds::common::plan::repair_stage::local;
 use crate::kinds::reload::links;
 use crate::kinds::reload::links::{list, wanted_links};
-use crate::observed::{FileView, HostView, ObservedCluster};
-use crate::planning::baseline::{Baseline, MemberState, StartingState, establish};
-use crate::planning::builder::{conf_text, first_free, formation_secs, limits, not_editable};
-use crate::planning::repair_stage::local;
-use crate::planning::report::{Blocker, Obstacle};
-use crate::quorum::needed_by;
-use crate::removed_nodes::leaving;
+use crate::reason::obstacle::{Blocker, Obstacle};
+use crate::situation::desired::DesiredCluster;
+use crate::situation::observed::{FileView, HostView, ObservedCluster};
+use crate::situation::removed_nodes::leaving;
 
 /// How long a lossy ring may take to deliver the reload (corosync.md 6.5). Waiting does no harm,
 /// because the hosts only gain a link.

@@ -4,7 +4,7 @@
 //! has recovered (facts/corosync.md 6.5).
 
 use crate::conf::Config;
-use crate::watchdog::stall_millis;
+use crate::situation::watchdog::stall_millis;
 
 /// A host whose ring has delivered nothing for this long has no quorum to lose.
 const STALLED_MS: u64 = 10_000;

@@ -10,13 +10,13 @@
 
 use crate::change::{Plan, Proposed};
 use crate::conf::{Config, IP_VERSION, IpVersion, TRANSPORT, TotemOptions, Transport, edit};
-use crate::desired::DesiredCluster;
+use crate::kinds::common::plan::baseline::Baseline;
+use crate::kinds::common::plan::builder::PlanBuilder;
+use crate::kinds::common::plan::context::PlanContext;
+use crate::kinds::common::plan::{quorum_options, transport};
 use crate::kinds::qdevice;
-use crate::planning::baseline::Baseline;
-use crate::planning::builder::PlanBuilder;
-use crate::planning::context::PlanContext;
-use crate::planning::report::Obstacle;
-use crate::planning::{quorum_options, transport};
+use crate::reason::obstacle::Obstacle;
+use crate::situation::desired::DesiredCluster;
 
 /// The values that corosync must start with, whether or not the file has them already.
 #[derive(Debug, Clone, Copy)]

@@ -2,10 +2,10 @@
 
 use crate::change::Action;
 use crate::conf::{Config, IP_VERSION, TRANSPORT, changed_values, edit};
-use crate::guarding::config::check_returns_to_previous;
-use crate::guarding::input::{GuardInput, Step};
-use crate::guarding::refusal::Refusal;
 use crate::ids::NodeId;
+use crate::kinds::common::guard::config::check_returns_to_previous;
+use crate::kinds::common::guard::input::{GuardInput, Step};
+use crate::reason::refusal::Refusal;
 
 /// Prevents unverifiable changes on udp and udpu. These transports report no link status, and their
 /// handling of node or vote changes is untested. With a second link, corosync no longer starts

@@ -7,14 +7,14 @@
 
 use crate::change::{MOST_RESTARTS, Plan, Proposed};
 use crate::conf::{Document, LINK_MODE, LinkMode, TotemOptions, edit};
-use crate::desired::DesiredCluster;
 use crate::ids::NodeId;
+use crate::kinds::common::plan::baseline::Baseline;
+use crate::kinds::common::plan::builder::PlanBuilder;
+use crate::kinds::common::plan::context::PlanContext;
+use crate::kinds::common::plan::{quorum_options, vote_steps};
 use crate::kinds::qdevice;
-use crate::planning::baseline::Baseline;
-use crate::planning::builder::PlanBuilder;
-use crate::planning::context::PlanContext;
-use crate::planning::report::Obstacle;
-use crate::planning::{quorum_options, vote_steps};
+use crate::reason::obstacle::Obstacle;
+use crate::situation::desired::DesiredCluster;
 
 /// The desired link mode, whether the file has it, and the members that run with another mode.
 #[derive(Debug)]

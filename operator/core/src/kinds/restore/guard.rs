@@ -4,10 +4,12 @@ use std::collections::BTreeSet;
 
 use crate::change::Action;
 use crate::conf::edit;
-use crate::guarding::input::{GuardInput, ParsedConfig};
-use crate::guarding::refusal::Refusal;
-use crate::guarding::repairs::{check_all, check_common, first_fault, listed, only_action};
 use crate::ids::{Digest, HostName, NodeId};
+use crate::kinds::common::guard::input::{GuardInput, ParsedConfig};
+use crate::kinds::common::guard::repairs::{
+    check_all, check_common, first_fault, listed, only_action,
+};
+use crate::reason::refusal::Refusal;
 
 /// Prevents a repair from changing anything but the version in a running daemon, and from
 /// overwriting a file that some member has loaded. Either could split a working cluster.

@@ -11,7 +11,7 @@ use super::need::Need;
 use super::restart;
 use super::waivers::SAME_NODELIST;
 use crate::change::{Action, Risk, Stage};
-use crate::guarding::config;
+use crate::kinds::common::guard::config;
 
 pub(super) const DEFINITION: Definition = Definition {
     risk: Risk::Live,

@@ -6,15 +6,15 @@
 
 use super::unmanaged::has_unmanaged_edits;
 use crate::change::{Action, ConfText, Parent, Plan, Proposed};
+use crate::conf::host_drift::HostDrift;
 use crate::conf::{Config, Document, edit};
-use crate::desired::DesiredCluster;
-use crate::host_drift::HostDrift;
-use crate::observed::{FileView, HostView, ObservedCluster};
-use crate::planning::baseline::{Baseline, StartingState, establish};
-use crate::planning::builder::{conf_text, first_free, not_editable};
-use crate::planning::repair_stage::local;
-use crate::planning::report::Obstacle;
-use crate::removed_nodes::leaving;
+use crate::kinds::common::plan::baseline::{Baseline, StartingState, establish};
+use crate::kinds::common::plan::builder::{conf_text, first_free, not_editable};
+use crate::kinds::common::plan::repair_stage::local;
+use crate::reason::obstacle::Obstacle;
+use crate::situation::desired::DesiredCluster;
+use crate::situation::observed::{FileView, HostView, ObservedCluster};
+use crate::situation::removed_nodes::leaving;
 
 /// A file in /etc/pve that no member has loaded.
 #[derive(Debug, Clone, Copy)]

@@ -2,9 +2,9 @@
 //! manage.
 
 use crate::conf::{Document, flat};
-use crate::desired::DesiredCluster;
-use crate::observed::FileView;
-use crate::planning::managed_keys::is_managed;
+use crate::kinds::common::plan::managed_keys::is_managed;
+use crate::situation::desired::DesiredCluster;
+use crate::situation::observed::FileView;
 
 /// Whether the rejected file may have edits of keys that the spec does not manage.
 pub(crate) fn has_unmanaged_edits(

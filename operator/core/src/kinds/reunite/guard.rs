@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use crate::change::{Action, Probe, RepairAction, Risk};
 use crate::conf::{Document, flat};
-use crate::guarding::input::GuardInput;
-use crate::guarding::refusal::Refusal;
-use crate::guarding::repairs::{check_all, first_fault, parts};
+use crate::kinds::common::guard::input::GuardInput;
+use crate::kinds::common::guard::repairs::{check_all, first_fault, parts};
+use crate::reason::refusal::Refusal;
 
 /// Prevents the restart of a partition that works, a running node from being left with another
 /// file, and the loss of a setting.

@@ -10,7 +10,7 @@ use super::definition::{
 };
 use super::waivers::{SAME_NODELIST, SAME_QUORUM};
 use crate::change::Risk;
-use crate::guarding::config;
+use crate::kinds::common::guard::config;
 
 pub(super) const DEFINITION: Definition = Definition {
     risk: Risk::Recovery,

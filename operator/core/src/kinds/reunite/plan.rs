@@ -4,19 +4,21 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use crate::change::{Plan, Probe, Proposed, RepairAction, Risk, Stage};
+use crate::conf::host_drift::HostDrift;
+use crate::conf::quorum::{expected, needed_by};
 use crate::conf::{Config, Document, edit};
-use crate::desired::DesiredCluster;
 use crate::health::Code;
-use crate::health::symptoms::Symptoms;
-use crate::host_drift::HostDrift;
 use crate::ids::{ConfigVersion, LinkNumber};
-use crate::observed::ObservedCluster;
-use crate::planning::addresses;
-use crate::planning::baseline::{Member, away_nodes, host_list};
-use crate::planning::builder::{conf_text, first_free, formation_secs, limits, not_editable};
-use crate::planning::repair_stage::{KnownFile, available};
-use crate::planning::report::{Cause, Obstacle};
-use crate::quorum::{expected, needed_by};
+use crate::kinds::common::plan::addresses;
+use crate::kinds::common::plan::baseline::{Member, away_nodes, host_list};
+use crate::kinds::common::plan::builder::{
+    conf_text, first_free, formation_secs, limits, not_editable,
+};
+use crate::kinds::common::plan::repair_stage::{KnownFile, available};
+use crate::reason::obstacle::{Cause, Obstacle};
+use crate::situation::desired::DesiredCluster;
+use crate::situation::observed::ObservedCluster;
+use crate::situation::symptoms::Symptoms;
 
 /// A file from a host's disk, with the addresses that the hosts have now.
 struct Candidate<'a> {

@@ -1,9 +1,9 @@
 //! The guard on repairs of names, keys and certificates.
 
 use crate::change::{MovedName, RepairAction, Risk};
-use crate::guarding::input::GuardInput;
-use crate::guarding::refusal::Refusal;
-use crate::guarding::repairs::{first_fault, parts};
+use crate::kinds::common::guard::input::GuardInput;
+use crate::kinds::common::guard::repairs::{first_fault, parts};
+use crate::reason::refusal::Refusal;
 
 /// Prevents a name from pointing at another machine, and pmxcfs from stopping on several nodes at
 /// once.

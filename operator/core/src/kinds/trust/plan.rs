@@ -5,12 +5,12 @@ use std::net::IpAddr;
 use ipnet::IpNet;
 
 use crate::change::{MovedName, Plan, Proposed, RepairAction, Risk};
-use crate::desired::DesiredCluster;
 use crate::health::Code;
-use crate::health::symptoms::Symptoms;
-use crate::observed::ObservedCluster;
-use crate::planning::baseline::Member;
-use crate::planning::repair_stage::{KnownFile, available};
+use crate::kinds::common::plan::baseline::Member;
+use crate::kinds::common::plan::repair_stage::{KnownFile, available};
+use crate::situation::desired::DesiredCluster;
+use crate::situation::observed::ObservedCluster;
+use crate::situation::symptoms::Symptoms;
 
 /// A plan has at most 64 stages.
 const MOST_MOVES: usize = 63;

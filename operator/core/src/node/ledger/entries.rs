@@ -6,8 +6,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::change::{Parent, Stage, StageResult};
 use crate::ids::{ChangeNumber, Digest, HostName};
+use crate::node::root_keys::RootKey;
 use crate::protocol::{Attempt, AuthkeyState, Key, Keys, Message, Phase, Record};
-use crate::root_keys::RootKey;
 
 /// A point in time that stays valid across agent restarts, but not across reboots.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -4,8 +4,8 @@
 
 use std::time::Duration;
 
-use crate::ha::{Arming, Asked, Ha};
 use crate::node::ledger::{BootTime, Disarmed};
+use crate::pve::ha::{Arming, Asked, Ha};
 
 /// The default delay from the last stage until high availability is re-armed.
 pub const REARM_AFTER: Duration = Duration::from_secs(300);
@@ -72,8 +72,8 @@ pub fn duty(note: &Disarmed, ha: Ha, moment: RearmContext<'_>) -> RearmAction {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::ha::HaState;
     use crate::ids::ChangeNumber;
+    use crate::pve::ha::HaState;
 
     fn at(millis: u64) -> BootTime {
         BootTime { boot_id: "boot".to_owned(), millis }

@@ -3,11 +3,11 @@
 
 use super::world::{World, host, id, link, wanted_link};
 use crate::conf::{Cipher, Hash, TotemOptions};
-use crate::ha::HaState;
 use crate::ids::{ConfigVersion, Fingerprint};
-use crate::join_requirements::StrayName;
-use crate::observed::{Claim, FileView};
 use crate::plan::{Blocker, State, plan};
+use crate::pve::ha::HaState;
+use crate::situation::join_requirements::StrayName;
+use crate::situation::observed::{Claim, FileView};
 
 fn blocks(world: &World, blocker: Blocker, named: &str) {
     let planned = plan(&world.desired, &world.observed);

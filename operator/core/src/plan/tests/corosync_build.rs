@@ -3,8 +3,8 @@
 use super::goldens::{round, settles};
 use super::transport::{on_udpu, to_knet, to_udpu};
 use super::world::World;
+use crate::change::feature::Feature;
 use crate::conf::{Cipher, Hash};
-use crate::feature::Feature;
 use crate::guard::{Refusal, guard};
 use crate::ids::Fingerprint;
 use crate::plan::{Blocker, State, plan};

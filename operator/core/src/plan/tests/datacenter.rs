@@ -3,11 +3,13 @@
 use super::goldens::{blocks, proven};
 use super::world::{World, host, wanted_link};
 use crate::change::{Action, Course, Plan, Proposed, Risk};
-use crate::datacenter::{DatacenterView, Lines, Traffic, Transfer, TransferType, TransferWish};
-use crate::desired::Drift;
-use crate::drift::differences;
 use crate::ids::Digest;
+use crate::plan::drift::differences;
 use crate::plan::{Blocker, State, plan};
+use crate::pve::datacenter::{
+    DatacenterView, Lines, Traffic, Transfer, TransferType, TransferWish,
+};
+use crate::situation::desired::Drift;
 
 /// Each node has one address in this network, 10.1.2.n.
 const LAN: &str = "10.1.2.0/24";

@@ -4,9 +4,9 @@ use super::goldens::{round, settles};
 use super::world::{World, host, id};
 use crate::change::Risk;
 use crate::guard::{Refusal, guard};
-use crate::ha::HaState;
-use crate::observed::Absence;
 use crate::plan::{Blocker, State, plan};
+use crate::pve::ha::HaState;
+use crate::situation::observed::Absence;
 
 /// n4 of four is declared dead and unreachable.
 pub(super) fn dead() -> World {

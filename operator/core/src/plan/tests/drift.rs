@@ -5,13 +5,13 @@ use super::qdevice::widowed;
 use super::world::{World, host};
 use crate::change::{Action, Course, Plan, Proposed};
 use crate::conf::Debugging;
-use crate::desired::Drift;
-use crate::drift::HostDrift;
 use crate::guard::{Refusal, guard};
 use crate::ids::{ConfigVersion, Digest};
-use crate::observed::LastSynced;
+use crate::plan::drift::HostDrift;
 use crate::plan::{Blocker, State, plan, projection};
-use crate::qdevice::AlgorithmWish;
+use crate::situation::desired::Drift;
+use crate::situation::observed::LastSynced;
+use crate::situation::qdevice::AlgorithmWish;
 
 fn drift(key: &str, values: [&str; 3]) -> HostDrift {
     let [pmxcfs, disk, running] = values.map(|value| Some(value.to_owned()));

@@ -6,7 +6,7 @@ use crate::change::Risk;
 use crate::conf::{IpVersion, LinkMode};
 use crate::guard::{Refusal, guard};
 use crate::plan::{Blocker, State, forecast, plan};
-use crate::qdevice::AlgorithmWish;
+use crate::situation::qdevice::AlgorithmWish;
 
 /// n1 to n3 run. The spec names n4 in place of n3.
 fn replacing() -> World {

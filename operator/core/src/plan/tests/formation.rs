@@ -1,8 +1,8 @@
 //! Forming a cluster of several nodes in one change.
 
 use super::world::{World, host, id, read};
+use crate::change::feature::Feature;
 use crate::change::{Plan, Proposed};
-use crate::feature::Feature;
 use crate::guard::guard;
 use crate::plan::{Blocker, State, forecast, plan};
 

@@ -9,7 +9,7 @@ use crate::conf::{
     LoggingOptions, Priority, Switch, TotemOptions,
 };
 use crate::guard::guard;
-use crate::link_quality::Limits;
+use crate::net::link_quality::Limits;
 use crate::plan::{Blocker, State, plan};
 
 /// Formats a plan for review.

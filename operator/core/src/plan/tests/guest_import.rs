@@ -2,15 +2,15 @@
 
 use super::formation::new_hosts;
 use super::world::{World, host};
+use crate::change::feature::Feature;
 use crate::change::{Plan, Proposed};
-use crate::feature::Feature;
 use crate::guard::guard;
-use crate::guest_import::ImportState;
-use crate::guest_import::storage::storages;
-use crate::observed::Claim;
 use crate::plan::{Blocker, State, forecast, plan};
-use crate::references::{Reference, ReferenceKind};
+use crate::pve::guest_import::ImportState;
+use crate::pve::guest_import::storage::storages;
+use crate::pve::references::{Reference, ReferenceKind};
 use crate::rollout::approval::{Need, need_of_stages};
+use crate::situation::observed::Claim;
 
 const DEFAULTS: &str = "dir: local\n\tpath /var/lib/vz\n\nlvmthin: local-lvm\n\tvgname pve\n\n";
 const TANK: &str = "zfspool: tank\n\tpool tank\n\n";

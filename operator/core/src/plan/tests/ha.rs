@@ -2,13 +2,13 @@
 
 use super::world::{World, host, wanted_link};
 use crate::change::{Action, Plan, Proposed, Risk, Stage};
-use crate::desired::HighAvailability;
 use crate::guard::guard;
-use crate::ha::HaState;
+use crate::kinds::common::plan::baseline::{StartingState, establish};
 use crate::kinds::ha;
 use crate::plan::{Blocker, plan};
-use crate::planning::baseline::{StartingState, establish};
-use crate::planning::report::Obstacle;
+use crate::pve::ha::HaState;
+use crate::reason::obstacle::Obstacle;
+use crate::situation::desired::HighAvailability;
 
 /// Three nodes whose links are swapped in two stages; high availability is active on n2.
 fn active(rollout: HighAvailability) -> World {

@@ -3,10 +3,10 @@
 use super::goldens::{blocks, proven, round, settles};
 use super::world::{World, host};
 use crate::change::{Action, Plan, Proposed, Stage};
-use crate::desired::HighAvailability;
 use crate::guard::{Refusal, guard};
-use crate::ha::{DisarmObstacle, HaState};
 use crate::plan::{Blocker, plan};
+use crate::pve::ha::{DisarmObstacle, HaState};
+use crate::situation::desired::HighAvailability;
 
 /// Activates HA on every host, with `highAvailability: Disarm`.
 fn with_ha(mut world: World) -> World {

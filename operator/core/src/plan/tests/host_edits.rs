@@ -4,18 +4,18 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use super::world::{World, host};
-use crate::catalog::Catalogs;
+use crate::change::feature::Feature;
 use crate::change::{Action, HostEdit, Plan, Proposed, Risk};
-use crate::desired::HighAvailability;
-use crate::feature::Feature;
 use crate::guard::{Refusal, guard};
-use crate::ha::HaState;
 use crate::health::{Code, Scope, diagnose};
-use crate::host_files::Settings;
-use crate::host_setup::{HostSetup, Network, Rename};
+use crate::net::host_files::Settings;
 use crate::plan::{Cause, forecast_with_catalogs, plan_with};
-use crate::references::{Reference, ReferenceKind};
+use crate::pve::ha::HaState;
+use crate::pve::references::{Reference, ReferenceKind};
 use crate::rollout::approval::need_of_stages;
+use crate::situation::catalog::Catalogs;
+use crate::situation::desired::HighAvailability;
+use crate::situation::host_setup::{HostSetup, Network, Rename};
 
 pub(crate) struct Case {
     pub(crate) world: World,
@@ -133,7 +133,7 @@ fn a_move_adds_before_it_removes_and_needs_two_approvals() {
     let mut case = Case::moving();
     let changes = case.changes().unwrap();
     let mut rollout = case.world.desired.rollout;
-    rollout.max_risk = crate::desired::MaxRisk::Outage;
+    rollout.max_risk = crate::situation::desired::MaxRisk::Outage;
     let shown = |plan: &Plan<Proposed>| {
         (plan.summary[..8].to_owned(), need_of_stages(&plan.stages, &rollout).is_some())
     };

@@ -3,12 +3,12 @@
 use super::goldens::{round, settles};
 use super::world::{World, host, id};
 use crate::change::{Plan, Proposed, Risk, Tombstone};
-use crate::desired::MaxRisk;
 use crate::guard::{Refusal, guard};
-use crate::inventory::InventoryState;
-use crate::node_settings::{NodeSetting, SettingKind};
 use crate::plan::{Blocker, State, plan};
+use crate::pve::inventory::InventoryState;
+use crate::pve::node_settings::{NodeSetting, SettingKind};
 use crate::rollout::approval::{Interruption, Need, need_of_stages};
+use crate::situation::desired::MaxRisk;
 
 fn proposed(world: &World) -> Plan<Proposed> {
     plan(&world.desired, &world.observed).plan.unwrap()

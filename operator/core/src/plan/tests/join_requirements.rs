@@ -3,11 +3,11 @@
 
 use super::goldens::{blocks, proven};
 use super::world::{World, link, moved, wanted_link};
-use crate::adopt::adopt;
-use crate::datacenter::{DatacenterView, Traffic, TransferType, TransferWish};
 use crate::guard::guard;
-use crate::join_requirements::root_login_refusal;
+use crate::plan::adopt::adopt;
 use crate::plan::{Blocker, State, plan};
+use crate::pve::datacenter::{DatacenterView, Traffic, TransferType, TransferWish};
+use crate::situation::join_requirements::root_login_refusal;
 
 /// A cluster of n1 and n2 that n3 is to join.
 fn joining() -> World {

@@ -10,8 +10,8 @@ use crate::conf::{
     Cipher, Compression, Crypto, Hash, LinkOptions, TotemOptions, token_growth_millis,
 };
 use crate::guard::{Refusal, guard};
-use crate::observed::Claim;
 use crate::plan::{Blocker, State, plan};
+use crate::situation::observed::Claim;
 
 /// Random settings of a link: a priority, a port, and whether it moves to another network.
 fn wants() -> impl Strategy<Value = (Option<u8>, Option<u16>, bool)> {

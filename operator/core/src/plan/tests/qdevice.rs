@@ -4,12 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::goldens::{blocks, proven, round, settles};
 use super::world::{World, host, id};
+use crate::change::feature::Feature;
 use crate::change::{Action, Course, Plan, Proposed, Stage};
 use crate::conf::{Config, LinkMode};
-use crate::feature::Feature;
 use crate::ids::Digest;
 use crate::plan::{Blocker, is_managed, plan, wishes};
-use crate::qdevice::{
+use crate::situation::qdevice::{
     AlgorithmWish, Authority, CertificateView, DesiredDevice, DeviceView, DeviceWish, SecretView,
     StagedCertificateView, Voter, WitnessView,
 };

@@ -6,7 +6,7 @@ use super::world::World;
 use crate::change::{Plan, Proposed, Risk};
 use crate::conf::WAIT_FOR_ALL;
 use crate::plan::{Blocker, plan};
-use crate::qdevice::AlgorithmWish;
+use crate::situation::qdevice::AlgorithmWish;
 
 const OPTIONS: [&str; 6] = [
     "two_node: 1",

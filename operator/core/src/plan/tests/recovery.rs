@@ -4,10 +4,10 @@ use super::goldens::{proven, round, settles};
 use super::world::{World, host, id};
 use crate::change::{Action, Course, Risk};
 use crate::conf::TRANSPORT;
-use crate::ha::HaState;
-use crate::observed::Absence;
 use crate::plan::{Blocker, Planned, State, plan};
-use crate::qdevice::AlgorithmWish;
+use crate::pve::ha::HaState;
+use crate::situation::observed::Absence;
+use crate::situation::qdevice::AlgorithmWish;
 
 fn planned(world: &World) -> Planned {
     plan(&world.desired, &world.observed)

@@ -6,10 +6,10 @@ use super::goldens::{proven, settles};
 use super::restore::{ADDRESS, BRACE, bumped, cluster, edited, file, refusal};
 use super::world::{World, host, id};
 use crate::change::{Action, Risk, Tombstone};
-use crate::desired::{Drift, MaxRisk};
 use crate::ids::{ConfigVersion, Fingerprint};
 use crate::plan::{State, plan, projection};
 use crate::rollout::approval::{Need, need_of_stages};
+use crate::situation::desired::{Drift, MaxRisk};
 
 /// n3 runs alone, while n1 and n2 have quorum.
 pub(super) fn apart(mut world: World) -> World {

@@ -5,15 +5,15 @@ use super::goldens::{round, settles};
 use super::world::{World, host, id};
 use crate::change::{Action, ConfText, Plan, Risk, Tombstone};
 use crate::conf::{Document, edit};
-use crate::desired::Removal;
 use crate::guard::{Refusal, guard};
-use crate::ha::HaState;
 use crate::ids::Digest;
-use crate::inventory::InventoryState;
-use crate::observed::{Absence, Claim, FileView};
 use crate::plan::{Blocker, State, plan};
-use crate::references::{Reference, ReferenceKind};
-use crate::removed_nodes::is_listed;
+use crate::pve::ha::HaState;
+use crate::pve::inventory::InventoryState;
+use crate::pve::references::{Reference, ReferenceKind};
+use crate::situation::desired::Removal;
+use crate::situation::observed::{Absence, Claim, FileView};
+use crate::situation::removed_nodes::is_listed;
 
 /// A cluster of `from` nodes whose spec keeps the first `to`.
 pub(super) fn shrinking(from: u32, to: usize) -> World {

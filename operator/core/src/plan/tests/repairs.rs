@@ -3,13 +3,13 @@
 use super::rescue::cut;
 use super::restore::{cluster, file};
 use super::world::{World, host, link};
-use crate::catalog::Catalogs;
 use crate::guard::guard;
 use crate::health::{Code, Problem, Subject};
-use crate::host_setup::HostSetup;
 use crate::plan::{Blocker, Cause, Symptoms, plan_with};
-use crate::references::{Reference, ReferenceKind};
+use crate::pve::references::{Reference, ReferenceKind};
 use crate::rollout::{ClusterState, PlanCache, decide};
+use crate::situation::catalog::Catalogs;
+use crate::situation::host_setup::HostSetup;
 
 pub(crate) fn symptoms(code: Code, nodes: &[&str]) -> Symptoms {
     let problem = |node: &&str| {

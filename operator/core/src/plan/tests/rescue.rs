@@ -5,14 +5,14 @@ use std::collections::BTreeSet;
 use super::goldens::{proven, settles};
 use super::restore::{cluster, file, refusal};
 use super::world::{World, host, id, link, read, wanted_link};
+use crate::change::feature::Feature;
 use crate::change::{Action, ConfText, Course, Probe, Risk, Stage};
 use crate::conf::edit::same_apart_from_version;
-use crate::feature::Feature;
 use crate::guard::{Refusal, guard};
 use crate::ids::{ConfigVersion, Fingerprint};
-use crate::observed::FileView;
 use crate::plan::{Blocker, State, plan, projection};
 use crate::rollout::approval::{Interruption, Need, need_of_stages};
+use crate::situation::observed::FileView;
 
 /// A healthy cluster on link 0 whose spec adds link 1.
 pub(crate) fn adding() -> World {

@@ -5,11 +5,11 @@ use super::rescue::{adding, cut, lossy};
 use super::world::{World, id};
 use crate::change::{ConfText, Stage, StageResult};
 use crate::ids::{ChangeNumber, Digest};
-use crate::observed::AppliedStage;
 use crate::rollout::{
     ChangeRecord, ClusterState, Effect, Ending, OpenChange, Outcome, PlanCache, SupersededBy,
     decide,
 };
+use crate::situation::observed::AppliedStage;
 
 /// The change that added the link before the fault was known. All hosts have this result in its
 /// first stage, or it has not started.

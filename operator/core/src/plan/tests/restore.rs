@@ -2,16 +2,16 @@
 
 use super::goldens::{proven, round, settles};
 use super::world::{World, host, link};
+use crate::change::feature::Feature;
 use crate::change::{Action, ConfText, Plan, Proposed, Stage};
 use crate::conf::Document;
-use crate::desired::Drift;
-use crate::drift::{HostDrift, WHOLE_FILE};
-use crate::feature::Feature;
 use crate::guard::{Refusal, guard};
 use crate::ids::{ConfigVersion, Digest, Fingerprint};
-use crate::observed::FileView;
+use crate::plan::drift::{HostDrift, WHOLE_FILE};
 use crate::plan::{Blocker, State, plan, projection};
 use crate::rollout::approval::{Need, need_of_stages};
+use crate::situation::desired::Drift;
+use crate::situation::observed::FileView;
 
 /// Turns the running file, which has version 7, into the edited one. `None` deletes it.
 type Edit = fn(&str) -> Option<String>;

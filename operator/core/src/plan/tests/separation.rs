@@ -6,11 +6,11 @@ use super::goldens::{round, settles};
 use super::world::{World, host, id};
 use crate::change::{Action, Plan, Risk, Stage};
 use crate::guard::{Refusal, guard};
-use crate::inventory::InventoryState;
-use crate::observed::Claim;
 use crate::plan::{Blocker, State, plan};
-use crate::references::{Reference, ReferenceKind};
+use crate::pve::inventory::InventoryState;
+use crate::pve::references::{Reference, ReferenceKind};
 use crate::rollout::approval::need;
+use crate::situation::observed::Claim;
 
 /// n4 of four becomes standalone, with two guests and two shared storages.
 pub(super) fn separating() -> World {

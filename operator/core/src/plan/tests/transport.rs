@@ -160,8 +160,9 @@ fn a_drifted_or_stopped_member_blocks_the_switch() {
     let add_drift = |world: &mut World| {
         let view = world.host(2);
         view.disk_file.as_mut().unwrap().digest = Digest::of(b"other");
-        let key = crate::drift::WHOLE_FILE.to_owned();
-        view.drift = vec![crate::drift::HostDrift { key, pmxcfs: None, disk: None, running: None }];
+        let key = crate::plan::drift::WHOLE_FILE.to_owned();
+        view.drift =
+            vec![crate::plan::drift::HostDrift { key, pmxcfs: None, disk: None, running: None }];
     };
     let mut world = to_knet(3);
     add_drift(&mut world);

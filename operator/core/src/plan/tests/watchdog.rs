@@ -3,8 +3,8 @@
 use super::goldens::proven;
 use super::world::{World, host};
 use crate::guard::{Refusal, guard};
-use crate::ha::HaState;
 use crate::plan::plan;
+use crate::pve::ha::HaState;
 use crate::rollout::approval::{Need, need_of_away};
 
 /// Three nodes whose token timeout changes, with this HA state on n2.

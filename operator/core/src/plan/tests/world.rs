@@ -3,22 +3,22 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::change::{Action, ConfText, Course, Plan, Risk, Stage};
+use crate::conf::quorum::{expected, is_quorate, needed_by};
 use crate::conf::{
     Config, Formation, LinkOptions, LoggingOptions, NodeEntry, TotemOptions, form, values_at_start,
 };
-use crate::datacenter::{DatacenterView, Traffic};
-use crate::desired::{
+use crate::ids::{ConfigVersion, Fingerprint, HostName, LinkNumber, NodeId};
+use crate::plan::tests::qdevice::device_votes;
+use crate::pve::datacenter::{DatacenterView, Traffic};
+use crate::pve::ha::HaState;
+use crate::pve::inventory::InventoryState;
+use crate::situation::desired::{
     Approval, DesiredCluster, DesiredLink, DesiredNode, Drift, HighAvailability, MaxRisk, Removal,
     Rollout,
 };
-use crate::ha::HaState;
-use crate::ids::{ConfigVersion, Fingerprint, HostName, LinkNumber, NodeId};
-use crate::inventory::InventoryState;
-use crate::join_requirements::Fitness;
-use crate::observed::{Absence, Claim, FileView, HostView, KeyView, ObservedCluster};
-use crate::plan::tests::qdevice::device_votes;
-use crate::qdevice::DeviceView;
-use crate::quorum::{expected, is_quorate, needed_by};
+use crate::situation::join_requirements::Fitness;
+use crate::situation::observed::{Absence, Claim, FileView, HostView, KeyView, ObservedCluster};
+use crate::situation::qdevice::DeviceView;
 
 /// A spec and the reports of its hosts.
 #[derive(Debug, Clone)]
@@ -478,13 +478,13 @@ fn empty_host(number: u32) -> HostView {
         guests: BTreeSet::new(),
         absence: None,
         references: BTreeSet::new(),
-        node_directories: crate::diagnosis::NodeDirectories::default(),
+        node_directories: crate::situation::host_faults::NodeDirectories::default(),
         node_settings: BTreeSet::new(),
         shared_storages: BTreeSet::new(),
         device: DeviceView::default(),
         lives_alone: false,
         may_share: BTreeSet::new(),
-        import: crate::guest_import::ImportView::default(),
+        import: crate::pve::guest_import::ImportView::default(),
         pmxcfs_file: None,
         disk_file: None,
         datacenter: Some(DatacenterView::of(b"")),

@@ -7,8 +7,8 @@ use super::tally::Tally;
 use super::vote::{Role, Vote};
 use crate::change::{Risk, Stage, StageKind};
 use crate::conf::Config;
+use crate::conf::quorum::Votes;
 use crate::ids::NodeId;
-use crate::quorum::Votes;
 use state::{Exchange, Fault, Formation, ForwardWrite, FullRestart, RollbackWrite};
 
 mod authkey;

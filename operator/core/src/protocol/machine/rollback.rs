@@ -3,11 +3,11 @@
 use super::state::RollbackWrite;
 use super::{ALONE_MS, LEADER_SILENT_MS, Machine, RETRY_MS};
 use crate::change::Risk;
+use crate::conf::quorum::{Votes, expected, is_quorate};
 use crate::protocol::event::Effect;
 use crate::protocol::message::Phase;
 use crate::protocol::setup::WhichConfig;
 use crate::protocol::vote::{Role, Vote};
-use crate::quorum::{Votes, expected, is_quorate};
 
 /// The end of a host's message while it postpones the rollback of a join.
 const POSTPONED: &str = "; the rollback waits, because quorum depends on the joining host. Bring \

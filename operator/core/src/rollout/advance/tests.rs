@@ -1,13 +1,13 @@
 use super::*;
 use crate::change::{ConfText, Course, Parent, StageResult, Tombstone};
-use crate::drift::HostDrift;
-use crate::ha::HaState;
 use crate::ids::{ChangeNumber, ConfigVersion, NodeId};
-use crate::inventory::InventoryState;
-use crate::join_requirements::Fitness;
-use crate::observed::{Absence, AppliedStage, FileView};
-use crate::qdevice::DeviceView;
+use crate::plan::drift::HostDrift;
+use crate::pve::ha::HaState;
+use crate::pve::inventory::InventoryState;
 use crate::rollout::{Outcome, given_up};
+use crate::situation::join_requirements::Fitness;
+use crate::situation::observed::{Absence, AppliedStage, FileView};
+use crate::situation::qdevice::DeviceView;
 
 mod between_stages;
 mod dead_hosts;
@@ -82,13 +82,13 @@ pub fn view(version: u64, applied: Option<AppliedStage>) -> HostView {
         guests: BTreeSet::new(),
         absence: None,
         references: BTreeSet::new(),
-        node_directories: crate::diagnosis::NodeDirectories::default(),
+        node_directories: crate::situation::host_faults::NodeDirectories::default(),
         node_settings: BTreeSet::new(),
         shared_storages: BTreeSet::new(),
         device: DeviceView::default(),
         lives_alone: false,
         may_share: BTreeSet::new(),
-        import: crate::guest_import::ImportView::default(),
+        import: crate::pve::guest_import::ImportView::default(),
         pmxcfs_file: Some(FileView::from(&conf(version))),
         disk_file: Some(FileView::from(&conf(version))),
         datacenter: None,

@@ -8,11 +8,11 @@ use futures::FutureExt;
 use futures::future::BoxFuture;
 use pvecm_agent::ports::{ConfLock, DatacenterFile, HostError, LogEntry, NodeFiles, Pmxcfs};
 use pvecm_core::change::{Departure, Tombstone};
-use pvecm_core::guest_import::files::ImportFile;
 use pvecm_core::ids::NodeName;
-use pvecm_core::node_settings::SettingKind;
-use pvecm_core::references::ReferenceKind;
-use pvecm_core::root_keys::RootKey;
+use pvecm_core::node::root_keys::RootKey;
+use pvecm_core::pve::guest_import::files::ImportFile;
+use pvecm_core::pve::node_settings::SettingKind;
+use pvecm_core::pve::references::ReferenceKind;
 
 use super::{Port, wait_ms};
 use crate::model::{Mode, RemovedNodeAccess, Shared, World, denied};

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::io;
 
 use pvecm_agent::ports::GuestFiles;
-use pvecm_core::guest_import::files::{ImportFile, ImportFiles};
 use pvecm_core::protocol::Attempt;
+use pvecm_core::pve::guest_import::files::{ImportFile, ImportFiles};
 
 use super::Port;
 use crate::model::{Mode, denied};

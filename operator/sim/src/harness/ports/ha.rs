@@ -5,8 +5,8 @@ use std::io;
 use futures::FutureExt;
 use futures::future::{BoxFuture, ready};
 use pvecm_agent::ports::{HighAvailability, HostError};
-use pvecm_core::ha::HaFiles;
 use pvecm_core::ids::NodeName;
+use pvecm_core::pve::ha::HaFiles;
 
 use super::failure::failure;
 use super::{Port, wait_ms};

@@ -28,11 +28,11 @@ use pvecm_agent::ports::{
     Workers,
 };
 use pvecm_core::ids::{Digest, LinkNumber, NodeId};
-use pvecm_core::link_quality::{Measured, Pings};
+use pvecm_core::net::link_quality::{Measured, Pings};
 use pvecm_core::node::boot_check::Held;
 use pvecm_core::node::ledger::Ledger;
+use pvecm_core::node::root_keys::RootKey;
 use pvecm_core::protocol::Attempt;
-use pvecm_core::root_keys::RootKey;
 use tokio::sync::oneshot;
 
 use self::failure::failure;

@@ -6,7 +6,7 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
 use pvecm_agent::host_edit::step;
 use pvecm_agent::ports::{DiskFile, HostError, HostSettings};
-use pvecm_core::host_files::{HOSTNAME, HOSTS, KernelStep};
+use pvecm_core::net::host_files::{HOSTNAME, HOSTS, KernelStep};
 
 use super::{Port, wait_ms};
 use crate::model::World;

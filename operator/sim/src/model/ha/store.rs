@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use pvecm_core::ha::HaFiles;
+use pvecm_core::pve::ha::HaFiles;
 
 use crate::model::{Mode, World};
 

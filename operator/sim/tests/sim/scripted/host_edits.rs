@@ -1,7 +1,7 @@
 //! Renames of n3 and moves of the management network, with HA, DNS and power cuts.
 
 use pvecm_agent::ports::DiskFile;
-use pvecm_core::host_files::RENAMING;
+use pvecm_core::net::host_files::RENAMING;
 use pvecm_sim::model::World;
 use pvecm_sim::model::api::Kind;
 use pvecm_sim::model::settings::ROUTER;

@@ -7,7 +7,7 @@ use crate::conf::defaults::{
 };
 use crate::conf::lint::Code;
 use crate::conf::lint::report::Report;
-use crate::ha::{
+use crate::conf::stall::{
     ADVISED_STALL_MILLIS, MAX_STALL_MILLIS, RECOMMENDED_STALL_MILLIS, URGENT_STALL_MILLIS,
 };
 

@@ -8,7 +8,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::text::is_perl_space;
+use crate::conf::text::is_perl_space;
 
 /// The maximum number of errors per file. It keeps the output readable and bounds memory use.
 const MAX_REFUSALS: usize = 50;

@@ -2,10 +2,10 @@
 
 use super::{Case, Proposal, Table, case, replace};
 use crate::change::{Action, HostAction, HostEdit, Risk, Stage};
-use crate::inventory::InventoryState;
 use crate::plan::tests::host_edits::{self, ip};
 use crate::plan::tests::world::host;
-use crate::references::{Reference, ReferenceKind};
+use crate::pve::inventory::InventoryState;
+use crate::pve::references::{Reference, ReferenceKind};
 
 pub(super) const TABLES: &[Table] = &[addresses, renames];
 

@@ -2,7 +2,6 @@
 
 use super::{Case, Table, case, replace};
 use crate::change::{Action, Tombstone};
-use crate::desired::Removal;
 use crate::guard::tests::joining;
 use crate::guard::tests::qdevice::{changing, coming};
 use crate::guard::tests::recovery::lost;
@@ -12,7 +11,8 @@ use crate::plan::tests::formation::new_hosts;
 use crate::plan::tests::guest_import::importing;
 use crate::plan::tests::recovery::bereft;
 use crate::plan::tests::world::{World, host, id};
-use crate::qdevice::AlgorithmWish;
+use crate::situation::desired::Removal;
+use crate::situation::qdevice::AlgorithmWish;
 
 pub(super) const TABLES: &[Table] = &[joins, removals, recoveries, qdevice];
 

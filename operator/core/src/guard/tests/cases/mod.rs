@@ -12,10 +12,10 @@ use std::collections::BTreeSet;
 use super::{proposed, rewrite};
 use crate::change::{Kind, Plan, Proposed, Stage};
 use crate::guard::{Refusal, guard, guards_at, guards_for};
-use crate::guarding::input::GuardInput;
+use crate::kinds::common::guard::input::GuardInput;
 use crate::kinds::definition::Guard;
 use crate::plan::tests::world::World;
-use crate::removed_nodes::{in_effect, leaving};
+use crate::situation::removed_nodes::{in_effect, leaving};
 
 /// A plan with the cluster that it is for.
 struct Proposal {

@@ -1,21 +1,21 @@
 //! The guards of the repairs. Each replaces the guards that its repair waives.
 
 use super::{Case, Proposal, Table, case, replace};
-use crate::catalog::Catalogs;
+use crate::change::feature::Feature;
 use crate::change::{Action, RepairAction, Risk, Stage};
-use crate::feature::Feature;
-use crate::ha::HaState;
 use crate::health::Code;
-use crate::host_setup::HostSetup;
 use crate::ids::ConfigVersion;
-use crate::inventory::InventoryState;
 use crate::plan::tests::rejoin::with_other_key;
 use crate::plan::tests::repairs::{renumbered, symptoms};
 use crate::plan::tests::rescue::{adding, cut};
 use crate::plan::tests::restore::{ADDRESS, cluster, edited};
 use crate::plan::tests::world::{World, host};
 use crate::plan::{Symptoms, plan_with};
-use crate::references::{Reference, ReferenceKind};
+use crate::pve::ha::HaState;
+use crate::pve::inventory::InventoryState;
+use crate::pve::references::{Reference, ReferenceKind};
+use crate::situation::catalog::Catalogs;
+use crate::situation::host_setup::HostSetup;
 
 pub(super) const TABLES: &[Table] = &[corosync, reunite, detach, pmxcfs, trust];
 

@@ -3,15 +3,15 @@
 use super::{Case, Table, case, replace};
 use crate::change::{Action, Course};
 use crate::conf::TRANSPORT;
-use crate::datacenter::DatacenterView;
-use crate::desired::HighAvailability;
 use crate::guard::tests::authkey::rotating;
 use crate::guard::tests::reloads::{losing_zero, stopping, timing};
 use crate::guard::tests::{adding, datacenter};
-use crate::ha::{DisarmObstacle, HaState};
 use crate::ids::Fingerprint;
 use crate::plan::tests::transport::to_knet;
 use crate::plan::tests::world::{World, host, id, link};
+use crate::pve::datacenter::DatacenterView;
+use crate::pve::ha::{DisarmObstacle, HaState};
+use crate::situation::desired::HighAvailability;
 
 pub(super) const TABLES: &[Table] = &[reloads, restarts, authkeys, migration_networks, ha];
 

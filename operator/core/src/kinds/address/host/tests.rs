@@ -1,5 +1,5 @@
 use super::*;
-use crate::host_files::Settings;
+use crate::net::host_files::Settings;
 
 const INSTALLED: &str = "auto lo\niface lo inet loopback\n\niface eno1 inet manual\n\niface eno2 inet manual\n#uplink\n\n\
     auto vmbr0\niface vmbr0 inet static\n        address 10.50.0.3/24\n        gateway 10.50.0.1\n        \

@@ -11,15 +11,15 @@ use super::migrate;
 use super::migrate::{Fallback, Move};
 use crate::change::{Plan, Proposed};
 use crate::conf::{Config, Document, EditError, IpVersion, LinkOptions, Node, edit};
-use crate::desired::DesiredCluster;
 use crate::ids::{LinkNumber, NodeId};
-use crate::planning::addresses;
-use crate::planning::addresses::Owners;
-use crate::planning::baseline::Baseline;
-use crate::planning::builder::PlanBuilder;
-use crate::planning::context::PlanContext;
-use crate::planning::managed_keys::{ManagedKeys, node_key};
-use crate::planning::report::{Blocker, Obstacle};
+use crate::kinds::common::plan::addresses;
+use crate::kinds::common::plan::addresses::Owners;
+use crate::kinds::common::plan::baseline::Baseline;
+use crate::kinds::common::plan::builder::PlanBuilder;
+use crate::kinds::common::plan::context::PlanContext;
+use crate::kinds::common::plan::managed_keys::{ManagedKeys, node_key};
+use crate::reason::obstacle::{Blocker, Obstacle};
+use crate::situation::desired::DesiredCluster;
 
 /// The difference between the desired links and the current ones.
 #[derive(Debug, Default)]

@@ -14,13 +14,13 @@ use std::fmt;
 use std::net::IpAddr;
 
 use crate::conf::{Config, Document, EditError, LinkOptions, default_port, edit};
-use crate::desired::DesiredCluster;
 use crate::ids::{LinkNumber, NodeId};
-use crate::planning::addresses;
-use crate::planning::addresses::Owners;
-use crate::planning::baseline::{Baseline, Member};
-use crate::planning::builder::PlanBuilder;
-use crate::planning::report::Obstacle;
+use crate::kinds::common::plan::addresses;
+use crate::kinds::common::plan::addresses::Owners;
+use crate::kinds::common::plan::baseline::{Baseline, Member};
+use crate::kinds::common::plan::builder::PlanBuilder;
+use crate::reason::obstacle::Obstacle;
+use crate::situation::desired::DesiredCluster;
 
 /// The ping interval while a move waits for a link. knet needs `knet_pong_count` pongs to mark it
 /// connected, about two seconds at the default interval. The value is not 200, so that a later plan

@@ -8,11 +8,11 @@ use std::net::IpAddr;
 use ipnet::IpNet;
 
 use crate::conf::Config;
-use crate::datacenter::Traffic;
-use crate::desired::DesiredCluster;
 use crate::ids::LinkNumber;
-use crate::observed::{HostView, ObservedCluster};
-use crate::planning::baseline;
+use crate::kinds::common::plan::baseline;
+use crate::pve::datacenter::Traffic;
+use crate::situation::desired::DesiredCluster;
+use crate::situation::observed::{HostView, ObservedCluster};
 
 /// Other traffic on an interface.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -106,8 +106,8 @@ fn parent_interface(interface: &str) -> &str {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::datacenter::DatacenterView;
     use crate::plan::tests::world::World;
+    use crate::pve::datacenter::DatacenterView;
 
     /// Three nodes with these networks on these interfaces, and migration network 10.9.0.0/24.
     fn world(interfaces: &[(&str, &[&str])]) -> World {

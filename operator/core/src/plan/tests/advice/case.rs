@@ -4,12 +4,12 @@ use crate::change::{ConfText, Plan, Proposed};
 use crate::conf::{Document, edit};
 use crate::guard::{Refusal, guard};
 use crate::ids::{ChangeNumber, ConfigVersion, Digest};
-use crate::observed::FileView;
 use crate::plan::tests::goldens::proven;
 use crate::plan::tests::world::{World, host, id};
 use crate::plan::{Blocker, projection};
 use crate::reason::Page;
 use crate::rollout::{ClusterState, Decision, Effect, Ending, OpenChange, Status, decide};
+use crate::situation::observed::FileView;
 
 /// An edit of the spec, or something that happens on the hosts.
 pub(super) type Event = fn(&mut World);

@@ -6,18 +6,18 @@ use super::case::{converge, is_dropped, open_change, state};
 use super::members::adding_link;
 use crate::change::StageResult;
 use crate::conf::LinkMode;
-use crate::desired::Drift;
-use crate::ha::HaState;
-use crate::link_quality::UNFIT;
-use crate::observed::AppliedStage;
+use crate::net::link_quality::UNFIT;
 use crate::plan::projection;
 use crate::plan::tests::drift::{edit_disk, managed};
 use crate::plan::tests::goldens::proven;
 use crate::plan::tests::rescue;
 use crate::plan::tests::restore::{ADDRESS, cluster, edited};
 use crate::plan::tests::world::World;
+use crate::pve::ha::HaState;
 use crate::reason::Reason;
 use crate::rollout::{ChangeRecord, ClusterState, Effect, OpenChange, Outcome, decide};
+use crate::situation::desired::Drift;
+use crate::situation::observed::AppliedStage;
 
 fn reason(state: &ClusterState) -> Reason {
     decide(state).status.reason()

@@ -9,8 +9,6 @@ use super::settings::{
 };
 use crate::change::Tombstone;
 use crate::conf::{IpVersion, TRANSPORT, Transport};
-use crate::desired::HighAvailability;
-use crate::ha::{DisarmObstacle, HaState};
 use crate::ids::ConfigVersion;
 use crate::plan::tests::datacenter::{on_lan, set_file};
 use crate::plan::tests::dead_nodes::dead;
@@ -23,6 +21,8 @@ use crate::plan::tests::restore::{ADDRESS, cluster, edited};
 use crate::plan::tests::separation::separating;
 use crate::plan::tests::watchdog::setting_token;
 use crate::plan::tests::world::{World, id, link};
+use crate::pve::ha::{DisarmObstacle, HaState};
+use crate::situation::desired::HighAvailability;
 
 pub(super) fn cases() -> Vec<Case> {
     let groups = [of_new_plans(), of_any_change(), of_joins(), of_removals(), of_the_qdevice()];

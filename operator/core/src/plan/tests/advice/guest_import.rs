@@ -1,10 +1,10 @@
 //! The reasons around a host that joins with its guests. n3 joins n1 and n2.
 
 use super::case::{Case, blocked, outdated};
-use crate::guest_import::ImportState;
 use crate::plan::Blocker;
 use crate::plan::tests::guest_import::{importing, set_storages};
 use crate::plan::tests::world::World;
+use crate::pve::guest_import::ImportState;
 
 const NAS: &str = "nfs: nas\n\tserver s\n";
 

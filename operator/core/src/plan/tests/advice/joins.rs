@@ -2,18 +2,18 @@
 
 use super::case::{Case, blocked, converge};
 use super::manual_procedures::separated_manually;
-use crate::ha::HaState;
-use crate::inventory::InventoryState;
-use crate::join_requirements::root_login_refusal;
-use crate::observed::Claim;
+use crate::kinds::common::plan::qdevice_takeover::Takeover;
 use crate::plan::Blocker;
 use crate::plan::tests::forecast::with_corosync;
 use crate::plan::tests::inventory::removed_manually;
 use crate::plan::tests::quorum_options::growing;
 use crate::plan::tests::restore::file;
 use crate::plan::tests::world::{World, host, id, link, wanted_link};
-use crate::planning::qdevice_takeover::Takeover;
-use crate::qdevice::{AlgorithmWish, DeviceWish};
+use crate::pve::ha::HaState;
+use crate::pve::inventory::InventoryState;
+use crate::situation::join_requirements::root_login_refusal;
+use crate::situation::observed::Claim;
+use crate::situation::qdevice::{AlgorithmWish, DeviceWish};
 
 pub(super) fn cases() -> Vec<Case> {
     [hosts(), requirements(), addresses(), quorum_options()].into_iter().flatten().collect()

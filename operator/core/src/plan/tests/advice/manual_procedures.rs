@@ -1,16 +1,16 @@
 //! Proxmox VE's own procedures, done by hand beside the operator.
 
 use super::case::{is_dropped, open_change, state};
+use crate::change::feature::Feature;
 use crate::change::{Action, Departure, Plan, Proposed, Tombstone};
-use crate::feature::Feature;
 use crate::guard::{Refusal, guard};
-use crate::ha::HaState;
 use crate::plan::Blocker;
 use crate::plan::tests::dead_nodes::dead;
 use crate::plan::tests::goldens::{blocks, proven, round, settles};
 use crate::plan::tests::inventory::removed_manually;
 use crate::plan::tests::world::{World, host, id};
-use crate::references::{Reference, ReferenceKind};
+use crate::pve::ha::HaState;
+use crate::pve::references::{Reference, ReferenceKind};
 use crate::rollout::{ClusterState, Effect, OpenChange, decide};
 
 fn reference(kind: ReferenceKind, name: &str) -> Reference {

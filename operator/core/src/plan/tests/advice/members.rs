@@ -1,17 +1,17 @@
 //! The blockers for members that are unreachable or inconsistent.
 
 use super::case::{Case, blocked, converge};
-use crate::desired::Drift;
-use crate::feature::Feature;
+use crate::change::feature::Feature;
 use crate::ids::ConfigVersion;
-use crate::observed::{Absence, Claim};
 use crate::plan::Blocker;
 use crate::plan::tests::drift::edit_disk;
 use crate::plan::tests::forecast::with_corosync;
 use crate::plan::tests::rejoin::{apart, with_other_key};
 use crate::plan::tests::restore::{ADDRESS, BRACE, cluster, edited};
 use crate::plan::tests::world::{World, id, wanted_link};
-use crate::qdevice::AlgorithmWish;
+use crate::situation::desired::Drift;
+use crate::situation::observed::{Absence, Claim};
+use crate::situation::qdevice::AlgorithmWish;
 
 pub(super) fn cases() -> Vec<Case> {
     [hosts(), files(), quorum(), lost_quorum()].into_iter().flatten().collect()

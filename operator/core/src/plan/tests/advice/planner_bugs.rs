@@ -4,14 +4,14 @@ use super::PLANNER_BUGS;
 use super::case::{Event, converge};
 use super::removals::set_ha_policy;
 use super::settings::{choose_other_network, cut, replace_key};
+use crate::change::feature::Feature;
 use crate::conf::{IpVersion, LinkMode};
-use crate::desired::HighAvailability;
-use crate::feature::Feature;
-use crate::ha::HaState;
 use crate::plan::tests::drift::edit_disk;
 use crate::plan::tests::world::{World, moved};
-use crate::qdevice::{AlgorithmWish, DeviceWish};
+use crate::pve::ha::HaState;
 use crate::rollout::Status;
+use crate::situation::desired::HighAvailability;
+use crate::situation::qdevice::{AlgorithmWish, DeviceWish};
 
 /// In an order in which any selection can be applied to four nodes with two links.
 const EVENTS: &[(&str, Event)] = &[

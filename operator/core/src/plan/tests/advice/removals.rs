@@ -1,14 +1,14 @@
 //! The blockers for a member that is to leave. n4 of four leaves in most cases.
 
 use super::case::{Case, blocked};
-use crate::desired::{HighAvailability, Removal};
-use crate::ha::{DisarmObstacle, HaState};
-use crate::inventory::InventoryState;
 use crate::plan::Blocker;
 use crate::plan::tests::dead_nodes::dead;
 use crate::plan::tests::removal::{referred_to, shrinking};
 use crate::plan::tests::separation::separating;
 use crate::plan::tests::world::World;
+use crate::pve::ha::{DisarmObstacle, HaState};
+use crate::pve::inventory::InventoryState;
+use crate::situation::desired::{HighAvailability, Removal};
 
 pub(super) fn cases() -> Vec<Case> {
     [hosts(), high_availability()].into_iter().flatten().collect()

@@ -2,11 +2,9 @@
 
 use super::case::{Case, blocked, converge};
 use super::joins::{add_address, specify_address};
+use crate::change::feature::Feature;
 use crate::conf::{Cipher, Hash, IpVersion, LinkMode, Transport};
-use crate::datacenter::{Traffic, TransferType, TransferWish};
-use crate::feature::Feature;
 use crate::ids::Fingerprint;
-use crate::observed::KeyView;
 use crate::plan::Blocker;
 use crate::plan::tests::datacenter::{line, on_lan, set_file};
 use crate::plan::tests::quorum_options::growing;
@@ -14,7 +12,9 @@ use crate::plan::tests::rescue;
 use crate::plan::tests::restore::cluster;
 use crate::plan::tests::transport::{on_udpu, to_knet};
 use crate::plan::tests::world::{World, id, link, moved, wanted_link};
-use crate::qdevice::{AlgorithmWish, SecretView, Voter};
+use crate::pve::datacenter::{Traffic, TransferType, TransferWish};
+use crate::situation::observed::KeyView;
+use crate::situation::qdevice::{AlgorithmWish, SecretView, Voter};
 
 pub(super) fn cases() -> Vec<Case> {
     [links(), keys(), totem(), datacenter(), qdevice()].into_iter().flatten().collect()

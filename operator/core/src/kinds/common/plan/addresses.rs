@@ -1,0 +1,115 @@
+//! Chooses a node's address on a link, and checks that it exists and is unique.
+//!
+//! corosync checks neither. With an address that is on no interface, it runs isolated and logs no
+//! error. If two nodes share an address, it silently loses one of them (corosync.md 9.1).
+
+use std::collections::BTreeMap;
+use std::net::{IpAddr, Ipv6Addr};
+
+use compact_str::{CompactString, ToCompactString as _};
+use ipnet::IpNet;
+
+use super::baseline::{Member, is_away_and_disconnected};
+use crate::conf::Config;
+use crate::ids::{LinkNumber, NodeName};
+use crate::reason::obstacle::{Blocker, Obstacle};
+use crate::situation::desired::DesiredCluster;
+
+/// Returns the network of a link in the spec.
+pub fn network(desired: &DesiredCluster, link: LinkNumber) -> Option<&IpNet> {
+    desired.links.iter().find(|wanted| wanted.number == link)?.network.as_ref()
+}
+
+/// Returns the address for a node on a link that is new to it.
+pub fn wanted(
+    desired: &DesiredCluster,
+    member: Member<'_>,
+    link: LinkNumber,
+) -> Result<String, Obstacle> {
+    let Member { node, view } = member;
+    let host = &node.host;
+    if let Some(stated) = node.addresses.get(&link) {
+        is_on_host(member, link, stated)?;
+        return Ok(stated.clone());
+    }
+    let Some(network) = network(desired, link) else {
+        let message = format!("the spec gives {} no address on link {link}", node.name);
+        return Obstacle::stop(Blocker::AddressMissing, message);
+    };
+    let found: Vec<_> = view.addresses_in(network).map(|ip| ip.to_string()).collect();
+    match found.as_slice() {
+        [one] => Ok(one.clone()),
+        [] if is_away_and_disconnected(view) => Obstacle::stop(
+            Blocker::AddressMissing,
+            format!(
+                "{host} is away and had no address in {network}, the network of link {link}, in \
+                 its last report; set its future address in `addresses`"
+            ),
+        ),
+        [] => Obstacle::stop(
+            Blocker::AddressMissing,
+            format!("{host} has no address in {network}, the network of link {link}"),
+        ),
+        several => Obstacle::stop(
+            Blocker::AddressAmbiguous,
+            format!(
+                "{host} has several addresses in {network}, the network of link {link}: {}",
+                several.join(", ")
+            ),
+        ),
+    }
+}
+
+/// Checks that an interface of the host has the address. Host names are left to corosync. For a
+/// host that is away, the spec is trusted, because its future addresses cannot be checked.
+pub fn is_on_host(member: Member<'_>, link: LinkNumber, address: &str) -> Result<(), Obstacle> {
+    let Member { node, view } = member;
+    let here = |ip: IpAddr| view.addresses.iter().any(|net| net.addr() == ip);
+    match address.parse::<IpAddr>() {
+        Ok(ip) if !here(ip) && !is_away_and_disconnected(view) => Obstacle::stop(
+            Blocker::AddressNotOnHost,
+            format!("{} has no interface with the address {address} for link {link}", node.host),
+        ),
+        Ok(_) | Err(_) => Ok(()),
+    }
+}
+
+/// Whether two strings denote the same address.
+pub fn same(one: &str, other: &str) -> bool {
+    normalized(one) == normalized(other)
+}
+
+/// Normalises an address. Only IPv6 addresses have several notations.
+fn normalized(address: &str) -> CompactString {
+    let ipv6 = address.contains(':').then(|| address.parse::<Ipv6Addr>().ok()).flatten();
+    ipv6.map_or_else(
+        || CompactString::from(address).to_ascii_lowercase(),
+        |ip| ip.to_compact_string(),
+    )
+}
+
+/// The node that uses each address.
+#[derive(Debug, Default)]
+pub struct Owners(BTreeMap<CompactString, NodeName>);
+
+impl Owners {
+    /// Collects the addresses of all nodes in a configuration.
+    pub fn of(config: &Config) -> Self {
+        let all = config.nodes.iter().flat_map(|node| {
+            node.addresses.values().map(|address| (normalized(address), node.name.clone()))
+        });
+        Self(all.collect())
+    }
+
+    /// Records an address, or refuses it if another node has it.
+    pub fn take(&mut self, member: Member<'_>, address: &str) -> Result<(), Obstacle> {
+        let name = &member.node.name;
+        match self.0.insert(normalized(address), name.clone()) {
+            Some(other) if other != *name => Obstacle::stop(
+                Blocker::AddressTaken,
+                format!("{name} and {other} would both have the address {address}"),
+            ),
+            Some(_) | None => Ok(()),
+        }
+    }
+}

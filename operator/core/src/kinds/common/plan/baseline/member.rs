@@ -1,0 +1,85 @@
+//! A node of the spec together with its host's report.
+
+use crate::ids::HostName;
+use crate::reason::obstacle::{Blocker, Obstacle};
+use crate::situation::desired::DesiredNode;
+use crate::situation::observed::{Claim, HostView, ObservedCluster};
+
+/// A node of the spec with its host's report.
+#[derive(Debug, Clone, Copy)]
+pub struct Member<'a> {
+    pub node: &'a DesiredNode,
+    pub view: &'a HostView,
+}
+
+/// Returns the report of a node's host, if the host exists.
+pub fn view<'a>(node: &DesiredNode, observed: &'a ObservedCluster) -> Option<&'a HostView> {
+    observed.hosts.get(&node.host)
+}
+
+/// Returns a node with its report, if its host exists, is connected and matches the spec.
+pub fn present<'a>(
+    node: &'a DesiredNode,
+    observed: &'a ObservedCluster,
+) -> Result<Member<'a>, Obstacle> {
+    let host = &node.host;
+    let Some(view) = view(node, observed) else {
+        return Obstacle::stop(
+            Blocker::HostMissing,
+            format!("there is no PveHost {host}, which the spec names for node {}", node.name),
+        );
+    };
+    if let Claim::Other(owner) = &view.claim {
+        return Obstacle::stop(
+            Blocker::HostClaimed,
+            format!("{host} belongs to the PveCluster {owner}"),
+        );
+    }
+    if view.witness {
+        let message = format!("{host} is a witness and cannot be a node of the cluster");
+        return Obstacle::stop(Blocker::HostIsWitness, message);
+    }
+    check_readable(host, view.unreadable.as_deref())?;
+    if !view.connected {
+        return Obstacle::stop(
+            Blocker::HostNotConnected,
+            format!("the agent on {host} is not connected"),
+        );
+    }
+    if view.hostname != node.name.as_str() {
+        let message = format!(
+            "{host} has the host name `{}`, but the spec names this node `{}`; restore the name \
+             of a renamed member, or correct the spec",
+            view.hostname, node.name
+        );
+        return Obstacle::stop(Blocker::NameMismatch, message);
+    }
+    Ok(Member { node, view })
+}
+
+/// Stops planning if a host's status is invalid.
+pub fn check_readable(host: &HostName, error: Option<&str>) -> Result<(), Obstacle> {
+    let Some(error) = error else { return Ok(()) };
+    let message = format!("PveHost {host} is invalid: {error}");
+    Obstacle::stop(Blocker::HostUnreadable, message)
+}
+
+/// Whether a host is declared away and its agent is disconnected.
+pub fn is_away_and_disconnected(view: &HostView) -> bool {
+    !view.connected && view.declared_away().is_some()
+}
+
+/// Returns the public key with which secrets for a host are encrypted.
+pub fn sealing_key(host: &HostName, view: Option<&HostView>) -> Result<String, Obstacle> {
+    view.and_then(|view| view.sealing_key.clone()).ok_or_else(|| {
+        let message = format!(
+            "{host} has not yet published the public key that is needed to send it secrets"
+        );
+        Obstacle::new(Blocker::SealingKeyMissing, message)
+    })
+}
+
+/// Lists the hosts of these nodes for a message.
+pub fn host_list<'a>(nodes: impl Iterator<Item = &'a DesiredNode>) -> String {
+    nodes.map(|node| node.host.to_string()).collect::<Vec<_>>().join(", ")
+}

@@ -1,0 +1,10 @@
+//! Models of Proxmox VE's files in /etc/pve, other than corosync.conf.
+
+pub mod datacenter;
+pub mod guest_access;
+pub mod guest_import;
+pub mod ha;
+pub mod inventory;
+pub mod node_settings;
+pub mod references;
+pub(crate) mod sections;

@@ -1,0 +1,300 @@
+//! Every kind of problem, with its severity, its effect and the symptoms that it explains.
+
+use serde::{Deserialize, Serialize};
+
+use crate::reason::Page;
+
+/// How urgent a problem is, the most urgent first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Severity {
+    /// The cluster has no quorum because of it, or has quorum twice.
+    Critical,
+    /// Something does not work.
+    Warning,
+    /// Everything works, but the cluster survives fewer failures than it could.
+    Risk,
+}
+
+/// The part of a cluster that a problem breaks.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Effect {
+    /// A node is not in the membership.
+    Absence,
+    /// A link does not carry corosync's traffic.
+    Link,
+    /// A node's /etc/pve does not work.
+    Files,
+    /// The nodes do not get the QDevice's vote.
+    Vote,
+    /// Neither the membership nor /etc/pve is affected.
+    Other,
+}
+
+/// Defines the codes from one table. A row has the severity, the effect, the symptoms on the same
+/// node, those on any node, and the help text.
+macro_rules! codes {
+    ($($name:ident: $severity:ident, $effect:ident, [$($here:ident),*], [$($anywhere:ident),*],
+        $means:literal;)+) => {
+        /// The kind of a problem. Its name appears in the API, so it can never change. Problems of
+        /// one severity are listed in this order.
+        #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+        #[non_exhaustive]
+        pub enum Code {
+            $(#[doc = $means] $name,)+
+            /// A newer agent has reported a problem that this version does not know.
+            #[serde(other)]
+            Unrecognised,
+        }
+
+        impl Code {
+            /// All codes of this version.
+            pub const ALL: &[Self] = &[$(Self::$name),+];
+
+            /// The help text.
+            #[must_use]
+            pub const fn page(self) -> &'static Page {
+                const ACT: &str = "`kubectl pvecm status CLUSTER` shows the values and the next step.";
+                match self {
+                    $(Self::$name => {
+                        &Page { reason: stringify!($name), means: $means, prevents: "", act: ACT }
+                    })+
+                    Self::Unrecognised => &Page {
+                        reason: "Unrecognised",
+                        means: "A newer agent has reported a problem that this version does not know.",
+                        prevents: "",
+                        act: ACT,
+                    },
+                }
+            }
+
+            /// The severity in a cluster that has quorum.
+            #[must_use]
+            pub const fn severity(self) -> Severity {
+                match self {
+                    $(Self::$name => Severity::$severity,)+
+                    Self::Unrecognised => Severity::Warning,
+                }
+            }
+
+            /// What it breaks.
+            #[must_use]
+            pub const fn effect(self) -> Effect {
+                match self {
+                    $(Self::$name => Effect::$effect,)+
+                    Self::Unrecognised => Effect::Other,
+                }
+            }
+
+            /// The symptoms on its own node, and those on any node.
+            pub(crate) const fn symptoms(self) -> (&'static [Self], &'static [Self]) {
+                match self {
+                    $(Self::$name => (&[$(Self::$here),*], &[$(Self::$anywhere),*]),)+
+                    Self::Unrecognised => (&[], &[]),
+                }
+            }
+        }
+    };
+}
+
+impl Code {
+    /// The name in the API.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        self.page().reason
+    }
+
+    /// The code with this name.
+    #[must_use]
+    pub fn named(name: &str) -> Self {
+        Self::ALL.iter().copied().find(|code| code.name() == name).unwrap_or(Self::Unrecognised)
+    }
+
+    /// Whether finding it takes the reports of several agents, which only the operator has.
+    #[must_use]
+    pub const fn needs_operator(self) -> bool {
+        matches!(
+            self,
+            Self::SplitBrain
+                | Self::AuthkeyDiffers
+                | Self::RunsOldAddresses
+                | Self::ClockOffset
+                | Self::AgentSilent
+                | Self::ChangeWaiting
+                | Self::MaintenanceTooLong
+        )
+    }
+}
+
+codes! {
+    SplitBrain: Critical, Other, [], [Partitioned],
+        "Two partitions have quorum. Each can start the guests of the other.";
+    DuplicateIdentity: Warning, Other, [], [],
+        "Two machines report as the same host, as after a disk was cloned.";
+    NodeRenamed: Warning, Other,
+        [HostNameUnresolved, PmxcfsStopped, CertificateMissing, HostKeyChanged, NotEnrolled], [],
+        "A member has another host name than its entry in the nodelist, or its rename is unfinished.";
+
+    AddressMissing: Warning, Link,
+        [HostNameWrong, MembersAddressStale, NoRoute, CorosyncStopped, QdeviceNoVote, QnetdUnreachable], [],
+        "corosync.conf lists an address for a node that none of its interfaces has.";
+    BridgeWithoutPort: Warning, Link, [NoCarrier, InterfaceDown, QdeviceNoVote, QnetdUnreachable], [],
+        "The bridge of a link has no network card. A card may have got a new name.";
+    InterfaceDown: Warning, Link, [NoRoute, NoCarrier], [],
+        "The interface of a link is switched off.";
+    NoCarrier: Warning, Link, [NoRoute], [],
+        "The interface of a link has no signal from the switch.";
+    DuplicateAddress: Warning, Link, [LinkLossy, LinkFlaps], [Retransmits],
+        "Another machine uses a node's address on a link.";
+    WrongPrefix: Warning, Link, [NoRoute], [],
+        "A node's prefix length excludes nodes that have it in their own subnet.";
+    NoRoute: Warning, Link, [], [],
+        "A node has no route to another node's address on a link.";
+    PathMtu: Warning, Link, [], [LinkLossy, Retransmits, CorosyncHangs, PmxcfsHangs, PmxcfsOutdated],
+        "Small packets pass, but packets that fill the interface's MTU are dropped.";
+    RingNameMoved: Warning, Other, [AddressMissing], [],
+        "A name in `ringX_addr` resolves to another address than corosync uses.";
+
+    NodeOffline: Warning, Absence, [], [],
+        "A node answers on no link, and its agent does not report.";
+    NodeAway: Warning, Absence, [], [],
+        "A node is off, and an administrator has declared that.";
+    NodeNeverJoined: Warning, Absence, [], [],
+        "A node is in the nodelist, but has no cluster configuration.";
+    NodeNotConnected: Warning, Absence, [], [],
+        "A node answers on the network, but corosync is not connected to it. Only that node can tell why.";
+    CorosyncMasked: Warning, Absence, [], [],
+        "corosync cannot start on a node, because its unit is masked.";
+    CorosyncHeld: Warning, Absence, [], [],
+        "The boot check blocks corosync, because the cluster no longer lists the node.";
+    AuthkeyMissing: Warning, Absence, [ConfigRefused, CorosyncStopped], [],
+        "A node has no /etc/corosync/authkey, so corosync cannot start there.";
+    ConfigRefused: Warning, Absence, [CorosyncStopped, ConfigNotLoaded, ConfigDiffers], [],
+        "corosync refuses a node's corosync.conf. It cannot start with that file.";
+    CorosyncOutdated: Warning, Absence, [], [],
+        "corosync exited, because its corosync.conf is older than that of the other members.";
+    CorosyncStopped: Warning, Absence, [], [],
+        "corosync does not run on a member.";
+    CorosyncHangs: Warning, Absence, [PmxcfsHangs, PmxcfsOutdated], [],
+        "corosync runs on a node, but does not answer.";
+    AuthkeyDiffers: Warning, Absence, [LinkBlocked, NodeNotConnected], [],
+        "A node has another authkey than the others.";
+    RunsOldAddresses: Warning, Absence, [ConfigNotLoaded], [LinkBlocked, LinkDown, NodeCutOff],
+        "An address was edited in corosync.conf, and only some daemons were restarted.";
+    ConfigsDisagree: Warning, Absence, [], [LinkBlocked],
+        "No node has quorum, and the nodes run different corosync.conf files.";
+    NodeCutOff: Warning, Absence, [], [],
+        "A node runs, but reaches no other node on any link.";
+
+    LinkBlocked: Warning, Link, [], [],
+        "The nodes reach each other on a link, but corosync's packets do not arrive.";
+    LinkDown: Warning, Link, [LinkFlaps], [],
+        "No packet passes between running nodes on a link.";
+    LinkLossy: Warning, Link, [LinkSlow, LinkFlaps], [Retransmits, CorosyncHangs, PmxcfsHangs],
+        "A link loses more packets than its limit allows.";
+    LinkSlow: Warning, Other, [], [],
+        "The latency of a link is above half of its limit.";
+    LinkFlaps: Risk, Other, [], [],
+        "A link has gone down and come back several times within a week.";
+    Retransmits: Warning, Other, [], [],
+        "corosync keeps sending messages again, although no link is known to lose packets.";
+    Partitioned: Warning, Absence, [], [],
+        "Running nodes form separate memberships, and the checks have found no cause.";
+    NoQuorum: Critical, Other, [], [],
+        "The cluster has no quorum, and the checks have found no cause.";
+
+    DiskFull: Warning, Files, [DatabaseDamaged, PmxcfsStopped, PmxcfsHangs, PmxcfsOutdated], [],
+        "The disk with a node's config.db is full, so pmxcfs cannot store changes.";
+    HostNameUnresolved: Warning, Other, [PmxcfsStopped, MembersAddressStale], [],
+        "A node's own name resolves to no usable address. pmxcfs does not start without one.";
+    DatabaseDamaged: Warning, Files, [], [],
+        "pmxcfs cannot open a node's config.db.";
+    MountPointNotEmpty: Warning, Files, [], [],
+        "A file was written to /etc/pve while it was not mounted. pmxcfs does not mount over it.";
+    PmxcfsStopped: Warning, Files, [], [],
+        "pmxcfs does not run on a node, so it has no /etc/pve.";
+    PmxcfsHangs: Warning, Files, [], [],
+        "A node's /etc/pve does not answer.";
+    PmxcfsOutdated: Warning, Files, [], [],
+        "A node has quorum, but its pmxcfs no longer follows the cluster.";
+    DiskNearlyFull: Warning, Other, [], [],
+        "The disk with a node's config.db is nearly full.";
+    ConfigNotLoaded: Warning, Other, [], [],
+        "corosync runs another version of corosync.conf than its file has.";
+    ConfigDiffers: Warning, Other, [ConfigNotLoaded, LinkBlocked], [],
+        "A node's own corosync.conf differs from the one in /etc/pve.";
+
+    QnetdUnreachable: Warning, Vote, [], [QdeviceNoVote],
+        "The nodes cannot connect to corosync-qnetd on the witness.";
+    QdeviceNoCertificate: Warning, Vote, [], [],
+        "corosync.conf has a QDevice, but a node has no certificate for it.";
+    QdeviceStopped: Warning, Vote, [], [],
+        "corosync.conf has a QDevice, but corosync-qdevice is stopped or disabled on a node.";
+    QdeviceNoVote: Warning, Vote, [], [],
+        "corosync-qdevice runs on a node, but gets no vote.";
+
+    HostNameWrong: Warning, Other, [MembersAddressStale], [],
+        "A node's own name resolves to an address that it does not have.";
+    MembersAddressStale: Warning, Other, [], [],
+        "pmxcfs announces an address for a node that its name no longer resolves to.";
+    ClockOffset: Warning, Other, [CertificateExpired], [],
+        "A node's clock differs from the others by a minute or more.";
+    SshStopped: Warning, Other, [], [],
+        "Nothing listens on a node's SSH port.";
+    RootLoginRefused: Warning, Other, [], [],
+        "A node's sshd does not let root log in with a key.";
+    HostKeyChanged: Warning, Other, [], [],
+        "A node's SSH host key is not the one that the cluster has on record.";
+    RootKeyUnknown: Warning, Other, [], [],
+        "Root's SSH key of a node is not among the cluster's authorized keys.";
+    ClusterKeysRefused: Warning, Other, [], [],
+        "Root's `authorized_keys` on a node lacks the keys of other nodes.";
+    AuthorityExpires: Warning, Other, [CertificateExpired], [],
+        "The cluster's certificate authority has expired, or expires within a month.";
+    CertificateMissing: Warning, Other, [RootKeyUnknown, ClusterKeysRefused], [],
+        "A node has no usable certificate from the cluster's certificate authority.";
+    CertificateExpired: Warning, Other, [], [],
+        "A node's certificate has expired, or expires within a week.";
+    DaemonStopped: Warning, Other, [], [HaWithoutMaster],
+        "One of Proxmox VE's daemons is enabled on a node, but does not run.";
+    StatusDaemonStuck: Warning, Other, [], [],
+        "pvestatd runs on a node, but has stopped its updates. A storage that hangs is the usual cause.";
+    HaWithoutMaster: Warning, Other, [], [],
+        "There are HA resources, but no CRM is the master.";
+    AgentSilent: Warning, Other, [], [],
+        "The agent of a running node does not report.";
+    NotEnrolled: Warning, Other, [], [],
+        "A running member has no agent that is enrolled.";
+    ChangeWaiting: Warning, Other, [], [],
+        "A change waits for approval. It is only sent as a notification.";
+
+    TimersTooLong: Risk, Other, [], [],
+        "One failure stalls the cluster for so long that the HA watchdog may reset healthy nodes.";
+    NoMargin: Risk, Other, [], [],
+        "The votes are even and there is no QDevice, so equal halves both lose quorum.";
+    TwoNodeOption: Risk, Other, [], [],
+        "With `two_node: 1`, both nodes keep quorum when they lose contact.";
+    ExpectedVotesSet: Risk, Other, [], [],
+        "`expected_votes` in corosync.conf overrides the sum of the nodelist.";
+    SingleLink: Risk, Other, [], [],
+        "The cluster has only one link.";
+    SharedCard: Risk, Other, [], [],
+        "Two links of a node use the same network card.";
+    BondMode: Risk, Other, [], [],
+        "A link runs over a bond whose mode or LACP rate Proxmox advises against.";
+    OldTransport: Risk, Other, [], [],
+        "The transport is udp or udpu, which has one link and no encryption.";
+    QnetdOnMember: Risk, Other, [], [],
+        "corosync-qnetd runs on a member, so its vote fails together with that node.";
+    QdeviceLeftover: Risk, Other, [], [],
+        "corosync.conf has no QDevice, but corosync-qdevice is enabled on a node.";
+    RebootPending: Risk, Other, [], [],
+        "A node would start another kernel than the one that it runs.";
+    MixedVersions: Risk, Other, [], [],
+        "The nodes run different releases of corosync or Proxmox VE.";
+    LeftoverDirectory: Risk, Other, [], [],
+        "/etc/pve/nodes has the directory of a node that is not in the nodelist.";
+
+    MaintenanceTooLong: Warning, Other, [], [],
+        "A node has been in maintenance for more than an hour. Its problems are notified again.";
+}

@@ -1,0 +1,156 @@
+//! What a host loses when it joins, with or without its guests.
+
+use std::collections::BTreeSet;
+
+use super::model::{
+    Catalog, Files, Settings, differing_keys, entry_name, files_in, is_available, text,
+};
+use super::stale::backup_jobs;
+use crate::pve::sections::sections;
+
+/// The section files that are never imported, with the plural noun for their entries.
+pub(super) const OTHER_SECTION_FILES: [(&str, &str); 8] = [
+    ("domains.cfg", "realms"),
+    ("replication.cfg", "replication jobs"),
+    ("ha/resources.cfg", "HA resources"),
+    ("ha/rules.cfg", "HA rules"),
+    ("ha/groups.cfg", "HA groups"),
+    ("notifications.cfg", "notification settings"),
+    ("status.cfg", "metric servers"),
+    ("sdn/zones.cfg", "SDN zones"),
+];
+
+/// The lines of user.cfg: their type, the index of their name, and their plural noun.
+const ACCESS: [(&str, usize, &str); 6] = [
+    ("user", 1, "users"),
+    ("token", 1, "API tokens"),
+    ("group", 1, "user groups"),
+    ("role", 1, "roles"),
+    ("pool", 1, "pools"),
+    ("acl", 2, "permissions"),
+];
+
+/// The definitions that stay behind unless the cluster has the same.
+const DEFINITIONS: [(&str, &str); 11] = [
+    ("storage", "storages"),
+    ("firewall", "cluster.fw settings"),
+    ("alias", "firewall aliases"),
+    ("ipset", "IP sets"),
+    ("group", "security groups"),
+    ("cpu-model", "CPU models"),
+    ("pci-mapping", "PCI mappings"),
+    ("usb-mapping", "USB mappings"),
+    ("directory-mapping", "directory mappings"),
+    ("vnet", "VNets"),
+    ("node-file", "node files"),
+];
+
+/// The names directly in /etc/pve that every host has, or whose contents are listed by entry.
+const KNOWN_NAMES: [&str; 26] = [
+    "authkey.pub",
+    "authkey.pub.old",
+    "ceph",
+    "corosync.conf",
+    "datacenter.cfg",
+    "domains.cfg",
+    "firewall",
+    "ha",
+    "jobs.cfg",
+    "local",
+    "lxc",
+    "mapping",
+    "nodes",
+    "notifications.cfg",
+    "openvz",
+    "priv",
+    "pve-root-ca.pem",
+    "pve-www.key",
+    "qemu-server",
+    "replication.cfg",
+    "sdn",
+    "status.cfg",
+    "storage.cfg",
+    "user.cfg",
+    "virtual-guest",
+    "vzdump.cron",
+];
+
+/// Describes the configuration that no join imports. A new installation has none.
+pub(super) fn unimported(files: &Files, node: &str) -> Vec<String> {
+    let access = ACCESS.iter().filter_map(|(kind, at, noun)| {
+        let lines = text(files, "user.cfg").lines().filter(|it| it.split(':').next() == Some(kind));
+        let names = lines.filter_map(|line| line.split(':').nth(*at));
+        describe(noun, names.filter(|name| *name != "root@pam"))
+    });
+    let others = OTHER_SECTION_FILES.iter().filter_map(|(file, noun)| {
+        let entries = sections(text(files, file)).filter(|it| !["pam", "pve"].contains(&it.kind));
+        describe(noun, entries.map(|entry| entry.name))
+    });
+    let options = text(files, "datacenter.cfg").lines().filter(|line| !line.starts_with('#'));
+    let options = options.filter_map(|line| Some(line.split_once(':')?.0));
+    let is_known = |name: &&str| name.starts_with('.') || KNOWN_NAMES.contains(name);
+    let has = |path: &str, noun: &str| files.contains_key(path).then(|| noun.to_owned());
+    let rest = [
+        has("priv/tfa.cfg", "second factors"),
+        describe("backup jobs", backup_jobs(files).iter().map(|(name, _)| name.as_str())),
+        describe("datacenter options", options.filter(|key| *key != "keyboard")),
+        has(&format!("nodes/{node}/pveproxy-ssl.pem"), "web certificate"),
+        describe("ACME files", files_in(files, "priv/acme").map(|(name, _)| name)),
+        describe("other files", files_in(files, "").map(|(it, _)| it).filter(|it| !is_known(it))),
+    ];
+    access.chain(others).chain(rest.into_iter().flatten()).collect()
+}
+
+/// Returns `NOUN (NAMES)`, or `None` without names. It is short, because a plan has many of these.
+fn describe<'a>(noun: &str, names: impl Iterator<Item = &'a str>) -> Option<String> {
+    const SHOWN: usize = 5;
+    let names: BTreeSet<_> = names.collect();
+    let shown: Vec<_> = names.iter().take(SHOWN).map(|name| format!("{name:.64}")).collect();
+    let shown = shown.join(", ");
+    match names.len() {
+        0 => None,
+        count if count > SHOWN => Some(format!("{noun} ({shown} and {} more)", count - SHOWN)),
+        _ => Some(format!("{noun} ({shown})")),
+    }
+}
+
+/// Describes what a node loses when the cluster's /etc/pve replaces its own.
+pub(crate) fn losses(own: &Catalog, cluster: &Catalog, node: &str, imports: bool) -> Vec<String> {
+    let is_lost = |kind: &str, id: &str, settings: &Settings| {
+        let is_used = is_available(settings, node);
+        match (kind, cluster.definitions.get(&entry_name(kind, id))) {
+            ("node-file", _) => !imports,
+            ("storage", _) if imports && is_used => false,
+            (_, None) => true,
+            (_, Some(theirs)) => {
+                is_used && !is_available(theirs, node)
+                    || !differing_keys(settings, theirs, node).is_empty()
+            }
+        }
+    };
+    let definitions = DEFINITIONS.iter().filter_map(|(kind, noun)| {
+        let lost = own.of_kind(kind).filter(|(id, settings)| is_lost(kind, id, settings));
+        describe(noun, lost.map(|(id, _)| id))
+    });
+    definitions.chain(own.unimported.iter().cloned()).collect()
+}
+
+/// Describes the other effects of a join that need the administrator's attention.
+pub(crate) fn notes(own: &Catalog, cluster: &Catalog, node: &str) -> Vec<String> {
+    let keys = describe("backup encryption keys", own.of_kind("storage-key").map(|(id, _)| id));
+    let keys = keys.map(|keys| format!("{node} keeps its {keys} in /var/lib/pve-cluster/backup"));
+    let is_new = |(id, storage): &(&str, &Settings)| {
+        is_available(storage, node)
+            && !storage.contains_key("shared")
+            && !own.definitions.contains_key(&entry_name("storage", id))
+    };
+    let local =
+        describe("local storages", cluster.of_kind("storage").filter(is_new).map(|it| it.0));
+    let local = local.map(|local| {
+        format!(
+            "the cluster's {local} become enabled on {node}, which does not define them, unless \
+             you restrict their `nodes`"
+        )
+    });
+    keys.into_iter().chain(local).collect()
+}

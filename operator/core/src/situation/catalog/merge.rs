@@ -1,0 +1,121 @@
+//! Compares two clusters, or a host and a cluster, before any node moves.
+
+use std::collections::BTreeSet;
+
+use super::compare::Conflict;
+use super::join::{Node, other_conflicts};
+use super::losses::{losses, notes};
+use super::model::{Catalog, Settings, differing_keys};
+use super::storage::PLACE_KEYS;
+use crate::pve::guest_import::listed;
+
+/// The range of Proxmox VE's guest IDs.
+const FIRST_ID: u32 = 100;
+const LAST_ID: u32 = 999_999_999;
+
+/// What one host's move would run into.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct HostComparison {
+    /// The name of its `PveHost`.
+    pub host: String,
+    /// What stops its join, in the order in which to resolve it.
+    pub conflicts: Vec<Conflict>,
+    /// What it loses.
+    pub losses: Vec<String>,
+    /// Other effects of its join.
+    pub notes: Vec<String>,
+}
+
+/// Compares each of the `old` hosts with the members of the `new` cluster.
+#[must_use]
+pub fn compare_clusters(old: &[Node<'_>], new: &[Node<'_>]) -> Vec<HostComparison> {
+    let cluster = new.first().and_then(|member| member.catalog);
+    let mut free = free_ids(old.iter().chain(new));
+    let compare = |node: &Node<'_>| {
+        let (name, both) = (&node.view.hostname, node.catalog.zip(cluster));
+        let shared = both.map(|(own, cluster)| common_storages(own, cluster)).unwrap_or_default();
+        let mut conflicts = duplicate_ids(*node, new, &shared, &mut free);
+        conflicts.extend(cluster.into_iter().flat_map(|cluster| leftovers(*node, cluster)));
+        if new.iter().any(|member| member.view.hostname == *name) {
+            let remedy = "rename the node while it is standalone";
+            conflicts.push(Conflict::firm(format!("the cluster has a node named {name}"), remedy));
+        }
+        conflicts.extend(other_conflicts(*node, new));
+        HostComparison {
+            host: node.host.to_owned(),
+            conflicts,
+            losses: both.map(|(own, it)| losses(own, it, name, true)).unwrap_or_default(),
+            notes: both.map(|(own, it)| notes(own, it, name)).unwrap_or_default(),
+        }
+    };
+    old.iter().map(compare).collect()
+}
+
+/// The IDs that nothing on either side names. Those above the highest come first, because a gap may
+/// be a deleted guest whose backups still exist.
+fn free_ids<'a>(nodes: impl Iterator<Item = &'a Node<'a>>) -> impl Iterator<Item = u32> {
+    let mut taken = BTreeSet::new();
+    for node in nodes {
+        taken.extend(&node.view.guests);
+        let Some(catalog) = node.catalog else { continue };
+        taken.extend(catalog.stale.values().flatten());
+        let owners = catalog.uses.keys().filter_map(|name| name.strip_prefix("volume-owner/"));
+        taken.extend(owners.filter_map(|id| id.parse::<u32>().ok()));
+    }
+    let above = taken.last().map_or(FIRST_ID, |highest: &u32| highest.saturating_add(1));
+    let above = above.clamp(FIRST_ID, LAST_ID + 1);
+    (above..=LAST_ID).chain(FIRST_ID..above).filter(move |id| !taken.contains(id))
+}
+
+/// The host's shared storages that the cluster reaches too, under any ID.
+fn common_storages(own: &Catalog, cluster: &Catalog) -> String {
+    // The mount point follows from the ID.
+    let is_same = |own: &Settings, theirs: &Settings| {
+        let keys = differing_keys(own, theirs, "");
+        let is_mounted = own.contains_key("server");
+        !keys.iter().any(|key| PLACE_KEYS.contains(key) && !(is_mounted && *key == "path"))
+    };
+    let shared = own.of_kind("storage").filter(|(_, storage)| storage.contains_key("shared"));
+    let common = shared
+        .filter(|(_, own)| cluster.of_kind("storage").any(|(_, theirs)| is_same(own, theirs)));
+    listed(common.map(|(id, _)| id))
+}
+
+fn duplicate_ids(
+    node: Node<'_>,
+    members: &[Node<'_>],
+    shared: &str,
+    free: &mut impl Iterator<Item = u32>,
+) -> Vec<Conflict> {
+    let (first, second) = if shared.is_empty() {
+        (String::new(), "; do this before both sides share a storage")
+    } else {
+        let first = format!(
+            "both sides reach {shared}, where a restore or removal can take the other guest's \
+             volumes, so first move the disks of both guests off it; then "
+        );
+        (first, "")
+    };
+    let owner = |id: &u32| Some((*id, members.iter().find(|it| it.view.guests.contains(id))?.host));
+    let conflict = |((id, member), free): ((u32, &str), u32)| {
+        let remedy = format!(
+            "{first}back up guest {id} on {}, restore it there as {free}, which is free on both \
+             sides, check it, and remove the original; a restore drops snapshots{second}",
+            node.host
+        );
+        Conflict::firm(format!("guest ID {id} is also in use on {member}"), remedy)
+    };
+    node.view.guests.iter().filter_map(owner).zip(free).map(conflict).collect()
+}
+
+/// In a join, the first stage finds these files.
+fn leftovers(node: Node<'_>, cluster: &Catalog) -> Vec<Conflict> {
+    let conflict = |(name, ids): (&String, &BTreeSet<u32>)| {
+        let directory = name.strip_prefix("leftover/")?;
+        let ids = listed(ids.intersection(&node.view.guests));
+        let problem = format!("the cluster has files of guest {ids} left in /etc/pve/{directory}");
+        (!ids.is_empty()).then(|| Conflict::firm(problem, "move those files out of /etc/pve"))
+    };
+    cluster.stale.iter().filter_map(conflict).collect()
+}

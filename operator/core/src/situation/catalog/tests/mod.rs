@@ -1,0 +1,111 @@
+//! Joins as the operator decides them, from the files on both sides. n3 joins n1 and n2.
+
+mod firewall;
+mod merge;
+mod references;
+mod reports;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::{Catalog, CatalogReport, Catalogs, Files, HostCatalog, is_parsed};
+use crate::change::{Plan, Proposed};
+use crate::guard::guard;
+use crate::plan::tests::guest_import::importing;
+use crate::plan::tests::world::{World, host};
+use crate::plan::{Blocker, Planned, State, plan_with};
+use crate::pve::guest_import::storage::storages;
+use crate::situation::host_setup::HostSetup;
+
+const VM: &str = "nodes/n3/qemu-server/100.conf";
+const CONTAINER: &str = "nodes/n3/lxc/101.conf";
+const RULES: &str = "firewall/100.fw";
+const CLUSTER_FW: &str = "firewall/cluster.fw";
+const STORAGES: &str = "storage.cfg";
+
+/// The files of a database by their paths.
+type Database<'a> = &'a [(&'a str, &'a str)];
+
+struct Join {
+    world: World,
+    catalogs: Catalogs,
+}
+
+impl Join {
+    /// n3 has the guests 100 and 101, and n2 has 200.
+    fn of(own: Database<'_>, cluster: Database<'_>) -> Self {
+        let mut join = Self { world: importing(), catalogs: Catalogs::new() };
+        join.install(3, own, &[(100, "n3"), (101, "n3")]);
+        join.install(1, cluster, &[(200, "n2")]);
+        join.install(2, cluster, &[(200, "n2")]);
+        join
+    }
+
+    /// Reports these files as a host's agent does.
+    fn install(&mut self, number: u32, database: Database<'_>, guests: &[(u32, &str)]) {
+        let name = host(number);
+        let owners: BTreeMap<_, _> =
+            guests.iter().map(|(id, at)| (*id, (*at).to_owned())).collect();
+        let is_own = |id| owners.get(&id).is_some_and(|node| node == name.as_str());
+        let read = |(path, text): &(&str, &str)| {
+            ((*path).to_owned(), if is_parsed(path, is_own) { text } else { "" }.to_owned())
+        };
+        let files: Files = database.iter().map(read).collect();
+        let view = self.world.host(number);
+        view.guests = owners.keys().copied().filter(|id| is_own(*id)).collect();
+        view.import.storages = storages(super::model::text(&files, STORAGES), name.as_str());
+        let catalog = Catalog::of(&files, name.as_str(), &owners, &["gone".to_owned()].into());
+        self.catalogs.insert(name, HostCatalog::new(CatalogReport::Read(catalog), BTreeSet::new()));
+    }
+
+    fn accept(mut self, name: &str) -> Self {
+        self.catalogs.get_mut(&host(3)).unwrap().accepted.insert(name.to_owned());
+        self
+    }
+
+    fn planned(&self) -> Planned {
+        plan_with(
+            &self.world.desired,
+            &self.world.observed,
+            &self.catalogs,
+            &HostSetup::default(),
+            None,
+        )
+        .planned
+    }
+
+    #[track_caller]
+    fn plan(&self) -> Plan<Proposed> {
+        let Planned { report, plan } = self.planned();
+        let plan = plan.unwrap_or_else(|| panic!("{}", report.sentence));
+        guard(plan.clone(), &self.world.desired, &self.world.observed).unwrap();
+        plan
+    }
+
+    /// The summaries of all stages.
+    #[track_caller]
+    fn summaries(&self) -> String {
+        let summaries: Vec<_> = self.plan().stages.into_iter().map(|it| it.summary).collect();
+        summaries.join("\n")
+    }
+
+    #[track_caller]
+    fn refusal(&self) -> String {
+        let report = self.planned().report;
+        assert_eq!(report.state, State::Blocked(Blocker::ImportConflict), "{}", report.sentence);
+        report.sentence
+    }
+}
+
+#[track_caller]
+fn assert_has(text: &str, part: &str) {
+    assert!(text.contains(part), "`{part}` is not in: {text}");
+}
+
+/// The join is refused with this problem, and planned once only its name is accepted.
+#[track_caller]
+fn assert_refused(own: Database<'_>, cluster: Database<'_>, problem: &str) {
+    let (name, _) = problem.split_once(' ').unwrap();
+    let join = Join::of(own, cluster).accept("alias/another");
+    assert_has(&join.refusal(), problem);
+    assert_has(&join.accept(name).summaries(), &format!("accepted losses: {name}"));
+}

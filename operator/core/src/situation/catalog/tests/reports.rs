@@ -1,0 +1,144 @@
+//! What the plan of a join says, and what it does without a catalog.
+
+use super::*;
+use crate::plan::forecast_with_catalogs;
+use crate::plan::tests::advice::case::open_change;
+use crate::plan::tests::formation::new_hosts;
+use crate::rollout::{ClusterState, Effect, PlanCache, decide};
+use crate::situation::host_setup::HostSetup;
+
+const USERS: (&str, &str) = ("user.cfg", "user:root@pam:1:0::::::\nuser:ann@pve:1:0::::::\n");
+const NAS: (&str, &str) = (STORAGES, "nfs: nas\n\tserver 10.0.0.9\n");
+
+fn without_guests(own: Database<'_>, cluster: Database<'_>) -> Join {
+    let mut join = Join::of(&[], cluster);
+    join.install(3, own, &[]);
+    join.world.host(3).import.is_requested = false;
+    join
+}
+
+#[test]
+fn a_join_without_guests_lists_what_this_host_loses() {
+    let own = [USERS, NAS, ("nodes/n3/host.fw", "")];
+    assert_has(
+        &without_guests(&own, &[]).summaries(),
+        "Start corosync and pmxcfs on n3; n3 loses its storages (nas); its node files (host.fw); \
+         its users (ann@pve)",
+    );
+    let new =
+        [("user.cfg", "user:root@pam:1:0::::::\n"), ("datacenter.cfg", "keyboard: de\n"), NAS];
+    assert!(!without_guests(&new, &[NAS]).summaries().contains("loses"));
+}
+
+#[test]
+fn an_import_lists_only_what_stays_behind() {
+    let own = [
+        (STORAGES, "zfspool: tank\n\tpool tank\n\nnfs: old\n\tdisable\n"),
+        (CLUSTER_FW, "[ALIASES]\nsame 10.0.0.1\nours 10.0.0.2\n"),
+        ("nodes/n3/host.fw", ""),
+        ("jobs.cfg", "vzdump: daily\n\tvmid 100\n"),
+        ("notes.txt", "text"),
+    ];
+    let plan = Join::of(&own, &[(CLUSTER_FW, "[ALIASES]\nsame 10.0.0.1\n")]).plan();
+    assert_eq!(
+        plan.stages[0].summary,
+        "Check on n3 and n1 that the guests can be imported; n3 loses its storages (old); its \
+         firewall aliases (ours); its backup jobs (daily); its other files (notes.txt)"
+    );
+}
+
+#[test]
+fn a_new_cluster_and_its_later_joins_list_their_losses() {
+    let mut join = Join { world: new_hosts(3), catalogs: Catalogs::new() };
+    for (number, database) in [(1, &[NAS][..]), (2, &[NAS]), (3, &[NAS, USERS])] {
+        join.install(number, database, &[]);
+    }
+    assert_has(&join.summaries(), "with the database of n1; n3 loses its users (ann@pve)");
+    join.world.host(1).fitness.features.clear();
+    let World { desired, observed, .. } = &join.world;
+    let later = forecast_with_catalogs(
+        desired,
+        observed,
+        &join.catalogs,
+        &HostSetup::default(),
+        &join.plan().stages,
+    );
+    let mut stages = later.changes[1].stages.iter();
+    assert!(stages.any(|stage| stage.summary.ends_with("n3 loses its users (ann@pve)")));
+}
+
+#[test]
+fn the_plan_names_a_key_and_no_catalog_has_a_secret() {
+    let storages = "pbs: vault\n\tdisable\n\ncifs: smb\n\toptions password=hunter2\n\tdisable\n\n\
+        plugin: san\n\tapi_key hunter2\n\tdisable\n";
+    let own = [
+        (STORAGES, storages),
+        ("priv/storage/vault.enc", "hunter2"),
+        ("priv/storage/vault.pw", "hunter2"),
+        ("priv/tfa.cfg", "hunter2"),
+        ("datacenter.cfg", "http_proxy: http://a:hunter2@proxy\n"),
+        ("status.cfg", "influxdb: graphs\n\ttoken hunter2\n"),
+        ("user.cfg", "user:ann@pve:1:0:::::hunter2:\n"),
+        (VM, "cipassword: hunter2\nargs: -spice password=hunter2\n"),
+    ];
+    let join = Join::of(&own, &[]);
+    let kept = "n3 keeps its backup encryption keys (vault.enc) in /var/lib/pve-cluster/backup";
+    assert_has(&join.summaries(), kept);
+    assert!(!format!("{:?}", join.catalogs).contains("hunter2"));
+    assert!(own.iter().all(|(path, _)| !path.starts_with("priv") || !is_parsed(path, |_| true)));
+}
+
+#[test]
+fn the_plan_names_the_clusters_local_storages_that_the_host_lacks() {
+    let lvm = "lvmthin: local-lvm\n\tvgname pve\n";
+    let own = [(STORAGES, "zfspool: local-zfs\n\tpool rpool/data\n")];
+    let note = "the cluster's local storages (local-lvm) become enabled on n3";
+    assert_has(&Join::of(&own, &[(STORAGES, lvm)]).summaries(), note);
+    assert_has(&without_guests(&own, &[(STORAGES, lvm)]).summaries(), note);
+    let restricted = format!("{lvm}\tnodes n1,n2\n\n{}", NAS.1);
+    assert!(!Join::of(&own, &[(STORAGES, &restricted)]).summaries().contains("become enabled"));
+}
+
+#[test]
+fn an_unknown_catalog_stops_an_import_and_is_admitted_by_another_join() {
+    let cases = [
+        (CatalogReport::Unsupported, Blocker::AgentTooOld),
+        (CatalogReport::Pending, Blocker::ImportPending),
+        (CatalogReport::Unreadable("torn".to_owned()), Blocker::GuestsUnknown),
+    ];
+    for ((report, blocker), number) in cases.into_iter().zip([3, 1, 3]) {
+        let [mut importing, mut empty] = [Join::of(&[], &[]), without_guests(&[], &[])];
+        for join in [&mut importing, &mut empty] {
+            join.catalogs.get_mut(&host(number)).unwrap().report = report.clone();
+        }
+        assert_eq!(importing.planned().report.state, State::Blocked(blocker));
+        assert_has(&empty.summaries(), "the settings that n3 loses are not known");
+    }
+}
+
+#[test]
+fn many_conflicts_leave_room_for_the_next_step() {
+    let aliases = (0..200).flat_map(|at| ["\na".to_owned(), at.to_string(), " ::1".to_owned()]);
+    let rules = (0..200).flat_map(|at| ["\nIN DROP -source a".to_owned(), at.to_string()]);
+    let aliases = format!("[ALIASES]{}", aliases.collect::<String>());
+    let rules = format!("[RULES]{}", rules.collect::<String>());
+    let message = Join::of(&[(VM, ""), (RULES, &rules), (CLUSTER_FW, &aliases)], &[]).refusal();
+    assert!(message.len() <= 1024, "{message}");
+    assert_has(
+        &message,
+        "more (see `kubectl pvecm merge-check HOST CLUSTER`); next step: create it",
+    );
+}
+
+#[test]
+fn an_approval_does_not_cover_a_loss_that_appears_later() {
+    let plan = Join::of(&[], &[]).plan();
+    let effect = |join: Join| {
+        let mut state = ClusterState::for_preview(join.world.desired, join.world.observed);
+        state.plan = PlanCache::new(join.catalogs);
+        state.open = Some(open_change(&plan));
+        decide(&state).effect
+    };
+    assert_eq!(effect(Join::of(&[], &[])), Some(Effect::Release(1)));
+    assert!(matches!(effect(Join::of(&[USERS], &[])), Some(Effect::Finish(_))));
+}

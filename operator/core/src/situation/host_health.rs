@@ -1,0 +1,50 @@
+//! What an agent reports for the health checks, beyond the planner's view of its host.
+
+use std::collections::BTreeMap;
+
+use crate::ids::{LinkNumber, NodeId};
+use crate::net::link_quality::{Large, LinkClass};
+use crate::situation::problem::Problem;
+
+/// One host's findings and tests. An older agent has only degraded links.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct HostHealth {
+    /// Whether the agent runs the checks of [`super::host`].
+    pub checks_itself: bool,
+    /// The results of those checks.
+    pub findings: Vec<Problem>,
+    /// The paths that the agent had a reason to test.
+    pub tests: BTreeMap<(LinkNumber, NodeId), PathTest>,
+    /// The links that are slow or lossy, with their figures.
+    pub degraded: BTreeMap<(LinkNumber, NodeId), (LinkClass, String)>,
+    /// The links that have gone down repeatedly.
+    pub outages: BTreeMap<(LinkNumber, NodeId), Outages>,
+}
+
+/// The result of sending small and large packets to a node's address on a link.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum PathTest {
+    /// Both are answered.
+    Answers,
+    /// Only the small ones are answered.
+    OnlySmall(Large),
+    /// Nothing is answered.
+    Silent,
+    /// The kernel has no route.
+    NoRoute,
+}
+
+/// How often a link went down and came back in the last seven days.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Outages {
+    /// The last outage ended less than a minute ago.
+    pub is_recent: bool,
+    /// Their number.
+    pub count: u32,
+}
+
+impl Outages {
+    /// Fewer outages are not reported. Work on a switch causes one or two.
+    pub const FEWEST: u32 = 4;
+}

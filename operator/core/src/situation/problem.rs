@@ -1,0 +1,146 @@
+//! One problem, and how causes hide their symptoms.
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+use crate::ids::LinkNumber;
+use crate::reason::code::{Code, Severity};
+
+/// What a problem is about. With no field set, it is the whole cluster.
+#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct Subject {
+    /// The node.
+    pub node: Option<String>,
+    /// The other node of a pair.
+    pub peer: Option<String>,
+    /// The link.
+    pub link: Option<LinkNumber>,
+    /// A unit, a file, a new address or the witness.
+    pub component: Option<String>,
+}
+
+impl Subject {
+    pub(crate) fn node(name: impl fmt::Display) -> Self {
+        Self { node: Some(name.to_string()), ..Self::default() }
+    }
+
+    pub(crate) fn on(self, link: LinkNumber) -> Self {
+        Self { link: Some(link), ..self }
+    }
+
+    pub(crate) fn part(self, component: impl fmt::Display) -> Self {
+        Self { component: Some(component.to_string()), ..self }
+    }
+
+    /// Whether this node is the subject, or one of the pair.
+    #[must_use]
+    pub fn concerns(&self, node: &str) -> bool {
+        [&self.node, &self.peer].into_iter().flatten().any(|name| name == node)
+    }
+}
+
+/// Something that is wrong, with one next step.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Problem {
+    /// Its kind.
+    pub code: Code,
+    /// What it is about.
+    pub subject: Subject,
+    /// How urgent it is.
+    pub severity: Severity,
+    /// One line without a full stop.
+    pub headline: String,
+    /// Sentences with the values that were seen. They do not change while the problem lasts.
+    pub evidence: String,
+    /// The next step, without a full stop. Commands are between backticks.
+    pub next: String,
+    /// A report or a test that may name another cause is still missing.
+    #[serde(skip)]
+    pub is_tentative: bool,
+}
+
+impl Problem {
+    /// A problem with the usual severity of its code.
+    #[must_use]
+    pub fn new(code: Code, subject: Subject, headline: impl Into<String>) -> Self {
+        let (severity, headline) = (code.severity(), headline.into());
+        let (evidence, next) = (String::new(), String::new());
+        Self { code, subject, severity, headline, evidence, next, is_tentative: false }
+    }
+
+    /// Sets the evidence.
+    #[must_use]
+    pub fn because(self, evidence: impl Into<String>) -> Self {
+        Self { evidence: evidence.into(), ..self }
+    }
+
+    /// Sets the next step.
+    #[must_use]
+    pub fn then(self, next: impl Into<String>) -> Self {
+        Self { next: next.into(), ..self }
+    }
+
+    /// Makes a command on the problem's node the next step.
+    pub(crate) fn then_run(self, command: &str) -> Self {
+        let node = self.subject.node.clone().unwrap_or_else(|| "a member".to_owned());
+        self.then(format!("run `{command}` on {node}"))
+    }
+
+    pub(crate) fn tentative(self, is_tentative: bool) -> Self {
+        Self { is_tentative, ..self }
+    }
+
+    /// Identifies the problem for as long as it lasts.
+    #[must_use]
+    pub fn key(&self) -> String {
+        let Subject { node, peer, link, component } = &self.subject;
+        let link = link.map(|link| link.to_string());
+        let parts = [node, peer, &link, component].map(|part| part.as_deref().unwrap_or_default());
+        format!("{}/{}", self.code.name(), parts.join("/"))
+    }
+
+    fn explains(&self, symptom: &Self) -> bool {
+        let (here, anywhere) = self.code.symptoms();
+        let on_node = self.subject.node.as_ref().is_none_or(|node| symptom.subject.concerns(node));
+        let on_link = self.subject.link.zip(symptom.subject.link).is_none_or(|(a, b)| a == b);
+        // No report of such a node can be trusted, because it may be the other machine's.
+        let is_of_twin = self.code == Code::DuplicateIdentity && symptom.code != self.code;
+        anywhere.contains(&symptom.code)
+            || on_node && (is_of_twin || on_link && here.contains(&symptom.code))
+    }
+}
+
+impl fmt::Display for Problem {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}. {} Next: {}", self.headline, self.evidence, self.next)
+    }
+}
+
+/// Drops duplicates and every problem that another one explains, and sorts the rest.
+#[must_use]
+pub fn without_symptoms(mut all: Vec<Problem>) -> Vec<Problem> {
+    all.sort_by(|a, b| (a.code, &a.subject).cmp(&(b.code, &b.subject)));
+    all.dedup_by(|a, b| (a.code, &a.subject) == (b.code, &b.subject));
+    let is_cause = |problem: &&Problem| !all.iter().any(|other| other.explains(problem));
+    let mut causes: Vec<Problem> = all.iter().filter(is_cause).cloned().collect();
+    causes.sort_by_key(|problem| problem.severity);
+    causes
+}
+
+/// Joins names as a sentence does: `n1, n2 and n3`.
+pub(crate) fn listed(names: impl IntoIterator<Item = impl fmt::Display>) -> String {
+    const MOST: usize = 8;
+    let mut names: Vec<String> = names.into_iter().map(|name| name.to_string()).collect();
+    if names.len() > MOST {
+        let more = names.split_off(MOST - 1).len();
+        names.push(format!("{more} more"));
+    }
+    match names.pop() {
+        Some(last) if !names.is_empty() => format!("{} and {last}", names.join(", ")),
+        last => last.unwrap_or_default(),
+    }
+}

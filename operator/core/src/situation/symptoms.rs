@@ -1,0 +1,32 @@
+//! What the health checks tell the planner.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::ids::{HostName, NodeName};
+use crate::reason::code::Code;
+use crate::situation::problem::Problem;
+
+/// The input of the repairs. It exists only if the spec enables them.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Symptoms {
+    /// The problems that have lasted, without the risks.
+    pub problems: Vec<Problem>,
+    /// The start of the digest of the corosync.conf that the administrator has chosen.
+    pub chosen_config: Option<String>,
+    /// For each host that misses other nodes: when its newest guest configurations were written, in
+    /// seconds since 1970.
+    pub newest_guests: BTreeMap<HostName, BTreeMap<u32, i64>>,
+}
+
+impl Symptoms {
+    /// The most guests that a host reports.
+    pub const MOST_GUESTS: usize = 64;
+
+    /// The codes of a node's problems.
+    pub(crate) fn of(&self, node: &NodeName) -> BTreeSet<Code> {
+        let own =
+            self.problems.iter().filter(|it| it.subject.node.as_deref() == Some(node.as_str()));
+        own.map(|problem| problem.code).collect()
+    }
+}
