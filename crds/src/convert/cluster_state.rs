@@ -1,4 +1,4 @@
-//! Builds the input of [`pvecm_core::rollout::decide`] from API objects. The operator and the
+//! Builds the input of [`ManagedCluster::decide`] from API objects. The operator and the
 //! kubectl plugin both use it.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -10,9 +10,10 @@ use jiff::Timestamp;
 use kube::ResourceExt as _;
 use pvecm_core::ids::{ChangeNumber, HostName};
 use pvecm_core::rollout::{
-    ClusterRecord, ClusterState, ConfirmedStage, Deletion, HostRecord, OpenChange, PlanCache,
-    SecretOffer, Witness, WitnessEntry,
+    ClusterRecord, ConfirmedStage, Deletion, HostRecord, ManagedCluster, OpenChange, SecretOffer,
+    Witness, WitnessEntry,
 };
+use pvecm_core::situation::desired::DesiredCluster;
 use pvecm_core::situation::host_setup::HostSetup;
 use pvecm_core::situation::observed::{Claim, ObservedCluster};
 use pvecm_core::situation::qdevice::SecretView;
@@ -22,6 +23,7 @@ use super::change_record::change_record;
 use super::claim::Claims;
 use super::desired::{desired, host_setup};
 use super::history::texts;
+use super::host_health;
 use super::name_conflict::first_of_name;
 use super::observed::{met, observed_with_unreadable};
 use super::qdevice::Holder;
@@ -52,9 +54,9 @@ pub struct ClusterObjects<'a> {
     pub secret: Option<SecretView>,
     /// The current time, at which declared absences expire.
     pub now: Timestamp,
-    /// See [`ClusterState::outcome_age`].
+    /// See [`ManagedCluster::outcome_age`].
     pub outcome_age: Duration,
-    /// See [`ClusterState::awaits_heartbeats`].
+    /// See [`ManagedCluster::awaits_heartbeats`].
     pub awaits_heartbeats: bool,
 }
 
@@ -87,10 +89,8 @@ pub struct WitnessObject<'a> {
 impl ClusterObjects<'_> {
     /// The input of a decision. `open` is the result of [`super::open_change`] for these objects.
     #[must_use]
-    pub fn state(&self, open: Option<OpenChange>) -> ClusterState {
-        let (mut observed, witnesses) = self.views();
-        let mut cluster = self.cluster.map(|cluster| cluster_record(cluster, &self.other_clusters));
-        let setup = cluster.as_mut().and_then(|record| self.host_setup(record, &mut observed));
+    pub fn managed_cluster(&self, open: Option<OpenChange>) -> ManagedCluster {
+        let (observed, witnesses) = self.views();
         let active = observed.file_in_force().map(|file| file.digest.to_string());
         let is_stored =
             |digest: &String| texts(self.changes.iter().copied()).contains_key(digest.as_str());
@@ -100,39 +100,43 @@ impl ClusterObjects<'_> {
             |host: &HostObject<'_>| (host.name.clone(), host_record(host, claims.as_ref()));
         let catalog = |host: &HostObject<'_>| (host.name.clone(), host_catalog(host.object));
         let named = self.hosts.iter().map(|host| (host.name, host.object));
-        let symptoms = self.cluster.and_then(|cluster| symptoms(cluster, named));
-        let maintained = self.cluster.and_then(|cluster| self.maintained(cluster, open.is_some()));
-        ClusterState {
-            namespace: self.namespace.to_owned(),
-            cluster,
-            hosts: self.hosts.iter().map(record).collect(),
-            witnesses,
-            changes: self.changes.iter().map(|it| change_record(it, self.cluster)).collect(),
-            open,
-            known_digest: active.filter(is_stored),
-            outcome_age: self.outcome_age,
-            awaits_heartbeats: self.awaits_heartbeats,
-            plan: PlanCache::new(self.hosts.iter().map(catalog).collect())
-                .repairing(symptoms)
-                .editing(setup.unwrap_or_default())
-                .held_for(maintained),
-            observed,
-        }
+        let health = |host: &HostObject<'_>| {
+            Some((host.name.clone(), host_health(host.object.status.as_ref()?)))
+        };
+        let mut state = ManagedCluster::default();
+        self.namespace.clone_into(&mut state.namespace);
+        state.cluster = self.cluster.map(|cluster| cluster_record(cluster, &self.other_clusters));
+        state.hosts = self.hosts.iter().map(record).collect();
+        state.witnesses = witnesses;
+        state.changes = self.changes.iter().map(|it| change_record(it, self.cluster)).collect();
+        state.known_digest = active.filter(is_stored);
+        state.outcome_age = self.outcome_age;
+        state.awaits_heartbeats = self.awaits_heartbeats;
+        state.health = self.hosts.iter().filter_map(health).collect();
+        state.catalogs = self.hosts.iter().map(catalog).collect();
+        state.symptoms = self.cluster.and_then(|cluster| symptoms(cluster, named));
+        state.setup = state.desired().and_then(|spec| self.host_setup(spec)).unwrap_or_default();
+        state.maintained = self.cluster.and_then(|it| self.maintained(it, open.is_some()));
+        state.open = open;
+        state.observed = observed;
+        state
+    }
+
+    /// [`Self::managed_cluster`] as the type of earlier releases.
+    #[deprecated(note = "use `managed_cluster`")]
+    #[expect(deprecated, reason = "keeps a released signature")]
+    #[must_use]
+    pub fn state(&self, open: Option<OpenChange>) -> pvecm_core::rollout::ClusterState {
+        self.managed_cluster(open).into()
     }
 
     /// The hosts' addresses and names of a valid spec.
-    fn host_setup(
-        &self,
-        record: &mut ClusterRecord,
-        observed: &mut ObservedCluster,
-    ) -> Option<HostSetup> {
-        let desired = record.desired.as_mut().ok()?;
+    fn host_setup(&self, desired: &DesiredCluster) -> Option<HostSetup> {
         let mut setup = host_setup(&self.cluster?.spec, &desired.nodes).ok()?;
         let settings = |host: &HostObject<'_>| {
             Some((host.name.clone(), host.object.status.as_ref()?.settings.as_ref()?.into()))
         };
         setup.settings = self.hosts.iter().filter_map(settings).collect();
-        setup.adjust(desired, observed);
         Some(setup)
     }
 

@@ -5,8 +5,9 @@ use std::collections::BTreeMap;
 use jiff::Timestamp;
 use pvecm_core::change::ConfText;
 use pvecm_core::conf::Config;
-use pvecm_core::health::{HostHealth, PathTest, Problem, Scope, diagnose};
+use pvecm_core::health::{HostHealth, PathTest, Problem, Scope, find_problems};
 use pvecm_core::ids::{ConfigVersion, Digest, Fingerprint, HostName};
+use pvecm_core::situation::Situation;
 use pvecm_core::situation::observed::{FileView, HostView, KeyView, ObservedCluster};
 use pvecm_core::situation::qdevice::CertificateView;
 use pvecm_crds::PveHost;
@@ -78,7 +79,9 @@ impl Cluster {
     }
 
     pub fn problems(&self) -> Vec<Problem> {
-        diagnose(&Config::parse(&self.text).unwrap(), &self.observed, &self.health, &self.scope)
+        let mut situation = Situation::of_hosts(&self.observed);
+        situation.health = &self.health;
+        find_problems(&Config::parse(&self.text).unwrap(), situation, &self.scope)
     }
 
     pub fn host(&mut self, number: u32) -> &mut HostView {

@@ -1,9 +1,10 @@
 //! The problems of the cluster as one host sees them, without the API server.
 
-use pvecm_core::health::{Problem, Scope, diagnose, without_symptoms};
+use pvecm_core::health::{Problem, Scope, find_problems, without_symptoms};
 use pvecm_core::ids::HostName;
 use pvecm_core::node::conf_file::ConfFile;
 use pvecm_core::node::state::HostState;
+use pvecm_core::situation::Situation;
 use pvecm_core::situation::observed::ObservedCluster;
 use pvecm_crds::convert::{host_health, host_view_or_unreadable};
 use pvecm_crds::host::PveHostStatus;
@@ -32,5 +33,8 @@ pub(crate) fn problems(
     let view = host_view_or_unreadable(&host, true, jiff::Timestamp::UNIX_EPOCH, "");
     let observed =
         ObservedCluster { hosts: [(name.clone(), view)].into(), ..ObservedCluster::default() };
-    diagnose(config, &observed, &[(name.clone(), health)].into(), scope)
+    let health = [(name.clone(), health)].into();
+    let mut situation = Situation::of_hosts(&observed);
+    situation.health = &health;
+    find_problems(config, situation, scope)
 }

@@ -3,7 +3,6 @@
 use kube::{Client, ResourceExt as _};
 use pvecm_core::health::Code;
 use pvecm_core::reason::Page;
-use pvecm_core::rollout::decide;
 use pvecm_crds::PveCluster;
 use pvecm_crds::condition::{kind, reason};
 use pvecm_crds::problem::Problem;
@@ -141,10 +140,9 @@ async fn expected(client: &Client, namespace: &str, cluster: PveCluster) -> Opti
         return None;
     }
     let snapshot = live::snapshot_of(client, namespace, cluster).await.ok()?;
-    let state = snapshot.state().ok()?;
-    let status = decide(&state).status;
-    let page = state.exact_reason(&status);
-    Some(Expected { reason: page.reason, sentence: status.to_string(), page })
+    let step = snapshot.state().ok()?.decide();
+    let page = step.reason();
+    Some(Expected { reason: page.reason, sentence: step.status.to_string(), page })
 }
 
 fn page(reason: &str, sentence: &str) -> Option<&'static Page> {

@@ -1,24 +1,17 @@
 //! The changes that follow the next one, as `plan` shows them.
 
 use pvecm_core::change::Stage;
-use pvecm_core::plan::{Forecast, forecast_with_catalogs};
-use pvecm_core::rollout::PlanCache;
+use pvecm_core::plan::{Forecast, later_changes};
 use pvecm_core::rollout::approval::{Interruption, need_of_plan};
-use pvecm_core::situation::desired::DesiredCluster;
-use pvecm_core::situation::observed::ObservedCluster;
+use pvecm_core::situation::Situation;
 
 use super::plan_output::{LaterChange, PlanSource, PlanView, RemainingWork};
 
 impl RemainingWork {
     /// The changes after these stages; `None` if the cluster matches the spec after them.
-    pub fn after(
-        stages: &[Stage],
-        desired: &DesiredCluster,
-        observed: &ObservedCluster,
-        inputs: &PlanCache,
-    ) -> Option<Self> {
-        let Forecast { changes, blocked } =
-            forecast_with_catalogs(desired, observed, inputs.catalogs(), inputs.setup(), stages);
+    pub fn after(stages: &[Stage], situation: Situation<'_>) -> Option<Self> {
+        let Situation { desired, observed, .. } = situation;
+        let Forecast { changes, blocked } = later_changes(situation, stages);
         if changes.is_empty() && blocked.is_none() {
             return None;
         }

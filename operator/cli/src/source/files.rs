@@ -18,7 +18,7 @@ use pvecm_core::plan::Blocker;
 use pvecm_core::pve::datacenter::DatacenterView;
 use pvecm_core::pve::ha::HaState;
 use pvecm_core::pve::inventory::InventoryState;
-use pvecm_core::rollout::PlanCache;
+use pvecm_core::situation::Situation;
 use pvecm_core::situation::catalog::Catalogs;
 use pvecm_core::situation::desired::{DesiredCluster, DesiredNode};
 use pvecm_core::situation::join_requirements::Fitness;
@@ -176,11 +176,10 @@ fn plan(
     let gone = current.iter().flat_map(|current| unnamed(desired, current.config));
     let gone: Vec<DesiredNode> = gone.collect();
     let hosts = desired.nodes.iter().chain(&gone).map(view).collect();
-    let mut answer = of_spec(
-        desired,
-        ObservedCluster { hosts, witness, ..ObservedCluster::default() },
-        PlanCache::new(catalogs.clone()),
-    );
+    let observed = ObservedCluster { hosts, witness, ..ObservedCluster::default() };
+    let mut situation = Situation::new(desired, &observed);
+    situation.catalogs = catalogs;
+    let mut answer = of_spec(situation, None);
     answer.not_known.extend(not_known(desired, current.as_ref(), facts));
     if !desired.datacenter.is_empty() && current.is_some() && !known {
         answer

@@ -9,7 +9,7 @@ use jiff::Timestamp;
 use kube::api::ListParams;
 use kube::{Api, Client, ResourceExt as _};
 use pvecm_core::ids::HostName;
-use pvecm_core::rollout::ClusterState;
+use pvecm_core::rollout::ManagedCluster;
 use pvecm_core::situation::observed::ObservedCluster;
 use pvecm_crds::condition::kind;
 use pvecm_crds::convert::{ClusterObjects, HostObject, WitnessObject};
@@ -183,9 +183,9 @@ impl ClusterSnapshot {
     }
 
     /// The input of the operator's decision, without the Secret that the spec may name.
-    pub fn state(&self) -> anyhow::Result<ClusterState> {
+    pub fn state(&self) -> anyhow::Result<ManagedCluster> {
         let objects = self.objects();
-        Ok(objects.state(convert::open_change(&objects.changes, objects.cluster)?))
+        Ok(objects.managed_cluster(convert::open_change(&objects.changes, objects.cluster)?))
     }
 
     /// A host is connected if the operator has reported that. Only the operator knows its retry

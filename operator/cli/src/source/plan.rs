@@ -9,7 +9,8 @@ use pvecm_core::ids::Digest;
 use pvecm_core::plan::name_warnings;
 use pvecm_core::reason::Reason;
 use pvecm_core::rollout::approval::{need_of_change, need_of_plan};
-use pvecm_core::rollout::{ClusterState, Decision, Effect, OpenChange, PlanCache, decide};
+use pvecm_core::rollout::{Effect, ManagedCluster, NextStep, OpenChange};
+use pvecm_core::situation::Situation;
 use pvecm_core::situation::desired::DesiredCluster;
 use pvecm_core::situation::observed::{HostView, ObservedCluster};
 use pvecm_core::situation::qdevice::{Authority, DesiredDevice, DeviceWish, SecretView, Voter};
@@ -33,35 +34,34 @@ pub fn of_cluster(snapshot: &ClusterSnapshot) -> anyhow::Result<PlanOutput> {
             return Ok(answer);
         }
     };
-    let ClusterState { open, observed, plan, cluster, .. } = snapshot.state()?;
-    // It has the names and addresses that the hosts use during an edit.
-    let desired = cluster.and_then(|it| it.desired.ok()).unwrap_or(desired);
-    Ok(match open.zip(snapshot.open()) {
-        Some((change, object)) => {
-            of_change(&change, approve_command(object), &desired, observed, &plan)
-        }
-        None => held_back(of_spec(&desired, observed, plan), &snapshot.cluster),
+    let state = snapshot.state()?;
+    let situation = state.situation_of_hosts().with_spec(&desired);
+    Ok(match state.open.as_ref().zip(snapshot.open()) {
+        Some((change, object)) => of_change(change, approve_command(object), situation),
+        None => held_back(of_spec(situation, state.maintained.as_deref()), &snapshot.cluster),
     })
 }
 
 /// The change that the operator would create for this spec, also during a pause. The plugin does
 /// not read Secrets, so a Secret in the spec is assumed to be usable.
-pub fn of_spec(
-    desired: &DesiredCluster,
-    observed: ObservedCluster,
-    inputs: PlanCache,
-) -> PlanOutput {
+pub fn of_spec(situation: Situation<'_>, maintained: Option<&str>) -> PlanOutput {
+    let desired = situation.desired;
     let mut resumed = desired.clone();
     resumed.rollout.paused = false;
-    let mut state = ClusterState::for_preview(resumed.clone(), with_secret(desired, observed));
-    state.plan = inputs;
-    let Decision { status, pending, effect, requeue: _ } = decide(&state);
+    let observed = with_secret(desired, situation.observed);
+    let mut situation = situation.with_spec(&resumed);
+    situation.observed = &observed;
+    let mut state = ManagedCluster::for_preview(situation);
+    state.maintained = maintained.map(str::to_owned);
+    let step = state.decide();
+    let reason = step.reason().reason.to_owned();
+    let NextStep { status, pending, effect, .. } = step;
     let secret = external(desired).map(|(secret, address)| {
         format!("whether the Secret {secret} has the certificates for the QNetd at {address}")
     });
     let mut answer = PlanOutput {
         cluster: desired.name.to_string(),
-        reason: state.exact_reason(&status).reason.to_owned(),
+        reason,
         sentence: status.to_string(),
         stopped: status.is_blocked(),
         plan: None,
@@ -74,13 +74,13 @@ pub fn of_spec(
     let source = PlanSource {
         summary: &plan.summary,
         change: None,
-        waits: need_of_plan(&plan.stages, &desired.rollout, &state.observed),
+        waits: need_of_plan(&plan.stages, &desired.rollout, &observed),
         parent: plan.parent,
         parent_text: None,
         stages: &plan.stages,
     };
-    answer.plan = Some(PlanView::of(&source, &state.observed));
-    answer.outlook = RemainingWork::after(&plan.stages, &resumed, &state.observed, &state.plan);
+    answer.plan = Some(PlanView::of(&source, &observed));
+    answer.outlook = RemainingWork::after(&plan.stages, situation);
     if desired.rollout.paused {
         answer.reason = Reason::Paused.to_string();
         answer.waiting_for.insert(0, PAUSE.to_owned());
@@ -108,14 +108,11 @@ fn held_back(answer: PlanOutput, cluster: &PveCluster) -> PlanOutput {
 
 /// Describes a change that the operator has created already. It does not count as blocked while it
 /// waits for a host: `status` and `explain` show that.
-fn of_change(
-    change: &OpenChange,
-    approve_with: String,
-    desired: &DesiredCluster,
-    observed: ObservedCluster,
-    inputs: &PlanCache,
-) -> PlanOutput {
-    let observed = with_secret(desired, observed);
+fn of_change(change: &OpenChange, approve_with: String, situation: Situation<'_>) -> PlanOutput {
+    let desired = situation.desired;
+    let observed = with_secret(desired, situation.observed);
+    let mut situation = situation.with_spec(desired);
+    situation.observed = &observed;
     let is_new = change.released == 0;
     let need = need_of_change(change, Some(&desired.rollout), &observed);
     let waits = need.filter(|_| is_new && !change.approved);
@@ -137,9 +134,9 @@ fn of_change(
         (None, true) => Reason::Paused,
         (None, false) => Reason::ChangeInProgress,
     };
-    let names =
-        name_warnings(desired, &observed).into_iter().filter(|_| !inputs.setup().sets_management());
-    let outlook = RemainingWork::after(change.unfinished(), desired, &observed, inputs);
+    let names = name_warnings(&situation.interim_spec(), &observed);
+    let names = names.into_iter().filter(|_| !situation.setup.sets_management());
+    let outlook = RemainingWork::after(change.unfinished(), situation);
     PlanOutput {
         cluster: desired.name.to_string(),
         reason: reason.to_string(),
@@ -163,9 +160,9 @@ pub fn approve_command(change: &PveChange) -> String {
 }
 
 /// The observed state, assuming that the Secret named in the spec is usable.
-fn with_secret(desired: &DesiredCluster, observed: ObservedCluster) -> ObservedCluster {
-    let authority = external(desired).map(|(_, address)| authority_in_use(address, &observed));
-    ObservedCluster { secret: authority.map(SecretView::Usable), ..observed }
+fn with_secret(desired: &DesiredCluster, observed: &ObservedCluster) -> ObservedCluster {
+    let authority = external(desired).map(|(_, address)| authority_in_use(address, observed));
+    ObservedCluster { secret: authority.map(SecretView::Usable), ..observed.clone() }
 }
 
 /// The name of the Secret and the address of an external QNetd, if the spec has one.

@@ -19,7 +19,7 @@ use futures::FutureExt;
 use futures::future::OptionFuture;
 use pvecm_core::ids::HostName;
 use pvecm_core::plan::Blocker;
-use pvecm_core::rollout::{Decision, StallReason, Status, WaitReason, decide};
+use pvecm_core::rollout::{NextStep, StallReason, Status, WaitReason};
 use tracing::field::Empty;
 use tracing::{Instrument as _, Span};
 
@@ -120,8 +120,8 @@ async fn reconcile_once(key: &ClusterKey, context: &Context) -> Result<Duration,
 }
 
 /// Decides, but postpones a write that may rest on a host's status from a backup.
-fn next_step(seen: &Observation, context: &Context) -> Decision {
-    let decision = decide(&seen.state);
+fn next_step(seen: &Observation, context: &Context) -> NextStep {
+    let decision = seen.state.decide();
     let is_restored =
         |name: &&str| context.beats.has_restored_status(&HostKey::new(&seen.key.namespace, name));
     let hosts = seen.heard.keys().map(HostName::as_str).filter(|_| decision.effect.is_some());
@@ -135,7 +135,9 @@ fn next_step(seen: &Observation, context: &Context) -> Decision {
         restored.join(", ")
     );
     let status = Status::Waiting(WaitReason::Blocked(Blocker::HostNotConnected, message));
-    Decision { requeue: Some(RESTORED_RESYNC), ..status.into() }
+    let mut waiting = NextStep::from(status);
+    waiting.requeue = Some(RESTORED_RESYNC);
+    waiting
 }
 
 /// Adds the open change and its stage to the log span.
@@ -151,7 +153,7 @@ fn mark(seen: &Observation) {
 /// Returns the resync delay. The operator's own writes trigger a reconcile through the watch.
 fn resync_delay(
     seen: &Observation,
-    decision: &Decision,
+    decision: &NextStep,
     applied: &Applied,
     context: &Context,
 ) -> Duration {

@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use pvecm_core::change::StageResult;
-use pvecm_core::rollout::{Decision, Ending, StageWait, Status, WaitReason};
+use pvecm_core::rollout::{Ending, NextStep, StageWait, Status, WaitReason};
 
 use super::apply::Applied;
 use super::read::Observation;
@@ -27,7 +27,7 @@ pub struct Pace {
 }
 
 /// Decides how a reconcile ends after this effect.
-pub fn of(seen: &Observation, decision: &Decision, applied: &Applied, context: &Context) -> Pace {
+pub fn of(seen: &Observation, decision: &NextStep, applied: &Applied, context: &Context) -> Pace {
     let at_once = Some(Duration::ZERO);
     match applied {
         // The PveCluster is gone, so there is no status to write.
@@ -51,7 +51,7 @@ pub fn of(seen: &Observation, decision: &Decision, applied: &Applied, context: &
 /// others usually follow within milliseconds.
 fn wait_for_last_reports(
     seen: &Observation,
-    decision: &Decision,
+    decision: &NextStep,
     context: &Context,
 ) -> Option<Duration> {
     let is_running = matches!(

@@ -8,7 +8,7 @@ use crate::situation::host_faults::{NodeDirectories, QdeviceFault};
 use crate::situation::qdevice::DeviceView;
 
 /// A problem. Its `Display` names the repair.
-#[deprecated(note = "use `health::diagnose`")]
+#[deprecated(note = "use `health::find_problems`")]
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Problem {
     /// A node is in the nodelist, but not in the membership.

@@ -4,6 +4,9 @@
 
 pub(crate) mod diagnosis;
 pub(crate) mod modules;
+pub(crate) mod plan;
+pub(crate) mod rollout;
+pub(crate) mod situation;
 
 /// The former name of [`crate::situation::observed::LastSynced`].
 #[deprecated(note = "renamed to `LastSynced`")]

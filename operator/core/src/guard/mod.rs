@@ -1,7 +1,7 @@
 //! Guards: safety checks that verify every stage of a plan without trusting the planner.
 //!
-//! [`guard`] is the only way to turn a [`Plan`]`<`[`Proposed`]`>` into a [`Plan`]`<`[`Proven`]`>`.
-//! The guards use only the spec, the plan and the hosts' reports. Each guard's comment names the
+//! [`prove`] is the only way to turn a [`Plan`]`<`[`Proposed`]`>` into a [`Plan`]`<`[`Proven`]`>`.
+//! The guards use only the plan and the [`Situation`]. Each guard's comment names the
 //! outage that it prevents, and a [`Refusal`] reports which one failed. Guards never repair a plan.
 //! They refuse it as a whole.
 //!
@@ -10,6 +10,7 @@
 #[cfg(test)]
 mod tests;
 
+pub use crate::compat::plan::guard;
 pub use crate::reason::refusal::Refusal;
 
 use crate::change::{Kind, Plan, Proposed, Proven, Stage};
@@ -20,19 +21,14 @@ use crate::kinds::common::guard::{
 use crate::kinds::definition::{ArmedHa, Guard, guards};
 use crate::kinds::ha;
 use crate::kinds::list::definition;
-use crate::situation::desired::DesiredCluster;
-use crate::situation::observed::ObservedCluster;
-use crate::situation::removed_nodes::{in_effect, leaving};
+use crate::situation::Situation;
 
 /// Runs all guards on a plan. Returns the verified plan, or the first guard's refusal.
-pub fn guard(
-    plan: Plan<Proposed>,
-    desired: &DesiredCluster,
-    observed: &ObservedCluster,
-) -> Result<Plan<Proven>, Refusal> {
-    let desired = &*in_effect(desired, observed);
-    let leaving = leaving(desired, observed);
-    let case = GuardInput::read(&plan, desired, &leaving, observed)?;
+pub fn prove(plan: Plan<Proposed>, situation: Situation<'_>) -> Result<Plan<Proven>, Refusal> {
+    let target = situation.target();
+    let situation = situation.with_spec(&target);
+    let leaving = situation.leaving();
+    let case = GuardInput::read(&plan, situation, &leaving)?;
     guards_for(&plan.stages).try_for_each(|guard| (guard.check)(&case))?;
     Ok(plan.proven())
 }

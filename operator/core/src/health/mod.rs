@@ -1,6 +1,6 @@
 //! What is wrong with a cluster, and what the administrator should do (ADR 26).
 //!
-//! [`host::findings`] judges one host's own facts. [`diagnose`] combines the reports of any number
+//! [`host::findings`] judges one host's own facts. [`find_problems`] combines the reports of any number
 //! of hosts into one list, in which a cause hides its symptoms. Neither needs a spec. [`Onsets`]
 //! holds a problem back until it has lasted, and [`notify`] decides what to send.
 
@@ -11,8 +11,10 @@ mod onsets;
 #[cfg(test)]
 mod tests;
 
+#[allow(deprecated, reason = "keeps the paths of earlier releases")]
+pub use crate::compat::situation::diagnose;
 pub use crate::reason::code::{Code, Effect, Severity};
 pub use crate::situation::host_health::{HostHealth, Outages, PathTest};
 pub use crate::situation::problem::{Problem, Subject, without_symptoms};
-pub use cluster::{Scope, WaitingRepair, diagnose};
+pub use cluster::{Scope, WaitingRepair, find_problems};
 pub use onsets::Onsets;

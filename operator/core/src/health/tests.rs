@@ -6,16 +6,23 @@ mod notify;
 
 use std::collections::BTreeMap;
 
-use super::{Code, HostHealth, Outages, PathTest, Problem, Scope, Severity, Subject, diagnose};
+use super::{
+    Code, HostHealth, Outages, PathTest, Problem, Scope, Severity, Subject, find_problems,
+};
 use crate::ids::HostName;
 use crate::plan::tests::world::{World, host, id, link};
+use crate::situation::Situation;
 
 type Reports = BTreeMap<HostName, HostHealth>;
 
 fn problems(world: &World, health: &Reports) -> Vec<Problem> {
     let (namespace, cluster) = (Some("pve".to_owned()), Some("prod".to_owned()));
     let scope = Scope { has_all_reports: true, namespace, cluster, ..Scope::default() };
-    diagnose(&world.text(), &world.observed, health, &scope)
+    find_problems(
+        &world.text(),
+        Situation { health, ..Situation::of_hosts(&world.observed) },
+        &scope,
+    )
 }
 
 fn headlines(world: &World, health: &Reports) -> Vec<String> {

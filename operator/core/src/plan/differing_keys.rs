@@ -13,6 +13,7 @@ use crate::kinds::common::plan::managed_keys::{ManagedKeys, node_key};
 use crate::kinds::qdevice;
 use crate::kinds::reload::{links, logging, totem, votes};
 use crate::kinds::restart::{full_restart, rolling_restart};
+use crate::situation::Situation;
 use crate::situation::desired::DesiredCluster;
 use crate::situation::observed::ObservedCluster;
 
@@ -47,11 +48,8 @@ pub fn wishes(
         });
         keys.extend(named);
     }
-    keys.extend(qdevice::plan::differing_keys(PlanContext {
-        desired,
-        observed,
-        baseline: &baseline,
-    }));
+    let context = PlanContext { situation: Situation::new(desired, observed), baseline: &baseline };
+    keys.extend(qdevice::plan::differing_keys(context));
     keys
 }
 

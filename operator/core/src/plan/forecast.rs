@@ -4,20 +4,14 @@
 //! The same planner and safety checks (guards) that will run later run now, on the cluster state
 //! that [`super::projection`] predicts.
 
-use std::borrow::Cow;
-
 use super::next::{Next, decide};
 use super::pending::Motive;
-use super::projection;
+use super::projection::Projection;
 use crate::change::{Action, Plan, Proposed, Stage};
-use crate::guard::guard;
+use crate::guard::prove;
 use crate::kinds::join::review::JoinReview;
 use crate::reason::obstacle::{Blocker, Class, Obstacle, Report};
-use crate::situation::catalog::Catalogs;
-use crate::situation::desired::DesiredCluster;
-use crate::situation::host_setup::HostSetup;
-use crate::situation::observed::ObservedCluster;
-use crate::situation::removed_nodes::in_effect;
+use crate::situation::Situation;
 
 /// Bounds the loop. A cluster has at most 64 nodes, and each takes one change to leave or to join.
 const MOST_CHANGES: usize = 256;
@@ -31,48 +25,30 @@ pub struct Forecast {
     pub blocked: Option<Report>,
 }
 
-/// Predicts the changes that follow these stages, without the hosts' catalogs.
+/// Predicts the changes that follow these stages.
 #[must_use]
-pub fn forecast(
-    desired: &DesiredCluster,
-    observed: &ObservedCluster,
-    stages: &[Stage],
-) -> Forecast {
-    forecast_with_catalogs(desired, observed, &Catalogs::new(), &HostSetup::default(), stages)
-}
-
-/// Predicts the changes that follow these stages. The catalogs show what a joining host would lose.
-#[must_use]
-pub fn forecast_with_catalogs(
-    desired: &DesiredCluster,
-    observed: &ObservedCluster,
-    catalogs: &Catalogs,
-    setup: &HostSetup,
-    stages: &[Stage],
-) -> Forecast {
-    let (desired, mut changes) = (&*in_effect(desired, observed), Vec::new());
-    let end =
-        follow(JoinReview { desired, present: observed, catalogs }, setup, stages, &mut changes);
+pub fn later_changes(situation: Situation<'_>, stages: &[Stage]) -> Forecast {
+    let mut changes = Vec::new();
+    let end = follow(situation, stages, &mut changes);
     Forecast { changes, blocked: end.err().map(Report::from) }
 }
 
 fn follow(
-    joins: JoinReview<'_>,
-    setup: &HostSetup,
+    present: Situation<'_>,
     stages: &[Stage],
     changes: &mut Vec<Plan<Proposed>>,
 ) -> Result<(), Obstacle> {
-    let (mut desired, mut projected, mut setup) =
-        (Cow::Borrowed(joins.desired), joins.present.clone(), setup.clone());
-    projection::edit_hosts(&mut desired, &mut projected, &mut setup, stages);
-    projection::apply(&mut projected, stages);
+    let mut projection = Projection::of(present);
+    projection.apply(stages);
     for _ in 0..MOST_CHANGES {
-        let Some(mut next) = decide(&desired, &projected, &setup)? else { break };
-        if next.is_only_reported(&desired) {
+        let projected = projection.situation();
+        let target = projected.target();
+        let Some(mut next) = decide(projected.with_spec(&target))? else { break };
+        if next.is_only_reported(&target) {
             break;
         }
-        joins.review(&mut next.plan, &projected)?;
-        let refusal = guard(next.plan.clone(), &desired, &projected).err();
+        JoinReview(present).review(&mut next.plan, projected.observed)?;
+        let refusal = prove(next.plan.clone(), projected).err();
         if let Some(refusal) = refusal.filter(|refusal| !refusal.may_pass()) {
             let message = format!(
                 "the spec also needs the change \"{}\", which the guard {} refuses: {refusal}",
@@ -81,8 +57,7 @@ fn follow(
             );
             return Obstacle::stop(Blocker::LaterChangeRefused, message);
         }
-        projection::edit_hosts(&mut desired, &mut projected, &mut setup, &next.plan.stages);
-        projection::apply(&mut projected, &next.plan.stages);
+        projection.apply(&next.plan.stages);
         changes.push(next.plan);
     }
     Ok(())
@@ -93,8 +68,7 @@ fn follow(
 /// A temporary obstacle, such as a disconnected agent, only blocks a plan that removes a member or
 /// the QDevice. The cluster would stay smaller for as long as the obstacle lasts.
 pub(super) fn refuse_unreachable(
-    joins: JoinReview<'_>,
-    setup: &HostSetup,
+    present: Situation<'_>,
     Next { plan, motive, .. }: &Next,
 ) -> Result<(), Obstacle> {
     let must_wait = match motive {
@@ -102,7 +76,7 @@ pub(super) fn refuse_unreachable(
         Motive::ResumedRemoval => false,
         Motive::Spec => removes_a_voter(&plan.stages),
     };
-    match follow(joins, setup, &plan.stages, &mut Vec::new()) {
+    match follow(present, &plan.stages, &mut Vec::new()) {
         Err(obstacle) if must_wait || !is_temporary(obstacle.blocker) => {
             let message = format!(
                 "{}; no change starts until the whole spec can be applied (the first would \

@@ -12,10 +12,10 @@ use crate::kinds::{
     rename, rescue, restore, reunite, trust,
 };
 use crate::reason::obstacle::{Blocker, Cause, Obstacle};
+use crate::situation::Situation;
 use crate::situation::desired::{DesiredCluster, Drift};
-use crate::situation::host_setup::HostSetup;
 use crate::situation::observed::ObservedCluster;
-use crate::situation::removed_nodes::leaving;
+use crate::situation::renames::OpenRename;
 use crate::situation::symptoms::Symptoms;
 
 /// A plan and the summaries of the changes after it.
@@ -40,16 +40,12 @@ impl Next {
 }
 
 /// Returns the next change, or `None` if the cluster matches the spec.
-pub(super) fn decide(
-    desired: &DesiredCluster,
-    observed: &ObservedCluster,
-    setup: &HostSetup,
-) -> Result<Option<Next>, Obstacle> {
-    let next = match repair(desired, observed)? {
+pub(super) fn decide(situation: Situation<'_>) -> Result<Option<Next>, Obstacle> {
+    let next = match repair(situation)? {
         Some(repair) => Some(repair),
-        None => from_baseline(desired, observed, setup)?,
+        None => from_baseline(situation)?,
     };
-    checked(next, observed)
+    checked(next, situation.observed)
 }
 
 fn checked(next: Option<Next>, observed: &ObservedCluster) -> Result<Option<Next>, Obstacle> {
@@ -63,37 +59,36 @@ fn checked(next: Option<Next>, observed: &ObservedCluster) -> Result<Option<Next
 /// Like [`decide`], with the repairs that the health checks lead to. Those that every other change
 /// needs come first. Keys and certificates come last, so that their approval delays nothing.
 pub(super) fn decide_with_repairs(
-    desired: &DesiredCluster,
-    observed: &ObservedCluster,
-    setup: &HostSetup,
+    situation: Situation<'_>,
     symptoms: &Symptoms,
 ) -> Result<Option<Next>, Obstacle> {
+    let Situation { desired, observed, .. } = situation;
     let proposed = |plan| checked(Some(Next::new(plan, Motive::Repair, Vec::new())), observed);
-    let mut ordinary = decide(desired, observed, setup);
+    let mut ordinary = decide(situation);
     let planned = ordinary.as_mut().ok().and_then(Option::as_mut).map(|next| &mut next.plan);
     // A rescue restarts a stuck pmxcfs itself.
     let rescues = planned.as_ref().is_some_and(|plan| plan.stages.iter().any(Stage::rescues));
     if let Some(plan) = planned {
         join::reinstall::confirm_identity(plan, desired, observed);
     }
-    if let Some(plan) = pmxcfs::plan::plan(desired, observed, symptoms).filter(|_| !rescues) {
+    if let Some(plan) = pmxcfs::plan::plan(situation, symptoms).filter(|_| !rescues) {
         return proposed(plan);
     }
     let is_stuck = ordinary.is_err() && !symptoms.problems.is_empty();
-    if is_stuck && let Some(plan) = detach::plan::plan(desired, observed)? {
+    if is_stuck && let Some(plan) = detach::plan::plan(situation)? {
         return proposed(plan);
     }
     // One restart replaces a temporary link and the changes after it, if there is no quorum to lose.
     let follows_addresses =
         rescues && symptoms.problems.iter().any(|it| it.code == Code::AddressMissing);
     if is_stuck || follows_addresses {
-        match reunite::plan::plan(desired, observed, symptoms) {
+        match reunite::plan::plan(situation, symptoms) {
             Ok(Some(plan)) => return proposed(plan),
             Err(obstacle) if is_stuck => return Err(obstacle),
             Ok(None) | Err(_) => {}
         }
     }
-    match (ordinary, trust::plan::plan(desired, observed, symptoms)) {
+    match (ordinary, trust::plan::plan(situation, symptoms)) {
         (Ok(None) | Err(_), Some(plan)) => proposed(plan),
         (ordinary, _) => checked(ordinary?, observed),
     }
@@ -101,30 +96,27 @@ pub(super) fn decide_with_repairs(
 
 /// Plans a repair after which there is a consistent baseline again. A member that is locked out
 /// comes first, and then failing links, because restoring /etc/pve needs all members.
-fn repair(desired: &DesiredCluster, observed: &ObservedCluster) -> Result<Option<Next>, Obstacle> {
+fn repair(situation: Situation<'_>) -> Result<Option<Next>, Obstacle> {
     // With `Report`, the baseline names the missing member, and the cluster counts as stalled.
-    let corrects = desired.rollout.drift == Drift::Correct;
+    let corrects = situation.desired.rollout.drift == Drift::Correct;
     let repair = |plan| Next::new(plan, Motive::Repair, Vec::new());
     let of_drift = |plan| Next { reverts_drift: true, ..repair(plan) };
-    if let Some(plan) = corrects.then(|| rejoin::plan::plan(desired, observed)).flatten() {
+    if let Some(plan) = corrects.then(|| rejoin::plan::plan(situation)).flatten() {
         return Ok(Some(of_drift(plan)));
     }
-    if let Some(plan) = rescue::plan::plan(desired, observed)? {
+    if let Some(plan) = rescue::plan::plan(situation)? {
         return Ok(Some(repair(plan)));
     }
-    Ok(restore::plan::plan(desired, observed)?.map(of_drift))
+    Ok(restore::plan::plan(situation)?.map(of_drift))
 }
 
-fn from_baseline(
-    desired: &DesiredCluster,
-    observed: &ObservedCluster,
-    setup: &HostSetup,
-) -> Result<Option<Next>, Obstacle> {
-    let leaving = leaving(desired, observed);
-    let next = match baseline::establish(desired, &leaving, observed)? {
+fn from_baseline(situation: Situation<'_>) -> Result<Option<Next>, Obstacle> {
+    let Situation { desired, observed, .. } = situation;
+    let leaving = situation.leaving();
+    let next = match baseline::establish(situation, &leaving)? {
         StartingState::Empty(_) if desired.dissolves => None,
         StartingState::Empty(nodes) => {
-            if let Some(host) = setup.renames.keys().next() {
+            if let Some(OpenRename { host, .. }) = situation.open_renames().next() {
                 let message = format!(
                     "{host} can only be renamed once the cluster exists; create that without {host} first"
                 );
@@ -134,9 +126,9 @@ fn from_baseline(
             Some(Next::new(plan, Motive::Spec, later))
         }
         StartingState::Cluster(baseline) => {
-            let context = PlanContext { desired, observed, baseline: &baseline };
+            let context = PlanContext { situation, baseline: &baseline };
             authkey::plan::refuse_differing(context)?;
-            let next = of_cluster(context, setup)?;
+            let next = of_cluster(context)?;
             next.iter().try_for_each(|next| preflight::refuse_mixed(&baseline, &next.plan))?;
             next
         }
@@ -145,8 +137,8 @@ fn from_baseline(
 }
 
 /// Plans the next change of an existing cluster. Lost quorum and missing votes are repaired first.
-fn of_cluster(context: PlanContext<'_>, setup: &HostSetup) -> Result<Option<Next>, Obstacle> {
-    let PlanContext { desired, baseline, .. } = context;
+fn of_cluster(context: PlanContext<'_>) -> Result<Option<Next>, Obstacle> {
+    let PlanContext { situation: Situation { desired, .. }, baseline } = context;
     let removals = || remove::plan::later(baseline, None);
     if baseline.needs_recovery() {
         return Ok(Some(Next::new(
@@ -178,7 +170,7 @@ fn of_cluster(context: PlanContext<'_>, setup: &HostSetup) -> Result<Option<Next
         Some((id, joiner)) => {
             Some(Next::new(join::plan::resume(context, id, joiner)?, Motive::Repair, removals()))
         }
-        None => change_with_hosts(context, setup)?,
+        None => change_with_hosts(context)?,
     };
     with_ha_stages(next, context)
 }
@@ -198,7 +190,8 @@ fn removal(context: PlanContext<'_>) -> Result<Option<Next>, Obstacle> {
 
 fn with_ha_stages(next: Option<Next>, context: PlanContext<'_>) -> Result<Option<Next>, Obstacle> {
     let extended = |next: Next| {
-        let plan = ha::plan::with_ha_stages(next.plan, context.desired, context.baseline)?;
+        let plan =
+            ha::plan::with_ha_stages(next.plan, context.situation.desired, context.baseline)?;
         Ok(Next { plan, ..next })
     };
     next.map(extended).transpose()
@@ -206,24 +199,21 @@ fn with_ha_stages(next: Option<Next>, context: PlanContext<'_>) -> Result<Option
 
 /// Plans the next change of a healthy cluster, with the edits of its hosts. A join or a link may need a
 /// name or an address. A member is renamed last, so that all other changes know it by one name.
-fn change_with_hosts(
-    context: PlanContext<'_>,
-    setup: &HostSetup,
-) -> Result<Option<Next>, Obstacle> {
+fn change_with_hosts(context: PlanContext<'_>) -> Result<Option<Next>, Obstacle> {
     let of_hosts = |plan: Option<_>| plan.map(|plan| Next::new(plan, Motive::Spec, Vec::new()));
     let steps: [&dyn Fn() -> Result<Option<Next>, Obstacle>; 5] = [
-        &|| rename::plan::plan(context, setup, false).map(of_hosts),
-        &|| address::plan::add(context, setup).map(of_hosts),
+        &|| rename::plan::plan(context, false).map(of_hosts),
+        &|| address::plan::add(context).map(of_hosts),
         &|| change(context),
-        &|| address::plan::finish(context, setup).map(of_hosts),
-        &|| rename::plan::plan(context, setup, true).map(of_hosts),
+        &|| address::plan::finish(context).map(of_hosts),
+        &|| rename::plan::plan(context, true).map(of_hosts),
     ];
     steps.into_iter().find_map(|step| step().transpose()).transpose()
 }
 
 /// Plans the next change of corosync or /etc/pve.
 fn change(context: PlanContext<'_>) -> Result<Option<Next>, Obstacle> {
-    let PlanContext { desired, baseline, .. } = context;
+    let PlanContext { situation: Situation { desired, .. }, baseline } = context;
     let mut pending = pending::transport_first(pending::all(context)?, baseline)?.into_iter();
     let Some(first) = pending.next() else { return Ok(None) };
     if first.needs_all_members() {

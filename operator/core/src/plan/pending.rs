@@ -15,6 +15,7 @@ use crate::kinds::restart::{full_restart, rolling_restart};
 use crate::kinds::{authkey, datacenter, join, qdevice, remove};
 use crate::pve::datacenter::Traffic;
 use crate::reason::obstacle::Obstacle;
+use crate::situation::Situation;
 use crate::situation::desired::DesiredNode;
 
 /// One difference, which gets a plan of its own.
@@ -52,7 +53,7 @@ pub(super) enum Motive {
 /// Returns all pending changes. Those that may need approval come last, so that they delay no
 /// others.
 pub(super) fn all(context: PlanContext<'_>) -> Result<Vec<PendingChange<'_>>, Obstacle> {
-    let PlanContext { desired, observed, baseline } = context;
+    let PlanContext { situation: Situation { desired, observed, .. }, baseline } = context;
     corosync_build::refuse_spec(desired, observed)?;
     let links = links::goal(desired, baseline)?;
     let (totem, crypto) = away_nodes::apart(totem::goal(desired, baseline), baseline);
@@ -161,7 +162,10 @@ impl PendingChange<'_> {
 
     /// Returns whether the spec asks for this change, or it repairs what an earlier change or a
     /// failure left behind.
-    pub fn motive(&self, PlanContext { desired, baseline, .. }: PlanContext<'_>) -> Motive {
+    pub fn motive(
+        &self,
+        PlanContext { situation: Situation { desired, .. }, baseline }: PlanContext<'_>,
+    ) -> Motive {
         let repairs = match self {
             // A node that was declared dead still has the current key.
             Self::Key(generation) => *generation > desired.key_generation,
@@ -202,7 +206,7 @@ impl PendingChange<'_> {
 
     /// Whether it only reverts an out-of-band edit.
     pub fn only_reverts_drift(&self, context: PlanContext<'_>) -> bool {
-        let PlanContext { desired, observed, baseline } = context;
+        let PlanContext { situation: Situation { desired, observed, .. }, baseline } = context;
         match self {
             Self::Datacenter(goal) => is_only_edited(desired, observed, goal),
             // The authkey is not part of corosync.conf, and obsolete keys have no value to revert.

@@ -3,8 +3,7 @@
 //! The prediction changes only what a stage changes. Every other fact, such as an address, a guest
 //! or a disconnected agent, stays as it is reported now.
 
-use std::borrow::Cow;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::change::{Action, ConfText, HostEdit, Probe, RepairAction, Stage, StageKind};
 use crate::conf::{Config, values_at_start};
@@ -13,32 +12,62 @@ use crate::pve::datacenter::{DatacenterView, DatacenterWrite};
 use crate::pve::guest_import::storage;
 use crate::pve::ha::HaState;
 use crate::pve::inventory::InventoryState;
-use crate::situation::desired::DesiredCluster;
+use crate::situation::Situation;
 use crate::situation::host_setup::HostSetup;
 use crate::situation::observed::{FileView, HostView, KeyView, ObservedCluster};
 use crate::situation::qdevice::{
     Authority, CertificateView, DeviceView, SecretView, StagedCertificateView,
 };
 
-/// Applies confirmed stages to the hosts' reports.
+/// A situation after some stages.
+pub(super) struct Projection<'a> {
+    present: Situation<'a>,
+    observed: ObservedCluster,
+    setup: HostSetup,
+}
+
+impl<'a> Projection<'a> {
+    pub fn of(present: Situation<'a>) -> Self {
+        Self { present, observed: present.observed.clone(), setup: present.setup.clone() }
+    }
+
+    pub const fn situation(&self) -> Situation<'_> {
+        Situation { observed: &self.observed, setup: &self.setup, ..self.present }
+    }
+
+    /// Applies the confirmed stages of one plan.
+    pub fn apply(&mut self, stages: &[Stage]) {
+        edit_hosts(&mut self.observed, &mut self.setup, stages);
+        let renames = self.situation().open_renames();
+        let names = renames.map(|rename| (rename.host.clone(), rename.listed.clone())).collect();
+        apply_to_nodes(&mut self.observed, stages, &names);
+    }
+}
+
+/// Applies stages that edit no host.
+#[cfg(test)]
 pub(super) fn apply(observed: &mut ObservedCluster, stages: &[Stage]) {
+    apply_to_nodes(observed, stages, &BTreeMap::new());
+}
+
+/// `listed_names` has the node names of the hosts whose rename has not ended.
+fn apply_to_nodes(
+    observed: &mut ObservedCluster,
+    stages: &[Stage],
+    listed_names: &BTreeMap<HostName, NodeName>,
+) {
     let Some(last) = stages.last() else { return };
     let Ok(config) = Config::parse(&last.config.text) else { return };
     take_back_lent_votes(observed, &config);
     for stage in stages {
         apply_stage(observed, stage);
     }
-    update_membership(observed, &config);
+    update_membership(observed, &config, listed_names);
     observed.left = Some(last.config.clone());
 }
 
-/// Applies the edits of addresses and names. The spec has a member's old name until its rename.
-pub(super) fn edit_hosts(
-    desired: &mut Cow<'_, DesiredCluster>,
-    observed: &mut ObservedCluster,
-    setup: &mut HostSetup,
-    stages: &[Stage],
-) {
+/// Applies the edits of addresses and names.
+fn edit_hosts(observed: &mut ObservedCluster, setup: &mut HostSetup, stages: &[Stage]) {
     for (host, action) in
         stages.iter().flat_map(Stage::host_actions).filter(|(_, it)| !it.only_checks)
     {
@@ -78,9 +107,6 @@ pub(super) fn edit_hosts(
     for (host, name) in take_finished_renames(setup, stages) {
         if let Some(view) = observed.hosts.get_mut(&host) {
             view.hostname = name.to_string();
-        }
-        if let Some(node) = desired.to_mut().nodes.iter_mut().find(|node| node.host == host) {
-            node.name = name;
         }
     }
 }
@@ -327,17 +353,23 @@ fn written(mut file: DatacenterView, write: &DatacenterWrite) -> DatacenterView 
 }
 
 /// The listed nodes that run corosync form one quorate membership, with no link to the others.
-fn update_membership(observed: &mut ObservedCluster, config: &Config) {
-    let id_of = |view: &HostView| {
+fn update_membership(
+    observed: &mut ObservedCluster,
+    config: &Config,
+    listed_names: &BTreeMap<HostName, NodeName>,
+) {
+    let id_of = |(host, view): (&HostName, &HostView)| {
+        let name = listed_names.get(host).map_or(view.hostname.as_str(), NodeName::as_str);
         let runs = view.connected && view.running_version.is_some();
-        let listed = config.nodes.iter().find(|node| node.name.as_str() == view.hostname);
+        let listed = config.nodes.iter().find(|node| node.name.as_str() == name);
         listed.filter(|_| runs).map(|node| node.id)
     };
-    let members: BTreeSet<NodeId> = observed.hosts.values().filter_map(id_of).collect();
+    let members: BTreeSet<NodeId> = observed.hosts.iter().filter_map(id_of).collect();
     let links = config.links();
     let absent = config.nodes.iter().map(|node| node.id).filter(|id| !members.contains(id));
     let down: Vec<_> = absent.flat_map(|id| links.iter().map(move |link| (*link, id))).collect();
-    for view in observed.hosts.values_mut().filter(|view| id_of(view).is_some()) {
+    for (_, view) in observed.hosts.iter_mut().filter(|(host, view)| id_of((host, view)).is_some())
+    {
         view.link_faults.retain(|(link, to)| links.contains(link) && members.contains(to));
         view.link_faults.extend(&down);
         view.members.clone_from(&members);

@@ -8,7 +8,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::state::OpenChange;
+use super::records::OpenChange;
 use crate::change::{Action, Risk, Stage};
 use crate::ids::HostName;
 use crate::kinds::definition::Interrupts;

@@ -4,7 +4,8 @@
 
 use std::collections::BTreeMap;
 
-use super::state::{ClusterState, OpenChange, Witness};
+use super::records::{OpenChange, Witness};
+use super::state::ManagedCluster;
 use super::wait::CertificateWait;
 use crate::change::Stage;
 use crate::ids::{Digest, HostName};
@@ -43,7 +44,7 @@ pub(super) fn issued<'a>(
 }
 
 /// Returns why the next stage lacks certificates, if it does.
-pub(super) fn missing(change: &OpenChange, state: &ClusterState) -> Option<CertificateWait> {
+pub(super) fn missing(change: &OpenChange, state: &ManagedCluster) -> Option<CertificateWait> {
     let next = change.next_stage()?;
     let (mut unsigned, mut first_authority) = (Vec::new(), None);
     for host in next.actions.keys().filter(|host| next.receives_certificate(host)) {
@@ -66,7 +67,7 @@ pub(super) fn missing(change: &OpenChange, state: &ClusterState) -> Option<Certi
 fn missing_import(
     change: &OpenChange,
     next: &Stage,
-    state: &ClusterState,
+    state: &ManagedCluster,
 ) -> Option<CertificateWait> {
     let has_copy = |host: &HostName| change.secrets.iter().any(|copy| copy.host == host.as_str());
     let (host, ..) = next.imports().find(|(host, ..)| !has_copy(host))?;
@@ -77,7 +78,7 @@ fn missing_import(
     })
 }
 
-fn unsigned_by(authority: Digest, hosts: Vec<HostName>, state: &ClusterState) -> CertificateWait {
+fn unsigned_by(authority: Digest, hosts: Vec<HostName>, state: &ManagedCluster) -> CertificateWait {
     let has_authority = |witness: &Witness| {
         witness.view.authority.as_ref().is_some_and(|own| own.fingerprint == authority)
     };

@@ -3,7 +3,8 @@
 //!
 //! A claim is a host's `status.cluster`, which names the `PveCluster` that manages the host.
 
-use super::state::{ClusterRecord, ClusterState, Deletion, HostRecord};
+use super::records::{ClusterRecord, Deletion, HostRecord};
+use super::state::ManagedCluster;
 use crate::change::StageResult;
 use crate::conf::Config;
 use crate::ids::HostName;
@@ -16,7 +17,7 @@ use crate::situation::removed_nodes::{
 /// claim is outdated. A cluster that is being dissolved claims only a host that still lists one of
 /// its hosts, as after a restore of the API server. A member of another cluster is skipped, because
 /// the spec lists it by mistake.
-pub(super) fn to_write(state: &ClusterState) -> Vec<HostName> {
+pub(super) fn to_write(state: &ManagedCluster) -> Vec<HostName> {
     let is_due = |name: &HostName, record: &HostRecord, view: &HostView| match view.claim {
         Claim::Free => {
             let is_needed =
@@ -39,14 +40,14 @@ pub(super) fn to_write(state: &ClusterState) -> Vec<HostName> {
 
 /// Returns the hosts of an open change whose `PveHost`s were recreated. Their agents apply no
 /// change until the operator writes the claim again.
-pub(super) fn reenrolled(state: &ClusterState) -> Vec<HostName> {
+pub(super) fn reenrolled(state: &ManagedCluster) -> Vec<HostName> {
     select(state, |_, view| view.claim == Claim::Free && !state.dissolves())
 }
 
 /// Returns the hosts that the cluster stops managing: the spec does not list them, they keep no
 /// state of this cluster, work on no stage, and no nodelist contains them. Until then, their claim
 /// records that they may be removed from this cluster.
-pub(super) fn to_release(state: &ClusterState) -> Vec<HostName> {
+pub(super) fn to_release(state: &ManagedCluster) -> Vec<HostName> {
     if state.cluster.is_none() || state.open.is_some() {
         return Vec::new();
     }
@@ -73,7 +74,7 @@ pub(super) fn to_release(state: &ClusterState) -> Vec<HostName> {
 /// Whether nothing waits for a disconnected host. Proxmox VE's guide removes a node with `pvecm
 /// delnode` while it is off, and never starts it again. A host that the operator has removed stays
 /// claimed until it has archived its files, unless it died and the cluster is being dissolved.
-fn is_forgotten(state: &ClusterState, view: &HostView) -> bool {
+fn is_forgotten(state: &ManagedCluster, view: &HostView) -> bool {
     let observed = &state.observed;
     let result = |view: &HostView| view.applied.as_ref().map(|applied| applied.result);
     let acts =
@@ -93,23 +94,23 @@ fn is_forgotten(state: &ClusterState, view: &HostView) -> bool {
         && (is_manual() || state.dissolves() && was_dead(view, observed))
 }
 
-fn is_in_spec(state: &ClusterState, host: &HostName) -> bool {
+fn is_in_spec(state: &ManagedCluster, host: &HostName) -> bool {
     state.cluster.as_ref().is_some_and(|cluster| cluster.hosts.contains(host.as_str()))
 }
 
-fn select(state: &ClusterState, matches: impl Fn(&HostName, &HostView) -> bool) -> Vec<HostName> {
+fn select(state: &ManagedCluster, matches: impl Fn(&HostName, &HostView) -> bool) -> Vec<HostName> {
     let hosts = state.observed.hosts.iter().filter(|(name, view)| matches(name, view));
     hosts.map(|(name, _)| name.clone()).collect()
 }
 
 /// Whether a host's corosync.conf has another cluster name.
-fn is_in_other_cluster(state: &ClusterState, view: &HostView) -> bool {
+fn is_in_other_cluster(state: &ManagedCluster, view: &HostView) -> bool {
     let Some(cluster) = &state.cluster else { return false };
     configs(view).any(|config| config.cluster_name.as_str() != cluster.corosync_name)
 }
 
 /// Whether a host's corosync.conf lists a host that this cluster manages.
-fn lists_claimed_host(state: &ClusterState, view: &HostView) -> bool {
+fn lists_claimed_host(state: &ManagedCluster, view: &HostView) -> bool {
     let claimed = || state.observed.hosts.values().filter(|other| other.claim == Claim::Ours);
     let mut nodes = configs(view).flat_map(|config| config.nodes);
     nodes.any(|node| claimed().any(|other| other.hostname == node.name.as_str()))
@@ -123,7 +124,7 @@ fn configs(view: &HostView) -> impl Iterator<Item = Config> {
 /// Returns whether to add (`true`) or remove (`false`) the finalizer of the `PveCluster`, or `None`
 /// if it is correct. Without it, a deletion would finish before any host was separated. With
 /// another policy, it would block the deletion forever.
-pub(super) fn finalizer_update(state: &ClusterState) -> Option<bool> {
+pub(super) fn finalizer_update(state: &ManagedCluster) -> Option<bool> {
     let cluster = state.cluster.as_ref()?;
     let Deletion { is_requested, dissolves, has_finalizer } = cluster.deletion;
     match (is_requested, has_finalizer) {
@@ -136,7 +137,7 @@ pub(super) fn finalizer_update(state: &ClusterState) -> Option<bool> {
 
 /// Whether the cluster manages no host, is not registered at a witness (QNetd host), and has no
 /// unfinished change. Dead hosts are ignored.
-fn is_dissolved(state: &ClusterState, cluster: &ClusterRecord) -> bool {
+fn is_dissolved(state: &ManagedCluster, cluster: &ClusterRecord) -> bool {
     let mut hosts = state.observed.hosts.values();
     let has_hosts = hosts.any(|view| view.claim == Claim::Ours && view.declared_dead().is_none());
     let mut entries = state.witnesses.values().filter_map(|witness| witness.entry.as_ref());

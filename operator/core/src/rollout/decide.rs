@@ -10,18 +10,20 @@ use super::advance::{AdvanceContext, Next, advance};
 use super::approval::{ApprovalRequest, Need};
 use super::effect::{Effect, Registration};
 use super::ending::{Ending, SupersededBy};
+use super::records::{ClusterRecord, OpenChange};
 use super::retry::Delay;
-use super::state::{ClusterRecord, ClusterState, OpenChange};
+use super::state::ManagedCluster;
 use super::status::{PauseReason, Progress, StallReason, Status, WaitReason};
 use super::wait::{StageWait, Unready};
-use super::witness::witness_registration;
 use super::{approval, certificates, claims, handoff, progress, retry};
 use crate::change::{Plan, Risk, Stage, StageResult};
-use crate::guard::{Refusal, guard};
+use crate::guard::{Refusal, prove};
 use crate::kinds::remove::cleans_manual_removal;
 use crate::kinds::rescue::host::may_interrupt;
-use crate::plan::{Blocker, Class, Planned, Report, State};
-use crate::situation::desired::{DesiredCluster, HighAvailability};
+use crate::plan::{Blocker, Cause, Class, Planned, Proposal, State};
+use crate::reason::Page;
+use crate::situation::Situation;
+use crate::situation::desired::HighAvailability;
 use crate::situation::observed::HostView;
 
 /// The number of changes to keep per cluster.
@@ -29,9 +31,12 @@ const HISTORY_LIMIT: usize = 20;
 
 /// The result of a reconcile.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Decision {
+#[non_exhaustive]
+pub struct NextStep {
     /// The cluster's state.
     pub status: Status,
+    /// What stops the cluster, if [`Status::reason`] only stands for that.
+    pub cause: Option<Cause>,
     /// The planner's list of prerequisites, later changes and warnings.
     pub pending: Vec<String>,
     /// The write to perform now.
@@ -40,43 +45,54 @@ pub struct Decision {
     pub requeue: Option<Duration>,
 }
 
-impl From<Status> for Decision {
+impl From<Status> for NextStep {
     fn from(status: Status) -> Self {
-        Self { status, pending: Vec::new(), effect: None, requeue: None }
+        Self { status, cause: None, pending: Vec::new(), effect: None, requeue: None }
     }
 }
 
-impl From<Delay> for Decision {
+impl From<Delay> for NextStep {
     fn from(Delay { status, remaining }: Delay) -> Self {
         Self { requeue: remaining, ..status.into() }
     }
 }
 
-impl Decision {
+impl NextStep {
+    /// The reason for the conditions, with its help text.
+    #[must_use]
+    pub fn reason(&self) -> &'static Page {
+        match self.cause {
+            Some(cause) => cause.page(),
+            None => self.status.reason().page(),
+        }
+    }
+
     fn with(self, effect: Effect) -> Self {
         Self { effect: Some(effect), ..self }
     }
 }
 
-/// Decides the next step for a cluster.
-#[must_use]
-pub fn decide(state: &ClusterState) -> Decision {
-    let mut decision = match (&state.open, &state.cluster) {
-        (Some(change), _) => open_change(state, change),
-        (None, Some(cluster)) => next_change(state, cluster),
-        (None, None) => Status::Deleted.into(),
-    };
-    if let Some(is_needed) = claims::finalizer_update(state) {
-        decision.effect = Some(Effect::SetClusterFinalizer(is_needed));
+impl ManagedCluster {
+    /// Decides the next step.
+    #[must_use]
+    pub fn decide(&self) -> NextStep {
+        let mut decision = match (&self.open, &self.cluster) {
+            (Some(change), _) => open_change(self, change),
+            (None, Some(cluster)) => next_change(self, cluster),
+            (None, None) => Status::Deleted.into(),
+        };
+        if let Some(is_needed) = claims::finalizer_update(self) {
+            decision.effect = Some(Effect::SetClusterFinalizer(is_needed));
+        }
+        if decision.effect.is_none() {
+            decision.effect = cleanup(self);
+        }
+        decision
     }
-    if decision.effect.is_none() {
-        decision.effect = cleanup(state);
-    }
-    decision
 }
 
 /// Runs the planner, and the safety checks (guards) on its proposal.
-fn next_change(state: &ClusterState, cluster: &ClusterRecord) -> Decision {
+fn next_change(state: &ManagedCluster, cluster: &ClusterRecord) -> NextStep {
     let desired = match (&cluster.desired, &cluster.name_owner) {
         (Err(invalid), _) => return stalled(StallReason::InvalidSpec(invalid.clone())),
         (Ok(_), Some(owner)) => {
@@ -85,27 +101,28 @@ fn next_change(state: &ClusterState, cluster: &ClusterRecord) -> Decision {
         }
         (Ok(desired), None) => desired,
     };
-    let Planned { report, plan: proposed } = state.planned(desired);
-    let decision = reported(state, report);
+    let situation = state.situation_of_hosts().with_spec(desired);
+    let proposal = state.proposal(situation);
+    let decision = reported(state, proposal);
     if let Some(effect) = preparation(state) {
         return decision.with(effect);
     }
-    let Some(proposed) = proposed else { return decision };
+    let Some(proposed) = &proposal.planned.plan else { return decision };
     if let Some(held) = held(state, &proposed.summary) {
         return held;
     }
     if let Some(delay) = retry::delay(state, proposed) {
         return delay.into();
     }
-    match guard(proposed.clone(), desired, &state.observed) {
+    match prove(proposed.clone(), situation) {
         Ok(proven) => decision.with(Effect::Create(Box::new(proven))),
         Err(refusal) => refused(refusal),
     }
 }
 
 /// No change starts while a node may go down.
-fn held(state: &ClusterState, summary: &str) -> Option<Decision> {
-    let (node, name) = (state.plan.maintained.as_ref()?, &state.cluster.as_ref()?.name);
+fn held(state: &ManagedCluster, summary: &str) -> Option<NextStep> {
+    let (node, name) = (state.maintained.as_ref()?, &state.cluster.as_ref()?.name);
     let end = format!("kubectl pvecm maintenance end --in {name} -n {}", state.namespace);
     let message = format!(
         "no change starts until `{end}` ends the maintenance of {node}; next change: {summary}"
@@ -114,7 +131,7 @@ fn held(state: &ClusterState, summary: &str) -> Option<Decision> {
 }
 
 /// Returns the write that has to come before a new change.
-fn preparation(state: &ClusterState) -> Option<Effect> {
+fn preparation(state: &ManagedCluster) -> Option<Effect> {
     if is_paused(state) {
         return None;
     }
@@ -125,14 +142,15 @@ fn preparation(state: &ClusterState) -> Option<Effect> {
     }
     let unclaimed = claims::to_write(state);
     if unclaimed.is_empty() {
-        witness_registration(state).map(Effect::RegisterAtWitness)
+        state.witness_registration().map(Effect::RegisterAtWitness)
     } else {
         Some(Effect::Claim(unclaimed))
     }
 }
 
 /// Converts the planner's report to the cluster's state.
-fn reported(state: &ClusterState, report: &Report) -> Decision {
+fn reported(state: &ManagedCluster, proposal: &Proposal) -> NextStep {
+    let report = &proposal.planned.report;
     let message = report.sentence.clone();
     let status = match report.state {
         State::Settled => Status::UpToDate(message),
@@ -149,11 +167,11 @@ fn reported(state: &ClusterState, report: &Report) -> Decision {
             }
         },
     };
-    Decision { pending: report.waiting_for.clone(), ..status.into() }
+    NextStep { pending: report.waiting_for.clone(), cause: proposal.cause, ..status.into() }
 }
 
 /// Decides the next step of an open change.
-fn open_change(state: &ClusterState, change: &OpenChange) -> Decision {
+fn open_change(state: &ManagedCluster, change: &OpenChange) -> NextStep {
     if let Some(handoff) = handoff::update(change, state) {
         let progress = Progress::HandingOff(change.summary.clone());
         return progressing(progress, Effect::HandOff(handoff));
@@ -195,16 +213,23 @@ fn open_change(state: &ClusterState, change: &OpenChange) -> Decision {
     }
 }
 
-fn is_settled(state: &ClusterState) -> bool {
-    state.desired().is_some_and(|desired| state.planned(desired).report.state == State::Settled)
+fn is_settled(state: &ManagedCluster) -> bool {
+    state
+        .situation()
+        .is_some_and(|situation| state.proposal(situation).planned.report.state == State::Settled)
 }
 
 /// Whether a repair that has not started is no longer the planner's proposal, as after the old link
 /// has healed. That is unknown while the rollout is paused. A rescue also waits for its hosts.
-fn is_obsolete_repair(state: &ClusterState, change: &OpenChange) -> bool {
+fn is_obsolete_repair(state: &ManagedCluster, change: &OpenChange) -> bool {
     let is_connected = |host| state.observed.hosts.get(host).is_some_and(|view| view.connected);
-    let is_proposed = |desired| {
-        state.planned(desired).plan.as_ref().is_some_and(|plan| plan.stages == change.stages)
+    let is_proposed = |situation| {
+        state
+            .proposal(situation)
+            .planned
+            .plan
+            .as_ref()
+            .is_some_and(|plan| plan.stages == change.stages)
     };
     let is_known = if change.stages.iter().any(Stage::rescues) {
         change.stages.iter().flat_map(Stage::hosts).all(is_connected)
@@ -212,12 +237,12 @@ fn is_obsolete_repair(state: &ClusterState, change: &OpenChange) -> bool {
         !state.awaits_heartbeats
             && change.stages.iter().any(|it| it.repair_actions().next().is_some())
     };
-    is_known && !is_paused(state) && !state.desired().is_some_and(is_proposed)
+    is_known && !is_paused(state) && !state.situation().is_some_and(is_proposed)
 }
 
 /// Whether a change is to clean up a manually removed host that has been powered off since. A change
 /// that has started first finishes its stages on the members.
-fn cleans_disconnected_host(state: &ClusterState, change: &OpenChange) -> bool {
+fn cleans_disconnected_host(state: &ManagedCluster, change: &OpenChange) -> bool {
     let is_off = |host| state.observed.hosts.get(host).is_some_and(|view| !view.connected);
     let due = if change.released == 0 { change.stages.len() } else { 1 };
     let stages = change.remaining().iter().take(due);
@@ -226,9 +251,9 @@ fn cleans_disconnected_host(state: &ClusterState, change: &OpenChange) -> bool {
 }
 
 /// An approval covers the losses that the plan lists, so other losses need a new plan.
-fn outdated_import(state: &ClusterState, change: &OpenChange) -> Option<Refusal> {
+fn outdated_import(state: &ManagedCluster, change: &OpenChange) -> Option<Refusal> {
     let (host, _) = change.stages.iter().find_map(Stage::guest_import)?;
-    let plan = state.planned(state.desired()?).plan.as_ref()?;
+    let plan = state.proposal(state.situation()?).planned.plan.as_ref()?;
     let summaries = |stages: &[Stage]| {
         let checks = stages.iter().filter(|stage| stage.checks_import());
         checks.map(|stage| stage.summary.clone()).collect::<Vec<_>>()
@@ -239,11 +264,11 @@ fn outdated_import(state: &ClusterState, change: &OpenChange) -> Option<Refusal>
 
 /// Whether an ordinary change has to make way for a rescue. Hosts that are in its stage stay there
 /// until they have finished it after all, or until the rescue is approved.
-fn blocks_rescue(state: &ClusterState, change: &OpenChange) -> bool {
+fn blocks_rescue(state: &ManagedCluster, change: &OpenChange) -> bool {
     let is_ordinary = change.stages.iter().all(|it| !it.repairs() && it.risk != Risk::Recovery);
     let may_plan = is_ordinary && !is_paused(state) && state.has_failing_links();
-    let Some(desired) = state.desired().filter(|_| may_plan) else { return false };
-    let Some(plan) = &state.planned(desired).plan else { return false };
+    let Some(situation) = state.situation().filter(|_| may_plan) else { return false };
+    let Some(plan) = &state.proposal(situation).planned.plan else { return false };
     let Some(rescue) = plan.stages.first().filter(|stage| stage.rescues()) else { return false };
     let views = || state.observed.hosts.values();
     let can_end = |stage| {
@@ -252,20 +277,19 @@ fn blocks_rescue(state: &ClusterState, change: &OpenChange) -> bool {
             .any(|result| !matches!(result, StageResult::Prepared | StageResult::Refused));
         may_interrupt(rescue, stage, has_acted) && !has_working_ring(state, change)
     };
-    change.current_stage().is_none_or(can_end)
-        && guard(plan.clone(), desired, &state.observed).is_ok()
+    change.current_stage().is_none_or(can_end) && prove(plan.clone(), situation).is_ok()
 }
 
 /// Whether hosts work on the current stage in a quorate ring that loses no packets. They can finish
 /// it, and the missing host may only have booted.
-fn has_working_ring(state: &ClusterState, change: &OpenChange) -> bool {
+fn has_working_ring(state: &ManagedCluster, change: &OpenChange) -> bool {
     let views = || state.observed.hosts.values().filter(|view| view.connected);
     let works =
         |view| matches!(change.result_on(view), Some(StageResult::Prepared | StageResult::Acting));
     views().all(|view| view.lossy_links.is_empty()) && views().any(|it| it.quorate && works(it))
 }
 
-fn ask(state: &ClusterState, change: &OpenChange, need: Need) -> Decision {
+fn ask(state: &ManagedCluster, change: &OpenChange, need: Need) -> NextStep {
     let command = format!("kubectl pvecm approve {} -n {}", change.name, state.namespace);
     let request =
         ApprovalRequest::new(&change.name, &change.summary, &change.stages, need, command);
@@ -273,7 +297,7 @@ fn ask(state: &ClusterState, change: &OpenChange, need: Need) -> Decision {
 }
 
 /// Returns the decision for a change that cannot advance, with the write that may unblock it.
-fn waiting(state: &ClusterState, change: &OpenChange, wait: StageWait) -> Decision {
+fn waiting(state: &ManagedCluster, change: &OpenChange, wait: StageWait) -> NextStep {
     let (blocker, effect) = match &wait {
         StageWait::NotReleased(_, Unready::Certificates(missing)) => (missing.blocker(), None),
         _ if is_paused(state) && change.released == 0 => {
@@ -285,12 +309,12 @@ fn waiting(state: &ClusterState, change: &OpenChange, wait: StageWait) -> Decisi
         Some(blocker) => Status::Stalled(StallReason::Stage(blocker, wait)),
         None => Status::Waiting(WaitReason::Stage(wait)),
     };
-    Decision { effect, ..status.into() }
+    NextStep { effect, ..status.into() }
 }
 
 /// A change is stalled if a host of the current or the next stage is unreachable or paused, because
 /// an administrator has to fix that.
-fn host_blocker(state: &ClusterState, change: &OpenChange) -> Option<Blocker> {
+fn host_blocker(state: &ManagedCluster, change: &OpenChange) -> Option<Blocker> {
     let names = change.unfinished().iter().take(2).flat_map(Stage::hosts);
     let hosts = names.filter_map(|host| state.observed.hosts.get(host));
     let hosts: Vec<&HostView> = hosts.filter(|host| host.absence.is_none()).collect();
@@ -301,7 +325,7 @@ fn host_blocker(state: &ClusterState, change: &OpenChange) -> Option<Blocker> {
     }
 }
 
-fn unblocking_write(state: &ClusterState, change: &OpenChange) -> Option<Effect> {
+fn unblocking_write(state: &ManagedCluster, change: &OpenChange) -> Option<Effect> {
     if progress::joiner_misses_rollback(change, &state.observed.hosts) {
         return Some(Effect::RelayOutcome);
     }
@@ -311,61 +335,65 @@ fn unblocking_write(state: &ClusterState, change: &OpenChange) -> Option<Effect>
 
 /// Lets the hosts start the first stage, after running the safety checks (guards) again. The change
 /// may have waited days for approval, and a link that it relies on may be down by now.
-fn begin(state: &ClusterState, change: &OpenChange) -> Decision {
-    let Some(desired) = state.desired() else {
+fn begin(state: &ManagedCluster, change: &OpenChange) -> NextStep {
+    let Some(situation) = state.situation() else {
         return finish(Ending::Superseded(SupersededBy::SpecChanged));
     };
     let OpenChange { parent, generation, summary, stages, .. } = change;
     let again = Plan::proposed(*parent, *generation, summary.clone(), stages.clone());
-    match guard(again, desired, &state.observed) {
+    match prove(again, situation) {
         // The safety checks only judge this change. The planner also checks the ones that follow
         // it.
-        Ok(_) => match &state.planned(desired).report {
-            report @ Report { state: State::Blocked(_), .. } => reported(state, report),
-            Report { .. } => release(change, 1),
+        Ok(_) => match state.proposal(situation) {
+            blocked if matches!(blocked.planned.report.state, State::Blocked(_)) => {
+                reported(state, blocked)
+            }
+            _reachable => release(change, 1),
         },
-        Err(refusal) if refusal.may_pass() && !has_alternative(state, desired) => refused(refusal),
+        Err(refusal) if refusal.may_pass() && !has_alternative(state, situation) => {
+            refused(refusal)
+        }
         Err(refusal) => finish(Ending::Superseded(SupersededBy::Refused(Box::new(refusal)))),
     }
 }
 
 /// Whether the cluster no longer needs a change that the safety checks (guards) refuse: it matches
 /// its spec, or another plan passes them. Waiting would then block that plan forever.
-fn has_alternative(state: &ClusterState, desired: &DesiredCluster) -> bool {
-    let Planned { report, plan } = state.planned(desired);
+fn has_alternative(state: &ManagedCluster, situation: Situation<'_>) -> bool {
+    let Planned { report, plan } = &state.proposal(situation).planned;
     match plan {
-        Some(proposed) => guard(proposed.clone(), desired, &state.observed).is_ok(),
+        Some(proposed) => prove(proposed.clone(), situation).is_ok(),
         None => matches!(report.state, State::Settled | State::Reported),
     }
 }
 
-fn release(change: &OpenChange, stage: u32) -> Decision {
+fn release(change: &OpenChange, stage: u32) -> NextStep {
     let summary = change.next_stage().map(|stage| stage.summary.clone());
     progressing(Progress::Releasing(summary.unwrap_or_default()), Effect::Release(stage))
 }
 
-fn finish(ending: Ending) -> Decision {
+fn finish(ending: Ending) -> NextStep {
     progressing(Progress::Finishing(ending.clone()), Effect::Finish(ending))
 }
 
-fn progressing(progress: Progress, effect: Effect) -> Decision {
-    Decision::from(Status::Progressing(progress)).with(effect)
+fn progressing(progress: Progress, effect: Effect) -> NextStep {
+    NextStep::from(Status::Progressing(progress)).with(effect)
 }
 
-fn refused(refusal: Refusal) -> Decision {
+fn refused(refusal: Refusal) -> NextStep {
     stalled(StallReason::Refused(Box::new(refusal)))
 }
 
-fn stalled(reason: StallReason) -> Decision {
+fn stalled(reason: StallReason) -> NextStep {
     Status::Stalled(reason).into()
 }
 
-fn is_paused(state: &ClusterState) -> bool {
+fn is_paused(state: &ManagedCluster) -> bool {
     state.cluster.as_ref().is_some_and(|cluster| cluster.paused)
 }
 
 /// Returns the next cleanup step after finished changes.
-fn cleanup(state: &ClusterState) -> Option<Effect> {
+fn cleanup(state: &ManagedCluster) -> Option<Effect> {
     let mut ended = state.changes.iter().filter(|change| change.outcome.is_some());
     if let Some(change) = ended.find(|change| change.has_finalizer) {
         return Some(Effect::RemoveFinalizer(change.name.clone()));
@@ -374,7 +402,7 @@ fn cleanup(state: &ClusterState) -> Option<Effect> {
     if !free.is_empty() {
         return Some(Effect::ReleaseHosts(free));
     }
-    if let Some(update) = witness_registration(state).filter(|update| is_urgent(update, state)) {
+    if let Some(update) = state.witness_registration().filter(|update| is_urgent(update, state)) {
         return Some(Effect::RegisterAtWitness(update));
     }
     let oldest = state.changes.first().filter(|_| state.changes.len() > HISTORY_LIMIT)?;
@@ -384,6 +412,6 @@ fn cleanup(state: &ClusterState) -> Option<Effect> {
 
 /// Whether the cluster's entry at a witness (QNetd host) may be written regardless of the planner.
 /// That applies to its removal, and to an open change that needs certificate requests signed.
-fn is_urgent(update: &Registration, state: &ClusterState) -> bool {
+fn is_urgent(update: &Registration, state: &ManagedCluster) -> bool {
     update.entry.is_none() || state.open.is_some() && !is_paused(state)
 }

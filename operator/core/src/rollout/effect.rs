@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::ending::Ending;
-use super::state::{Relayed, WitnessEntry};
+use super::records::{Relayed, WitnessEntry};
 use crate::change::{Plan, Proven};
 use crate::ids::HostName;
 

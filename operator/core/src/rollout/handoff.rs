@@ -9,13 +9,14 @@ use std::collections::BTreeMap;
 
 use super::certificates::{Issued, issued};
 use super::effect::Handoff;
-use super::state::{ClusterState, HostRecord, OpenChange, Relayed};
+use super::records::{HostRecord, OpenChange, Relayed};
+use super::state::ManagedCluster;
 use crate::change::{Action, Stage};
 use crate::ids::HostName;
 use crate::situation::qdevice::SecretView;
 
 /// Returns the data that the open change should contain, if it differs from the current data.
-pub(super) fn update(change: &OpenChange, state: &ClusterState) -> Option<Handoff> {
+pub(super) fn update(change: &OpenChange, state: &ManagedCluster) -> Option<Handoff> {
     let (kept, encrypt_for) = imported(change, state);
     let mut secrets = offered_by_hosts(change, &state.hosts);
     secrets.extend(kept);
@@ -29,7 +30,7 @@ pub(super) fn update(change: &OpenChange, state: &ClusterState) -> Option<Handof
 /// one. A Secret that has changed since planning is given to no host.
 fn imported(
     change: &OpenChange,
-    state: &ClusterState,
+    state: &ManagedCluster,
 ) -> (Vec<Relayed>, BTreeMap<HostName, String>) {
     let (mut kept, mut encrypt_for) = (Vec::new(), BTreeMap::new());
     let within = change.released_count().saturating_add(1);
@@ -57,7 +58,7 @@ fn imports(stage: &Stage, name: &HostName) -> bool {
 }
 
 /// Whether the Secret is the one that a plan was made for.
-fn is_planned_secret(state: &ClusterState, authority: &str) -> bool {
+fn is_planned_secret(state: &ManagedCluster, authority: &str) -> bool {
     match &state.observed.secret {
         Some(SecretView::Usable(current)) => current.certificate == authority,
         Some(SecretView::Unusable(_)) | None => false,
@@ -88,7 +89,7 @@ fn offered_by_hosts(change: &OpenChange, hosts: &BTreeMap<HostName, HostRecord>)
 
 /// Returns the certificates to relay. A host drops its request when it installs the certificate, so
 /// the certificate is kept until the host confirms the stage.
-fn certificates(change: &OpenChange, state: &ClusterState) -> Vec<Relayed> {
+fn certificates(change: &OpenChange, state: &ManagedCluster) -> Vec<Relayed> {
     let open = state
         .observed
         .hosts

@@ -1,6 +1,6 @@
 //! The operator's next action for one cluster.
 //!
-//! [`decide`] takes a [`ClusterState`] and returns a [`Decision`]: the cluster's [`Status`] and at
+//! [`ManagedCluster::decide`] returns a [`NextStep`]: the cluster's [`Status`] and at
 //! most one write to the API server ([`Effect`]). The operator performs that write. The kubectl
 //! plugin calls the same function and only prints the result.
 //!
@@ -14,10 +14,10 @@ mod claims;
 mod decide;
 mod effect;
 mod ending;
-mod exact_reason;
 mod handoff;
 mod outcome;
 mod progress;
+mod records;
 mod retry;
 mod staleness;
 mod state;
@@ -26,15 +26,18 @@ mod wait;
 mod waiting_repair;
 mod witness;
 
-pub use decide::{Decision, decide};
+pub use decide::NextStep;
 pub use effect::{Effect, Handoff, Registration};
 pub use ending::{Ending, GoneHost, StageEnd, SupersededBy};
 pub use outcome::Outcome;
 pub use progress::given_up;
-pub use state::{
-    ChangeRecord, ClusterRecord, ClusterState, ConfirmedStage, Deletion, HostRecord, OpenChange,
-    PlanCache, Relayed, SecretOffer, Witness, WitnessEntry,
+pub use records::{
+    ChangeRecord, ClusterRecord, ConfirmedStage, Deletion, HostRecord, OpenChange, Relayed,
+    SecretOffer, Witness, WitnessEntry,
 };
+pub use state::ManagedCluster;
 pub use status::{PauseReason, Progress, StallReason, Status, WaitReason};
 pub use wait::{CertificateWait, HostWait, StagePosition, StageWait, Unready};
-pub use witness::witness_registration;
+
+#[allow(deprecated, reason = "keeps the paths of earlier releases")]
+pub use crate::compat::rollout::{ClusterState, Decision, PlanCache, decide, witness_registration};

@@ -9,8 +9,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::ending::{GoneHost, StageEnd};
 use super::outcome::Outcome;
+use super::records::OpenChange;
 use super::staleness::{gone, replaced};
-use super::state::OpenChange;
 use super::wait::HostWait;
 use crate::change::{ConfText, Stage, StageKind, StageResult};
 use crate::ids::HostName;

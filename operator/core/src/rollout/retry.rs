@@ -4,7 +4,8 @@
 use std::time::Duration;
 
 use super::outcome::Outcome;
-use super::state::{ChangeRecord, ClusterState};
+use super::records::ChangeRecord;
+use super::state::ManagedCluster;
 use super::status::{StallReason, Status, WaitReason};
 use crate::change::{Action, Plan, Proposed, Risk, Stage, Tombstone};
 use crate::net::link_quality::reports_unfit_path;
@@ -30,14 +31,14 @@ pub(super) struct Delay {
 }
 
 /// Returns why the earlier changes hold back this plan.
-pub(super) fn delay(state: &ClusterState, proposed: &Plan<Proposed>) -> Option<Delay> {
+pub(super) fn delay(state: &ManagedCluster, proposed: &Plan<Proposed>) -> Option<Delay> {
     after_failures(state, proposed)
         .or_else(|| until_ha_is_armed(state, proposed))
         .or_else(|| until_checked_again(state, proposed))
 }
 
 /// Delays a plan whose generation has failed too often or too recently.
-fn after_failures(state: &ClusterState, proposed: &Plan<Proposed>) -> Option<Delay> {
+fn after_failures(state: &ManagedCluster, proposed: &Plan<Proposed>) -> Option<Delay> {
     let generation = state.cluster.as_ref()?.generation;
     let newest_first = state.changes.iter().rev().filter(|change| {
         change.is_own && Some(change.generation) == generation && counts_against(change, proposed)
@@ -95,7 +96,7 @@ fn counts_against(change: &ChangeRecord, proposed: &Plan<Proposed>) -> bool {
 /// Proxmox VE's CRM and LRMs poll every 10 s, one after the other (pve.md 7). Until a watchdog runs
 /// again, every host reports that it cannot be fenced. A plan made in that time would not disarm
 /// HA, so its risky stages would wait forever or trigger the watchdog.
-fn until_ha_is_armed(state: &ClusterState, proposed: &Plan<Proposed>) -> Option<Delay> {
+fn until_ha_is_armed(state: &ManagedCluster, proposed: &Plan<Proposed>) -> Option<Delay> {
     let last = state.changes.last().filter(|last| last.disarms_ha)?;
     let mut hosts = state.observed.hosts.values();
     let is_armed = hosts.any(|view| view.connected && view.ha == HaState::Active);
@@ -106,7 +107,7 @@ fn until_ha_is_armed(state: &ClusterState, proposed: &Plan<Proposed>) -> Option<
 }
 
 /// Delays a repair that has just succeeded, until the health checks have seen its effect.
-fn until_checked_again(state: &ClusterState, proposed: &Plan<Proposed>) -> Option<Delay> {
+fn until_checked_again(state: &ManagedCluster, proposed: &Plan<Proposed>) -> Option<Delay> {
     let last = state.changes.last().filter(|last| last.outcome == Some(Outcome::Succeeded))?;
     proposed
         .stages
@@ -168,10 +169,10 @@ mod tests {
     #[test]
     fn a_risky_plan_waits_until_the_watchdogs_run_again() {
         let after = |disarms_ha, secs, ha, risk| {
-            let mut state = ClusterState {
+            let mut state = ManagedCluster {
                 changes: vec![ChangeRecord { disarms_ha, ..ChangeRecord::default() }],
                 outcome_age: Duration::from_secs(secs),
-                ..ClusterState::default()
+                ..ManagedCluster::default()
             };
             state.observed.hosts.insert(host("n1"), HostView { ha, ..view(4, None) });
             Some(delay(&state, &plan(risk, &json!([])))?.remaining?.as_secs())

@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::ending::{GoneHost, SupersededBy};
-use super::state::OpenChange;
+use super::records::OpenChange;
+use crate::change::Tombstone;
 use crate::change::{Action, Risk, Stage};
 use crate::ids::{Digest, HostName};
 use crate::pve::ha::HaState;
@@ -77,8 +78,14 @@ fn is_rejected(hosts: &BTreeMap<HostName, HostView>, parent: Digest) -> bool {
 /// checks (guards) run only before the first stage, and the machine may have been powered on since.
 fn removes_live_node(stage: &Stage, hosts: &BTreeMap<HostName, HostView>) -> Option<SupersededBy> {
     let dead = stage.removals().filter(|removed| removed.departure().is_dead());
-    let mut views =
-        dead.filter_map(|dead| hosts.values().find(|view| view.hostname == dead.name.as_str()));
+    // A host that died in the middle of its rename has another name than its node.
+    let report = |dead: &Tombstone| {
+        let is_machine =
+            |view: &&HostView| dead.machine_id.is_some() && view.machine_id == dead.machine_id;
+        let named = hosts.values().find(|view| view.hostname == dead.name.as_str());
+        named.or_else(|| hosts.values().find(is_machine))
+    };
+    let mut views = dead.filter_map(report);
     let why = |view: &HostView| match (view.connected, view.declared_dead()) {
         (true, _) => Some(SupersededBy::DeadNodeSeen),
         (false, None) => Some(SupersededBy::DeclarationWithdrawn),

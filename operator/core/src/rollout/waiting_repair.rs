@@ -3,18 +3,24 @@
 use crate::change::{Action, Kind, Stage};
 use crate::health::WaitingRepair;
 use crate::kinds::list::definition;
-use crate::situation::observed::ObservedCluster;
+use crate::situation::{NoSpec, Situation};
 
 impl WaitingRepair {
     /// `None` if these stages repair nothing.
     #[must_use]
-    pub fn of(stages: &[Stage], observed: &ObservedCluster, command: &str) -> Option<Self> {
+    pub fn of_change(
+        stages: &[Stage],
+        situation: Situation<'_, NoSpec>,
+        command: &str,
+    ) -> Option<Self> {
         let starts_qdevice = stages.iter().any(|stage| stage.has_action(&Action::StartDevice {}));
         let repair = stages.iter().find(|it| it.repairs() || it.repair_actions().next().is_some());
         let kind = repair.map(Stage::change_kind).or(starts_qdevice.then_some(Kind::Qdevice))?;
-        let views =
-            stages.iter().flat_map(Stage::hosts).filter_map(|host| observed.hosts.get(host));
-        let nodes = views.map(|view| view.hostname.clone()).collect();
+        let views = stages
+            .iter()
+            .flat_map(Stage::hosts)
+            .filter_map(|host| situation.observed.hosts.get(host));
+        let nodes = views.map(|view| situation.node_name(view).to_owned()).collect();
         Some(Self { nodes, repairs: definition(kind).repairs, command: command.to_owned() })
     }
 }

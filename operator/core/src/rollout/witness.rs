@@ -11,41 +11,44 @@ use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use super::effect::Registration;
-use super::state::{ClusterRecord, ClusterState, Witness, WitnessEntry};
+use super::records::{ClusterRecord, Witness, WitnessEntry};
+use super::state::ManagedCluster;
 use crate::change::Tombstone;
 use crate::conf::{Config, Document, Overview};
 use crate::ids::ClusterName;
 use crate::situation::observed::{Claim, HostView, ObservedCluster};
 use crate::situation::qdevice::StagedCertificateView;
 
-/// Returns the first witness entry that has to change.
-#[must_use]
-pub fn witness_registration(state: &ClusterState) -> Option<Registration> {
-    let cluster = state.cluster.as_ref()?;
-    let named = cluster.witness.as_deref().filter(|_| !state.dissolves());
-    let own_name: ClusterName = cluster.corosync_name.parse().ok()?;
-    let mut readable =
-        state.witnesses.iter().filter(|(_, witness)| witness.view.unreadable.is_none());
-    readable.find_map(|(name, witness)| {
-        let Witness { view, entry } = witness;
-        let is_taken = view.holder(&own_name).is_some();
-        let is_named = named == Some(name.as_str()) && view.is_witness && !is_taken;
-        let is_own = entry.as_ref().is_some_and(|entry| entry.uid == cluster.uid);
-        let desired = match entry {
-            _ if is_named => Some(written(cluster, state, witness)),
-            Some(entry) if !is_own && is_taken => Some(entry.clone()),
-            Some(entry) if is_used(state, witness) => {
-                Some(if is_own { written(cluster, state, witness) } else { entry.clone() })
-            }
-            Some(_) | None => None,
-        };
-        (desired != *entry).then(|| Registration { witness: name.clone(), entry: desired })
-    })
+impl ManagedCluster {
+    /// Returns the first witness entry that has to change.
+    #[must_use]
+    pub fn witness_registration(&self) -> Option<Registration> {
+        let cluster = self.cluster.as_ref()?;
+        let named = cluster.witness.as_deref().filter(|_| !self.dissolves());
+        let own_name: ClusterName = cluster.corosync_name.parse().ok()?;
+        let mut readable =
+            self.witnesses.iter().filter(|(_, witness)| witness.view.unreadable.is_none());
+        readable.find_map(|(name, witness)| {
+            let Witness { view, entry } = witness;
+            let is_taken = view.holder(&own_name).is_some();
+            let is_named = named == Some(name.as_str()) && view.is_witness && !is_taken;
+            let is_own = entry.as_ref().is_some_and(|entry| entry.uid == cluster.uid);
+            let desired = match entry {
+                _ if is_named => Some(written(cluster, self, witness)),
+                Some(entry) if !is_own && is_taken => Some(entry.clone()),
+                Some(entry) if is_used(self, witness) => {
+                    Some(if is_own { written(cluster, self, witness) } else { entry.clone() })
+                }
+                Some(_) | None => None,
+            };
+            (desired != *entry).then(|| Registration { witness: name.clone(), entry: desired })
+        })
+    }
 }
 
 /// Builds the entry. It contains only the certificate requests that this cluster's hosts made for
 /// this witness.
-fn written(cluster: &ClusterRecord, state: &ClusterState, witness: &Witness) -> WitnessEntry {
+fn written(cluster: &ClusterRecord, state: &ManagedCluster, witness: &Witness) -> WitnessEntry {
     let authority = witness.view.authority.as_ref().map(|authority| authority.fingerprint);
     let hosts = state.observed.hosts.values().filter(|host| host.claim == Claim::Ours);
     let open = hosts.filter_map(|host| match host.device.laid.as_ref()? {
@@ -71,17 +74,18 @@ fn written(cluster: &ClusterRecord, state: &ClusterState, witness: &Witness) -> 
 /// give it quorum beside the surviving node. The same applies to a dead node that awaits removal
 /// after the others have left the witness. Entries are permanent, because a node that rejoins gets
 /// a new certificate.
-fn refused(state: &ClusterState, witness: &Witness) -> Vec<String> {
+fn refused(state: &ManagedCluster, witness: &Witness) -> Vec<String> {
     let authority = witness.view.authority.as_ref().map(|authority| authority.fingerprint);
     let known = witness.entry.iter().flat_map(|entry| entry.refused.iter().cloned());
     let Some(config) = active_config(&state.observed) else { return known.collect() };
     let is_gone = |host: &&HostView| {
+        let name = state.situation_of_hosts().node_name(host);
         let is_it = |gone: &Tombstone| {
             gone.departure().is_dead()
-                && gone.name.as_str() == host.hostname
+                && gone.name.as_str() == name
                 && gone.machine_id == host.machine_id
         };
-        let is_listed = config.nodes.iter().any(|node| node.name.as_str() == host.hostname);
+        let is_listed = config.nodes.iter().any(|node| node.name.as_str() == name);
         let waits = config.quorum.device.is_none() && !host.connected;
         if is_listed {
             waits && host.declared_dead().is_some()
@@ -111,7 +115,7 @@ fn active_config(view: &ObservedCluster) -> Option<Config> {
 }
 
 /// Whether a node of the cluster may be using the witness, now or during the open change.
-fn is_used(state: &ClusterState, witness: &Witness) -> bool {
+fn is_used(state: &ManagedCluster, witness: &Witness) -> bool {
     let hosts = state.observed.hosts.values().filter(|host| host.claim == Claim::Ours);
     let mut alive = hosts.filter(|host| host.declared_dead().is_none());
     state.open.is_some() || alive.any(|host| may_use(host, &witness.view.addresses))

@@ -1,4 +1,5 @@
-//! The input of the planner, the guards and the health checks: the spec and the hosts' reports.
+//! The input of the planner, the guards and the health checks: a [`Situation`], and the types
+//! of its parts.
 
 mod absence;
 pub mod catalog;
@@ -8,11 +9,16 @@ pub mod host_faults;
 pub(crate) mod host_health;
 #[doc(hidden)]
 pub mod host_setup;
+mod input;
 pub mod join_requirements;
 pub mod observed;
 pub(crate) mod problem;
 pub mod qdevice;
 pub mod removed_nodes;
+pub(crate) mod renames;
 pub mod separation;
 pub(crate) mod symptoms;
+mod target;
 pub mod watchdog;
+
+pub use input::{NoSpec, Situation};

@@ -10,16 +10,18 @@
 //! omitted at adoption.
 
 use std::borrow::Cow;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use crate::change::feature::Feature;
 use crate::change::{Departure, Tombstone};
 use crate::conf::Config;
 use crate::ids::Fingerprint;
-use crate::pve::inventory::InventoryState;
 use crate::situation::desired::{DesiredCluster, DesiredNode};
 use crate::situation::observed::{Claim, HostView, ObservedCluster};
 use crate::situation::separation::{own_ids, own_tombstones};
+
+#[allow(deprecated, reason = "keeps the paths of earlier releases")]
+pub use crate::compat::situation::{lacks_inventory, leaving};
 
 /// The desired state without the nodes that are declared dead. The declaration alone requests their
 /// removal.
@@ -49,34 +51,6 @@ pub fn in_effect<'a>(
         return Cow::Owned(DesiredCluster { nodes: Vec::new(), ..desired.clone() });
     }
     without_the_dead(desired, observed)
-}
-
-/// The leaving hosts: those that are no longer desired, but are still in the current nodelist,
-/// still have cluster files, or have left files in the cluster.
-#[must_use]
-pub fn leaving(desired: &DesiredCluster, observed: &ObservedCluster) -> Vec<DesiredNode> {
-    let named: BTreeSet<_> = desired.nodes.iter().map(|node| &node.host).collect();
-    let claimed = observed
-        .hosts
-        .iter()
-        .filter(|(host, view)| view.claim == Claim::Ours && !named.contains(host))
-        .filter(|(_, view)| {
-            !view.is_empty()
-                || is_listed(observed, &view.hostname)
-                || awaits_cleanup(view, observed)
-        });
-    let node = |(host, view): (&crate::ids::HostName, &HostView)| {
-        let name = view.hostname.parse().ok()?;
-        let wanted = desired.nodes.iter().any(|node| node.name == name);
-        (!wanted).then(|| DesiredNode {
-            name,
-            host: host.clone(),
-            node_id: None,
-            votes: None,
-            addresses: BTreeMap::new(),
-        })
-    };
-    claimed.filter_map(node).collect()
 }
 
 /// Whether a machine was removed as dead and is now back with its old disk. Everything on that disk
@@ -142,25 +116,6 @@ pub fn is_off_and_unlisted(view: &HostView, observed: &ObservedCluster) -> bool 
             .file_in_force()
             .and_then(|file| Config::parse(file.text.as_deref()?).ok())
             .is_some_and(lacks_it)
-}
-
-/// Whether a host must not leave because its guests and other entries in /etc/pve (inventory) are
-/// unknown.
-///
-/// A removal itself stops pmxcfs, so it has to be able to resume without the inventory. That is
-/// safe for a stopped or dead member, because the other members check its guests before they remove
-/// it from the nodelist.
-#[must_use]
-pub fn lacks_inventory(view: &HostView, observed: &ObservedCluster) -> bool {
-    let is_dead = || view.declared_dead().is_some() && is_listed(observed, &view.hostname);
-    match view.inventory_state {
-        InventoryState::Read => false,
-        InventoryState::Unreadable => !is_dead() && !was_dead(view, observed),
-        InventoryState::NotMounted if is_listed(observed, &view.hostname) => {
-            view.running_version.is_some() && !is_dead()
-        }
-        InventoryState::NotMounted => !was_removed_by_operator(view, observed),
-    }
 }
 
 /// Whether a removed machine still has the current authkey. That happens if it died after its

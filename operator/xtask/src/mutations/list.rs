@@ -40,7 +40,7 @@ const NODE_REMOVAL: &str = "operator/core/src/kinds/remove/host.rs";
 const NODE_RESCUE: &str = "operator/core/src/kinds/rescue/host.rs";
 const NODE_SELECT: &str = "operator/core/src/node/select.rs";
 const NODE_VERIFY: &str = "operator/core/src/node/verify.rs";
-const PLAN: &str = "operator/core/src/plan/mod.rs";
+const PLAN: &str = "operator/core/src/plan/propose.rs";
 const PLAN_ADD_REMOVE: &str = "operator/core/src/kinds/reload/links/add_remove.rs";
 const PLAN_AUTHKEY: &str = "operator/core/src/kinds/authkey/plan.rs";
 const PLAN_AWAY_NODES: &str = "operator/core/src/kinds/common/plan/baseline/away_nodes.rs";
@@ -56,7 +56,7 @@ const PROTOCOL_MACHINE: &str = "operator/core/src/protocol/machine/mod.rs";
 const PROTOCOL_ROLLBACK: &str = "operator/core/src/protocol/machine/rollback.rs";
 pub const PROTOCOL_OUTCOME: &str = "operator/core/src/protocol/outcome.rs";
 pub const PROTOCOL_VOTE: &str = "operator/core/src/protocol/vote.rs";
-const REMOVED_NODES: &str = "operator/core/src/situation/removed_nodes.rs";
+const TARGET: &str = "operator/core/src/situation/target.rs";
 const ROLLOUT_ADVANCE: &str = "operator/core/src/rollout/advance.rs";
 const ROLLOUT_APPROVAL: &str = "operator/core/src/rollout/approval.rs";
 const ROLLOUT_CLAIMS: &str = "operator/core/src/rollout/claims.rs";
@@ -283,7 +283,7 @@ pub const BUGS: &[Bug] = &[
         edits: &[(
             ROLLOUT_DECIDE,
             "ended.find(|change| change.has_finalizer)",
-            "{ let _ = &mut ended; None::<&super::state::ChangeRecord> }",
+            "{ let _ = &mut ended; None::<&super::records::ChangeRecord> }",
         )],
     },
     Bug {
@@ -447,7 +447,7 @@ pub const BUGS: &[Bug] = &[
         name: "an unmounted /etc/pve counts as having no guests",
         edits: &[
             (
-                REMOVED_NODES,
+                TARGET,
                 "InventoryState::NotMounted => «!was_removed_by_operator(view, observed)»,",
                 "false",
             ),
@@ -467,7 +467,7 @@ pub const BUGS: &[Bug] = &[
     },
     Bug {
         name: "the first change starts although the spec cannot be reached",
-        edits: &[(PLAN, "forecast::refuse_unreachable(joins, setup, next)", "Ok(())")],
+        edits: &[(PLAN, "forecast::refuse_unreachable(situation, next)", "Ok(())")],
     },
     Bug {
         name: "a restarting LRM counts as idle",
@@ -519,7 +519,7 @@ pub const BUGS: &[Bug] = &[
     Bug {
         name: "a damaged database is replaced while the only other current copy is off",
         edits: &[
-            (PMXCFS_PLAN, "«has_other_copies(*member, &members, &file, observed)»", "true"),
+            (PMXCFS_PLAN, "«has_other_copies(*member, &members, &file, situation)»", "true"),
             (PMXCFS_GUARD, "=> «check_other_copies(case, parent, part)»,", "Ok(())"),
         ],
     },

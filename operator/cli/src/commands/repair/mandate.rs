@@ -5,8 +5,7 @@ use std::collections::BTreeMap;
 use pvecm_core::change::{Action, Kind, RepairAction, Stage};
 use pvecm_core::conf::Config;
 use pvecm_core::ids::{HostName, LinkNumber, NodeId};
-use pvecm_core::plan::next_repair;
-use pvecm_core::rollout::ClusterState;
+use pvecm_core::plan::repair_summary;
 use pvecm_core::situation::observed::ObservedCluster;
 
 use super::addresses::is_missing_address;
@@ -42,8 +41,8 @@ impl Mandate {
 
     /// Whether the open change is a repair, or follows from one or from `--standalone`.
     pub fn covers(&self, snapshot: &ClusterSnapshot) -> anyhow::Result<bool> {
-        let ClusterState { open, observed, plan, cluster, .. } = snapshot.state()?;
-        let Some(change) = open else { return Ok(false) };
+        let state = snapshot.state()?;
+        let Some(change) = &state.open else { return Ok(false) };
         let dissolves =
             !self.leaving.is_empty() && snapshot.cluster.metadata.deletion_timestamp.is_some();
         if dissolves || self.own_generation == Some(change.generation) {
@@ -56,14 +55,11 @@ impl Mandate {
         }
         let repairs = |stage: &Stage| stage.repairs() || stage.repair_actions().next().is_some();
         if change.stages.iter().any(repairs)
-            || follows_addresses(&change.stages, snapshot, &observed)
+            || follows_addresses(&change.stages, snapshot, &state.observed)
         {
             return Ok(true);
         }
-        let Some(desired) = cluster.and_then(|record| record.desired.ok()) else {
-            return Ok(false);
-        };
-        Ok(next_repair(&desired, &observed, plan.setup()) == Some(change.summary))
+        Ok(state.situation().and_then(repair_summary).as_ref() == Some(&change.summary))
     }
 }
 

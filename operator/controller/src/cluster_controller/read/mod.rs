@@ -12,7 +12,7 @@ use jiff::Timestamp;
 use kube::ResourceExt as _;
 use pvecm_core::change::{Stage, StageKind};
 use pvecm_core::ids::HostName;
-use pvecm_core::rollout::{ClusterState, OpenChange};
+use pvecm_core::rollout::{ManagedCluster, OpenChange};
 use pvecm_core::situation::removed_nodes::is_off_and_unlisted;
 use pvecm_crds::cluster::Node;
 use pvecm_crds::convert::{self, ClusterObjects, HostObject, WitnessObject};
@@ -49,7 +49,7 @@ pub struct Observation {
     /// now.
     pub join_deadline: Option<Timestamp>,
     /// The input of the decision.
-    pub state: ClusterState,
+    pub state: ManagedCluster,
 }
 
 impl Observation {
@@ -62,7 +62,7 @@ impl Observation {
     /// Whether a host is off, and in neither the spec nor the nodelist. The cluster may still claim
     /// it, but the status does not describe it.
     pub fn is_former_member(&self, host: &HostName) -> bool {
-        let ClusterState { cluster, observed, .. } = &self.state;
+        let ManagedCluster { cluster, observed, .. } = &self.state;
         cluster.as_ref().is_some_and(|cluster| !cluster.hosts.contains(host.as_str()))
             && observed.hosts.get(host).is_some_and(|view| is_off_and_unlisted(view, observed))
     }
@@ -115,7 +115,7 @@ pub async fn read(
     Ok(Observation {
         key: key.clone(),
         join_deadline: open.as_ref().and_then(|change| join_deadline(reader, change)),
-        state: objects.state(open),
+        state: objects.managed_cluster(open),
         clocks_ahead: clocks_ahead(reader, &hosts, now),
         cluster: object,
         hosts,

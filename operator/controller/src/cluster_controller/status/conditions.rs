@@ -26,6 +26,8 @@ pub struct Facts<'a> {
     pub seen: &'a Observation,
     /// The cluster's state.
     pub status: &'a Status,
+    /// The reason of `status`, which may be more exact than its type can tell.
+    pub reason: &'static str,
     /// The nodes as the status reports them.
     pub nodes: &'a [NodeStatus],
     /// The broken or degraded links.
@@ -56,12 +58,10 @@ pub fn conditions(cluster: &PveCluster, facts: &Facts<'_>) -> Vec<Condition> {
     with_times(cluster, drafts, facts.now)
 }
 
-/// The status of a stalled cluster may have a blocker that only stands for its cause.
+/// The status of a stalled cluster may have a reason that only stands for its cause.
 fn with_exact_reason(draft: Draft, facts: &Facts<'_>) -> Draft {
-    if !matches!(facts.status, Status::Stalled(_)) {
-        return draft;
-    }
-    Draft { reason: facts.seen.state.exact_reason(facts.status).reason, ..draft }
+    let is_of_status = draft.reason == facts.status.reason().as_str();
+    if is_of_status { Draft { reason: facts.reason, ..draft } } else { draft }
 }
 
 /// The conditions of a cluster whose hosts cannot be observed.

@@ -1,12 +1,13 @@
 //! Reports out-of-band edits in the status.
 
 use pvecm_core::plan::drift::{self, Difference};
-use pvecm_core::rollout::ClusterState;
+use pvecm_core::rollout::ManagedCluster;
 use pvecm_crds::cluster::Drifted;
 
 /// Returns all differences from the spec, or none if the spec is invalid.
-pub fn differences(state: &ClusterState) -> Vec<Difference> {
-    state.desired().map(|desired| drift::differences(desired, &state.observed)).unwrap_or_default()
+pub fn differences(state: &ManagedCluster) -> Vec<Difference> {
+    let Some(situation) = state.situation() else { return Vec::new() };
+    drift::differences(&situation.interim_spec(), situation.observed)
 }
 
 /// Converts a difference to an entry of `status.drift`.

@@ -41,7 +41,7 @@ impl<'a> Facts<'a> {
         });
         let answers = current().filter_map(|(host, view)| {
             Some((
-                view.hostname.as_str(),
+                seen.state.situation_of_hosts().node_name(view),
                 seen.hosts.get(host)?.status.as_ref()?.health.as_ref()?.maintenance.as_ref()?,
             ))
         });

@@ -15,7 +15,7 @@ mod ssh_keys;
 use std::time::Duration;
 
 use kube::ResourceExt;
-use pvecm_core::rollout::{Decision, Status};
+use pvecm_core::rollout::{NextStep, Status};
 use pvecm_core::situation::observed::{HostView, KeyView};
 use pvecm_crds::cluster::{Authkey, ChangeProgress, PlanReport, PveClusterStatus, SpecMet};
 use pvecm_crds::problem::Problem;
@@ -43,7 +43,7 @@ pub fn recheck(seen: &Observation, context: &Context) -> Option<Duration> {
 /// Writes the status if it changed.
 pub async fn update(
     seen: &Observation,
-    decision: &Decision,
+    decision: &NextStep,
     context: &Context,
 ) -> Result<(), ApiError> {
     let Some(cluster) = &seen.cluster else {
@@ -159,7 +159,7 @@ fn is_too_optimistic(status: &PveClusterStatus, seen: &Observation) -> bool {
 fn status(
     cluster: &PveCluster,
     seen: &Observation,
-    decision: &Decision,
+    decision: &NextStep,
     context: &Context,
 ) -> PveClusterStatus {
     let (now, margins) = ((context.time)(), &context.margins);
@@ -187,9 +187,12 @@ fn status(
     let ready = cluster.spec.nodes.iter().filter(|wanted| {
         nodes.iter().any(|node| node.name == wanted.name && node.online && node.message.is_none())
     });
+    let incomplete_join = incomplete_join.map(NextStep::from);
+    let shown = incomplete_join.as_ref().unwrap_or(decision);
     let facts = conditions::Facts {
         seen,
-        status: incomplete_join.as_ref().unwrap_or(&decision.status),
+        status: &shown.status,
+        reason: shown.reason().reason,
         nodes: &nodes,
         links: &links,
         device: device.as_deref(),
@@ -227,7 +230,7 @@ fn status(
 }
 
 /// Returns the generation and configuration with which the cluster last matched its spec.
-fn met(cluster: &PveCluster, seen: &Observation, decision: &Decision) -> Option<SpecMet> {
+fn met(cluster: &PveCluster, seen: &Observation, decision: &NextStep) -> Option<SpecMet> {
     let is_so = decision.status.is_settled() && seen.state.open.is_none();
     let now = is_so.then(|| {
         let (generation, file) =
@@ -268,7 +271,7 @@ fn authkey(seen: &Observation) -> Option<Authkey> {
     })
 }
 
-fn progress(seen: &Observation, decision: &Decision) -> Option<ChangeProgress> {
+fn progress(seen: &Observation, decision: &NextStep) -> Option<ChangeProgress> {
     let change = seen.state.open.as_ref()?;
     Some(ChangeProgress {
         name: change.name.clone(),

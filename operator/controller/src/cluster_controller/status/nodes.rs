@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use pvecm_core::conf::Config;
 use pvecm_core::ids::{HostName, NodeId};
+use pvecm_core::situation::Situation;
 use pvecm_core::situation::freshness::Freshness;
 use pvecm_core::situation::observed::HostView;
 use pvecm_crds::cluster::{LinkAddress, LinkFault, Node, NodeStatus, PveClusterSpec};
@@ -18,8 +19,9 @@ pub fn nodes(
     seen: &Observation,
 ) -> Vec<NodeStatus> {
     // A node that is being renamed has the name that corosync.conf lists.
+    let interim = seen.state.situation().map(Situation::interim_spec);
     let name_of = |node: &Node| {
-        let mut desired = seen.state.desired().into_iter().flat_map(|it| &it.nodes);
+        let mut desired = interim.iter().flat_map(|it| &it.nodes);
         desired
             .find(|it| it.host.as_str() == node.host())
             .map_or_else(|| node.name.clone(), |it| it.name.to_string())
@@ -107,7 +109,7 @@ pub fn links(seen: &Observation, nodes: &[NodeStatus]) -> Vec<LinkFault> {
         let status = seen.hosts.get(host).and_then(|host| host.status.as_ref());
         let fault = |fault: &HostLinkFault| LinkFault {
             number: fault.link,
-            from: view.hostname.clone(),
+            from: seen.state.situation_of_hosts().node_name(view).to_owned(),
             to: names
                 .get(&fault.node_id)
                 .map_or_else(|| format!("node {}", fault.node_id), |name| (*name).clone()),

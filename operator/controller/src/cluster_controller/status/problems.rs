@@ -6,10 +6,9 @@ use std::time::Duration;
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use pvecm_core::conf::Config;
-use pvecm_core::health::{self, Code, Onsets, Scope, Severity, WaitingRepair, diagnose};
+use pvecm_core::health::{self, Code, Onsets, Scope, Severity, WaitingRepair, find_problems};
 use pvecm_core::rollout::{Status, WaitReason};
 use pvecm_crds::PveCluster;
-use pvecm_crds::convert::host_health;
 use pvecm_crds::problem::Problem;
 
 use crate::cluster_controller::read::Observation;
@@ -36,10 +35,6 @@ pub fn find(
     config: Option<&Config>,
     now: Timestamp,
 ) -> Option<Vec<health::Problem>> {
-    let reports = seen
-        .hosts
-        .iter()
-        .filter_map(|(name, host)| Some((name.clone(), host_health(host.status.as_ref()?))));
     let mut scope = Scope::default();
     scope.has_all_reports = true;
     (scope.namespace, scope.cluster) =
@@ -47,9 +42,8 @@ pub fn find(
     scope.clocks_ahead.clone_from(&seen.clocks_ahead);
     scope.plans_repairs = cluster.spec.plans_repairs();
     scope.is_changing = is_changing(seen);
-    scope.renames = seen.state.plan.setup().renames.values().cloned().collect();
     scope.repair = waiting_repair(seen, status);
-    let mut found = diagnose(config?, &seen.state.observed, &reports.collect(), &scope);
+    let mut found = find_problems(config?, seen.state.situation_of_hosts(), &scope);
     found.extend(cluster.maintenance_problem(now));
     let is_accepted = |code: Code| cluster.spec.accepted_risks.iter().any(|it| it == code.name());
     found.retain(|it| it.severity != Severity::Risk || !is_accepted(it.code));
@@ -62,7 +56,8 @@ fn is_changing(seen: &Observation) -> bool {
 
 fn waiting_repair(seen: &Observation, status: &Status) -> Option<WaitingRepair> {
     let Status::Waiting(WaitReason::Approval(request)) = status else { return None };
-    WaitingRepair::of(&seen.state.open.as_ref()?.stages, &seen.state.observed, &request.command)
+    let stages = &seen.state.open.as_ref()?.stages;
+    WaitingRepair::of_change(stages, seen.state.situation_of_hosts(), &request.command)
 }
 
 /// The two clocks of a reconcile.

@@ -63,16 +63,16 @@ fn certificate() -> CertificateFor {
 }
 
 /// Returns the reconcile's decision, with or without a heartbeat from the witness w1.
-async fn decision(server: &Shared, is_heard: bool) -> Decision {
+async fn decision(server: &Shared, is_heard: bool) -> NextStep {
     let context = context(server, Leadership::always());
     if !is_heard {
         context.beats.forget(&HostKey::new("pve", "w1"));
     }
-    decide(&read(&ClusterKey::new("pve", "prod"), ReadFrom::Live, &context).await.unwrap().state)
+    read(&ClusterKey::new("pve", "prod"), ReadFrom::Live, &context).await.unwrap().state.decide()
 }
 
 /// Returns the message with which a reconcile's decision ends the change.
-fn ends(decision: &Decision) -> Option<String> {
+fn ends(decision: &NextStep) -> Option<String> {
     match &decision.effect {
         Some(Effect::Finish(Ending::Superseded(why))) => Some(why.to_string()),
         _other => None,

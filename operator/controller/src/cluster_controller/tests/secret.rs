@@ -162,7 +162,7 @@ async fn encrypts_the_secret_once_before_the_stage_and_removes_it_afterwards() {
 async fn an_import_waits_for_the_secret_and_ends_if_it_was_replaced() {
     let (server, key) = under_way().await;
     server.lock().unwrap().objects.remove(SECRET);
-    let waits = decide(&seen(&server).await.state);
+    let waits = seen(&server).await.state.decide();
     assert!(waits.effect.is_none());
     assert_eq!(waits.status.reason().as_str(), "SecretUnusable");
     assert!(matches!(waits.status, Status::Stalled(_)));
@@ -173,13 +173,13 @@ async fn an_import_waits_for_the_secret_and_ends_if_it_was_replaced() {
     );
     put(&server, BUNDLE);
     importing(&server, &key, "another QNetd's");
-    let ended = decide(&seen(&server).await.state);
+    let ended = seen(&server).await.state.decide();
     let Some(Effect::Finish(Ending::Superseded(why))) = ended.effect else { panic!() };
     assert!(why.to_string().contains("now contains the certificates of another QNetd"), "{why}");
     edit(&server, "pveclusters/prod", |o| {
         o["spec"]["quorum"] = json!({"device": {"type": "None"}});
     });
-    let ended = decide(&seen(&server).await.state);
+    let ended = seen(&server).await.state.decide();
     let Some(Effect::Finish(Ending::Superseded(why))) = ended.effect else { panic!() };
     assert!(why.to_string().contains("the spec no longer refers to a Secret"), "{why}");
 }
@@ -195,7 +195,7 @@ async fn an_encryption_error_names_the_host() {
     edit(&server, "pvechanges/prod-42", stages);
     confirmed(&server, 1);
     let (seen, context) = (seen(&server).await, context(&server, Leadership::always()));
-    let effect = decide(&seen.state).effect.unwrap();
+    let effect = seen.state.decide().effect.unwrap();
     let why = apply(effect, &seen, &context.access).await.unwrap_err().to_string();
     assert!(why.starts_with("cannot encrypt the Secret for n1"), "{why}");
     assert_eq!(change(&server).sealed, []);

@@ -1,6 +1,5 @@
 //! Tests the registration of clusters at witnesses, the hosts that run QNetd.
 
-use pvecm_core::rollout::witness_registration;
 use pvecm_crds::host::ServedCluster;
 
 use super::*;
@@ -131,7 +130,7 @@ async fn an_entry_is_written_only_at_a_witness_that_is_still_as_it_was_read() {
     .unwrap();
     told_before(&server, &[entry("prod", "u-2", &[])]);
     edit(&server, "pvehosts/w1", |host| host["metadata"]["resourceVersion"] = json!("8"));
-    let register = Effect::RegisterAtWitness(witness_registration(&seen.state).unwrap());
+    let register = Effect::RegisterAtWitness(seen.state.witness_registration().unwrap());
     let access = &context(&server, Leadership::always()).access;
     assert!(apply(register, &seen, access).await.is_err());
     assert_eq!(served(&server, "w1"), [entry("prod", "u-2", &[])]);
@@ -347,7 +346,7 @@ async fn rejects_a_listed_dead_node_once_the_others_have_left_the_witness() {
             context.beats.forget(&HostKey::new("pve", "n2"));
         }
         let seen = read(&ClusterKey::new("pve", "prod"), ReadFrom::Live, &context).await.unwrap();
-        witness_registration(&seen.state).unwrap().entry.unwrap().refused
+        seen.state.witness_registration().unwrap().entry.unwrap().refused
     };
     assert_eq!(refused("", false).await, ["n2's own"]);
     assert!(refused("", true).await.is_empty());

@@ -14,7 +14,7 @@ use crate::plan::plan;
 use crate::plan::tests::qdevice::widowed;
 use crate::plan::tests::world::{World, host, id, read};
 use crate::situation::qdevice::{AlgorithmWish, DeviceWish, SecretView, Voter};
-use crate::situation::removed_nodes::{in_effect, leaving};
+use crate::situation::removed_nodes::in_effect;
 
 /// Two nodes that get a QDevice. Stages: request certificates, install them, write, start.
 pub(super) fn coming() -> World {
@@ -85,8 +85,9 @@ fn refuses_a_restart_while_the_qdevice_runs() {
 fn refuses_to_stop_a_qdevice_that_quorum_depends_on() {
     let alone = |world: &World, plan: &Plan<Proposed>| {
         let desired = in_effect(&world.desired, &world.observed);
-        let leaving = leaving(&desired, &world.observed);
-        let case = GuardInput::read(plan, &desired, &leaving, &world.observed).unwrap();
+        let situation = world.situation().with_spec(&desired);
+        let leaving = situation.leaving();
+        let case = GuardInput::read(plan, situation, &leaving).unwrap();
         check_quorum_without_qdevice(&case)
     };
     for (algorithm, expected) in [(AlgorithmWish::FfSplit, 5), (AlgorithmWish::Lms, 7)] {
@@ -129,8 +130,9 @@ fn check_votes_after(
     let start = Parent { version: parent.version.unwrap(), digest: parent.digest };
     let plan = Plan::proposed(Some(start), 1, String::new(), vec![stage]);
     let desired = in_effect(&world.desired, &world.observed);
-    let leaving = leaving(&desired, &world.observed);
-    let case = GuardInput::read(&plan, &desired, &leaving, &world.observed).unwrap();
+    let situation = world.situation().with_spec(&desired);
+    let leaving = situation.leaving();
+    let case = GuardInput::read(&plan, situation, &leaving).unwrap();
     check_quorum_options(&case)?;
     check_qdevice_stopped_for_change(&case).and_then(|()| check_quorum_without_qdevice(&case))
 }

@@ -9,27 +9,22 @@ mod renames;
 mod risks;
 mod view;
 
-use std::collections::BTreeMap;
-
 pub use view::{Scope, WaitingRepair};
 
 use self::view::Cluster;
 use crate::conf::Config;
-use crate::ids::HostName;
 use crate::reason::code::Code;
-use crate::situation::host_health::HostHealth;
-use crate::situation::observed::ObservedCluster;
 use crate::situation::problem::{Problem, without_symptoms};
+use crate::situation::{NoSpec, Situation};
 
 /// Lists what is wrong with the cluster that `config` describes, the most urgent problem first.
 #[must_use]
-pub fn diagnose(
+pub fn find_problems(
     config: &Config,
-    observed: &ObservedCluster,
-    health: &BTreeMap<HostName, HostHealth>,
+    situation: Situation<'_, NoSpec>,
     scope: &Scope,
 ) -> Vec<Problem> {
-    let mut cluster = Cluster::new(config, observed, health, scope);
+    let mut cluster = Cluster::new(config, situation, scope);
     // A node's own findings and these comparisons explain its absence and its broken links.
     cluster.found.extend(agreement::check(&cluster));
     cluster.found.extend(links::missing_addresses(&cluster));

@@ -3,13 +3,15 @@
 use super::view::{Cluster, Member};
 use crate::ids::NodeName;
 use crate::reason::code::{Code, Effect};
-use crate::situation::host_setup::{Progress, Rename};
 use crate::situation::problem::{Problem, Subject};
+use crate::situation::renames::{OpenRename, Progress};
 
 /// Adds a problem for each. It replaces the host's own finding, because the host does not know the spec.
 pub(super) fn explain(cluster: &mut Cluster<'_>) {
-    let scope = cluster.scope;
-    for rename in scope.renames.iter().filter(|_| !scope.is_changing) {
+    if cluster.scope.is_changing {
+        return;
+    }
+    for rename in cluster.renames.clone() {
         let Some(problem) = unfinished(cluster, rename) else { continue };
         let node = &problem.subject.node;
         cluster.found.retain(|other| other.code != problem.code || other.subject.node != *node);
@@ -17,7 +19,10 @@ pub(super) fn explain(cluster: &mut Cluster<'_>) {
     }
 }
 
-fn unfinished(cluster: &Cluster<'_>, Rename { from, to, progress }: &Rename) -> Option<Problem> {
+fn unfinished(
+    cluster: &Cluster<'_>,
+    OpenRename { from, to, progress, .. }: OpenRename<'_>,
+) -> Option<Problem> {
     let name = cluster.scope.cluster.as_ref()?;
     let finish = format!("finish it with {}", cluster.plugin(&format!("retry {name}")));
     let differs = |listed: &NodeName, own: &NodeName| {
@@ -57,14 +62,14 @@ fn unfinished(cluster: &Cluster<'_>, Rename { from, to, progress }: &Rename) -> 
 
 /// Whether a member uses this directory in /etc/pve/nodes, although the nodelist lacks the name.
 pub(super) fn is_directory_in_use(cluster: &Cluster<'_>, name: &NodeName) -> bool {
-    let of_rename = |rename: &Rename| match rename.progress {
-        Progress::OnlyListed | Progress::FilesLeft => rename.from == *name,
-        Progress::OnlyOnHost => rename.to == *name,
+    let of_rename = |rename: &OpenRename<'_>| match rename.progress {
+        Progress::OnlyListed | Progress::FilesLeft => rename.from == name,
+        Progress::OnlyOnHost => rename.to == name,
         Progress::NotBegun | Progress::PeersLeft => false,
     };
     let has_host_name =
         |member: &Member<'_>| member.host.is_some_and(|(_, view)| view.hostname == name.as_str());
-    cluster.scope.renames.iter().any(of_rename)
+    cluster.renames.iter().any(of_rename)
         || cluster.members.iter().any(has_host_name)
         || cluster
             .observed

@@ -7,9 +7,10 @@ use crate::ids::{HostName, LinkNumber, NodeId};
 use crate::reason::code::{Code, Effect};
 use crate::situation::freshness::Freshness;
 use crate::situation::host_health::{HostHealth, PathTest};
-use crate::situation::host_setup::Rename;
 use crate::situation::observed::{HostView, ObservedCluster};
 use crate::situation::problem::Problem;
+use crate::situation::renames::OpenRename;
+use crate::situation::{NoSpec, Situation};
 
 /// Whose reports a diagnosis has, and how its commands name the cluster.
 #[derive(Debug, Clone, Default)]
@@ -31,9 +32,6 @@ pub struct Scope {
     pub plans_repairs: bool,
     /// A change has begun and has not ended.
     pub is_changing: bool,
-    /// The unfinished renames of the spec.
-    #[doc(hidden)]
-    pub renames: Vec<Rename>,
 }
 
 /// A repair that the operator has planned.
@@ -84,21 +82,18 @@ pub(super) struct Cluster<'a> {
     pub config: &'a Config,
     pub observed: &'a ObservedCluster,
     pub scope: &'a Scope,
+    pub renames: Vec<OpenRename<'a>>,
     pub members: Vec<Member<'a>>,
     /// The problems so far.
     pub found: Vec<Problem>,
 }
 
 impl<'a> Cluster<'a> {
-    pub fn new(
-        config: &'a Config,
-        observed: &'a ObservedCluster,
-        health: &'a BTreeMap<HostName, HostHealth>,
-        scope: &'a Scope,
-    ) -> Self {
+    pub fn new(config: &'a Config, situation: Situation<'a, NoSpec>, scope: &'a Scope) -> Self {
+        let Situation { observed, health, .. } = situation;
         let member = |node: &'a Node| {
             let (name, mut hosts) = (node.name.as_str(), observed.hosts.iter());
-            let host = hosts.clone().find(|(_, view)| view.hostname == name);
+            let host = hosts.clone().find(|(_, view)| situation.node_name(view) == name);
             let host =
                 host.or_else(|| hosts.find(|(host, _)| host.as_str().eq_ignore_ascii_case(name)));
             let is_current = |view: &&HostView| observed.freshness(view) == Freshness::Current;
@@ -108,7 +103,9 @@ impl<'a> Cluster<'a> {
             Member { node, host, view, health }
         };
         let members = config.nodes.iter().map(member).collect();
-        let mut cluster = Self { config, observed, scope, members, found: scope.relayed.clone() };
+        let renames = situation.open_renames().collect();
+        let mut cluster =
+            Self { config, observed, scope, renames, members, found: scope.relayed.clone() };
         for at in 0..cluster.members.len() {
             let findings = cluster.findings(cluster.members[at]);
             // Such a report is old apart from the findings.

@@ -24,7 +24,8 @@ pub(crate) fn check_address_edits(case: &GuardInput<'_>) -> Result<(), Refusal> 
         for (host, action) in step.stage.host_actions() {
             match &action.edit {
                 HostEdit::AddAddress { address, .. } => {
-                    let mut others = case.observed.hosts.iter().filter(|(other, _)| *other != host);
+                    let mut others =
+                        case.situation.observed.hosts.iter().filter(|(other, _)| *other != host);
                     let address = address.addr();
                     if others.any(|(_, view)| view.connected && has(view, address))
                         || !added.insert(address)

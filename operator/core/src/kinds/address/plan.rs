@@ -31,23 +31,22 @@ struct Wanted<'a> {
 }
 
 /// The nodes of the spec that can act, including those that have yet to join.
-fn hosts(
-    PlanContext { desired, observed, .. }: PlanContext<'_>,
-) -> impl Iterator<Item = Member<'_>> {
-    desired.nodes.iter().filter_map(|node| present(node, observed).ok())
+fn hosts(PlanContext { situation, .. }: PlanContext<'_>) -> impl Iterator<Item = Member<'_>> {
+    situation.desired.nodes.iter().filter_map(move |node| present(node, situation).ok())
 }
 
 /// Plans the missing addresses of one network.
-pub(crate) fn add(context: PlanContext<'_>, setup: &HostSetup) -> Planned {
+pub(crate) fn add(context: PlanContext<'_>) -> Planned {
+    let setup = context.situation.setup;
     for network in &setup.networks {
         let all: Result<Vec<_>, _> =
-            hosts(context).map(|it| in_network(context, setup, network, it)).collect();
-        if let Some(plan) = add_all(context, setup, &all?, network.mtu)? {
+            hosts(context).map(|it| in_network(context, network, it)).collect();
+        if let Some(plan) = add_all(context, &all?, network.mtu)? {
             return Ok(Some(plan));
         }
     }
     let all: Result<Vec<_>, _> = hosts(context).map(|it| in_management(setup, it)).collect();
-    add_all(context, setup, &all?.into_iter().flatten().collect::<Vec<_>>(), None)
+    add_all(context, &all?.into_iter().flatten().collect::<Vec<_>>(), None)
 }
 
 fn name_address(setup: &HostSetup, Member { node, view }: Member<'_>) -> Result<IpNet, Obstacle> {
@@ -75,10 +74,10 @@ fn does_not_fit(member: Member<'_>, now: IpNet, network: IpNet, field: &str) -> 
 
 fn in_network<'a>(
     context: PlanContext<'_>,
-    setup: &HostSetup,
     wanted: &Network,
     member: Member<'a>,
 ) -> Result<Wanted<'a>, Obstacle> {
+    let setup = context.situation.setup;
     let (host, network) = (&member.node.host, wanted.network);
     let known =
         wanted.addresses.get(host).copied().or_else(|| member.view.addresses_in(&network).next());
@@ -150,12 +149,8 @@ fn in_management<'a>(
     Ok(Some(Wanted { member, interface, address, replaces: Some(now.addr()), is_due }))
 }
 
-fn add_all(
-    context: PlanContext<'_>,
-    setup: &HostSetup,
-    all: &[Wanted<'_>],
-    mtu: Option<u32>,
-) -> Planned {
+fn add_all(context: PlanContext<'_>, all: &[Wanted<'_>], mtu: Option<u32>) -> Planned {
+    let setup = context.situation.setup;
     let due: Vec<_> = all.iter().enumerate().filter(|(_, it)| it.is_due).collect();
     let Some((_, first)) = due.first() else { return Ok(None) };
     let mut edits = Vec::new();
@@ -219,7 +214,8 @@ struct Move<'a> {
 }
 
 /// Plans the use of the new management addresses, and then the removal of the former ones.
-pub(crate) fn finish(context: PlanContext<'_>, setup: &HostSetup) -> Planned {
+pub(crate) fn finish(context: PlanContext<'_>) -> Planned {
+    let setup = context.situation.setup;
     let mut moves = Vec::new();
     for (_, member) in context.baseline.up() {
         let (host, gateway) = (&member.node.host, setup.management.gateway);
@@ -237,7 +233,7 @@ pub(crate) fn finish(context: PlanContext<'_>, setup: &HostSetup) -> Planned {
             && settings.moving.first().is_none_or(|first| *first == to)
             && gateway.is_none_or(|gateway| settings.gateways.contains(&gateway));
         let moving = Move { member: *member, to: wanted.address, former, is_in_use };
-        refuse_users(context, setup, &moving)?;
+        refuse_users(context, &moving)?;
         moves.push(moving);
     }
     let due = |is_due: fn(&&Move<'_>) -> bool| {
@@ -249,19 +245,12 @@ pub(crate) fn finish(context: PlanContext<'_>, setup: &HostSetup) -> Planned {
     }
     away_nodes::refuse(context.baseline, "Move the management address")?;
     let builder = PlanBuilder::new(context)?;
-    Ok(Some(if to_use.is_empty() {
-        remove(builder, &to_remove)
-    } else {
-        switch(builder, setup, &to_use)
-    }))
+    Ok(Some(if to_use.is_empty() { remove(builder, &to_remove) } else { switch(builder, &to_use) }))
 }
 
 /// Refuses a move after which corosync, migrations or the default route would lack their address.
-fn refuse_users(
-    context: PlanContext<'_>,
-    setup: &HostSetup,
-    moving: &Move<'_>,
-) -> Result<(), Obstacle> {
+fn refuse_users(context: PlanContext<'_>, moving: &Move<'_>) -> Result<(), Obstacle> {
+    let setup = context.situation.setup;
     let (Member { node, view }, to) = (moving.member, moving.to);
     let own = context
         .baseline
@@ -295,8 +284,8 @@ fn refuse_users(
     Ok(())
 }
 
-fn switch(mut builder: PlanBuilder<'_>, setup: &HostSetup, moves: &[&Move<'_>]) -> Plan<Proposed> {
-    let gateway = setup.management.gateway;
+fn switch(mut builder: PlanBuilder<'_>, moves: &[&Move<'_>]) -> Plan<Proposed> {
+    let gateway = builder.context().situation.setup.management.gateway;
     let with_gateway = gateway.map(|ip| format!(" and the gateway {ip}")).unwrap_or_default();
     for Move { member: Member { node, .. }, to, former, .. } in moves {
         let edit = HostEdit::UseAddress {
@@ -310,7 +299,7 @@ fn switch(mut builder: PlanBuilder<'_>, setup: &HostSetup, moves: &[&Move<'_>]) 
             to.addr(),
             node.host
         );
-        let edits = on_all_members(&builder, setup, &edit);
+        let edits = on_all_members(&builder, &edit);
         add_stage(&mut builder, summary, edits, false);
     }
     let names = host_list(moves.iter().map(|it| it.member.node));

@@ -40,7 +40,7 @@ fn wrong_receiver(
     to: &HostName,
     recipient: &str,
 ) -> Option<HostName> {
-    let key = case.observed.hosts.get(to).and_then(|view| view.sealing_key.as_deref());
+    let key = case.situation.observed.hosts.get(to).and_then(|view| view.sealing_key.as_deref());
     (key != Some(recipient) || !known.contains(to)).then(|| to.clone())
 }
 
@@ -99,7 +99,8 @@ pub(crate) fn check_rotation_complete(case: &GuardInput<'_>) -> Result<(), Refus
         }
         let stage = step.number;
         let known = current_generation(case);
-        let target = case.desired.key_generation.max(required_generation(case).unwrap_or(0));
+        let target =
+            case.situation.desired.key_generation.max(required_generation(case).unwrap_or(0));
         let again = case.steps[..at].iter().any(|earlier| earlier.stage.exchanges_authkey());
         if again || known.is_none_or(|known| known >= target) {
             return Err(Refusal::ExchangeUnwanted { stage });
@@ -134,8 +135,8 @@ fn required_generation(case: &GuardInput<'_>) -> Option<u32> {
     let current = members.values().find_map(|view| view.authkey);
     let config = case.parent.as_ref().map(|parent| &parent.config);
     let lost = current.zip(config);
-    let is_lost =
-        lost.is_some_and(|(key, config)| is_key_lost(case.observed, config, key.fingerprint));
+    let is_lost = lost
+        .is_some_and(|(key, config)| is_key_lost(case.situation.observed, config, key.fingerprint));
     current_generation(case)
         .filter(|known| is_lost || kept.is_some_and(|kept| kept >= *known))
         .map(|known| known.saturating_add(1))

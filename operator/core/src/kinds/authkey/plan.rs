@@ -13,6 +13,7 @@ use crate::kinds::common::plan::baseline::{Baseline, Member, sealing_key};
 use crate::kinds::common::plan::builder::PlanBuilder;
 use crate::kinds::common::plan::context::PlanContext;
 use crate::reason::obstacle::{Blocker, Obstacle};
+use crate::situation::Situation;
 use crate::situation::removed_nodes::is_key_lost;
 
 /// Returns the generation (rotation counter) of the current authkey. A host that only received the
@@ -25,7 +26,7 @@ pub fn generation(baseline: &Baseline<'_>) -> u32 {
 /// Returns the generation to rotate to, if the spec asks for a newer one or a removed machine still
 /// has the current key.
 pub fn goal(context: PlanContext<'_>) -> Option<u32> {
-    let PlanContext { desired, observed, baseline } = context;
+    let PlanContext { situation: Situation { desired, observed, .. }, baseline } = context;
     let now = generation(baseline);
     let tombstones = baseline.up().flat_map(|(_, member)| &member.view.tombstones);
     let is_kept = tombstones.map(Tombstone::departure).any(
@@ -41,7 +42,7 @@ pub fn goal(context: PlanContext<'_>) -> Option<u32> {
 
 /// Refuses any change while authkeys differ, because the next reload would split the cluster.
 pub fn refuse_differing(context: PlanContext<'_>) -> Result<(), Obstacle> {
-    let PlanContext { desired, baseline, .. } = context;
+    let PlanContext { situation: Situation { desired, .. }, baseline } = context;
     let now = baseline.config.crypto();
     let cipher = desired.totem.cipher.unwrap_or(now.cipher);
     let is_used = [now.cipher, cipher].iter().any(|cipher| *cipher != Cipher::None)

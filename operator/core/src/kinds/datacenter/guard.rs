@@ -49,7 +49,7 @@ pub(crate) fn check_file_unchanged(case: &GuardInput<'_>) -> Result<(), Refusal>
     let is_other =
         |view: &HostView| view.datacenter.as_ref().is_none_or(|file| file.digest != write.parent);
     let mut members = step.stage.group.values();
-    match members.find(|host| case.observed.hosts.get(*host).is_none_or(is_other)) {
+    match members.find(|host| case.situation.observed.hosts.get(*host).is_none_or(is_other)) {
         Some(host) => Err(Refusal::DatacenterReplaced { stage: step.number, host: host.clone() }),
         None => Ok(()),
     }
@@ -60,10 +60,10 @@ pub(crate) fn check_file_unchanged(case: &GuardInput<'_>) -> Result<(), Refusal>
 pub(crate) fn check_lines_match_spec(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
         for (traffic, line) in lines(step) {
-            let found = |host| case.observed.hosts.get(host)?.datacenter.as_ref();
+            let found = |host| case.situation.observed.hosts.get(host)?.datacenter.as_ref();
             let now = step.stage.group.values().find_map(found);
             let now = now.and_then(|file| file.line(traffic).ok()).flatten();
-            let requested = case.desired.datacenter.get(&traffic);
+            let requested = case.situation.desired.datacenter.get(&traffic);
             if requested.is_none_or(|requested| requested.line(now) != line) {
                 return Err(Refusal::DatacenterUnwanted { stage: step.number, key: traffic.key() });
             }

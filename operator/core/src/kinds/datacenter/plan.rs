@@ -18,6 +18,7 @@ use crate::kinds::common::plan::builder::PlanBuilder;
 use crate::kinds::common::plan::context::PlanContext;
 use crate::pve::datacenter::{DatacenterView, DatacenterWrite, Lines, Traffic, TransferWish};
 use crate::reason::obstacle::{Blocker, Obstacle};
+use crate::situation::Situation;
 use crate::situation::desired::DesiredCluster;
 use crate::situation::join_requirements::REPLICATION_SINCE;
 use crate::situation::observed::{HostView, ObservedCluster};
@@ -73,7 +74,7 @@ pub fn plan(
     context: PlanContext<'_>,
     goal: &BTreeSet<Traffic>,
 ) -> Result<Plan<Proposed>, Obstacle> {
-    let PlanContext { desired, baseline, .. } = context;
+    let PlanContext { situation: Situation { desired, .. }, baseline } = context;
     refuse_ignored(desired, baseline)?;
     let view = agreed_file(baseline)?;
     let settings = desired.datacenter.iter().filter(|(traffic, _)| goal.contains(traffic));

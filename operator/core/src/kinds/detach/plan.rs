@@ -6,18 +6,14 @@ use crate::kinds::common::plan::baseline::{Member, host_list};
 use crate::kinds::common::plan::repair_stage::{KnownFile, available};
 use crate::kinds::remove::removal_checks::refuse_shared;
 use crate::reason::obstacle::{Blocker, Cause, Obstacle};
-use crate::situation::desired::DesiredCluster;
-use crate::situation::observed::ObservedCluster;
-use crate::situation::removed_nodes::leaving;
+use crate::situation::Situation;
 use crate::situation::separation::separates;
 
 /// The other nodes keep such a node in their nodelist, until they have quorum and remove it.
-pub(crate) fn plan(
-    desired: &DesiredCluster,
-    observed: &ObservedCluster,
-) -> Result<Option<Plan<Proposed>>, Obstacle> {
-    let leaving = leaving(desired, observed);
-    let mut members = available(&leaving, observed);
+pub(crate) fn plan(situation: Situation<'_>) -> Result<Option<Plan<Proposed>>, Obstacle> {
+    let Situation { desired, observed, .. } = situation;
+    let leaving = situation.leaving();
+    let mut members = available(&leaving, situation);
     members.retain(|Member { node, view }| {
         !view.quorate && view.inventory().is_some() && separates(desired, node, observed).is_some()
     });

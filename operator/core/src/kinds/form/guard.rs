@@ -20,7 +20,7 @@ pub(crate) fn check_formation(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let [prepare, start] = case.steps.as_slice() else {
         return refuse("it does not have exactly two stages");
     };
-    let Some((first, others)) = case.desired.nodes.split_first() else {
+    let Some((first, others)) = case.situation.desired.nodes.split_first() else {
         return refuse("the spec has no nodes");
     };
     let (first, others) = (&first.host, others.iter().map(|node| &node.host).collect());
@@ -41,12 +41,12 @@ pub(crate) fn check_formation(case: &GuardInput<'_>) -> Result<(), Refusal> {
 /// Whether the nodelist has the spec's nodes, and each takes part once, under its own ID.
 fn lists_the_spec(case: &GuardInput<'_>, start: &Step<'_>) -> bool {
     let (stage, listed) = (start.stage, &start.config.config.nodes);
-    let takes_part = case.desired.nodes.iter().all(|wanted| {
+    let takes_part = case.situation.desired.nodes.iter().all(|wanted| {
         let id = listed.iter().find(|node| node.name == wanted.name).map(|node| node.id);
         id.and_then(|id| stage.group.get(&id).or_else(|| stage.joining.get(&id)))
             == Some(&wanted.host)
     });
-    let count = case.desired.nodes.len();
+    let count = case.situation.desired.nodes.len();
     takes_part && listed.len() == count && stage.group.len() + stage.joining.len() == count
 }
 
@@ -81,7 +81,7 @@ fn probes_all_links(start: &Step<'_>) -> bool {
 }
 
 fn has_unlike_hosts(case: &GuardInput<'_>) -> bool {
-    let views = || case.desired.nodes.iter().filter_map(|node| case.view(node));
+    let views = || case.situation.desired.nodes.iter().filter_map(|node| case.view(node));
     let differ = |one: &HostView, other: &HostView| {
         let (one, other) = (&one.fitness, &other.fitness);
         one.unlike(other).is_some() || one.reloads_apart_from(other) || one.is_apart_from(other)

@@ -15,7 +15,7 @@ use crate::situation::observed::HostView;
 pub(crate) fn check_guest_import(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
         for (host, actions) in &step.stage.actions {
-            let Some(view) = case.observed.hosts.get(host) else { continue };
+            let Some(view) = case.situation.observed.hosts.get(host) else { continue };
             let joins = actions.iter().any(|action| matches!(action, Action::Join { .. }));
             let why = match step.stage.guest_import().filter(|(importer, _)| *importer == host) {
                 Some(_) if !joins => Some("it does not join in that stage"),

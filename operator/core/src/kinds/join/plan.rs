@@ -21,13 +21,14 @@ use crate::kinds::common::plan::{
 };
 use crate::kinds::{authkey, qdevice};
 use crate::reason::obstacle::Obstacle;
+use crate::situation::Situation;
 use crate::situation::desired::{DesiredCluster, DesiredNode};
 
 /// Plans the join of a node that is not in the current nodelist.
 pub fn plan(context: PlanContext<'_>, node: &DesiredNode) -> Result<Plan<Proposed>, Obstacle> {
-    let PlanContext { desired, observed, baseline } = context;
+    let PlanContext { situation: Situation { desired, observed, .. }, baseline } = context;
     refuse_away(baseline, node)?;
-    let joiner = present(node, observed)?;
+    let joiner = present(node, context.situation)?;
     preflight::refuse_separated(joiner, observed)?;
     corosync_build::refuse_joiner(&joiner, baseline)?;
     let entry = entry(context, joiner)?;
@@ -83,7 +84,7 @@ pub fn resume(
     id: NodeId,
     joiner: Member<'_>,
 ) -> Result<Plan<Proposed>, Obstacle> {
-    let PlanContext { desired, observed, baseline } = context;
+    let PlanContext { situation: Situation { desired, observed, .. }, baseline } = context;
     refuse_away(baseline, joiner.node)?;
     preflight::refuse_separated(joiner, observed)?;
     corosync_build::refuse_joiner(&joiner, baseline)?;
@@ -115,7 +116,7 @@ pub fn resume(
 /// Checks the join requirements and returns the joiner's nodelist entry. A node joins with at most
 /// one vote, and later changes add the rest.
 fn entry(
-    PlanContext { desired, observed, baseline }: PlanContext<'_>,
+    PlanContext { situation: Situation { desired, observed, .. }, baseline }: PlanContext<'_>,
     joiner: Member<'_>,
 ) -> Result<NodeEntry, Obstacle> {
     let mut faults = preflight::of_joiner(&joiner, baseline.up().map(|(_, member)| member));

@@ -8,23 +8,19 @@ use crate::ids::HostName;
 use crate::kinds::common::plan::preflight::guests_unknown;
 use crate::pve::guest_import::listed;
 use crate::reason::obstacle::{Blocker, Obstacle};
+use crate::situation::Situation;
 use crate::situation::catalog::{
-    CatalogReport, Catalogs, Conflict, HostCatalog, Node, join_conflicts, losses, notes,
+    CatalogReport, Conflict, HostCatalog, Node, join_conflicts, losses, notes,
 };
-use crate::situation::desired::DesiredCluster;
 use crate::situation::observed::{HostView, ObservedCluster};
 
 /// The limit of a message or summary in the API, less room for its ending.
 const MOST_CHARS: usize = 950;
 
-/// The reports that every planned join is compared with.
+/// The present situation, with which every planned join is compared. A host that is a member only in
+/// a forecast still has its own catalog.
 #[derive(Clone, Copy)]
-pub struct JoinReview<'a> {
-    pub desired: &'a DesiredCluster,
-    /// The present state. A host that is a member only in a forecast still has its own catalog.
-    pub present: &'a ObservedCluster,
-    pub catalogs: &'a Catalogs,
-}
+pub struct JoinReview<'a>(pub Situation<'a>);
 
 impl JoinReview<'_> {
     /// Reviews a plan that starts from `observed`.
@@ -44,7 +40,7 @@ impl JoinReview<'_> {
         let mut remarks = Vec::new();
         for (host, _) in start.actions.iter().filter(|(_, actions)| joins(actions)) {
             // In a forecast, a host may join after it has left. Its database then is another one.
-            let leaves_first = self.present.hosts.get(host).is_some_and(|view| !view.is_empty());
+            let leaves_first = self.0.observed.hosts.get(host).is_some_and(|view| !view.is_empty());
             let Some(joiner) = self.node(host, observed).filter(|_| !leaves_first) else {
                 continue;
             };
@@ -61,15 +57,15 @@ impl JoinReview<'_> {
 
     /// The members of a stage. The first one has the database that the cluster keeps.
     fn members(&self, stage: &Stage) -> impl Iterator<Item = &HostName> {
-        let hosts = self.desired.nodes.iter().map(|node| &node.host);
+        let hosts = self.0.desired.nodes.iter().map(|node| &node.host);
         let mut hosts: Vec<_> =
             hosts.filter(|host| stage.group.values().any(|member| member == *host)).collect();
-        hosts.sort_by_key(|host| self.present.hosts.get(*host).is_none_or(HostView::is_empty));
+        hosts.sort_by_key(|host| self.0.observed.hosts.get(*host).is_none_or(HostView::is_empty));
         hosts.into_iter()
     }
 
     fn node<'a>(&'a self, host: &'a HostName, observed: &'a ObservedCluster) -> Option<Node<'a>> {
-        let catalog = self.catalogs.get(host).and_then(HostCatalog::catalog);
+        let catalog = self.0.catalogs.get(host).and_then(HostCatalog::catalog);
         Some(Node::new(host.as_str(), observed.hosts.get(host)?, catalog))
     }
 
@@ -82,15 +78,15 @@ impl JoinReview<'_> {
     ) -> Result<Option<String>, Obstacle> {
         let involved =
             |name: &HostName| name == host || members.iter().any(|it| it.host == name.as_str());
-        for (name, _) in self.present.hosts.iter().filter(|(name, _)| involved(name)) {
+        for (name, _) in self.0.observed.hosts.iter().filter(|(name, _)| involved(name)) {
             let member = members.iter().find(|member| member.host == name.as_str());
             if let Some(member) = member.filter(|member| member.view.inventory().is_none()) {
                 return Err(guests_unknown(name, member.view));
             }
-            self.catalogs.get(name).map_or(Ok(()), |known| refuse_unknown(host, name, known))?;
+            self.0.catalogs.get(name).map_or(Ok(()), |known| refuse_unknown(host, name, known))?;
         }
         let nothing = BTreeSet::new();
-        let accepted = self.catalogs.get(host).map_or(&nothing, |known| &known.accepted);
+        let accepted = self.0.catalogs.get(host).map_or(&nothing, |known| &known.accepted);
         let (accepted, open): (Vec<_>, Vec<_>) =
             join_conflicts(joiner, members).into_iter().partition(|it| it.is_accepted(accepted));
         if !open.is_empty() {
@@ -104,7 +100,7 @@ impl JoinReview<'_> {
         let Some((own, cluster)) = joiner.catalog.zip(member.and_then(|member| member.catalog))
         else {
             let unknown = format!("the settings that {host} loses are not known");
-            return self.catalogs.contains_key(host).then_some(unknown).into_iter().collect();
+            return self.0.catalogs.contains_key(host).then_some(unknown).into_iter().collect();
         };
         let node = &joiner.view.hostname;
         let lost = losses(own, cluster, node, joiner.view.import.is_requested);

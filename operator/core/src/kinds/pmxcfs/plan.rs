@@ -4,17 +4,14 @@ use crate::change::{Plan, Proposed, RepairAction, Risk};
 use crate::health::Code;
 use crate::kinds::common::plan::baseline::Member;
 use crate::kinds::common::plan::repair_stage::{KnownFile, available};
-use crate::situation::desired::DesiredCluster;
-use crate::situation::observed::ObservedCluster;
+use crate::situation::Situation;
+use crate::situation::observed::HostView;
 use crate::situation::symptoms::Symptoms;
 
 /// Restarts come first, because a damaged database needs all other copies to work.
-pub(crate) fn plan(
-    desired: &DesiredCluster,
-    observed: &ObservedCluster,
-    symptoms: &Symptoms,
-) -> Option<Plan<Proposed>> {
-    let members = available(&desired.nodes, observed);
+pub(crate) fn plan(situation: Situation<'_>, symptoms: &Symptoms) -> Option<Plan<Proposed>> {
+    let Situation { desired, observed, .. } = situation;
+    let members = available(&desired.nodes, situation);
     let plan = |member: &Member<'_>, file: KnownFile, summary: String, action| {
         let stage =
             file.stage(desired, summary.clone(), Risk::NodeRestart, [&member.node.host], action);
@@ -39,7 +36,7 @@ pub(crate) fn plan(
                 "Back up the damaged database of {}, and fetch the other members' copy",
                 member.node.host
             );
-            has_other_copies(*member, &members, &file, observed)
+            has_other_copies(*member, &members, &file, situation)
                 .then(|| plan(member, file, summary, RepairAction::ReplaceDatabase {}))
         })
     })
@@ -50,7 +47,7 @@ fn has_other_copies(
     damaged: Member<'_>,
     members: &[Member<'_>],
     file: &KnownFile,
-    observed: &ObservedCluster,
+    situation: Situation<'_>,
 ) -> bool {
     let (mut working, mut all) = (0, 0);
     for node in &file.config.nodes {
@@ -60,7 +57,8 @@ fn has_other_copies(
                 && it.view.pmxcfs_writable
                 && it.view.ring == damaged.view.ring
         });
-        let mut views = observed.hosts.values().filter(|view| view.hostname == node.name.as_str());
+        let is_of_node = |view: &&HostView| situation.node_name(view) == node.name.as_str();
+        let mut views = situation.observed.hosts.values().filter(is_of_node);
         if works {
             working += u64::from(node.votes());
         } else if node.name != damaged.node.name

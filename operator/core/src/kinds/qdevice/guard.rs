@@ -108,7 +108,7 @@ fn matches_spec(case: &GuardInput<'_>, device: &QuorumDevice) -> bool {
 fn is_at(case: &GuardInput<'_>, desired: &DesiredDevice, host: IpAddr) -> bool {
     match &desired.voter {
         Voter::Managed { witness: _, address } => {
-            let witness = case.observed.witness.as_ref();
+            let witness = case.situation.observed.witness.as_ref();
             let has = witness.is_some_and(|witness| witness.addresses.contains(&host));
             has && address.is_none_or(|stated| stated == host)
         }
@@ -158,7 +158,7 @@ pub(crate) fn check_certificates(case: &GuardInput<'_>) -> Result<(), Refusal> {
 pub(crate) fn check_imported_key_recipients(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
         let is_wrong_key = |(host, recipient): (&HostName, &String)| {
-            let view = case.observed.hosts.get(host);
+            let view = case.situation.observed.hosts.get(host);
             view.is_none_or(|view| view.sealing_key.as_ref() != Some(recipient))
         };
         let mut imports = step.stage.imports().map(|(host, recipient, _)| (host, recipient));
@@ -173,7 +173,7 @@ fn is_valid_request(case: &GuardInput<'_>, action: &Action) -> bool {
     let Action::RequestCertificate { cluster, authority, witness, .. } = action else {
         return false;
     };
-    let Some(view) = &case.observed.witness else { return false };
+    let Some(view) = &case.situation.observed.witness else { return false };
     let own = view.authority.as_ref().is_some_and(|own| own.certificate == *authority);
     own && view.holder(cluster).is_none() && targets_desired_qdevice(case, cluster, *witness)
 }
@@ -184,7 +184,7 @@ fn is_valid_import(case: &GuardInput<'_>, action: &Action) -> bool {
     let Action::ImportCertificate { cluster, authority, witness, .. } = action else {
         return false;
     };
-    let is_held = match &case.observed.secret {
+    let is_held = match &case.situation.observed.secret {
         Some(SecretView::Usable(held)) => held.certificate == *authority,
         Some(SecretView::Unusable(_)) | None => false,
     };
@@ -192,12 +192,12 @@ fn is_valid_import(case: &GuardInput<'_>, action: &Action) -> bool {
 }
 
 fn targets_desired_qdevice(case: &GuardInput<'_>, cluster: &ClusterName, at: IpAddr) -> bool {
-    *cluster == case.desired.name
+    *cluster == case.situation.desired.name
         && desired_qdevice(case).is_some_and(|desired| is_at(case, desired, at))
 }
 
 fn desired_qdevice<'a>(case: &GuardInput<'a>) -> Option<&'a DesiredDevice> {
-    match &case.desired.device {
+    match &case.situation.desired.device {
         Some(DeviceWish::Present(device)) => Some(device),
         Some(DeviceWish::Absent) | None => None,
     }
@@ -213,7 +213,7 @@ fn changes_device(step: &Step<'_>) -> bool {
 /// Returns the hosts on which corosync-qdevice may vote before the plan. Dead nodes are skipped
 /// despite their last report, because another guard checks that they are offline.
 fn hosts_with_qdevice_vote(case: &GuardInput<'_>) -> BTreeSet<HostName> {
-    let views = case.observed.hosts.iter();
+    let views = case.situation.observed.hosts.iter();
     let casts = views.filter(|(_, view)| {
         let runs = view.running_version.is_some() && view.declared_dead().is_none();
         runs && (view.device.enabled || view.device.alive)
@@ -222,7 +222,7 @@ fn hosts_with_qdevice_vote(case: &GuardInput<'_>) -> BTreeSet<HostName> {
 }
 
 fn hosts_with_certificate(case: &GuardInput<'_>) -> BTreeSet<HostName> {
-    let views = case.observed.hosts.iter();
+    let views = case.situation.observed.hosts.iter();
     let holds = views.filter(|(_, view)| view.device.has_certificate());
     holds.map(|(host, _)| host.clone()).collect()
 }

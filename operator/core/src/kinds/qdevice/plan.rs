@@ -20,6 +20,7 @@ use crate::kinds::common::plan::context::PlanContext;
 use crate::kinds::common::plan::managed_keys::ManagedKeys;
 use crate::kinds::common::plan::quorum_options;
 use crate::reason::obstacle::{Blocker, Obstacle};
+use crate::situation::Situation;
 use crate::situation::desired::DesiredCluster;
 use crate::situation::qdevice::{
     AlgorithmWish, Authority, CertificateView, DesiredDevice, DeviceView, DeviceWish, Voter,
@@ -47,7 +48,7 @@ pub(crate) struct DesiredQdevice<'a> {
 
 /// Returns the pending change, or `None` if the QDevice matches the spec or is unmanaged.
 pub(crate) fn goal(context: PlanContext<'_>) -> Option<Goal<'_>> {
-    let PlanContext { desired, baseline, .. } = context;
+    let PlanContext { situation: Situation { desired, .. }, baseline } = context;
     let setting = desired.device.as_ref()?;
     let wanted = match wanted(context, &baseline.config) {
         Err(obstacle) => return Some(Goal::Unclear(obstacle)),
@@ -89,7 +90,7 @@ impl Goal<'_> {
 
 /// Returns the QDevice keys that differ from the spec. Errors are left to the plan to report.
 pub(crate) fn differing_keys(context: PlanContext<'_>) -> ManagedKeys {
-    let PlanContext { desired, baseline, .. } = context;
+    let PlanContext { situation: Situation { desired, .. }, baseline } = context;
     if desired.device.is_none() {
         return ManagedKeys::new();
     }
@@ -131,7 +132,7 @@ pub(crate) fn plan(context: PlanContext<'_>, goal: &Goal<'_>) -> Result<Plan<Pro
 pub(crate) fn start_for_quorum(
     context: PlanContext<'_>,
 ) -> Result<Option<Plan<Proposed>>, Obstacle> {
-    let PlanContext { desired, observed, baseline } = context;
+    let PlanContext { situation: Situation { desired, observed, .. }, baseline } = context;
     let lacking = baseline.up().filter(|(_, member)| observed.needs_qdevice_start(member.view));
     let hosts: Vec<_> = lacking.map(|(_, member)| member.node.host.clone()).collect();
     if hosts.is_empty() {
@@ -221,7 +222,7 @@ pub(crate) fn restore(builder: &mut PlanBuilder<'_>) -> Result<(), Obstacle> {
     let context = builder.context();
     let listed: BTreeSet<_> = builder.config().nodes.iter().map(|node| &node.name).collect();
     let is_missing = |node: &Node| !builder.group().contains_key(&node.id);
-    if listed != context.desired.nodes.iter().map(|node| &node.name).collect()
+    if listed != context.situation.desired.nodes.iter().map(|node| &node.name).collect()
         || builder.config().nodes.iter().any(is_missing)
     {
         return Ok(());
@@ -259,7 +260,7 @@ pub(crate) fn remarks(desired: &DesiredCluster) -> Vec<String> {
 
 /// Returns the QDevice that the spec asks for with these nodes.
 fn wanted<'a>(
-    PlanContext { desired, observed, .. }: PlanContext<'a>,
+    PlanContext { situation: Situation { desired, observed, .. }, .. }: PlanContext<'a>,
     config: &Config,
 ) -> Result<Option<DesiredQdevice<'a>>, Obstacle> {
     let Some(DeviceWish::Present(device)) = &desired.device else { return Ok(None) };
@@ -364,7 +365,7 @@ impl DesiredQdevice<'_> {
 
 /// Neither Proxmox VE nor the agent depends on corosync-qdevice.
 fn check_package(builder: &PlanBuilder<'_>) -> Result<(), Obstacle> {
-    let hosts = &builder.context().observed.hosts;
+    let hosts = &builder.context().situation.observed.hosts;
     let lacks =
         |host: &&HostName| hosts.get(*host).is_some_and(|it| it.fitness.lacks_qdevice_package());
     let lacking: Vec<_> = builder.group().values().filter(lacks).cloned().collect();
@@ -443,7 +444,7 @@ fn certify(
             builder.local(summary, each(requesting, &Action::TakeCertificate {}));
         }
         Source::Secret { name, .. } => {
-            let observed = builder.context().observed;
+            let observed = builder.context().situation.observed;
             let import = |host: &HostName| {
                 let (cluster, authority) = (cluster.clone(), authority.clone());
                 let recipient = sealing_key(host, observed.hosts.get(host))?;
@@ -499,7 +500,7 @@ pub(crate) fn stop(builder: &mut PlanBuilder<'_>) {
 
 /// Archives keys and certificates, but only if the spec asks for no QDevice at all.
 fn archive_certificates(builder: &mut PlanBuilder<'_>) {
-    if !builder.context().desired.device.as_ref().is_some_and(is_absent) {
+    if !builder.context().situation.desired.device.as_ref().is_some_and(is_absent) {
         return;
     }
     let members = members(builder);
@@ -528,7 +529,7 @@ const fn has_any(device: &DeviceView) -> bool {
 
 /// Returns the members after the last stage, with their QDevice reports.
 fn members(builder: &PlanBuilder<'_>) -> Vec<(HostName, DeviceView)> {
-    let observed = builder.context().observed;
+    let observed = builder.context().situation.observed;
     let device = |host: &HostName| observed.hosts.get(host).map(|view| view.device.clone());
     let members = builder.group().values();
     members.map(|host| (host.clone(), device(host).unwrap_or_default())).collect()

@@ -44,9 +44,9 @@ fn witness<'a>(
     parsed: &ParsedConfig,
 ) -> Option<(&'a HostName, &'a WitnessView)> {
     let address = parsed.config.quorum.device.as_ref()?.host.as_ref()?.parse().ok()?;
-    let Some(DeviceWish::Present(wanted)) = &case.desired.device else { return None };
+    let Some(DeviceWish::Present(wanted)) = &case.situation.desired.device else { return None };
     let Voter::Managed { witness, address: _ } = &wanted.voter else { return None };
-    let view = case.observed.witness.as_ref()?;
+    let view = case.situation.observed.witness.as_ref()?;
     view.addresses.contains(&address).then_some((witness, view))
 }
 

@@ -21,6 +21,7 @@ use crate::kinds::common::plan::context::PlanContext;
 use crate::kinds::common::plan::{quorum_options, transport};
 use crate::kinds::{authkey, qdevice};
 use crate::reason::obstacle::{Blocker, Obstacle};
+use crate::situation::Situation;
 use crate::situation::qdevice::{DesiredDevice, DeviceWish, Voter, WitnessView};
 
 /// Plans the recovery of a cluster that [`Baseline::needs_recovery`].
@@ -139,7 +140,7 @@ fn refuse_witness(context: PlanContext<'_>) -> Result<(), Obstacle> {
 
 /// Returns the operator-managed QNetd host (witness) that the current QDevice points to.
 fn witness(context: PlanContext<'_>) -> Option<(&HostName, &WitnessView)> {
-    let PlanContext { desired, observed, baseline } = context;
+    let PlanContext { situation: Situation { desired, observed, .. }, baseline } = context;
     let address = baseline.config.quorum.device.as_ref()?.host.as_ref()?.parse().ok()?;
     let Some(DeviceWish::Present(DesiredDevice { voter, .. })) = &desired.device else {
         return None;

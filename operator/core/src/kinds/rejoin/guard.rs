@@ -40,9 +40,10 @@ fn check_locked_out(
     node: &Node,
     view: &HostView,
 ) -> Result<(), Refusal> {
-    let is_wanted = case.desired.nodes.iter().any(|it| it.name == node.name && it.host == *host);
-    let was_removed = case.observed.tombstones().any(|gone| gone.node_id == node.id);
-    let mut members = case.observed.hosts.values().filter(|other| runs(other, parent));
+    let is_wanted =
+        case.situation.desired.nodes.iter().any(|it| it.name == node.name && it.host == *host);
+    let was_removed = case.situation.observed.tombstones().any(|gone| gone.node_id == node.id);
+    let mut members = case.situation.observed.hosts.values().filter(|other| runs(other, parent));
     let is_missed = members.any(|member| !member.members.contains(&node.id));
     let has = |ip: IpAddr| view.addresses.iter().any(|net| net.addr() == ip);
     let has_addresses = node.addresses.values().all(|it| it.parse().ok().is_none_or(has));

@@ -8,8 +8,9 @@ use crate::change::{Action, ConfText, Parent, Plan, Proposed, Risk, Stage, Stage
 use crate::conf::{Config, Node};
 use crate::kinds::common::plan::baseline::{Member, present};
 use crate::kinds::common::plan::repair_stage::local;
+use crate::situation::Situation;
 use crate::situation::desired::DesiredCluster;
-use crate::situation::observed::{Claim, FileView, HostView, KeyView, ObservedCluster};
+use crate::situation::observed::{Claim, FileView, HostView, KeyView};
 
 /// The members that have quorum, and what they all run.
 #[derive(Debug)]
@@ -22,12 +23,13 @@ struct Quorate<'a> {
 
 /// Plans the return of the first member that is locked out. Without a plan, the baseline names the
 /// member as missing.
-pub(crate) fn plan(desired: &DesiredCluster, observed: &ObservedCluster) -> Option<Plan<Proposed>> {
+pub(crate) fn plan(situation: Situation<'_>) -> Option<Plan<Proposed>> {
+    let Situation { desired, observed, .. } = situation;
     let is_outside = |view: &HostView| !view.quorate && view.pmxcfs_file.is_some();
     if !observed.hosts.values().any(is_outside) {
         return None;
     }
-    let connected = desired.nodes.iter().filter_map(|node| present(node, observed).ok());
+    let connected = desired.nodes.iter().filter_map(|node| present(node, situation).ok());
     let connected: Vec<Member<'_>> = connected.collect();
     let quorate = Quorate::find(desired, &connected)?;
     let mut outside = connected.iter().filter(|member| is_outside(member.view));

@@ -201,7 +201,7 @@ pub(crate) fn check_encryption_kept(case: &GuardInput<'_>) -> Result<(), Refusal
     for step in &case.steps {
         let Some(before) = &step.before else { continue };
         let (old, new) = (before.config.crypto(), step.config.config.crypto());
-        let desired = case.desired.totem;
+        let desired = case.situation.desired.totem;
         let desired = desired.cipher == Some(new.cipher) && desired.hash == Some(new.hash);
         if new != old && !desired {
             let (cipher, hash) = (new.cipher, new.hash);
@@ -216,7 +216,7 @@ pub(crate) fn check_encryption_kept(case: &GuardInput<'_>) -> Result<(), Refusal
 /// (corosync.md 6.2). The timeout may shrink only if the spec sets it, and never through the
 /// removal of link 0.
 pub(crate) fn check_token_timeout_kept(case: &GuardInput<'_>) -> Result<(), Refusal> {
-    let totem = case.desired.totem;
+    let totem = case.situation.desired.totem;
     let managed = totem.token_millis.is_some() || totem.token_coefficient_millis.is_some();
     for step in &case.steps {
         let Some(before) = &step.before else { continue };

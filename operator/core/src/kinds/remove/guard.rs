@@ -11,9 +11,7 @@ use crate::pve::references::Reference;
 use crate::reason::refusal::Refusal;
 use crate::situation::desired::Removal;
 use crate::situation::observed::HostView;
-use crate::situation::removed_nodes::{
-    is_listed, lacks_inventory, was_dead, was_removed_by_operator, was_separated_manually,
-};
+use crate::situation::removed_nodes::{was_dead, was_removed_by_operator, was_separated_manually};
 use crate::situation::separation::{goes_along, outlasts_removal};
 
 /// Prevents a working node from being cut off with its guests. Only a node that was in the spec and
@@ -66,7 +64,8 @@ pub(crate) fn check_dead_nodes_offline(case: &GuardInput<'_>) -> Result<(), Refu
         let sees = |view: &HostView| {
             links.iter().any(|link| !view.link_faults.contains(&(*link, node.id)))
         };
-        let votes = case.observed.witness.as_ref().is_some_and(|witness| witness.hears(dead));
+        let votes =
+            case.situation.observed.witness.as_ref().is_some_and(|witness| witness.hears(dead));
         if dead.connected || votes || members(case).into_values().any(sees) {
             return Err(Refusal::DeadIsSeen { host: host.clone() });
         }
@@ -93,8 +92,9 @@ pub(crate) fn check_leaving_nodes_unreferenced(case: &GuardInput<'_>) -> Result<
         let dropped = dropped.filter_map(|node| Some(&case.node(&node.name)?.host));
         let cleaned = cleaned_before(case, step.number);
         let is_named = |view: &HostView, separates: bool| {
-            let is_cleaned = |reference| cleaned.contains(&(view.hostname.as_str(), reference));
-            let is_removed = !is_listed(case.observed, &view.hostname);
+            let is_cleaned =
+                |reference| cleaned.contains(&(case.situation.node_name(view), reference));
+            let is_removed = !case.situation.is_listed(view);
             let is_settled = |reference| {
                 is_cleaned(reference)
                     || separates && goes_along(reference)
@@ -105,15 +105,15 @@ pub(crate) fn check_leaving_nodes_unreferenced(case: &GuardInput<'_>) -> Result<
             })
         };
         let is_needed = |host: &HostName| {
-            let view = case.observed.hosts.get(host);
-            view.filter(|view| !was_dead(view, case.observed))
+            let view = case.situation.observed.hosts.get(host);
+            view.filter(|view| !was_dead(view, case.situation.observed))
                 .is_some_and(|view| is_named(view, case.separates(host).is_some()))
         };
         for host in step.stage.actions.keys().filter(|host| leaves(host)).chain(dropped) {
             refuse_unknown_guests(case, host)?;
             // The members check their own /etc/pve for a node that never started.
             let is_untouched = !step.stage.actions.contains_key(host)
-                && case.observed.hosts.get(host).is_some_and(HostView::has_own_database);
+                && case.situation.observed.hosts.get(host).is_some_and(HostView::has_own_database);
             if !is_untouched && (is_needed(host) || has_blocking_settings(case, host)) {
                 return Err(Refusal::LeavesReferenced { stage: step.number, host: host.clone() });
             }
@@ -126,7 +126,7 @@ pub(crate) fn check_leaving_nodes_unreferenced(case: &GuardInput<'_>) -> Result<
 /// Hosts that are not in the nodelist are skipped, because their copy of the settings is outdated.
 fn has_blocking_settings(case: &GuardInput<'_>, host: &HostName) -> bool {
     let view =
-        case.observed.hosts.get(host).filter(|view| is_listed(case.observed, &view.hostname));
+        case.situation.observed.hosts.get(host).filter(|view| case.situation.is_listed(view));
     let separates = case.separates(host).is_some();
     view.and_then(HostView::inventory)
         .is_some_and(|all| all.blocking_settings(separates).count() > 0)
@@ -135,7 +135,13 @@ fn has_blocking_settings(case: &GuardInput<'_>, host: &HostName) -> bool {
 /// While pmxcfs restarts, a host with guests reports none. Replacing its database then would lose
 /// them.
 fn refuse_unknown_guests(case: &GuardInput<'_>, host: &HostName) -> Result<(), Refusal> {
-    if case.observed.hosts.get(host).is_some_and(|view| lacks_inventory(view, case.observed)) {
+    if case
+        .situation
+        .observed
+        .hosts
+        .get(host)
+        .is_some_and(|view| case.situation.lacks_inventory(view))
+    {
         return Err(Refusal::ViewNotSound { host: host.clone(), why: "cannot list its guests" });
     }
     Ok(())
@@ -165,7 +171,7 @@ pub(crate) fn check_reference_cleanup(case: &GuardInput<'_>) -> Result<(), Refus
             };
             let listed = step.config.config.nodes.iter().find(|listed| listed.name == *node);
             let goes = |id| case.steps[at..].iter().any(|later| later.dropped().contains(&id));
-            let is_requested = case.desired.rollout.removal == Removal::CleanReferences
+            let is_requested = case.situation.desired.rollout.removal == Removal::CleanReferences
                 && references.iter().all(is_known)
                 && listed.is_some_and(|listed| goes(listed.id));
             if !is_requested {
@@ -206,7 +212,7 @@ fn manual_removal(case: &GuardInput<'_>, step: &Step<'_>) -> Option<Tombstone> {
     let node = case.node(name).filter(|node| case.leaves(&node.host))?;
     let mut nodes = step.config.config.nodes.iter();
     let is_taken = nodes.any(|listed| listed.name == *name || listed.id == *node_id);
-    let is_new = !is_taken && !was_removed_by_operator(case.view(node)?, case.observed);
+    let is_new = !is_taken && !was_removed_by_operator(case.view(node)?, case.situation.observed);
     // The host archives its authkey in the same plan, even if it was declared dead.
     let expected = Tombstone { keeps_key: None, ..tombstone(case, name, *node_id)? };
     is_new.then_some(expected)
@@ -215,8 +221,8 @@ fn manual_removal(case: &GuardInput<'_>, step: &Step<'_>) -> Option<Tombstone> {
 fn tombstone(case: &GuardInput<'_>, name: &NodeName, node_id: NodeId) -> Option<Tombstone> {
     let node = case.node(name)?;
     let view = case.view(node)?;
-    let lives_alone =
-        case.separates(&node.host).is_some() || was_separated_manually(view, case.observed);
+    let lives_alone = case.separates(&node.host).is_some()
+        || was_separated_manually(view, case.situation.observed);
     let machine_id = view.machine_id.clone();
     let keeps_key =
         view.declared_dead().map(|_because| authkey::guard::current_generation(case).unwrap_or(0));
@@ -226,7 +232,8 @@ fn tombstone(case: &GuardInput<'_>, name: &NodeName, node_id: NodeId) -> Option<
 /// Prevents two nodes with the same ID. The removed machine still has its ID on disk. If it
 /// returns, either the second node is rejected or the first loses its links (corosync.md 9.2).
 pub(crate) fn check_node_ids_not_reused(case: &GuardInput<'_>) -> Result<(), Refusal> {
-    let removed: BTreeSet<NodeId> = case.observed.tombstones().map(|t| t.node_id).collect();
+    let removed: BTreeSet<NodeId> =
+        case.situation.observed.tombstones().map(|t| t.node_id).collect();
     let known = case.parent.as_ref().map(ParsedConfig::ids).unwrap_or_default();
     for step in &case.steps {
         let listed = step.config.ids();
@@ -260,7 +267,7 @@ pub(crate) fn check_joiners_get_tombstones(case: &GuardInput<'_>) -> Result<(), 
 /// Prevents a member from losing its web interface and its guests. Its directory in /etc/pve
 /// contains its certificates and guest configurations, so it must not be archived.
 pub(crate) fn check_node_file_cleanup(case: &GuardInput<'_>) -> Result<(), Refusal> {
-    let mut removed: BTreeSet<&Tombstone> = case.observed.tombstones().collect();
+    let mut removed: BTreeSet<&Tombstone> = case.situation.observed.tombstones().collect();
     for step in &case.steps {
         for action in step.stage.actions.values().flatten() {
             let Action::Sweep(gone) = action else { continue };
@@ -293,7 +300,7 @@ pub(crate) fn check_node_file_cleanup(case: &GuardInput<'_>) -> Result<(), Refus
 pub(crate) fn check_shared_storages(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
         for (host, declared) in separating(step) {
-            let known = case.observed.hosts.get(host).and_then(HostView::inventory);
+            let known = case.situation.observed.hosts.get(host).and_then(HostView::inventory);
             let mut unsaid =
                 known.into_iter().flat_map(|known| known.shared_storages.difference(declared));
             if let Some(storage) = unsaid.next() {

@@ -11,6 +11,7 @@ use crate::kinds::common::plan::builder::PlanBuilder;
 use crate::kinds::common::plan::context::PlanContext;
 use crate::kinds::common::plan::preflight::node_id;
 use crate::reason::obstacle::{Blocker, Obstacle};
+use crate::situation::Situation;
 use crate::situation::removed_nodes::leftover_guests;
 use crate::situation::separation::own_ids;
 
@@ -23,7 +24,7 @@ pub fn clean_up_cluster(
 ) -> Result<(), Obstacle> {
     let (context, Member { node, view }) = (builder.context(), gone);
     let kept = if keeps_guests { view.guests.len() } else { 0 };
-    if leftover_guests(context.observed, &view.hostname) > kept {
+    if leftover_guests(context.situation.observed, &view.hostname) > kept {
         return Err(orphaned_guests(&node.host, view));
     }
     if !view.is_empty() {
@@ -64,7 +65,7 @@ fn refuse_duplicate_guests(
 /// `pvecm delnode` has the nodelist without itself. If no file has the ID, the lowest free one is
 /// retired, which the next node would otherwise get.
 fn former_id(context: PlanContext<'_>, gone: Member<'_>) -> Result<NodeId, Obstacle> {
-    let PlanContext { desired, observed, baseline } = context;
+    let PlanContext { situation: Situation { desired, observed, .. }, baseline } = context;
     let retired = observed.tombstones().map(|tombstone| tombstone.node_id);
     let taken: Vec<_> = baseline.nodes.keys().copied().chain(retired).collect();
     let last = observed.left.as_ref().map(|conf| Document::parse(conf.text.as_bytes()));

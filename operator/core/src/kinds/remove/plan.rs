@@ -26,11 +26,10 @@ use crate::kinds::common::plan::{quorum_options, vote_steps};
 use crate::kinds::{authkey, ha, qdevice};
 use crate::pve::references::Reference;
 use crate::reason::obstacle::{Blocker, Obstacle};
+use crate::situation::Situation;
 use crate::situation::desired::{DesiredCluster, Removal};
 use crate::situation::observed::HostView;
-use crate::situation::removed_nodes::{
-    lacks_inventory, was_dead, was_removed_by_operator, was_separated_manually,
-};
+use crate::situation::removed_nodes::{was_dead, was_removed_by_operator, was_separated_manually};
 use crate::situation::separation::{outlasts_removal, own_tombstones, separates};
 
 /// Whether a removal comes next. An interrupted join is finished first, because its vote is already
@@ -55,10 +54,10 @@ pub fn next<'a>(baseline: &Baseline<'a>) -> Option<(NodeId, Member<'a>)> {
 
 /// Plans the removal of one member. Returns `None` if no member is leaving.
 pub fn plan(context: PlanContext<'_>) -> Result<Option<Plan<Proposed>>, Obstacle> {
-    let PlanContext { desired, observed, baseline } = context;
+    let PlanContext { situation: Situation { desired, observed, .. }, baseline } = context;
     let Some((id, Member { node, view })) = next(baseline) else { return Ok(None) };
     refuse(context)?;
-    if lacks_inventory(view, observed) {
+    if context.situation.lacks_inventory(view) {
         return Err(guests_unknown(&node.host, view));
     }
     if baseline.members().count() == 1 {
@@ -156,8 +155,10 @@ fn dissolve(
     let mut builder = PlanBuilder::new(context)?;
     let shared = view.inventory().map(|known| known.shared_storages.clone()).unwrap_or_default();
     leave(&mut builder, &node.host, Some(&shared));
-    let message =
-        format!("Dissolve the cluster {} and make {} standalone", context.desired.name, node.host);
+    let message = format!(
+        "Dissolve the cluster {} and make {} standalone",
+        context.situation.desired.name, node.host
+    );
     Ok(builder.finish(message))
 }
 
@@ -186,8 +187,9 @@ pub fn finish_removal(
     context: PlanContext<'_>,
     gone: Member<'_>,
 ) -> Result<Plan<Proposed>, Obstacle> {
-    let (PlanContext { desired, observed, .. }, Member { node, view }) = (context, gone);
-    if lacks_inventory(view, observed) {
+    let (PlanContext { situation: Situation { desired, observed, .. }, .. }, Member { node, view }) =
+        (context, gone);
+    if context.situation.lacks_inventory(view) {
         return Err(guests_unknown(&node.host, view));
     }
     let alone = separates(desired, node, observed);
@@ -247,7 +249,7 @@ fn cleaned(desired: &DesiredCluster, view: &HostView) -> BTreeSet<Reference> {
 }
 
 fn refuse(context: PlanContext<'_>) -> Result<(), Obstacle> {
-    let PlanContext { desired, baseline, .. } = context;
+    let PlanContext { situation: Situation { desired, .. }, baseline } = context;
     quorum_options::refuse(context)?;
     if baseline.leaving().count() == baseline.members().count() && !desired.dissolves {
         let message =

@@ -13,29 +13,24 @@ use crate::kinds::common::plan::context::PlanContext;
 use crate::kinds::common::plan::host_stage::{add_stage, allowing, on_all_members};
 use crate::kinds::common::plan::preflight::guests_unknown;
 use crate::reason::obstacle::{Cause, Obstacle};
-use crate::situation::host_setup::{HostSetup, Progress, Rename};
+use crate::situation::renames::{OpenRename, Progress};
 
 /// Plans the next rename of a member, or else of a host that has yet to join.
 pub(crate) fn plan(
     context: PlanContext<'_>,
-    setup: &HostSetup,
     of_member: bool,
 ) -> Result<Option<Plan<Proposed>>, Obstacle> {
-    let PlanContext { desired, observed, baseline } = context;
-    let due = desired.nodes.iter().find_map(|node| {
-        let is_member = !observed.hosts.get(&node.host)?.is_empty();
-        setup
-            .renames
-            .get(&node.host)
-            .filter(|_| is_member == of_member)
-            .map(|rename| (node, rename))
+    let PlanContext { situation, baseline } = context;
+    let due = situation.desired.nodes.iter().find_map(|node| {
+        let is_member = !situation.observed.hosts.get(&node.host)?.is_empty();
+        let rename = situation.open_rename(&node.host).filter(|_| is_member == of_member)?;
+        Some((node, rename))
     });
     let Some((node, rename)) = due else { return Ok(None) };
-    let (member, Rename { from, to, progress }) = (present(node, observed)?, rename);
-    let mut stages =
-        Stages { builder: PlanBuilder::new(context)?, setup, host: &node.host, rename };
-    if *progress != Progress::PeersLeft {
-        allowing(setup, member)?;
+    let (member, OpenRename { from, to, progress, .. }) = (present(node, situation)?, rename);
+    let mut stages = Stages { builder: PlanBuilder::new(context)?, rename };
+    if progress != Progress::PeersLeft {
+        allowing(situation.setup, member)?;
         refuse_references(context, member, rename)?;
         stages.check();
     }
@@ -51,9 +46,7 @@ pub(crate) fn plan(
 /// The stages of one rename.
 struct Stages<'a> {
     builder: PlanBuilder<'a>,
-    setup: &'a HostSetup,
-    host: &'a HostName,
-    rename: &'a Rename,
+    rename: OpenRename<'a>,
 }
 
 impl Stages<'_> {
@@ -62,14 +55,14 @@ impl Stages<'_> {
     }
 
     fn check(&mut self) {
-        let (host, edit) = (self.host, self.edit());
+        let (host, edit) = (self.rename.host, self.edit());
         let summary =
             format!("Check that nothing on {host} depends on the name {}", self.rename.from);
         add_stage(&mut self.builder, summary, [(host, edit)], true);
     }
 
     fn rename_member(&mut self) -> Result<(), Obstacle> {
-        let Rename { from, to, progress } = self.rename;
+        let OpenRename { from, to, progress, .. } = self.rename;
         let baseline = self.builder.context().baseline;
         let is_ha_armed = baseline.up().any(|(_, member)| member.view.ha.may_reset());
         match progress {
@@ -85,7 +78,7 @@ impl Stages<'_> {
                 return Ok(());
             }
         }
-        self.rename_host(on_all_members(&self.builder, self.setup, &self.edit()));
+        self.rename_host(on_all_members(&self.builder, &self.edit()));
         Ok(())
     }
 
@@ -96,14 +89,15 @@ impl Stages<'_> {
             self.check();
             self.builder.raise(Risk::NodeRestart, 0);
         }
-        self.list_as(&self.rename.to)?;
+        self.list_as(self.rename.to)?;
         self.builder.raise(Risk::NodeRestart, 0);
         Ok(())
     }
 
     fn list_as(&mut self, name: &NodeName) -> Result<(), Obstacle> {
         let baseline = self.builder.context().baseline;
-        let Some((id, _)) = baseline.up().find(|(_, member)| member.node.host == *self.host) else {
+        let Some((id, _)) = baseline.up().find(|(_, member)| member.node.host == *self.rename.host)
+        else {
             return Ok(());
         };
         let (summary, links) =
@@ -112,7 +106,7 @@ impl Stages<'_> {
     }
 
     fn rename_host(&mut self, edits: Vec<(&HostName, HostEdit)>) {
-        let (host, to) = (self.host, &self.rename.to);
+        let (host, to) = (self.rename.host, self.rename.to);
         let summary = format!(
             "Set the host name {to} on {host}, restart pve-cluster, move its guests, and renew its certificate"
         );
@@ -120,9 +114,8 @@ impl Stages<'_> {
     }
 
     fn correct_peers(&mut self) {
-        let Rename { from, to, .. } = self.rename;
-        let peers =
-            self.setup.peers_with_old_name(self.host, self.rename, self.builder.context().observed);
+        let OpenRename { host, from, to, .. } = self.rename;
+        let peers = self.builder.context().situation.peers_with_old_name(host);
         let edits: Vec<_> = peers.into_iter().map(|peer| (peer, self.edit())).collect();
         let summary =
             format!("Replace {from} with {to} in /etc/hosts of the members that still have it");
@@ -133,7 +126,7 @@ impl Stages<'_> {
 fn refuse_references(
     context: PlanContext<'_>,
     Member { node, view }: Member<'_>,
-    rename: &Rename,
+    rename: OpenRename<'_>,
 ) -> Result<(), Obstacle> {
     let (from, mut found) = (rename.from.as_str(), Vec::new());
     // The inventory lists the users of the host name, which stays on the way back.

@@ -58,7 +58,9 @@ fn check_files(
         return Err(Refusal::WrongWayBack { stage });
     }
     let new = add.config.conf.version;
-    for (version, below) in [(new, case.observed.highest_version()), (back.conf.version, new)] {
+    for (version, below) in
+        [(new, case.situation.observed.highest_version()), (back.conf.version, new)]
+    {
         if version <= below {
             return Err(Refusal::VersionNotAbove { stage, version });
         }
@@ -114,7 +116,7 @@ fn links_of(
     if file.digest == parent.conf.digest {
         return Some(parent.config.links());
     }
-    let hosts = case.observed.hosts.values();
+    let hosts = case.situation.observed.hosts.values();
     let mut all = hosts.flat_map(|host| host.pmxcfs_file.iter().chain(&host.disk_file));
     let text = all.find_map(|it| it.text.as_ref().filter(|_| it.digest == file.digest))?;
     let document = Document::parse(text.as_bytes());

@@ -11,6 +11,7 @@ use crate::conf::host_drift::HostDrift;
 use crate::conf::{Config, Document, Transport, only_adds_links};
 use crate::ids::{Digest, LinkNumber, NodeId};
 use crate::kinds::common::plan::baseline::present;
+use crate::situation::Situation;
 use crate::situation::desired::DesiredNode;
 use crate::situation::freshness::{Freshness, split_brain};
 use crate::situation::observed::{FileView, HostView, ObservedCluster};
@@ -97,10 +98,10 @@ impl<'a> Members<'a> {
     /// one quorate partition would replace the other's.
     pub fn find(
         nodes: impl Iterator<Item = &'a DesiredNode>,
-        observed: &'a ObservedCluster,
+        situation: Situation<'a>,
         files: &'a Files,
     ) -> Option<Self> {
-        let connected: Vec<_> = nodes.filter_map(|node| present(node, observed).ok()).collect();
+        let connected: Vec<_> = nodes.filter_map(|node| present(node, situation).ok()).collect();
         let in_cluster = connected.iter().filter_map(|it| files.get(it.view.pmxcfs_file.as_ref()));
         let newest = in_cluster.max_by_key(|file| file.config.version)?;
         let mut by_id = BTreeMap::new();

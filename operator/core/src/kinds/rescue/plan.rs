@@ -20,9 +20,9 @@ use crate::kinds::common::plan::repair_stage::local;
 use crate::kinds::reload::links;
 use crate::kinds::reload::links::{list, wanted_links};
 use crate::reason::obstacle::{Blocker, Obstacle};
+use crate::situation::Situation;
 use crate::situation::desired::DesiredCluster;
 use crate::situation::observed::{FileView, HostView, ObservedCluster};
-use crate::situation::removed_nodes::leaving;
 
 /// How long a lossy ring may take to deliver the reload (corosync.md 6.5). Waiting does no harm,
 /// because the hosts only gain a link.
@@ -46,15 +46,13 @@ struct Rescue {
 
 /// Plans the rescue, if two members have no working link and the spec has another one, or other
 /// addresses for one whose addresses have changed.
-pub(crate) fn plan(
-    desired: &DesiredCluster,
-    observed: &ObservedCluster,
-) -> Result<Option<Plan<Proposed>>, Obstacle> {
+pub(crate) fn plan(situation: Situation<'_>) -> Result<Option<Plan<Proposed>>, Obstacle> {
+    let Situation { desired, observed, .. } = situation;
     if !observed.hosts.values().any(shows_a_fault) {
         return Ok(None);
     }
-    let (leaving, files) = (leaving(desired, observed), Files::read(observed));
-    let members = Members::find(desired.nodes.iter().chain(&leaving), observed, &files);
+    let (leaving, files) = (situation.leaving(), Files::read(observed));
+    let members = Members::find(desired.nodes.iter().chain(&leaving), situation, &files);
     let Some(members) = members.filter(|members| !needs_ordinary_change(members)) else {
         return Ok(None);
     };
@@ -69,7 +67,7 @@ pub(crate) fn plan(
         return Ok(None);
     }
     let assumed = members.as_if_reunited(observed);
-    match establish(desired, &leaving, &assumed)? {
+    match establish(Situation { observed: &assumed, ..situation }, &leaving)? {
         StartingState::Cluster(baseline) if can_reach_quorum(&baseline) => {
             let detour = renumbered.and_then(|link| links::detour(desired, &baseline, link));
             new.extend(detour.as_ref().map(|(link, _)| *link));

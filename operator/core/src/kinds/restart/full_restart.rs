@@ -16,6 +16,7 @@ use crate::kinds::common::plan::context::PlanContext;
 use crate::kinds::common::plan::{quorum_options, transport};
 use crate::kinds::qdevice;
 use crate::reason::obstacle::Obstacle;
+use crate::situation::Situation;
 use crate::situation::desired::DesiredCluster;
 
 /// The values that corosync must start with, whether or not the file has them already.
@@ -94,7 +95,7 @@ fn moves_to(config: &Config, transport: Option<Transport>) -> Option<Transport> 
 
 /// Plans the change.
 pub fn plan(context: PlanContext<'_>, goal: Goal) -> Result<Plan<Proposed>, Obstacle> {
-    let PlanContext { desired, baseline, .. } = context;
+    let PlanContext { situation: Situation { desired, .. }, baseline } = context;
     // corosync-qdevice exits with corosync, and an unmanaged one would not be started again.
     quorum_options::refuse(context)?;
     baseline.refuse_link_faults(&baseline.config.links())?;

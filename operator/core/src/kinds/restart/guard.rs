@@ -50,7 +50,7 @@ fn runs_other(
 pub(crate) fn check_transport_matches_spec(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
         let (Some(before), to) = (&step.before, step.config.config.transport()) else { continue };
-        if before.config.transport() != to && case.desired.totem.transport != Some(to) {
+        if before.config.transport() != to && case.situation.desired.totem.transport != Some(to) {
             return Err(Refusal::TransportUnwanted { stage: step.number, to });
         }
     }

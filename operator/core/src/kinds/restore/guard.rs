@@ -25,7 +25,7 @@ pub(crate) fn check_restore(case: &GuardInput<'_>) -> Result<(), Refusal> {
     if let Some(step) = case.steps.iter().find(|step| step.config.conf != *new) {
         return Err(Refusal::OtherText { stage: step.number });
     }
-    if new.version <= case.observed.highest_version() {
+    if new.version <= case.situation.observed.highest_version() {
         return Err(Refusal::VersionNotAbove { stage: 1, version: new.version });
     }
     let (writer, Action::RestoreClusterConfig { rejected }) = only_action(cluster)? else {
@@ -57,7 +57,8 @@ fn check_rejects(
     members: &BTreeSet<NodeId>,
 ) -> Result<(), Refusal> {
     let (_, view) = listed(case, parent, host)?;
-    let mut reported = case.observed.hosts.values().filter_map(|other| other.running_file.as_ref());
+    let mut reported =
+        case.situation.observed.hosts.values().filter_map(|other| other.running_file.as_ref());
     let running = view
         .running_file
         .as_ref()

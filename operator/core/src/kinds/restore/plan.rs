@@ -12,9 +12,9 @@ use crate::kinds::common::plan::baseline::{Baseline, StartingState, establish};
 use crate::kinds::common::plan::builder::{conf_text, first_free, not_editable};
 use crate::kinds::common::plan::repair_stage::local;
 use crate::reason::obstacle::Obstacle;
+use crate::situation::Situation;
 use crate::situation::desired::DesiredCluster;
 use crate::situation::observed::{FileView, HostView, ObservedCluster};
-use crate::situation::removed_nodes::leaving;
 
 /// A file in /etc/pve that no member has loaded.
 #[derive(Debug, Clone, Copy)]
@@ -27,13 +27,12 @@ struct Rejection<'a> {
 }
 
 /// Plans the repair, if /etc/pve has a file that no member runs.
-pub(crate) fn plan(
-    desired: &DesiredCluster,
-    observed: &ObservedCluster,
-) -> Result<Option<Plan<Proposed>>, Obstacle> {
-    let Some(rejection) = Rejection::find(desired, observed) else { return Ok(None) };
-    let assumed = rejection.as_if_restored(observed);
-    let leaving = leaving(desired, &assumed);
+pub(crate) fn plan(situation: Situation<'_>) -> Result<Option<Plan<Proposed>>, Obstacle> {
+    let Situation { desired, observed, .. } = situation;
+    let Some(rejection) = Rejection::find(situation) else { return Ok(None) };
+    let assumed = rejection.as_if_restored(situation);
+    let assumed = Situation { observed: &assumed, ..situation };
+    let leaving = assumed.leaving();
     let explained = |obstacle: Obstacle| {
         let message = format!(
             "{}; /etc/pve/corosync.conf {}, and is restored once that is resolved",
@@ -42,14 +41,15 @@ pub(crate) fn plan(
         );
         obstacle.with_message(message)
     };
-    match establish(desired, &leaving, &assumed).map_err(explained)? {
+    match establish(assumed, &leaving).map_err(explained)? {
         StartingState::Cluster(baseline) => rejection.plan(desired, observed, &baseline).map(Some),
         StartingState::Empty(_) => Ok(None),
     }
 }
 
 impl<'a> Rejection<'a> {
-    fn find(desired: &DesiredCluster, observed: &'a ObservedCluster) -> Option<Self> {
+    fn find(situation: Situation<'a>) -> Option<Self> {
+        let Situation { desired, observed, .. } = situation;
         let members = || observed.hosts.values().filter(|view| view.connected && view.quorate);
         let reports = || members().filter_map(|view| Some((view, view.running_file.as_ref()?)));
         // A daemon that restarted during an interrupted repair already runs a higher version.
@@ -73,7 +73,7 @@ impl<'a> Rejection<'a> {
         let agrees = |view: &HostView| {
             digest(view.pmxcfs_file.as_ref()) == digest(rejected) && runs_it(view)
         };
-        let mut listed = members().filter(|view| is_listed(&config, view));
+        let mut listed = members().filter(|view| is_listed(&config, situation.node_name(view)));
         (config.cluster_name == desired.name && listed.all(agrees)).then_some(Self {
             rejected,
             running,
@@ -83,12 +83,14 @@ impl<'a> Rejection<'a> {
 
     /// The reports with the running file in every place, so that all other checks of the baseline
     /// apply as usual.
-    fn as_if_restored(self, observed: &ObservedCluster) -> ObservedCluster {
-        let mut assumed = observed.clone();
+    fn as_if_restored(self, situation: Situation<'_>) -> ObservedCluster {
+        let mut assumed = situation.observed.clone();
         let Ok(config) = Config::parse(&self.text) else {
             return assumed;
         };
-        let is_member = |view: &&mut HostView| is_listed(&config, view) && !view.is_empty();
+        let is_member = |view: &&mut HostView| {
+            is_listed(&config, situation.node_name(view)) && !view.is_empty()
+        };
         for view in assumed.hosts.values_mut().filter(is_member) {
             view.pmxcfs_file = Some(self.running.clone());
             view.disk_file = Some(self.running.clone());
@@ -142,6 +144,6 @@ impl<'a> Rejection<'a> {
     }
 }
 
-fn is_listed(config: &Config, view: &HostView) -> bool {
-    config.nodes.iter().any(|node| node.name.as_str() == view.hostname)
+fn is_listed(config: &Config, name: &str) -> bool {
+    config.nodes.iter().any(|node| node.name.as_str() == name)
 }

@@ -21,7 +21,7 @@ pub(crate) fn check_reunite(case: &GuardInput<'_>) -> Result<(), Refusal> {
     if check.config.conf != new.conf || settings(&parent.document) != settings(&new.document) {
         return Err(Refusal::OtherText { stage });
     }
-    if new.conf.version <= case.observed.highest_version() {
+    if new.conf.version <= case.situation.observed.highest_version() {
         return Err(Refusal::VersionNotAbove { stage, version: new.conf.version });
     }
     let is_off = |name| {
@@ -41,7 +41,7 @@ pub(crate) fn check_reunite(case: &GuardInput<'_>) -> Result<(), Refusal> {
             return Err(Refusal::WrongGroup { stage: step.number });
         }
     }
-    let mut hosts = case.observed.hosts.iter();
+    let mut hosts = case.situation.observed.hosts.iter();
     hosts.try_for_each(|(host, view)| {
         first_fault(host, &[(view.connected && view.quorate, "has quorum")])
     })

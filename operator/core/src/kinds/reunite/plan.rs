@@ -16,6 +16,7 @@ use crate::kinds::common::plan::builder::{
 };
 use crate::kinds::common::plan::repair_stage::{KnownFile, available};
 use crate::reason::obstacle::{Cause, Obstacle};
+use crate::situation::Situation;
 use crate::situation::desired::DesiredCluster;
 use crate::situation::observed::ObservedCluster;
 use crate::situation::symptoms::Symptoms;
@@ -31,15 +32,15 @@ struct Candidate<'a> {
 
 /// Plans the restart, if no node has quorum and the files or the addresses are why.
 pub(crate) fn plan(
-    desired: &DesiredCluster,
-    observed: &ObservedCluster,
+    situation: Situation<'_>,
     symptoms: &Symptoms,
 ) -> Result<Option<Plan<Proposed>>, Obstacle> {
+    let Situation { desired, observed, .. } = situation;
     if symptoms.problems.is_empty() || observed.hosts.values().any(|it| it.connected && it.quorate)
     {
         return Ok(None);
     }
-    let mut members = available(&desired.nodes, observed);
+    let mut members = available(&desired.nodes, situation);
     // A host without an authkey of the others could not talk to them.
     let key = |member: &Member<'_>| member.view.authkey.map(|key| key.fingerprint);
     members.retain(|member| !member.view.is_empty());

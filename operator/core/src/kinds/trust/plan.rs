@@ -8,8 +8,8 @@ use crate::change::{MovedName, Plan, Proposed, RepairAction, Risk};
 use crate::health::Code;
 use crate::kinds::common::plan::baseline::Member;
 use crate::kinds::common::plan::repair_stage::{KnownFile, available};
+use crate::situation::Situation;
 use crate::situation::desired::DesiredCluster;
-use crate::situation::observed::ObservedCluster;
 use crate::situation::symptoms::Symptoms;
 
 /// A plan has at most 64 stages.
@@ -18,16 +18,13 @@ const MOST_MOVES: usize = 63;
 const MANAGEMENT_BRIDGE: &str = "vmbr0";
 
 /// Names come first, because a certificate contains its node's address.
-pub(crate) fn plan(
-    desired: &DesiredCluster,
-    observed: &ObservedCluster,
-    symptoms: &Symptoms,
-) -> Option<Plan<Proposed>> {
+pub(crate) fn plan(situation: Situation<'_>, symptoms: &Symptoms) -> Option<Plan<Proposed>> {
+    let Situation { desired, observed, .. } = situation;
     // The writes would wait for a pmxcfs that hangs.
     if symptoms.problems.iter().any(|it| it.code == Code::PmxcfsHangs) {
         return None;
     }
-    let mut members = available(&desired.nodes, observed);
+    let mut members = available(&desired.nodes, situation);
     members.retain(|it| it.view.quorate && it.view.pmxcfs_writable && !it.view.is_empty());
     let file = KnownFile::of(desired, observed, *members.first()?)?;
     members.retain(|it| file.config.nodes.iter().any(|node| node.name == it.node.name));

@@ -27,10 +27,11 @@ use std::collections::BTreeMap;
 
 use crate::conf::lint::{Effect, Reader, lint};
 use crate::conf::{Config, Dialect, Document, objections, obsolete_keys};
-use crate::health::{HostHealth, Scope};
+use crate::health::{HostHealth, Scope, find_problems};
 use crate::ids::{Digest, HostName};
 use crate::kinds::common::plan::qdevice_takeover::{Takeover, advice};
-use crate::plan::{State, plan};
+use crate::plan::{State, propose};
+use crate::situation::Situation;
 use crate::situation::desired::DesiredCluster;
 use crate::situation::observed::{HostView, ObservedCluster};
 use crate::situation::qdevice::DeviceWish;
@@ -105,7 +106,8 @@ fn inspect(
     }
     let namespace = namespace.map(str::to_owned);
     let scope = Scope { has_all_reports: true, namespace, ..Scope::default() };
-    let problems = crate::health::diagnose(&config, &observed, health, &scope);
+    let problems =
+        find_problems(&config, Situation { health, ..Situation::of_hosts(&observed) }, &scope);
     problems::add(&problems, &renamed, &mut found);
     let mut desired = spec::describe(&config, &members, &mut found);
     if let Some(desired) = desired.as_mut().filter(|_| !found.refuses()) {
@@ -214,7 +216,7 @@ fn check_nothing_changes(
     observed: &ObservedCluster,
     found: &mut Findings,
 ) {
-    let report = plan(desired, observed).report;
+    let report = propose(Situation::new(desired, observed)).planned.report;
     if report.state != State::Settled {
         let message =
             format!("the operator would change this cluster or be blocked: {}", report.sentence);
@@ -236,7 +238,7 @@ fn take_over_qdevice(
     let all_vote = observed.hosts.values().all(|view| !view.connected || view.device.casts);
     if let Some(takeover) = Takeover::of(config).filter(|_| all_vote) {
         desired.device = Some(DeviceWish::Present(takeover.desired()));
-        if plan(desired, observed).report.state == State::Settled {
+        if propose(Situation::new(desired, observed)).planned.report.state == State::Settled {
             let message = format!(
                 "the QDevice's certificates: the spec takes the QDevice over, and needs the \
                  Secret {} only for a node that has none (see the QDevice guide)",

@@ -28,8 +28,7 @@ fn with_ha_stages(world: &World, risks: [Risk; 2]) -> Result<Plan<Proposed>, Obs
     for (stage, risk) in plain.stages.iter_mut().zip(risks) {
         stage.risk = risk;
     }
-    let Ok(StartingState::Cluster(baseline)) = establish(&world.desired, &[], &world.observed)
-    else {
+    let Ok(StartingState::Cluster(baseline)) = establish(world.situation(), &[]) else {
         panic!("no cluster")
     };
     ha::plan::with_ha_stages(plain, &world.desired, &baseline)

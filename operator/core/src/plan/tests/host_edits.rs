@@ -1,25 +1,26 @@
 //! Edits of the hosts' addresses and names (ADR 28).
 
-use std::collections::BTreeMap;
 use std::net::IpAddr;
 
-use super::world::{World, host};
+use super::world::{World, host, id, link};
 use crate::change::feature::Feature;
-use crate::change::{Action, HostEdit, Plan, Proposed, Risk};
-use crate::guard::{Refusal, guard};
-use crate::health::{Code, Scope, diagnose};
+use crate::change::{Action, HostEdit, Plan, Proposed, Risk, Stage};
+use crate::guard::{Refusal, prove};
+use crate::health::{Code, Scope, find_problems};
 use crate::net::host_files::Settings;
-use crate::plan::{Cause, forecast_with_catalogs, plan_with};
+use crate::plan::{Cause, later_changes, propose};
 use crate::pve::ha::HaState;
+use crate::pve::inventory::InventoryState;
 use crate::pve::references::{Reference, ReferenceKind};
 use crate::rollout::approval::need_of_stages;
-use crate::situation::catalog::Catalogs;
+use crate::situation::Situation;
 use crate::situation::desired::HighAvailability;
 use crate::situation::host_setup::{HostSetup, Network, Rename};
+use crate::situation::observed::Absence;
 
 pub(crate) struct Case {
     pub(crate) world: World,
-    setup: HostSetup,
+    pub(crate) setup: HostSetup,
 }
 
 pub(crate) fn ip(text: &str) -> IpAddr {
@@ -84,18 +85,17 @@ impl Case {
     }
 
     /// The first word of each stage until the spec is reached.
-    fn verbs(&mut self) -> String {
+    fn verbs(&self) -> String {
         let changes = self.changes().unwrap();
         let stages = changes.iter().flat_map(|plan| &plan.stages);
         stages.filter_map(|stage| stage.summary.split(' ').next()).collect::<Vec<_>>().join(" ")
     }
 
     /// The next steps of the problems with this code.
-    fn advice(&mut self, code: Code) -> Vec<String> {
-        self.setup.adjust(&mut self.world.desired, &mut self.world.observed);
-        let renames = self.setup.renames.values().cloned().collect();
-        let scope = Scope { cluster: Some("prod".to_owned()), renames, ..Scope::default() };
-        let found = diagnose(&self.world.text(), &self.world.observed, &BTreeMap::new(), &scope);
+    fn advice(&self, code: Code) -> Vec<String> {
+        let scope = Scope { cluster: Some("prod".to_owned()), ..Scope::default() };
+        let hosts = Situation { setup: &self.setup, ..Situation::of_hosts(&self.world.observed) };
+        let found = find_problems(&self.world.text(), hosts, &scope);
         found
             .into_iter()
             .filter(|problem| problem.code == code)
@@ -104,25 +104,24 @@ impl Case {
     }
 
     /// Every change until the spec is reached, or else why there is none.
-    pub(crate) fn changes(&mut self) -> Result<Vec<Plan<Proposed>>, String> {
-        let World { desired, observed } = &mut self.world;
-        self.setup.adjust(desired, observed);
-        let planned = plan_with(desired, observed, &Catalogs::new(), &self.setup, None).planned;
+    pub(crate) fn changes(&self) -> Result<Vec<Plan<Proposed>>, String> {
+        let planned = propose(self.situation()).planned;
         let first = planned.plan.ok_or(planned.report.sentence)?;
-        assert_eq!(guard(first.clone(), desired, observed).map(drop), Ok(()));
-        let later =
-            forecast_with_catalogs(desired, observed, &Catalogs::new(), &self.setup, &first.stages);
+        assert_eq!(prove(first.clone(), self.situation()).map(drop), Ok(()));
+        let later = later_changes(self.situation(), &first.stages);
         assert_eq!(later.blocked, None);
         Ok([first].into_iter().chain(later.changes).collect())
     }
 
-    fn cause(&mut self) -> Option<Cause> {
-        let World { desired, observed } = &mut self.world;
-        self.setup.adjust(desired, observed);
-        plan_with(desired, observed, &Catalogs::new(), &self.setup, None).cause
+    fn situation(&self) -> Situation<'_> {
+        Situation { setup: &self.setup, ..self.world.situation() }
     }
 
-    fn assert_refused(mut self, cause: &str) {
+    fn cause(&self) -> Option<Cause> {
+        propose(self.situation()).cause
+    }
+
+    fn assert_refused(self, cause: &str) {
         let why = self.changes().unwrap_err();
         assert!(why.contains(cause), "{why}");
     }
@@ -130,7 +129,7 @@ impl Case {
 
 #[test]
 fn a_move_adds_before_it_removes_and_needs_two_approvals() {
-    let mut case = Case::moving();
+    let case = Case::moving();
     let changes = case.changes().unwrap();
     let mut rollout = case.world.desired.rollout;
     rollout.max_risk = crate::situation::desired::MaxRisk::Outage;
@@ -224,7 +223,7 @@ fn a_refused_rename_names_its_cause() {
 
 #[test]
 fn the_guard_keeps_an_address_that_corosync_uses() {
-    let mut case = Case::moving();
+    let case = Case::moving();
     let mut plan = case.changes().unwrap().remove(0);
     plan.stages.truncate(1);
     plan.stages[0].actions.retain(|name, _| *name == host(1));
@@ -232,26 +231,25 @@ fn the_guard_keeps_an_address_that_corosync_uses() {
         let Action::EditHost(action) = action else { unreachable!() };
         action.edit = HostEdit::RemoveAddresses { addresses: vec![ip("10.0.0.1")] };
     }
-    let refusal = guard(plan, &case.world.desired, &case.world.observed).map(drop);
+    let refusal = prove(plan, case.situation()).map(drop);
     assert_eq!(refusal, Err(Refusal::ActionMisplaced { stage: 1, host: host(1) }));
 }
 
 #[test]
 fn a_rename_continues_from_every_state_in_between() {
-    let stages = |case: &mut Case| {
+    let stages = |case: &Case| {
         case.changes().unwrap().iter().map(|plan| plan.stages.len()).collect::<Vec<_>>()
     };
-    assert_eq!(stages(&mut Case::renaming()), [3]);
+    assert_eq!(stages(&Case::renaming()), [3]);
     for has_new_name in [false, true] {
         let mut case = Case::renaming();
         case.world.rewrite(|text| text.replace("name: n3", "name: b1"));
         if has_new_name {
             "b1".clone_into(&mut case.world.host(3).hostname);
             assert_eq!(case.changes().unwrap_err(), "prod matches the spec on n1, n2, n3");
-            case.setup = Case::renaming().setup;
             case.setup.settings.get_mut(&host(3)).unwrap().is_renaming = true;
         }
-        assert_eq!(stages(&mut case), [2]);
+        assert_eq!(stages(&case), [2]);
     }
 }
 
@@ -277,10 +275,10 @@ fn ha_is_disarmed_only_while_corosync_conf_has_the_host_name() {
 
 #[test]
 fn the_guard_refuses_a_new_name_that_hides_its_risk() {
-    let mut case = Case::renaming();
+    let case = Case::renaming();
     let mut plan = case.changes().unwrap().remove(0);
     plan.stages[1].risk = Risk::Live;
-    let refusal = guard(plan, &case.world.desired, &case.world.observed).map(drop);
+    let refusal = prove(plan, case.situation()).map(drop);
     assert_eq!(refusal, Err(Refusal::RiskHidden { stage: 2 }));
 }
 
@@ -326,4 +324,29 @@ fn a_host_with_its_new_name_is_only_told_to_finish() {
     case.setup.settings.get_mut(&host(3)).unwrap().is_renaming = true;
     assert_eq!(case.advice(Code::NodeRenamed), ["finish it with `kubectl pvecm retry prod`"]);
     assert_eq!(case.advice(Code::LeftoverDirectory), [""; 0]);
+}
+
+#[test]
+fn a_node_that_dies_in_the_middle_of_its_rename_is_removed_under_its_listed_name() {
+    let mut case = Case::half_renamed();
+    case.world.host(3).absence = Some(Absence { is_dead: true, because: "burnt".to_owned() });
+    case.world.host(3).connected = false;
+    for number in 1..3 {
+        case.world.host(number).members.remove(&id(3));
+        case.world.host(number).link_faults.insert((link(0), id(3)));
+    }
+    case.world.host(3).inventory_state = InventoryState::NotMounted;
+    let removal = case.changes().unwrap().remove(0);
+    let removed = removal.stages.iter().flat_map(Stage::removals).next().unwrap();
+    assert_eq!((removed.name.as_str(), removed.node_id), ("b1", id(3)));
+}
+
+#[test]
+fn only_a_half_renamed_host_has_another_node_name() {
+    let names = |case: Case| {
+        let views = case.world.observed.hosts.values();
+        views.map(|view| case.situation().node_name(view)).collect::<Vec<_>>().join(" ")
+    };
+    assert_eq!(names(Case::renaming()), "n1 n2 n3");
+    assert_eq!(names(Case::half_renamed()), "n1 n2 b1");
 }

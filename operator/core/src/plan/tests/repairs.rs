@@ -3,13 +3,12 @@
 use super::rescue::cut;
 use super::restore::{cluster, file};
 use super::world::{World, host, link};
-use crate::guard::guard;
+use crate::guard::prove;
 use crate::health::{Code, Problem, Subject};
-use crate::plan::{Blocker, Cause, Symptoms, plan_with};
+use crate::plan::{Blocker, Cause, Symptoms, propose};
 use crate::pve::references::{Reference, ReferenceKind};
-use crate::rollout::{ClusterState, PlanCache, decide};
-use crate::situation::catalog::Catalogs;
-use crate::situation::host_setup::HostSetup;
+use crate::rollout::ManagedCluster;
+use crate::situation::Situation;
 
 pub(crate) fn symptoms(code: Code, nodes: &[&str]) -> Symptoms {
     let problem = |node: &&str| {
@@ -24,27 +23,21 @@ pub(crate) fn symptoms(code: Code, nodes: &[&str]) -> Symptoms {
 
 /// The summary of the next plan, which the guards must accept, or else why there is none.
 fn next(world: &World, symptoms: &Symptoms) -> Result<String, String> {
-    let planned = plan_with(
-        &world.desired,
-        &world.observed,
-        &Catalogs::new(),
-        &HostSetup::default(),
-        Some(symptoms),
-    )
-    .planned;
+    let situation = Situation { symptoms: Some(symptoms), ..world.situation() };
+    let planned = propose(situation).planned;
     let plan = planned.plan.ok_or(planned.report.sentence)?;
-    assert_eq!(guard(plan.clone(), &world.desired, &world.observed).map(drop), Ok(()));
+    assert_eq!(prove(plan.clone(), situation).map(drop), Ok(()));
     Ok(plan.summary)
 }
 
 /// Asserts the reason of the conditions, and the blocker that a caller of the released API gets.
 #[track_caller]
 fn assert_stalled(world: &World, symptoms: &Symptoms, cause: Cause, blocker: Blocker) {
-    let mut state = ClusterState::for_preview(world.desired.clone(), world.observed.clone());
-    state.plan = PlanCache::default().repairing(Some(symptoms.clone()));
-    let status = decide(&state).status;
-    assert_eq!(state.exact_reason(&status), cause.page(), "{status}");
-    assert_eq!(status.reason(), blocker.into());
+    let mut state = ManagedCluster::for_preview(world.situation());
+    state.symptoms = Some(symptoms.clone());
+    let step = state.decide();
+    assert_eq!(step.reason(), cause.page(), "{}", step.status);
+    assert_eq!(step.status.reason(), blocker.into());
 }
 
 /// All nodes have moved to other addresses in the network of link 0.

@@ -6,14 +6,13 @@ use super::world::{World, id};
 use crate::change::{ConfText, Stage, StageResult};
 use crate::ids::{ChangeNumber, Digest};
 use crate::rollout::{
-    ChangeRecord, ClusterState, Effect, Ending, OpenChange, Outcome, PlanCache, SupersededBy,
-    decide,
+    ChangeRecord, Effect, Ending, ManagedCluster, OpenChange, Outcome, SupersededBy,
 };
 use crate::situation::observed::AppliedStage;
 
 /// The change that added the link before the fault was known. All hosts have this result in its
 /// first stage, or it has not started.
-fn during_addition(mut world: World, result: Option<StageResult>) -> ClusterState {
+fn during_addition(mut world: World, result: Option<StageResult>) -> ManagedCluster {
     let plan = proven(&adding());
     let (number, digest) = (ChangeNumber(9), Digest::of(b"plan"));
     world.observed.reserved_version = plan.stages[0].back.as_ref().unwrap().version;
@@ -42,11 +41,11 @@ fn during_addition(mut world: World, result: Option<StageResult>) -> ClusterStat
         certificates: Vec::new(),
         shows_rollback: false,
     };
-    ClusterState { open: Some(open), ..ClusterState::for_preview(world.desired, world.observed) }
+    ManagedCluster { open: Some(open), ..ManagedCluster::for_preview(world.situation()) }
 }
 
-fn is_superseded(state: &ClusterState) -> bool {
-    decide(state).effect == Some(Effect::Finish(Ending::Superseded(SupersededBy::QuorumLost)))
+fn is_superseded(state: &ManagedCluster) -> bool {
+    state.decide().effect == Some(Effect::Finish(Ending::Superseded(SupersededBy::QuorumLost)))
 }
 
 #[test]
@@ -72,8 +71,8 @@ fn a_stage_continues_while_a_quorate_ring_works_on_it() {
     for view in state.observed.hosts.values_mut().filter(|view| view.quorate) {
         view.applied.as_mut().unwrap().result = StageResult::RolledBack;
     }
-    state.plan = PlanCache::default();
-    assert!(matches!(decide(&state).effect, Some(Effect::Finish(_))));
+    state.proposal.take();
+    assert!(matches!(state.decide().effect, Some(Effect::Finish(_))));
 }
 
 #[test]
@@ -98,7 +97,7 @@ fn the_rescue_is_planned_over_the_hosts_stage_only_if_its_change_is_known() {
             ..ChangeRecord::default()
         };
         let state = during_addition(lossy(), Some(StageResult::Prepared));
-        let effect = decide(&ClusterState { open: None, changes: vec![ended], ..state }).effect;
+        let effect = ManagedCluster { open: None, changes: vec![ended], ..state }.decide().effect;
         let rescues =
             matches!(&effect, Some(Effect::Create(plan)) if plan.stages.iter().any(Stage::rescues));
         assert_eq!(rescues, is_known, "{effect:?}");

@@ -12,6 +12,7 @@ use crate::plan::tests::qdevice::device_votes;
 use crate::pve::datacenter::{DatacenterView, Traffic};
 use crate::pve::ha::HaState;
 use crate::pve::inventory::InventoryState;
+use crate::situation::Situation;
 use crate::situation::desired::{
     Approval, DesiredCluster, DesiredLink, DesiredNode, Drift, HighAvailability, MaxRisk, Removal,
     Rollout,
@@ -44,6 +45,10 @@ pub(crate) fn read(conf: &ConfText) -> Config {
 }
 
 impl World {
+    pub(crate) const fn situation(&self) -> Situation<'_> {
+        Situation::new(&self.desired, &self.observed)
+    }
+
     /// A spec of nodes n1, n2 ... with one link, and as many hosts without any cluster.
     pub fn new(nodes: u32) -> Self {
         let node = |n| DesiredNode {

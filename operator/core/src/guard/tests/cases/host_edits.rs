@@ -9,8 +9,13 @@ use crate::pve::references::{Reference, ReferenceKind};
 
 pub(super) const TABLES: &[Table] = &[addresses, renames];
 
-fn first_change(mut setup: host_edits::Case) -> Proposal {
-    Proposal { plan: setup.changes().unwrap().remove(0), world: setup.world }
+fn first_change(case: host_edits::Case) -> Proposal {
+    Proposal {
+        plan: case.changes().unwrap().remove(0),
+        world: case.world,
+        setup: case.setup,
+        symptoms: None,
+    }
 }
 
 fn assign(stage: &mut Stage, number: u32, edit: HostEdit) {

@@ -11,35 +11,43 @@ use std::collections::BTreeSet;
 
 use super::{proposed, rewrite};
 use crate::change::{Kind, Plan, Proposed, Stage};
-use crate::guard::{Refusal, guard, guards_at, guards_for};
+use crate::guard::{Refusal, guards_at, guards_for, prove};
 use crate::kinds::common::guard::input::GuardInput;
 use crate::kinds::definition::Guard;
+use crate::plan::Symptoms;
 use crate::plan::tests::world::World;
-use crate::situation::removed_nodes::{in_effect, leaving};
+use crate::situation::Situation;
+use crate::situation::host_setup::HostSetup;
 
 /// A plan with the cluster that it is for.
 struct Proposal {
     world: World,
+    setup: HostSetup,
+    symptoms: Option<Symptoms>,
     plan: Plan<Proposed>,
 }
 
 impl From<World> for Proposal {
     fn from(world: World) -> Self {
-        Self { plan: proposed(&world), world }
+        Self { plan: proposed(&world), world, setup: HostSetup::default(), symptoms: None }
     }
 }
 
 impl Proposal {
+    fn situation(&self) -> Situation<'_> {
+        Situation { setup: &self.setup, symptoms: self.symptoms.as_ref(), ..self.world.situation() }
+    }
+
     fn run_all_guards(&self) -> Result<(), Refusal> {
-        guard(self.plan.clone(), &self.world.desired, &self.world.observed).map(drop)
+        prove(self.plan.clone(), self.situation()).map(drop)
     }
 
     /// Returns the refusal of one guard, or else why there is none.
     fn refusal_of(&self, name: &str) -> Result<Refusal, String> {
-        let World { desired, observed } = &self.world;
-        let desired = in_effect(desired, observed);
-        let leaving = leaving(&desired, observed);
-        let input = GuardInput::read(&self.plan, &desired, &leaving, observed)
+        let target = self.situation().target();
+        let situation = self.situation().with_spec(&target);
+        let leaving = situation.leaving();
+        let input = GuardInput::read(&self.plan, situation, &leaving)
             .map_err(|refusal| format!("the plan is refused before any guard runs: {refusal:?}"))?;
         let named = guards_for(&self.plan.stages).find(|guard| guard.name() == name);
         let named = named.ok_or("no such guard applies to the plan")?;

@@ -10,20 +10,19 @@ use crate::plan::tests::repairs::{renumbered, symptoms};
 use crate::plan::tests::rescue::{adding, cut};
 use crate::plan::tests::restore::{ADDRESS, cluster, edited};
 use crate::plan::tests::world::{World, host};
-use crate::plan::{Symptoms, plan_with};
+use crate::plan::{Symptoms, propose};
 use crate::pve::ha::HaState;
 use crate::pve::inventory::InventoryState;
 use crate::pve::references::{Reference, ReferenceKind};
-use crate::situation::catalog::Catalogs;
+use crate::situation::Situation;
 use crate::situation::host_setup::HostSetup;
 
 pub(super) const TABLES: &[Table] = &[corosync, reunite, detach, pmxcfs, trust];
 
 fn repair(world: World, symptoms: &Symptoms) -> Proposal {
-    let (catalogs, setup) = (Catalogs::new(), HostSetup::default());
-    let planned =
-        plan_with(&world.desired, &world.observed, &catalogs, &setup, Some(symptoms)).planned;
-    Proposal { plan: planned.plan.expect(&planned.report.sentence), world }
+    let planned = propose(Situation { symptoms: Some(symptoms), ..world.situation() }).planned;
+    let plan = planned.plan.expect(&planned.report.sentence);
+    Proposal { plan, world, setup: HostSetup::default(), symptoms: Some(symptoms.clone()) }
 }
 
 fn assign(stage: &mut Stage, number: u32, action: RepairAction) {

@@ -45,13 +45,14 @@ fn is_allowed(case: &GuardInput<'_>, step: &Step<'_>, host: &HostName, action: &
         | (Action::WriteDatacenterConfig(_), StageKind::Datacenter) => is_member(case, host),
         (Action::ReceiveAuthkey { .. }, StageKind::Local) => joins && !is_member(case, host),
         (Action::Repair(RepairAction::TrustMachine { host: new, recipient }), StageKind::Local) => {
-            let key = case.observed.hosts.get(new).and_then(|view| view.sealing_key.as_ref());
+            let key =
+                case.situation.observed.hosts.get(new).and_then(|view| view.sealing_key.as_ref());
             is_member(case, host)
                 && key == Some(recipient)
                 && case.joining().values().any(|it| *it == new)
         }
         (Action::EditHost(_), StageKind::Local) => {
-            case.desired.nodes.iter().any(|node| node.host == *host)
+            case.situation.desired.nodes.iter().any(|node| node.host == *host)
         }
         (Action::CheckImport(_), StageKind::Local) => joins || is_member(case, host),
         (
@@ -88,7 +89,7 @@ fn is_allowed(case: &GuardInput<'_>, step: &Step<'_>, host: &HostName, action: &
             step.stage.joining.values().any(|joiner| joiner == host)
         }
         (Action::DisarmHa {} | Action::ArmHa {}, StageKind::Local) => {
-            case.desired.rollout.high_availability == HighAvailability::Disarm
+            case.situation.desired.rollout.high_availability == HighAvailability::Disarm
                 && is_member(case, host)
         }
         (_elsewhere, _course) => false,
@@ -257,8 +258,9 @@ pub(crate) fn check_required_restarts(case: &GuardInput<'_>) -> Result<(), Refus
 fn cleans_after_manual_removal(case: &GuardInput<'_>, step: &Step<'_>) -> bool {
     let cleaned =
         step.stage.actions.iter().filter(|(_, all)| all.iter().any(Action::leaves_for_good));
-    cleaned.filter_map(|(host, _)| case.observed.hosts.get(host)).any(|view| {
-        !is_listed(case.observed, &view.hostname) && !was_removed_by_operator(view, case.observed)
+    cleaned.filter_map(|(host, _)| case.situation.observed.hosts.get(host)).any(|view| {
+        !is_listed(case.situation.observed, &view.hostname)
+            && !was_removed_by_operator(view, case.situation.observed)
     })
 }
 
@@ -272,7 +274,7 @@ pub(crate) fn check_declared_risks(case: &GuardInput<'_>) -> Result<(), Refusal>
         };
         let mut acting = step.stage.actions.iter();
         let stops = acting.any(|(host, actions)| actions.iter().any(|action| stops(host, action)));
-        case.desired.dissolves && (stops || !step.dropped().is_empty())
+        case.situation.desired.dissolves && (stops || !step.dropped().is_empty())
     };
     let recovers = |step: &Step<'_>| {
         step.lowers().next().is_some() || case.recovers() && !step.dropped().is_empty()

@@ -31,7 +31,7 @@ pub(crate) fn check_cluster_name(case: &GuardInput<'_>) -> Result<(), Refusal> {
         case.steps.iter().flat_map(|step| step.configs().map(|parsed| (step.number, parsed)));
     for (stage, parsed) in parent.chain(configs) {
         let name = &parsed.config.cluster_name;
-        if *name != case.desired.name {
+        if *name != case.situation.desired.name {
             return Err(Refusal::OtherCluster { stage, name: name.to_string() });
         }
     }
@@ -42,7 +42,7 @@ pub(crate) fn check_cluster_name(case: &GuardInput<'_>) -> Result<(), Refusal> {
 /// lower `config_version` causes that: pmxcfs keeps the file with the higher version, and corosync
 /// exits if it joins with a lower one (pmxcfs.md 2, corosync.md 9.2).
 pub(crate) fn check_versions_increase(case: &GuardInput<'_>) -> Result<(), Refusal> {
-    let mut highest = case.observed.highest_version();
+    let mut highest = case.situation.observed.highest_version();
     let mut listed_here = false;
     for step in case.steps.iter().filter(|step| !step.stage.prepares_formation()) {
         let carried = keeps_current_config(step)?;

@@ -86,8 +86,8 @@ fn member_fault(
     let disk = other(&view.disk_file) && case.refreshed(host) != Some(1);
     let runs = view.running_version != Some(parent.conf.version)
         && case.reloaded(host).is_none_or(|at| at > 2);
-    let regains_quorum =
-        case.recovers() || case.observed.needs_qdevice_start(view) && case.only_starts_qdevice();
+    let regains_quorum = case.recovers()
+        || case.situation.observed.needs_qdevice_start(view) && case.only_starts_qdevice();
     let faults = [
         (view.paused, "is paused"),
         (other(&view.pmxcfs_file), "has a different corosync.conf in /etc/pve"),
@@ -161,9 +161,8 @@ pub(crate) fn check_node_names(case: &GuardInput<'_>) -> Result<(), Refusal> {
         for name in
             step.configs().flat_map(|parsed| parsed.config.nodes.iter().map(|node| &node.name))
         {
-            let has_name = |node: &DesiredNode| {
-                case.view(node).is_some_and(|view| view.hostname == node.name.as_str())
-            };
+            let has_name =
+                |node: &DesiredNode| case.situation.has_node_name(&node.host, &node.name);
             if !case.node(name).is_some_and(has_name) {
                 return Err(Refusal::WrongName { stage: step.number, name: name.to_string() });
             }

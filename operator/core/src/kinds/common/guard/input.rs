@@ -10,7 +10,8 @@ use crate::conf::quorum::{Votes, expected};
 use crate::conf::{Config, Document, Node, edit};
 use crate::ids::{HostName, NodeId, NodeName};
 use crate::reason::refusal::Refusal;
-use crate::situation::desired::{DesiredCluster, DesiredNode};
+use crate::situation::Situation;
+use crate::situation::desired::DesiredNode;
 use crate::situation::observed::{HostView, ObservedCluster};
 use crate::situation::removed_nodes::has_left;
 use crate::situation::separation::separates;
@@ -18,8 +19,8 @@ use crate::situation::separation::separates;
 /// All data that the safety checks on a plan (guards) may read.
 #[derive(Debug)]
 pub(crate) struct GuardInput<'a> {
-    pub desired: &'a DesiredCluster,
-    pub observed: &'a ObservedCluster,
+    /// Its spec is the [target](Situation::target).
+    pub situation: Situation<'a>,
     /// The nodes that were removed from the spec.
     leaving: &'a [DesiredNode],
     /// The spec's nodes and the leaving nodes, by name.
@@ -108,10 +109,10 @@ impl<'a> GuardInput<'a> {
     /// Parses all configurations of a plan.
     pub fn read(
         plan: &'a Plan<Proposed>,
-        desired: &'a DesiredCluster,
+        situation: Situation<'a>,
         leaving: &'a [DesiredNode],
-        observed: &'a ObservedCluster,
     ) -> Result<Self, Refusal> {
+        let Situation { desired, observed, .. } = situation;
         if plan.stages.is_empty() {
             return Err(Refusal::EmptyPlan);
         }
@@ -133,8 +134,7 @@ impl<'a> GuardInput<'a> {
             }
         }
         let steps = Vec::new();
-        let mut case =
-            Self { desired, observed, leaving, named, stopped, away, parent, members, steps };
+        let mut case = Self { situation, leaving, named, stopped, away, parent, members, steps };
         case.stopped = case.stopped();
         case.away = left_out(&case);
         case.members = case.members();
@@ -206,7 +206,7 @@ impl<'a> GuardInput<'a> {
 
     /// Returns the spec's nodes and the leaving nodes.
     pub fn nodes(&self) -> impl Iterator<Item = &'a DesiredNode> {
-        self.desired.nodes.iter().chain(self.leaving)
+        self.situation.desired.nodes.iter().chain(self.leaving)
     }
 
     /// Whether the plan forms a cluster of several nodes at once, or has a part of that.
@@ -264,14 +264,14 @@ impl<'a> GuardInput<'a> {
 
     /// Whether a host in the spec left the cluster earlier and still has cluster state.
     pub fn has_left(&self, host: &HostName) -> bool {
-        let mut named = self.desired.nodes.iter().filter(|node| node.host == *host);
-        named.any(|node| has_left(node, self.observed))
+        let mut named = self.situation.desired.nodes.iter().filter(|node| node.host == *host);
+        named.any(|node| has_left(node, self.situation.observed))
     }
 
     /// Returns the storages that a host may keep sharing, if it becomes standalone after leaving.
     pub fn separates(&self, host: &HostName) -> Option<BTreeSet<String>> {
         let node = self.nodes().find(|node| node.host == *host)?;
-        separates(self.desired, node, self.observed)
+        separates(self.situation.desired, node, self.situation.observed)
     }
 
     /// Whether a host is leaving, or archives its cluster state in this plan without joining again.
@@ -290,7 +290,7 @@ impl<'a> GuardInput<'a> {
 
     /// Returns the report of a node's host.
     pub fn view(&self, node: &DesiredNode) -> Option<&'a HostView> {
-        self.observed.hosts.get(&node.host)
+        self.situation.observed.hosts.get(&node.host)
     }
 
     /// Returns the number of the stage that refreshes a host's stale local corosync.conf.
@@ -401,7 +401,7 @@ fn left_out(case: &GuardInput<'_>) -> BTreeSet<NodeId> {
     let is_offline =
         |view: &HostView| view.declared_away().is_some() && !view.connected && !view.is_empty();
     let away = parent.config.nodes.iter().filter(|listed| {
-        let node = case.desired.nodes.iter().find(|node| node.name == listed.name);
+        let node = case.situation.desired.nodes.iter().find(|node| node.name == listed.name);
         node.and_then(|node| case.view(node)).is_some_and(is_offline)
     });
     away.filter(|listed| !is_heard(case, parent, listed)).map(|listed| listed.id).collect()
@@ -443,5 +443,5 @@ pub(crate) fn matches_declaration(
 /// Whether the cluster is being dissolved and this host is the only one in the stage's nodelist.
 pub(crate) fn is_last_node(case: &GuardInput<'_>, step: &Step<'_>, host: &HostName) -> bool {
     let [node] = step.config.config.nodes.as_slice() else { return false };
-    case.desired.dissolves && case.node(&node.name).is_some_and(|node| node.host == *host)
+    case.situation.desired.dissolves && case.node(&node.name).is_some_and(|node| node.host == *host)
 }

@@ -28,14 +28,18 @@ pub(crate) fn listed<'c>(
     host: &HostName,
 ) -> Result<(&'c Node, &'c HostView), Refusal> {
     let refuse = |why| Refusal::ViewNotSound { host: host.clone(), why };
-    let view = case.observed.hosts.get(host).ok_or_else(|| refuse("has no PveHost"))?;
+    let view = case.situation.observed.hosts.get(host).ok_or_else(|| refuse("has no PveHost"))?;
     let faults = [
         (!view.connected, "is not connected"),
         (view.paused, "is paused"),
         (matches!(view.claim, Claim::Other(_)), "is managed by another cluster"),
     ];
     first_fault(host, &faults)?;
-    let node = parent.config.nodes.iter().find(|node| node.name.as_str() == view.hostname);
+    let node = parent
+        .config
+        .nodes
+        .iter()
+        .find(|node| node.name.as_str() == case.situation.node_name(view));
     Ok((node.ok_or_else(|| refuse("is not in the nodelist"))?, view))
 }
 

@@ -23,6 +23,7 @@ use crate::net::link_quality::Limits;
 use crate::pve::datacenter::DatacenterWrite;
 use crate::pve::references::{Reference, ReferenceKind};
 use crate::reason::obstacle::{Blocker, Obstacle};
+use crate::situation::Situation;
 use crate::situation::desired::{DesiredCluster, DesiredLink};
 use crate::situation::observed::ObservedCluster;
 
@@ -82,7 +83,7 @@ pub(crate) struct PlanBuilder<'a> {
 impl<'a> PlanBuilder<'a> {
     /// Starts from the current configuration.
     pub fn new(context: PlanContext<'a>) -> Result<Self, Obstacle> {
-        let PlanContext { observed, baseline, .. } = context;
+        let PlanContext { situation: Situation { observed, .. }, baseline } = context;
         Ok(Self {
             context,
             group: baseline.up().map(|(id, m)| (*id, m.node.host.clone())).collect(),
@@ -168,7 +169,7 @@ impl<'a> PlanBuilder<'a> {
             risk: Risk::of_reload(&self.config, &config, false),
             probes: values.chain(connected).chain([membership]).collect(),
             back: Some(conf_text(rollback_version, &back)?),
-            limits: limits(self.context.desired, &config),
+            limits: limits(self.context.situation.desired, &config),
             ..self.stage(summary, Course::Write)
         });
         (self.document, self.config, self.next) =
@@ -384,7 +385,7 @@ impl<'a> PlanBuilder<'a> {
     }
 
     const fn leaving_risk(&self) -> Risk {
-        if self.context.desired.dissolves { Risk::Dissolution } else { Risk::NodeRestart }
+        if self.context.situation.desired.dissolves { Risk::Dissolution } else { Risk::NodeRestart }
     }
 
     /// Adds a stage that lowers the expected votes to those of the running members.
@@ -487,14 +488,14 @@ impl<'a> PlanBuilder<'a> {
         let ConfText { version, digest, .. } = self.context.baseline.conf;
         Plan::proposed(
             Some(Parent { version, digest }),
-            self.context.desired.generation,
+            self.context.situation.desired.generation,
             summary,
             self.stages,
         )
     }
 
     fn stage(&self, summary: String, course: Course) -> Stage {
-        let stage = empty_stage(self.context.desired, summary, self.conf.clone());
+        let stage = empty_stage(self.context.situation.desired, summary, self.conf.clone());
         Stage { course, group: self.group.clone(), ..stage }
     }
 }

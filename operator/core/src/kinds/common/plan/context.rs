@@ -1,13 +1,12 @@
 //! The input of every planner for an existing cluster.
 
 use super::baseline::Baseline;
-use crate::situation::desired::DesiredCluster;
-use crate::situation::observed::ObservedCluster;
+use crate::situation::Situation;
 
-/// The spec, the hosts' reports, and the baseline that was established from both.
+/// The situation, and the baseline that was established from it.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct PlanContext<'a> {
-    pub desired: &'a DesiredCluster,
-    pub observed: &'a ObservedCluster,
+    /// Its spec is the [target](Situation::target).
+    pub situation: Situation<'a>,
     pub baseline: &'a Baseline<'a>,
 }

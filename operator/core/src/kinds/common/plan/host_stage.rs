@@ -52,9 +52,9 @@ pub(crate) fn add_stage<'a>(
 /// The same edit for every member that allows edits. The others keep their /etc/hosts.
 pub(crate) fn on_all_members<'a>(
     builder: &PlanBuilder<'a>,
-    setup: &HostSetup,
     edit: &HostEdit,
 ) -> Vec<(&'a HostName, HostEdit)> {
+    let setup = builder.context().situation.setup;
     let hosts = builder.context().baseline.up().map(|(_, member)| &member.node.host);
     hosts
         .filter(|host| setup.settings.contains_key(*host))

@@ -12,6 +12,7 @@ use crate::change::Probe;
 use crate::conf::quorum::{expected, is_quorate, needed_by};
 use crate::conf::{Document, SectionPath, edit};
 use crate::reason::obstacle::{Blocker, Obstacle};
+use crate::situation::Situation;
 use crate::situation::observed::{HostView, ObservedCluster};
 
 /// The options that a new node or a QDevice replaces.
@@ -33,7 +34,7 @@ pub(crate) fn refuse_unremovable(context: PlanContext<'_>) -> Result<(), Obstacl
 }
 
 fn refuse_except(
-    PlanContext { desired, baseline, .. }: PlanContext<'_>,
+    PlanContext { situation: Situation { desired, .. }, baseline }: PlanContext<'_>,
     is_removed: impl Fn(&[u8]) -> bool,
 ) -> Result<(), Obstacle> {
     let options = unknown(baseline, |name| name == b"device" || is_removed(name));

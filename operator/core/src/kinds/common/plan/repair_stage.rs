@@ -7,6 +7,7 @@ use crate::change::{
 };
 use crate::conf::Config;
 use crate::ids::HostName;
+use crate::situation::Situation;
 use crate::situation::desired::{DesiredCluster, DesiredNode};
 use crate::situation::freshness::Freshness;
 use crate::situation::observed::{Claim, FileView, ObservedCluster};
@@ -86,16 +87,13 @@ impl KnownFile {
 }
 
 /// The hosts of these nodes that have a current report and can begin a stage.
-pub(crate) fn available<'a>(
-    nodes: &'a [DesiredNode],
-    observed: &'a ObservedCluster,
-) -> Vec<Member<'a>> {
+pub(crate) fn available<'a>(nodes: &'a [DesiredNode], situation: Situation<'a>) -> Vec<Member<'a>> {
     let can_begin = |Member { view, .. }: &Member<'_>| {
         let result = view.applied.as_ref().map(|applied| applied.result);
         view.claim == Claim::Ours
             && !view.paused
-            && observed.freshness(view) == Freshness::Current
+            && situation.observed.freshness(view) == Freshness::Current
             && !matches!(result, Some(StageResult::Prepared | StageResult::Acting))
     };
-    nodes.iter().filter_map(|node| present(node, observed).ok()).filter(can_begin).collect()
+    nodes.iter().filter_map(|node| present(node, situation).ok()).filter(can_begin).collect()
 }

@@ -19,6 +19,7 @@ use crate::kinds::common::plan::builder::PlanBuilder;
 use crate::kinds::common::plan::context::PlanContext;
 use crate::kinds::common::plan::managed_keys::{ManagedKeys, node_key};
 use crate::reason::obstacle::{Blocker, Obstacle};
+use crate::situation::Situation;
 use crate::situation::desired::DesiredCluster;
 
 /// The difference between the desired links and the current ones.
@@ -180,7 +181,7 @@ fn new_links(
 
 /// Plans the next step towards the goal.
 pub fn plan(context: PlanContext<'_>, goal: Goal) -> Result<Planned, Obstacle> {
-    let PlanContext { desired, baseline, .. } = context;
+    let PlanContext { situation: Situation { desired, .. }, baseline } = context;
     let (now, fallback, later) = first(goal, baseline)?;
     may_remove(&now, baseline)?;
     let mut builder = PlanBuilder::new(context)?;

@@ -8,7 +8,7 @@ use crate::plan::tests::goldens::proven;
 use crate::plan::tests::world::{World, host, id};
 use crate::plan::{Blocker, projection};
 use crate::reason::Page;
-use crate::rollout::{ClusterState, Decision, Effect, Ending, OpenChange, Status, decide};
+use crate::rollout::{Effect, Ending, ManagedCluster, NextStep, OpenChange, Status};
 use crate::situation::observed::FileView;
 
 /// An edit of the spec, or something that happens on the hosts.
@@ -80,7 +80,7 @@ impl Case {
 
     fn found(&self) -> (Option<&'static Page>, String) {
         let Some(plan) = self.waiting.clone() else {
-            let status = decide(&state(&self.world)).status;
+            let status = state(&self.world).decide().status;
             return (Some(status.reason().page()), status.to_string());
         };
         let refusal = guard(plan, &self.world.desired, &self.world.observed).err();
@@ -97,19 +97,19 @@ impl Case {
         }
         if let Some(plan) = waiting {
             match with_open(&world, plan) {
-                Decision { effect: Some(Effect::Release(1)), .. } => {
+                NextStep { effect: Some(Effect::Release(1)), .. } => {
                     projection::apply(&mut world.observed, &plan.stages);
                 }
                 decision if is_dropped(&decision) => {}
-                Decision { status, .. } => return Err(Box::new(status)),
+                NextStep { status, .. } => return Err(Box::new(status)),
             }
         }
         converge(&mut world)
     }
 }
 
-pub(super) fn state(world: &World) -> ClusterState {
-    ClusterState::for_preview(world.desired.clone(), world.observed.clone())
+pub(super) fn state(world: &World) -> ManagedCluster {
+    ManagedCluster::for_preview(world.situation())
 }
 
 /// An approved change that has not started.
@@ -132,26 +132,26 @@ pub(crate) fn open_change(plan: &Plan<Proposed>) -> OpenChange {
     }
 }
 
-fn with_open(world: &World, plan: &Plan<Proposed>) -> Decision {
-    decide(&ClusterState { open: Some(open_change(plan)), ..state(world) })
+fn with_open(world: &World, plan: &Plan<Proposed>) -> NextStep {
+    ManagedCluster { open: Some(open_change(plan)), ..state(world) }.decide()
 }
 
-pub(super) const fn is_dropped(decision: &Decision) -> bool {
+pub(super) const fn is_dropped(decision: &NextStep) -> bool {
     matches!(decision.effect, Some(Effect::Finish(Ending::Superseded(_))))
 }
 
 /// Approves and applies each change that the operator creates, until the cluster matches its spec.
 pub(super) fn converge(world: &mut World) -> Result<(), Box<Status>> {
     for _ in 0..MOST_CHANGES {
-        match decide(&state(world)) {
-            Decision { effect: Some(Effect::Create(plan)), .. } => {
+        match state(world).decide() {
+            NextStep { effect: Some(Effect::Create(plan)), .. } => {
                 projection::apply(&mut world.observed, &plan.stages);
             }
-            Decision { status: Status::UpToDate(_), .. } => return Ok(()),
-            Decision { status, .. } => return Err(Box::new(status)),
+            NextStep { status: Status::UpToDate(_), .. } => return Ok(()),
+            NextStep { status, .. } => return Err(Box::new(status)),
         }
     }
-    Err(Box::new(decide(&state(world)).status))
+    Err(Box::new(state(world).decide().status))
 }
 
 impl World {

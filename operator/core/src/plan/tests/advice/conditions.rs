@@ -15,12 +15,12 @@ use crate::plan::tests::restore::{ADDRESS, cluster, edited};
 use crate::plan::tests::world::World;
 use crate::pve::ha::HaState;
 use crate::reason::Reason;
-use crate::rollout::{ChangeRecord, ClusterState, Effect, OpenChange, Outcome, decide};
+use crate::rollout::{ChangeRecord, Effect, ManagedCluster, OpenChange, Outcome};
 use crate::situation::desired::Drift;
 use crate::situation::observed::AppliedStage;
 
-fn reason(state: &ClusterState) -> Reason {
-    decide(state).status.reason()
+fn reason(state: &ManagedCluster) -> Reason {
+    state.decide().status.reason()
 }
 
 /// Three nodes whose spec needs a rolling restart, which is above `rollout.maxRisk`.
@@ -33,15 +33,15 @@ fn restarting() -> World {
 #[test]
 fn a_waiting_change_starts_when_approved_and_is_dropped_with_its_spec() {
     let (mut world, plan) = (restarting(), proven(&restarting()));
-    let with = |world: &World, approved| ClusterState {
+    let with = |world: &World, approved| ManagedCluster {
         open: Some(OpenChange { approved, ..open_change(&plan) }),
         ..state(world)
     };
     assert_eq!(reason(&with(&world, false)), Reason::WaitingForApproval);
-    assert_eq!(decide(&with(&world, true)).effect, Some(Effect::Release(1)));
+    assert_eq!(with(&world, true).decide().effect, Some(Effect::Release(1)));
 
     (world.desired.totem.link_mode, world.desired.generation) = (None, 2);
-    assert!(is_dropped(&decide(&with(&world, false))));
+    assert!(is_dropped(&with(&world, false).decide()));
     assert_eq!(reason(&state(&world)), Reason::AsWanted);
 }
 
@@ -77,20 +77,20 @@ fn a_stage_that_waits_starts_without_its_cause_or_ends_with_its_change() {
     ];
     for (number, set_cause) in causes.into_iter().enumerate() {
         let (mut world, change) = between_stages();
-        let with = |world: &World, is_deleted| ClusterState {
+        let with = |world: &World, is_deleted| ManagedCluster {
             open: Some(OpenChange { is_deleted, ..change.clone() }),
             ..state(world)
         };
         set_cause(&mut world, true);
-        let status = decide(&with(&world, false)).status;
+        let status = with(&world, false).decide().status;
         assert_eq!(status.reason(), Reason::WaitingForHost, "cause {number}: {status}");
         // A deletion never interrupts a stage that has started.
         let has_not_started = status.to_string().starts_with("stage 2 waits");
         assert_eq!(has_not_started, number < 2, "{status}");
-        assert_eq!(is_dropped(&decide(&with(&world, true))), has_not_started, "{status}");
+        assert_eq!(is_dropped(&with(&world, true).decide()), has_not_started, "{status}");
 
         set_cause(&mut world, false);
-        assert_eq!(decide(&with(&world, false)).effect, Some(Effect::Release(2)), "cause {number}");
+        assert_eq!(with(&world, false).decide().effect, Some(Effect::Release(2)), "cause {number}");
         converge(&mut world).unwrap();
     }
 }
@@ -109,12 +109,13 @@ fn a_change_is_retried_after_its_deletion_or_an_edit_of_the_spec() {
             message: message.to_owned(),
             ..ChangeRecord::default()
         };
-        let after = |world: &World, times| ClusterState {
+        let after = |world: &World, times| ManagedCluster {
             changes: vec![ended.clone(); times],
             outcome_age: Duration::from_secs(60),
             ..state(world)
         };
-        let retries = |state| matches!(decide(&state).effect, Some(Effect::Create(_)));
+        let retries =
+            |state: ManagedCluster| matches!(state.decide().effect, Some(Effect::Create(_)));
         let mut world = adding_link();
         assert_eq!(reason(&after(&world, times)), expected);
         assert!(!retries(after(&world, times)), "{message}");
@@ -136,11 +137,11 @@ fn a_repair_after_each_rollback_does_not_renew_the_retries() {
         ..ChangeRecord::default()
     };
     let round = [ended(&summary, Outcome::RolledBack), ended("a repair", Outcome::Succeeded)];
-    let after = |rounds: usize| ClusterState {
+    let after = |rounds: usize| ManagedCluster {
         changes: round.iter().cycle().take(2 * rounds).cloned().collect(),
         ..state(&world)
     };
-    assert!(matches!(decide(&after(2)).effect, Some(Effect::Create(_))));
+    assert!(matches!(after(2).decide().effect, Some(Effect::Create(_))));
     assert_eq!(reason(&after(3)), Reason::RolledBack);
 }
 
@@ -172,7 +173,7 @@ fn a_rescue_waits_only_while_the_old_link_fails() {
     let plan = proven(&failing);
     for (world, ends) in [(failing, false), (unknown, false), (rescue::adding(), true)] {
         let open = OpenChange { approved: false, ..open_change(&plan) };
-        let decision = decide(&ClusterState { open: Some(open), ..state(&world) });
+        let decision = ManagedCluster { open: Some(open), ..state(&world) }.decide();
         assert_eq!(is_dropped(&decision), ends, "{decision:?}");
     }
 }

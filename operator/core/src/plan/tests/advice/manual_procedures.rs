@@ -11,14 +11,14 @@ use crate::plan::tests::inventory::removed_manually;
 use crate::plan::tests::world::{World, host, id};
 use crate::pve::ha::HaState;
 use crate::pve::references::{Reference, ReferenceKind};
-use crate::rollout::{ClusterState, Effect, OpenChange, decide};
+use crate::rollout::{Effect, ManagedCluster, OpenChange};
 
 fn reference(kind: ReferenceKind, name: &str) -> Reference {
     Reference { kind, name: name.to_owned(), names_others: kind == ReferenceKind::Storage }
 }
 
-fn is_released(state: &ClusterState, number: u32) -> bool {
-    decide(state).effect == Some(Effect::ReleaseHosts(vec![host(number)]))
+fn is_released(state: &ManagedCluster, number: u32) -> bool {
+    state.decide().effect == Some(Effect::ReleaseHosts(vec![host(number)]))
 }
 
 /// The record that a plan gives to the members, if it also archives that node's files.
@@ -72,7 +72,7 @@ fn a_node_that_is_deleted_while_off_is_forgotten() {
     let world = deleted_while_off();
     settles(&world);
     assert!(is_released(&state(&world), 4));
-    let just_started = ClusterState { awaits_heartbeats: true, ..state(&world) };
+    let just_started = ManagedCluster { awaits_heartbeats: true, ..state(&world) };
     assert!(!is_released(&just_started, 4));
 }
 
@@ -101,7 +101,7 @@ fn the_cleanup_of_a_deleted_node_is_dropped_when_the_node_is_powered_off() {
         let mut world = removed_manually();
         let open = Some(OpenChange { approved, ..open_change(&proven(&world)) });
         world.host(4).connected = false;
-        let decision = decide(&ClusterState { open, ..state(&world) });
+        let decision = ManagedCluster { open, ..state(&world) }.decide();
         assert!(is_dropped(&decision), "{}", decision.status);
     }
 }
@@ -206,7 +206,7 @@ fn a_dissolution_forgets_a_removed_dead_node_whose_declaration_has_expired() {
     let mut deleted = state(&world);
     let deletion = &mut deleted.cluster.as_mut().unwrap().deletion;
     (deletion.is_requested, deletion.dissolves, deletion.has_finalizer) = (true, true, true);
-    assert!(is_released(&deleted, 2), "{:?}", decide(&deleted).effect);
+    assert!(is_released(&deleted, 2), "{:?}", deleted.decide().effect);
 }
 
 #[test]

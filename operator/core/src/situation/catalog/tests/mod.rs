@@ -12,9 +12,9 @@ use crate::change::{Plan, Proposed};
 use crate::guard::guard;
 use crate::plan::tests::guest_import::importing;
 use crate::plan::tests::world::{World, host};
-use crate::plan::{Blocker, Planned, State, plan_with};
+use crate::plan::{Blocker, Planned, State, propose};
 use crate::pve::guest_import::storage::storages;
-use crate::situation::host_setup::HostSetup;
+use crate::situation::Situation;
 
 const VM: &str = "nodes/n3/qemu-server/100.conf";
 const CONTAINER: &str = "nodes/n3/lxc/101.conf";
@@ -63,14 +63,7 @@ impl Join {
     }
 
     fn planned(&self) -> Planned {
-        plan_with(
-            &self.world.desired,
-            &self.world.observed,
-            &self.catalogs,
-            &HostSetup::default(),
-            None,
-        )
-        .planned
+        propose(Situation { catalogs: &self.catalogs, ..self.world.situation() }).planned
     }
 
     #[track_caller]

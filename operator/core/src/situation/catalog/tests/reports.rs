@@ -1,11 +1,10 @@
 //! What the plan of a join says, and what it does without a catalog.
 
 use super::*;
-use crate::plan::forecast_with_catalogs;
+use crate::plan::later_changes;
 use crate::plan::tests::advice::case::open_change;
 use crate::plan::tests::formation::new_hosts;
-use crate::rollout::{ClusterState, Effect, PlanCache, decide};
-use crate::situation::host_setup::HostSetup;
+use crate::rollout::{Effect, ManagedCluster};
 
 const USERS: (&str, &str) = ("user.cfg", "user:root@pam:1:0::::::\nuser:ann@pve:1:0::::::\n");
 const NAS: (&str, &str) = (STORAGES, "nfs: nas\n\tserver 10.0.0.9\n");
@@ -55,12 +54,8 @@ fn a_new_cluster_and_its_later_joins_list_their_losses() {
     }
     assert_has(&join.summaries(), "with the database of n1; n3 loses its users (ann@pve)");
     join.world.host(1).fitness.features.clear();
-    let World { desired, observed, .. } = &join.world;
-    let later = forecast_with_catalogs(
-        desired,
-        observed,
-        &join.catalogs,
-        &HostSetup::default(),
+    let later = later_changes(
+        Situation { catalogs: &join.catalogs, ..join.world.situation() },
         &join.plan().stages,
     );
     let mut stages = later.changes[1].stages.iter();
@@ -134,10 +129,10 @@ fn many_conflicts_leave_room_for_the_next_step() {
 fn an_approval_does_not_cover_a_loss_that_appears_later() {
     let plan = Join::of(&[], &[]).plan();
     let effect = |join: Join| {
-        let mut state = ClusterState::for_preview(join.world.desired, join.world.observed);
-        state.plan = PlanCache::new(join.catalogs);
+        let mut state = ManagedCluster::for_preview(join.world.situation());
+        state.catalogs = join.catalogs;
         state.open = Some(open_change(&plan));
-        decide(&state).effect
+        state.decide().effect
     };
     assert_eq!(effect(Join::of(&[], &[])), Some(Effect::Release(1)));
     assert!(matches!(effect(Join::of(&[USERS], &[])), Some(Effect::Finish(_))));

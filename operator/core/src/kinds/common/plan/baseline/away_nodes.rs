@@ -12,6 +12,7 @@ use super::state::{Baseline, MemberState};
 use crate::conf::TotemOptions;
 use crate::ids::NodeId;
 use crate::reason::obstacle::{Blocker, Obstacle};
+use crate::situation::Situation;
 use crate::situation::desired::{DesiredCluster, DesiredNode};
 use crate::situation::observed::{HostView, ObservedCluster};
 
@@ -24,15 +25,15 @@ pub fn is_absent(node: &DesiredNode, observed: &ObservedCluster) -> bool {
 /// it cannot be away.
 pub fn member<'a>(
     node: &'a DesiredNode,
-    observed: &'a ObservedCluster,
+    situation: Situation<'a>,
 ) -> Result<(Member<'a>, MemberState), Obstacle> {
-    let why = match present(node, observed) {
+    let why = match present(node, situation) {
         Ok(member) => return Ok((member, MemberState::Running)),
         Err(why) => why,
     };
     let is_disconnected = why.blocker == Blocker::HostNotConnected;
-    let view =
-        view(node, observed).filter(|view| is_away_and_disconnected(view) && !view.is_empty());
+    let view = view(node, situation.observed)
+        .filter(|view| is_away_and_disconnected(view) && !view.is_empty());
     view.filter(|_| is_disconnected)
         .map(|view| (Member { node, view }, MemberState::Away))
         .ok_or(why)

@@ -15,11 +15,12 @@ use crate::conf::host_drift::HostDrift;
 use crate::ids::{Digest, HostName, NodeId, NodeName};
 use crate::kinds::common::plan::managed_keys::is_managed;
 use crate::reason::obstacle::{Blocker, Obstacle};
+use crate::situation::Situation;
 use crate::situation::desired::{DesiredCluster, DesiredNode};
 use crate::situation::freshness::Freshness;
 use crate::situation::observed::{HostView, ObservedCluster};
 use crate::situation::qdevice::WitnessView;
-use crate::situation::removed_nodes::{awaits_cleanup, has_left, leaving};
+use crate::situation::removed_nodes::{awaits_cleanup, has_left};
 
 /// The state to plan from.
 #[derive(Debug)]
@@ -32,16 +33,16 @@ pub enum StartingState<'a> {
 
 /// Determines the starting state, including leaving nodes. Fails if the reports are inconsistent.
 pub fn establish<'a>(
-    desired: &'a DesiredCluster,
+    situation: Situation<'a>,
     leaving: &'a [DesiredNode],
-    observed: &'a ObservedCluster,
 ) -> Result<StartingState<'a>, Obstacle> {
+    let Situation { desired, observed, .. } = situation;
     let known = known(desired, leaving, observed);
     // A dissolution does not wait for dead hosts, whose last reports still show the cluster.
     let is_ignored = |view: &HostView| desired.dissolves && view.declared_dead().is_some();
     if known.iter().all(|member| member.view.is_empty() || is_ignored(member.view)) {
         // An unreachable host may already run the cluster, and a second one must not be created.
-        let connected = desired.nodes.iter().map(|node| present(node, observed));
+        let connected = desired.nodes.iter().map(|node| present(node, situation));
         return Ok(StartingState::Empty(connected.collect::<Result<_, _>>()?));
     }
     let mut configs = KnownConfigs::read(&known);
@@ -59,9 +60,9 @@ pub fn establish<'a>(
     }
     refuse_unlisted(desired.nodes.iter().chain(leaving), &config)?;
     membership::check_split_brain(&config, &known)?;
-    let mut nodes = staying(desired, observed, &config)?;
-    nodes.extend(leavers(leaving, observed, &config)?);
-    let mut gone = gone(desired, leaving, observed, &config);
+    let mut nodes = staying(situation, &config)?;
+    nodes.extend(leavers(leaving, situation, &config)?);
+    let mut gone = gone(situation, leaving, &config);
     gone.retain(|member| configs.foreign_or_invalid(&desired.name, member).is_none());
     let mut baseline = Baseline { conf, document, config, nodes, gone, drifted: BTreeMap::new() };
     refuse_living(&baseline, observed.witness.as_ref())?;
@@ -104,8 +105,9 @@ fn counts(desired: &DesiredCluster, config: &Config, Member { node, view }: &Mem
 
 /// Returns warnings about removed hosts that the operator ignores because their corosync.conf is
 /// invalid or belongs to another cluster.
-pub fn remarks(desired: &DesiredCluster, observed: &ObservedCluster) -> Vec<String> {
-    let leaving = leaving(desired, observed);
+pub fn remarks(situation: Situation<'_>) -> Vec<String> {
+    let Situation { desired, observed, .. } = situation;
+    let leaving = situation.leaving();
     if leaving.is_empty() {
         return Vec::new();
     }
@@ -149,15 +151,14 @@ fn refuse_unlisted<'a>(
 
 /// Returns the desired nodes that are in the nodelist.
 fn staying<'a>(
-    desired: &'a DesiredCluster,
-    observed: &'a ObservedCluster,
+    situation: Situation<'a>,
     config: &Config,
 ) -> Result<BTreeMap<NodeId, (Member<'a>, MemberState)>, Obstacle> {
     let mut members = BTreeMap::new();
     let listed: BTreeMap<_, _> = config.nodes.iter().map(|listed| (&listed.name, listed)).collect();
-    for node in &desired.nodes {
+    for node in &situation.desired.nodes {
         let Some(listed) = listed.get(&node.name) else { continue };
-        members.insert(listed.id, away_nodes::member(node, observed)?);
+        members.insert(listed.id, away_nodes::member(node, situation)?);
         if let Some(wanted) = node.node_id.filter(|wanted| *wanted != listed.id) {
             let message = format!(
                 "{} has node ID {}, but the spec has {wanted}; changing it is not supported yet",
@@ -178,7 +179,7 @@ fn staying<'a>(
 /// because only its own agent can confirm that it has stopped.
 fn leavers<'a>(
     leaving: &'a [DesiredNode],
-    observed: &'a ObservedCluster,
+    situation: Situation<'a>,
     config: &Config,
 ) -> Result<BTreeMap<NodeId, (Member<'a>, MemberState)>, Obstacle> {
     let listed = leaving.iter().filter_map(|node| {
@@ -186,10 +187,10 @@ fn leavers<'a>(
         Some((listed.id, node))
     });
     let member = |node: &'a DesiredNode| {
-        let connected = present(node, observed);
+        let connected = present(node, situation);
         let is_disconnected =
             matches!(&connected, Err(why) if why.blocker == Blocker::HostNotConnected);
-        match view(node, observed).filter(|_| is_disconnected) {
+        match view(node, situation.observed).filter(|_| is_disconnected) {
             Some(view) if view.declared_dead().is_some() => Ok(Member { node, view }),
             Some(_) => {
                 let message = format!(
@@ -243,16 +244,16 @@ fn refuse_living(baseline: &Baseline<'_>, witness: Option<&WitnessView>) -> Resu
 /// leaving, or were added to the spec again. A host that cannot act now is skipped, because its vote
 /// no longer counts. So is one that was powered off and whose heartbeat has not expired yet.
 fn gone<'a>(
-    desired: &'a DesiredCluster,
+    situation: Situation<'a>,
     leaving: &'a [DesiredNode],
-    observed: &'a ObservedCluster,
     config: &Config,
 ) -> Vec<Member<'a>> {
+    let Situation { desired, observed, .. } = situation;
     let listed: BTreeSet<_> = config.nodes.iter().map(|listed| &listed.name).collect();
     let off = |node: &&DesiredNode| !listed.contains(&node.name);
     let back = desired.nodes.iter().filter(off).filter(|node| has_left(node, observed));
     let off = leaving.iter().filter(off).chain(back);
-    let here = off.filter_map(|node| present(node, observed).ok());
+    let here = off.filter_map(|node| present(node, situation).ok());
     let is_unfinished = |Member { view, .. }: &Member<'_>| {
         observed.freshness(view) == Freshness::Current
             && (!view.is_empty() || awaits_cleanup(view, observed))

@@ -2,6 +2,7 @@
 
 use crate::ids::HostName;
 use crate::reason::obstacle::{Blocker, Obstacle};
+use crate::situation::Situation;
 use crate::situation::desired::DesiredNode;
 use crate::situation::observed::{Claim, HostView, ObservedCluster};
 
@@ -20,10 +21,10 @@ pub fn view<'a>(node: &DesiredNode, observed: &'a ObservedCluster) -> Option<&'a
 /// Returns a node with its report, if its host exists, is connected and matches the spec.
 pub fn present<'a>(
     node: &'a DesiredNode,
-    observed: &'a ObservedCluster,
+    situation: Situation<'a>,
 ) -> Result<Member<'a>, Obstacle> {
     let host = &node.host;
-    let Some(view) = view(node, observed) else {
+    let Some(view) = view(node, situation.observed) else {
         return Obstacle::stop(
             Blocker::HostMissing,
             format!("there is no PveHost {host}, which the spec names for node {}", node.name),
@@ -46,7 +47,7 @@ pub fn present<'a>(
             format!("the agent on {host} is not connected"),
         );
     }
-    if view.hostname != node.name.as_str() {
+    if !situation.has_node_name(host, &node.name) {
         let message = format!(
             "{host} has the host name `{}`, but the spec names this node `{}`; restore the name \
              of a renamed member, or correct the spec",

@@ -1,0 +1,59 @@
+//! The planner and the guards as they were called before there was a [`Situation`].
+
+use crate::change::{Plan, Proposed, Proven, Stage};
+use crate::guard::{Refusal, prove};
+use crate::plan::{Forecast, Planned, later_changes, propose, repair_summary};
+use crate::situation::Situation;
+use crate::situation::catalog::Catalogs;
+use crate::situation::desired::DesiredCluster;
+use crate::situation::host_setup::HostSetup;
+use crate::situation::observed::ObservedCluster;
+
+/// [`propose`] for only a spec and the hosts' reports.
+#[must_use]
+pub fn plan(desired: &DesiredCluster, observed: &ObservedCluster) -> Planned {
+    propose(Situation::new(desired, observed)).planned
+}
+
+/// [`prove`] for only a spec and the hosts' reports.
+pub fn guard(
+    plan: Plan<Proposed>,
+    desired: &DesiredCluster,
+    observed: &ObservedCluster,
+) -> Result<Plan<Proven>, Refusal> {
+    prove(plan, Situation::new(desired, observed))
+}
+
+/// [`later_changes`] for only a spec and the hosts' reports.
+#[must_use]
+pub fn forecast(
+    desired: &DesiredCluster,
+    observed: &ObservedCluster,
+    stages: &[Stage],
+) -> Forecast {
+    later_changes(Situation::new(desired, observed), stages)
+}
+
+/// Predicts the changes that follow these stages. The catalogs show what a joining host would lose.
+#[deprecated(note = "use `later_changes`")]
+#[must_use]
+pub fn forecast_with_catalogs(
+    desired: &DesiredCluster,
+    observed: &ObservedCluster,
+    catalogs: &Catalogs,
+    setup: &HostSetup,
+    stages: &[Stage],
+) -> Forecast {
+    later_changes(Situation { catalogs, setup, ..Situation::new(desired, observed) }, stages)
+}
+
+#[deprecated(note = "use `repair_summary`")]
+#[doc(hidden)]
+#[must_use]
+pub fn next_repair(
+    desired: &DesiredCluster,
+    observed: &ObservedCluster,
+    setup: &HostSetup,
+) -> Option<String> {
+    repair_summary(Situation { setup, ..Situation::new(desired, observed) })
+}
