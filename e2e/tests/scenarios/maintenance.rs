@@ -92,7 +92,7 @@ fn ceph_a_change_and_a_dead_node_each_keep_a_node_up() -> Result<()> {
     });
     ensure!(both.iter().flatten().filter(|it| it.success()).count() == 1, "{both:?}");
     let held = run("link prefer 0 --yes --force-conflicts --timeout 20s")?;
-    ensure!(held.code == 1 && held.stdout.contains("no change starts until"), "{held:?}");
+    ensure!(held.code == 1 && held.stdout.contains("no change starts during"), "{held:?}");
     ensure!(run("maintenance end")?.success());
     crate::support::wait_reason(&lab, "Reconciling", "WaitingForApproval")?;
     refused(&lab, "begin n1", "has not ended")?;

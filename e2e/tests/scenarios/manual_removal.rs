@@ -83,7 +83,7 @@ fn the_cluster_cleans_up_after_a_manual_separation() -> Result<()> {
            rm -r /etc/pve/corosync.conf /etc/corosync/*
            systemctl stop local-mode
            systemctl start pve-cluster")?;
-    wait_stalled_with(&lab, "HostNotEmpty", &["n3 was made standalone manually"])?;
+    wait_stalled_with(&lab, "SeparatedManually", &["n3 was made standalone manually"])?;
 
     apply(&lab, &of(&["n1", "n2"]))?;
     wait_released(&lab)?;

@@ -83,12 +83,12 @@ pub fn refuse_what_is_missing(lab: &Lab) -> Result<()> {
 
     let mut transport = with_links(&json!([link0]));
     transport["spec"]["totem"] = json!({"transport": "Udpu"});
-    expect(lab, &transport, "OldTransport", "set cipher and hash in `crypto`")?;
+    expect(lab, &transport, "OldTransport", "set `spec.totem.crypto: {cipher: None, hash: None}`")?;
 
     let mut device = with_links(&json!([link0]));
     device["spec"]["quorum"] = json!({"device": {"type": "External", "address": "10.9.0.1",
         "algorithm": "LMS", "certificatesSecretRef": {"name": "qnetd"}}});
-    expect(lab, &device, "DeviceUnfit", "corosync-qdevice is not installed on n1, n2, n3")?;
+    expect(lab, &device, "QdeviceNotInstalled", "corosync-qdevice is not installed on n1, n2, n3")?;
     lab.install_qdevice_packages()?;
     expect(lab, &device, "SecretUnusable", "the Secret qnetd")?;
 

@@ -28,7 +28,8 @@ fn adopts_a_udpu_cluster_and_moves_it_to_knet() -> Result<()> {
 
     spec["spec"]["totem"]["tokenMillis"] = json!(4000);
     apply(&lab, &spec)?;
-    let message = wait_stalled_with(&lab, "OldTransport", &["set `totem.transport: Knet` first"])?;
+    let message =
+        wait_stalled_with(&lab, "OldTransport", &["set `spec.totem.transport: Knet` first"])?;
     println!("{message}");
 
     spec["spec"]["totem"]["transport"] = json!("Knet");

@@ -2,7 +2,8 @@
 
 use pvecm_core::guard::Refusal;
 use pvecm_core::health::Code;
-use pvecm_core::plan::{Blocker, Cause};
+use pvecm_core::plan::Blocker;
+use pvecm_core::reason::Cause;
 use pvecm_core::reason::Page;
 use pvecm_crds::condition::reason;
 

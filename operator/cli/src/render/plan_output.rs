@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use pvecm_core::change::{Action, Parent, Risk, Stage};
 use pvecm_core::ids::{Digest, Fingerprint, HostName};
 use pvecm_core::pve::datacenter::{DatacenterWrite, Traffic, Transfer};
-use pvecm_core::reason::Reason;
+use pvecm_core::reason::{Cure, Reason};
 use pvecm_core::rollout::approval::{Interruption, Need};
 use pvecm_core::situation::observed::ObservedCluster;
 use serde::Serialize;
@@ -28,6 +28,9 @@ pub struct PlanOutput {
     /// Whether no change can start: the planner is blocked, a safety check refuses the plan, or the
     /// spec is invalid.
     pub stopped: bool,
+    /// The edits and commands that `sentence` names.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub cures: Vec<Cure>,
     /// The next change.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub plan: Option<PlanView>,
@@ -152,6 +155,7 @@ impl PlanOutput {
             reason: reason.to_string(),
             sentence: message,
             stopped: true,
+            cures: Vec::new(),
             plan: None,
             outlook: None,
             waiting_for: Vec::new(),

@@ -55,7 +55,7 @@ pub fn of_spec(situation: Situation<'_>, maintained: Option<&str>) -> PlanOutput
     state.maintained = maintained.map(str::to_owned);
     let step = state.decide();
     let reason = step.reason().reason.to_owned();
-    let NextStep { status, pending, effect, .. } = step;
+    let NextStep { status, obstacle, pending, effect, .. } = step;
     let secret = external(desired).map(|(secret, address)| {
         format!("whether the Secret {secret} has the certificates for the QNetd at {address}")
     });
@@ -64,6 +64,7 @@ pub fn of_spec(situation: Situation<'_>, maintained: Option<&str>) -> PlanOutput
         reason,
         sentence: status.to_string(),
         stopped: status.is_blocked(),
+        cures: obstacle.map(|obstacle| obstacle.cures).unwrap_or_default(),
         plan: None,
         outlook: None,
         waiting_for: pending,
@@ -145,6 +146,7 @@ fn of_change(change: &OpenChange, approve_with: String, situation: Situation<'_>
             several => format!("{}, in {several} stages", change.summary),
         },
         stopped: false,
+        cures: Vec::new(),
         plan: Some(PlanView { approve_with: waits.map(|_| approve_with), ..plan }),
         outlook: outlook.filter(|_| !is_outdated),
         waiting_for: remarks.map(str::to_owned).chain(names).collect(),

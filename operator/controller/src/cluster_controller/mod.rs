@@ -18,7 +18,7 @@ use std::time::Duration;
 use futures::FutureExt;
 use futures::future::OptionFuture;
 use pvecm_core::ids::HostName;
-use pvecm_core::plan::Blocker;
+use pvecm_core::reason::{Cause, Obstacle};
 use pvecm_core::rollout::{NextStep, StallReason, Status, WaitReason};
 use tracing::field::Empty;
 use tracing::{Instrument as _, Span};
@@ -134,10 +134,7 @@ fn next_step(seen: &Observation, context: &Context) -> NextStep {
          clock was set back",
         restored.join(", ")
     );
-    let status = Status::Waiting(WaitReason::Blocked(Blocker::HostNotConnected, message));
-    let mut waiting = NextStep::from(status);
-    waiting.requeue = Some(RESTORED_RESYNC);
-    waiting
+    NextStep::postponed(Obstacle::new(Cause::StatusFromBackup, message), RESTORED_RESYNC)
 }
 
 /// Adds the open change and its stage to the log span.

@@ -46,6 +46,11 @@ pub enum StageKind<'a> {
 }
 
 impl Stage {
+    /// Whether it reconnects nodes whose databases may have diverged.
+    pub(crate) fn merges_partitions(&self) -> bool {
+        [Kind::Reunite, Kind::Rescue, Kind::Rejoin].contains(&self.change_kind())
+    }
+
     /// The typed view of this stage.
     #[must_use]
     pub fn kind(&self) -> StageKind<'_> {

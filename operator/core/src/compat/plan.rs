@@ -21,7 +21,7 @@ pub fn guard(
     desired: &DesiredCluster,
     observed: &ObservedCluster,
 ) -> Result<Plan<Proven>, Refusal> {
-    prove(plan, Situation::new(desired, observed))
+    prove(plan, Situation::new(desired, observed)).map_err(|veto| veto.refusal)
 }
 
 /// [`later_changes`] for only a spec and the hosts' reports.

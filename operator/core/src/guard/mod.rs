@@ -2,7 +2,7 @@
 //!
 //! [`prove`] is the only way to turn a [`Plan`]`<`[`Proposed`]`>` into a [`Plan`]`<`[`Proven`]`>`.
 //! The guards use only the plan and the [`Situation`]. Each guard's comment names the
-//! outage that it prevents, and a [`Refusal`] reports which one failed. Guards never repair a plan.
+//! outage that it prevents, and a [`Veto`] reports which one failed. Guards never repair a plan.
 //! They refuse it as a whole.
 //!
 //! Each kind of change has its guards in `kinds`, and the others are in `kinds::common::guard`.
@@ -16,15 +16,16 @@ pub use crate::reason::refusal::Refusal;
 use crate::change::{Kind, Plan, Proposed, Proven, Stage};
 use crate::kinds::common::guard::input::GuardInput;
 use crate::kinds::common::guard::{
-    actions, away_nodes, config, hosts, lint, quorum_options, votes,
+    actions, away_nodes, config, hosts, lint, merges, quorum_options, votes,
 };
 use crate::kinds::definition::{ArmedHa, Guard, guards};
 use crate::kinds::ha;
 use crate::kinds::list::definition;
+use crate::reason::Veto;
 use crate::situation::Situation;
 
 /// Runs all guards on a plan. Returns the verified plan, or the first guard's refusal.
-pub fn prove(plan: Plan<Proposed>, situation: Situation<'_>) -> Result<Plan<Proven>, Refusal> {
+pub fn prove(plan: Plan<Proposed>, situation: Situation<'_>) -> Result<Plan<Proven>, Veto> {
     let target = situation.target();
     let situation = situation.with_spec(&target);
     let leaving = situation.leaving();
@@ -67,7 +68,8 @@ const fn common_before(kind: Kind) -> &'static [Guard] {
             config::check_versions_increase,
             check_rollback_configs,
             hosts::check_host_states,
-            hosts::check_node_names
+            hosts::check_node_names,
+            merges::check_no_guest_lost
         ],
         Kind::Recover => guards![away_nodes::check_away_nodes_not_needed],
         Kind::Qdevice => guards![
@@ -96,28 +98,4 @@ const fn common_before(kind: Kind) -> &'static [Guard] {
 fn check_rollback_configs(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let mut steps = case.steps.iter().filter(|step| !step.stage.is_local());
     steps.try_for_each(|step| (definition(step.stage.change_kind()).rollback.check)(case, step))
-}
-
-impl Refusal {
-    /// The prefix of every refusal message. It distinguishes a refused plan from a failure to plan
-    /// (blocker) with the same reason name.
-    pub const BEGINS: &str = "the plan is refused: ";
-
-    /// Returns the message, including the prefix.
-    #[must_use]
-    pub fn sentence(&self) -> String {
-        format!("{}{self}", Self::BEGINS)
-    }
-
-    /// Whether the cause may be temporary, so that waiting can be enough.
-    #[must_use]
-    pub const fn may_pass(&self) -> bool {
-        matches!(
-            self,
-            Self::ViewNotSound { .. }
-                | Self::NoVerifiedLink { .. }
-                | Self::HaActive { .. }
-                | Self::HaCannotDisarm { .. }
-        )
-    }
 }

@@ -7,10 +7,12 @@
 use super::next::{Next, decide};
 use super::pending::Motive;
 use super::projection::Projection;
+use super::report::Report;
 use crate::change::{Action, Plan, Proposed, Stage};
 use crate::guard::prove;
 use crate::kinds::join::review::JoinReview;
-use crate::reason::obstacle::{Blocker, Class, Obstacle, Report};
+use crate::reason::Obstacle;
+use crate::reason::blocker::{Blocker, Class};
 use crate::situation::Situation;
 
 /// Bounds the loop. A cluster has at most 64 nodes, and each takes one change to leave or to join.
@@ -30,7 +32,7 @@ pub struct Forecast {
 pub fn later_changes(situation: Situation<'_>, stages: &[Stage]) -> Forecast {
     let mut changes = Vec::new();
     let end = follow(situation, stages, &mut changes);
-    Forecast { changes, blocked: end.err().map(Report::from) }
+    Forecast { changes, blocked: end.as_ref().err().map(Report::from) }
 }
 
 fn follow(
@@ -48,14 +50,16 @@ fn follow(
             break;
         }
         JoinReview(present).review(&mut next.plan, projected.observed)?;
-        let refusal = prove(next.plan.clone(), projected).err();
-        if let Some(refusal) = refusal.filter(|refusal| !refusal.may_pass()) {
+        let veto = prove(next.plan.clone(), projected).err();
+        if let Some(veto) = veto.filter(|veto| !veto.refusal.may_pass()) {
             let message = format!(
-                "the spec also needs the change \"{}\", which the guard {} refuses: {refusal}",
+                "the spec also needs the change \"{}\", which the guard {} refuses: {}",
                 next.plan.summary,
-                refusal.reason()
+                veto.cause.reason(),
+                veto.refusal
             );
-            return Obstacle::stop(Blocker::LaterChangeRefused, message);
+            let cures = Obstacle::from(&veto).cures;
+            return Err(Obstacle::new(Blocker::LaterChangeRefused, message).cured_by(cures));
         }
         projection.apply(&next.plan.stages);
         changes.push(next.plan);
@@ -77,13 +81,11 @@ pub(super) fn refuse_unreachable(
         Motive::Spec => removes_a_voter(&plan.stages),
     };
     match follow(present, &plan.stages, &mut Vec::new()) {
-        Err(obstacle) if must_wait || !is_temporary(obstacle.blocker) => {
-            let message = format!(
-                "{}; no change starts until the whole spec can be applied (the first would \
-                 be: {})",
-                obstacle.message, plan.summary
-            );
-            Err(obstacle.with_message(message))
+        Err(obstacle) if must_wait || !is_temporary(obstacle.cause.blocker()) => {
+            let first = &plan.summary;
+            Err(obstacle.and(&format!(
+                "no change starts until the whole spec can be applied (the first would be: {first})"
+            )))
         }
         Ok(()) | Err(_) => Ok(()),
     }

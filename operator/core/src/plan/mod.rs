@@ -27,17 +27,19 @@ mod next;
 mod pending;
 mod projection;
 mod propose;
+mod report;
 
 #[cfg(test)]
 pub(crate) mod tests;
 
 pub use crate::kinds::common::plan::managed_keys::{ManagedKeys, is_managed};
 pub use crate::kinds::common::plan::name_resolution::name_warnings;
-pub use crate::reason::obstacle::{Blocker, Cause, Class, Report, State};
+pub use crate::reason::blocker::{Blocker, Class};
 pub use crate::situation::symptoms::Symptoms;
 pub use differing_keys::wishes;
 pub use forecast::{Forecast, later_changes};
 pub use propose::{Planned, Proposal, propose, repair_summary};
+pub use report::{Report, State};
 
 #[allow(deprecated, reason = "keeps the paths of earlier releases")]
 #[doc(hidden)]

@@ -11,7 +11,8 @@ use crate::kinds::{
     address, authkey, detach, form, ha, join, pmxcfs, qdevice, recover, refresh, rejoin, remove,
     rename, rescue, restore, reunite, trust,
 };
-use crate::reason::obstacle::{Blocker, Cause, Obstacle};
+use crate::reason::blocker::Blocker;
+use crate::reason::{Cause, Field, Obstacle};
 use crate::situation::Situation;
 use crate::situation::desired::{DesiredCluster, Drift};
 use crate::situation::observed::ObservedCluster;
@@ -120,7 +121,7 @@ fn from_baseline(situation: Situation<'_>) -> Result<Option<Next>, Obstacle> {
                 let message = format!(
                     "{host} can only be renamed once the cluster exists; create that without {host} first"
                 );
-                return Err(Obstacle::caused_by(Cause::RenameNeedsCluster, message));
+                return Obstacle::stop(Cause::RenameNeedsCluster, message);
             }
             let (plan, later) = form::plan::plan(desired, observed, &nodes)?;
             Some(Next::new(plan, Motive::Spec, later))
@@ -230,14 +231,8 @@ fn change(context: PlanContext<'_>) -> Result<Option<Next>, Obstacle> {
 /// Refuses a plan that involves a paused host. Its stage would time out and be rolled back.
 fn refuse_paused(observed: &ObservedCluster, plan: &Plan<Proposed>) -> Result<(), Obstacle> {
     let mut paused = observed.hosts.iter().filter(|(_, view)| view.paused);
-    match paused.find(|(host, _)| plan.concerns(host)) {
-        Some((host, _)) => Obstacle::stop(
-            Blocker::HostPaused,
-            format!(
-                "{host} is paused and cannot take part in the change; set `spec.paused` of its \
-                 PveHost to false"
-            ),
-        ),
-        None => Ok(()),
-    }
+    let Some((host, _)) = paused.find(|(host, _)| plan.concerns(host)) else { return Ok(()) };
+    let cure = Field::of_host(host, "paused").set(false);
+    let message = format!("{host} is paused and cannot take part in the change; {cure}");
+    Err(Obstacle::new(Blocker::HostPaused, message).cured_by([cure]))
 }

@@ -14,7 +14,8 @@ use crate::kinds::reload::{links, logging, obsolete_keys, totem, votes};
 use crate::kinds::restart::{full_restart, rolling_restart};
 use crate::kinds::{authkey, datacenter, join, qdevice, remove};
 use crate::pve::datacenter::Traffic;
-use crate::reason::obstacle::Obstacle;
+use crate::reason::blocker::Blocker;
+use crate::reason::{Field, Obstacle};
 use crate::situation::Situation;
 use crate::situation::desired::DesiredNode;
 
@@ -116,9 +117,8 @@ pub(super) fn transport_first<'a>(
     };
     if let Some(at) = pending.iter().position(moves) {
         if let Some(why) = transport::absent(baseline) {
-            return transport::refuse(format!(
-                "{why}; fix that by hand before the transport can change"
-            ));
+            let message = format!("{why}; fix that by hand before the transport can change");
+            return Obstacle::stop(Blocker::OldTransport, message);
         }
         pending[..=at].rotate_right(1);
         return Ok(pending);
@@ -131,12 +131,18 @@ pub(super) fn transport_first<'a>(
         .or_else(|| transport::absent(baseline));
     let differs = baseline.members().find_map(|(_, member)| transport::differs(baseline, member));
     match (differs, waits) {
-        (Some(why), _) => transport::refuse(why),
-        (None, Some(waits)) => transport::refuse(format!(
-            "the cluster uses {}, where only the transport can be changed; set `totem.transport: \
-             Knet` first (pending: {waits})",
-            baseline.config.transport()
-        )),
+        (Some(why), _) => {
+            transport::refuse(Field::of_cluster("totem.transport").choose(), |cure| {
+                format!("{why}; {cure} to the right one")
+            })
+        }
+        (None, Some(waits)) => transport::refuse(transport::use_knet(), |cure| {
+            format!(
+                "the cluster uses {}, where only the transport can be changed; {cure} first \
+             (pending: {waits})",
+                baseline.config.transport()
+            )
+        }),
         (None, None) => Ok(pending),
     }
 }

@@ -2,6 +2,7 @@
 
 use super::next::{Next, decide, decide_with_repairs};
 use super::pending::Motive;
+use super::report::{Report, State};
 use super::{forecast, merge_review};
 use crate::change::{Plan, Proposed};
 use crate::kinds::common::plan::baseline::{away_nodes, host_list};
@@ -11,7 +12,7 @@ use crate::kinds::join::guest_import;
 use crate::kinds::join::review::JoinReview;
 use crate::kinds::reload::links::shared_nic;
 use crate::kinds::{datacenter, qdevice};
-use crate::reason::obstacle::{Cause, Obstacle, Report, State};
+use crate::reason::Obstacle;
 use crate::situation::Situation;
 use crate::situation::desired::DesiredCluster;
 use crate::situation::observed::ObservedCluster;
@@ -32,7 +33,7 @@ pub struct Proposal {
     /// The next change and the report on it.
     pub planned: Planned,
     /// Why there is no change. Only set with [`State::Blocked`].
-    pub cause: Option<Cause>,
+    pub obstacle: Option<Obstacle>,
 }
 
 /// Plans the next change of a cluster.
@@ -41,10 +42,10 @@ pub fn propose(situation: Situation<'_>) -> Proposal {
     let target = situation.target();
     let next = next(situation.with_spec(&target));
     let next = next.and_then(|next| reachable(next, situation, &target));
-    let cause = next.as_ref().err().and_then(|obstacle| obstacle.cause);
+    let obstacle = next.as_ref().err().cloned();
     let mut planned = report_next(next, &target, situation.observed);
     add_remarks(&mut planned, situation.with_spec(&target));
-    Proposal { planned, cause }
+    Proposal { planned, obstacle }
 }
 
 fn add_remarks(Planned { report, plan }: &mut Planned, situation: Situation<'_>) {
@@ -75,7 +76,7 @@ fn next(situation: Situation<'_>) -> Result<Option<Next>, Obstacle> {
     let Some(symptoms) = situation.symptoms else { return decide(situation) };
     let next = decide_with_repairs(situation, symptoms)?;
     if let Some(next) = &next {
-        merge_review::review(&next.plan, situation.observed, symptoms, situation.catalogs)?;
+        merge_review::review(&next.plan, situation)?;
     }
     Ok(next)
 }
@@ -86,7 +87,7 @@ fn report_next(
     observed: &ObservedCluster,
 ) -> Planned {
     match next {
-        Err(obstacle) => Planned { report: obstacle.into(), plan: None },
+        Err(obstacle) => Planned { report: (&obstacle).into(), plan: None },
         Ok(None) => {
             let name = &desired.name;
             let present =

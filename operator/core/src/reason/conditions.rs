@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use super::obstacle::Blocker;
+use super::blocker::Blocker;
 use super::page::Page;
 use super::refusal::Refusal;
 

@@ -1,22 +1,30 @@
 //! Every condition reason of the API as one enum, with its help text: the meaning, the outage that
 //! the operator prevents by stopping, and the next step.
 //!
+//! An [`Obstacle`] is what stops a change: a [`Cause`], a message and its [`Cure`]s.
+//!
 //! A reason without a help text does not compile. A help text is general. The condition's message
 //! names the specific host or link.
 
-mod blockers;
-mod causes;
+pub(crate) mod blocker;
+mod cause;
 pub(crate) mod code;
 mod conditions;
-mod guards;
-pub(crate) mod obstacle;
+mod cure;
+mod groups;
+mod help;
+mod obstacle;
 mod page;
 pub(crate) mod refusal;
-mod symptoms;
+mod veto;
 
+pub use cause::Cause;
 pub use conditions::{GuardReason, Reason};
+pub use cure::{Cure, Field};
+pub use groups::{is_hold, is_progress, repeats_a_problem};
+pub use obstacle::Obstacle;
 pub use page::Page;
-pub use symptoms::repeats_a_problem;
+pub use veto::Veto;
 
 #[cfg(test)]
 mod tests;

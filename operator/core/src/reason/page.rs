@@ -2,7 +2,8 @@
 
 use serde::Serialize;
 
-use super::obstacle::{Blocker, Cause};
+use super::blocker::Blocker;
+use super::cause::Cause;
 use super::refusal::Refusal;
 
 /// The help text for one reason.
@@ -39,9 +40,9 @@ fn is_refusal(message: &str) -> bool {
 }
 
 /// Defines a help text for each variant of an enum. The list and an exhaustive match come from the
-/// same table, so no variant can be missed.
+/// same table, so no variant can be missed. A variant after the type wraps another reason.
 macro_rules! pages {
-    ($of:ty: $($variant:ident {
+    ($of:ty $(, $wrapper:ident)?: $($variant:ident {
         means: $means:literal, prevents: $prevents:literal, act: $act:literal
     })+) => {
         impl $of {
@@ -57,6 +58,7 @@ macro_rules! pages {
             #[must_use]
             pub const fn page(&self) -> &'static $crate::reason::Page {
                 match self {
+                    $(Self::$wrapper(inner) => inner.page(),)?
                     $(Self::$variant { .. } => &$crate::reason::Page {
                         reason: stringify!($variant),
                         means: $means,

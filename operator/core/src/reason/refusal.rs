@@ -310,8 +310,8 @@ pub enum Refusal {
     },
     /// A host that becomes standalone would share a storage without permission.
     #[error(
-        "stage {stage} makes {host} standalone, but it shares the storage {storage}, which is not \
-         in `spec.sharedStorages` of its PveHost"
+        "stage {stage} makes {host} standalone, but it shares the storage {storage}; if both sides \
+         may use it, add {storage} to `spec.sharedStorages` of PveHost {host}"
     )]
     StorageShared {
         /// The stage.
@@ -416,7 +416,7 @@ pub enum Refusal {
     /// A host would be reset if the change cost it quorum for a minute.
     #[error(
         "high availability may reset {host} while corosync stops there: set \
-         `rollout.highAvailability: Disarm`; on Proxmox VE 8, {STOP_BY_HAND}"
+         `spec.rollout.highAvailability: Disarm`; on Proxmox VE 8, {STOP_BY_HAND}"
     )]
     HaActive {
         /// A host whose watchdog runs.
@@ -433,8 +433,8 @@ pub enum Refusal {
     /// The failure of one node would get the others reset.
     #[error(
         "after stage {stage}, one failed node would stall the cluster for {stall_millis} ms, and \
-         the HA watchdog on {host} allows {MAX_STALL_MILLIS} ms: lower `totem.tokenMillis`, \
-         `totem.tokenCoefficientMillis` or `totem.consensusMillis`"
+         the HA watchdog on {host} allows {MAX_STALL_MILLIS} ms: set `spec.totem.tokenMillis` lower, or \
+         lower `totem.tokenCoefficientMillis` or `totem.consensusMillis`"
     )]
     TokenOutlastsWatchdog {
         /// The stage.
@@ -447,7 +447,7 @@ pub enum Refusal {
     /// The watchdog would expire before a failed reload is rolled back.
     #[error(
         "stage {stage} is rolled back only after {seconds} s, too late for the HA watchdog on \
-         {host}: set `rollout.confirmTimeoutSeconds` to {MAX_CONFIRM_TIMEOUT_SECS} or less"
+         {host}: set `spec.rollout.confirmTimeoutSeconds: {MAX_CONFIRM_TIMEOUT_SECS}` or less"
     )]
     RollbackOutlastsWatchdog {
         /// The stage.
@@ -598,5 +598,29 @@ fn family_advice(message: &str) -> &'static str {
         ", or first set `totem.ipVersion: IPv4-6` in the spec"
     } else {
         ""
+    }
+}
+
+impl Refusal {
+    /// The prefix of every refusal message. It distinguishes a refused plan from a failure to plan
+    /// (blocker) with the same reason name.
+    pub const BEGINS: &str = "the plan is refused: ";
+
+    /// Returns the message, including the prefix.
+    #[must_use]
+    pub fn sentence(&self) -> String {
+        format!("{}{self}", Self::BEGINS)
+    }
+
+    /// Whether the cause may be temporary, so that waiting can be enough.
+    #[must_use]
+    pub const fn may_pass(&self) -> bool {
+        matches!(
+            self,
+            Self::ViewNotSound { .. }
+                | Self::NoVerifiedLink { .. }
+                | Self::HaActive { .. }
+                | Self::HaCannotDisarm { .. }
+        )
     }
 }

@@ -1,6 +1,6 @@
 use super::*;
 use crate::guard::Refusal;
-use crate::plan::{Blocker, Cause};
+use crate::plan::Blocker;
 
 #[test]
 fn every_help_text_has_a_meaning_an_outage_and_a_next_step() {
@@ -52,9 +52,22 @@ fn every_blocker_and_guard_is_triggered_by_a_test() {
         include_str!("../plan/tests/qdevice.rs"),
     ]
     .concat();
-    let causes =
-        [include_str!("../plan/tests/host_edits.rs"), include_str!("../plan/tests/repairs.rs")]
-            .concat();
+    let causes = [
+        include_str!("../plan/tests/advice/joins.rs"),
+        include_str!("../plan/tests/advice/settings.rs"),
+        include_str!("../plan/tests/corosync_build.rs"),
+        include_str!("../plan/tests/holds.rs"),
+        include_str!("../plan/tests/host_edits.rs"),
+        include_str!("../plan/tests/qdevice.rs"),
+        include_str!("../plan/tests/repairs.rs"),
+    ]
+    .concat();
+    // The guards' cases name a cause in a string.
+    let vetoes = [
+        include_str!("../guard/tests/cases/host_edits.rs"),
+        include_str!("../guard/tests/cases/repairs.rs"),
+    ];
+    let causes = causes + &vetoes.concat().replace(", \"", ", Cause::");
     let tests = [
         ("Cause", Cause::PAGES, causes.as_str()),
         ("Blocker", Blocker::PAGES, blockers.as_str()),

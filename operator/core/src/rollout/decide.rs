@@ -20,8 +20,8 @@ use crate::change::{Plan, Risk, Stage, StageResult};
 use crate::guard::{Refusal, prove};
 use crate::kinds::remove::cleans_manual_removal;
 use crate::kinds::rescue::host::may_interrupt;
-use crate::plan::{Blocker, Cause, Class, Planned, Proposal, State};
-use crate::reason::Page;
+use crate::plan::{Blocker, Class, Planned, Proposal, State};
+use crate::reason::{Cause, Cure, Obstacle, Page, Veto};
 use crate::situation::Situation;
 use crate::situation::desired::HighAvailability;
 use crate::situation::observed::HostView;
@@ -35,8 +35,8 @@ const HISTORY_LIMIT: usize = 20;
 pub struct NextStep {
     /// The cluster's state.
     pub status: Status,
-    /// What stops the cluster, if [`Status::reason`] only stands for that.
-    pub cause: Option<Cause>,
+    /// What keeps the next change from starting. Its cause is more exact than [`Status::reason`].
+    pub obstacle: Option<Obstacle>,
     /// The planner's list of prerequisites, later changes and warnings.
     pub pending: Vec<String>,
     /// The write to perform now.
@@ -47,7 +47,7 @@ pub struct NextStep {
 
 impl From<Status> for NextStep {
     fn from(status: Status) -> Self {
-        Self { status, cause: None, pending: Vec::new(), effect: None, requeue: None }
+        Self { status, obstacle: None, pending: Vec::new(), effect: None, requeue: None }
     }
 }
 
@@ -61,10 +61,17 @@ impl NextStep {
     /// The reason for the conditions, with its help text.
     #[must_use]
     pub fn reason(&self) -> &'static Page {
-        match self.cause {
-            Some(cause) => cause.page(),
+        match &self.obstacle {
+            Some(obstacle) => obstacle.cause.page(),
             None => self.status.reason().page(),
         }
+    }
+
+    /// Waits until an obstacle has ended by itself, and looks again after a delay.
+    #[must_use]
+    pub fn postponed(obstacle: Obstacle, delay: Duration) -> Self {
+        let wait = WaitReason::Blocked(obstacle.cause.blocker(), obstacle.message.clone());
+        Self { obstacle: Some(obstacle), requeue: Some(delay), ..Status::Waiting(wait).into() }
     }
 
     fn with(self, effect: Effect) -> Self {
@@ -116,18 +123,20 @@ fn next_change(state: &ManagedCluster, cluster: &ClusterRecord) -> NextStep {
     }
     match prove(proposed.clone(), situation) {
         Ok(proven) => decision.with(Effect::Create(Box::new(proven))),
-        Err(refusal) => refused(refusal),
+        Err(veto) => refused(veto),
     }
 }
 
 /// No change starts while a node may go down.
 fn held(state: &ManagedCluster, summary: &str) -> Option<NextStep> {
     let (node, name) = (state.maintained.as_ref()?, &state.cluster.as_ref()?.name);
-    let end = format!("kubectl pvecm maintenance end --in {name} -n {}", state.namespace);
+    let end = Cure::plugin(format!("maintenance end --in {name} -n {}", state.namespace));
     let message = format!(
-        "no change starts until `{end}` ends the maintenance of {node}; next change: {summary}"
+        "no change starts during the maintenance of {node}; to end it, {end}; next change: {summary}"
     );
-    Some(Status::Paused(PauseReason::Plan(message)).into())
+    let status = Status::Paused(PauseReason::Plan(message.clone()));
+    let obstacle = Obstacle::new(Cause::NodeInMaintenance, message).cured_by([end]);
+    Some(NextStep { obstacle: Some(obstacle), ..status.into() })
 }
 
 /// Returns the write that has to come before a new change.
@@ -167,7 +176,11 @@ fn reported(state: &ManagedCluster, proposal: &Proposal) -> NextStep {
             }
         },
     };
-    NextStep { pending: report.waiting_for.clone(), cause: proposal.cause, ..status.into() }
+    NextStep {
+        pending: report.waiting_for.clone(),
+        obstacle: proposal.obstacle.clone(),
+        ..status.into()
+    }
 }
 
 /// Decides the next step of an open change.
@@ -350,10 +363,8 @@ fn begin(state: &ManagedCluster, change: &OpenChange) -> NextStep {
             }
             _reachable => release(change, 1),
         },
-        Err(refusal) if refusal.may_pass() && !has_alternative(state, situation) => {
-            refused(refusal)
-        }
-        Err(refusal) => finish(Ending::Superseded(SupersededBy::Refused(Box::new(refusal)))),
+        Err(veto) if veto.refusal.may_pass() && !has_alternative(state, situation) => refused(veto),
+        Err(veto) => finish(Ending::Superseded(SupersededBy::Refused(Box::new(veto.refusal)))),
     }
 }
 
@@ -380,8 +391,9 @@ fn progressing(progress: Progress, effect: Effect) -> NextStep {
     NextStep::from(Status::Progressing(progress)).with(effect)
 }
 
-fn refused(refusal: Refusal) -> NextStep {
-    stalled(StallReason::Refused(Box::new(refusal)))
+fn refused(veto: Veto) -> NextStep {
+    let obstacle = Some(Obstacle::from(&veto));
+    NextStep { obstacle, ..stalled(StallReason::Refused(Box::new(veto.refusal))) }
 }
 
 fn stalled(reason: StallReason) -> NextStep {

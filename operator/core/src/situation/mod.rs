@@ -11,6 +11,7 @@ pub(crate) mod host_health;
 pub mod host_setup;
 mod input;
 pub mod join_requirements;
+pub(crate) mod merge_losses;
 pub mod observed;
 pub(crate) mod problem;
 pub mod qdevice;

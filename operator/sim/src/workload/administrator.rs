@@ -236,7 +236,7 @@ impl World {
 
     fn waits_for_idle_ha(&self, desired: &DesiredSpec) -> bool {
         let summary = self.ready_summary();
-        !desired.options.disarm && summary.contains("set `rollout.highAvailability: Disarm`")
+        !desired.options.disarm && summary.contains("set `spec.rollout.highAvailability: Disarm`")
     }
 
     /// Approves a change that waits only because of its risk level, or a rescue link. Quorum

@@ -5,6 +5,7 @@ use std::time::Duration;
 use anyhow::Context as _;
 use kube::ResourceExt as _;
 use pvecm_core::change::Risk;
+use pvecm_core::reason::is_hold;
 use pvecm_crds::condition::{kind, reason};
 use pvecm_crds::{PveChange, PveCluster};
 use tokio::time::{Instant, sleep, timeout};
@@ -84,7 +85,7 @@ impl State {
             Self::Ready
         } else if is(kind::STALLED) {
             stuck("Stalled", STALL_GRACE)
-        } else if [reason::PAUSED, reason::DRIFT_REPORTED].contains(&ready.reason.as_str()) {
+        } else if is_hold(&ready.reason) {
             stuck("not Ready", Duration::ZERO)
         } else if !is(kind::RECONCILING) {
             stuck("not Ready", HEALTH_GRACE)

@@ -12,9 +12,6 @@ use crate::prompt;
 use crate::render::diff::unified;
 use crate::source::live::ClusterSnapshot;
 
-/// The operator names this field when it needs the choice.
-pub(super) const FIELD: &str = "spec.repairs.chosenConfig";
-
 /// Shows how the files differ. Returns a node that has the chosen one, and its digest.
 pub(super) fn choose(
     snapshot: &ClusterSnapshot,

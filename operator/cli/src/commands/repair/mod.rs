@@ -11,7 +11,9 @@ pub mod standalone;
 use std::time::Duration;
 
 use ipnet::IpNet;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::ResourceExt as _;
+use pvecm_core::reason::Cause;
 use pvecm_crds::change::Risk;
 use pvecm_crds::condition::kind;
 use pvecm_crds::{PveChange, PveCluster};
@@ -121,12 +123,11 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
     Ok(Verdict::refused("the timeout expired; run the command again"))
 }
 
-/// The message of a condition of the current spec that has this status.
-fn condition<'a>(cluster: &'a PveCluster, kind: &str, status: &str) -> Option<&'a str> {
+/// A condition of the current spec, if it has this status.
+fn condition<'a>(cluster: &'a PveCluster, kind: &str, status: &str) -> Option<&'a Condition> {
     let reported =
         cluster.reported().filter(|it| it.observed_generation == cluster.metadata.generation)?;
-    let found = reported.conditions.iter().find(|it| it.type_ == kind && it.status == status)?;
-    Some(&found.message)
+    reported.conditions.iter().find(|it| it.type_ == kind && it.status == status)
 }
 
 /// The plan of the open change, if that waits for approval.
@@ -177,8 +178,8 @@ impl Session<'_> {
             let question = format!("Follow the new addresses of link {} in {network}?", found.link);
             return self.edit(snapshot, &question, |spec| found.set_network(spec, network)).await;
         }
-        if condition(cluster, kind::STALLED, "True").is_some_and(|why| why.contains(choice::FIELD))
-        {
+        let stalled = condition(cluster, kind::STALLED, "True");
+        if stalled.is_some_and(|stalled| stalled.reason == Cause::ConfigChoiceNeeded.reason()) {
             let chosen =
                 choice::choose(snapshot, self.args.use_config_of.as_deref(), self.args.yes)?;
             let Some((node, digest)) = chosen else { return Ok(Some(Verdict::Findings)) };
@@ -303,7 +304,8 @@ impl Session<'_> {
             let failure =
                 failed.filter(|it| it.outcome() != Some(pvecm_crds::change::Outcome::Succeeded));
             let failure = failure.and_then(|it| it.status.as_ref()?.message.as_deref());
-            let cause = condition(cluster, kind::STALLED, "True").or(failure);
+            let stalled = condition(cluster, kind::STALLED, "True");
+            let cause = stalled.map(|stalled| stalled.message.as_str()).or(failure);
             text.facts(&Vec::from_iter(cause.map(|cause| ("Blocked", cause.to_owned()))));
         }
         output::show(&text)?;

@@ -2,7 +2,7 @@
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use pvecm_core::plan::Blocker;
-use pvecm_core::reason::repeats_a_problem;
+use pvecm_core::reason::{Cause, is_progress, repeats_a_problem};
 use pvecm_crds::PveCluster;
 use pvecm_crds::cluster::PveClusterStatus;
 use pvecm_crds::condition::{kind, reason};
@@ -109,6 +109,9 @@ impl Health {
             code if is_stalled => warning(format!("Stalled ({code})")),
             reason::WAITING_FOR_APPROVAL => warning("Waiting for approval".to_owned()),
             reason::PAUSED => warning("Paused".to_owned()),
+            code if code == Cause::NodeInMaintenance.reason() => {
+                warning("Paused for a maintenance".to_owned())
+            }
             code if is_progress(code) => Self::new(Level::Changing, "Change in progress"),
             code => warning(format!("Not ready ({code})")),
         }
@@ -121,11 +124,6 @@ impl Health {
         }
         Self::new(Level::Healthy, "Ready")
     }
-}
-
-/// Whether this reason of `Ready` is a normal step of a change.
-pub fn is_progress(code: &str) -> bool {
-    [reason::CHANGE_IN_PROGRESS, reason::WAITING_FOR_HOST, reason::KEYS_NOT_SHARED].contains(&code)
 }
 
 /// Whether a condition with this reason only repeats a listed problem. It says more if an edit of

@@ -1,6 +1,7 @@
 //! The text of `status`: the verdict, the problems, a summary, the nodes and the risks.
 
 use kube::ResourceExt as _;
+use pvecm_core::reason::is_progress;
 use pvecm_crds::PveCluster;
 use pvecm_crds::cluster::{Drifted, LinkFault, NodeStatus, PveClusterStatus, QuorumStatus};
 use pvecm_crds::condition::kind;
@@ -99,7 +100,7 @@ fn progress(cluster: &PveCluster, status: &PveClusterStatus) -> Vec<(&'static st
     if let Some(ready) =
         ready.filter(|ready| !health::is_symptom(cluster, kind::READY, &ready.reason))
     {
-        let is_running = health::is_progress(&ready.reason);
+        let is_running = is_progress(&ready.reason);
         facts.push((if is_running { "Now" } else { "Reason" }, ready.message.clone()));
         if !is_running {
             let namespace = cluster.namespace().unwrap_or_default();

@@ -1,13 +1,14 @@
 //! The problems of a cluster, its risks and their history.
 
 use maud::{Markup, html};
+use pvecm_core::reason::is_progress;
 use pvecm_crds::PveCluster;
 use pvecm_crds::cluster::PveClusterStatus;
 use pvecm_crds::problem::{Problem, Severity};
 
 use super::widgets::{bullets, card, icon, notice, plain, prose, table};
 use crate::commands::explain::{Matter, explain_during};
-use crate::commands::status::health::{Health, Level, is_progress};
+use crate::commands::status::health::{Health, Level};
 use crate::render::problems as words;
 use crate::ui::page::ClusterId;
 use crate::ui::state::{State, Tone};

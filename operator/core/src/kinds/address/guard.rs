@@ -1,4 +1,4 @@
-//! The guard on edits of the hosts' addresses.
+//! The guards on edits of the hosts' addresses.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
@@ -7,6 +7,8 @@ use crate::change::{HostEdit, Risk};
 use crate::ids::HostName;
 use crate::kinds::common::guard::input::GuardInput;
 use crate::reason::refusal::Refusal;
+use crate::reason::{Cause, Veto};
+use crate::situation::host_setup::{HostSetup, Rename};
 use crate::situation::observed::HostView;
 
 fn has(view: &HostView, address: IpAddr) -> bool {
@@ -63,4 +65,53 @@ pub(crate) fn check_address_edits(case: &GuardInput<'_>) -> Result<(), Refusal> 
         }
     }
     Ok(())
+}
+
+/// Prevents an address or a name that the administrator does not expect, and the loss of the
+/// management address that the spec asks for.
+pub(crate) fn check_edits_wanted(case: &GuardInput<'_>) -> Result<(), Veto> {
+    let setup = case.situation.setup;
+    // The released `guard` has no such input. Hosts that have not allowed edits refuse them anyway.
+    if *setup == HostSetup::NONE {
+        return Ok(());
+    }
+    for (host, action) in case.steps.iter().flat_map(|step| step.stage.host_actions()) {
+        let is_wanted = match &action.edit {
+            HostEdit::AddAddress { address, replaces: None, mtu, .. } => {
+                setup.networks.iter().any(|wanted| {
+                    wanted.network.trunc() == address.trunc()
+                        && wanted.mtu == *mtu
+                        && wanted.addresses.get(host).is_none_or(|stated| *stated == address.addr())
+                })
+            }
+            HostEdit::AddAddress { address, .. } => is_management(setup, host, address.addr()),
+            HostEdit::UseAddress { node, to, gateway, .. } => {
+                case.node(node).is_some_and(|node| is_management(setup, &node.host, *to))
+                    && *gateway == setup.management.gateway
+            }
+            HostEdit::RemoveAddresses { addresses } => {
+                let in_use = setup.settings.get(host).and_then(|settings| settings.name_address);
+                let mut needed = setup.management.addresses.get(host).into_iter().chain(&in_use);
+                !needed.any(|address| addresses.contains(address))
+            }
+            HostEdit::Rename { from, to } => setup
+                .renames
+                .values()
+                .any(|wanted| *wanted == Rename::new(from.clone(), to.clone())),
+        };
+        if !is_wanted {
+            let why =
+                "is to edit its addresses or its name in a way that the spec does not ask for";
+            return Err(Veto::of_host(Cause::EditUnwanted, host, why));
+        }
+    }
+    Ok(())
+}
+
+/// Whether the spec allows this as the management address of a host.
+fn is_management(setup: &HostSetup, host: &HostName, address: IpAddr) -> bool {
+    match setup.management.addresses.get(host) {
+        Some(stated) => *stated == address,
+        None => setup.management.network.is_some_and(|network| network.contains(&address)),
+    }
 }

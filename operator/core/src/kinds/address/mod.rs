@@ -14,7 +14,7 @@ pub(super) const DEFINITION: Definition = Definition {
     interrupts: Interrupts::Pmxcfs,
     ha: ArmedHa::MustBeDisarmed,
     repairs: no_problem,
-    guards: guards![guard::check_address_edits],
+    guards: guards![guard::check_address_edits, guard::check_edits_wanted],
     waives: &[],
     rollback: Rollback::NO_FILE,
 };

@@ -6,12 +6,14 @@ use std::net::IpAddr;
 use ipnet::IpNet;
 
 use crate::change::{HostEdit, Plan, Proposed};
+use crate::ids::LinkNumber;
 use crate::kinds::common::plan::baseline::{Member, away_nodes, host_list, present};
 use crate::kinds::common::plan::builder::PlanBuilder;
 use crate::kinds::common::plan::context::PlanContext;
 use crate::kinds::common::plan::host_stage::{add_stage, allowing, on_all_members};
 use crate::pve::datacenter::Traffic;
-use crate::reason::obstacle::{Blocker, Cause, Obstacle};
+use crate::reason::blocker::Blocker;
+use crate::reason::{Cause, Cure, Field, Obstacle};
 use crate::situation::host_setup::{HostSetup, Network, is_usable, with_host_part};
 
 /// Each stage carries corosync.conf, and all must fit into one Kubernetes object.
@@ -66,10 +68,9 @@ fn interface_of(member: Member<'_>, address: IpAddr) -> Option<&String> {
 
 fn does_not_fit(member: Member<'_>, now: IpNet, network: IpNet, field: &str) -> Obstacle {
     let name = &member.node.name;
-    let message = format!(
-        "the host part of {now} of {name} does not fit into {network}; set `spec.nodes[{name}].{field}`"
-    );
-    Obstacle::caused_by(Cause::AddressUnusable, message)
+    let cure = Field::of_cluster(format!("nodes[{name}].{field}")).choose();
+    let message = format!("the host part of {now} of {name} does not fit into {network}; {cure}");
+    Obstacle::new(Cause::AddressUnusable, message).cured_by([cure])
 }
 
 fn in_network<'a>(
@@ -104,9 +105,9 @@ fn in_network<'a>(
     if let Some(link) = link.filter(|_| changes_mtu) {
         // The hosts change it at different moments, and knet needs half a minute to notice.
         let message = format!(
-            "{link} uses {interface} of {host}, so its MTU cannot change; remove that link first"
+            "link {link} uses {interface} of {host}, so its MTU cannot change; remove that link first"
         );
-        return Err(Obstacle::caused_by(Cause::InterfaceInUse, message));
+        return Obstacle::stop(Cause::InterfaceInUse, message);
     }
     let address = IpNet::new_assert(address, network.prefix_len());
     Ok(Wanted {
@@ -118,10 +119,10 @@ fn in_network<'a>(
     })
 }
 
-/// Names the link that has an address in corosync.conf.
-fn link_on(context: PlanContext<'_>, address: IpAddr) -> Option<String> {
+/// The link that has an address in corosync.conf.
+fn link_on(context: PlanContext<'_>, address: IpAddr) -> Option<LinkNumber> {
     let mut listed = context.baseline.config.nodes.iter().flat_map(|node| &node.addresses);
-    listed.find(|(_, text)| text.parse() == Ok(address)).map(|(link, _)| format!("link {link}"))
+    listed.find(|(_, text)| text.parse() == Ok(address)).map(|(link, _)| *link)
 }
 
 fn in_management<'a>(
@@ -137,11 +138,14 @@ fn in_management<'a>(
     let to = setup.management_address(host, member.view);
     let to = to.ok_or_else(|| does_not_fit(member, now, network, "managementAddress"))?;
     if !is_usable(network, to) || to.is_ipv4() != now.addr().is_ipv4() {
+        let cure =
+            Field::of_cluster(format!("nodes[{}].managementAddress", member.node.name)).choose();
+        let help = Cure::plugin("network move --help");
         let message = format!(
-            "{host} cannot move from {now} to {to}; choose an address in {}, or see `kubectl pvecm network move --help`",
+            "{host} cannot move from {now} to {to}; {cure} to an address in {}, or {help}",
             now.trunc()
         );
-        return Err(Obstacle::caused_by(Cause::AddressUnusable, message));
+        return Err(Obstacle::new(Cause::AddressUnusable, message).cured_by([cure, help]));
     }
     let is_due = to != now.addr() && !setup.moving(host).contains(&to);
     let interface = interface_of(member, now.addr()).cloned().unwrap_or_default();
@@ -260,25 +264,31 @@ fn refuse_users(context: PlanContext<'_>, moving: &Move<'_>) -> Result<(), Obsta
         .filter(|it| it.name == node.name)
         .flat_map(|it| &it.addresses);
     let by_name = own.filter(|(_, text)| text.split('.').next() == Some(node.name.as_str()));
-    let by_name = by_name.map(|(link, _)| format!("link {link}")).next();
+    let by_name = by_name.map(|(link, _)| *link).next();
     for old in view.addresses.iter().filter(|net| moving.former.contains(&net.addr())) {
-        let link = link_on(context, old.addr()).or_else(|| by_name.clone());
-        let link = link.map(|link| format!("{link}; move it to {} in the spec", to.trunc()));
-        let traffic = [Traffic::Migration, Traffic::Replication].into_iter().find_map(|traffic| {
-            let network = view.datacenter.as_ref()?.line(traffic).ok()??.network?;
-            (network.contains(&old.addr()) && !network.contains(&to.addr()))
-                .then(|| format!("the {0} network; set `spec.{0}.network`", traffic.key()))
-        });
+        let link = link_on(context, old.addr()).or(by_name);
+        let in_use = |user: &str, cure: Cure| {
+            let (host, old) = (&node.host, old.addr());
+            let message = format!("{host} is to give up {old}, which is used by {user}; {cure}");
+            Err(Obstacle::new(Cause::AddressInUse, message).cured_by([cure]))
+        };
+        if let Some(link) = link {
+            let cure = Field::of_cluster(format!("links[{link}].network")).set(to.trunc());
+            return in_use(&format!("link {link}"), cure);
+        }
+        for traffic in [Traffic::Migration, Traffic::Replication] {
+            let line = view.datacenter.as_ref().and_then(|file| file.line(traffic).ok()?);
+            let Some(network) = line.and_then(|line| line.network) else { continue };
+            if network.contains(&old.addr()) && !network.contains(&to.addr()) {
+                let cure = Field::of_cluster(format!("{}.network", traffic.key())).set(to.trunc());
+                return in_use(&format!("the {} network", traffic.key()), cure);
+            }
+        }
         let mut gateways = setup.settings.get(&node.host).into_iter().flat_map(|it| &it.gateways);
-        let gateway = gateways.find(|ip| {
-            setup.management.gateway.is_none() && old.contains(*ip) && !to.contains(*ip)
-        });
-        let gateway = gateway
-            .map(|ip| format!("the route to the gateway {ip}; set `spec.management.gateway`"));
-        if let Some(user) = link.or(traffic).or(gateway) {
-            let message =
-                format!("{} is to give up {}, which is used by {user}", node.host, old.addr());
-            return Err(Obstacle::caused_by(Cause::AddressInUse, message));
+        let lost = gateways.find(|ip| old.contains(*ip) && !to.contains(*ip));
+        if let Some(gateway) = lost.filter(|_| setup.management.gateway.is_none()) {
+            let cure = Field::of_cluster("management.gateway").choose();
+            return in_use(&format!("the route to the gateway {gateway}"), cure);
         }
     }
     Ok(())

@@ -12,7 +12,8 @@ use crate::ids::HostName;
 use crate::kinds::common::plan::baseline::{Baseline, Member, sealing_key};
 use crate::kinds::common::plan::builder::PlanBuilder;
 use crate::kinds::common::plan::context::PlanContext;
-use crate::reason::obstacle::{Blocker, Obstacle};
+use crate::reason::Obstacle;
+use crate::reason::blocker::Blocker;
 use crate::situation::Situation;
 use crate::situation::removed_nodes::is_key_lost;
 

@@ -3,33 +3,43 @@
 use super::host::ha_guests;
 use crate::change::{RepairAction, Risk};
 use crate::kinds::common::guard::input::GuardInput;
-use crate::kinds::common::guard::repairs::{first_fault, parts};
-use crate::reason::refusal::Refusal;
+use crate::kinds::common::guard::repairs::{first_cause, parts};
+use crate::reason::blocker::Blocker;
+use crate::reason::{Cause, Veto};
 
 /// Prevents a quorate partition from losing a vote, and a guest from running on both sides.
-pub(crate) fn check_detach(case: &GuardInput<'_>) -> Result<(), Refusal> {
+pub(crate) fn check_detach(case: &GuardInput<'_>) -> Result<(), Veto> {
     let (parent, parts) = parts(case, Risk::Dissolution)?;
     let are_all = case.steps.len() == 1 && parts.len() == parent.config.nodes.len();
     parts.iter().try_for_each(|part| {
         let RepairAction::Detach { shared_storages, with_all } = part.action else {
-            return Err(part.misplaced());
+            return Err(part.misplaced().into());
         };
         let (host, view) = (part.host, part.view);
         let is_asked = case.leaves(host) && case.separates(host).as_ref() == Some(shared_storages);
         if !is_asked || *with_all != are_all {
-            return Err(part.misplaced());
+            return Err(part.misplaced().into());
         }
-        first_fault(
+        first_cause(
             host,
             &[
-                (view.quorate, "has quorum"),
-                (view.inventory().is_none(), "cannot list its guests"),
+                (view.quorate, Cause::RepairNotNeeded, "has quorum"),
+                (
+                    view.inventory().is_none(),
+                    Blocker::GuestsUnknown.into(),
+                    "cannot list its guests",
+                ),
                 (
                     !view.shared_storages.is_subset(shared_storages),
+                    Blocker::StorageShared.into(),
                     "shares a storage with the others",
                 ),
-                (!are_all && ha_guests(&view.references).next().is_some(), "has guests under HA"),
-                (view.ha.may_reset(), "runs an HA watchdog"),
+                (
+                    !are_all && ha_guests(&view.references).next().is_some(),
+                    Cause::GuestWouldRunTwice,
+                    "has guests under HA",
+                ),
+                (view.ha.may_reset(), Blocker::HaNotIdle.into(), "runs an HA watchdog"),
             ],
         )
     })

@@ -5,7 +5,8 @@ use crate::change::{Action, Plan, Proposed, RepairAction, Risk};
 use crate::kinds::common::plan::baseline::{Member, host_list};
 use crate::kinds::common::plan::repair_stage::{KnownFile, available};
 use crate::kinds::remove::removal_checks::refuse_shared;
-use crate::reason::obstacle::{Blocker, Cause, Obstacle};
+use crate::reason::blocker::Blocker;
+use crate::reason::{Cause, Obstacle};
 use crate::situation::Situation;
 use crate::situation::separation::separates;
 
@@ -37,7 +38,7 @@ pub(crate) fn plan(situation: Situation<'_>) -> Result<Option<Plan<Proposed>>, O
                 "{host} cannot become standalone alone, because HA on the other nodes would start \
                  {guest} a second time; make all nodes standalone, or bring {host} back first"
             );
-            return Err(Obstacle::caused_by(Cause::GuestWouldRunTwice, message));
+            return Obstacle::stop(Cause::GuestWouldRunTwice, message);
         }
         if view.ha.may_reset() {
             let message =

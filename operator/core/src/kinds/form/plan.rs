@@ -18,7 +18,8 @@ use crate::kinds::common::plan::builder::{empty_stage, first_free};
 use crate::kinds::common::plan::preflight::node_id;
 use crate::kinds::common::plan::{addresses, corosync_build, preflight, transport};
 use crate::kinds::join;
-use crate::reason::obstacle::{Blocker, Obstacle};
+use crate::reason::Obstacle;
+use crate::reason::blocker::Blocker;
 use crate::situation::desired::DesiredCluster;
 use crate::situation::observed::ObservedCluster;
 

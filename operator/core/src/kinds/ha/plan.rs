@@ -11,7 +11,8 @@ use crate::ids::HostName;
 use crate::kinds::common::plan::baseline::{Baseline, Member};
 use crate::kinds::common::plan::builder::empty_stage;
 use crate::pve::ha::{DISARM_SINCE, HaState, STOP_BY_HAND};
-use crate::reason::obstacle::{Blocker, Obstacle};
+use crate::reason::blocker::Blocker;
+use crate::reason::{Cure, Field, Obstacle};
 use crate::situation::desired::{DesiredCluster, HighAvailability};
 
 /// How long the hosts wait for Proxmox VE. Its CRM and LRMs poll every 10 s, one after the other
@@ -67,12 +68,13 @@ pub(crate) fn refuse_removal(
     };
     let could_disarm =
         !desired.dissolves && baseline.up().all(|(_, member)| member.view.can_disarm);
-    let remedy = if could_disarm { "set `rollout.highAvailability: Disarm`" } else { STOP_BY_HAND };
+    let cure = could_disarm.then(|| Field::of_cluster("rollout.highAvailability").set("Disarm"));
+    let remedy = cure.as_ref().map_or_else(|| STOP_BY_HAND.to_owned(), Cure::to_string);
     let message = format!(
         "a member cannot be removed while the HA watchdog is active on {}; {remedy}",
         member.node.host
     );
-    Obstacle::stop(Blocker::HaNotIdle, message)
+    Err(Obstacle::new(Blocker::HaNotIdle, message).cured_by(cure))
 }
 
 /// Returns a running member that would be fenced if it lost quorum.

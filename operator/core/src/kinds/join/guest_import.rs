@@ -8,7 +8,8 @@ use crate::kinds::common::plan::baseline;
 use crate::kinds::common::plan::baseline::{Baseline, Member};
 use crate::kinds::common::plan::builder::PlanBuilder;
 use crate::pve::guest_import::{GuestImport, ImportState, listed, storage};
-use crate::reason::obstacle::{Blocker, Obstacle};
+use crate::reason::Obstacle;
+use crate::reason::blocker::Blocker;
 use crate::situation::desired::DesiredCluster;
 use crate::situation::observed::ObservedCluster;
 

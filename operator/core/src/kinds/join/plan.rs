@@ -20,7 +20,7 @@ use crate::kinds::common::plan::{
     addresses, corosync_build, preflight, quorum_options, vote_steps,
 };
 use crate::kinds::{authkey, qdevice};
-use crate::reason::obstacle::Obstacle;
+use crate::reason::Obstacle;
 use crate::situation::Situation;
 use crate::situation::desired::{DesiredCluster, DesiredNode};
 

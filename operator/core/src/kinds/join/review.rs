@@ -7,7 +7,8 @@ use crate::change::{Action, Plan, Proposed, Stage};
 use crate::ids::HostName;
 use crate::kinds::common::plan::preflight::guests_unknown;
 use crate::pve::guest_import::listed;
-use crate::reason::obstacle::{Blocker, Obstacle};
+use crate::reason::blocker::Blocker;
+use crate::reason::{Field, Obstacle};
 use crate::situation::Situation;
 use crate::situation::catalog::{
     CatalogReport, Conflict, HostCatalog, Node, join_conflicts, losses, notes,
@@ -89,8 +90,8 @@ impl JoinReview<'_> {
         let accepted = self.0.catalogs.get(host).map_or(&nothing, |known| &known.accepted);
         let (accepted, open): (Vec<_>, Vec<_>) =
             join_conflicts(joiner, members).into_iter().partition(|it| it.is_accepted(accepted));
-        if !open.is_empty() {
-            return Obstacle::stop(Blocker::ImportConflict, refusal(host, &open));
+        if let Some((first, others)) = open.split_first() {
+            return Err(refusal(host, first, others));
         }
         let names = listed(accepted.iter().filter_map(|conflict| conflict.name.as_ref()));
         Ok((!names.is_empty()).then(|| format!("accepted losses: {names}")))
@@ -134,16 +135,15 @@ fn refuse_unknown(joiner: &HostName, host: &HostName, known: &HostCatalog) -> Re
 }
 
 /// Names the conflicts, and the way out of the first.
-fn refusal(host: &HostName, conflicts: &[Conflict]) -> String {
-    let Some((first, others)) = conflicts.split_first() else { return String::new() };
-    let accept = first.name.as_ref().map(|name| {
-        format!(", or accept the loss by adding {name} to `spec.acceptedLosses` of PveHost {host}")
-    });
+fn refusal(host: &HostName, first: &Conflict, others: &[Conflict]) -> Obstacle {
+    let cure =
+        first.name.clone().map(|name| Field::of_host(host, "acceptedLosses").add(vec![name]));
+    let accept = cure.as_ref().map(|cure| format!(", or accept the loss: {cure}"));
     let step = format!("; next step: {}{}", first.remedy, accept.unwrap_or_default());
     let mut message = format!("{host} cannot join with its guests: {}", first.problem);
     let others: Vec<_> = others.iter().map(|conflict| conflict.problem.clone()).collect();
     append(&mut message, &others, MOST_CHARS.saturating_sub(step.len()));
-    message + &step
+    Obstacle::new(Blocker::ImportConflict, message + &step).cured_by(cure)
 }
 
 /// Appends as many parts as fit, and counts the others.

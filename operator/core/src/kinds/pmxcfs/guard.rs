@@ -3,17 +3,19 @@
 use crate::change::{RepairAction, Risk};
 use crate::conf::Node;
 use crate::kinds::common::guard::input::{GuardInput, ParsedConfig};
-use crate::kinds::common::guard::repairs::{Part, first_fault, parts};
+use crate::kinds::common::guard::repairs::{Part, first_cause, parts};
+use crate::reason::blocker::Blocker;
 use crate::reason::refusal::Refusal;
+use crate::reason::{Cause, Veto};
 
 /// Prevents pmxcfs from stopping on several nodes at once, which can lose writes.
-pub(crate) fn check_pmxcfs(case: &GuardInput<'_>) -> Result<(), Refusal> {
+pub(crate) fn check_pmxcfs(case: &GuardInput<'_>) -> Result<(), Veto> {
     let (parent, parts) = parts(case, Risk::NodeRestart)?;
-    let [part] = parts.as_slice() else { return Err(Refusal::WrongGroup { stage: 1 }) };
+    let [part] = parts.as_slice() else { return Err(Refusal::WrongGroup { stage: 1 }.into()) };
     match part.action {
         RepairAction::RestartPmxcfs {} => Ok(()),
         RepairAction::ReplaceDatabase {} => check_other_copies(case, parent, part),
-        _other => Err(part.misplaced()),
+        _other => Err(part.misplaced().into()),
     }
 }
 
@@ -22,7 +24,7 @@ fn check_other_copies(
     case: &GuardInput<'_>,
     parent: &ParsedConfig,
     part: &Part<'_>,
-) -> Result<(), Refusal> {
+) -> Result<(), Veto> {
     let Part { host, view, .. } = part;
     let report = |node: &Node| case.view(case.node(&node.name)?);
     let works = |node: &&Node| {
@@ -33,17 +35,30 @@ fn check_other_copies(
     let working: u64 = others().filter(works).map(|node| u64::from(node.votes())).sum();
     let all: u64 = parent.config.nodes.iter().map(|node| u64::from(node.votes())).sum();
     let own = view.disk_file.as_ref().and_then(|file| file.version);
-    first_fault(
+    first_cause(
         host,
         &[
-            (view.pmxcfs_file.is_some() || view.pmxcfs_writable, "has a database that works"),
-            (!view.quorate, "is not quorate"),
-            (2 * working < all, "may have the only current copy of the database"),
+            (
+                view.pmxcfs_file.is_some() || view.pmxcfs_writable,
+                Cause::RepairNotNeeded,
+                "has a database that works",
+            ),
+            (!view.quorate, Blocker::NotQuorate.into(), "is not quorate"),
+            (
+                2 * working < all,
+                Cause::DatabaseMayBeNewest,
+                "may have the only current copy of the database",
+            ),
             (
                 !others().all(|node| works(&node) || is_off(node)),
+                Cause::DatabaseMayBeNewest,
                 "has a peer whose copy of the database is unknown",
             ),
-            (own > Some(parent.conf.version), "has a newer corosync.conf than the others"),
+            (
+                own > Some(parent.conf.version),
+                Cause::DatabaseMayBeNewest,
+                "has a newer corosync.conf than the others",
+            ),
         ],
     )
 }

@@ -19,7 +19,8 @@ use crate::kinds::common::plan::builder::PlanBuilder;
 use crate::kinds::common::plan::context::PlanContext;
 use crate::kinds::common::plan::managed_keys::ManagedKeys;
 use crate::kinds::common::plan::quorum_options;
-use crate::reason::obstacle::{Blocker, Obstacle};
+use crate::reason::blocker::Blocker;
+use crate::reason::{Cause, Cure, Field, Obstacle};
 use crate::situation::Situation;
 use crate::situation::desired::DesiredCluster;
 use crate::situation::qdevice::{
@@ -140,11 +141,12 @@ pub(crate) fn start_for_quorum(
     }
     let names = list(&hosts);
     if desired.device.is_none() {
+        let cure = Cure::run_on(&hosts, "systemctl enable --now corosync-qdevice");
         let message = format!(
             "corosync-qdevice is disabled on {names}, which costs quorum there; the spec does not \
-             manage the QDevice, so run `systemctl enable --now corosync-qdevice` there"
+             manage the QDevice, so {cure}"
         );
-        return Obstacle::stop(Blocker::NotQuorate, message);
+        return Err(Obstacle::new(Cause::QuorumNeedsQdevice, message).cured_by([cure]));
     }
     let mut builder = PlanBuilder::new(context)?;
     start(&mut builder, &hosts);
@@ -157,10 +159,13 @@ pub(crate) fn suspend(builder: &mut PlanBuilder<'_>) -> Result<(), Obstacle> {
         return Ok(());
     }
     if !nodes_are_enough(builder) {
-        let message = "the running members only have quorum with the vote of the QDevice, which \
-                       this change removes temporarily; start the other nodes first (for a \
-                       reinstalled node, power it off and run `kubectl pvecm host replace NAME --because REASON`)";
-        return Obstacle::stop(Blocker::NotQuorate, message);
+        let cure = Cure::plugin("host replace NAME --because REASON");
+        let message = format!(
+            "the running members only have quorum with the vote of the QDevice, which this change \
+             removes temporarily; start the other nodes first (for a reinstalled node, power it off \
+             and {cure})"
+        );
+        return Err(Obstacle::new(Cause::QuorumNeedsQdevice, message).cured_by([cure]));
     }
     quorum_options::remove(builder)?;
     tear_down(builder)
@@ -188,14 +193,14 @@ pub(crate) fn is_removed_with_dead_nodes(
              both be quorate; bring {dead} back, and change the algorithm or the nodes while all \
              are running"
         );
-        return Obstacle::stop(Blocker::NotQuorate, message);
+        return Obstacle::stop(Cause::QuorumNeedsQdevice, message);
     }
     if !is_quorate(running, left) {
         let message = format!(
             "the running members only have quorum with the QDevice's votes; without it and {dead} \
              they would have {running} of {left} votes; bring a dead node back first"
         );
-        return Obstacle::stop(Blocker::NotQuorate, message);
+        return Obstacle::stop(Cause::QuorumNeedsQdevice, message);
     }
     let mut up = builder.context().baseline.up();
     if running < left && up.any(|(_, member)| member.view.started_with_wait_for_all()) {
@@ -203,7 +208,7 @@ pub(crate) fn is_removed_with_dead_nodes(
             "corosync still uses `wait_for_all`, so quorum would not return after {dead} and the \
              QDevice are removed; restart corosync on the running members first"
         );
-        return Obstacle::stop(Blocker::NotQuorate, message);
+        return Obstacle::stop(Cause::QuorumNeedsQdevice, message);
     }
     Ok(true)
 }
@@ -301,10 +306,10 @@ fn entry(
     };
     if let Some(node) = config.nodes.iter().find(|node| node.votes() != 1) {
         let (name, votes) = (&node.name, node.votes());
-        return unfit(format!(
-            "{name} has {votes} votes, but a QDevice requires one vote per node; set its `votes` \
-             to 1 in the spec"
-        ));
+        let cure = Field::of_cluster(format!("nodes[{name}].votes")).set(1);
+        let message =
+            format!("{name} has {votes} votes, but a QDevice requires one vote per node; {cure}");
+        return Err(Obstacle::new(Blocker::DeviceUnfit, message).cured_by([cure]));
     }
     Ok(Some(QuorumDevice {
         model: "net".to_owned(),
@@ -372,11 +377,9 @@ fn check_package(builder: &PlanBuilder<'_>) -> Result<(), Obstacle> {
     if lacking.is_empty() {
         return Ok(());
     }
-    let message = format!(
-        "corosync-qdevice is not installed on {}; run `apt install corosync-qdevice` there",
-        list(&lacking)
-    );
-    Obstacle::stop(Blocker::DeviceUnfit, message)
+    let cure = Cure::run_on(&lacking, "apt install corosync-qdevice");
+    let message = format!("corosync-qdevice is not installed on {}; {cure}", list(&lacking));
+    Err(Obstacle::new(Cause::QdeviceNotInstalled, message).cured_by([cure]))
 }
 
 /// Adds the stages that set up the QDevice, from any state.

@@ -5,7 +5,8 @@ use std::net::IpAddr;
 
 use crate::ids::HostName;
 use crate::kinds::common::plan::baseline::check_readable;
-use crate::reason::obstacle::{Blocker, Obstacle};
+use crate::reason::blocker::Blocker;
+use crate::reason::{Cure, Field, Obstacle};
 use crate::situation::desired::DesiredCluster;
 use crate::situation::observed::ObservedCluster;
 use crate::situation::qdevice::{Authority, DeviceView, SecretView, Voter, WitnessView};
@@ -138,12 +139,12 @@ fn reached_at(
         ),
         (None, several) => {
             let several: Vec<_> = several.iter().map(IpAddr::to_string).collect();
+            let cure = Field::of_cluster("quorum.device.address").choose();
             let message = format!(
-                "{witness} has the addresses {}; set the one that the nodes should use in \
-                 `quorum.device.address`",
+                "{witness} has the addresses {}; {cure} to the one that the nodes should use",
                 several.join(", ")
             );
-            Obstacle::stop(Blocker::AddressAmbiguous, message)
+            Err(Obstacle::new(Blocker::AddressAmbiguous, message).cured_by([cure]))
         }
     }
 }
@@ -160,10 +161,9 @@ fn serves<'a>(witness: &HostName, view: &'a WitnessView) -> Result<&'a Authority
     }
     let authority = view.authority.as_ref().filter(|_| view.serves);
     authority.ok_or_else(|| {
-        let message = format!(
-            "QNetd does not run on {witness} yet; if it is not installed there, run `apt install \
-             corosync-qnetd`"
-        );
-        Obstacle::new(Blocker::WitnessNotReady, message)
+        let cure = Cure::run_on([witness], "apt install corosync-qnetd");
+        let message =
+            format!("QNetd does not run on {witness} yet; if it is not installed, {cure}");
+        Obstacle::new(Blocker::WitnessNotReady, message).cured_by([cure])
     })
 }

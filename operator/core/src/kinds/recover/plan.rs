@@ -20,7 +20,8 @@ use crate::kinds::common::plan::builder::PlanBuilder;
 use crate::kinds::common::plan::context::PlanContext;
 use crate::kinds::common::plan::{quorum_options, transport};
 use crate::kinds::{authkey, qdevice};
-use crate::reason::obstacle::{Blocker, Obstacle};
+use crate::reason::blocker::Blocker;
+use crate::reason::{Cure, Obstacle};
 use crate::situation::Situation;
 use crate::situation::qdevice::{DesiredDevice, DeviceWish, Voter, WitnessView};
 
@@ -118,11 +119,12 @@ fn refuse_witness(context: PlanContext<'_>) -> Result<(), Obstacle> {
     let Some((witness, view)) = witness(context) else { return Ok(()) };
     let living = baseline.hosts_up();
     if !view.connected && view.absence.is_none() {
+        let cure = Cure::plugin(format!("host away {witness} --because REASON"));
         let message = format!(
             "the witness {witness} is unreachable and may be voting for the other nodes; bring it \
-             back, or declare it away if it is off (`kubectl pvecm host away {witness} --because REASON`)"
+             back, or declare it away if it is off ({cure})"
         );
-        return Obstacle::stop(Blocker::HostNotConnected, message);
+        return Err(Obstacle::new(Blocker::HostNotConnected, message).cured_by([cure]));
     }
     let with_it = baseline.surviving_votes() + baseline.config.qdevice_votes();
     // A change may have ended between writing the QDevice to corosync.conf and enabling its daemon.

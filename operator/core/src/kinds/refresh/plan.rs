@@ -11,7 +11,7 @@ use crate::ids::HostName;
 use crate::kinds::common::plan::baseline::{Baseline, MemberDrift};
 use crate::kinds::common::plan::builder::PlanBuilder;
 use crate::kinds::common::plan::context::PlanContext;
-use crate::reason::obstacle::Obstacle;
+use crate::reason::Obstacle;
 
 /// Plans the correction of the drifted members.
 pub(crate) fn plan(context: PlanContext<'_>) -> Result<Plan<Proposed>, Obstacle> {

@@ -5,7 +5,7 @@ use crate::conf::{LoggingOptions, edit};
 use crate::kinds::common::plan::baseline::Baseline;
 use crate::kinds::common::plan::builder::PlanBuilder;
 use crate::kinds::common::plan::context::PlanContext;
-use crate::reason::obstacle::Obstacle;
+use crate::reason::Obstacle;
 use crate::situation::desired::DesiredCluster;
 
 /// Returns the desired options that differ from the file.

@@ -6,7 +6,8 @@ use crate::conf::{convert_running, obsolete_keys};
 use crate::kinds::common::plan::baseline::Baseline;
 use crate::kinds::common::plan::builder::PlanBuilder;
 use crate::kinds::common::plan::context::PlanContext;
-use crate::reason::obstacle::{Blocker, Obstacle};
+use crate::reason::blocker::Blocker;
+use crate::reason::{Field, Obstacle};
 use crate::situation::desired::DesiredCluster;
 
 /// Describes the change for the report. The plan's summary starts with the same words.
@@ -21,11 +22,12 @@ pub fn is_pending(desired: &DesiredCluster, baseline: &Baseline<'_>) -> bool {
 pub fn plan(context: PlanContext<'_>) -> Result<Plan<Proposed>, Obstacle> {
     let baseline = context.baseline;
     let converted = convert_running(&baseline.document).map_err(|error| {
+        let cure = Field::of_cluster("totem.obsoleteKeys").remove();
         let message = format!(
             "the keys of corosync 2 cannot be removed: {error}; correct /etc/pve/corosync.conf, \
-             or unset `spec.totem.obsoleteKeys`"
+             or {cure}"
         );
-        Obstacle::new(Blocker::ConfigNotUnderstood, message)
+        Obstacle::new(Blocker::ConfigNotUnderstood, message).cured_by([cure])
     })?;
     let keys = Vec::from_iter(obsolete_keys(&baseline.document)).join(", ");
     let mut builder = PlanBuilder::new(context)?;

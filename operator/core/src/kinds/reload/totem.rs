@@ -11,7 +11,7 @@ use crate::kinds::common::plan::baseline::Baseline;
 use crate::kinds::common::plan::builder::PlanBuilder;
 use crate::kinds::common::plan::context::PlanContext;
 use crate::kinds::common::plan::miss_count;
-use crate::reason::obstacle::Obstacle;
+use crate::reason::Obstacle;
 use crate::situation::desired::DesiredCluster;
 
 /// Returns the desired options that differ from the file. `rolling_restart` handles the link mode.

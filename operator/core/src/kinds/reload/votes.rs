@@ -9,7 +9,8 @@ use crate::kinds::common::plan::context::PlanContext;
 use crate::kinds::common::plan::quorum_options;
 use crate::kinds::common::plan::vote_steps::{Step, step};
 use crate::kinds::qdevice;
-use crate::reason::obstacle::{Blocker, Obstacle};
+use crate::reason::Obstacle;
+use crate::reason::blocker::Blocker;
 use crate::situation::observed::ObservedCluster;
 
 /// Limits the stages of one plan, because all its configurations must fit into one object.

@@ -25,7 +25,8 @@ use crate::kinds::common::plan::preflight::guests_unknown;
 use crate::kinds::common::plan::{quorum_options, vote_steps};
 use crate::kinds::{authkey, ha, qdevice};
 use crate::pve::references::Reference;
-use crate::reason::obstacle::{Blocker, Obstacle};
+use crate::reason::blocker::Blocker;
+use crate::reason::{Cure, Obstacle};
 use crate::situation::Situation;
 use crate::situation::desired::{DesiredCluster, Removal};
 use crate::situation::observed::HostView;
@@ -262,11 +263,12 @@ fn refuse(context: PlanContext<'_>) -> Result<(), Obstacle> {
     // starts after they are removed.
     if missing.len() > 1 && baseline.has(MemberState::Stopped) {
         let hosts = host_list(missing.into_iter());
+        let cure = Cure::plugin("host dead NAME --because REASON");
         let message = format!(
             "a member cannot be removed while {hosts} are in the nodelist but not running; start \
-             all except one leaving node, or declare lost hosts dead (`kubectl pvecm host dead NAME --because REASON`)"
+             all except one leaving node, or declare lost hosts dead ({cure})"
         );
-        return Obstacle::stop(Blocker::NotQuorate, message);
+        return Err(Obstacle::new(Blocker::NotQuorate, message).cured_by([cure]));
     }
     // This comes before the advice to stop HA, which would keep it from recovering these guests.
     let mut dead = baseline.in_state(MemberState::Dead);

@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 
 use crate::ids::HostName;
 use crate::pve::references::{Reference, ReferenceKind};
-use crate::reason::obstacle::{Blocker, Obstacle};
+use crate::reason::blocker::Blocker;
+use crate::reason::{Field, Obstacle};
 use crate::situation::observed::HostView;
 use crate::situation::separation::goes_along;
 
@@ -58,13 +59,14 @@ pub fn refuse_shared(
     if undeclared.is_empty() {
         return Ok(());
     }
+    let cure = Field::of_host(host, "sharedStorages").add(undeclared.clone());
     let message = format!(
         "{host} cannot become standalone while it shares these storages with the cluster: {}; \
-         give it its own storages (`nodes` in storage.cfg), or list them in `spec.sharedStorages` \
-         of the PveHost if both may use them",
+         give it its own storages (`nodes` in storage.cfg), or {cure} \
+         if both may use them",
         truncated_list(&undeclared)
     );
-    Obstacle::stop(Blocker::StorageShared, message)
+    Err(Obstacle::new(Blocker::StorageShared, message).cured_by([cure]))
 }
 
 /// Refuses to remove a node that guests or jobs refer to. Guest configurations would stay in the

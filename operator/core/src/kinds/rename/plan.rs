@@ -12,7 +12,7 @@ use crate::kinds::common::plan::builder::PlanBuilder;
 use crate::kinds::common::plan::context::PlanContext;
 use crate::kinds::common::plan::host_stage::{add_stage, allowing, on_all_members};
 use crate::kinds::common::plan::preflight::guests_unknown;
-use crate::reason::obstacle::{Cause, Obstacle};
+use crate::reason::{Cause, Obstacle};
 use crate::situation::renames::{OpenRename, Progress};
 
 /// Plans the next rename of a member, or else of a host that has yet to join.
@@ -150,5 +150,5 @@ fn refuse_references(
         "{from} cannot be renamed while its name is used by {}; change that first",
         found.join("; ")
     );
-    Err(Obstacle::caused_by(Cause::NameInUse, message))
+    Obstacle::stop(Cause::NameInUse, message)
 }

@@ -19,7 +19,8 @@ use crate::kinds::common::plan::builder::{
 use crate::kinds::common::plan::repair_stage::local;
 use crate::kinds::reload::links;
 use crate::kinds::reload::links::{list, wanted_links};
-use crate::reason::obstacle::{Blocker, Obstacle};
+use crate::reason::Obstacle;
+use crate::reason::blocker::Blocker;
 use crate::situation::Situation;
 use crate::situation::desired::DesiredCluster;
 use crate::situation::observed::{FileView, HostView, ObservedCluster};

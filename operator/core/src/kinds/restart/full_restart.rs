@@ -15,7 +15,7 @@ use crate::kinds::common::plan::builder::PlanBuilder;
 use crate::kinds::common::plan::context::PlanContext;
 use crate::kinds::common::plan::{quorum_options, transport};
 use crate::kinds::qdevice;
-use crate::reason::obstacle::Obstacle;
+use crate::reason::Obstacle;
 use crate::situation::Situation;
 use crate::situation::desired::DesiredCluster;
 

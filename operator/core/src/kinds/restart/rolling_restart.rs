@@ -13,7 +13,7 @@ use crate::kinds::common::plan::builder::PlanBuilder;
 use crate::kinds::common::plan::context::PlanContext;
 use crate::kinds::common::plan::{quorum_options, vote_steps};
 use crate::kinds::qdevice;
-use crate::reason::obstacle::Obstacle;
+use crate::reason::Obstacle;
 use crate::situation::desired::DesiredCluster;
 
 /// The desired link mode, whether the file has it, and the members that run with another mode.

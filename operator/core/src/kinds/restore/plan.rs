@@ -11,7 +11,7 @@ use crate::conf::{Config, Document, edit};
 use crate::kinds::common::plan::baseline::{Baseline, StartingState, establish};
 use crate::kinds::common::plan::builder::{conf_text, first_free, not_editable};
 use crate::kinds::common::plan::repair_stage::local;
-use crate::reason::obstacle::Obstacle;
+use crate::reason::Obstacle;
 use crate::situation::Situation;
 use crate::situation::desired::DesiredCluster;
 use crate::situation::observed::{FileView, HostView, ObservedCluster};
@@ -34,12 +34,9 @@ pub(crate) fn plan(situation: Situation<'_>) -> Result<Option<Plan<Proposed>>, O
     let assumed = Situation { observed: &assumed, ..situation };
     let leaving = assumed.leaving();
     let explained = |obstacle: Obstacle| {
-        let message = format!(
-            "{}; /etc/pve/corosync.conf {}, and is restored once that is resolved",
-            obstacle.message,
-            rejection.fault()
-        );
-        obstacle.with_message(message)
+        let fault = rejection.fault();
+        obstacle
+            .and(&format!("/etc/pve/corosync.conf {fault}, and is restored once that is resolved"))
     };
     match establish(assumed, &leaving).map_err(explained)? {
         StartingState::Cluster(baseline) => rejection.plan(desired, observed, &baseline).map(Some),

@@ -5,24 +5,25 @@ use std::collections::BTreeSet;
 use crate::change::{Action, Probe, RepairAction, Risk};
 use crate::conf::{Document, flat};
 use crate::kinds::common::guard::input::GuardInput;
-use crate::kinds::common::guard::repairs::{check_all, first_fault, parts};
+use crate::kinds::common::guard::repairs::{check_all, first_cause, parts};
 use crate::reason::refusal::Refusal;
+use crate::reason::{Cause, Veto};
 
 /// Prevents the restart of a partition that works, a running node from being left with another
 /// file, and the loss of a setting.
-pub(crate) fn check_reunite(case: &GuardInput<'_>) -> Result<(), Refusal> {
+pub(crate) fn check_reunite(case: &GuardInput<'_>) -> Result<(), Veto> {
     let (parent, parts) = parts(case, Risk::Recovery)?;
     let [check, restart] = case.steps.as_slice() else {
-        return Err(Refusal::WrongGroup { stage: case.steps.len() });
+        return Err(Refusal::WrongGroup { stage: case.steps.len() }.into());
     };
     check_all(check, |action| *action == Action::Repair(RepairAction::CheckReunion {}))?;
     check_all(restart, |action| *action == Action::Repair(RepairAction::Reunite {}))?;
     let (new, stage) = (&restart.config, restart.number);
     if check.config.conf != new.conf || settings(&parent.document) != settings(&new.document) {
-        return Err(Refusal::OtherText { stage });
+        return Err(Refusal::OtherText { stage }.into());
     }
     if new.conf.version <= case.situation.observed.highest_version() {
-        return Err(Refusal::VersionNotAbove { stage, version: new.conf.version });
+        return Err(Refusal::VersionNotAbove { stage, version: new.conf.version }.into());
     }
     let is_off = |name| {
         let view = case.node(name).and_then(|node| case.view(node));
@@ -38,12 +39,12 @@ pub(crate) fn check_reunite(case: &GuardInput<'_>) -> Result<(), Refusal> {
         if acting.map(|part| part.node.id).collect::<BTreeSet<_>>() != needed
             || !step.stage.probes.iter().any(awaited)
         {
-            return Err(Refusal::WrongGroup { stage: step.number });
+            return Err(Refusal::WrongGroup { stage: step.number }.into());
         }
     }
     let mut hosts = case.situation.observed.hosts.iter();
     hosts.try_for_each(|(host, view)| {
-        first_fault(host, &[(view.connected && view.quorate, "has quorum")])
+        first_cause(host, &[(view.connected && view.quorate, Cause::RepairNotNeeded, "has quorum")])
     })
 }
 

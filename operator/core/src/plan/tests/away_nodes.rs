@@ -52,7 +52,7 @@ fn an_away_member_without_an_address_needs_one_in_the_spec() {
     moved(&mut world.desired.links[0]);
     world.host(3).addresses.clear();
     let message = blocks(&world, Blocker::AddressMissing);
-    assert!(message.contains("n3 is away") && message.contains("`addresses`"), "{message}");
+    assert!(message.contains("n3 is away") && message.contains("[n3].addresses`"), "{message}");
     // The interface for this address does not exist yet.
     world.node(3).addresses = [(link(0), "10.1.0.33".to_owned())].into();
     round(&mut world);

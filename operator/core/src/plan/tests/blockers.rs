@@ -196,7 +196,7 @@ fn all_join_problems_are_reported_at_once() {
         joiner.addresses.clear();
     };
     let output = "n3 cannot join while it has guests: 100 (to keep them, set \
-                  `spec.importGuests` of its PveHost); the name n3 resolves only to 127.0.1.1 \
+                  `spec.importGuests: true` of PveHost n3); the name n3 resolves only to 127.0.1.1 \
                   on n3, so pmxcfs cannot start; map it to an address of the host in /etc/hosts \
                   there; n3 has no address in 10.0.0.0/24, the network of link 0";
     table(joining, &[(Blocker::GuestsOnJoiner, output, spoil)]);

@@ -7,7 +7,8 @@ use crate::change::feature::Feature;
 use crate::conf::{Cipher, Hash};
 use crate::guard::{Refusal, guard};
 use crate::ids::Fingerprint;
-use crate::plan::{Blocker, State, plan};
+use crate::plan::{Blocker, State, plan, propose};
+use crate::reason::Cause;
 
 const DEFAULT_BUILD: &[Feature] =
     &[Feature::CorosyncEnforceEncryption, Feature::CorosyncWithoutUdpu];
@@ -41,10 +42,10 @@ fn remarks(world: &World) -> String {
 }
 
 #[track_caller]
-fn refused(world: &World, blocker: Blocker) -> String {
-    let report = plan(&world.desired, &world.observed).report;
-    assert_eq!(report.state, State::Blocked(blocker), "{report:?}");
-    report.sentence
+fn refused(world: &World, cause: Cause) -> String {
+    let obstacle = propose(world.situation()).obstacle.unwrap();
+    assert_eq!(obstacle.cause, cause, "{obstacle:?}");
+    obstacle.message
 }
 
 #[test]
@@ -59,7 +60,10 @@ fn warns_of_the_upgrade_until_the_advice_is_followed() {
         settles(&world);
         let warning = remarks(&world);
         assert!(warning.starts_with(&format!("an upgrade to corosync 3.2 {effect}")), "{warning}");
-        assert!(warning.contains("`totem.crypto: {cipher: AES256, hash: SHA256}`"), "{warning}");
+        assert!(
+            warning.contains("`spec.totem.crypto: {cipher: AES256, hash: SHA256}`"),
+            "{warning}"
+        );
 
         set_crypto(&mut world, Cipher::Aes256, Hash::Sha256);
         round(&mut world);
@@ -126,7 +130,7 @@ fn a_default_build_refuses_a_spec_without_encryption() {
     for mut world in [cluster(3, "  secauth: on\n"), cluster(3, ""), World::new(3)] {
         upgrade(&mut world, &[1, 2, 3], DEFAULT_BUILD);
         set_crypto(&mut world, Cipher::None, Hash::None);
-        let message = refused(&world, Blocker::VersionsDiffer);
+        let message = refused(&world, Cause::EncryptionRequired);
         assert!(message.contains("on n1, n2, n3 is built to require encryption"), "{message}");
 
         set_crypto(&mut world, Cipher::Aes256, Hash::Sha256);
@@ -141,7 +145,7 @@ fn udpu_needs_a_build_that_is_known_to_have_it() {
     for build in [DEFAULT_BUILD, only_unencrypted, &[]] {
         let mut world = to_udpu();
         upgrade(&mut world, &[1, 2, 3], build);
-        assert!(refused(&world, Blocker::OldTransport).contains("is built without udpu"));
+        assert!(refused(&world, Cause::TransportNotBuiltIn).contains("is built without udpu"));
     }
     let mut world = to_udpu();
     upgrade(&mut world, &[1, 2, 3], FULL_BUILD);
@@ -159,7 +163,7 @@ fn a_joiner_with_another_build_waits_until_the_file_has_a_cipher() {
         let mut world = cluster(4, lines);
         upgrade(&mut world, &[1, 2, 3], members);
         upgrade(&mut world, &[4], joiner);
-        let message = refused(&world, Blocker::VersionsDiffer);
+        let message = refused(&world, Cause::EncryptionRequired);
         assert!(message.starts_with("n4 cannot join") && message.contains(problem), "{message}");
 
         set_crypto(&mut world, Cipher::Aes256, Hash::Sha256);
@@ -174,7 +178,7 @@ fn an_interrupted_join_is_not_resumed_with_another_build() {
     let mut world = cluster(3, "").unstarted(3);
     upgrade(&mut world, &[1, 2], FULL_BUILD);
     upgrade(&mut world, &[3], DEFAULT_BUILD);
-    assert!(refused(&world, Blocker::VersionsDiffer).starts_with("n3 cannot join"));
+    assert!(refused(&world, Cause::EncryptionRequired).starts_with("n3 cannot join"));
 }
 
 #[test]
@@ -185,7 +189,7 @@ fn a_default_build_needs_matching_authkeys_without_encryption_settings() {
     let proposed = plan(&world.desired, &world.observed).plan.unwrap();
 
     upgrade(&mut world, &[1, 2, 3], DEFAULT_BUILD);
-    refused(&world, Blocker::AuthkeysDiffer);
+    refused(&world, Blocker::AuthkeysDiffer.into());
     let refusal = guard(proposed, &world.desired, &world.observed).unwrap_err();
     assert!(matches!(refusal, Refusal::AuthkeysDiffer { .. }), "{refusal}");
 }

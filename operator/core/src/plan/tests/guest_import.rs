@@ -76,7 +76,7 @@ fn the_plan_lists_what_is_imported_and_needs_approval() {
 fn without_the_option_the_refusal_names_it() {
     let mut world = importing();
     world.host(3).import.is_requested = false;
-    assert!(blocked(&world, Blocker::GuestsOnJoiner).contains("`spec.importGuests`"));
+    assert!(blocked(&world, Blocker::GuestsOnJoiner).contains("`spec.importGuests: true`"));
 }
 
 #[test]

@@ -7,7 +7,7 @@ use crate::kinds::common::plan::baseline::{StartingState, establish};
 use crate::kinds::ha;
 use crate::plan::{Blocker, plan};
 use crate::pve::ha::HaState;
-use crate::reason::obstacle::Obstacle;
+use crate::reason::Obstacle;
 use crate::situation::desired::HighAvailability;
 
 /// Three nodes whose links are swapped in two stages; high availability is active on n2.
@@ -101,6 +101,6 @@ fn reports_a_host_that_cannot_disarm_with_the_required_version() {
     let mut world = active(HighAvailability::Disarm);
     world.host(3).can_disarm = false;
     let obstacle = with_ha_stages(&world, [Risk::Live, Risk::NodeRestart]).unwrap_err();
-    assert_eq!(obstacle.blocker, Blocker::HaCannotDisarm);
+    assert_eq!(obstacle.cause, Blocker::HaCannotDisarm.into());
     assert!(obstacle.message.contains("n3") && obstacle.message.contains("5.1.3"));
 }

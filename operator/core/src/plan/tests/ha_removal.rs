@@ -66,7 +66,7 @@ fn a_blocked_removal_names_a_remedy_that_the_installed_version_supports() {
     let mut world = with_ha(shrinking(3));
     world.desired.rollout.high_availability = HighAvailability::RequireIdle;
     let message = blocks(&world, Blocker::HaNotIdle);
-    assert!(message.contains("`rollout.highAvailability: Disarm`"), "{message}");
+    assert!(message.contains("`spec.rollout.highAvailability: Disarm`"), "{message}");
     world.host(2).can_disarm = false;
     let message = blocks(&world, Blocker::HaNotIdle);
     assert!(message.contains("stop pve-ha-lrm") && !message.contains("Disarm"), "{message}");

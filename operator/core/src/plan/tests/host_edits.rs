@@ -8,10 +8,11 @@ use crate::change::{Action, HostEdit, Plan, Proposed, Risk, Stage};
 use crate::guard::{Refusal, prove};
 use crate::health::{Code, Scope, find_problems};
 use crate::net::host_files::Settings;
-use crate::plan::{Cause, later_changes, propose};
+use crate::plan::{later_changes, propose};
 use crate::pve::ha::HaState;
 use crate::pve::inventory::InventoryState;
 use crate::pve::references::{Reference, ReferenceKind};
+use crate::reason::{Cause, Cure, Field};
 use crate::rollout::approval::need_of_stages;
 use crate::situation::Situation;
 use crate::situation::desired::HighAvailability;
@@ -118,7 +119,7 @@ impl Case {
     }
 
     fn cause(&self) -> Option<Cause> {
-        propose(self.situation()).cause
+        propose(self.situation()).obstacle.map(|obstacle| obstacle.cause)
     }
 
     fn assert_refused(self, cause: &str) {
@@ -231,7 +232,7 @@ fn the_guard_keeps_an_address_that_corosync_uses() {
         let Action::EditHost(action) = action else { unreachable!() };
         action.edit = HostEdit::RemoveAddresses { addresses: vec![ip("10.0.0.1")] };
     }
-    let refusal = prove(plan, case.situation()).map(drop);
+    let refusal = prove(plan, case.situation()).map(drop).map_err(|veto| veto.refusal);
     assert_eq!(refusal, Err(Refusal::ActionMisplaced { stage: 1, host: host(1) }));
 }
 
@@ -278,7 +279,7 @@ fn the_guard_refuses_a_new_name_that_hides_its_risk() {
     let case = Case::renaming();
     let mut plan = case.changes().unwrap().remove(0);
     plan.stages[1].risk = Risk::Live;
-    let refusal = prove(plan, case.situation()).map(drop);
+    let refusal = prove(plan, case.situation()).map(drop).map_err(|veto| veto.refusal);
     assert_eq!(refusal, Err(Refusal::RiskHidden { stage: 2 }));
 }
 
@@ -287,6 +288,7 @@ fn what_stops_a_rename_does_not_stop_the_way_back() {
     Case::half_renamed().with_ha_guest_on_n3().assert_refused("vm:100");
     let mut case = Case::half_renamed().with_armed_ha().with_ha_guest_on_n3();
     case.setup.renames.insert(host(3), Rename::new("b1".parse().unwrap(), "n3".parse().unwrap()));
+    case.world.desired.nodes[2].name = "n3".parse().unwrap();
     assert_eq!(case.verbs(), "Check Name");
 }
 
@@ -349,4 +351,25 @@ fn only_a_half_renamed_host_has_another_node_name() {
     };
     assert_eq!(names(Case::renaming()), "n1 n2 n3");
     assert_eq!(names(Case::half_renamed()), "n1 n2 b1");
+}
+
+#[test]
+fn a_refused_move_carries_its_cure() {
+    let cures_after = |edit: fn(&mut Case)| {
+        let mut case = Case::moving();
+        edit(&mut case);
+        propose(case.situation()).obstacle.unwrap().cures
+    };
+    assert_eq!(
+        cures_after(|case| case.setup.management.gateway = None),
+        [Field::of_cluster("management.gateway").choose()]
+    );
+    assert_eq!(
+        cures_after(|case| case.world.desired.links[0].network = None),
+        [Field::of_cluster("links[0].network").set("10.6.0.0/24")]
+    );
+    assert_eq!(
+        cures_after(|case| _ = case.setup.settings.remove(&host(2))),
+        [Cure::run_on([&host(2)], "pvecm-agent host-edits allow")]
+    );
 }

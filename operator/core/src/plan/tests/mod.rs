@@ -13,6 +13,7 @@ mod goldens;
 pub(crate) mod guest_import;
 mod ha;
 mod ha_removal;
+mod holds;
 pub(crate) mod host_edits;
 mod inventory;
 mod join_requirements;

@@ -8,7 +8,8 @@ use crate::change::feature::Feature;
 use crate::change::{Action, Course, Plan, Proposed, Stage};
 use crate::conf::{Config, LinkMode};
 use crate::ids::Digest;
-use crate::plan::{Blocker, is_managed, plan, wishes};
+use crate::plan::{Blocker, is_managed, plan, propose, wishes};
+use crate::reason::Cause;
 use crate::situation::qdevice::{
     AlgorithmWish, Authority, CertificateView, DesiredDevice, DeviceView, DeviceWish, SecretView,
     StagedCertificateView, Voter, WitnessView,
@@ -488,6 +489,7 @@ fn a_qdevice_that_quorum_depends_on_is_not_removed_for_other_changes() {
     world.host(2).stop();
     world.host(2).connected = true;
     let message = blocks(&world, Blocker::NotQuorate);
+    assert_eq!(propose(world.situation()).obstacle.unwrap().cause, Cause::QuorumNeedsQdevice);
     assert!(message.contains("only have quorum with the vote of the QDevice"), "{message}");
 }
 

@@ -5,8 +5,9 @@ use super::restore::{cluster, file};
 use super::world::{World, host, link};
 use crate::guard::prove;
 use crate::health::{Code, Problem, Subject};
-use crate::plan::{Blocker, Cause, Symptoms, propose};
+use crate::plan::{Blocker, Symptoms, propose};
 use crate::pve::references::{Reference, ReferenceKind};
+use crate::reason::Cause;
 use crate::rollout::ManagedCluster;
 use crate::situation::Situation;
 

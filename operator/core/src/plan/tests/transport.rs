@@ -90,7 +90,7 @@ fn on_udpu_only_the_transport_can_change() {
         settles(&world);
         edit(&mut world);
         let output = refused(&world);
-        assert!(output.contains("`totem.transport: Knet` first (pending: "), "{output}");
+        assert!(output.contains("`spec.totem.transport: Knet` first (pending: "), "{output}");
         assert!(output.ends_with(&format!("{waits})")), "{output}");
     }
 }
@@ -199,7 +199,7 @@ fn a_second_link_or_encryption_blocks_the_switch_to_udpu() {
     two.desired.links.clear();
     assert_eq!(
         refused(&two),
-        "udpu supports only link 0; remove the other links from `links` first"
+        "udpu supports only link 0; first set `spec.links` without the other links"
     );
     two.desired.links = vec![wanted_link(0, None)];
     assert!(round(&mut two).contains("Remove link 1"), "the link is removed live first");

@@ -7,7 +7,7 @@ use crate::plan::tests::world::host;
 use crate::pve::inventory::InventoryState;
 use crate::pve::references::{Reference, ReferenceKind};
 
-pub(super) const TABLES: &[Table] = &[addresses, renames];
+pub(super) const TABLES: &[Table] = &[addresses, unwanted, renames];
 
 fn first_change(case: host_edits::Case) -> Proposal {
     Proposal {
@@ -48,9 +48,48 @@ fn removal_of(address: &str) -> HostEdit {
     HostEdit::RemoveAddresses { addresses: vec![ip(address)] }
 }
 
+/// n1 begins to use 10.1.0.1 as its management address.
+fn switching() -> Proposal {
+    let mut proposal = editing(switch_to("n1", "10.1.0.1"));
+    proposal.setup.management.network = "10.1.0.0/24".parse().ok();
+    proposal.setup.management.gateway = None;
+    proposal
+}
+
+fn removing() -> Proposal {
+    editing(removal_of("10.1.0.1"))
+}
+
+fn unwanted() -> Vec<Case> {
+    fn addition(address: &str, replaces: Option<&str>) -> HostEdit {
+        let (interface, address) = ("vmbr0".to_owned(), address.parse().unwrap());
+        let replaces = replaces.map(ip);
+        HostEdit::AddAddress {
+            interface,
+            address,
+            mtu: None,
+            replaces,
+            peers: vec![],
+            gateway: None,
+        }
+    }
+    let unwanted = |valid, fault| case("check_edits_wanted", "EditUnwanted", valid, fault);
+    vec![
+        unwanted(adding(), |_, stages| {
+            assign(&mut stages[1], 1, addition("10.7.0.1/24", Some("10.0.0.1")));
+        }),
+        // The spec has this network only for the management addresses.
+        unwanted(adding(), |_, stages| assign(&mut stages[1], 1, addition("10.6.0.1/24", None))),
+        unwanted(switching(), |_, stages| assign(&mut stages[0], 1, switch_to("n1", "10.0.0.1"))),
+        unwanted(removing(), |_, stages| assign(&mut stages[0], 1, removal_of("10.0.0.1"))),
+        unwanted(renaming(), |_, stages| {
+            let [from, to] = ["n2", "b1"].map(|name| name.parse().unwrap());
+            assign(stages.last_mut().unwrap(), 1, HostEdit::Rename { from, to });
+        }),
+    ]
+}
+
 fn addresses() -> Vec<Case> {
-    let switching = || editing(switch_to("n1", "10.1.0.1"));
-    let removing = || editing(removal_of("10.1.0.1"));
     vec![
         case("check_address_edits", "AddressTwice", adding(), |world, _| {
             world.host(2).addresses.insert("10.6.0.1/24".parse().unwrap());
@@ -90,11 +129,11 @@ fn renames() -> Vec<Case> {
         case("check_renames", "WrongName", renaming(), |_, stages| {
             replace(stages, "name: b1", "name: n3");
         }),
-        case("check_renames", "WrongName", renaming(), |world, _| {
+        case("check_renames", "NameInUse", renaming(), |world, _| {
             let (kind, name) = (ReferenceKind::CephService, "osd.3".to_owned());
             world.host(3).references.insert(Reference { kind, name, names_others: false });
         }),
-        case("check_renames", "WrongName", renaming(), |world, _| {
+        case("check_renames", "NameInUse", renaming(), |world, _| {
             world.host(3).inventory_state = InventoryState::NotMounted;
         }),
         case("check_renames", "ActionMisplaced", renaming(), |_, stages| {

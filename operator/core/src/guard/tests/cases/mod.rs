@@ -11,11 +11,12 @@ use std::collections::BTreeSet;
 
 use super::{proposed, rewrite};
 use crate::change::{Kind, Plan, Proposed, Stage};
-use crate::guard::{Refusal, guards_at, guards_for, prove};
+use crate::guard::{guards_at, guards_for, prove};
 use crate::kinds::common::guard::input::GuardInput;
 use crate::kinds::definition::Guard;
 use crate::plan::Symptoms;
 use crate::plan::tests::world::World;
+use crate::reason::Veto;
 use crate::situation::Situation;
 use crate::situation::host_setup::HostSetup;
 
@@ -38,12 +39,12 @@ impl Proposal {
         Situation { setup: &self.setup, symptoms: self.symptoms.as_ref(), ..self.world.situation() }
     }
 
-    fn run_all_guards(&self) -> Result<(), Refusal> {
+    fn run_all_guards(&self) -> Result<(), Veto> {
         prove(self.plan.clone(), self.situation()).map(drop)
     }
 
     /// Returns the refusal of one guard, or else why there is none.
-    fn refusal_of(&self, name: &str) -> Result<Refusal, String> {
+    fn refusal_of(&self, name: &str) -> Result<Veto, String> {
         let target = self.situation().target();
         let situation = self.situation().with_spec(&target);
         let leaving = situation.leaving();
@@ -61,7 +62,7 @@ type Fault = fn(&mut World, &mut Vec<Stage>);
 /// A plan that all guards accept, and a fault for which one guard must refuse it.
 struct Case {
     guard: &'static str,
-    /// A part of the refusal's debug output, such as the name of its variant.
+    /// A part of the veto's debug output, such as its cause or the variant of its refusal.
     refusal: &'static str,
     proposal: Proposal,
     fault: Fault,

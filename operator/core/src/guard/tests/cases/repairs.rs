@@ -49,9 +49,24 @@ fn reuniting() -> Proposal {
     repair(renumbered(), &symptoms(Code::AddressMissing, &["n1", "n2", "n3"]))
 }
 
+/// n1 has a guest that n2 lacks, but n2 has written nothing since they lost contact.
+fn reuniting_with_a_new_guest() -> Proposal {
+    let mut found = symptoms(Code::AddressMissing, &["n1", "n2", "n3"]);
+    found.newest_guests = [(host(1), [(101, 9)].into()), (host(2), [].into())].into();
+    repair(renumbered(), &found)
+}
+
 fn reunite() -> Vec<Case> {
     vec![
-        case("check_reunite", "has quorum", reuniting(), |world, _| {
+        case(
+            "check_no_guest_lost",
+            "MergeLosesGuests",
+            reuniting_with_a_new_guest(),
+            |world, _| {
+                world.host(2).quorate = true;
+            },
+        ),
+        case("check_reunite", "RepairNotNeeded", reuniting(), |world, _| {
             world.host(2).quorate = true;
         }),
         case("check_reunite", "OtherText", reuniting(), |_, stages| {
@@ -101,7 +116,7 @@ fn detach() -> Vec<Case> {
         case("check_detach", "shares a storage", detaching(), |world, _| {
             world.host(3).shared_storages.insert("san".to_owned());
         }),
-        case("check_detach", "has guests under HA", detaching(), |world, _| {
+        case("check_detach", "GuestWouldRunTwice", detaching(), |world, _| {
             let (kind, name) = (ReferenceKind::HaResource, "vm:100".to_owned());
             world.host(3).references.insert(Reference { kind, name, names_others: false });
         }),
@@ -147,7 +162,7 @@ fn pmxcfs() -> Vec<Case> {
                 world.host(number).pmxcfs_writable = false;
             }
         }),
-        case("check_pmxcfs", "has a peer whose copy", replacing(), |world, _| {
+        case("check_pmxcfs", "DatabaseMayBeNewest", replacing(), |world, _| {
             world.host(2).connected = false;
         }),
         case("check_pmxcfs", "has a newer corosync.conf", replacing(), |world, _| {

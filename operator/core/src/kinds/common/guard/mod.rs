@@ -6,6 +6,7 @@ pub(crate) mod config;
 pub(crate) mod hosts;
 pub(crate) mod input;
 pub(crate) mod lint;
+pub(crate) mod merges;
 pub(crate) mod quorum_options;
 pub(crate) mod repairs;
 pub(crate) mod votes;

@@ -6,6 +6,7 @@ use crate::change::{Action, RepairAction, Risk};
 use crate::conf::Node;
 use crate::ids::HostName;
 use crate::reason::refusal::Refusal;
+use crate::reason::{Cause, Veto};
 use crate::situation::observed::{Claim, HostView};
 
 /// Checks what most repairs share, and returns the configuration that they start from.
@@ -46,6 +47,17 @@ pub(crate) fn listed<'c>(
 pub(crate) fn first_fault(host: &HostName, faults: &[(bool, &'static str)]) -> Result<(), Refusal> {
     match faults.iter().find(|(is_so, _)| *is_so) {
         Some(&(_, why)) => Err(Refusal::ViewNotSound { host: host.clone(), why }),
+        None => Ok(()),
+    }
+}
+
+/// Like [`first_fault`], for faults that have their own cause.
+pub(crate) fn first_cause(
+    host: &HostName,
+    faults: &[(bool, Cause, &'static str)],
+) -> Result<(), Veto> {
+    match faults.iter().find(|(is_so, ..)| *is_so) {
+        Some(&(_, cause, why)) => Err(Veto::of_host(cause, host, why)),
         None => Ok(()),
     }
 }

@@ -12,7 +12,8 @@ use ipnet::IpNet;
 use super::baseline::{Member, is_away_and_disconnected};
 use crate::conf::Config;
 use crate::ids::{LinkNumber, NodeName};
-use crate::reason::obstacle::{Blocker, Obstacle};
+use crate::reason::blocker::Blocker;
+use crate::reason::{Field, Obstacle};
 use crate::situation::desired::DesiredCluster;
 
 /// Returns the network of a link in the spec.
@@ -39,13 +40,14 @@ pub fn wanted(
     let found: Vec<_> = view.addresses_in(network).map(|ip| ip.to_string()).collect();
     match found.as_slice() {
         [one] => Ok(one.clone()),
-        [] if is_away_and_disconnected(view) => Obstacle::stop(
-            Blocker::AddressMissing,
-            format!(
+        [] if is_away_and_disconnected(view) => {
+            let cure = Field::of_cluster(format!("nodes[{}].addresses", node.name)).choose();
+            let message = format!(
                 "{host} is away and had no address in {network}, the network of link {link}, in \
-                 its last report; set its future address in `addresses`"
-            ),
-        ),
+                 its last report; {cure} to its future address"
+            );
+            Err(Obstacle::new(Blocker::AddressMissing, message).cured_by([cure]))
+        }
         [] => Obstacle::stop(
             Blocker::AddressMissing,
             format!("{host} has no address in {network}, the network of link {link}"),

@@ -7,13 +7,9 @@ use super::baseline;
 use super::baseline::{Baseline, Member, host_list};
 use crate::change::feature::Feature;
 use crate::conf::{BuildConflict, Cipher, Document};
-use crate::reason::obstacle::{Blocker, Obstacle};
+use crate::reason::{Cause, Cure, Field, Obstacle};
 use crate::situation::desired::DesiredCluster;
 use crate::situation::observed::ObservedCluster;
-
-const SET_CRYPTO: &str = "set `totem.crypto: {cipher: AES256, hash: SHA256}` in the spec";
-const SET_KNET: &str =
-    "set `totem.transport: Knet` and `totem.crypto: {cipher: AES256, hash: SHA256}` in the spec";
 
 /// Refuses a spec with which corosync would not start on one of its hosts.
 pub(crate) fn refuse_spec(
@@ -28,12 +24,11 @@ pub(crate) fn refuse_spec(
             hosts(desired, observed).filter(|host| is_affected(host, conflict)).collect();
         if !affected.is_empty() {
             let message = format!(
-                "corosync on {} {}, so it would not start with this spec; {}",
+                "corosync on {} {}, so it would not start with this spec",
                 names(&affected),
-                restriction(conflict),
-                spec_edit(conflict)
+                restriction(conflict)
             );
-            return Obstacle::stop(blocker(conflict), message);
+            return Err(obstacle(conflict, message));
         }
     }
     Ok(())
@@ -59,8 +54,7 @@ pub(crate) fn refuse_joiner(joiner: &Member<'_>, baseline: &Baseline<'_>) -> Res
     } else {
         return Ok(());
     };
-    let message = format!("{host} cannot join: {problem}; {}", spec_edit(conflict));
-    Obstacle::stop(blocker(conflict), message)
+    Err(obstacle(conflict, format!("{host} cannot join: {problem}")))
 }
 
 /// Warns of what an upgrade would do to the cluster, or explains what it has done. The warning is
@@ -185,16 +179,24 @@ fn restriction(conflict: BuildConflict) -> String {
     }
 }
 
-const fn spec_edit(conflict: BuildConflict) -> &'static str {
+fn cures(conflict: BuildConflict) -> Vec<Cure> {
+    let encrypt = Field::of_cluster("totem.crypto").set("{cipher: AES256, hash: SHA256}");
     match conflict {
-        BuildConflict::Transport(_) => SET_KNET,
-        BuildConflict::EncryptionOff | BuildConflict::DefaultCipher => SET_CRYPTO,
+        BuildConflict::Transport(_) => {
+            vec![Field::of_cluster("totem.transport").set("Knet"), encrypt]
+        }
+        BuildConflict::EncryptionOff | BuildConflict::DefaultCipher => vec![encrypt],
     }
 }
 
-const fn blocker(conflict: BuildConflict) -> Blocker {
-    match conflict {
-        BuildConflict::Transport(_) => Blocker::OldTransport,
-        BuildConflict::EncryptionOff | BuildConflict::DefaultCipher => Blocker::VersionsDiffer,
-    }
+fn spec_edit(conflict: BuildConflict) -> String {
+    cures(conflict).iter().map(Cure::to_string).collect::<Vec<_>>().join(" and ")
+}
+
+fn obstacle(conflict: BuildConflict, problem: String) -> Obstacle {
+    let cause = match conflict {
+        BuildConflict::Transport(_) => Cause::TransportNotBuiltIn,
+        BuildConflict::EncryptionOff | BuildConflict::DefaultCipher => Cause::EncryptionRequired,
+    };
+    Obstacle::new(cause, problem).and(&spec_edit(conflict)).cured_by(cures(conflict))
 }

@@ -7,7 +7,7 @@ use super::builder::PlanBuilder;
 use crate::change::{Action, HostAction, HostEdit, Risk};
 use crate::ids::HostName;
 use crate::net::host_files::Settings;
-use crate::reason::obstacle::{Cause, Obstacle};
+use crate::reason::{Cause, Cure, Obstacle};
 use crate::situation::host_setup::HostSetup;
 
 /// pve-cluster may need 10 s to stop, and `pvecm updatecerts` 80 s.
@@ -22,10 +22,9 @@ pub(crate) fn allowing<'a>(
 ) -> Result<&'a Settings, Obstacle> {
     let host = &member.node.host;
     setup.settings.get(host).ok_or_else(|| {
-        let message = format!(
-            "{host} does not allow edits of its addresses and name; run `pvecm-agent host-edits allow` on {host}"
-        );
-        Obstacle::caused_by(Cause::EditsNotAllowed, message)
+        let cure = Cure::run_on([host], "pvecm-agent host-edits allow");
+        let message = format!("{host} does not allow edits of its addresses and name; {cure}");
+        Obstacle::new(Cause::EditsNotAllowed, message).cured_by([cure])
     })
 }
 

@@ -8,20 +8,21 @@ use super::baseline::Member;
 use super::{addresses, baseline};
 use crate::conf::Config;
 use crate::ids::LinkNumber;
-use crate::reason::obstacle::{Blocker, Obstacle};
+use crate::reason::blocker::Blocker;
+use crate::reason::{Cure, Obstacle};
 use crate::situation::desired::{DesiredCluster, DesiredNode};
 use crate::situation::observed::ObservedCluster;
 
 /// `pvecm add` refuses a host whose name resolves to an address that it does not have.
 pub fn foreign_address(Member { node, view }: &Member<'_>) -> Option<Obstacle> {
     let address = view.foreign_name_address()?;
+    let cure = Cure::run_on([&node.host], "systemctl restart pve-cluster");
     let message = format!(
         "the name {} resolves to {address} on {}, but no interface there has that address, and \
-         other nodes use it to reach the host: correct /etc/hosts there, then run `systemctl \
-         restart pve-cluster`",
+         other nodes use it to reach the host: correct /etc/hosts there, then {cure}",
         view.hostname, node.host
     );
-    Some(Obstacle::new(Blocker::NameNotResolved, message))
+    Some(Obstacle::new(Blocker::NameNotResolved, message).cured_by([cure]))
 }
 
 /// Warns of each link that the spec takes away from the addresses that the members' names resolve

@@ -11,7 +11,8 @@ use crate::change::{Plan, Proposed, Stage};
 use crate::ids::{HostName, NodeId};
 use crate::pve::ha::HaState;
 use crate::pve::inventory::InventoryState;
-use crate::reason::obstacle::{Blocker, Obstacle};
+use crate::reason::blocker::Blocker;
+use crate::reason::{Cause, Cure, Field, Obstacle};
 use crate::situation::desired::DesiredCluster;
 use crate::situation::desired::DesiredNode;
 use crate::situation::join_requirements::{CLOCKS_DIFFER_SECS, Fitness, Package, StrayName};
@@ -143,14 +144,14 @@ fn name_mismatch(host: &HostName, StrayName { name, here, own }: &StrayName) -> 
     )
 }
 
-/// Combines all obstacles into one message, under the reason (blocker) of the first.
+/// Combines all obstacles into one, with the cause of the first.
 pub fn refuse(faults: &[Obstacle]) -> Result<(), Obstacle> {
-    let messages: Vec<_> = faults.iter().map(|fault| fault.message.as_str()).collect();
-    let message = messages.join("; ");
-    match faults.first() {
-        Some(first) => Err(first.with_message(message)),
-        None => Ok(()),
+    let Some((first, others)) = faults.split_first() else { return Ok(()) };
+    let mut all = first.clone();
+    for other in others {
+        all = all.and(&other.message).cured_by(other.cures.clone());
     }
+    Err(all)
 }
 
 /// Refuses to undo a manual separation. A join would replace the host's database.
@@ -161,12 +162,13 @@ pub fn refuse_separated(
     if !was_separated_manually(view, observed) {
         return Ok(());
     }
+    let cure = Field::of_cluster(format!("nodes[{}]", node.name)).remove();
     let message = format!(
-        "{} was made standalone manually; remove {} from `spec.nodes`, and the operator cleans up \
+        "{} was made standalone manually; {cure}, and the operator cleans up \
          the cluster's side",
-        node.host, node.name
+        node.host
     );
-    Obstacle::stop(Blocker::HostNotEmpty, message)
+    Err(Obstacle::new(Cause::SeparatedManually, message).cured_by([cure]))
 }
 
 /// The host must not have any cluster state.
@@ -188,25 +190,23 @@ fn has_no_cluster(joiner: &Member<'_>) -> Option<Obstacle> {
 /// replaced. This includes guests that are invisible while pmxcfs is down.
 fn has_no_guests(Member { node, view }: &Member<'_>) -> Option<Obstacle> {
     if view.is_empty() && !view.pmxcfs_writable {
+        let cure = Cure::run_on([&node.host], "systemctl restart pve-cluster");
         let message = format!(
-            "{0} cannot join: its /etc/pve is not writable and may hide guests; run `systemctl \
-             restart pve-cluster` there",
+            "{0} cannot join: its /etc/pve is not writable and may hide guests; {cure}",
             node.host
         );
-        return Some(Obstacle::new(Blocker::ReadOnly, message));
+        return Some(Obstacle::new(Blocker::ReadOnly, message).cured_by([cure]));
     }
     let Some(inventory) = view.inventory() else { return Some(guests_unknown(&node.host, view)) };
+    if inventory.guests.is_empty() || view.import.is_requested {
+        return None;
+    }
     let guests: Vec<_> = inventory.guests.iter().map(u32::to_string).collect();
-    let message = || {
-        format!(
-            "{} cannot join while it has guests: {} (to keep them, set `spec.importGuests` of its \
-             PveHost)",
-            node.host,
-            guests.join(", ")
-        )
-    };
-    let loses_guests = !guests.is_empty() && !view.import.is_requested;
-    loses_guests.then(|| Obstacle::new(Blocker::GuestsOnJoiner, message()))
+    let (host, guests) = (&node.host, guests.join(", "));
+    let cure = Field::of_host(host, "importGuests").set(true);
+    let message =
+        format!("{host} cannot join while it has guests: {guests} (to keep them, {cure})");
+    Some(Obstacle::new(Blocker::GuestsOnJoiner, message).cured_by([cure]))
 }
 
 /// The obstacle for a host whose database would be replaced while its guests are unknown.
@@ -216,11 +216,9 @@ pub fn guests_unknown(host: &HostName, view: &HostView) -> Obstacle {
     } else {
         ("/etc/pve/.vmlist is not readable", "restart")
     };
-    let message = format!(
-        "the guests of {host} are unknown because {cause} there; run `systemctl {verb} \
-         pve-cluster` on {host}"
-    );
-    Obstacle::new(Blocker::GuestsUnknown, message)
+    let cure = Cure::run_on([host], format!("systemctl {verb} pve-cluster"));
+    let message = format!("the guests of {host} are unknown because {cause} there; {cure}");
+    Obstacle::new(Blocker::GuestsUnknown, message).cured_by([cure])
 }
 
 /// The host's name must resolve to an address other than loopback.
@@ -240,14 +238,14 @@ fn name_resolves(Member { node, view }: &Member<'_>) -> Option<Obstacle> {
 
 /// Cluster nodes reach each other by SSH on port 22 (duties.md G05).
 fn has_ssh(Member { node, view }: &Member<'_>) -> Option<Obstacle> {
-    let message = || {
-        format!(
-            "nothing listens on port 22 of {}, but cluster nodes need SSH; run `systemctl enable \
-             --now ssh` there",
-            node.host
-        )
-    };
-    view.fitness.lacks_ssh.then(|| Obstacle::new(Blocker::SshMissing, message()))
+    if !view.fitness.lacks_ssh {
+        return None;
+    }
+    let host = &node.host;
+    let cure = Cure::run_on([host], "systemctl enable --now ssh");
+    let message =
+        format!("nothing listens on port 22 of {host}, but cluster nodes need SSH; {cure}");
+    Some(Obstacle::new(Blocker::SshMissing, message).cured_by([cure]))
 }
 
 /// `pvecm` rewrites `sshd_config` to let root in. The operator does not weaken a host's security
@@ -260,14 +258,16 @@ fn accepts_root(Member { node, view }: &Member<'_>) -> Option<Obstacle> {
 /// HA must be idle. A standalone host renews its HA lock with a counter that differs from the
 /// cluster's, so the watchdog would reset the host a minute after the join.
 fn is_idle(Member { node, view }: &Member<'_>) -> Option<Obstacle> {
-    let message = || {
-        format!(
-            "{} cannot join while its HA watchdog is active; run `systemctl stop pve-ha-lrm && \
-             systemctl stop pve-ha-crm` there, and start both again after the change",
-            node.host
-        )
-    };
-    (view.ha == HaState::Active).then(|| Obstacle::new(Blocker::HaNotIdle, message()))
+    if view.ha != HaState::Active {
+        return None;
+    }
+    let host = &node.host;
+    let cure = Cure::run_on([host], "systemctl stop pve-ha-lrm && systemctl stop pve-ha-crm");
+    let message = format!(
+        "{host} cannot join while its HA watchdog is active; {cure}, and start both again after the \
+         change"
+    );
+    Some(Obstacle::new(Blocker::HaNotIdle, message).cured_by([cure]))
 }
 
 fn versions_differ(joiner: &Member<'_>, member: &Member<'_>) -> Option<Obstacle> {
@@ -311,12 +311,12 @@ pub fn node_id(
     let reserved: BTreeSet<_> = others.filter_map(|other| other.node_id).collect();
     if let Some(specified) = node.node_id {
         if taken.contains(&specified) || reserved.contains(&specified) {
+            let cure = Field::of_cluster(format!("nodes[{}].nodeId", node.name)).remove();
             let message = format!(
-                "node ID {specified} for {} is in use or belonged to a removed node; omit \
-                 `nodeId` from the spec to get a free ID",
+                "node ID {specified} for {} is in use or belonged to a removed node; {cure} to get a free ID",
                 node.name
             );
-            return Obstacle::stop(Blocker::NodeIdTaken, message);
+            return Err(Obstacle::new(Blocker::NodeIdTaken, message).cured_by([cure]));
         }
         return Ok(specified);
     }

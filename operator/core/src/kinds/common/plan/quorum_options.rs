@@ -11,7 +11,8 @@ use super::qdevice_takeover;
 use crate::change::Probe;
 use crate::conf::quorum::{expected, is_quorate, needed_by};
 use crate::conf::{Document, SectionPath, edit};
-use crate::reason::obstacle::{Blocker, Obstacle};
+use crate::reason::Obstacle;
+use crate::reason::blocker::Blocker;
 use crate::situation::Situation;
 use crate::situation::observed::{HostView, ObservedCluster};
 

@@ -9,7 +9,8 @@ use std::collections::BTreeSet;
 use super::baseline::{Baseline, Member, MemberState};
 use crate::conf::{Cipher, Hash, TRANSPORT, Transport};
 use crate::ids::LinkNumber;
-use crate::reason::obstacle::{Blocker, Obstacle};
+use crate::reason::blocker::Blocker;
+use crate::reason::{Cure, Field, Obstacle};
 use crate::situation::desired::DesiredCluster;
 
 /// Whether the file has another transport than knet, or a daemon was started with one.
@@ -33,7 +34,7 @@ pub fn differs(baseline: &Baseline<'_>, member: &Member<'_>) -> Option<String> {
     (*started != written.to_string()).then(|| {
         format!(
             "corosync on {host} was started with {started}, but corosync.conf has {written}, so a \
-             host that restarts would be isolated; set the right one in `totem.transport`"
+             host that restarts would be isolated"
         )
     })
 }
@@ -63,18 +64,20 @@ pub fn refuse_unsupported(
         };
     }
     if config.links() != BTreeSet::from([LinkNumber::ZERO]) {
-        return refuse(format!(
-            "{to} supports only link 0; remove the other links from `links` first"
-        ));
+        return refuse(Field::of_cluster("links").choose(), |cure| {
+            format!("{to} supports only link 0; first {cure} without the other links")
+        });
     }
     let (now, none) = (config.crypto(), (Cipher::None, Hash::None));
     let is_confirmed = (wanted.cipher, wanted.hash) == (Some(none.0), Some(none.1));
     if (now.cipher, now.hash) != none && !is_confirmed {
-        return refuse(format!(
-            "{to} has no encryption, but the cluster uses {} and {}; to confirm, set cipher and \
-             hash in `crypto` to None",
-            now.cipher, now.hash
-        ));
+        let (cipher, hash) = (now.cipher, now.hash);
+        let cure = Field::of_cluster("totem.crypto").set("{cipher: None, hash: None}");
+        return refuse(cure, |cure| {
+            format!(
+                "{to} has no encryption, but the cluster uses {cipher} and {hash}; to confirm, {cure}"
+            )
+        });
     }
     Ok(())
 }
@@ -82,13 +85,19 @@ pub fn refuse_unsupported(
 /// Refuses to create a cluster on a transport other than knet.
 pub fn refuse_forming(desired: &DesiredCluster) -> Result<(), Obstacle> {
     match desired.totem.transport {
-        Some(Transport::Udp | Transport::Udpu) => refuse(
-            "a new cluster must use knet; omit `totem.transport` or set it to Knet".to_owned(),
-        ),
+        Some(Transport::Udp | Transport::Udpu) => {
+            refuse(use_knet(), |cure| format!("a new cluster must use knet; {cure}"))
+        }
         Some(Transport::Knet) | None => Ok(()),
     }
 }
 
-pub fn refuse<T>(message: String) -> Result<T, Obstacle> {
-    Obstacle::stop(Blocker::OldTransport, message)
+/// The obstacle of a spec that udp or udpu cannot meet. `message` words it with its cure.
+pub fn refuse<T>(cure: Cure, message: impl FnOnce(&Cure) -> String) -> Result<T, Obstacle> {
+    Err(Obstacle::new(Blocker::OldTransport, message(&cure)).cured_by([cure]))
+}
+
+/// The edit that moves a cluster to knet.
+pub fn use_knet() -> Cure {
+    Field::of_cluster("totem.transport").set("Knet")
 }

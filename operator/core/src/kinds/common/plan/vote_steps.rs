@@ -7,7 +7,8 @@ use super::builder::PlanBuilder;
 use crate::conf::edit;
 use crate::conf::quorum::{Votes, expected, is_quorate};
 use crate::ids::NodeId;
-use crate::reason::obstacle::{Blocker, Obstacle};
+use crate::reason::Obstacle;
+use crate::reason::blocker::Blocker;
 
 /// The reason for changing a single vote.
 #[derive(Debug, Clone, Copy)]

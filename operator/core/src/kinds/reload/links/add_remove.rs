@@ -18,7 +18,8 @@ use crate::kinds::common::plan::baseline::Baseline;
 use crate::kinds::common::plan::builder::PlanBuilder;
 use crate::kinds::common::plan::context::PlanContext;
 use crate::kinds::common::plan::managed_keys::{ManagedKeys, node_key};
-use crate::reason::obstacle::{Blocker, Obstacle};
+use crate::reason::Obstacle;
+use crate::reason::blocker::Blocker;
 use crate::situation::Situation;
 use crate::situation::desired::DesiredCluster;
 

@@ -19,7 +19,7 @@ use crate::kinds::common::plan::addresses;
 use crate::kinds::common::plan::addresses::Owners;
 use crate::kinds::common::plan::baseline::{Baseline, Member};
 use crate::kinds::common::plan::builder::PlanBuilder;
-use crate::reason::obstacle::Obstacle;
+use crate::reason::Obstacle;
 use crate::situation::desired::DesiredCluster;
 
 /// The ping interval while a move waits for a link. knet needs `knet_pong_count` pongs to mark it

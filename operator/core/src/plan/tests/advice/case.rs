@@ -2,12 +2,12 @@
 
 use crate::change::{ConfText, Plan, Proposed};
 use crate::conf::{Document, edit};
-use crate::guard::{Refusal, guard};
+use crate::guard::{Refusal, prove};
 use crate::ids::{ChangeNumber, ConfigVersion, Digest};
+use crate::plan::projection;
 use crate::plan::tests::goldens::proven;
 use crate::plan::tests::world::{World, host, id};
-use crate::plan::{Blocker, projection};
-use crate::reason::Page;
+use crate::reason::{Cause, Obstacle, Page};
 use crate::rollout::{Effect, Ending, ManagedCluster, NextStep, OpenChange, Status};
 use crate::situation::observed::FileView;
 
@@ -26,9 +26,9 @@ pub(super) struct Case {
 }
 
 /// The event keeps the planner from planning.
-pub(super) fn blocked(blocker: Blocker, mut world: World, event: Event) -> Case {
+pub(super) fn blocked(cause: impl Into<Cause>, mut world: World, event: Event) -> Case {
     event(&mut world);
-    Case { page: blocker.page(), world, waiting: None, fixes: Vec::new() }
+    Case { page: cause.into().page(), world, waiting: None, fixes: Vec::new() }
 }
 
 /// After the event, a guard refuses every new plan.
@@ -79,12 +79,15 @@ impl Case {
     }
 
     fn found(&self) -> (Option<&'static Page>, String) {
-        let Some(plan) = self.waiting.clone() else {
-            let status = state(&self.world).decide().status;
-            return (Some(status.reason().page()), status.to_string());
-        };
-        let refusal = guard(plan, &self.world.desired, &self.world.observed).err();
-        (refusal.as_ref().map(Refusal::page), format!("{refusal:?}"))
+        let Some(obstacle) = self.obstacle() else { return (None, "nothing".to_owned()) };
+        (Some(obstacle.cause.page()), obstacle.message)
+    }
+
+    pub fn obstacle(&self) -> Option<Obstacle> {
+        match self.waiting.clone() {
+            Some(plan) => prove(plan, self.world.situation()).as_ref().err().map(Obstacle::from),
+            None => state(&self.world).decide().obstacle,
+        }
     }
 
     fn follow(&self, advice: Event) -> Result<(), Box<Status>> {

@@ -11,6 +11,7 @@ use crate::plan::tests::restore::file;
 use crate::plan::tests::world::{World, host, id, link, wanted_link};
 use crate::pve::ha::HaState;
 use crate::pve::inventory::InventoryState;
+use crate::reason::Cause;
 use crate::situation::join_requirements::root_login_refusal;
 use crate::situation::observed::Claim;
 use crate::situation::qdevice::{AlgorithmWish, DeviceWish};
@@ -34,8 +35,8 @@ fn hosts() -> Vec<Case> {
             .fix("remove it from `spec.nodes`", |w| w.unlist(3)),
         blocked(Blocker::NameMismatch, growing(), |w| w.node(3).name = "m3".parse().unwrap())
             .fix("correct the node's name", |w| w.node(3).name = "n3".parse().unwrap()),
-        blocked(Blocker::HostNotEmpty, separated_manually(), |_| ())
-            .fix("Remove the host from the spec", |w| w.unlist(4)),
+        blocked(Cause::SeparatedManually, separated_manually(), |_| ())
+            .fix("Remove the node from the spec", |w| w.unlist(4)),
         blocked(Blocker::HostNotEmpty, removed_manually(), |w| w.list(4))
             .fix("Remove the host from the spec", |w| w.unlist(4))
             .fix("add the host to the spec again", |w| {

@@ -19,6 +19,7 @@ mod settings;
 
 use crate::guard::Refusal;
 use crate::plan::Blocker;
+use crate::pve::ha::STOP_BY_HAND;
 use crate::reason::{Page, Reason};
 use case::Case;
 
@@ -91,6 +92,36 @@ fn cases() -> Vec<Case> {
 fn the_advice_of_blockers_and_guards_leads_to_the_spec() {
     let faults: Vec<_> = cases().iter().flat_map(Case::faults).collect();
     assert!(faults.is_empty(), "{}", faults.join("\n"));
+}
+
+#[test]
+fn an_obstacle_carries_the_edits_and_commands_that_its_message_names() {
+    let (mut cured, mut without_cure) = (0, Vec::new());
+    for obstacle in cases().iter().filter_map(Case::obstacle) {
+        let mut rest = obstacle.message.clone();
+        for cure in obstacle.cures.iter().map(ToString::to_string) {
+            assert!(obstacle.message.contains(&cure), "the message lacks \"{cure}\": {obstacle:?}");
+            rest = rest.replace(&cure, "");
+            cured += 1;
+        }
+        // Proxmox VE 8 needs several commands in a fixed order to stop HA.
+        let rest = rest.replace(STOP_BY_HAND, "");
+        // A command that only follows a manual edit cures nothing by itself.
+        let rest = rest.replace("then run `", "");
+        if ["run `", "set `", "`kubectl pvecm"].iter().any(|verb| rest.contains(verb)) {
+            without_cure.push(obstacle.message);
+        }
+    }
+    assert!(
+        without_cure.is_empty(),
+        "this advice is no cure:
+{}",
+        without_cure.join(
+            "
+"
+        )
+    );
+    assert!(cured >= 20, "only {cured} cures were checked");
 }
 
 #[test]

@@ -13,6 +13,7 @@ use crate::plan::tests::restore::cluster;
 use crate::plan::tests::transport::{on_udpu, to_knet};
 use crate::plan::tests::world::{World, id, link, moved, wanted_link};
 use crate::pve::datacenter::{Traffic, TransferType, TransferWish};
+use crate::reason::Cause;
 use crate::situation::observed::KeyView;
 use crate::situation::qdevice::{AlgorithmWish, SecretView, Voter};
 
@@ -218,10 +219,10 @@ fn qdevice() -> Vec<Case> {
             w.observed.secret = Some(SecretView::Unusable("a key is missing".to_owned()));
         })
         .fix("Correct the Secret", |w| w.update(World::lent)),
-        blocked(Blocker::DeviceUnfit, cluster().witnessed(AlgorithmWish::Lms), |w| {
+        blocked(Cause::QdeviceNotInstalled, cluster().witnessed(AlgorithmWish::Lms), |w| {
             w.host(2).fitness.features.remove(&Feature::Qdevice);
         })
-        .fix("Install corosync-qdevice", |w| w.host(2).fitness.features.extend(Feature::ALL)),
+        .fix("apt install corosync-qdevice", |w| w.host(2).fitness.features.extend(Feature::ALL)),
         blocked(Blocker::DeviceUnfit, weighted, |_| ())
             .fix("Set `votes: 1`", |w| w.node(1).votes = Some(1)),
         blocked(Blocker::DeviceUnfit, cluster().witnessed(AlgorithmWish::FfSplit), |_| ())

@@ -15,7 +15,7 @@ fn a_firewall_that_the_join_would_switch_off_is_refused_with_the_way_out() {
         "n3 cannot join with its guests: firewall/enable is on for n3 and off in the cluster, so \
          guest 100 would be unfiltered; next step: allow your management networks in the \
          cluster's firewall, then run `pvesh set /cluster/firewall/options --enable 1` on a \
-         member, or accept the loss by adding firewall/enable to `spec.acceptedLosses` of PveHost n3"
+         member, or accept the loss: add firewall/enable to `spec.acceptedLosses` of PveHost n3"
     );
     assert_refused(&[(CLUSTER_FW, ON)], &[], "firewall/enable is on for n3");
     Join::of(&own, &[(CLUSTER_FW, ON)]).plan();

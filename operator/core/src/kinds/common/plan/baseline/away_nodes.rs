@@ -11,7 +11,8 @@ use super::member::{Member, is_away_and_disconnected, present, view};
 use super::state::{Baseline, MemberState};
 use crate::conf::TotemOptions;
 use crate::ids::NodeId;
-use crate::reason::obstacle::{Blocker, Obstacle};
+use crate::reason::Obstacle;
+use crate::reason::blocker::Blocker;
 use crate::situation::Situation;
 use crate::situation::desired::{DesiredCluster, DesiredNode};
 use crate::situation::observed::{HostView, ObservedCluster};
@@ -31,7 +32,7 @@ pub fn member<'a>(
         Ok(member) => return Ok((member, MemberState::Running)),
         Err(why) => why,
     };
-    let is_disconnected = why.blocker == Blocker::HostNotConnected;
+    let is_disconnected = why.cause == Blocker::HostNotConnected.into();
     let view = view(node, situation.observed)
         .filter(|view| is_away_and_disconnected(view) && !view.is_empty());
     view.filter(|_| is_disconnected)

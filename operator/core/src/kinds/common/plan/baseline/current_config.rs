@@ -7,7 +7,8 @@ use super::member::Member;
 use crate::change::ConfText;
 use crate::conf::{ConfError, Config, Document};
 use crate::ids::{ClusterName, Digest, HostName};
-use crate::reason::obstacle::{Blocker, Obstacle};
+use crate::reason::Obstacle;
+use crate::reason::blocker::Blocker;
 use crate::situation::freshness::Freshness;
 use crate::situation::observed::{FileView, HostView};
 

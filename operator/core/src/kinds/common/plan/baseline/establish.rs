@@ -14,7 +14,8 @@ use crate::conf::Config;
 use crate::conf::host_drift::HostDrift;
 use crate::ids::{Digest, HostName, NodeId, NodeName};
 use crate::kinds::common::plan::managed_keys::is_managed;
-use crate::reason::obstacle::{Blocker, Obstacle};
+use crate::reason::blocker::Blocker;
+use crate::reason::{Cure, Obstacle};
 use crate::situation::Situation;
 use crate::situation::desired::{DesiredCluster, DesiredNode};
 use crate::situation::freshness::Freshness;
@@ -78,7 +79,7 @@ pub fn establish<'a>(
 /// Whether only the file on a running member's disk is invalid. That is drift like any other edit
 /// of it.
 fn is_damaged_disk(why: &Obstacle, view: &HostView, current: Digest) -> bool {
-    why.blocker == Blocker::ConfigNotUnderstood
+    why.cause == Blocker::ConfigNotUnderstood.into()
         && view.quorate
         && !view.drift.is_empty()
         && view.pmxcfs_file.as_ref().is_some_and(|file| file.digest == current)
@@ -189,17 +190,18 @@ fn leavers<'a>(
     let member = |node: &'a DesiredNode| {
         let connected = present(node, situation);
         let is_disconnected =
-            matches!(&connected, Err(why) if why.blocker == Blocker::HostNotConnected);
+            matches!(&connected, Err(why) if why.cause == Blocker::HostNotConnected.into());
         match view(node, situation.observed).filter(|_| is_disconnected) {
             Some(view) if view.declared_dead().is_some() => Ok(Member { node, view }),
             Some(_) => {
+                let cure = Cure::plugin(format!("host dead {} --because REASON", node.host));
                 let message = format!(
                     "{0} is to leave, but its agent is not connected, so it may still be running; \
                      start the agent, add the node to the spec again, or declare it dead \
-                     (`kubectl pvecm host dead {0} --because REASON`)",
+                     ({cure})",
                     node.host
                 );
-                Obstacle::stop(Blocker::HostNotConnected, message)
+                Err(Obstacle::new(Blocker::HostNotConnected, message).cured_by([cure]))
             }
             None => connected,
         }

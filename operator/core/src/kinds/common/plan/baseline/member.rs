@@ -1,7 +1,8 @@
 //! A node of the spec together with its host's report.
 
 use crate::ids::HostName;
-use crate::reason::obstacle::{Blocker, Obstacle};
+use crate::reason::Obstacle;
+use crate::reason::blocker::Blocker;
 use crate::situation::Situation;
 use crate::situation::desired::DesiredNode;
 use crate::situation::observed::{Claim, HostView, ObservedCluster};

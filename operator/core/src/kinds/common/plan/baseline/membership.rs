@@ -3,7 +3,8 @@
 use super::member::{Member, check_readable};
 use super::state::Baseline;
 use crate::conf::Config;
-use crate::reason::obstacle::{Blocker, Obstacle};
+use crate::reason::Obstacle;
+use crate::reason::blocker::Blocker;
 use crate::situation::freshness::{Freshness, split_brain};
 use crate::situation::observed::HostView;
 

@@ -7,7 +7,8 @@ use crate::change::ConfText;
 use crate::conf::quorum::{expected, is_quorate};
 use crate::conf::{Config, Document};
 use crate::ids::{HostName, LinkNumber, NodeId};
-use crate::reason::obstacle::{Blocker, Obstacle};
+use crate::reason::Obstacle;
+use crate::reason::blocker::Blocker;
 
 /// The state of a node in the nodelist.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -1,8 +1,8 @@
 //! The help text for each reason why a safety check (guard) refuses a plan. Most refusals indicate
 //! a bug in the planner.
 
-use super::page::pages;
-use super::refusal::Refusal;
+use crate::reason::page::pages;
+use crate::reason::refusal::Refusal;
 
 pages! { Refusal:
     EmptyPlan {

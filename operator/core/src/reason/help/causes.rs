@@ -1,9 +1,9 @@
-//! The help text for each reason not to plan that no blocker names.
+//! The help text for each cause that no released reason names.
 
-use super::obstacle::Cause;
-use super::page::pages;
+use crate::reason::cause::Cause;
+use crate::reason::page::pages;
 
-pages! { Cause:
+pages! { Cause, Released:
     EditsNotAllowed {
         means: "The change edits a host's addresses or its name, and that host has not allowed \
             such edits.",
@@ -74,5 +74,72 @@ pages! { Cause:
             could write to the same disks.",
         act: "Bring the node back into the cluster and remove its guests from HA first. Or \
             make all nodes standalone."
+    }
+    EditUnwanted {
+        means: "A plan gives a host an address or a name that the spec does not ask for, or removes \
+            the management address that it asks for.",
+        prevents: "The administrator would look for the host at another address or under another \
+            name.",
+        act: "Wait for the next plan, if the spec or the host's addresses have just changed. \
+            Otherwise this is a bug in the operator. Please report it."
+    }
+    DatabaseMayBeNewest {
+        means: "A damaged database is to be replaced, but it is not certain that another node has \
+            all its writes.",
+        prevents: "The newest guest configurations could be lost.",
+        act: "Start the other members and their agents. Declare a member that stays off away: \
+            `kubectl pvecm host away NAME --because REASON`."
+    }
+    RepairNotNeeded {
+        means: "The fault that a repair was planned for has ended. For example, the node has \
+            quorum again.",
+        prevents: "The repair would stop corosync or pmxcfs on a node that works.",
+        act: "Wait a moment. The operator drops the repair, and plans from the new state."
+    }
+    SeparatedManually {
+        means: "The spec lists a former member that was made standalone manually, as with \
+            `pmxcfs -l`.",
+        prevents: "A join would replace the host's database, with the configurations of its guests.",
+        act: "Remove the node from the spec. The operator then archives the cluster's copies of \
+            its files, and leaves the host alone."
+    }
+    QdeviceNotInstalled {
+        means: "The spec asks for a QDevice, and a node lacks the package corosync-qdevice.",
+        prevents: "That node would expect the QDevice's vote, but never get it.",
+        act: "Run `apt install corosync-qdevice` on the nodes that the message names."
+    }
+    QuorumNeedsQdevice {
+        means: "The running members need the QDevice's votes for quorum. The change would take \
+            those away for a while, or corosync-qdevice is disabled on a node.",
+        prevents: "The cluster would lose quorum, or two partitions could both have it.",
+        act: "Start the members that are off, so that the nodes have quorum alone. If the message \
+            names a command, run it instead."
+    }
+    EncryptionRequired {
+        means: "A host's corosync is built to require encryption, as 3.2 is by default. The spec \
+            or corosync.conf has none.",
+        prevents: "That corosync would not start, or could not communicate with the members that \
+            do not encrypt.",
+        act: "Set cipher AES256 and hash SHA256 in `spec.totem.crypto`."
+    }
+    TransportNotBuiltIn {
+        means: "A host's corosync is built without udp and udpu, as 3.2 is by default. The spec or \
+            corosync.conf uses one of them.",
+        prevents: "corosync would not start on that host.",
+        act: "Set `spec.totem.transport: Knet`, with cipher AES256 and hash SHA256 in \
+            `spec.totem.crypto`."
+    }
+    NodeInMaintenance {
+        means: "A change is due, but a node has the permission to go down, or has not returned from \
+            its maintenance.",
+        prevents: "A stage would be rolled back if that node went down in the middle of it.",
+        act: "Finish the work on the node, and run `kubectl pvecm maintenance end`. The change \
+            starts when the node is back."
+    }
+    StatusFromBackup {
+        means: "The API server was restored from a backup, or a clock was set back. Some hosts have \
+            not reported since.",
+        prevents: "A change could be planned from a state that the hosts have left long ago.",
+        act: "Wait half a minute. Each agent writes its status again."
     }
 }

@@ -1,8 +1,8 @@
 //! The help text for each reason why no change can be planned (blocker). The behaviour of hosts and
 //! corosync is documented in corosync.md and pmxcfs.md.
 
-use super::obstacle::Blocker;
-use super::page::pages;
+use crate::reason::blocker::Blocker;
+use crate::reason::page::pages;
 
 pages! { Blocker:
     HostMissing {
@@ -77,14 +77,12 @@ pages! { Blocker:
             check the agent's log on that host."
     }
     HostNotEmpty {
-        means: "A host that is to join already has a corosync.conf, or corosync runs there. Or it \
-            was a member, and was made standalone manually.",
+        means: "A host that is to join already has a corosync.conf, or corosync runs there.",
         prevents: "Joining replaces the host's configuration database. Its configuration of \
             another cluster and of that cluster's guests would be lost.",
         act: "Remove the host from the spec. If it was a member of this cluster, as after `pvecm \
             delnode`, the operator then proposes to archive its cluster files. Approve that only \
-            if the files are no longer needed, and add the host to the spec again. After a manual \
-            separation, the operator archives only the cluster's copies of the host's files."
+            if the files are no longer needed, and add the host to the spec again."
     }
     GuestsOnJoiner {
         means: "A host that is to join has guests. Guests in any directory below /etc/pve/nodes \
@@ -156,27 +154,23 @@ pages! { Blocker:
     VersionsDiffer {
         means: "A host that is to join has another corosync version than the members, or a Proxmox \
             VE release that does not work with theirs. Or the members run different versions of \
-            corosync, and corosync.conf has to change. Or a host's corosync is built to require \
-            encryption, as 3.2 is by default, and the spec or corosync.conf has none.",
+            corosync, and corosync.conf has to change.",
         prevents: "corosync 2 and 3 cannot communicate: the new node would be listed, but never \
             vote. Proxmox VE releases that are far apart cannot read each other's files in \
             /etc/pve. corosync also does not support a reload while versions differ, because one \
-            member may accept what another rejects. A corosync that requires encryption does not \
-            start without it, and cannot communicate with members that do not encrypt.",
-        act: "If the cluster does not encrypt, first set cipher AES256 and hash SHA256 in \
-            `totem.crypto`. \
-            Upgrade the older side, host by host, before the join. Finish an upgrade that has \
+            member may accept what another rejects.",
+        act: "Upgrade the older side, host by host, before the join. Finish an upgrade that has \
             begun before you change anything else. Only two successive releases may share a \
             cluster, and only during an upgrade."
     }
     AgentTooOld {
         means: "The agent on a host is too old for something that the change does, or the CRDs are \
-            too old for it to report its features. Or the host does not allow edits of its addresses and name.",
+            too old for it to report its features.",
         prevents: "An agent that cannot read a change takes no part in it, nor in any later one. \
             The change would be rolled back on all hosts at every attempt.",
         act: "Upgrade the CRDs if they are older than the operator. On each host that is named, \
             one after the other, install the agent's package in the operator's version. This \
-            restarts only the agent. To allow edits, run `pvecm-agent host-edits allow` on the host."
+            restarts only the agent."
     }
     SshMissing {
         means: "Nothing accepts connections on port 22 of a host that is to join.",
@@ -352,7 +346,7 @@ pages! { Blocker:
         means: "Something in the cluster still refers to a member that is to leave: guests on it, \
             replication jobs, rules or groups of high availability, `nodes` of storages, backup \
             jobs, SDN zones, exit nodes, controllers and fabrics, or resource mappings. Or Ceph \
-            has a daemon on it. Or something uses an address or a name that is to change, and the message names it.",
+            has a daemon on it.",
         prevents: "The guests on that member could no longer be started, backed up or migrated, \
             not even by the machine itself, and their IDs would stay in use. A replication job to \
             a removed node can neither run nor be deleted. Ceph would lose a monitor, or the \
@@ -485,8 +479,7 @@ pages! { Blocker:
     }
     OldTransport {
         means: "The cluster runs on udp or udpu, or is to move there, and the spec asks for \
-            something that does not work with these transports. Or a host's corosync is built \
-            without them, as 3.2 is by default.",
+            something that does not work with these transports.",
         prevents: "With a second link or a cipher in the file, corosync does not start on udp or \
             udpu. A host that starts with a different transport from the others is isolated.",
         act: "Set `totem.transport: Knet`. Once you approve the change, corosync stops on all \
@@ -568,8 +561,7 @@ pages! { Blocker:
     }
     DeviceUnfit {
         means: "The QDevice that the spec asks for does not work with these nodes: ffsplit needs \
-            an even number of nodes, and every node must have exactly one vote and the package \
-            corosync-qdevice.",
+            an even number of nodes, and every node must have exactly one vote.",
         prevents: "If a node has another number of votes, corosync-qdevice does not start, but \
             corosync still expects the QDevice's votes. The next node failure then costs quorum. \
             With an odd number of nodes, ffsplit adds a vote, but the cluster survives no more \
@@ -577,6 +569,6 @@ pages! { Blocker:
         act: "Set `votes: 1` on every node that has another number. Omitting the field keeps the \
             current votes. Set `algorithm: Auto` to have a QDevice only while the number of nodes \
             is even. LMS also works with an odd number, but no node may fail while the witness is \
-            unreachable. Install corosync-qdevice on the nodes that lack it."
+            unreachable."
     }
 }

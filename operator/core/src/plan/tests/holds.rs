@@ -1,0 +1,29 @@
+//! What holds back a change that could be planned.
+
+use std::time::Duration;
+
+use super::world::World;
+use crate::plan::Blocker;
+use crate::reason::{Cause, Cure, Obstacle, Reason, is_hold};
+use crate::rollout::{Effect, ManagedCluster, NextStep};
+
+#[test]
+fn a_maintenance_holds_back_a_change_under_its_own_reason() {
+    let mut state = ManagedCluster::for_preview(World::new(3).situation());
+    "pve".clone_into(&mut state.namespace);
+    assert!(matches!(state.decide().effect, Some(Effect::Create(_))));
+    state.maintained = Some("n2".to_owned());
+    let step = state.decide();
+    assert_eq!((step.reason(), &step.effect), (Cause::NodeInMaintenance.page(), &None));
+    assert_eq!(step.status.reason(), Reason::Paused);
+    assert!(is_hold(step.reason().reason));
+    assert_eq!(step.obstacle.unwrap().cures, [Cure::plugin("maintenance end --in prod -n pve")]);
+}
+
+#[test]
+fn a_postponed_step_names_its_cause_and_keeps_the_released_blocker() {
+    let delay = Duration::from_secs(2);
+    let step = NextStep::postponed(Obstacle::new(Cause::StatusFromBackup, "n1 is late"), delay);
+    assert_eq!((step.reason().reason, step.requeue), ("StatusFromBackup", Some(delay)));
+    assert_eq!(step.status.reason(), Blocker::HostNotConnected.into());
+}

@@ -1,0 +1,5 @@
+//! The help texts of the reasons for which a change cannot start.
+
+mod blockers;
+mod causes;
+mod guards;
