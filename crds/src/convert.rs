@@ -14,6 +14,7 @@ mod history;
 mod host;
 mod host_edit;
 mod limits;
+mod maintenance;
 mod migration;
 mod name_conflict;
 mod observed;

@@ -18,6 +18,7 @@ use pvecm_core::situation::host_setup::HostSetup;
 use pvecm_core::situation::observed::{Claim, ObservedCluster};
 use pvecm_core::situation::qdevice::SecretView;
 
+use super::maintenance::maintenance;
 use super::catalog::host_catalog;
 use super::change_record::change_record;
 use super::claim::Claims;
@@ -33,7 +34,6 @@ use crate::CLUSTER_FINALIZER;
 use crate::change::{PveChange, StageResult};
 use crate::cluster::{DeletionPolicy, Node, PveCluster};
 use crate::host::{AppliedStage, PveHost, ServedCluster};
-use crate::maintenance::{Maintenance, MaintenanceState};
 
 /// The objects of one cluster, and what their reader knows besides.
 #[derive(Debug, Default)]
@@ -116,9 +116,11 @@ impl ClusterObjects<'_> {
         state.catalogs = self.hosts.iter().map(catalog).collect();
         state.symptoms = self.cluster.and_then(|cluster| symptoms(cluster, named));
         state.setup = state.desired().and_then(|spec| self.host_setup(spec)).unwrap_or_default();
-        state.maintained = self.cluster.and_then(|it| self.maintained(it, open.is_some()));
         state.open = open;
         state.observed = observed;
+        if let Some(cluster) = self.cluster {
+ state.maintenance = maintenance(cluster, |node| self.current_host(&state, node));
+}
         state
     }
 
@@ -140,23 +142,11 @@ impl ClusterObjects<'_> {
         Some(setup)
     }
 
-    /// The node that holds back changes: from its request until it is seen running again afterwards.
-    fn maintained(&self, cluster: &PveCluster, has_open_change: bool) -> Option<String> {
-        let is_back = |of: &Maintenance| {
-            // A host that is gone may still have the answer of its own maintenance.
-            let answers = self.hosts.iter().filter(|host| host.connected).filter_map(|host| {
-                host.object.status.as_ref()?.health.as_ref()?.maintenance.as_ref()
-            });
-            answers.filter(|it| it.obstacle.is_none()).any(|it| Some(it.task) == of.task())
-        };
-        let may_be_down = cluster.maintenance().filter(|it| match it.state {
-            MaintenanceState::Evacuating | MaintenanceState::Granted => true,
-            MaintenanceState::Returning => !is_back(it),
-            _other => false,
-        });
-        // A change that exists already keeps a request from being granted, so it must go on.
-        let requested = cluster.maintenance_request().filter(|_| !has_open_change);
-        may_be_down.map(|it| it.node.as_str()).or(requested).map(str::to_owned)
+    /// The object of the host with this node name, if its report is current.
+    fn current_host(&self, state: &ManagedCluster, node: &str) -> Option<&PveHost> {
+        let situation = state.situation_of_hosts();
+        let (name, _) = state.observed.current().find(|(_, view)| situation.node_name(view) == node)?;
+        self.hosts.iter().find(|host| host.name == name).map(|host| host.object)
     }
 
     /// Only the planner's input.

@@ -10,6 +10,7 @@ use anyhow::Context as _;
 use ipnet::IpNet;
 use jiff::Timestamp;
 use kube::ResourceExt as _;
+use pvecm_core::rollout::maintenance::Maintenance;
 use pvecm_core::change::ConfText;
 use pvecm_core::change::feature::Feature;
 use pvecm_core::conf::{Config, Node};
@@ -179,7 +180,7 @@ fn plan(
     let observed = ObservedCluster { hosts, witness, ..ObservedCluster::default() };
     let mut situation = Situation::new(desired, &observed);
     situation.catalogs = catalogs;
-    let mut answer = of_spec(situation, None);
+    let mut answer = of_spec(situation, Maintenance::default());
     answer.not_known.extend(not_known(desired, current.as_ref(), facts));
     if !desired.datacenter.is_empty() && current.is_some() && !known {
         answer

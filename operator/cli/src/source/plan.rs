@@ -4,6 +4,7 @@ use std::net::IpAddr;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::ResourceExt as _;
+use pvecm_core::rollout::maintenance::Maintenance;
 use pvecm_core::conf::Config;
 use pvecm_core::ids::Digest;
 use pvecm_core::plan::name_warnings;
@@ -38,13 +39,13 @@ pub fn of_cluster(snapshot: &ClusterSnapshot) -> anyhow::Result<PlanOutput> {
     let situation = state.situation_of_hosts().with_spec(&desired);
     Ok(match state.open.as_ref().zip(snapshot.open()) {
         Some((change, object)) => of_change(change, approve_command(object), situation),
-        None => held_back(of_spec(situation, state.maintained.as_deref()), &snapshot.cluster),
+        None => held_back(of_spec(situation, state.maintenance.clone()), &snapshot.cluster),
     })
 }
 
 /// The change that the operator would create for this spec, also during a pause. The plugin does
 /// not read Secrets, so a Secret in the spec is assumed to be usable.
-pub fn of_spec(situation: Situation<'_>, maintained: Option<&str>) -> PlanOutput {
+pub fn of_spec(situation: Situation<'_>, maintenance: Maintenance) -> PlanOutput {
     let desired = situation.desired;
     let mut resumed = desired.clone();
     resumed.rollout.paused = false;
@@ -52,7 +53,7 @@ pub fn of_spec(situation: Situation<'_>, maintained: Option<&str>) -> PlanOutput
     let mut situation = situation.with_spec(&resumed);
     situation.observed = &observed;
     let mut state = ManagedCluster::for_preview(situation);
-    state.maintained = maintained.map(str::to_owned);
+    state.maintenance = maintenance;
     let step = state.decide();
     let reason = step.reason().reason.to_owned();
     let NextStep { status, obstacle, pending, effect, .. } = step;

@@ -47,7 +47,7 @@ pub fn forecast_with_catalogs(
     later_changes(Situation { catalogs, setup, ..Situation::new(desired, observed) }, stages)
 }
 
-#[deprecated(note = "use `repair_summary`")]
+#[deprecated(note = "use `ManagedCluster::has_open_repair`")]
 #[doc(hidden)]
 #[must_use]
 pub fn next_repair(

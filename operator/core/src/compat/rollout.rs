@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use crate::rollout::maintenance::{Maintenance, Permission, PermissionState};
 use crate::ids::HostName;
 use crate::plan::Symptoms;
 use crate::rollout::{
@@ -126,15 +127,22 @@ impl ClusterState {
             catalogs: self.plan.catalogs.clone(),
             symptoms: self.plan.symptoms.clone(),
             setup: self.plan.setup.clone(),
-            maintained: self.plan.maintained.clone(),
+            maintenance: Maintenance { permission: self.plan.maintained.clone().map(granted), ..Maintenance::default() },
             ..ManagedCluster::default()
         }
     }
 }
 
+/// A permission that holds back every change.
+const fn granted(node: String) -> Permission {
+    let state = PermissionState::Granted;
+    Permission { node, state, message: String::new(), moves_ha_guests: false, since_secs: 0 }
+}
+
 impl From<ManagedCluster> for ClusterState {
     fn from(managed: ManagedCluster) -> Self {
-        let ManagedCluster { catalogs, symptoms, setup, maintained, .. } = managed;
+        let maintained = managed.maintained_node().map(str::to_owned);
+        let ManagedCluster { catalogs, symptoms, setup, .. } = managed;
         Self {
             namespace: managed.namespace,
             cluster: managed.cluster,

@@ -28,6 +28,7 @@ mod pending;
 mod projection;
 mod propose;
 mod report;
+mod stale_link;
 
 #[cfg(test)]
 pub(crate) mod tests;
@@ -38,7 +39,9 @@ pub use crate::reason::blocker::{Blocker, Class};
 pub use crate::situation::symptoms::Symptoms;
 pub use differing_keys::wishes;
 pub use forecast::{Forecast, later_changes};
-pub use propose::{Planned, Proposal, propose, repair_summary};
+pub use stale_link::{StaleLink, stale_link};
+pub use propose::{Planned, Proposal, propose};
+pub(crate) use propose::repair_summary;
 pub use report::{Report, State};
 
 #[allow(deprecated, reason = "keeps the paths of earlier releases")]

@@ -66,8 +66,7 @@ fn add_remarks(Planned { report, plan }: &mut Planned, situation: Situation<'_>)
 
 /// The summary of the next change, if that restores quorum, votes or consistency. `None` if it only
 /// follows the spec.
-#[must_use]
-pub fn repair_summary(situation: Situation<'_>) -> Option<String> {
+pub(crate) fn repair_summary(situation: Situation<'_>) -> Option<String> {
     let next = decide(situation.with_spec(&situation.target())).ok()??;
     (next.motive == Motive::Repair).then_some(next.plan.summary)
 }

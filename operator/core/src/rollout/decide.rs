@@ -129,7 +129,7 @@ fn next_change(state: &ManagedCluster, cluster: &ClusterRecord) -> NextStep {
 
 /// No change starts while a node may go down.
 fn held(state: &ManagedCluster, summary: &str) -> Option<NextStep> {
-    let (node, name) = (state.maintained.as_ref()?, &state.cluster.as_ref()?.name);
+    let (node, name) = (state.maintained_node()?, &state.cluster.as_ref()?.name);
     let end = Cure::plugin(format!("maintenance end --in {name} -n {}", state.namespace));
     let message = format!(
         "no change starts during the maintenance of {node}; to end it, {end}; next change: {summary}"

@@ -4,6 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::OnceLock;
 use std::time::Duration;
 
+use super::maintenance::permit::Judge;
+use super::maintenance::{Maintenance, Permission, Standing};
 use super::outcome::Outcome;
 use super::records::{ChangeRecord, ClusterRecord, Deletion, HostRecord, OpenChange, Witness};
 use crate::change::{Stage, StageResult};
@@ -49,8 +51,8 @@ pub struct ManagedCluster {
     pub symptoms: Option<Symptoms>,
     /// See [`Situation::setup`].
     pub setup: HostSetup,
-    /// The node whose maintenance holds back new changes.
-    pub maintained: Option<String>,
+    /// The request and the permission for a node to go down.
+    pub maintenance: Maintenance,
     /// The planner's result, once a decision has needed it. Planning a spec to its end is the most
     /// expensive part of a decision.
     pub(crate) proposal: OnceLock<Proposal>,
@@ -108,6 +110,25 @@ impl ManagedCluster {
     #[must_use]
     pub fn situation(&self) -> Option<Situation<'_>> {
         Some(self.situation_of_hosts().with_spec(self.desired()?))
+    }
+
+    /// The permission for the next status, which shows the cluster as `standing`.
+    #[must_use]
+    pub fn next_permission(&self, standing: &Standing, now_secs: i64) -> Option<Permission> {
+        let judge = Judge {
+            maintenance: &self.maintenance,
+            standing,
+            observed: &self.observed,
+            open_change: self.open.as_ref().map(|change| change.name.as_str()),
+            awaits_heartbeats: self.awaits_heartbeats,
+            now_secs,
+        };
+        judge.next()
+    }
+
+    /// The node whose maintenance holds back new changes.
+    pub(crate) fn maintained_node(&self) -> Option<&str> {
+        self.maintenance.holding_node(self.open.is_some())
     }
 
     /// Takes over the planner's result of an earlier state if its inputs were the same.

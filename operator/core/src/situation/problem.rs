@@ -64,6 +64,11 @@ pub struct Problem {
 }
 
 impl Problem {
+    /// Whether it says that a node lacks its address on this link.
+    pub(crate) fn is_missing_address(&self, link: LinkNumber) -> bool {
+        self.code == Code::AddressMissing && self.subject.link == Some(link)
+    }
+
     /// A problem with the usual severity of its code.
     #[must_use]
     pub fn new(code: Code, subject: Subject, headline: impl Into<String>) -> Self {

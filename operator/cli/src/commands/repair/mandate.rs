@@ -1,15 +1,9 @@
 //! Decides which changes `repair` may approve. Any other change waits for the administrator.
 
-use std::collections::BTreeMap;
+use pvecm_core::change::{Action, RepairAction, Stage};
+use pvecm_core::ids::HostName;
 
-use pvecm_core::change::{Action, Kind, RepairAction, Stage};
-use pvecm_core::conf::Config;
-use pvecm_core::ids::{HostName, LinkNumber, NodeId};
-use pvecm_core::plan::repair_summary;
-use pvecm_core::situation::observed::ObservedCluster;
-
-use super::addresses::is_missing_address;
-use crate::source::live::{ClusterSnapshot, is_connected};
+use crate::source::live::ClusterSnapshot;
 
 /// The changes that `--standalone` asks for, besides the repairs.
 #[derive(Debug, Default)]
@@ -53,13 +47,7 @@ impl Mandate {
         if !removed.is_empty() {
             return Ok(removed.iter().all(|node| self.leaving.contains(node)));
         }
-        let repairs = |stage: &Stage| stage.repairs() || stage.repair_actions().next().is_some();
-        if change.stages.iter().any(repairs)
-            || follows_addresses(&change.stages, snapshot, &state.observed)
-        {
-            return Ok(true);
-        }
-        Ok(state.situation().and_then(repair_summary).as_ref() == Some(&change.summary))
+        Ok(state.has_open_repair())
     }
 }
 
@@ -80,44 +68,3 @@ fn removed_by(action: &Action, host: &HostName) -> Option<String> {
     }
 }
 
-/// Whether these stages only move links whose addresses are gone, or remove the temporary link of such
-/// a move. That link has the same addresses as the moved one.
-fn follows_addresses(
-    stages: &[Stage],
-    snapshot: &ClusterSnapshot,
-    observed: &ObservedCluster,
-) -> bool {
-    let before = observed.file_in_force().and_then(|file| Config::parse(file.text.as_ref()?).ok());
-    let after = stages.last().and_then(|stage| Config::parse(&stage.config.text).ok());
-    let (Some(before), Some(after)) = (before, after) else { return false };
-    let (before, after) = (addresses_by_link(&before), addresses_by_link(&after));
-    let only_reloads =
-        stages.iter().all(|stage| matches!(stage.change_kind(), Kind::Reload | Kind::Ha));
-    let adds_link = after.keys().any(|link| !before.contains_key(link));
-    if !only_reloads || adds_link || before == after {
-        return false;
-    }
-    before.iter().all(|(link, old)| match after.get(link) {
-        Some(new) => new == old || lacks_address(snapshot, *link),
-        None => after.values().any(|other| other == old),
-    })
-}
-
-fn addresses_by_link(config: &Config) -> BTreeMap<LinkNumber, BTreeMap<NodeId, &str>> {
-    let mut links = BTreeMap::<_, BTreeMap<_, _>>::new();
-    for node in &config.nodes {
-        for (link, address) in &node.addresses {
-            links.entry(*link).or_default().insert(node.id, address.as_str());
-        }
-    }
-    links
-}
-
-/// A host reports this some seconds before the cluster lists it. For an old agent, only the cluster does.
-fn lacks_address(snapshot: &ClusterSnapshot, link: LinkNumber) -> bool {
-    let connected = snapshot.hosts.values().filter(|host| is_connected(host));
-    let reports = connected.filter_map(|host| host.status.as_ref()?.health.as_ref());
-    let listed = snapshot.cluster.reported().into_iter().flat_map(|status| &status.problems);
-    let mut problems = reports.flat_map(|health| &health.findings).chain(listed);
-    problems.any(|problem| is_missing_address(problem, link))
-}

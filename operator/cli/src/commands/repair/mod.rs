@@ -13,6 +13,7 @@ use std::time::Duration;
 use ipnet::IpNet;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::ResourceExt as _;
+use pvecm_core::plan::stale_link;
 use pvecm_core::reason::Cause;
 use pvecm_crds::change::Risk;
 use pvecm_crds::condition::kind;
@@ -21,6 +22,7 @@ use serde_json::json;
 use tokio::time::{Instant, sleep};
 
 use self::mandate::Mandate;
+use super::spec::links::set_network;
 use super::apply::progress;
 use super::approve;
 use super::cluster_arg::ClusterArg;
@@ -171,12 +173,13 @@ impl Session<'_> {
         if let Some(change) = snapshot.open().filter(|_| has_work && !other_waits) {
             return self.follow(snapshot, change).await;
         }
-        if has_work && let Some(found) = addresses::stale_link(snapshot)? {
-            let Some(network) = found.choose(&self.args.network, self.args.yes)? else {
+        if has_work && let Some(found) = snapshot.state()?.situation().and_then(stale_link) {
+            let Some(network) = addresses::choose(&found, &self.args.network, self.args.yes)? else {
                 return Ok(Some(Verdict::Findings));
             };
             let question = format!("Follow the new addresses of link {} in {network}?", found.link);
-            return self.edit(snapshot, &question, |spec| found.set_network(spec, network)).await;
+            let follow = |spec: &mut _| set_network(spec, found.link.get(), network);
+return self.edit(snapshot, &question, follow).await;
         }
         let stalled = condition(cluster, kind::STALLED, "True");
         if stalled.is_some_and(|stalled| stalled.reason == Cause::ConfigChoiceNeeded.reason()) {

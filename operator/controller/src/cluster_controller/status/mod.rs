@@ -5,7 +5,6 @@ mod conditions;
 mod current_config;
 mod draft;
 mod drift;
-mod maintenance;
 mod nodes;
 mod problems;
 mod quorate;
@@ -15,6 +14,7 @@ mod ssh_keys;
 use std::time::Duration;
 
 use kube::ResourceExt;
+use pvecm_core::rollout::maintenance::Standing;
 use pvecm_core::rollout::{NextStep, Status};
 use pvecm_core::situation::observed::{HostView, KeyView};
 use pvecm_crds::cluster::{Authkey, ChangeProgress, PlanReport, PveClusterStatus, SpecMet};
@@ -221,11 +221,9 @@ fn status(
         problem_history: problems.history,
         maintenance: None,
     };
-    status.maintenance = maintenance::next(
-        cluster,
-        &maintenance::Facts::of(seen, &status, problems.is_undecided),
-        now,
-    );
+    let mut standing = Standing::from(&status);
+    standing.is_undecided = problems.is_undecided;
+    status.maintenance = seen.state.next_permission(&standing, now.as_second()).map(Into::into);
     status
 }
 

@@ -12,7 +12,7 @@ fn a_maintenance_holds_back_a_change_under_its_own_reason() {
     let mut state = ManagedCluster::for_preview(World::new(3).situation());
     "pve".clone_into(&mut state.namespace);
     assert!(matches!(state.decide().effect, Some(Effect::Create(_))));
-    state.maintained = Some("n2".to_owned());
+    state.maintenance.requested = Some("n2".to_owned());
     let step = state.decide();
     assert_eq!((step.reason(), &step.effect), (Cause::NodeInMaintenance.page(), &None));
     assert_eq!(step.status.reason(), Reason::Paused);

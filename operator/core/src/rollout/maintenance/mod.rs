@@ -1,0 +1,10 @@
+//! Decides whether the node in the annotation `pvecm.io/maintenance` may go down, and when it is back.
+
+pub(super) mod permit;
+mod request;
+mod standing;
+#[cfg(test)]
+mod tests;
+
+pub use request::{Answer, Maintenance, Permission, PermissionState};
+pub use standing::{Member, Standing, Votes};

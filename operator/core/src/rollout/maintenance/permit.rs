@@ -1,0 +1,125 @@
+//! The next state of a permission.
+
+use super::request::PermissionState::{Checking, Evacuating, Granted, Overdue, Refused, Returning};
+use super::request::{Answer, Maintenance, Permission, PermissionState};
+use super::standing::Standing;
+use crate::pve::ha::DisarmObstacle;
+use crate::situation::observed::ObservedCluster;
+
+/// After this time, the problems of a node that has not returned are notified.
+pub(super) const RETURNS_WITHIN_SECS: i64 = 15 * 60;
+
+const UNDECIDED: &str = "the health checks have not settled";
+
+/// Everything that one decision on a permission reads.
+pub(in crate::rollout) struct Judge<'a> {
+    pub maintenance: &'a Maintenance,
+    pub standing: &'a Standing,
+    pub observed: &'a ObservedCluster,
+    /// The name of the change that has not ended.
+    pub open_change: Option<&'a str>,
+    pub awaits_heartbeats: bool,
+    pub now_secs: i64,
+}
+
+impl Judge<'_> {
+    /// A permission lasts as long as its request, and blocks others until its node is healthy.
+    pub fn next(&self) -> Option<Permission> {
+        let Maintenance { requested, moves_ha_guests, permission: stored, answer } = self.maintenance;
+        if let Some(held) = stored
+            && let Some((state, message)) = self.continued(held)
+        {
+            return Some(self.enter(held.clone(), state, message));
+        }
+        let mut request = Permission {
+            node: requested.clone()?,
+            state: Checking,
+            message: String::new(),
+            moves_ha_guests: *moves_ha_guests,
+            since_secs: self.now_secs,
+        };
+        let known = stored.as_ref().filter(|known| {
+            known.node == request.node && matches!(known.state, Refused | Checking)
+        });
+        if let Some(known) = known {
+            (request.state, request.since_secs) = (known.state, known.since_secs);
+        }
+        // The answer to another task says nothing about this request.
+        let (state, message) = self.judge(&request, known.and(answer.as_ref()));
+        Some(self.enter(request, state, message))
+    }
+
+    fn enter(&self, before: Permission, state: PermissionState, message: String) -> Permission {
+        let since_secs = if before.state == state { before.since_secs } else { self.now_secs };
+        Permission { state, message, since_secs, ..before }
+    }
+
+    /// The next state of a permission that was given. `None` if it was not, or if its node is back.
+    fn continued(&self, held: &Permission) -> Option<(PermissionState, String)> {
+        let is_requested = self.maintenance.requested.as_ref() == Some(&held.node);
+        match held.state {
+            Refused | Checking => None,
+            Granted if is_requested => Some((Granted, held.message.clone())),
+            Evacuating if is_requested => Some(self.judge(held, self.maintenance.answer.as_ref())),
+            Granted | Evacuating => Some((Returning, String::new())),
+            Returning | Overdue => {
+                let why = self.absence(held)?;
+                // A node that has not returned may go down again, for its repair.
+                if is_requested && self.standing.objection(&held.node, self.open_change).is_none() {
+                    return Some((Granted, String::new()));
+                }
+                let is_late = held.state == Overdue || self.now_secs - held.since_secs >= RETURNS_WITHIN_SECS;
+                Some((if is_late { Overdue } else { Returning }, why))
+            }
+        }
+    }
+
+    fn judge(&self, request: &Permission, answer: Option<&Answer>) -> (PermissionState, String) {
+        let is_evacuating = request.state == Evacuating;
+        let (stays, waits) = if is_evacuating { (Evacuating, Evacuating) } else { (Refused, Checking) };
+        if let Some(objection) = self.standing.objection(&request.node, self.open_change) {
+            return (stays, objection.to_string());
+        }
+        // The guests that HA moves for this request keep it busy.
+        if let Some(fault) = self.ha_fault().filter(|_| !is_evacuating) {
+            return (stays, fault);
+        }
+        match answer {
+            None => (waits, unanswered(request)),
+            Some(Answer::NotDone(why)) => (stays, why.clone()),
+            Some(Answer::Done) if self.is_undecided() => (waits, UNDECIDED.to_owned()),
+            Some(Answer::Done) if request.moves_ha_guests && !is_evacuating => (Evacuating, String::new()),
+            Some(Answer::Done) => (Granted, String::new()),
+        }
+    }
+
+    /// Why HA could not recover a guest now.
+    fn ha_fault(&self) -> Option<String> {
+        self.observed.current().find_map(|(host, view)| match view.fitness.disarm_obstacle? {
+            DisarmObstacle::LrmStopped => None,
+            obstacle => Some(obstacle.message(host)),
+        })
+    }
+
+    /// Why a node does not count as back. One that has left, or is declared absent, is not waited for.
+    fn absence(&self, held: &Permission) -> Option<String> {
+        let node = self.standing.member(&held.node).filter(|node| !node.is_declared_absent)?;
+        if let Some(fault) = self.standing.fault_of(node) {
+            return Some(fault);
+        }
+        match &self.maintenance.answer {
+            None => Some(unanswered(held)),
+            Some(Answer::NotDone(why)) => Some(why.clone()),
+            Some(Answer::Done) if node.trouble.is_some() => node.trouble.clone(),
+            Some(Answer::Done) => self.is_undecided().then(|| UNDECIDED.to_owned()),
+        }
+    }
+
+    const fn is_undecided(&self) -> bool {
+        self.standing.is_undecided || self.awaits_heartbeats
+    }
+}
+
+fn unanswered(permission: &Permission) -> String {
+    format!("the agent of {} has not answered yet", permission.node)
+}

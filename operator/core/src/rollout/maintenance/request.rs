@@ -1,0 +1,70 @@
+//! The request for a maintenance, and the state of its permission.
+
+/// What the API objects say about the maintenance of a node.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Maintenance {
+    /// The node that is to go down. There is one request at most.
+    pub requested: Option<String>,
+    /// Whether the request asks HA to move its guests first.
+    pub moves_ha_guests: bool,
+    /// The permission in the stored status.
+    pub permission: Option<Permission>,
+    /// What the agent of that permission's node has answered to its task in that state.
+    pub answer: Option<Answer>,
+}
+
+/// The permission for one node to go down, as the status stores it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Permission {
+    /// The node.
+    pub node: String,
+    /// How far it has come.
+    pub state: PermissionState,
+    /// What the operator waits for. May be empty.
+    pub message: String,
+    /// Whether the node is put into the maintenance mode of HA.
+    pub moves_ha_guests: bool,
+    /// When this state began, in seconds since 1970.
+    pub since_secs: i64,
+}
+
+/// The state of a permission.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum PermissionState {
+    /// The node must stay up for now.
+    Refused,
+    /// Its agent has not answered yet.
+    Checking,
+    /// HA moves its guests.
+    Evacuating,
+    /// It may go down.
+    Granted,
+    /// The request was withdrawn, and the node is not healthy yet.
+    Returning,
+    /// It has not returned in time.
+    Overdue,
+}
+
+/// An agent's answer to its task.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Answer {
+    /// The task is done.
+    Done,
+    /// The task is not done, for this reason.
+    NotDone(String),
+}
+
+impl Maintenance {
+    /// The node that holds back new changes: from its request until it is seen running again. A change
+    /// that exists already keeps a request from being granted, so that change must go on.
+    pub(crate) fn holding_node(&self, has_open_change: bool) -> Option<&str> {
+        let may_be_down = self.permission.as_ref().filter(|permission| match permission.state {
+            PermissionState::Evacuating | PermissionState::Granted => true,
+            PermissionState::Returning => self.answer != Some(Answer::Done),
+            PermissionState::Refused | PermissionState::Checking | PermissionState::Overdue => false,
+        });
+        let requested = self.requested.as_deref().filter(|_| !has_open_change);
+        may_be_down.map(|permission| permission.node.as_str()).or(requested)
+    }
+}

@@ -1,0 +1,64 @@
+//! Tells the changes that repair a cluster from those that only follow its spec. `kubectl pvecm
+//! repair` approves only the former.
+
+use std::collections::BTreeMap;
+
+use super::state::ManagedCluster;
+use crate::change::{Kind, Stage};
+use crate::conf::Config;
+use crate::ids::{LinkNumber, NodeId};
+use crate::plan::repair_summary;
+use crate::situation::{NoSpec, Situation};
+
+impl ManagedCluster {
+    /// Whether the open change is a repair, or follows from one.
+    #[must_use]
+    pub fn has_open_repair(&self) -> bool {
+        let Some(change) = &self.open else { return false };
+        let repairs = |stage: &Stage| stage.repairs() || stage.repair_actions().next().is_some();
+        change.stages.iter().any(repairs)
+            || follows_addresses(&change.stages, self.situation_of_hosts())
+            || self.situation().and_then(repair_summary).as_ref() == Some(&change.summary)
+    }
+}
+
+/// Whether these stages only move links whose addresses are gone, or remove the temporary link of such
+/// a move. That link has the same addresses as the moved one.
+fn follows_addresses(
+    stages: &[Stage],
+    situation: Situation<'_, NoSpec>,
+) -> bool {
+    let before = situation.observed.file_in_force().and_then(|file| Config::parse(file.text.as_ref()?).ok());
+    let after = stages.last().and_then(|stage| Config::parse(&stage.config.text).ok());
+    let (Some(before), Some(after)) = (before, after) else { return false };
+    let (before, after) = (addresses_by_link(&before), addresses_by_link(&after));
+    let only_reloads =
+        stages.iter().all(|stage| matches!(stage.change_kind(), Kind::Reload | Kind::Ha));
+    let adds_link = after.keys().any(|link| !before.contains_key(link));
+    if !only_reloads || adds_link || before == after {
+        return false;
+    }
+    before.iter().all(|(link, old)| match after.get(link) {
+        Some(new) => new == old || lacks_address(situation, *link),
+        None => after.values().any(|other| other == old),
+    })
+}
+
+fn addresses_by_link(config: &Config) -> BTreeMap<LinkNumber, BTreeMap<NodeId, &str>> {
+    let mut links = BTreeMap::<_, BTreeMap<_, _>>::new();
+    for node in &config.nodes {
+        for (link, address) in &node.addresses {
+            links.entry(*link).or_default().insert(node.id, address.as_str());
+        }
+    }
+    links
+}
+
+/// A host reports this some seconds before the cluster lists it. For an old agent, only the cluster does.
+fn lacks_address(situation: Situation<'_, NoSpec>, link: LinkNumber) -> bool {
+    let connected = situation.observed.hosts.iter().filter(|(_, view)| view.connected);
+    let reports = connected.filter_map(|(host, _)| situation.health.get(host));
+    let listed = situation.symptoms.into_iter().flat_map(|symptoms| &symptoms.problems);
+    let mut problems = reports.flat_map(|health| &health.findings).chain(listed);
+    problems.any(|problem| problem.is_missing_address(link))
+}
