@@ -4,12 +4,12 @@ use std::net::IpAddr;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::ResourceExt as _;
-use pvecm_core::rollout::maintenance::Maintenance;
 use pvecm_core::conf::Config;
 use pvecm_core::ids::Digest;
 use pvecm_core::plan::name_warnings;
 use pvecm_core::reason::Reason;
 use pvecm_core::rollout::approval::{need_of_change, need_of_plan};
+use pvecm_core::rollout::maintenance::Maintenance;
 use pvecm_core::rollout::{Effect, ManagedCluster, NextStep, OpenChange};
 use pvecm_core::situation::Situation;
 use pvecm_core::situation::desired::DesiredCluster;

@@ -4,9 +4,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::rollout::maintenance::{Maintenance, Permission, PermissionState};
 use crate::ids::HostName;
 use crate::plan::Symptoms;
+use crate::rollout::maintenance::{Maintenance, Permission, PermissionState};
 use crate::rollout::{
     ChangeRecord, ClusterRecord, Effect, HostRecord, ManagedCluster, NextStep, OpenChange,
     Registration, Status, Witness,
@@ -127,7 +127,10 @@ impl ClusterState {
             catalogs: self.plan.catalogs.clone(),
             symptoms: self.plan.symptoms.clone(),
             setup: self.plan.setup.clone(),
-            maintenance: Maintenance { permission: self.plan.maintained.clone().map(granted), ..Maintenance::default() },
+            maintenance: Maintenance {
+                permission: self.plan.maintained.clone().map(granted),
+                ..Maintenance::default()
+            },
             ..ManagedCluster::default()
         }
     }

@@ -117,7 +117,7 @@ impl Guard {
 
 macro_rules! guards {
     ($($check:path),* $(,)?) => {
-        &[$($crate::kinds::definition::Guard { path: stringify!($check), check: |case| Ok($check(case)?) }),*]
+        &[$($crate::kinds::definition::Guard { path: stringify!($check), check: |case| $check(case).map_err($crate::reason::Veto::from) }),*]
     };
 }
 pub(crate) use guards;

@@ -39,10 +39,10 @@ pub use crate::reason::blocker::{Blocker, Class};
 pub use crate::situation::symptoms::Symptoms;
 pub use differing_keys::wishes;
 pub use forecast::{Forecast, later_changes};
-pub use stale_link::{StaleLink, stale_link};
-pub use propose::{Planned, Proposal, propose};
 pub(crate) use propose::repair_summary;
+pub use propose::{Planned, Proposal, propose};
 pub use report::{Report, State};
+pub use stale_link::{StaleLink, stale_link};
 
 #[allow(deprecated, reason = "keeps the paths of earlier releases")]
 #[doc(hidden)]

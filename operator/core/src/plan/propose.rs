@@ -1,9 +1,10 @@
 //! The planner's entry point: the next change with its report, or the reason why there is none.
 
+use super::forecast::refuse_unreachable;
+use super::merge_review;
 use super::next::{Next, decide, decide_with_repairs};
 use super::pending::Motive;
 use super::report::{Report, State};
-use super::{forecast, merge_review};
 use crate::change::{Plan, Proposed};
 use crate::kinds::common::plan::baseline::{away_nodes, host_list};
 use crate::kinds::common::plan::name_resolution::name_warnings;
@@ -133,7 +134,7 @@ fn reachable(
 ) -> Result<Option<Next>, Obstacle> {
     if let Some(next) = next.as_mut().filter(|next| !next.is_only_reported(target)) {
         JoinReview(situation).review(&mut next.plan, situation.observed)?;
-        forecast::refuse_unreachable(situation, next)?;
+        refuse_unreachable(situation, next)?;
     }
     match guest_import::unfinished(target, situation.observed) {
         Some(obstacle) if next.is_none() => Err(obstacle),

@@ -140,10 +140,12 @@ mod tests {
         for number in 1..=3 {
             let address = |network| format!("10.{network}.0.{number}/24").parse().unwrap();
             let has_moved = moved.contains(&number);
-            world.host(number).addresses = [address(if has_moved { 6 } else { 0 }), address(1)].into();
+            world.host(number).addresses =
+                [address(if has_moved { 6 } else { 0 }), address(1)].into();
             let component = knows_successor.then(|| format!("10.6.0.{number}"));
             let subject = Subject { link: Some(link(0)), component, ..Subject::default() };
-            let findings = Vec::from_iter(has_moved.then(|| Problem::new(Code::AddressMissing, subject, "")));
+            let findings =
+                Vec::from_iter(has_moved.then(|| Problem::new(Code::AddressMissing, subject, "")));
             health.insert(host(number), HostHealth { findings, ..HostHealth::default() });
         }
         stale_link(Situation { health: &health, ..world.situation() })

@@ -5,6 +5,7 @@ use std::fmt;
 use serde::Serialize;
 
 use crate::ids::HostName;
+use crate::pve::ha::DisarmObstacle;
 
 /// One step that removes an obstacle. Its `Display` is the wording of the conditions.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -88,6 +89,15 @@ impl Cure {
     /// A command of the kubectl plugin.
     pub(crate) fn plugin(arguments: impl fmt::Display) -> Self {
         Self::Run { command: format!("kubectl pvecm {arguments}"), hosts: Vec::new() }
+    }
+
+    /// Starts the HA daemon whose absence a host reports.
+    pub(crate) fn of_ha(obstacle: DisarmObstacle, host: &HostName) -> Option<Self> {
+        match obstacle {
+            DisarmObstacle::LrmStopped => Some(Self::run_on([host], "systemctl start pve-ha-lrm")),
+            DisarmObstacle::CrmStopped => Some(Self::run_on([host], "systemctl start pve-ha-crm")),
+            DisarmObstacle::ResourcesBusy => None,
+        }
     }
 
     pub(crate) fn run_on<'a>(

@@ -2,10 +2,6 @@
 
 use serde::Serialize;
 
-use super::blocker::Blocker;
-use super::cause::Cause;
-use super::refusal::Refusal;
-
 /// The help text for one reason.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -18,25 +14,6 @@ pub struct Page {
     pub prevents: &'static str,
     /// What the administrator should do.
     pub act: &'static str,
-}
-
-impl Page {
-    /// Finds the help text for a reason why the planner cannot plan (blocker or cause) or a
-    /// safety check refuses a plan (guard). If a reason exists for both, the guard's text is used
-    /// when the message says that the plan is refused.
-    #[must_use]
-    pub fn of(reason: &str, sentence: &str) -> Option<&'static Self> {
-        let (blockers, guards) = (Blocker::PAGES, Refusal::PAGES);
-        let (first, then) =
-            if is_refusal(sentence) { (guards, blockers) } else { (blockers, guards) };
-        first.iter().chain(then).chain(Cause::PAGES).find(|page| page.reason == reason)
-    }
-}
-
-/// Whether the stored message of a condition comes from a guard. Some blockers and guards share a
-/// reason, so only the prefix of the message distinguishes them.
-fn is_refusal(message: &str) -> bool {
-    message.starts_with(Refusal::BEGINS)
 }
 
 /// Defines a help text for each variant of an enum. The list and an exhaustive match come from the

@@ -2,6 +2,7 @@
 
 use ipnet::IpNet;
 
+use super::cure::{Cure, Field};
 use crate::conf::{Cipher, Hash, Transport};
 use crate::ids::{ConfigVersion, HostName, LinkNumber, NodeId, NodeName};
 use crate::pve::ha::{DisarmObstacle, MAX_CONFIRM_TIMEOUT_SECS, MAX_STALL_MILLIS, STOP_BY_HAND};
@@ -593,12 +594,12 @@ pub enum Refusal {
 }
 
 /// The linter's advice is about a file, and does not know the spec's field.
-fn family_advice(message: &str) -> &'static str {
-    if message.contains("`ip_version`") {
-        ", or first set `totem.ipVersion: IPv4-6` in the spec"
-    } else {
-        ""
-    }
+pub(super) fn family_cure(message: &str) -> Option<Cure> {
+    message.contains("`ip_version`").then(|| Field::of_cluster("totem.ipVersion").set("IPv4-6"))
+}
+
+fn family_advice(message: &str) -> String {
+    family_cure(message).map(|cure| format!(", or first {cure}")).unwrap_or_default()
 }
 
 impl Refusal {

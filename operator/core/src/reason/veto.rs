@@ -3,7 +3,7 @@
 use super::cause::Cause;
 use super::cure::{Cure, Field};
 use super::obstacle::Obstacle;
-use super::refusal::Refusal;
+use super::refusal::{Refusal, family_cure};
 use crate::ids::HostName;
 use crate::pve::ha::MAX_CONFIRM_TIMEOUT_SECS;
 
@@ -32,14 +32,15 @@ impl From<Refusal> for Veto {
 
 impl From<&Veto> for Obstacle {
     fn from(Veto { cause, refusal }: &Veto) -> Self {
-        Self::new(*cause, refusal.sentence()).cured_by(cures(refusal))
+        Self::new(*cause, refusal.sentence()).cured_by(cure(refusal))
     }
 }
 
 /// Most refusals are a bug of the planner, or end by themselves.
-fn cures(refusal: &Refusal) -> Vec<Cure> {
-    let cure = match refusal {
+fn cure(refusal: &Refusal) -> Option<Cure> {
+    Some(match refusal {
         Refusal::HaActive { .. } => Field::of_cluster("rollout.highAvailability").set("Disarm"),
+        Refusal::HaCannotDisarm { host, obstacle } => Cure::of_ha(*obstacle, host)?,
         Refusal::RollbackOutlastsWatchdog { .. } => {
             Field::of_cluster("rollout.confirmTimeoutSeconds").set(MAX_CONFIRM_TIMEOUT_SECS)
         }
@@ -47,7 +48,7 @@ fn cures(refusal: &Refusal) -> Vec<Cure> {
         Refusal::StorageShared { host, storage, .. } => {
             Field::of_host(host, "sharedStorages").add(vec![storage.clone()])
         }
-        _without_cure => return Vec::new(),
-    };
-    vec![cure]
+        Refusal::ConfigInvalid { message, .. } => family_cure(message)?,
+        _without_cure => return None,
+    })
 }

@@ -24,11 +24,9 @@ impl ManagedCluster {
 
 /// Whether these stages only move links whose addresses are gone, or remove the temporary link of such
 /// a move. That link has the same addresses as the moved one.
-fn follows_addresses(
-    stages: &[Stage],
-    situation: Situation<'_, NoSpec>,
-) -> bool {
-    let before = situation.observed.file_in_force().and_then(|file| Config::parse(file.text.as_ref()?).ok());
+fn follows_addresses(stages: &[Stage], situation: Situation<'_, NoSpec>) -> bool {
+    let before =
+        situation.observed.file_in_force().and_then(|file| Config::parse(file.text.as_ref()?).ok());
     let after = stages.last().and_then(|stage| Config::parse(&stage.config.text).ok());
     let (Some(before), Some(after)) = (before, after) else { return false };
     let (before, after) = (addresses_by_link(&before), addresses_by_link(&after));

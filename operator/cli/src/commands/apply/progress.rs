@@ -6,7 +6,7 @@ use anyhow::Context as _;
 use kube::ResourceExt as _;
 use pvecm_core::change::Risk;
 use pvecm_core::reason::is_hold;
-use pvecm_crds::condition::{kind, reason};
+use pvecm_crds::condition::kind;
 use pvecm_crds::{PveChange, PveCluster};
 use tokio::time::{Instant, sleep, timeout};
 

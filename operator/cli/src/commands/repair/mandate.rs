@@ -67,4 +67,3 @@ fn removed_by(action: &Action, host: &HostName) -> Option<String> {
         other => other.leaves_for_good().then(|| host.to_string()),
     }
 }
-

@@ -22,11 +22,11 @@ use serde_json::json;
 use tokio::time::{Instant, sleep};
 
 use self::mandate::Mandate;
-use super::spec::links::set_network;
 use super::apply::progress;
 use super::approve;
 use super::cluster_arg::ClusterArg;
 use super::editor::Editor;
+use super::spec::links::set_network;
 use crate::connection::Connection;
 use crate::exit::Verdict;
 use crate::output::{self, Text, Tone};
@@ -174,12 +174,13 @@ impl Session<'_> {
             return self.follow(snapshot, change).await;
         }
         if has_work && let Some(found) = snapshot.state()?.situation().and_then(stale_link) {
-            let Some(network) = addresses::choose(&found, &self.args.network, self.args.yes)? else {
+            let Some(network) = addresses::choose(&found, &self.args.network, self.args.yes)?
+            else {
                 return Ok(Some(Verdict::Findings));
             };
             let question = format!("Follow the new addresses of link {} in {network}?", found.link);
             let follow = |spec: &mut _| set_network(spec, found.link.get(), network);
-return self.edit(snapshot, &question, follow).await;
+            return self.edit(snapshot, &question, follow).await;
         }
         let stalled = condition(cluster, kind::STALLED, "True");
         if stalled.is_some_and(|stalled| stalled.reason == Cause::ConfigChoiceNeeded.reason()) {

@@ -277,8 +277,8 @@ fn refuse_users(context: PlanContext<'_>, moving: &Move<'_>) -> Result<(), Obsta
             return in_use(&format!("link {link}"), cure);
         }
         for traffic in [Traffic::Migration, Traffic::Replication] {
-            let line = view.datacenter.as_ref().and_then(|file| file.line(traffic).ok()?);
-            let Some(network) = line.and_then(|line| line.network) else { continue };
+            let transfer = view.datacenter.as_ref().and_then(|file| file.line(traffic).ok()?);
+            let Some(network) = transfer.and_then(|transfer| transfer.network) else { continue };
             if network.contains(&old.addr()) && !network.contains(&to.addr()) {
                 let cure = Field::of_cluster(format!("{}.network", traffic.key())).set(to.trunc());
                 return in_use(&format!("the {} network", traffic.key()), cure);

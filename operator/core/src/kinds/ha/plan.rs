@@ -96,6 +96,7 @@ fn should_disarm(desired: &DesiredCluster) -> bool {
 
 fn can_disarm(Member { node, view }: &Member<'_>) -> Result<(), Obstacle> {
     let host = &node.host;
+    let mut cure = None;
     let cause = if !view.can_disarm {
         format!(
             "{host} needs pve-ha-manager {DISARM_SINCE} or newer for that; upgrade it, or \
@@ -106,12 +107,11 @@ fn can_disarm(Member { node, view }: &Member<'_>) -> Result<(), Obstacle> {
             "the agent on {host} cannot read the HA status files; check `ha-manager status` there"
         )
     } else if let Some(obstacle) = view.fitness.disarm_obstacle {
+        cure = Cure::of_ha(obstacle, host);
         obstacle.message(host)
     } else {
         return Ok(());
     };
-    Obstacle::stop(
-        Blocker::HaCannotDisarm,
-        format!("high availability cannot be disarmed: {cause}"),
-    )
+    let message = format!("high availability cannot be disarmed: {cause}");
+    Err(Obstacle::new(Blocker::HaCannotDisarm, message).cured_by(cure))
 }

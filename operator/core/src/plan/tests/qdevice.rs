@@ -573,7 +573,7 @@ fn an_unmanaged_qdevice_is_kept_and_blocks_membership_changes() {
     world.desired.totem.token_millis = None;
     world.desired.nodes.truncate(1);
     let message = blocks(&world, Blocker::QuorumOptionsNotSupported);
-    let setting = "`spec.quorum.device` to `{type: External, address: \"10.9.0.9\", algorithm: \
+    let setting = "`spec.quorum.device: {type: External, address: \"10.9.0.9\", algorithm: \
                    Auto, certificatesSecretRef: {name: qnetd-prod}}`";
     assert!(message.contains(setting), "{message}");
 }

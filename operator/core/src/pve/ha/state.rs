@@ -41,11 +41,11 @@ impl DisarmObstacle {
     pub fn message(self, host: &HostName) -> String {
         match self {
             Self::LrmStopped => format!(
-                "pve-ha-lrm is not running on {host}; run `systemctl start pve-ha-lrm` there"
+                "pve-ha-lrm is not running on {host}; run `systemctl start pve-ha-lrm` on {host}"
             ),
             Self::CrmStopped => format!(
                 "{host} sees no CRM master; wait two minutes if the master has just failed, or \
-                 run `systemctl start pve-ha-crm` on all nodes"
+                 run `systemctl start pve-ha-crm` on {host}"
             ),
             Self::ResourcesBusy => format!(
                 "{host} sees an HA resource that is migrating or waits for recovery; wait until \

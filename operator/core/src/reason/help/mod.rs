@@ -3,3 +3,4 @@
 mod blockers;
 mod causes;
 mod guards;
+mod lookup;

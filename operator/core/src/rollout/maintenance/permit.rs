@@ -25,7 +25,8 @@ pub(in crate::rollout) struct Judge<'a> {
 impl Judge<'_> {
     /// A permission lasts as long as its request, and blocks others until its node is healthy.
     pub fn next(&self) -> Option<Permission> {
-        let Maintenance { requested, moves_ha_guests, permission: stored, answer } = self.maintenance;
+        let Maintenance { requested, moves_ha_guests, permission: stored, answer } =
+            self.maintenance;
         if let Some(held) = stored
             && let Some((state, message)) = self.continued(held)
         {
@@ -68,7 +69,8 @@ impl Judge<'_> {
                 if is_requested && self.standing.objection(&held.node, self.open_change).is_none() {
                     return Some((Granted, String::new()));
                 }
-                let is_late = held.state == Overdue || self.now_secs - held.since_secs >= RETURNS_WITHIN_SECS;
+                let is_late =
+                    held.state == Overdue || self.now_secs - held.since_secs >= RETURNS_WITHIN_SECS;
                 Some((if is_late { Overdue } else { Returning }, why))
             }
         }
@@ -76,7 +78,8 @@ impl Judge<'_> {
 
     fn judge(&self, request: &Permission, answer: Option<&Answer>) -> (PermissionState, String) {
         let is_evacuating = request.state == Evacuating;
-        let (stays, waits) = if is_evacuating { (Evacuating, Evacuating) } else { (Refused, Checking) };
+        let (stays, waits) =
+            if is_evacuating { (Evacuating, Evacuating) } else { (Refused, Checking) };
         if let Some(objection) = self.standing.objection(&request.node, self.open_change) {
             return (stays, objection.to_string());
         }
@@ -88,7 +91,9 @@ impl Judge<'_> {
             None => (waits, unanswered(request)),
             Some(Answer::NotDone(why)) => (stays, why.clone()),
             Some(Answer::Done) if self.is_undecided() => (waits, UNDECIDED.to_owned()),
-            Some(Answer::Done) if request.moves_ha_guests && !is_evacuating => (Evacuating, String::new()),
+            Some(Answer::Done) if request.moves_ha_guests && !is_evacuating => {
+                (Evacuating, String::new())
+            }
             Some(Answer::Done) => (Granted, String::new()),
         }
     }

@@ -62,7 +62,9 @@ impl Maintenance {
         let may_be_down = self.permission.as_ref().filter(|permission| match permission.state {
             PermissionState::Evacuating | PermissionState::Granted => true,
             PermissionState::Returning => self.answer != Some(Answer::Done),
-            PermissionState::Refused | PermissionState::Checking | PermissionState::Overdue => false,
+            PermissionState::Refused | PermissionState::Checking | PermissionState::Overdue => {
+                false
+            }
         });
         let requested = self.requested.as_deref().filter(|_| !has_open_change);
         may_be_down.map(|permission| permission.node.as_str()).or(requested)

@@ -70,7 +70,11 @@ impl Standing {
     }
 
     /// Why the cluster cannot do without a node now. The node's own problems are no reason.
-    pub(super) fn objection<'a>(&'a self, name: &'a str, open_change: Option<&'a str>) -> Option<Objection<'a>> {
+    pub(super) fn objection<'a>(
+        &'a self,
+        name: &'a str,
+        open_change: Option<&'a str>,
+    ) -> Option<Objection<'a>> {
         let Some(node) = self.member(name) else { return Some(Objection::NotAMember(name)) };
         if let Some(change) = open_change {
             return Some(Objection::ChangeOpen(change));
@@ -79,7 +83,9 @@ impl Standing {
         if let Some(fault) = self.faults.iter().find(is_of_other) {
             return Some(Objection::OtherProblem(&fault.headline));
         }
-        if let Some(other) = self.members.iter().find(|other| other.name != name && !other.is_online) {
+        if let Some(other) =
+            self.members.iter().find(|other| other.name != name && !other.is_online)
+        {
             return Some(Objection::MemberOffline(&other.name));
         }
         let Some(votes) = self.votes else { return Some(Objection::QuorumUnknown) };

@@ -16,9 +16,15 @@ struct Case {
 
 impl Case {
     fn of(nodes: u32) -> Self {
-        let member = |id| Member { name: format!("n{id}"), votes: 1, is_online: true, ..Member::default() };
+        let member =
+            |id| Member { name: format!("n{id}"), votes: 1, is_online: true, ..Member::default() };
         let present = i64::from(nodes);
-        let votes = Votes { present, needed: present / 2 + 1, has_qdevice: false, survive_any_failure: nodes > 2 };
+        let votes = Votes {
+            present,
+            needed: present / 2 + 1,
+            has_qdevice: false,
+            survive_any_failure: nodes > 2,
+        };
         let members = (1..=nodes).map(member).collect();
         Self {
             maintenance: Maintenance::default(),
@@ -57,7 +63,7 @@ impl Case {
     }
 
     fn fence_a_node(&mut self) {
-        self.world.host(2).fitness.disarm_obstacle = Some(DisarmObstacle::Recovering);
+        self.world.host(2).fitness.disarm_obstacle = Some(DisarmObstacle::ResourcesBusy);
     }
 }
 
@@ -95,7 +101,7 @@ fn each_refusal_has_its_reason() {
     assert_eq!(refused(3, |case| _ = case.standing.members.remove(0)), "n1 is not a member");
     assert_eq!(refused(3, |case| case.open_change = Some("c-1")), "the change c-1 has not ended");
     assert_eq!(refused(3, |case| case.standing.votes = None), "the quorum is unknown");
-    let recovering = DisarmObstacle::Recovering.message(&"n2".parse().unwrap());
+    let recovering = DisarmObstacle::ResourcesBusy.message(&"n2".parse().unwrap());
     assert_eq!(refused(3, Case::fence_a_node), recovering);
 }
 

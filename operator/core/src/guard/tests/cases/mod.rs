@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 
 use super::{proposed, rewrite};
 use crate::change::{Kind, Plan, Proposed, Stage};
-use crate::guard::{guards_at, guards_for, prove};
+use crate::guard::prove::{guards_at, guards_for, prove};
 use crate::kinds::common::guard::input::GuardInput;
 use crate::kinds::definition::Guard;
 use crate::plan::Symptoms;

@@ -6,6 +6,7 @@
 use std::net::IpAddr;
 
 use crate::conf::Config;
+use crate::reason::{Cure, Field};
 use crate::situation::qdevice::{AlgorithmWish, DesiredDevice, Voter};
 
 /// The settings that describe the QDevice in a configuration.
@@ -37,20 +38,25 @@ impl Takeover {
     }
 }
 
-/// Explains how to let the operator manage the QDevice in this configuration.
-pub(crate) fn advice(config: &Config) -> String {
-    let setting = match Takeover::of(config) {
-        Some(Takeover { address, algorithm, secret }) => {
-            let algorithm = if algorithm == AlgorithmWish::Lms { "LMS" } else { "Auto" };
-            format!(
-                "to `{{type: External, address: \"{address}\", algorithm: {algorithm}, \
-                 certificatesSecretRef: {{name: {secret}}}}}`"
-            )
-        }
-        None => "as the QDevice guide shows".to_owned(),
+/// The edit that lets the operator manage the QDevice in this configuration.
+pub(crate) fn cure(config: &Config) -> Cure {
+    let field = Field::of_cluster("quorum.device");
+    let Some(Takeover { address, algorithm, secret }) = Takeover::of(config) else {
+        return field.choose();
     };
+    let algorithm = if algorithm == AlgorithmWish::Lms { "LMS" } else { "Auto" };
+    field.set(format!(
+        "{{type: External, address: \"{address}\", algorithm: {algorithm}, \
+         certificatesSecretRef: {{name: {secret}}}}}"
+    ))
+}
+
+/// Explains that edit.
+pub(crate) fn advice(config: &Config) -> String {
+    let guide = if Takeover::of(config).is_some() { "" } else { " as the QDevice guide shows" };
     format!(
         "the spec does not name the QDevice, which blocks changes of members and votes; to take \
-         it over, set `spec.quorum.device` {setting}"
+         it over, {}{guide}",
+        cure(config)
     )
 }

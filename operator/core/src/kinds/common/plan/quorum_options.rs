@@ -53,7 +53,8 @@ fn refuse_except(
     if reasons.is_empty() {
         return Ok(());
     }
-    Obstacle::stop(Blocker::QuorumOptionsNotSupported, reasons.join("; also, "))
+    let cure = is_unmanaged.then(|| qdevice_takeover::cure(&baseline.config));
+    Err(Obstacle::new(Blocker::QuorumOptionsNotSupported, reasons.join("; also, ")).cured_by(cure))
 }
 
 /// Adds a stage that removes `two_node`, `wait_for_all` and `expected_votes`, if the configuration

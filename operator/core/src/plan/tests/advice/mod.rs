@@ -108,6 +108,8 @@ fn an_obstacle_carries_the_edits_and_commands_that_its_message_names() {
         let rest = rest.replace(STOP_BY_HAND, "");
         // A command that only follows a manual edit cures nothing by itself.
         let rest = rest.replace("then run `", "");
+        // This command only shows which IDs are free.
+        let rest = rest.replace("run `kubectl pvecm merge-check", "");
         if ["run `", "set `", "`kubectl pvecm"].iter().any(|verb| rest.contains(verb)) {
             without_cure.push(obstacle.message);
         }
