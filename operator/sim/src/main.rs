@@ -40,8 +40,8 @@ struct Args {
     #[arg(long, value_enum)]
     tale: Option<Scenario>,
     /// The optional features: none, or some of ha, qdevice, guests, restarts, typos, delnode,
-    /// formation, old-agents, edits, rescue and imports, separated by commas. By default the seed
-    /// chooses.
+    /// formation, old-agents, edits, rescue, imports, repairs, host-edits, moved-link and
+    /// maintenance, separated by commas. By default the seed chooses.
     #[arg(long, value_parser = Features::named)]
     features: Option<Features>,
     /// Stop at the first seed that violates an invariant.

@@ -17,7 +17,9 @@ use crate::workload::absence::{self, Scenario};
 use crate::workload::faults::Rates;
 use crate::workload::features::{Feature, Features};
 use crate::workload::spec_edits::{DesiredSpec, JOIN};
-use crate::workload::{bad_edits, host_edits, manual_edits, repairs, rescue};
+use crate::workload::{
+    bad_edits, host_edits, maintenance, manual_edits, moved_link, repairs, rescue,
+};
 
 /// The options of a run.
 #[derive(Debug, Clone, Copy, Default)]
@@ -285,6 +287,8 @@ async fn settle(shared: &Shared, desired: &mut DesiredSpec) {
     rescue::play(shared, desired).await;
     repairs::play(shared, desired).await;
     host_edits::play(shared, desired).await;
+    moved_link::play(shared, desired).await;
+    maintenance::play(shared, desired).await;
     check_steady_state(shared).await;
 }
 

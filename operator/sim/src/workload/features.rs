@@ -37,11 +37,15 @@ pub enum Feature {
     Repairs,
     /// After convergence, the spec gives the hosts addresses, moves them, or renames a node.
     HostEdits,
+    /// After convergence, the network of a link is replaced by another one on all hosts.
+    MovedLink,
+    /// After convergence, the administrator asks for the permission to power nodes off.
+    Maintenance,
 }
 
 /// Each feature with its command-line name and its chance in a thousand. Those without a chance
 /// are drawn by [`World::choose_features`] and [`World::choose_formation`].
-const ALL: [(Feature, &str, u64); 13] = [
+const ALL: [(Feature, &str, u64); 15] = [
     (Feature::Ha, "ha", 330),
     (Feature::Qdevice, "qdevice", 300),
     (Feature::Guests, "guests", 250),
@@ -55,6 +59,8 @@ const ALL: [(Feature, &str, u64); 13] = [
     (Feature::Imports, "imports", 0),
     (Feature::Repairs, "repairs", 0),
     (Feature::HostEdits, "host-edits", 0),
+    (Feature::MovedLink, "moved-link", 0),
+    (Feature::Maintenance, "maintenance", 0),
 ];
 
 /// A set of features.
@@ -148,6 +154,8 @@ impl World {
             1 => drawn.with(Feature::Rescue),
             2 | 3 => drawn.with(Feature::Repairs),
             4 => drawn.with(Feature::HostEdits),
+            5 if copy.chance(500) => drawn.with(Feature::MovedLink),
+            5 => drawn.with(Feature::Maintenance),
             _none => drawn,
         });
         let fails_over = features.has(Feature::Ha) || features.has(Feature::Qdevice);

@@ -113,6 +113,20 @@ fn a_rescue_link_replaces_links_that_have_failed() {
 }
 
 #[test]
+fn a_link_follows_the_hosts_to_another_network() {
+    assert_events(with_features("moved-link", 3), &["new network found", "repair approved"]);
+}
+
+#[test]
+fn one_node_at_a_time_may_go_down() {
+    assert_events(
+        with_features("maintenance", 3),
+        &["maintenance granted", "second node held back"],
+    );
+    assert_events(with_features("maintenance", 2), &["maintenance refused"]);
+}
+
+#[test]
 fn an_unknown_feature_is_rejected_with_the_known_ones() {
     assert_eq!(Features::named("none"), Ok(Features::NONE));
     assert!(Features::named("ha,ceph").is_err_and(|error| error.contains("qdevice")));
