@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use crate::reason::code::Code;
 use crate::reason::code::Severity;
 use crate::situation::problem::Problem;
 
@@ -37,11 +38,15 @@ impl Problem {
     /// How long the problem must last before the status lists it. A change stops daemons, lists
     /// nodes before they start and adds links before they connect, and most of its stages end
     /// within a minute.
+    ///
+    /// Loss on one path may be the fault of one node, whose other paths nobody has measured yet. An
+    /// agent measures only after it has lost a ping itself, which is a matter of chance.
     #[must_use]
     pub const fn delay(&self, is_changing: bool) -> Duration {
         Duration::from_secs(match self.severity {
             _ if is_changing => 60,
             Severity::Risk => 0,
+            _ if self.is_tentative && matches!(self.code, Code::LinkLossy) => 60,
             _ if self.is_tentative => 15,
             Severity::Critical | Severity::Warning => 5,
         })

@@ -10,6 +10,7 @@ use super::{
     Code, HostHealth, Outages, PathTest, Problem, Scope, Severity, Subject, find_problems,
 };
 use crate::ids::HostName;
+use crate::net::link_quality::LinkClass;
 use crate::plan::tests::world::{World, host, id, link};
 use crate::situation::Situation;
 
@@ -168,4 +169,22 @@ fn different_releases_are_a_risk_and_different_builds_are_not() {
     };
     assert_eq!(with("3.1.9-pve2"), []);
     assert_eq!(with("3.2.0-pve1"), [Code::MixedVersions]);
+}
+
+/// The other agents measure only after they have lost a ping themselves. With 10 % loss, a path
+/// loses none in one of three intervals of 8 s.
+#[test]
+fn loss_on_one_path_is_not_listed_before_the_other_paths_can_have_been_measured() {
+    let delay_secs = |nodes, reporters: &[u32]| {
+        let lossy = (LinkClass::Lossy, "packet loss is 10%".to_owned());
+        let degraded = [((link(0), id(nodes)), lossy)].into();
+        let report = HostHealth { degraded, ..HostHealth::default() };
+        let health = reporters.iter().map(|number| (host(*number), report.clone())).collect();
+        let found = problems(&World::running(nodes, &[0]), &health);
+        let loss = found.iter().find(|problem| problem.code == Code::LinkLossy).unwrap();
+        loss.delay(false).as_secs()
+    };
+    assert_eq!(delay_secs(3, &[1]), 60);
+    assert_eq!(delay_secs(3, &[1, 2]), 5, "all paths of n3 lose packets");
+    assert_eq!(delay_secs(2, &[1]), 5, "there is no other path");
 }
