@@ -18,13 +18,13 @@ use pvecm_core::situation::host_setup::HostSetup;
 use pvecm_core::situation::observed::{Claim, ObservedCluster};
 use pvecm_core::situation::qdevice::SecretView;
 
-use super::maintenance::maintenance;
 use super::catalog::host_catalog;
 use super::change_record::change_record;
 use super::claim::Claims;
 use super::desired::{desired, host_setup};
 use super::history::texts;
 use super::host_health;
+use super::maintenance::maintenance;
 use super::name_conflict::first_of_name;
 use super::observed::{met, observed_with_unreadable};
 use super::qdevice::Holder;
@@ -119,8 +119,8 @@ impl ClusterObjects<'_> {
         state.open = open;
         state.observed = observed;
         if let Some(cluster) = self.cluster {
- state.maintenance = maintenance(cluster, |node| self.current_host(&state, node));
-}
+            state.maintenance = maintenance(cluster, |node| self.current_host(&state, node));
+        }
         state
     }
 
@@ -145,7 +145,8 @@ impl ClusterObjects<'_> {
     /// The object of the host with this node name, if its report is current.
     fn current_host(&self, state: &ManagedCluster, node: &str) -> Option<&PveHost> {
         let situation = state.situation_of_hosts();
-        let (name, _) = state.observed.current().find(|(_, view)| situation.node_name(view) == node)?;
+        let (name, _) =
+            state.observed.current().find(|(_, view)| situation.node_name(view) == node)?;
         self.hosts.iter().find(|host| host.name == name).map(|host| host.object)
     }
 

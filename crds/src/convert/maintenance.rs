@@ -35,27 +35,33 @@ fn answer(stored: &Maintenance, host: &PveHost) -> Option<Answer> {
 impl From<&Maintenance> for Permission {
     fn from(Maintenance { node, state, message, moves_ha_guests, since }: &Maintenance) -> Self {
         let state = match state {
-MaintenanceState::Refused => PermissionState::Refused,
-MaintenanceState::Checking => PermissionState::Checking,
-MaintenanceState::Evacuating => PermissionState::Evacuating,
-MaintenanceState::Granted => PermissionState::Granted,
-MaintenanceState::Returning => PermissionState::Returning,
-MaintenanceState::Overdue => PermissionState::Overdue,
+            MaintenanceState::Refused => PermissionState::Refused,
+            MaintenanceState::Checking => PermissionState::Checking,
+            MaintenanceState::Evacuating => PermissionState::Evacuating,
+            MaintenanceState::Granted => PermissionState::Granted,
+            MaintenanceState::Returning => PermissionState::Returning,
+            MaintenanceState::Overdue => PermissionState::Overdue,
         };
         let (node, message) = (node.clone(), message.clone());
-        Self { node, state, message, moves_ha_guests: *moves_ha_guests, since_secs: since.0.as_second() }
+        Self {
+            node,
+            state,
+            message,
+            moves_ha_guests: *moves_ha_guests,
+            since_secs: since.0.as_second(),
+        }
     }
 }
 
 impl From<Permission> for Maintenance {
     fn from(Permission { node, state, message, moves_ha_guests, since_secs }: Permission) -> Self {
         let state = match state {
-PermissionState::Refused => MaintenanceState::Refused,
-PermissionState::Checking => MaintenanceState::Checking,
-PermissionState::Evacuating => MaintenanceState::Evacuating,
-PermissionState::Granted => MaintenanceState::Granted,
-PermissionState::Returning => MaintenanceState::Returning,
-PermissionState::Overdue => MaintenanceState::Overdue,
+            PermissionState::Refused => MaintenanceState::Refused,
+            PermissionState::Checking => MaintenanceState::Checking,
+            PermissionState::Evacuating => MaintenanceState::Evacuating,
+            PermissionState::Granted => MaintenanceState::Granted,
+            PermissionState::Returning => MaintenanceState::Returning,
+            PermissionState::Overdue => MaintenanceState::Overdue,
         };
         let since = Time(Timestamp::from_second(since_secs).unwrap_or_default());
         Self { state, message: limited(&message), ..Self::new(&node, moves_ha_guests, since) }

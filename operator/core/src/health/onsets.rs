@@ -3,8 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::reason::code::Code;
-use crate::reason::code::Severity;
+use crate::reason::code::{Code, Severity};
 use crate::situation::problem::Problem;
 
 /// When each of the current states was first seen, by key. Times are on any monotonic clock.
