@@ -15,13 +15,10 @@ use anyhow::{Context as _, Result, ensure};
 
 use crate::cargo::{command, root, target};
 use crate::step::step;
-use list::{BUGS, Bug, PROTOCOL_OUTCOME, PROTOCOL_VOTE};
+use list::{BUGS, Bug, Finder};
 
-/// The arguments for the full simulation, which must detect a bug within these seeds.
-const FULL: &[&str] = &["--first", "--seeds", "3000"];
-/// The arguments for the simulation that covers only how agents agree on a stage. It is about a
-/// hundred times faster than the full one.
-const PROTOCOL_ONLY: &[&str] = &["--first", "--seeds", "20000", "--agreement"];
+/// The simulation must detect a bug within this many seeds.
+const SEEDS: &str = "3000";
 /// The most hosts in the model. One vote is a minority only among three voters, and a joiner needs a
 /// fourth host.
 const MODEL_HOSTS: &str = "4";
@@ -48,17 +45,15 @@ pub fn run() -> Result<ExitCode> {
     ensure!(check_model(&model, 0)?.is_none(), "the model fails without a mutation");
     let mut undetected = Vec::new();
     for (number, bug) in numbered() {
-        let agrees = bug.edits.iter().any(|(path, ..)| path.contains("/protocol/"));
-        let is_rule =
-            bug.edits.iter().all(|(path, ..)| [PROTOCOL_VOTE, PROTOCOL_OUTCOME].contains(path));
-        let first = if is_rule {
-            check_model(&model, number)?
-        } else if agrees && let Some(first) = detect(&program, number, PROTOCOL_ONLY)? {
-            Some(first)
-        } else {
-            detect(&program, number, FULL)?
+        let (finder, first) = match bug.finder {
+            Finder::Model => ("the model checker", check_model(&model, number)?),
+            Finder::Sim(flags) => (flags, detect(&program, number, flags)?),
         };
-        println!("{number:>3} {}: {}", bug.name, first.as_deref().unwrap_or("not detected"));
+        println!(
+            "{number:>3} {} ({finder}): {}",
+            bug.name,
+            first.as_deref().unwrap_or("not detected")
+        );
         if first.is_none() {
             undetected.push(bug.name);
         }
@@ -70,9 +65,11 @@ pub fn run() -> Result<ExitCode> {
 
 /// Runs seeds with a mutation enabled. Returns the summary of the first seed that violates an
 /// invariant.
-fn detect(program: &Path, number: usize, arguments: &[&str]) -> Result<Option<String>> {
+fn detect(program: &Path, number: usize, flags: &str) -> Result<Option<String>> {
+    let arguments: Vec<&str> = flags.split(' ').collect();
     let done = Command::new(program)
-        .args(arguments)
+        .args(&arguments)
+        .args(["--first", "--seeds", SEEDS])
         .env(AWAKE, number.to_string())
         .stdout(Stdio::piped())
         .stderr(Stdio::null())
@@ -85,7 +82,7 @@ fn detect(program: &Path, number: usize, arguments: &[&str]) -> Result<Option<St
     let first = output.lines().find(|line| line.starts_with("seed "));
     let first = first.context("the simulation failed, but no seed violated an invariant")?;
     let seed = first.split([' ', ':']).nth(1).unwrap_or_default();
-    let unmutated = Command::new(program).args(arguments).args(["--seed", seed]).output()?;
+    let unmutated = Command::new(program).args(&arguments).args(["--seed", seed]).output()?;
     ensure!(unmutated.status.success(), "the seed also fails without a mutation: {first}");
     Ok(Some(first.chars().take(160).collect()))
 }
@@ -193,6 +190,7 @@ fn choice(path: &str, number: usize, before: &str, after: &str) -> String {
 /// Copies the sources. Unchanged files are not touched, so that cargo rebuilds only what changed.
 fn copy_tree(from: &Path, to: &Path) -> Result<()> {
     fs::create_dir_all(to)?;
+    remove_outdated(from, to)?;
     for entry in fs::read_dir(from)? {
         let entry = entry?;
         let name = entry.file_name();
@@ -208,6 +206,23 @@ fn copy_tree(from: &Path, to: &Path) -> Result<()> {
             if !planted && !ROOTS.iter().any(|root| from.ends_with(root)) {
                 write_if_different(&to, &fs::read(&from)?)?;
             }
+        }
+    }
+    Ok(())
+}
+
+/// Removes what an earlier copy has and the sources no longer have. A module that has moved into a
+/// folder would otherwise exist twice.
+fn remove_outdated(sources: &Path, copy: &Path) -> Result<()> {
+    for entry in fs::read_dir(copy)? {
+        let entry = entry?;
+        if sources.join(entry.file_name()).exists() {
+            continue;
+        }
+        if entry.file_type()?.is_dir() {
+            fs::remove_dir_all(entry.path())?;
+        } else {
+            fs::remove_file(entry.path())?;
         }
     }
     Ok(())
