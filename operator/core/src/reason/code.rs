@@ -34,17 +34,17 @@ pub enum Effect {
 /// Defines the codes from one table. A row has the severity, the effect, the symptoms on the same
 /// node, those on any node, and the help text.
 macro_rules! codes {
-    ($($name:ident: $severity:ident, $effect:ident, [$($here:ident),*], [$($anywhere:ident),*],
-        $means:literal;)+) => {
+    ($($name:ident $(= $number:literal)?: $severity:ident, $effect:ident, [$($here:ident),*],
+        [$($anywhere:ident),*], $means:literal;)+) => {
         /// The kind of a problem. Its name appears in the API, so it can never change. Problems of
         /// one severity are listed in this order.
         #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
         #[non_exhaustive]
         pub enum Code {
-            $(#[doc = $means] $name,)+
+            $(#[doc = $means] $name $(= $number)?,)+
             /// A newer agent has reported a problem that this version does not know.
             #[serde(other)]
-            Unrecognised,
+            Unrecognised = 79,
         }
 
         impl Code {
@@ -295,6 +295,8 @@ codes! {
     LeftoverDirectory: Risk, Other, [], [],
         "/etc/pve/nodes has the directory of a node that is not in the nodelist.";
 
-    MaintenanceTooLong: Warning, Other, [], [],
+    // A caller may cast a code to its number. 79 was released for `Unrecognised`, which serde needs
+    // last, so newer codes follow here.
+    MaintenanceTooLong = 80: Warning, Other, [], [],
         "A node has been in maintenance for more than an hour. Its problems are notified again.";
 }
