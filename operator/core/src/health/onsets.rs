@@ -38,8 +38,8 @@ impl Problem {
     /// nodes before they start and adds links before they connect, and most of its stages end
     /// within a minute.
     ///
-    /// Loss on one path may be the fault of one node, whose other paths nobody has measured yet. An
-    /// agent measures only after it has lost a ping itself, which is a matter of chance.
+    /// Packet loss between two nodes may be the fault of one of them. Its other peers show that only
+    /// later, because an agent measures a network path only after it has lost a ping there.
     #[must_use]
     pub const fn delay(&self, is_changing: bool) -> Duration {
         Duration::from_secs(match self.severity {

@@ -30,7 +30,7 @@ pub(crate) enum Progress {
     NotBegun,
     /// corosync.conf has it, and the host does not.
     OnlyListed,
-    /// The host has it, and corosync.conf does not. That is how the way back from `OnlyListed` begins.
+    /// The host has it, and corosync.conf does not. Undoing `OnlyListed` begins in this state.
     OnlyOnHost,
     /// Both have it, and the host has yet to move its files.
     FilesLeft,
