@@ -133,7 +133,8 @@ fn expect(lab: &Lab, arguments: &str, code: i32, phrases: &[&str]) -> Result<()>
     let rest = phrases.iter().try_fold(&*words, |rest, it| Some(rest.split_once(it)?.1));
     ensure!(
         output.code == code && rest.is_some(),
-        "expected {code} and {phrases:?}, but the exit code is {}",
+        "`kubectl pvecm {arguments}` should exit with {code} and print {phrases:?}, but it \
+         exited with {} and printed:\n{text}",
         output.code
     );
     Ok(())
