@@ -20,6 +20,7 @@ mod totem;
 use kube::{CustomResource, KubeSchema, ResourceExt as _};
 use serde::{Deserialize, Serialize};
 
+pub use crate::file_history::FileHistory;
 pub use addresses::{HostNetwork, Management, NodeInterface};
 pub use link_address::LinkAddress;
 pub use logging::{DebugMessages, Logging, SyslogPriority};
@@ -169,6 +170,9 @@ pub struct PveClusterSpec {
     #[schemars(length(max = 32), inner(length(min = 1, max = 64)))]
     #[x_kube(merge_strategy = ListMerge::Set)]
     pub accepted_risks: Vec<String>,
+    /// The history of /etc/pve on each host. It is on if unset.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub file_history: Option<FileHistory>,
 }
 
 impl PveClusterSpec {

@@ -8,6 +8,7 @@ mod claim;
 mod cluster_state;
 mod counters;
 mod desired;
+mod file_history;
 mod guest_import;
 mod health;
 mod history;

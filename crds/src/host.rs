@@ -8,6 +8,7 @@
 mod guest_import;
 mod ha;
 mod health;
+mod history;
 mod link;
 mod qdevice;
 mod removal;
@@ -26,6 +27,9 @@ pub use ha::{DisarmObstacle, HaState, HostHa};
 pub use health::{
     GuestWritten, HostHealth, HostNotifications, LinkOutages, NotificationTest, PathResult,
     PathTest,
+};
+pub use history::{
+    FileWritten, HistoryItem, IdleDatabase, LostWrite, UnsharedWrite, WriteConflict,
 };
 pub use link::{DuplicateAddress, HostLinkFault, HostMeasured, LinkClass, MeasuredWay};
 pub use qdevice::{

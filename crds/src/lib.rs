@@ -13,6 +13,7 @@ mod compat;
 pub mod condition;
 pub mod convert;
 pub mod decode;
+mod file_history;
 pub mod host;
 pub mod install;
 pub mod maintenance;

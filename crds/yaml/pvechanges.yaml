@@ -678,6 +678,8 @@ spec:
                                         - detach
                                       - required:
                                         - trustMachine
+                                      - required:
+                                        - restoreFiles
                                       properties:
                                         announceAddress:
                                           description: Restart pve-cluster, which reads the node's address at its start, and renew its certificate.
@@ -741,6 +743,34 @@ spec:
                                           type: object
                                         restartPmxcfs:
                                           description: Restart pve-cluster.
+                                          type: object
+                                        restoreFiles:
+                                          description: Settle lost writes that the host reports, by their IDs. Only the files of guests are written.
+                                          properties:
+                                            dismiss:
+                                              description: The writes to give up.
+                                              items:
+                                                maxLength: 64
+                                                minLength: 1
+                                                type: string
+                                              maxItems: 256
+                                              type: array
+                                            overwrite:
+                                              description: The writes that replace a conflicting version.
+                                              items:
+                                                maxLength: 64
+                                                minLength: 1
+                                                type: string
+                                              maxItems: 256
+                                              type: array
+                                            restore:
+                                              description: The writes to restore, if nothing conflicts with them.
+                                              items:
+                                                maxLength: 64
+                                                minLength: 1
+                                                type: string
+                                              maxItems: 256
+                                              type: array
                                           type: object
                                         reunite:
                                           description: Restart corosync with `config`, and write it to /etc/pve once there is quorum.

@@ -82,6 +82,33 @@ spec:
                 - Orphan
                 - Dissolve
                 type: string
+              fileHistory:
+                description: The history of /etc/pve on each host. It is on if unset.
+                nullable: true
+                properties:
+                  enabled:
+                    description: |-
+                      Whether the agents record it. Defaults to true. Without it, they cannot find or restore
+                      lost writes. Switching it off deletes nothing.
+                    nullable: true
+                    type: boolean
+                  maxAgeDays:
+                    description: How long a version is kept after it was replaced, 1 to 3650 days. Defaults to 30.
+                    format: int32
+                    maximum: 3650.0
+                    minimum: 1.0
+                    nullable: true
+                    type: integer
+                  maxSizeMiB:
+                    description: |-
+                      The size of the history on each host, 1 to 65536 MiB. Defaults to 256. The oldest versions
+                      are deleted first.
+                    format: int32
+                    maximum: 65536.0
+                    minimum: 1.0
+                    nullable: true
+                    type: integer
+                type: object
               links:
                 description: |-
                   The complete list of corosync links, numbered 0 to 7. A link that is not listed is removed.
@@ -601,6 +628,24 @@ spec:
                   enabled:
                     description: Whether the operator plans them. Each is a `PveChange` that waits for approval.
                     type: boolean
+                  keepCurrent:
+                    description: The IDs of lost writes that are given up, so that /etc/pve stays as it is.
+                    items:
+                      maxLength: 64
+                      minLength: 1
+                      type: string
+                    maxItems: 256
+                    type: array
+                  keepLost:
+                    description: |-
+                      The IDs of lost writes that are to replace a conflicting version. Each `PveHost` lists its
+                      lost writes in `status.health.lostWrites`.
+                    items:
+                      maxLength: 64
+                      minLength: 1
+                      type: string
+                    maxItems: 256
+                    type: array
                 required:
                 - enabled
                 type: object

@@ -369,6 +369,33 @@ spec:
                     minLength: 64
                     nullable: true
                     type: string
+                  fileHistory:
+                    description: The cluster's `spec.fileHistory`.
+                    nullable: true
+                    properties:
+                      enabled:
+                        description: |-
+                          Whether the agents record it. Defaults to true. Without it, they cannot find or restore
+                          lost writes. Switching it off deletes nothing.
+                        nullable: true
+                        type: boolean
+                      maxAgeDays:
+                        description: How long a version is kept after it was replaced, 1 to 3650 days. Defaults to 30.
+                        format: int32
+                        maximum: 3650.0
+                        minimum: 1.0
+                        nullable: true
+                        type: integer
+                      maxSizeMiB:
+                        description: |-
+                          The size of the history on each host, 1 to 65536 MiB. Defaults to 256. The oldest versions
+                          are deleted first.
+                        format: int32
+                        maximum: 65536.0
+                        minimum: 1.0
+                        nullable: true
+                        type: integer
+                    type: object
                   limits:
                     description: Latency and loss limits for links on which the cluster's spec overrides the defaults.
                     items:
@@ -1016,6 +1043,56 @@ spec:
                 description: The results of the agent's health checks. An older agent reports none.
                 nullable: true
                 properties:
+                  database:
+                    description: The database of /etc/pve, while it is a member's and does not accept writes.
+                    nullable: true
+                    properties:
+                      unshared:
+                        description: The changes that some nodes may lack, with the guests first.
+                        items:
+                          description: A change that not all nodes are known to have got.
+                          properties:
+                            item:
+                              description: What was changed.
+                              properties:
+                                file:
+                                  description: The path below /etc/pve.
+                                  maxLength: 256
+                                  minLength: 1
+                                  nullable: true
+                                  type: string
+                                guest:
+                                  description: The guest's ID.
+                                  format: int64
+                                  maximum: 4294967295.0
+                                  minimum: 0.0
+                                  nullable: true
+                                  type: integer
+                              type: object
+                            nodeIds:
+                              description: The nodes that may lack it.
+                              items:
+                                format: int64
+                                maximum: 4294967295.0
+                                minimum: 0.0
+                                type: integer
+                              maxItems: 64
+                              type: array
+                          required:
+                          - item
+                          - nodeIds
+                          type: object
+                        maxItems: 64
+                        type: array
+                      version:
+                        description: The number of its writes. When databases meet, pmxcfs keeps the one with the most.
+                        format: int64
+                        maximum: 9007199254740991.0
+                        minimum: 0.0
+                        type: integer
+                    required:
+                    - version
+                    type: object
                   findings:
                     description: |-
                       What the agent finds wrong at this moment. The `PveCluster` lists the findings that last,
@@ -1087,6 +1164,78 @@ spec:
                       - severity
                       type: object
                     maxItems: 32
+                    type: array
+                  lostWrites:
+                    description: The changes to /etc/pve that a merge of databases has undone, with the guests first.
+                    items:
+                      description: Changes that pmxcfs has dropped when it merged two databases.
+                      properties:
+                        conflict:
+                          description: Why a lost write is not restored without asking.
+                          enum:
+                          - BothChanged
+                          - IdInUse
+                          nullable: true
+                          type: string
+                        current:
+                          description: The last change to what /etc/pve has instead.
+                          nullable: true
+                          properties:
+                            node:
+                              description: The node, if it is known.
+                              maxLength: 64
+                              nullable: true
+                              type: string
+                            time:
+                              description: The time.
+                              format: date-time
+                              type: string
+                          required:
+                          - time
+                          type: object
+                        id:
+                          description: The name for `spec.repairs.keepLost` and `keepCurrent` of the `PveCluster`.
+                          maxLength: 64
+                          minLength: 1
+                          type: string
+                        item:
+                          description: What was changed.
+                          properties:
+                            file:
+                              description: The path below /etc/pve.
+                              maxLength: 256
+                              minLength: 1
+                              nullable: true
+                              type: string
+                            guest:
+                              description: The guest's ID.
+                              format: int64
+                              maximum: 4294967295.0
+                              minimum: 0.0
+                              nullable: true
+                              type: integer
+                          type: object
+                        lost:
+                          description: The last of the lost changes.
+                          properties:
+                            node:
+                              description: The node, if it is known.
+                              maxLength: 64
+                              nullable: true
+                              type: string
+                            time:
+                              description: The time.
+                              format: date-time
+                              type: string
+                          required:
+                          - time
+                          type: object
+                      required:
+                      - id
+                      - item
+                      - lost
+                      type: object
+                    maxItems: 256
                     type: array
                   maintenance:
                     description: The answer to `status.cluster.maintenance`.

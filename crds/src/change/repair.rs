@@ -47,6 +47,21 @@ pub enum RepairAction {
         #[schemars(length(min = 1, max = 128))]
         recipient: String,
     },
+    /// Settle lost writes that the host reports, by their IDs. Only the files of guests are written.
+    RestoreFiles {
+        /// The writes to restore, if nothing conflicts with them.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        #[schemars(length(max = 256), inner(length(min = 1, max = 64)))]
+        restore: Vec<String>,
+        /// The writes that replace a conflicting version.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        #[schemars(length(max = 256), inner(length(min = 1, max = 64)))]
+        overwrite: Vec<String>,
+        /// The writes to give up.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        #[schemars(length(max = 256), inner(length(min = 1, max = 64)))]
+        dismiss: Vec<String>,
+    },
 }
 
 /// A node whose name has to resolve to another address.

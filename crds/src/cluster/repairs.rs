@@ -15,4 +15,13 @@ pub struct Repairs {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 12, max = 64))]
     pub chosen_config: Option<String>,
+    /// The IDs of lost writes that are to replace a conflicting version. Each `PveHost` lists its
+    /// lost writes in `status.health.lostWrites`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 256), inner(length(min = 1, max = 64)))]
+    pub keep_lost: Vec<String>,
+    /// The IDs of lost writes that are given up, so that /etc/pve stays as it is.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 256), inner(length(min = 1, max = 64)))]
+    pub keep_current: Vec<String>,
 }

@@ -44,6 +44,7 @@ pub fn adopted(
         |traffic| desired.datacenter.get(&traffic).copied().map(super::migration::adopted);
     let spec = PveClusterSpec {
         notifications: None,
+        file_history: None,
         networks: Vec::new(),
         management: None,
         repairs: None,

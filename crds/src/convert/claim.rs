@@ -50,6 +50,7 @@ impl<'a> Claims<'a> {
             missed_rollback: None,
             notifications: notifications(cluster),
             maintenance: None,
+            file_history: cluster.spec.file_history,
         };
         let maintenance = cluster.maintenance().and_then(|it| {
             Some((cluster.spec.nodes.iter().find(|node| node.name == it.node)?.host(), it.task()?))
@@ -87,11 +88,13 @@ impl<'a> Claims<'a> {
             missed_rollback,
             notifications,
             maintenance,
+            file_history,
         } = stored;
         let common = &self.common;
         (name, uid, limits, root_keys)
             == (&common.name, &common.uid, &common.limits, &common.root_keys)
             && *notifications == common.notifications
+            && *file_history == common.file_history
             && *maintenance == self.task(host)
             && *removed_as_dead == self.was_dead(host)
             && missed_rollback.as_ref() == self.missed_rollbacks.get(host.as_str())

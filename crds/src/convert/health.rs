@@ -9,6 +9,7 @@ use pvecm_core::health::{self, Code, Outages, PathTest, Subject};
 use pvecm_core::ids::{LinkNumber, NodeId};
 use pvecm_core::net::link_quality::Large;
 
+use super::file_history::{database_to_core, lost_write_to_core};
 use crate::cluster::PveCluster;
 use crate::condition::{kind, reason};
 use crate::host::{self, HostHealth, HostNotifications, LinkClass, PathResult, PveHostStatus};
@@ -93,7 +94,15 @@ pub fn host_health(status: &PveHostStatus) -> health::HostHealth {
         ))
     };
     health.outages = reported.outages.iter().filter_map(outages).collect();
+    health.newest_guests = newest_guests(reported);
+    health.lost_writes = reported.lost_writes.iter().filter_map(lost_write_to_core).collect();
+    health.database = reported.database.as_ref().map(database_to_core);
     health
+}
+
+pub(super) fn newest_guests(reported: &HostHealth) -> Option<BTreeMap<u32, i64>> {
+    let guests = reported.newest_guests.as_ref()?.iter();
+    Some(guests.filter_map(|it| Some((it.id.try_into().ok()?, it.written_seconds))).collect())
 }
 
 impl HostHealth {

@@ -5,6 +5,7 @@ use pvecm_core::health::Severity;
 use pvecm_core::ids::HostName;
 use pvecm_core::plan::Symptoms;
 
+use super::health::newest_guests;
 use super::{ConvertError, id};
 use crate::change::{MovedName, RepairAction};
 use crate::{PveCluster, PveHost};
@@ -39,6 +40,13 @@ pub(super) fn repair_to_core(action: &RepairAction) -> Result<core::RepairAction
             host: id("trustMachine.host", host)?,
             recipient: recipient.clone(),
         },
+        RepairAction::RestoreFiles { restore, overwrite, dismiss } => {
+            core::RepairAction::RestoreFiles {
+                restore: restore.iter().cloned().collect(),
+                overwrite: overwrite.iter().cloned().collect(),
+                dismiss: dismiss.iter().cloned().collect(),
+            }
+        }
     })
 }
 
@@ -67,6 +75,13 @@ impl From<core::RepairAction> for RepairAction {
             core::RepairAction::TrustMachine { host, recipient } => {
                 Self::TrustMachine { host: host.to_string(), recipient }
             }
+            core::RepairAction::RestoreFiles { restore, overwrite, dismiss } => {
+                Self::RestoreFiles {
+                    restore: restore.into_iter().collect(),
+                    overwrite: overwrite.into_iter().collect(),
+                    dismiss: dismiss.into_iter().collect(),
+                }
+            }
         }
     }
 }
@@ -79,14 +94,13 @@ pub(super) fn symptoms<'a>(
     let repairs = cluster.spec.repairs.as_ref().filter(|repairs| repairs.enabled)?;
     let mut symptoms = Symptoms::default();
     symptoms.chosen_config.clone_from(&repairs.chosen_config);
+    symptoms.keep_lost = repairs.keep_lost.iter().cloned().collect();
+    symptoms.keep_current = repairs.keep_current.iter().cloned().collect();
     symptoms.problems = cluster.status.iter().flat_map(|it| &it.problems).map(Into::into).collect();
     symptoms.problems.retain(|problem| problem.severity != Severity::Risk);
     for (name, host) in hosts {
         let health = host.status.as_ref().and_then(|status| status.health.as_ref());
-        let Some(guests) = health.and_then(|it| it.newest_guests.as_ref()) else { continue };
-        let written =
-            guests.iter().filter_map(|it| Some((it.id.try_into().ok()?, it.written_seconds)));
-        symptoms.newest_guests.insert(name.clone(), written.collect());
+        symptoms.newest_guests.extend(health.and_then(newest_guests).map(|it| (name.clone(), it)));
     }
     Some(symptoms)
 }

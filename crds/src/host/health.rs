@@ -5,6 +5,7 @@ use kube::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::history::{IdleDatabase, LostWrite};
 use crate::problem::Problem;
 
 /// The results of the agent's own checks.
@@ -36,6 +37,13 @@ pub struct HostHealth {
     /// The answer to `status.cluster.maintenance`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub maintenance: Option<crate::maintenance::MaintenanceAnswer>,
+    /// The changes to /etc/pve that a merge of databases has undone, with the guests first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 256))]
+    pub lost_writes: Vec<LostWrite>,
+    /// The database of /etc/pve, while it is a member's and does not accept writes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub database: Option<IdleDatabase>,
 }
 
 /// The result of sending small and large packets to a node's address on a link.

@@ -273,6 +273,9 @@ pub struct HostCluster {
     /// guests. `Return`: confirm that the machine is not shutting down. `ReturnToHa`: also end HA's maintenance mode.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub maintenance: Option<crate::maintenance::MaintenanceTask>,
+    /// The cluster's `spec.fileHistory`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub file_history: Option<crate::file_history::FileHistory>,
 }
 
 /// The rollback of a stage on other hosts.

@@ -1,5 +1,5 @@
-//! `pvecm-fleet`, the binary behind `cargo xtask bench fleet` and `cargo xtask bench live`
-//! ([`live`]).
+//! `pvecm-fleet`, the binary behind `cargo xtask bench fleet`, `cargo xtask bench live`
+//! ([`live`]) and `cargo xtask bench history` ([`history`]).
 //!
 //! `fleet` measures the memory and CPU use of the operator and the agent, with one cluster and with
 //! a thousand.
@@ -9,6 +9,7 @@
 //! ([`objects`]). Each measurement is printed next to its target. Missing a target is not an error.
 
 mod fleet;
+mod history;
 mod idle_load;
 mod live;
 mod objects;
@@ -27,6 +28,8 @@ enum Benchmark {
     Fleet(Args),
     /// Times changes of a live cluster, beside a bare script and Proxmox's manual order.
     Live(live::Args),
+    /// Times the writes of pmxcfs with and without the history of /etc/pve.
+    History(history::Args),
 }
 
 /// The options of `fleet`.
@@ -66,6 +69,7 @@ fn main() -> Result<()> {
             fleet::measure(&args)
         }
         Benchmark::Live(args) => live::measure(&args),
+        Benchmark::History(args) => history::measure(&args),
     }
 }
 

@@ -28,12 +28,7 @@ pub fn measure(args: &Args) -> Result<()> {
     lab.hosts().iter().try_for_each(|host| host.sh(&slower).map(|_| ()))?;
     // Measure the same processes that create the cluster, including any memory that they retain
     // from that.
-    let sample = pvecm_e2e::operator::repository().join(SAMPLE);
-    kubectl(&lab, &["apply", "-f", &sample.display().to_string()])?;
-    kubectl(
-        &lab,
-        &["wait", "-f", &sample.display().to_string(), "--for=condition=Ready", "--timeout=120s"],
-    )?;
+    form(&lab)?;
     idle_load::wait(&lab, Duration::from_secs(120))?;
     let agent = Process::agent(lab.host("n1")?)?;
     let operator = operator.process()?;
@@ -52,7 +47,18 @@ pub fn measure(args: &Args) -> Result<()> {
     Ok(())
 }
 
-fn kubectl(lab: &Lab, arguments: &[&str]) -> Result<()> {
+/// Forms the sample cluster.
+pub fn form(lab: &Lab) -> Result<()> {
+    let sample = pvecm_e2e::operator::repository().join(SAMPLE);
+    kubectl(lab, &["apply", "-f", &sample.display().to_string()])?;
+    kubectl(
+        lab,
+        &["wait", "-f", &sample.display().to_string(), "--for=condition=Ready", "--timeout=120s"],
+    )
+}
+
+/// Runs kubectl and expects it to succeed.
+pub fn kubectl(lab: &Lab, arguments: &[&str]) -> Result<()> {
     let output = lab.control_plane()?.kubectl(arguments)?;
     ensure!(output.success(), "kubectl {}: {}", arguments.join(" "), output.stderr.trim());
     Ok(())

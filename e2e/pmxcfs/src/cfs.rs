@@ -137,6 +137,11 @@ impl Cfs {
         self.setup.store.sync().map_err(|_| Errno::EIO)
     }
 
+    /// Closes the database before the process exits.
+    pub fn close(&self) {
+        self.setup.store.close();
+    }
+
     pub(crate) fn state(&self) -> MutexGuard<'_, State> {
         self.state.lock()
     }

@@ -119,7 +119,7 @@ pub fn hold_signals() -> Result<SigSet> {
 
 /// Waits for a signal, unmounts the file system and exits.
 #[allow(clippy::cognitive_complexity, reason = "the lint counts the branches in tracing's macros")]
-fn exit_on_signal(signals: SigSet, dir: &Path, pid_file: &PidFile) {
+fn exit_on_signal(signals: SigSet, dir: &Path, pid_file: &PidFile, end: &dyn Fn()) {
     if let Ok(signal) = signals.wait() {
         tracing::info!("[main] notice: exit proxmox configuration filesystem stand-in ({signal})");
     }
@@ -130,19 +130,24 @@ fn exit_on_signal(signals: SigSet, dir: &Path, pid_file: &PidFile) {
     }
     pid_file.remove();
     sleep(EXIT_DELAY);
+    end();
     exit(0);
 }
 
 /// Serves FUSE requests until the file system is unmounted, after a signal or by another process.
+/// Calls `end` last.
 pub fn serve(
     session: Session<Adapter>,
     signals: SigSet,
     dir: &Path,
     pid_file: &PidFile,
+    end: impl Fn() + Clone + Send + 'static,
 ) -> Result<()> {
     let (pid_file_copy, dir) = (pid_file.clone(), dir.to_owned());
-    thread::spawn(move || exit_on_signal(signals, &dir, &pid_file_copy));
+    let end_copy = end.clone();
+    thread::spawn(move || exit_on_signal(signals, &dir, &pid_file_copy, &end_copy));
     let result = session.run().context("serving FUSE requests");
     pid_file.remove();
+    end();
     result
 }

@@ -98,7 +98,7 @@ fn run(options: &Options) -> Result<()> {
     if options.detached {
         daemon::report_ready()?;
     }
-    daemon::serve(session, signals, &options.mount, &pid_file)
+    daemon::serve(session, signals, &options.mount, &pid_file, move || cfs.close())
 }
 
 /// Creates the tree for a host without a database. It is saved immediately, so that the imported

@@ -96,13 +96,15 @@ pub struct Tree {
     pub version: u64,
     /// Unix seconds of the last change; breaks ties of `version`.
     pub mtime: u64,
+    /// The node that made the last change.
+    pub writer: u32,
     nodes: BTreeMap<String, Node>,
 }
 
 impl Default for Tree {
     fn default() -> Self {
         let root = Node { version: 0, mtime: 0, writer: 0, data: None };
-        Self { version: 0, mtime: 0, nodes: BTreeMap::from([(String::new(), root)]) }
+        Self { version: 0, mtime: 0, writer: 0, nodes: BTreeMap::from([(String::new(), root)]) }
     }
 }
 
@@ -162,6 +164,15 @@ pub fn vmid(path: &str) -> Option<(u32, &str, &str)> {
 }
 
 impl Tree {
+    /// The tree with these files and directories, whose last change was `last`.
+    #[must_use]
+    pub fn restored(last: &Node, nodes: BTreeMap<String, Node>) -> Self {
+        let Node { version, mtime, writer, .. } = *last;
+        let mut tree = Self { version, mtime, writer, ..Self::default() };
+        tree.nodes.extend(nodes);
+        tree
+    }
+
     #[must_use]
     pub fn get(&self, path: &str) -> Option<&Node> {
         self.nodes.get(path)
@@ -215,7 +226,7 @@ impl Tree {
     /// Increments the version and returns it.
     fn bump(&mut self, origin: Origin) -> u64 {
         self.version += 1;
-        self.mtime = origin.time;
+        (self.mtime, self.writer) = (origin.time, origin.node);
         self.version
     }
 

@@ -13,7 +13,8 @@ use serde_json::json;
 
 use crate::qdevice::kept_quorum;
 use crate::support::{
-    HOSTS, WRITES, assert_no_alarm, changes, in_lab, now_ms, wait_for, wait_ready, with_links,
+    HOSTS, WRITES, apply, assert_no_alarm, changes, in_lab, now_ms, wait_for, wait_ready,
+    with_links,
 };
 
 const MOVE: &str = "network move 10.60.0.0/24 --gateway 10.60.0.254 --yes";
@@ -113,13 +114,11 @@ fn cluster(options: Options) -> Result<Lab> {
     Ok(lab)
 }
 
+/// The agents have just restarted, and their first reports may change the plan between the two
+/// readings of `kubectl pvecm apply`. That command would then rightly refuse.
 fn apply_first_spec(lab: &Lab) -> Result<()> {
-    let file = tempfile::NamedTempFile::new()?;
-    std::fs::write(
-        &file,
-        with_links(&json!([{"number": 0, "network": "10.49.0.0/24"}])).to_string(),
-    )?;
-    expect(lab, &format!("apply --yes -f {}", file.path().display()), 0, &["Ready"])
+    apply(lab, &with_links(&json!([{"number": 0, "network": "10.49.0.0/24"}])))?;
+    wait_ready(lab, Duration::from_secs(120)).map(drop)
 }
 
 /// Runs the plugin, and checks its exit code and that it prints these phrases in this order.

@@ -17,6 +17,7 @@ mod drift;
 mod enrolment;
 mod etcd_restore;
 mod external_api_server;
+mod file_history;
 mod first_boot;
 mod formation;
 mod freshness;

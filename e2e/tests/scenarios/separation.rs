@@ -11,8 +11,7 @@ use serde_json::{Value, json};
 
 use crate::full_restart::ask;
 use crate::removal::{authorizes, of, votes, wait_standalone};
-use crate::support::{
-    CLUSTER, HOSTS, apply, changes, formed, get, kubectl, now_ms, undisturbed_but_for, wait_ready,
+use crate::support::{assert_no_lost_write, CLUSTER, HOSTS, apply, changes, formed, get, kubectl, now_ms, undisturbed_but_for, wait_ready,
     wait_stalled, wait_stalled_with,
 };
 
@@ -67,6 +66,7 @@ fn a_member_becomes_standalone_with_its_guests_and_rejoins() -> Result<()> {
     ensure!(node["name"] == "n3" && node["nodeId"] == 4, "{node}");
     n3.sh("test ! -e /etc/pve/own-n3 && test -e /etc/pve/own-n1 && touch /etc/pve/again")?;
     n1.run(&["rm", "/etc/pve/again"])?;
+    assert_no_lost_write(&lab)?;
     undisturbed_but_for(&lab, "n1", began, &[&[1, 2, 4]])
 }
 

@@ -256,6 +256,13 @@ pub fn assert_no_alarm(lab: &Lab) -> Result<()> {
     Ok(())
 }
 
+/// Checks that no write to /etc/pve has ever been listed as lost.
+pub fn assert_no_lost_write(lab: &Lab) -> Result<()> {
+    let listed = json!([faults(lab, "problems")?, faults(lab, "problemHistory")?]).to_string();
+    ensure!(!listed.contains("ChangesLost"), "a false report of a loss: {listed}");
+    Ok(())
+}
+
 /// Checks that every host stayed quorate and writable in the same membership since `from`.
 pub fn assert_undisturbed(lab: &Lab, from: u64) -> Result<()> {
     undisturbed(lab, &lab.hosts().iter().map(pvecm_e2e::Host::name).collect::<Vec<_>>(), from)

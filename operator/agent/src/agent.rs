@@ -334,10 +334,12 @@ impl Agent {
             CorosyncEvent::Group(members) => {
                 self.env.agents = members;
                 self.notifications.on_group_change();
+                self.monitors.history.on_group_change();
                 self.executor.feed_state(&self.env, &mut self.ledger_file)?;
             }
             CorosyncEvent::Message { from, bytes } => {
                 self.notifications.receive(from, &bytes);
+                self.monitors.history.receive(from, &bytes);
                 self.executor.receive(&self.env, &mut self.ledger_file, from, &bytes)?;
                 return Ok(false);
             }

@@ -23,7 +23,7 @@ use crate::observe::Observation;
 use crate::ports::{Host, NoAnswer};
 use crate::status::build::status;
 use crate::watchdog::{LoopHeartbeat, supervise};
-use crate::{STATE_FOLDER, api, boot_check, doctor, edit_commands, memory, systemd};
+use crate::{STATE_FOLDER, api, boot_check, doctor, edit_commands, file_commands, memory, systemd};
 
 /// The agent of one Proxmox VE host.
 #[derive(Debug, Parser)]
@@ -52,6 +52,9 @@ enum Command {
     /// Allow or refuse edits of this host's addresses, gateway and name.
     #[command(subcommand)]
     HostEdits(edit_commands::Command),
+    /// Read the history of /etc/pve, and restore files from it.
+    #[command(subcommand)]
+    Files(file_commands::Command),
     /// Check this host for problems; exits with 1 if a check fails.
     Doctor {
         /// The bootstrap file from enrolment.
@@ -94,6 +97,7 @@ impl Cli {
             Command::Observe { once: _ } => block_on(print_status()),
             Command::Enrol(enrol) => block_on(enrol.run()),
             Command::HostEdits(command) => block_on(command.run()),
+            Command::Files(command) => command.run(),
             Command::Doctor { bootstrap } => {
                 return block_on(async { Ok(doctor::run(&bootstrap).await) });
             }

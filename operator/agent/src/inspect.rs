@@ -65,6 +65,7 @@ pub fn inspect(host: &Host, state: &HostState) -> Reading {
             )
         });
         (found.trust, found.announced_address, reading.status_rounds) = files.unwrap_or_default();
+        found.is_in_local_mode = is_in_local_mode(host, state);
         found.newest_guests = newest_guests(host, state);
     } else {
         found.pmxcfs_unit = ended(Unit::PveCluster);
@@ -81,6 +82,12 @@ pub fn inspect(host: &Host, state: &HostState) -> Reading {
         reading.retransmits = retransmits;
     }
     reading
+}
+
+/// A member's pmxcfs also reports no cluster until it has reached corosync, but is read-only then.
+pub fn is_in_local_mode(host: &Host, state: &HostState) -> bool {
+    let is_local = |host: &Host| host.inspector.is_in_local_mode() && host.pmxcfs.writable();
+    state.pmxcfs_conf.is_some() && state.writable && host.ask(Source::Pmxcfs, is_local) == Ok(true)
 }
 
 /// Only a host that misses other nodes can have a database that differs from theirs.

@@ -143,7 +143,7 @@ const PVECM_WORDS: [(&str, &str, &str); 7] = [
     ("addnode", "add a node", "node add root@HOST"),
     ("delnode", "remove a node", "node remove NODE"),
     ("nodes", "list the nodes", "status"),
-    ("expected", "get quorum back", "repair"),
+    ("expected", "see how to get quorum back, and whether forcing it is safe", "status"),
     ("updatecerts", "repair SSH keys and certificates", "repair"),
     ("keygen", "replace the authkey, raise `totem.keyGeneration`", "edit"),
 ];

@@ -75,14 +75,15 @@ pub fn ui() -> Result<()> {
     cargo::run(&["bench", "--quiet", "--locked", "--package", "kubectl-pvecm", "--bench", "ui"])
 }
 
-/// Runs `fleet` or `live` in the lab. Builds the release operator and agent first, unless the
+/// Runs `fleet`, `live` or `history` in the lab. Builds the release operator and agent first, unless the
 /// arguments ask for the help or for debug binaries.
 pub fn in_lab(benchmark: &str, arguments: &[String]) -> Result<ExitCode> {
     packages::ensure()?;
     cargo::build_lab()?;
     cargo::build_binaries(&["pvecm-fleet"])?;
     if !arguments.iter().any(|argument| ["--debug", "--help", "-h"].contains(&argument.as_str())) {
-        build_release()?;
+        // `history` measures no operator.
+        if benchmark == "history" { package::build_shipped() } else { build_release() }?;
     }
     let mut program = Command::new(cargo::target().join("debug/pvecm-fleet"));
     let done = program.arg(benchmark).args(arguments).status();

@@ -135,6 +135,13 @@ enum Subject {
         #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
         arguments: Vec<String>,
     },
+    /// Times the writes of pmxcfs with and without the history of /etc/pve.
+    #[command(disable_help_flag = true)]
+    History {
+        /// The options of the benchmark. See `cargo xtask bench history --help`.
+        #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
+        arguments: Vec<String>,
+    },
 }
 
 fn main() -> Result<ExitCode> {
@@ -164,6 +171,9 @@ fn main() -> Result<ExitCode> {
         Command::Bench { what: Subject::Ui } => bench::ui().map(|()| ExitCode::SUCCESS),
         Command::Bench { what: Subject::Fleet { arguments } } => bench::in_lab("fleet", &arguments),
         Command::Bench { what: Subject::Live { arguments } } => bench::in_lab("live", &arguments),
+        Command::Bench { what: Subject::History { arguments } } => {
+            bench::in_lab("history", &arguments)
+        }
         Command::Sim { planted: true, arguments: _ } => {
             packages::ensure()?;
             mutations::run()

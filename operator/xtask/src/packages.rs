@@ -14,6 +14,8 @@ const FOR_BUILDING: &[&str] = &[
     "libcpg-dev",
     "libquorum-dev",
     "libvotequorum-dev",
+    // The agent and the stand-in also use SQLite.
+    "libsqlite3-dev",
     "gcc",
     // libFuzzer is written in C++.
     "g++",

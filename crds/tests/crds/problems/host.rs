@@ -12,6 +12,9 @@ use pvecm_core::ids::{Fingerprint, LinkNumber, NodeId};
 use pvecm_core::node::conf_file::ConfFile;
 use pvecm_core::node::ledger::Ledger;
 use pvecm_core::node::state::{CorosyncView, HostState, InterfaceAddress};
+use pvecm_core::pve::history::HistoryReport;
+use pvecm_core::pve::history::loss::{LostWrite, Writing};
+use pvecm_core::pve::history::paths::Item;
 
 use super::{corosync_conf, id};
 
@@ -25,6 +28,7 @@ pub struct Host {
     pub tests: BTreeMap<(LinkNumber, NodeId), PathTest>,
     pub corosync_hangs: bool,
     pub pmxcfs_hangs: bool,
+    pub history: HistoryReport,
     pub twin: Option<(&'static str, &'static str)>,
 }
 
@@ -52,6 +56,7 @@ impl Host {
         facts.corosync_hangs = self.corosync_hangs;
         facts.pmxcfs_hangs = self.pmxcfs_hangs;
         facts.twin = self.twin;
+        facts.history = Some(&self.history);
         findings(&facts)
     }
 
@@ -77,6 +82,17 @@ impl Host {
     pub fn stop_pmxcfs(&mut self) -> &mut UnitState {
         (self.state.mounted, self.state.writable, self.state.pmxcfs_conf) = (false, false, None);
         self.inspection.pmxcfs_unit.insert(UnitState::default())
+    }
+
+    pub fn lose(&mut self, item: Item) {
+        let lost = Writing { time_secs: 0, node: None };
+        self.history.lost.push(LostWrite {
+            id: "a".to_owned(),
+            item,
+            conflict: None,
+            lost,
+            current: None,
+        });
     }
 
     pub fn vmbr1(&mut self) -> &mut Interface {

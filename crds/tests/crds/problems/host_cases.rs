@@ -4,11 +4,13 @@ use pvecm_core::health::host::Bond;
 use pvecm_core::health::{Code, PathTest};
 use pvecm_core::ids::ConfigVersion;
 use pvecm_core::node::boot_check::{Held, Idle};
+use pvecm_core::node::state::Votes;
+use pvecm_core::pve::history::paths::Item;
 
 use super::host::{DAY_SECS, Host};
 use super::{Case, corosync_conf, id, link};
 
-pub const TABLES: &[&[Case<Host>]] = &[NETWORK, NAMES, COROSYNC, PMXCFS, TRUST, DAEMONS];
+pub const TABLES: &[&[Case<Host>]] = &[NETWORK, NAMES, COROSYNC, PMXCFS, HISTORY, TRUST, DAEMONS];
 
 const NETWORK: &[Case<Host>] = &[
     (Code::AddressMissing, "n1 is listed as 10.0.1.1 on link 1", |host| {
@@ -163,5 +165,27 @@ const DAEMONS: &[Case<Host>] = &[
     }),
     (Code::RebootPending, "runs the kernel 6.14.8, and would start 6.14.11", |host| {
         host.inspection.kernels = Some(("6.14.8".to_owned(), "6.14.11".to_owned()));
+    }),
+];
+
+const HISTORY: &[Case<Host>] = &[
+    (Code::GuestChangesLost, "Changes to guest 100 and guest 101 were lost", |host| {
+        host.lose(Item::Guest(100));
+        host.lose(Item::Guest(101));
+    }),
+    (Code::FileChangesLost, "Changes to /etc/pve/user.cfg were lost", |host| {
+        host.lose(Item::File("user.cfg".to_owned()));
+    }),
+    (Code::HistoryStopped, "the disk is full", |host| {
+        host.history.failure = Some("the disk is full".to_owned());
+    }),
+    (Code::PmxcfsLocal, "pmxcfs on n1 runs in local mode", |host| {
+        (host.inspection.is_in_local_mode, host.inspection.has_left_group) = (true, true);
+    }),
+    (Code::QuorumForced, "Its partition has 1 of 3 votes", |host| {
+        let corosync = host.state.corosync.as_mut().unwrap();
+        corosync.votes = Some(Votes { expected: 1, total: 1, needed: 1 });
+        let version = ("totem.config_version".to_owned(), "7".to_owned());
+        std::sync::Arc::make_mut(&mut corosync.values).extend([version]);
     }),
 ];

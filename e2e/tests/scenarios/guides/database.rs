@@ -1,5 +1,5 @@
-//! Runs the guide's commands that read a backup of config.db. The pmxcfs stand-in does not use
-//! `SQLite`, so the test creates a stand-in backup with the table of the real pmxcfs.
+//! Runs the guide's commands that read a backup of config.db. It needs no lab, because the test
+//! creates a stand-in backup with the table of the real pmxcfs.
 
 use std::fs;
 use std::process::Command;

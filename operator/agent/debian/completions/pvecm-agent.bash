@@ -22,6 +22,9 @@ _pvecm__agent() {
             pvecm__agent,enrol)
                 cmd="pvecm__agent__subcmd__enrol"
                 ;;
+            pvecm__agent,files)
+                cmd="pvecm__agent__subcmd__files"
+                ;;
             pvecm__agent,gate)
                 cmd="pvecm__agent__subcmd__gate"
                 ;;
@@ -37,11 +40,56 @@ _pvecm__agent() {
             pvecm__agent,run)
                 cmd="pvecm__agent__subcmd__run"
                 ;;
+            pvecm__agent__subcmd__files,diff)
+                cmd="pvecm__agent__subcmd__files__subcmd__diff"
+                ;;
+            pvecm__agent__subcmd__files,dismiss)
+                cmd="pvecm__agent__subcmd__files__subcmd__dismiss"
+                ;;
+            pvecm__agent__subcmd__files,help)
+                cmd="pvecm__agent__subcmd__files__subcmd__help"
+                ;;
+            pvecm__agent__subcmd__files,log)
+                cmd="pvecm__agent__subcmd__files__subcmd__log"
+                ;;
+            pvecm__agent__subcmd__files,restore)
+                cmd="pvecm__agent__subcmd__files__subcmd__restore"
+                ;;
+            pvecm__agent__subcmd__files,show)
+                cmd="pvecm__agent__subcmd__files__subcmd__show"
+                ;;
+            pvecm__agent__subcmd__files,status)
+                cmd="pvecm__agent__subcmd__files__subcmd__status"
+                ;;
+            pvecm__agent__subcmd__files__subcmd__help,diff)
+                cmd="pvecm__agent__subcmd__files__subcmd__help__subcmd__diff"
+                ;;
+            pvecm__agent__subcmd__files__subcmd__help,dismiss)
+                cmd="pvecm__agent__subcmd__files__subcmd__help__subcmd__dismiss"
+                ;;
+            pvecm__agent__subcmd__files__subcmd__help,help)
+                cmd="pvecm__agent__subcmd__files__subcmd__help__subcmd__help"
+                ;;
+            pvecm__agent__subcmd__files__subcmd__help,log)
+                cmd="pvecm__agent__subcmd__files__subcmd__help__subcmd__log"
+                ;;
+            pvecm__agent__subcmd__files__subcmd__help,restore)
+                cmd="pvecm__agent__subcmd__files__subcmd__help__subcmd__restore"
+                ;;
+            pvecm__agent__subcmd__files__subcmd__help,show)
+                cmd="pvecm__agent__subcmd__files__subcmd__help__subcmd__show"
+                ;;
+            pvecm__agent__subcmd__files__subcmd__help,status)
+                cmd="pvecm__agent__subcmd__files__subcmd__help__subcmd__status"
+                ;;
             pvecm__agent__subcmd__help,doctor)
                 cmd="pvecm__agent__subcmd__help__subcmd__doctor"
                 ;;
             pvecm__agent__subcmd__help,enrol)
                 cmd="pvecm__agent__subcmd__help__subcmd__enrol"
+                ;;
+            pvecm__agent__subcmd__help,files)
+                cmd="pvecm__agent__subcmd__help__subcmd__files"
                 ;;
             pvecm__agent__subcmd__help,gate)
                 cmd="pvecm__agent__subcmd__help__subcmd__gate"
@@ -57,6 +105,24 @@ _pvecm__agent() {
                 ;;
             pvecm__agent__subcmd__help,run)
                 cmd="pvecm__agent__subcmd__help__subcmd__run"
+                ;;
+            pvecm__agent__subcmd__help__subcmd__files,diff)
+                cmd="pvecm__agent__subcmd__help__subcmd__files__subcmd__diff"
+                ;;
+            pvecm__agent__subcmd__help__subcmd__files,dismiss)
+                cmd="pvecm__agent__subcmd__help__subcmd__files__subcmd__dismiss"
+                ;;
+            pvecm__agent__subcmd__help__subcmd__files,log)
+                cmd="pvecm__agent__subcmd__help__subcmd__files__subcmd__log"
+                ;;
+            pvecm__agent__subcmd__help__subcmd__files,restore)
+                cmd="pvecm__agent__subcmd__help__subcmd__files__subcmd__restore"
+                ;;
+            pvecm__agent__subcmd__help__subcmd__files,show)
+                cmd="pvecm__agent__subcmd__help__subcmd__files__subcmd__show"
+                ;;
+            pvecm__agent__subcmd__help__subcmd__files,status)
+                cmd="pvecm__agent__subcmd__help__subcmd__files__subcmd__status"
                 ;;
             pvecm__agent__subcmd__help__subcmd__host__subcmd__edits,allow)
                 cmd="pvecm__agent__subcmd__help__subcmd__host__subcmd__edits__subcmd__allow"
@@ -107,7 +173,7 @@ _pvecm__agent() {
 
     case "${cmd}" in
         pvecm__agent)
-            opts="-h -V --json --help --version run gate enrol host-edits doctor observe help"
+            opts="-h -V --json --help --version run gate enrol host-edits files doctor observe help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 1 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -152,6 +218,248 @@ _pvecm__agent() {
             COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
             return 0
             ;;
+        pvecm__subcmd__agent__subcmd__files)
+            opts="-h --json --help log show diff restore dismiss status help"
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__subcmd__agent__subcmd__files__subcmd__diff)
+            opts="-h --at --version --lost --json --help"
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                --at)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --version)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__subcmd__agent__subcmd__files__subcmd__dismiss)
+            opts="-y -h --yes --json --help"
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__subcmd__agent__subcmd__files__subcmd__help)
+            opts="log show diff restore dismiss status help"
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__subcmd__agent__subcmd__files__subcmd__help__subcmd__diff)
+            opts=""
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 4 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__subcmd__agent__subcmd__files__subcmd__help__subcmd__dismiss)
+            opts=""
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 4 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__subcmd__agent__subcmd__files__subcmd__help__subcmd__help)
+            opts=""
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 4 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__subcmd__agent__subcmd__files__subcmd__help__subcmd__log)
+            opts=""
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 4 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__subcmd__agent__subcmd__files__subcmd__help__subcmd__restore)
+            opts=""
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 4 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__subcmd__agent__subcmd__files__subcmd__help__subcmd__show)
+            opts=""
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 4 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__subcmd__agent__subcmd__files__subcmd__help__subcmd__status)
+            opts=""
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 4 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__subcmd__agent__subcmd__files__subcmd__log)
+            opts="-n -h --limit --json --help"
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                --limit)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                -n)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__subcmd__agent__subcmd__files__subcmd__restore)
+            opts="-y -h --at --version --lost --delete --yes --json --help"
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                --at)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --version)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__subcmd__agent__subcmd__files__subcmd__show)
+            opts="-h --at --version --lost --json --help"
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                --at)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --version)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__subcmd__agent__subcmd__files__subcmd__status)
+            opts="-h --json --help"
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
         pvecm__subcmd__agent__subcmd__gate)
             opts="-h --bootstrap --json --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
@@ -171,7 +479,7 @@ _pvecm__agent() {
             return 0
             ;;
         pvecm__subcmd__agent__subcmd__help)
-            opts="run gate enrol host-edits doctor observe help"
+            opts="run gate enrol host-edits files doctor observe help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -201,6 +509,104 @@ _pvecm__agent() {
         pvecm__subcmd__agent__subcmd__help__subcmd__enrol)
             opts=""
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__subcmd__agent__subcmd__help__subcmd__files)
+            opts="log show diff restore dismiss status"
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__subcmd__agent__subcmd__help__subcmd__files__subcmd__diff)
+            opts=""
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 4 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__subcmd__agent__subcmd__help__subcmd__files__subcmd__dismiss)
+            opts=""
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 4 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__subcmd__agent__subcmd__help__subcmd__files__subcmd__log)
+            opts=""
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 4 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__subcmd__agent__subcmd__help__subcmd__files__subcmd__restore)
+            opts=""
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 4 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__subcmd__agent__subcmd__help__subcmd__files__subcmd__show)
+            opts=""
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 4 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__subcmd__agent__subcmd__help__subcmd__files__subcmd__status)
+            opts=""
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 4 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
             fi

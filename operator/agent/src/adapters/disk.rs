@@ -10,7 +10,7 @@ use pvecm_core::protocol::Attempt;
 use super::atomic_file::{read_optional, replace_file};
 use crate::ports::{Disk, DiskFile, Rejected};
 
-const DATABASE: &str = "/var/lib/pve-cluster/config.db";
+pub(super) const DATABASE: &str = "/var/lib/pve-cluster/config.db";
 const BACKUPS: &str = "/var/lib/pve-cluster/backup";
 /// corosync's state directory, which contains the ID of its last ring.
 const RINGS: &str = "/var/lib/corosync";
@@ -87,6 +87,7 @@ impl RealDisk {
             DiskFile::OldAuthkey => (Path::new("/etc/corosync/authkey.old"), 0o400),
             DiskFile::Hosts => (Path::new("/etc/hosts"), 0o644),
             DiskFile::CheckedDatabase => (Path::new("/run/pvecm-agent.checked-database"), 0o600),
+            DiskFile::HistorySettings => (Path::new("/var/lib/pvecm-agent/history.json"), 0o600),
         }
     }
 }

@@ -10,6 +10,7 @@ mod cluster_log;
 mod command;
 mod corosync;
 mod disk;
+mod file_history;
 mod guest_cleanup;
 mod guest_files;
 mod ha;
@@ -66,6 +67,7 @@ impl Host {
             datacenter: Arc::new(files.clone()),
             node_files: Arc::new(files.clone()),
             guest_files: Arc::new(guest_files::RealGuestFiles::new(files.clone())),
+            history: Arc::new(file_history::RealFileHistory::new(files.clone())),
             ha: Arc::new(HaManager::new("/etc/pve", HostName::Current)),
             disk: Arc::new(RealDisk),
             services: Arc::new(Systemd),

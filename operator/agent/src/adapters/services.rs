@@ -106,10 +106,18 @@ pub(super) fn journalctl(arguments: &[&str]) -> Option<String> {
     String::from_utf8(output.stdout).ok()
 }
 
+/// A failed start of pve-cluster deletes the PID file of a pmxcfs that runs outside that unit.
+fn running_pmxcfs() -> Option<nix::unistd::Pid> {
+    let is_pmxcfs = |pid: &i32| {
+        std::fs::read_to_string(format!("/proc/{pid}/comm")).is_ok_and(|name| name == "pmxcfs\n")
+    };
+    let processes = std::fs::read_dir("/proc").ok()?.flatten();
+    let mut ids = processes.filter_map(|entry| entry.file_name().to_str()?.parse().ok());
+    ids.find(is_pmxcfs).map(nix::unistd::Pid::from_raw)
+}
+
 fn stop_pmxcfs() -> Result<(), HostError> {
-    let text = std::fs::read_to_string(PID_FILE)?;
-    let pid: i32 = text.trim().parse().map_err(|_| HostError::InvalidPidFile(PID_FILE))?;
-    let pid = nix::unistd::Pid::from_raw(pid);
+    let Some(pid) = running_pmxcfs() else { return Ok(()) };
     nix::sys::signal::kill(pid, nix::sys::signal::SIGTERM)?;
     let end = Instant::now() + TIMEOUT;
     while nix::sys::signal::kill(pid, None).is_ok() {

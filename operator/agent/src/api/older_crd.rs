@@ -18,6 +18,9 @@ fn to_d7d065f0(status: &mut PveHostStatus) {
     if let Some(settings) = &mut status.settings {
         settings.known_names.clear();
     }
+    if let Some(health) = &mut status.health {
+        (health.lost_writes, health.database) = (Vec::new(), None);
+    }
 }
 
 fn to_485d7cfc(status: &mut PveHostStatus) {

@@ -21,6 +21,7 @@ use futures::{Stream, StreamExt};
 use pvecm_core::node::boot_check::{Own, Peer, Said, Verdict, Weight};
 
 use crate::adapters::{FileStore, StartBlock};
+use crate::history::recorder::Recorder;
 use crate::kinds::rename;
 use crate::ledger_file::LedgerFile;
 use crate::ports::{BlockRecord, DiskFile, Host};
@@ -92,6 +93,8 @@ pub async fn pass<S: Stream<Item = Said>>(
     if running.as_ref().is_some_and(|corosync| corosync.quorate) {
         return Ok("corosync is already running; nothing to do".to_owned());
     }
+    // The agent starts after corosync, when a merge may have dropped the last writes before the boot.
+    Recorder::record_before_merge(host);
     let Some(disk) = host.disk.read(DiskFile::Conf).context("cannot read corosync.conf")? else {
         block.lift()?;
         return Ok("there is no corosync.conf".to_owned());

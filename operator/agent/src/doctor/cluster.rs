@@ -10,6 +10,7 @@ use pvecm_crds::PveHost;
 use pvecm_crds::host::{HostHealth, PveHostStatus};
 
 use super::line::Line;
+use crate::history::recorder::Recorder;
 use crate::identity::Identity;
 use crate::inspect::{PathTests, duplicates, inspect, refusal, test_paths, unloaded_file};
 use crate::observe::Observation;
@@ -31,6 +32,8 @@ pub(super) fn diagnose(
     let mut facts = HostFacts::new(state, &inspection, ledger, &tests);
     (facts.corosync_hangs, facts.pmxcfs_hangs) =
         (silent.contains(&Source::Corosync), silent.contains(&Source::Pmxcfs));
+    let history = Recorder::read_report(host);
+    facts.history = Some(&history);
     let found = findings(&facts);
     let name = facts.node().map_or(state.hostname.as_str(), |node| node.name.as_str());
     let Ok(name) = name.to_lowercase().parse() else { return found };

@@ -160,6 +160,7 @@ impl Job {
                 | Kind::Detach
                 | Kind::Pmxcfs
                 | Kind::Trust
+                | Kind::Files
                 | Kind::Qdevice
                 | Kind::Ha
                 | Kind::Address

@@ -3,6 +3,7 @@
 
 use pvecm_core::change::{Action, HostAction, HostEdit, RepairAction};
 
+use crate::history::recorder::Recorder;
 use crate::kinds::authkey::{make_authkey, receive_authkey, seal_authkey, stage_authkey};
 use crate::kinds::form::form;
 use crate::kinds::join::{check_import, check_replaced, join};
@@ -13,7 +14,7 @@ use crate::kinds::rescue::{add_rescue_link, check_rescue_link};
 use crate::kinds::restart::restart;
 use crate::kinds::restore::{restore_cluster_config, restore_local_config};
 use crate::kinds::{
-    address, detach, form, ha, pmxcfs, qdevice, recover, remove, rename, reunite, trust,
+    address, detach, files, form, ha, pmxcfs, qdevice, recover, remove, rename, reunite, trust,
 };
 use crate::ports::Host;
 use crate::stage::error::{ActionError, StageError, not_started};
@@ -27,6 +28,10 @@ pub async fn run(
 ) -> Result<EncryptedSecrets, ActionError> {
     if task.pending.stage.prepares_formation() {
         return form::prepare(host, &task.pending.stage, actions).map_err(not_started);
+    }
+    // Any repair may let this host's database meet the others'.
+    if task.pending.stage.repairs() {
+        Recorder::record_before_merge(host);
     }
     let mut sealed = EncryptedSecrets::new();
     for action in actions {
@@ -126,6 +131,9 @@ async fn repair(host: &Host, task: &Task<'_>, action: &RepairAction) -> Result<(
         RepairAction::Reunite {} => reunite::reunite(host, task).await,
         RepairAction::Detach { shared_storages, .. } => {
             detach::detach(host, task, shared_storages).await
+        }
+        RepairAction::RestoreFiles { restore, overwrite, dismiss } => {
+            files::restore(host, task, [restore, overwrite, dismiss].map(Clone::clone)).await
         }
         RepairAction::TrustMachine { host: replaced, .. } => {
             check_replaced(host, replaced).map_err(not_started)

@@ -4,6 +4,7 @@ pub mod address;
 pub mod authkey;
 pub mod datacenter;
 pub mod detach;
+pub mod files;
 pub mod form;
 pub mod ha;
 pub mod join;

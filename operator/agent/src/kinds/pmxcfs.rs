@@ -1,5 +1,6 @@
 //! Restarts pmxcfs, or replaces its damaged database with the other members' copy.
 
+use crate::inspect::is_in_local_mode;
 use crate::observe::{observe, observe_known};
 use crate::ports::{FileOperation, Host, Source, Unit};
 use crate::stage::conf_file;
@@ -9,6 +10,10 @@ use crate::stage::task::Task;
 
 /// Restarts pve-cluster. A restart that does not help has changed nothing.
 pub async fn restart(host: &Host, task: &Task<'_>) -> Result<(), ActionError> {
+    // A pmxcfs in local mode runs outside the unit, and locks the database.
+    if is_in_local_mode(host, &observe_known(host).state) {
+        host.services.stop_local_pmxcfs().await.map_err(not_started)?;
+    }
     restart_pmxcfs(host, task).await.map_err(ActionError::RolledBack)
 }
 

@@ -4,6 +4,7 @@ mod catalog;
 pub(crate) mod cluster_log;
 mod drift;
 mod exit_reason;
+mod history;
 mod inspection;
 mod link_quality;
 mod loss_check;
@@ -32,6 +33,7 @@ use crate::ports::{Clock, Source};
 use catalog::CatalogReader;
 use drift::DriftDebouncer;
 use exit_reason::ExitReasonSearch;
+use history::HistoryMonitor;
 use inspection::Inspections;
 use link_quality::LinkMonitor;
 pub(crate) use link_quality::broken_links;
@@ -62,6 +64,7 @@ pub(crate) struct Monitors {
     outages: OutageCounter,
     twin: TwinWatch,
     maintenance: MaintenanceWork,
+    pub history: HistoryMonitor,
 }
 
 impl Monitors {
@@ -114,6 +117,7 @@ impl Monitors {
         self.tests.update(env, self.inspections.current(), in_stage);
         self.outages.update(env, in_stage);
         self.maintenance.update(env);
+        self.history.update(env, in_stage);
     }
 
     /// Stores the host's addresses, so that a new one can be told from them after a boot.
@@ -144,6 +148,7 @@ impl Monitors {
         facts.corosync_hangs = env.silence.has_lasted(Source::Corosync);
         facts.pmxcfs_hangs = env.silence.has_lasted(Source::Pmxcfs);
         facts.twin = self.twin.twin().map(|other| (env.name.as_str(), other));
+        facts.history = Some(self.history.report());
         findings(&facts)
     }
 
@@ -151,6 +156,7 @@ impl Monitors {
     pub fn health(&self, env: &Env, findings: &[Problem]) -> HostHealth {
         let mut health = HostHealth::new(findings, self.tests.results());
         health.outages = self.outages.report(env.host.clock.time());
+        health.add_history(self.history.report());
         health.maintenance = self.maintenance.answer();
         let written = |(id, at): (&u32, &i64)| GuestWritten {
             id: (*id).into(),

@@ -45,9 +45,6 @@ pub enum HostError {
     /// `corosync -t` failed.
     #[error("corosync rejects the new configuration: {0}")]
     ConfigRejected(#[source] CommandError),
-    /// This PID file is damaged.
-    #[error("{0} does not contain a PID")]
-    InvalidPidFile(&'static str),
     /// pmxcfs in local mode ignored the signal to exit.
     #[error("timed out waiting for pmxcfs to exit")]
     PmxcfsStillRuns,

@@ -7,6 +7,7 @@ use super::clock::Clock;
 use super::corosync::Corosync;
 use super::datacenter_file::DatacenterFile;
 use super::disk::Disk;
+use super::file_history::FileHistory;
 use super::guest_files::GuestFiles;
 use super::ha::HighAvailability;
 use super::inspector::Inspector;
@@ -35,6 +36,8 @@ pub struct Host {
     pub node_files: Arc<dyn NodeFiles>,
     /// The files that this host brings into its join.
     pub guest_files: Arc<dyn GuestFiles>,
+    /// The database behind /etc/pve, and its history.
+    pub history: Arc<dyn FileHistory>,
     /// High availability.
     pub ha: Arc<dyn HighAvailability>,
     /// The local disk.
@@ -79,7 +82,7 @@ impl Host {
     where
         P: Corosync + Pmxcfs + DatacenterFile + NodeFiles + HighAvailability + Disk + Services,
         P: Certificates + QnetdServer + SshTrust + SystemInfo + Network + Clock + Workers + 'static,
-        P: GuestFiles + Sources + Inspector + Notifier + HostSettings,
+        P: GuestFiles + Sources + Inspector + Notifier + HostSettings + FileHistory,
     {
         Self {
             corosync: own.clone(),
@@ -87,6 +90,7 @@ impl Host {
             datacenter: own.clone(),
             node_files: own.clone(),
             guest_files: own.clone(),
+            history: own.clone(),
             ha: own.clone(),
             disk: own.clone(),
             services: own.clone(),

@@ -14,6 +14,8 @@ pub trait Inspector: Send + Sync {
     fn database_disk(&self) -> Option<DiskSpace>;
     /// Whether the directory /etc/pve has files. Call it only while nothing is mounted there.
     fn has_files_below_mount(&self) -> bool;
+    /// Whether pmxcfs reports no cluster. Reads /etc/pve.
+    fn is_in_local_mode(&self) -> bool;
     /// The units of Proxmox VE that are enabled and do not run. No process is started.
     fn stopped_daemons(&self) -> Vec<String>;
     /// The running kernel and the one that would boot, if they differ.

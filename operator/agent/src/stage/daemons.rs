@@ -4,6 +4,7 @@ use pvecm_core::node::removal::check_daemons_stopped;
 
 use super::error::StageError;
 use super::task::Task;
+use crate::inspect::is_in_local_mode;
 use crate::job::Job;
 use crate::observe::{observe, observe_known};
 use crate::ports::{Host, Source, Unit};
@@ -77,7 +78,11 @@ pub(crate) async fn wait_for_pmxcfs(
         let observed = observe_known(host);
         let state = &observed.state;
         let follows = state.writable && state.quorate() || !needs_quorum && !state.quorate();
-        if !observed.silent.contains(&Source::Pmxcfs) && state.mounted && follows {
+        if !observed.silent.contains(&Source::Pmxcfs)
+            && state.mounted
+            && follows
+            && !is_in_local_mode(host, state)
+        {
             return Ok(());
         }
         host.clock.sleep_ms(POLL_MS).await;

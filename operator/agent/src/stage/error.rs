@@ -65,6 +65,9 @@ pub(crate) fn not_started(error: impl Into<StageError>) -> ActionError {
 /// Why a check, an action or a rollback failed.
 #[derive(Debug, thiserror::Error)]
 pub enum StageError {
+    /// The history of /etc/pve cannot restore a file.
+    #[error(transparent)]
+    History(#[from] crate::history::HistoryError),
     /// The host is not in the state that the stage needs.
     #[error(transparent)]
     Check(#[from] CheckFailure),

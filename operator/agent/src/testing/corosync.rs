@@ -84,7 +84,12 @@ impl Corosync for FakeHost {
     }
     fn pmxcfs_members(&self) -> Option<std::collections::BTreeSet<NodeId>> {
         let world = self.world();
-        world.health.has_left_group.then(|| world.others.clone())
+        let with_own = world
+            .history
+            .database
+            .as_ref()
+            .map(|_| world.others.iter().copied().chain([node()]).collect());
+        world.health.has_left_group.then(|| world.others.clone()).or(with_own)
     }
     fn retransmits(&self) -> Option<u64> {
         self.world().health.retransmits

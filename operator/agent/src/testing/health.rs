@@ -32,6 +32,9 @@ impl Inspector for FakeHost {
     fn has_files_below_mount(&self) -> bool {
         false
     }
+    fn is_in_local_mode(&self) -> bool {
+        self.world().local_runs
+    }
     fn stopped_daemons(&self) -> Vec<String> {
         Vec::new()
     }

@@ -5,6 +5,7 @@ mod corosync;
 mod fault;
 mod guest_files;
 mod health;
+mod history;
 mod pmxcfs;
 mod qdevice;
 mod settings;
@@ -35,6 +36,7 @@ use crate::ports::{
 };
 
 pub use fault::Fault;
+pub use history::Database;
 pub use qdevice::{Device, certificate};
 
 /// Bytes in memory.
@@ -134,6 +136,7 @@ pub struct World {
     /// Each forced restart, with its time.
     pub restarts: Vec<(Unit, u64)>,
     pub owes_lock: bool,
+    pub history: history::History,
     /// A manual edit made while the agent waits for the lock.
     pub meanwhile: Option<Vec<u8>>,
     pub sent: Vec<Vec<u8>>,

@@ -259,8 +259,15 @@ pub fn spec_of(text: &str, hosts: &files::Facts) -> anyhow::Result<Value> {
 
 /// Takes from the stored spec what no file on the hosts says.
 pub fn keep_settings(spec: &mut Value, stored: &Value) {
-    for key in ["rollout", "deletionPolicy", "notifications", "repairs", "acceptedRisks", "quorum"]
-    {
+    for key in [
+        "rollout",
+        "deletionPolicy",
+        "notifications",
+        "repairs",
+        "acceptedRisks",
+        "fileHistory",
+        "quorum",
+    ] {
         if let Some(value) = stored.get(key) {
             spec[key] = value.clone();
         }

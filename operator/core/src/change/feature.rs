@@ -41,6 +41,8 @@ pub enum Feature {
     Repairs,
     /// Reading a change that edits the addresses or the name of a host.
     HostEdits,
+    /// The history of /etc/pve, and the restore of lost writes.
+    FileHistory,
 }
 
 impl Feature {
@@ -56,6 +58,7 @@ impl Feature {
         Self::Qdevice,
         Self::Repairs,
         Self::HostEdits,
+        Self::FileHistory,
     ];
 
     const OF_COROSYNC: &[Self] = &[
@@ -84,6 +87,7 @@ impl Feature {
             Self::FormerMember => "FormerMember",
             Self::Repairs => "Repairs",
             Self::HostEdits => "HostEdits",
+            Self::FileHistory => "FileHistory",
         }
     }
 

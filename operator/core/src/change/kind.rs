@@ -20,7 +20,7 @@ macro_rules! kinds {
 }
 
 kinds! {
-    Restore, Rejoin, Rescue, Reunite, Detach, Pmxcfs, Trust, Form, Join, Remove,
+    Restore, Rejoin, Rescue, Reunite, Detach, Pmxcfs, Trust, Files, Form, Join, Remove,
     Recover, Qdevice, Reload, Restart, Authkey, Datacenter, Ha, Address, Rename, Refresh,
 }
 
@@ -34,7 +34,8 @@ impl Kind {
             | Self::Reunite
             | Self::Detach
             | Self::Pmxcfs
-            | Self::Trust => true,
+            | Self::Trust
+            | Self::Files => true,
             Self::Form
             | Self::Join
             | Self::Remove

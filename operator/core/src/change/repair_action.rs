@@ -33,6 +33,13 @@ pub enum RepairAction {
     Detach { shared_storages: BTreeSet<String>, with_all: bool },
     /// Accept another public key for a host that was reinstalled.
     TrustMachine { host: HostName, recipient: String },
+    /// Settle lost writes by their IDs: restore those without a conflict, overwrite the current
+    /// version with others, and give up the rest.
+    RestoreFiles {
+        restore: BTreeSet<String>,
+        overwrite: BTreeSet<String>,
+        dismiss: BTreeSet<String>,
+    },
 }
 
 /// A node whose name has to resolve to another address.
@@ -55,6 +62,7 @@ impl RepairAction {
             Self::Reunite {} => (Kind::Reunite, true),
             Self::Detach { .. } => (Kind::Detach, true),
             Self::TrustMachine { .. } => (Kind::Join, true),
+            Self::RestoreFiles { .. } => (Kind::Files, true),
         }
     }
 }

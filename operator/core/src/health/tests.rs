@@ -112,6 +112,35 @@ fn lost_quorum_makes_its_causes_critical_and_is_not_listed() {
 }
 
 #[test]
+fn forced_quorum_is_only_advised_if_no_other_partition_can_have_quorum() {
+    let tested = |result| {
+        let paths = [(0, 2), (0, 3), (1, 2), (1, 3)];
+        report(1, |it| {
+            it.tests = paths.map(|(number, node)| ((link(number), id(node)), result)).into()
+        })
+    };
+    let advice = |found: Vec<Problem>| found.into_iter().map(|it| it.next).collect::<Vec<_>>();
+    let off = advice(problems(&crashed(3, &[2, 3]), &tested(PathTest::Silent)));
+    let expected =
+        "check that the power of n2 and n3 is off, and run `pvecm expected 1` on n1. Otherwise";
+    assert!(off[0].contains(expected) && off[0].contains("If n2 and n3 are all gone"), "{off:?}");
+    assert_eq!(off[1], "switch it on");
+
+    let answering = problems(&crashed(3, &[2, 3]), &tested(PathTest::Answers));
+    assert!(!advice(answering).concat().contains("pvecm expected"));
+    // Without the server, the agent of n1 cannot tell that n3 to n5 are off.
+    let world = crashed(5, &[3, 4, 5]);
+    let silent =
+        report(1, |it| it.tests = [3, 4, 5].map(|n| ((link(0), id(n)), PathTest::Silent)).into());
+    let alone = find_problems(
+        &world.text(),
+        Situation { health: &silent, ..Situation::of_hosts(&world.observed) },
+        &Scope::default(),
+    );
+    assert_eq!(advice(alone)[..3], ["switch it on"; 3]);
+}
+
+#[test]
 fn faulty_paths_are_reduced_to_a_node_a_pair_or_the_link() {
     let with = |pairs: &[(u32, u32)]| {
         let mut world = World::running(4, &[0, 1]);

@@ -2,7 +2,7 @@
 
 use super::definition::Definition;
 use super::{
-    address, authkey, datacenter, detach, form, ha, join, pmxcfs, qdevice, recover, refresh,
+    address, authkey, datacenter, detach, files, form, ha, join, pmxcfs, qdevice, recover, refresh,
     rejoin, reload, remove, rename, rescue, restart, restore, reunite, trust,
 };
 use crate::change::Kind;
@@ -16,6 +16,7 @@ pub(crate) const fn definition(kind: Kind) -> &'static Definition {
         Kind::Pmxcfs => &pmxcfs::DEFINITION,
         Kind::Reunite => &reunite::DEFINITION,
         Kind::Trust => &trust::DEFINITION,
+        Kind::Files => &files::DEFINITION,
         Kind::Form => &form::DEFINITION,
         Kind::Join => &join::DEFINITION,
         Kind::Remove => &remove::DEFINITION,

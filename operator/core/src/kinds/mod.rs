@@ -8,6 +8,7 @@ pub(crate) mod common;
 pub(crate) mod datacenter;
 pub(crate) mod definition;
 pub(crate) mod detach;
+pub(crate) mod files;
 pub(crate) mod form;
 pub(crate) mod ha;
 pub(crate) mod join;

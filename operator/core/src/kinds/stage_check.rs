@@ -48,7 +48,8 @@ pub fn check(stage: &Stage, local: CurrentState<'_>) -> Result<(), Violation> {
         // existing corosync.conf with its own.
         if !is_local
             || stage.repairs()
-                && ![Kind::Pmxcfs, Kind::Trust, Kind::Detach].contains(&stage.change_kind())
+                && ![Kind::Pmxcfs, Kind::Trust, Kind::Files, Kind::Detach]
+                    .contains(&stage.change_kind())
         {
             let rollback = stage.back.as_ref().map(|back| Document::parse(back.text.as_bytes()));
             for written in rollback.iter().chain([&planned]) {

@@ -8,8 +8,8 @@ use crate::kinds::common::plan::baseline::{MemberState, StartingState, away_node
 use crate::kinds::common::plan::context::PlanContext;
 use crate::kinds::common::plan::{baseline, preflight, transport};
 use crate::kinds::{
-    address, authkey, detach, form, ha, join, pmxcfs, qdevice, recover, refresh, rejoin, remove,
-    rename, rescue, restore, reunite, trust,
+    address, authkey, detach, files, form, ha, join, pmxcfs, qdevice, recover, refresh, rejoin,
+    remove, rename, rescue, restore, reunite, trust,
 };
 use crate::reason::blocker::Blocker;
 use crate::reason::{Cause, Field, Obstacle};
@@ -88,6 +88,11 @@ pub(super) fn decide_with_repairs(
             Err(obstacle) if is_stuck => return Err(obstacle),
             Ok(None) | Err(_) => {}
         }
+    }
+    // A lost guest is more urgent than a change that only follows the spec.
+    let has_repair = matches!(&ordinary, Ok(Some(next)) if next.motive == Motive::Repair);
+    if let Some(plan) = files::plan::plan(situation, symptoms).filter(|_| !has_repair) {
+        return proposed(plan);
     }
     match (ordinary, trust::plan::plan(situation, symptoms)) {
         (Ok(None) | Err(_), Some(plan)) => proposed(plan),

@@ -73,8 +73,10 @@ pub(crate) fn repair_summary(situation: Situation<'_>) -> Option<String> {
 }
 
 fn next(situation: Situation<'_>) -> Result<Option<Next>, Obstacle> {
-    let Some(symptoms) = situation.symptoms else { return decide(situation) };
-    let next = decide_with_repairs(situation, symptoms)?;
+    let next = match situation.symptoms {
+        Some(symptoms) => decide_with_repairs(situation, symptoms)?,
+        None => decide(situation)?,
+    };
     if let Some(next) = &next {
         merge_review::review(&next.plan, situation)?;
     }

@@ -4,6 +4,8 @@ pub mod datacenter;
 pub mod guest_access;
 pub mod guest_import;
 pub mod ha;
+#[doc(hidden)]
+pub mod history;
 pub mod inventory;
 pub mod node_settings;
 pub mod references;

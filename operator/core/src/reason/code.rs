@@ -7,7 +7,7 @@ use crate::reason::Page;
 /// How urgent a problem is, the most urgent first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Severity {
-    /// The cluster has no quorum because of it, or has quorum twice.
+    /// The cluster has no quorum because of it, has quorum twice, or has lost changes to /etc/pve.
     Critical,
     /// Something does not work.
     Warning,
@@ -127,7 +127,7 @@ impl Code {
 }
 
 codes! {
-    SplitBrain: Critical, Other, [], [Partitioned],
+    SplitBrain: Critical, Other, [], [Partitioned, QuorumForced],
         "Two partitions have quorum. Each can start the guests of the other.";
     DuplicateIdentity: Warning, Other, [], [],
         "Two machines report as the same host, as after a disk was cloned.";
@@ -207,7 +207,7 @@ codes! {
         "The disk with a node's config.db is full, so pmxcfs cannot store changes.";
     HostNameUnresolved: Warning, Other, [PmxcfsStopped, MembersAddressStale], [],
         "A node's own name resolves to no usable address. pmxcfs does not start without one.";
-    DatabaseDamaged: Warning, Files, [], [],
+    DatabaseDamaged: Warning, Files, [HistoryStopped], [],
         "pmxcfs cannot open a node's config.db.";
     MountPointNotEmpty: Warning, Files, [], [],
         "A file was written to /etc/pve while it was not mounted. pmxcfs does not mount over it.";
@@ -299,4 +299,14 @@ codes! {
     // last, so newer codes follow here.
     MaintenanceTooLong = 80: Warning, Other, [], [],
         "A node has been in maintenance for more than an hour. Its problems are notified again.";
+    GuestChangesLost: Critical, Other, [], [],
+        "Databases that were changed apart have met, and pmxcfs has dropped changes to guests.";
+    FileChangesLost: Critical, Other, [], [],
+        "Databases that were changed apart have met, and pmxcfs has dropped changes to other files.";
+    QuorumForced: Warning, Other, [], [],
+        "A partition has quorum only because `pvecm expected` has lowered the expected votes.";
+    PmxcfsLocal: Warning, Files, [], [],
+        "A member runs `pmxcfs -l`, so its /etc/pve diverges from the cluster's.";
+    HistoryStopped: Warning, Other, [], [],
+        "A node cannot record the history of /etc/pve, for example because its disk is nearly full.";
 }

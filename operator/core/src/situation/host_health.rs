@@ -4,6 +4,10 @@ use std::collections::BTreeMap;
 
 use crate::ids::{LinkNumber, NodeId};
 use crate::net::link_quality::{Large, LinkClass};
+use crate::pve::history::IdleDatabase;
+use crate::pve::history::loss::LostWrite;
+use crate::reason::code::Code;
+use crate::situation::observed::HostView;
 use crate::situation::problem::Problem;
 
 /// One host's findings and tests. An older agent has only degraded links.
@@ -20,6 +24,23 @@ pub struct HostHealth {
     pub degraded: BTreeMap<(LinkNumber, NodeId), (LinkClass, String)>,
     /// The links that have gone down repeatedly.
     pub outages: BTreeMap<(LinkNumber, NodeId), Outages>,
+    /// While the host misses other nodes: when its newest guest configurations were written, in
+    /// seconds since 1970.
+    pub newest_guests: Option<BTreeMap<u32, i64>>,
+    /// The writes that a merge has undone.
+    #[doc(hidden)]
+    pub lost_writes: Vec<LostWrite>,
+    /// The database, while it follows no quorate cluster.
+    #[doc(hidden)]
+    pub database: Option<IdleDatabase>,
+}
+
+impl HostHealth {
+    /// Whether a write on this host goes into the database that the cluster will keep.
+    pub(crate) fn has_the_clusters_files(&self, view: &HostView) -> bool {
+        let is_forced = self.findings.iter().any(|finding| finding.code == Code::QuorumForced);
+        view.quorate && view.pmxcfs_writable && !is_forced
+    }
 }
 
 /// The result of sending small and large packets to a node's address on a link.

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use super::input::Situation;
 use super::symptoms::Symptoms;
 use crate::ids::HostName;
+use crate::pve::history::paths::Item;
 
 type Written = BTreeMap<u32, i64>;
 
@@ -21,25 +22,39 @@ impl<'a> Situation<'a> {
     /// The first such guest that its host's `acceptedLosses` does not name.
     pub(crate) fn merge_loss(self) -> Option<MergeLoss<'a>> {
         let Self { observed, catalogs, .. } = self;
-        let sides = self.symptoms?.newest_guests.iter().filter_map(|(host, written)| {
-            Some((host, observed.hosts.get(host).filter(|view| view.connected)?, written))
-        });
-        let unique = |host: &HostName, own, other| {
-            let is_accepted = |id: &u32| {
+        let connected = observed.hosts.iter().filter(|(_, view)| view.connected);
+        let sides =
+            connected.filter_map(|(host, view)| Some((host, view, self.newest_guests(host)?)));
+        let unique = |host: &'a HostName, own: &'a Written, other: &'a Written| {
+            let is_accepted = move |id: &u32| {
                 catalogs.get(host).is_some_and(|it| it.accepted.contains(&format!("guest/{id}")))
             };
-            unknown_to(own, other).find(|id| !is_accepted(id))
+            unknown_to(own, other).filter(move |id| !is_accepted(id))
         };
         for (host, view, own) in sides.clone().filter(|(_, view, _)| !view.quorate) {
             for (peer, of_peer, other) in sides.clone().filter(|(_, it, _)| it.ring != view.ring) {
                 // A partition with quorum keeps writing, also where no guest shows it.
-                let has_writes = of_peer.quorate || unique(peer, other, own).is_some();
-                if let Some(guest) = unique(host, own, other).filter(|_| has_writes) {
+                let has_writes = of_peer.quorate || unique(peer, other, own).next().is_some();
+                let is_at_risk = |guest: &u32| has_writes || self.is_outvoted(host, peer, *guest);
+                if let Some(guest) = unique(host, own, other).find(is_at_risk) {
                     return Some(MergeLoss { host, peer, guest });
                 }
             }
         }
         None
+    }
+
+    fn newest_guests(self, host: &HostName) -> Option<&'a Written> {
+        let reported = self.health.get(host).and_then(|health| health.newest_guests.as_ref());
+        reported.or_else(|| self.symptoms?.newest_guests.get(host))
+    }
+
+    /// Whether `host` has changed a guest alone, and the database of `peer` has at least as many
+    /// writes. Those may all be writes of status files.
+    fn is_outvoted(self, host: &HostName, peer: &HostName, guest: u32) -> bool {
+        let database = |host| self.health.get(host)?.database.as_ref();
+        let (Some(own), Some(other)) = (database(host), database(peer)) else { return false };
+        own.unshared.contains_key(&Item::Guest(guest)) && other.version >= own.version
     }
 }
 

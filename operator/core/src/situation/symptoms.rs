@@ -14,9 +14,12 @@ pub struct Symptoms {
     pub problems: Vec<Problem>,
     /// The start of the digest of the corosync.conf that the administrator has chosen.
     pub chosen_config: Option<String>,
-    /// For each host that misses other nodes: when its newest guest configurations were written, in
-    /// seconds since 1970.
+    /// [`super::host_health::HostHealth::newest_guests`] of each host, for a caller that passes no health.
     pub newest_guests: BTreeMap<HostName, BTreeMap<u32, i64>>,
+    /// The IDs of the lost writes that are to replace a conflicting version.
+    pub keep_lost: BTreeSet<String>,
+    /// The IDs of the lost writes that the administrator gives up.
+    pub keep_current: BTreeSet<String>,
 }
 
 impl Symptoms {

@@ -31,6 +31,8 @@ pub struct HealthCheck {
     was_cut_off: bool,
     /// HA became active between two stages, and left a member stopped. That is worth an alarm.
     was_left_stopped: bool,
+    /// The databases were written apart. No other run may report a lost write.
+    pub has_diverged: bool,
     /// The number of notifications.
     pub notified: usize,
 }
@@ -43,6 +45,12 @@ impl World {
         let (now, problems) = (self.now(), self.listed_faults());
         if let Some(problem) = problems.first().filter(|_| self.has_had_no_fault()) {
             return self.broken(format!("a false alarm: {}", problem["headline"]));
+        }
+        let is_loss = |problem: &&Value| problem["code"] == "GuestChangesLost";
+        if let Some(problem) =
+            problems.iter().find(is_loss).filter(|_| !self.checks.health.has_diverged)
+        {
+            return self.broken(format!("a false report of a loss: {}", problem["headline"]));
         }
         let is_hindered = self.leader().is_none() || self.rates.api > 0 || self.rates.api_slow > 0;
         let mistakes = if is_hindered { BTreeSet::new() } else { self.mistakes(&problems) };

@@ -56,6 +56,10 @@ impl World {
         if let Some(at) = parts.values().flatten().find(|at| self.is_removed(**at)) {
             return self.broken(format!("n{} has quorum although it was removed", at + 1));
         }
+        // Only the administrator forces quorum that way.
+        let is_forced =
+            |at: &usize| self.hosts[*at].daemon.as_ref().is_some_and(|it| it.forced.is_some());
+        parts.retain(|_, part| !part.iter().any(is_forced));
         if parts.len() > 1 {
             let parts: Vec<_> = parts.values().collect();
             return self.broken(format!("several partitions have quorum: {parts:?}"));

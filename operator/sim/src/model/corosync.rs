@@ -39,6 +39,8 @@ pub struct Daemon {
     pub quorate: bool,
     /// The expected votes that were set since the last reload, and the time at which they were set.
     pub lowered: Option<(u32, u64)>,
+    /// The expected votes that the administrator has set with `pvecm expected`.
+    pub forced: Option<u32>,
     /// A number that identifies this start of the daemon.
     pub started: u64,
     /// Whether it has been in a ring with others. corosync compares `config_version` only on the
@@ -101,6 +103,7 @@ impl World {
             members: BTreeSet::from([at]),
             quorate: false,
             lowered: None,
+            forced: None,
             started: self.rings,
             joined: false,
             inbox: VecDeque::new(),

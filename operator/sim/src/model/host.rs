@@ -86,6 +86,8 @@ pub struct Host {
     pub edited: bool,
     /// The agent's ledger.
     pub ledger: Option<Vec<u8>>,
+    /// The name of the agent's history of /etc/pve, and the connection that keeps it in memory.
+    pub history: Option<(String, rusqlite::Connection)>,
     /// The running corosync.
     pub daemon: Option<Daemon>,
     /// The mode of pmxcfs.
@@ -169,6 +171,7 @@ impl Host {
             alone: None,
             edited: false,
             ledger: None,
+            history: None,
             daemon: None,
             mode: Mode::Local,
             runs_local_pmxcfs: false,

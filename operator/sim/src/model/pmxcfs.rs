@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use pvecm_agent::ports::DiskFile;
 use pvecm_core::pve::guest_import::files::ImportFiles;
+use pvecm_core::pve::history::lineage::Stamp;
 
 use super::host::Mode;
 use super::{HaStore, World};
@@ -20,6 +21,10 @@ pub struct Db {
     pub datacenter: Vec<u8>,
     /// Counts the writes.
     pub version: u64,
+    /// The node ID of the last writer of a guest or a status file, or 0 in local mode.
+    pub writer: u32,
+    /// The last write to each guest's configuration.
+    pub guests_written: BTreeMap<u32, Stamp>,
     /// Whether pmxcfs cannot open it.
     pub is_damaged: bool,
     /// priv/lock/file-corosync_conf.
@@ -128,7 +133,7 @@ impl World {
             && self.cluster_members(at).iter().all(is_current)
     }
 
-    /// Updates a host from the newest database in its ring. There is no reload, so a daemon that
+    /// Updates a host from the database with the most writes in its ring, whatever else it had. There is no reload, so a daemon that
     /// missed a write keeps its old configuration (facts/pmxcfs.md 2).
     pub fn synchronise(&mut self, at: usize) {
         if self.hosts[at].mode != Mode::Cluster || self.hosts[at].daemon.is_none() {
@@ -156,8 +161,13 @@ impl World {
         self.notify(at);
         // This host may have brought writes that the others missed while their pmxcfs was down.
         for other in cluster_members {
-            let (host, version) = (&self.hosts[other], self.hosts[at].db.version);
-            if host.synchronised == ring && host.behind == 0 && host.db.version < version {
+            let (host, db) = (&self.hosts[other], &self.hosts[at].db);
+            let has_lost_tie =
+                host.db.version == db.version && host.db.guests != db.guests && other > at;
+            if host.synchronised == ring
+                && host.behind == 0
+                && (host.db.version < db.version || has_lost_tie)
+            {
                 self.synchronise(other);
             }
         }
@@ -189,6 +199,7 @@ impl World {
         for other in reached {
             // A host that has just joined the ring catches up before it applies the write.
             self.hosts[other].db.guests = self.hosts[at].db.guests.clone();
+            self.hosts[other].db.guests_written = self.hosts[at].db.guests_written.clone();
             self.hosts[other].db.guest_files = self.hosts[at].db.guest_files.clone();
             let directories = self.hosts[at].db.node_directories.clone();
             self.hosts[other].db.node_directories = directories;
@@ -310,12 +321,20 @@ impl World {
         }
         self.deliver_delayed_writes(at);
         let version = self.hosts[at].db.version + 1;
+        let daemon =
+            self.hosts[at].daemon.as_ref().filter(|_| self.hosts[at].mode == Mode::Cluster);
+        let writer = daemon.map_or(0, |daemon| daemon.id.get());
         // A host that just joined gets the edit when it synchronises. Incrementing its version now
         // would make its outdated database look like the newest.
         for other in self.replicas(at) {
             let db = &mut self.hosts[other].db;
-            db.version = version;
+            (db.version, db.writer) = (version, writer);
+            let before = db.guests.clone();
             edit(db);
+            let written =
+                db.guests.iter().filter(|(id, directory)| before.get(id) != Some(directory));
+            db.guests_written
+                .extend(written.map(|(id, _)| (*id, Stamp { version, writer, mtime: 0 })));
         }
         Ok(())
     }

@@ -142,6 +142,8 @@ impl World {
             if daemon.quorate && host.synchronised == daemon.ring {
                 host.synchronised = ring;
             }
+            // A node that joins raises the expected votes again (facts/corosync.md 9.2).
+            daemon.forced.take_if(|_| !members.is_subset(&daemon.members));
             daemon.ring = ring;
             daemon.representative = lowest;
             daemon.members.clone_from(&members);
@@ -255,10 +257,8 @@ impl World {
         let expectations = |member: &usize| {
             let daemon = self.hosts[*member].daemon.as_ref()?;
             let listed = || daemon.config().map(expected_votes);
-            Some((
-                daemon.lowered.is_some(),
-                daemon.lowered.map(|(votes, _)| votes).or_else(listed)?,
-            ))
+            let lowered = daemon.lowered.map(|(votes, _)| votes).or(daemon.forced);
+            Some((lowered.is_some(), lowered.or_else(listed)?))
         };
         let expectations: Vec<(bool, u32)> =
             daemon.members.iter().filter_map(expectations).collect();

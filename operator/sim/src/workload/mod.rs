@@ -3,6 +3,7 @@
 pub mod absence;
 pub mod administrator;
 pub mod bad_edits;
+pub mod divergence;
 pub mod faults;
 pub mod features;
 pub mod formation;

@@ -39,6 +39,7 @@ const CONTROLLER_HOST_CONTROLLER: &str = "operator/controller/src/host_controlle
 const CONTROLLER_LEADER: &str = "operator/controller/src/leader.rs";
 const CONTROLLER_STORE: &str = "operator/controller/src/cache/store.rs";
 const CRDS_ABSENCE: &str = "crds/src/convert/absence.rs";
+const HISTORY_LINEAGE: &str = "operator/core/src/pve/history/lineage.rs";
 const GUARD_HA: &str = "operator/core/src/kinds/ha/guard.rs";
 const GUARD_HOSTS: &str = "operator/core/src/kinds/common/guard/hosts.rs";
 const GUARD_INPUT: &str = "operator/core/src/kinds/common/guard/input.rs";
@@ -676,5 +677,10 @@ pub const BUGS: &[Bug] = &[
             "candidates.iter().copied().find(has_all_successors)",
             "candidates.first().copied()",
         )],
+    },
+    Bug {
+        name: "a lost write is only found if the winner's database shows it",
+        finder: Sim("--features divergence --hosts 3 --tale none --faults none"),
+        edits: &[(HISTORY_LINEAGE, "(«has_won && is_excluded»)", "false")],
     },
 ];

@@ -44,6 +44,7 @@ const AGENT_LAYERS: &[&[&str]] = &[
         "paths",
         "silence",
     ],
+    &["history"],
     &["stage"],
     &["kinds"],
     &["adapters", "api"],
@@ -51,13 +52,14 @@ const AGENT_LAYERS: &[&[&str]] = &[
     &["execute", "monitor", "qnetd", "repair"],
     &["status"],
     &["notify"],
-    &["agent", "boot_check", "doctor", "edit_commands", "enrol"],
+    &["agent", "boot_check", "doctor", "edit_commands", "enrol", "file_commands"],
     &["cli"],
 ];
 
 /// The agent's components. They use no other one, and reach the host only through the ports.
 const COMPONENTS: &[&str] = &["execute", "monitor", "qnetd", "repair"];
-const USE_ADAPTERS: &[&str] = &["api", "boot_check", "cli", "doctor", "edit_commands", "enrol"];
+const USE_ADAPTERS: &[&str] =
+    &["api", "boot_check", "cli", "doctor", "edit_commands", "enrol", "file_commands"];
 
 /// The crates that the core may use. None of them does I/O, reads a clock or draws random numbers.
 const PURE_CRATES: &[&str] =

@@ -34,16 +34,25 @@ const DAEMONS: [&str; 7] = [
 #[derive(Debug)]
 pub struct RealInspector(pub RealPmxcfs);
 
+/// The file system that has a directory.
+pub(super) fn disk_space(directory: &Path) -> Option<DiskSpace> {
+    let found = statvfs(directory).ok()?;
+    let lacks_inodes = found.files() > 0 && found.files_free() == 0;
+    let free = if lacks_inodes { 0 } else { found.blocks_free() * found.fragment_size() };
+    Some(DiskSpace { size: found.blocks() * found.fragment_size(), free })
+}
+
 impl Inspector for RealInspector {
     fn interface(&self, name: &str) -> Option<Interface> {
         interfaces::read(Path::new("/sys/class/net"), name)
     }
 
     fn database_disk(&self) -> Option<DiskSpace> {
-        let found = statvfs("/var/lib/pve-cluster").ok()?;
-        let lacks_inodes = found.files() > 0 && found.files_free() == 0;
-        let free = if lacks_inodes { 0 } else { found.blocks_free() * found.fragment_size() };
-        Some(DiskSpace { size: found.blocks() * found.fragment_size(), free })
+        disk_space(Path::new("/var/lib/pve-cluster"))
+    }
+
+    fn is_in_local_mode(&self) -> bool {
+        self.0.generated(".members").is_some_and(|members| members.get("cluster").is_none())
     }
 
     fn has_files_below_mount(&self) -> bool {

@@ -5,6 +5,7 @@
 
 mod addresses;
 mod choice;
+mod lost_writes;
 mod mandate;
 pub mod standalone;
 
@@ -21,6 +22,7 @@ use pvecm_crds::{PveChange, PveCluster};
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 
+use self::lost_writes::Choices;
 use self::mandate::Mandate;
 use super::apply::progress;
 use super::approve;
@@ -81,6 +83,8 @@ struct Session<'a> {
     /// When something last happened.
     active_at: Instant,
     has_acted: bool,
+    /// The conflicts among lost writes were shown. Each run asks once.
+    has_shown_conflicts: bool,
 }
 
 /// Runs `repair`. The exit code is 0 only if the cluster ends healthy, or is dissolved.
@@ -107,6 +111,7 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
         shown: Default::default(),
         active_at: began,
         has_acted,
+        has_shown_conflicts: false,
     };
     while began.elapsed() < args.timeout {
         let Editor { client, namespace, name } = &session.editor;
@@ -182,6 +187,12 @@ impl Session<'_> {
             let follow = |spec: &mut _| set_network(spec, found.link.get(), network);
             return self.edit(snapshot, &question, follow).await;
         }
+        if has_work
+            && !self.has_shown_conflicts
+            && let Some(choices) = self.ask_about_conflicts(snapshot)?
+        {
+            return self.editor.store(snapshot, |spec| choices.write(spec)).await;
+        }
         let stalled = condition(cluster, kind::STALLED, "True");
         if stalled.is_some_and(|stalled| stalled.reason == Cause::ConfigChoiceNeeded.reason()) {
             let chosen =
@@ -197,6 +208,22 @@ impl Session<'_> {
             && cluster.metadata.deletion_timestamp.is_none();
         let patience = if is_done { STAYS_HEALTHY } else { NOTHING_FOLLOWS };
         (self.active_at.elapsed() >= patience).then(|| self.end(snapshot, is_done)).transpose()
+    }
+
+    /// `None` if no lost write has a conflict, or the user decides none.
+    fn ask_about_conflicts(
+        &mut self,
+        snapshot: &ClusterSnapshot,
+    ) -> anyhow::Result<Option<Choices>> {
+        let conflicts = lost_writes::undecided(&snapshot.state()?);
+        self.has_shown_conflicts = !conflicts.is_empty();
+        let mut ask = |question: &str| if self.args.yes { Ok(None) } else { prompt::ask(question) };
+        let choices = lost_writes::choose(&conflicts, &mut ask)?;
+        if choices == Choices::default() {
+            return Ok(None);
+        }
+        (self.active_at, self.has_acted) = (Instant::now(), true);
+        Ok(Some(choices))
     }
 
     /// Prints the problems that were not there at the last step.

@@ -83,7 +83,7 @@ impl Report {
             Level::Unknown => MonitoringState::Unknown,
         };
         let status = cluster.reported();
-        let votes = status.and_then(|status| status.quorum.as_ref()).map(screen::quorum);
+        let votes = status.and_then(screen::quorum);
         let votes = votes.map(|votes| format!("; {votes}")).unwrap_or_default();
         let summary = format!("{}: {verdict}{votes}", cluster.name_any());
         Self { state, summary, metrics: status.and_then(metrics) }

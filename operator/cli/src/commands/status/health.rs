@@ -1,6 +1,7 @@
 //! Reduces the conditions of a cluster to one verdict, for `status` and `status --check`.
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
+use pvecm_core::health::Code;
 use pvecm_core::plan::Blocker;
 use pvecm_core::reason::{Cause, is_progress, repeats_a_problem};
 use pvecm_crds::PveCluster;
@@ -21,7 +22,7 @@ pub enum Level {
     Changing,
     /// The cluster has quorum, but needs attention.
     Warning,
-    /// The cluster has no quorum or a split brain, or a change could not be rolled back.
+    /// The cluster has no quorum or a split brain, has lost writes, or a change could not be rolled back.
     Critical,
     /// It is not known whether the cluster has quorum.
     Unknown,
@@ -54,6 +55,8 @@ impl Health {
             return Self::new(Level::Unknown, "No status yet");
         };
         let of_conditions = Self::of_conditions(cluster, status);
+        let is_loss =
+            |code| matches!(Code::named(code), Code::GuestChangesLost | Code::FileChangesLost);
         let Some(cause) = problems::cause(status) else { return of_conditions };
         match of_conditions {
             split if split.verdict == SPLIT_BRAIN => split,
@@ -62,6 +65,9 @@ impl Health {
             }
             Self { level: Level::Unknown, .. } => {
                 Self::new(Level::Unknown, format!("Quorum unknown, {cause}"))
+            }
+            Self { .. } if status.problems.iter().any(|it| is_loss(&it.code)) => {
+                Self::new(Level::Critical, cause)
             }
             Self { .. } => Self::new(Level::Warning, format!("Degraded, {cause}")),
         }

@@ -1,6 +1,7 @@
 //! The text of `status`: the verdict, the problems, a summary, the nodes and the risks.
 
 use kube::ResourceExt as _;
+use pvecm_core::health::Code;
 use pvecm_core::reason::is_progress;
 use pvecm_crds::PveCluster;
 use pvecm_crds::cluster::{Drifted, LinkFault, NodeStatus, PveClusterStatus, QuorumStatus};
@@ -125,7 +126,7 @@ fn progress(cluster: &PveCluster, status: &PveClusterStatus) -> Vec<(&'static st
 }
 
 fn state(status: &PveClusterStatus) -> Vec<(&'static str, String)> {
-    let mut facts = vec![("Quorum", status.quorum.as_ref().map_or("unknown".to_owned(), quorum))];
+    let mut facts = vec![("Quorum", quorum(status).unwrap_or("unknown".to_owned()))];
     facts.extend(status.quorum.as_ref().and_then(qdevice).map(|votes| ("QDevice", votes)));
     let is_formed = status.nodes.iter().any(|node| node.node_id.is_some());
     let version = match status.config_version {
@@ -138,10 +139,17 @@ fn state(status: &PveClusterStatus) -> Vec<(&'static str, String)> {
 }
 
 /// The quorum votes and, if there is quorum, how many nodes may still fail.
-pub(super) fn quorum(quorum: &QuorumStatus) -> String {
-    let QuorumStatus { present, expected, needed, failures_survived, .. } = quorum;
+pub(super) fn quorum(status: &PveClusterStatus) -> Option<String> {
+    let QuorumStatus { present, expected, needed, failures_survived, .. } =
+        status.quorum.as_ref()?;
     let votes = format!("{present} of {expected} votes, {needed} needed");
-    if present < needed { votes } else { format!("{votes}; {}", margin(*failures_survived)) }
+    Some(if status.problems.iter().any(|problem| problem.code == Code::QuorumForced.name()) {
+        format!("forced with `pvecm expected`: {votes}")
+    } else if present < needed {
+        votes
+    } else {
+        format!("{votes}; {}", margin(*failures_survived))
+    })
 }
 
 /// How many more nodes may fail, in words.

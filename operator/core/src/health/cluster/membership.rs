@@ -1,6 +1,7 @@
 //! Nodes that are in no membership, and members without an agent.
 
 use super::view::{Cluster, Member};
+use super::without_quorum::advise_without_quorum;
 use crate::ids::LinkNumber;
 use crate::reason::code::Code;
 use crate::situation::host_health::PathTest;
@@ -20,6 +21,7 @@ pub(super) fn check(cluster: &Cluster<'_>) -> Vec<Problem> {
             None => absent(cluster, *member),
         });
     }
+    advise_without_quorum(cluster, &mut found);
     alone(cluster, &found).map_or(found, |problem| vec![problem])
 }
 
@@ -136,50 +138,22 @@ fn absent(cluster: &Cluster<'_>, member: Member<'_>) -> Option<Problem> {
     }
     let evidence =
         if tests.is_empty() { "corosync reaches it on no link" } else { "It answers on no link" };
-    let next = format!("switch it on. If it is gone for good: {}", give_up(cluster, member));
+    let next = if cluster.main_partition().is_some_and(|main| !main.quorate) {
+        "switch it on".to_owned()
+    } else {
+        format!("switch it on. If it is gone for good: {}", give_up(cluster, member))
+    };
     let offline =
         problem(member, Code::NodeOffline, "is offline").because(format!("{evidence}{agent}."));
     Some(offline.then(next).tentative(tests.is_empty()))
 }
 
-/// The command that removes a node that has failed permanently.
+/// The command that removes a node that has failed permanently, in a cluster that has quorum.
 fn give_up(cluster: &Cluster<'_>, member: Member<'_>) -> String {
-    let host = |member: &Member<'_>| {
-        member.host.map_or(member.name().to_lowercase(), |(host, _)| host.to_string())
-    };
-    let main = cluster.main_partition();
-    match (&cluster.scope.cluster, main.filter(|view| !view.quorate)) {
-        (Some(_), None) => {
-            cluster.plugin(&format!("host dead {} --because \"...\"", host(&member)))
-        }
-        (None, None) => format!("`pvecm delnode {}`", member.name()),
-        (Some(name), Some(_)) => {
-            let hosts = |is_seen| {
-                let those =
-                    cluster.members.iter().filter(|it| cluster.is_seen(it.node.id) == is_seen);
-                those.map(host).collect::<Vec<_>>().join(",")
-            };
-            cluster.plugin(&format!(
-                "recover {name} --survivors {} --dead {} --because \"...\"",
-                hosts(true),
-                hosts(false)
-            ))
-        }
-        // Lowering the expected votes in one of several partitions could cause a split brain.
-        (None, Some(main)) if cluster.running().any(|(_, view)| view.members != main.members) => {
-            "first reconnect the nodes that still run".to_owned()
-        }
-        (None, Some(main)) => {
-            let seen = cluster.members.iter().filter(|it| main.members.contains(&it.node.id));
-            let votes = seen.map(|it| it.node.votes()).fold(0, u32::saturating_add);
-            // corosync expects the votes of a registered QDevice on top of any lowered value.
-            let first = if cluster.config.quorum.device.is_some() {
-                "systemctl stop corosync-qdevice; "
-            } else {
-                ""
-            };
-            format!("`{first}pvecm expected {votes} && pvecm delnode {}`", member.name())
-        }
+    if cluster.scope.cluster.is_some() {
+        cluster.plugin(&format!("host dead {} --because \"...\"", member.host_name()))
+    } else {
+        format!("`pvecm delnode {}`", member.name())
     }
 }
 

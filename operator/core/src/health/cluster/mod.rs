@@ -8,6 +8,7 @@ mod quorum;
 mod renames;
 mod risks;
 mod view;
+mod without_quorum;
 
 pub use view::{Scope, WaitingRepair};
 
@@ -42,6 +43,12 @@ pub fn find_problems(
         if let Some(name) = repair.filter(|_| may_have_moved(&cluster, problem)) {
             let command = cluster.plugin(&format!("repair {name}"));
             problem.next = format!("restore that address, or follow the new one with {command}");
+        }
+        if let Some(name) =
+            scope.cluster.as_ref().filter(|_| problem.code == Code::GuestChangesLost)
+        {
+            let command = cluster.plugin(&format!("repair {name}"));
+            problem.next = format!("run {command}. Without the server, {}", problem.next);
         }
         if let Some(repair) = &scope.repair {
             offer(repair, problem);

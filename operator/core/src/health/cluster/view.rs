@@ -62,6 +62,11 @@ impl<'a> Member<'a> {
         self.node.name.as_str()
     }
 
+    /// The name of its PveHost, or the one that enrolment would give it.
+    pub fn host_name(&self) -> String {
+        self.host.map_or(self.name().to_lowercase(), |(host, _)| host.to_string())
+    }
+
     /// The current report of a node that is in some membership.
     pub fn running(&self) -> Option<&'a HostView> {
         self.view.filter(|view| !view.members.is_empty())

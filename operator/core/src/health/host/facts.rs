@@ -9,6 +9,7 @@ use crate::ids::{LinkNumber, NodeId, NodeName};
 use crate::node::conf_file::ConfFile;
 use crate::node::ledger::Ledger;
 use crate::node::state::{HostState, InterfaceAddress};
+use crate::pve::history::HistoryReport;
 use crate::reason::code::Code;
 use crate::situation::host_health::PathTest;
 use crate::situation::problem::{Problem, Subject};
@@ -31,6 +32,9 @@ pub struct HostFacts<'a> {
     pub pmxcfs_hangs: bool,
     /// The name of the `PveHost`, and the host name of another machine that writes its status.
     pub twin: Option<(&'a str, &'a str)>,
+    /// What the history of /etc/pve has found.
+    #[doc(hidden)]
+    pub history: Option<&'a HistoryReport>,
 }
 
 impl<'a> HostFacts<'a> {
@@ -43,7 +47,16 @@ impl<'a> HostFacts<'a> {
         tests: &'a BTreeMap<(LinkNumber, NodeId), PathTest>,
     ) -> Self {
         let (corosync_hangs, pmxcfs_hangs) = (false, false);
-        Self { state, inspection, ledger, tests, corosync_hangs, pmxcfs_hangs, twin: None }
+        Self {
+            state,
+            inspection,
+            ledger,
+            tests,
+            corosync_hangs,
+            pmxcfs_hangs,
+            twin: None,
+            history: None,
+        }
     }
 
     /// The configuration that corosync starts with.
@@ -89,7 +102,8 @@ impl<'a> HostFacts<'a> {
 
     /// Whether the files in /etc/pve are the cluster's current ones.
     pub(super) const fn has_current_files(&self) -> bool {
-        self.state.writable && !self.pmxcfs_hangs && !self.inspection.has_left_group
+        let Inspection { has_left_group, is_in_local_mode, .. } = self.inspection;
+        self.state.writable && !self.pmxcfs_hangs && !*has_left_group && !*is_in_local_mode
     }
 }
 
@@ -118,6 +132,8 @@ pub struct Inspection {
     pub has_files_below_mount: bool,
     /// The host has quorum, but its pmxcfs is not in the process group that replicates the database.
     pub has_left_group: bool,
+    /// pmxcfs was started with `-l`, although its database has a corosync.conf.
+    pub is_in_local_mode: bool,
     /// The file system of config.db.
     pub disk: Option<DiskSpace>,
     /// This node's address in /etc/pve/.members.

@@ -3,6 +3,7 @@
 mod corosync;
 mod daemons;
 mod facts;
+mod history;
 mod names;
 mod network;
 mod pmxcfs;
@@ -25,6 +26,7 @@ pub fn findings(facts: &HostFacts<'_>) -> Vec<Problem> {
     found.extend(names::check(facts));
     found.extend(corosync::check(facts));
     found.extend(pmxcfs::check(facts));
+    found.extend(history::check(facts));
     found.extend(trust::check(facts));
     found.extend(daemons::check(facts));
     without_symptoms(found)

@@ -26,6 +26,13 @@ fn daemon(facts: &HostFacts<'_>) -> Option<Problem> {
     if !facts.state.mounted {
         return facts.inspection.pmxcfs_unit.as_ref().map(|unit| not_mounted(facts, unit));
     }
+    if facts.inspection.is_in_local_mode {
+        let problem =
+            facts.problem(Code::PmxcfsLocal, format!("pmxcfs on {name} runs in local mode"));
+        let evidence = "It was started with `pmxcfs -l`, and shares no change with the other nodes. \
+                        When it joins them again, pmxcfs drops the changes of one side.";
+        return Some(problem.because(evidence).then_run(&format!("pkill -x pmxcfs; {START}")));
+    }
     (facts.inspection.has_left_group && facts.state.quorate()).then(|| {
         let problem = facts.problem(Code::PmxcfsOutdated, format!("/etc/pve on {name} is outdated"));
         let evidence = "Its pmxcfs no longer follows the cluster. It does that after a failed write, \

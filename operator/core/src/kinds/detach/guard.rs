@@ -1,6 +1,6 @@
 //! The guard on nodes that become standalone without quorum.
 
-use super::host::ha_guests;
+use super::host::{ha_guests, moved_guest};
 use crate::change::{RepairAction, Risk};
 use crate::kinds::common::guard::input::GuardInput;
 use crate::kinds::common::guard::repairs::{first_cause, parts};
@@ -38,6 +38,11 @@ pub(crate) fn check_detach(case: &GuardInput<'_>) -> Result<(), Veto> {
                     !are_all && ha_guests(&view.references).next().is_some(),
                     Cause::GuestWouldRunTwice,
                     "has guests under HA",
+                ),
+                (
+                    moved_guest(host, case.situation.observed).is_some(),
+                    Cause::GuestWouldRunTwice,
+                    "has a guest that another node has too",
                 ),
                 (view.ha.may_reset(), Blocker::HaNotIdle.into(), "runs an HA watchdog"),
             ],

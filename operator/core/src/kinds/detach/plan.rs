@@ -1,6 +1,6 @@
 //! Plans that the leaving nodes without quorum become standalone, each with its own guests.
 
-use super::host::ha_guests;
+use super::host::{ha_guests, moved_guest};
 use crate::change::{Action, Plan, Proposed, RepairAction, Risk};
 use crate::kinds::common::plan::baseline::{Member, host_list};
 use crate::kinds::common::plan::repair_stage::{KnownFile, available};
@@ -37,6 +37,13 @@ pub(crate) fn plan(situation: Situation<'_>) -> Result<Option<Plan<Proposed>>, O
             let message = format!(
                 "{host} cannot become standalone alone, because HA on the other nodes would start \
                  {guest} a second time; make all nodes standalone, or bring {host} back first"
+            );
+            return Obstacle::stop(Cause::GuestWouldRunTwice, message);
+        }
+        if let Some((guest, other)) = moved_guest(host, observed) {
+            let message = format!(
+                "{host} cannot become standalone, because guest {guest} would start both there and on \
+                 {other}; reconnect {host} first, or remove its copy of that guest in pmxcfs's local mode"
             );
             return Obstacle::stop(Cause::GuestWouldRunTwice, message);
         }

@@ -1,11 +1,14 @@
 //! Plans the repair of one node's pmxcfs.
 
 use crate::change::{Plan, Proposed, RepairAction, Risk};
+use crate::conf::Node;
+use crate::conf::quorum::is_quorate;
 use crate::health::Code;
 use crate::kinds::common::plan::baseline::Member;
 use crate::kinds::common::plan::repair_stage::{KnownFile, available};
 use crate::situation::Situation;
 use crate::situation::observed::HostView;
+use crate::situation::problem::listed;
 use crate::situation::symptoms::Symptoms;
 
 /// Restarts come first, because a damaged database needs all other copies to work.
@@ -21,6 +24,7 @@ pub(crate) fn plan(situation: Situation<'_>, symptoms: &Symptoms) -> Option<Plan
         let why = symptoms.of(&member.node.name).into_iter().find_map(|code| match code {
             Code::PmxcfsHangs => Some("does not answer"),
             Code::PmxcfsOutdated => Some("has stopped following the cluster"),
+            Code::PmxcfsLocal => Some("runs in local mode"),
             Code::PmxcfsStopped => Some("is stopped"),
             _other => None,
         })?;
@@ -33,8 +37,9 @@ pub(crate) fn plan(situation: Situation<'_>, symptoms: &Symptoms) -> Option<Plan
         members.iter().filter(is_damaged).find_map(|member| {
             let file = KnownFile::of(desired, observed, *member)?;
             let summary = format!(
-                "Back up the damaged database of {}, and fetch the other members' copy",
-                member.node.host
+                "Back up the damaged database of {}, and fetch the other members' copy{}",
+                member.node.host,
+                missing_writes(*member, &members, &file, situation)
             );
             has_other_copies(*member, &members, &file, situation)
                 .then(|| plan(member, file, summary, RepairAction::ReplaceDatabase {}))
@@ -42,7 +47,43 @@ pub(crate) fn plan(situation: Situation<'_>, symptoms: &Symptoms) -> Option<Plan
     })
 }
 
-/// Whether the other nodes are known to have every write that the damaged database has.
+/// The end of the summary, which says what the other members' copy lacks.
+fn missing_writes(
+    damaged: Member<'_>,
+    members: &[Member<'_>],
+    file: &KnownFile,
+    situation: Situation<'_>,
+) -> String {
+    let works = |node: &&Node| {
+        members.iter().any(|it| it.node.name == node.name && it.view.pmxcfs_writable)
+    };
+    let working: Vec<&Node> = file.config.nodes.iter().filter(works).collect();
+    let host = &damaged.node.host;
+    let Some(database) = situation.health.get(host).and_then(|health| health.database.as_ref())
+    else {
+        // Only a majority is sure to include a node that has got the last write.
+        let votes = |node: &Node| u64::from(node.votes());
+        let all = file.config.nodes.iter().map(votes).sum();
+        let is_majority = is_quorate(working.into_iter().map(votes).sum(), all);
+        return if is_majority {
+            String::new()
+        } else {
+            format!(", which lacks any change that {host} made alone")
+        };
+    };
+    let mut missing = Vec::new();
+    for (item, lacking) in &database.unshared {
+        if working.iter().all(|node| lacking.contains(&node.id.get())) {
+            missing.push(item);
+        }
+    }
+    if missing.is_empty() {
+        return String::new();
+    }
+    format!(", which may lack the changes to {}; the history of {host} keeps them", listed(missing))
+}
+
+/// Whether at least half of the votes have a working copy, and no running node has an unknown one.
 fn has_other_copies(
     damaged: Member<'_>,
     members: &[Member<'_>],

@@ -17,6 +17,7 @@ mod holds;
 pub(crate) mod host_edits;
 mod inventory;
 mod join_requirements;
+pub(crate) mod lost_writes;
 mod obsolete_keys;
 mod properties;
 pub(crate) mod qdevice;

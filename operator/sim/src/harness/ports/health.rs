@@ -22,6 +22,9 @@ impl Inspector for Port {
     fn has_files_below_mount(&self) -> bool {
         false
     }
+    fn is_in_local_mode(&self) -> bool {
+        self.inspect(|world| world.hosts[self.at].mode == Mode::Local)
+    }
     fn stopped_daemons(&self) -> Vec<String> {
         Vec::new()
     }

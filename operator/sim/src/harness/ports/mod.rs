@@ -8,6 +8,7 @@ mod files;
 mod guest_files;
 mod ha;
 mod health;
+mod history;
 mod qdevice;
 mod services;
 mod settings;
@@ -155,7 +156,10 @@ impl Corosync for Port {
         self.inspect(|world| {
             let members = world.cluster_members(self.at).into_iter();
             let ids = members.filter_map(|at| Some(world.hosts[at].daemon.as_ref()?.id));
-            (world.hosts[self.at].mode == Mode::Down).then(|| ids.collect())
+            // Otherwise a pmxcfs that runs is taken to be in the group.
+            let is_needed =
+                world.hosts[self.at].mode == Mode::Down || world.features.has(Feature::Divergence);
+            is_needed.then(|| ids.collect())
         })
     }
     fn retransmits(&self) -> Option<u64> {

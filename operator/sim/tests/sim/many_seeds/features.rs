@@ -118,6 +118,17 @@ fn a_link_follows_the_hosts_to_another_network() {
 }
 
 #[test]
+fn guests_that_a_merge_drops_are_reported_and_restored() {
+    let events = [
+        "quorum forced",
+        "pmxcfs in local mode",
+        "lost guests reported",
+        "converged after a merge",
+    ];
+    assert_events(with_features("divergence", 3), &events);
+}
+
+#[test]
 fn one_node_at_a_time_may_go_down() {
     assert_events(
         with_features("maintenance", 3),

@@ -15,6 +15,7 @@ use crate::guard::prove::{guards_at, guards_for, prove};
 use crate::kinds::common::guard::input::GuardInput;
 use crate::kinds::definition::Guard;
 use crate::plan::Symptoms;
+use crate::plan::tests::lost_writes::Reports;
 use crate::plan::tests::world::World;
 use crate::reason::Veto;
 use crate::situation::Situation;
@@ -25,18 +26,26 @@ struct Proposal {
     world: World,
     setup: HostSetup,
     symptoms: Option<Symptoms>,
+    health: Reports,
     plan: Plan<Proposed>,
 }
 
 impl From<World> for Proposal {
     fn from(world: World) -> Self {
-        Self { plan: proposed(&world), world, setup: HostSetup::default(), symptoms: None }
+        Self {
+            plan: proposed(&world),
+            world,
+            setup: HostSetup::default(),
+            symptoms: None,
+            health: Reports::new(),
+        }
     }
 }
 
 impl Proposal {
     fn situation(&self) -> Situation<'_> {
-        Situation { setup: &self.setup, symptoms: self.symptoms.as_ref(), ..self.world.situation() }
+        let Self { setup, symptoms, health, .. } = self;
+        Situation { setup, health, symptoms: symptoms.as_ref(), ..self.world.situation() }
     }
 
     fn run_all_guards(&self) -> Result<(), Veto> {

@@ -5,6 +5,7 @@ use crate::change::feature::Feature;
 use crate::change::{Action, RepairAction, Risk, Stage};
 use crate::health::Code;
 use crate::ids::ConfigVersion;
+use crate::plan::tests::lost_writes::{Reports, after_a_merge};
 use crate::plan::tests::rejoin::with_other_key;
 use crate::plan::tests::repairs::{renumbered, symptoms};
 use crate::plan::tests::rescue::{adding, cut};
@@ -17,12 +18,18 @@ use crate::pve::references::{Reference, ReferenceKind};
 use crate::situation::Situation;
 use crate::situation::host_setup::HostSetup;
 
-pub(super) const TABLES: &[Table] = &[corosync, reunite, detach, pmxcfs, trust];
+pub(super) const TABLES: &[Table] = &[corosync, reunite, detach, pmxcfs, trust, files];
 
 fn repair(world: World, symptoms: &Symptoms) -> Proposal {
-    let planned = propose(Situation { symptoms: Some(symptoms), ..world.situation() }).planned;
+    repair_with(world, symptoms, Reports::new())
+}
+
+fn repair_with(world: World, symptoms: &Symptoms, health: Reports) -> Proposal {
+    let planned =
+        propose(Situation { symptoms: Some(symptoms), health: &health, ..world.situation() })
+            .planned;
     let plan = planned.plan.expect(&planned.report.sentence);
-    Proposal { plan, world, setup: HostSetup::default(), symptoms: Some(symptoms.clone()) }
+    Proposal { plan, world, setup: HostSetup::default(), symptoms: Some(symptoms.clone()), health }
 }
 
 fn assign(stage: &mut Stage, number: u32, action: RepairAction) {
@@ -120,6 +127,10 @@ fn detach() -> Vec<Case> {
             let (kind, name) = (ReferenceKind::HaResource, "vm:100".to_owned());
             world.host(3).references.insert(Reference { kind, name, names_others: false });
         }),
+        case("check_detach", "has a guest that another node has too", detaching(), |world, _| {
+            world.host(1).guests.insert(100);
+            world.host(3).guests.insert(100);
+        }),
         case("check_detach", "runs an HA watchdog", detaching(), |world, _| {
             world.host(3).ha = HaState::Active;
         }),
@@ -207,5 +218,26 @@ fn trust() -> Vec<Case> {
         case("check_trust", "RiskHidden", correcting(), |_, stages| {
             stages[1].risk = Risk::Live;
         }),
+    ]
+}
+
+/// Gives n2 the action to restore, overwrite and dismiss the lost writes whose IDs are these letters.
+fn settle(stages: &mut [Stage], letters: [&str; 3]) {
+    let [restore, overwrite, dismiss] = letters.map(|ids| ids.chars().map(String::from).collect());
+    assign(&mut stages[0], 2, RepairAction::RestoreFiles { restore, overwrite, dismiss });
+}
+
+fn files() -> Vec<Case> {
+    const GUARD: &str = "check_restored_files";
+    let restoring = || repair_with(cluster(), &Symptoms::default(), after_a_merge());
+    vec![
+        case(GUARD, "does not write to the cluster", restoring(), |world, _| {
+            world.host(2).quorate = false
+        }),
+        case(GUARD, "does not report", restoring(), |_, stages| settle(stages, ["b", "", ""])),
+        case(GUARD, "does not report", restoring(), |_, stages| settle(stages, ["d", "", ""])),
+        case(GUARD, "does not report", restoring(), |_, stages| settle(stages, ["", "c", ""])),
+        case(GUARD, "does not decide", restoring(), |_, stages| settle(stages, ["", "b", ""])),
+        case(GUARD, "does not decide", restoring(), |_, stages| settle(stages, ["", "", "a"])),
     ]
 }

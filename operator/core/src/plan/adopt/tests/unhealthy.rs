@@ -59,7 +59,10 @@ fn advises_to_lower_the_expected_votes_only_if_no_other_partition_is_known() {
     world.observed.hosts.values_mut().for_each(|view| view.absence = None);
     let findings = summary(&adopt(&world.observed.hosts));
     assert_eq!(findings.matches("Refusal: ").count(), 2, "{findings}");
-    assert!(findings.contains("`pvecm expected 1 && pvecm delnode n2`"), "{findings}");
+    assert!(
+        findings.contains("`pvecm expected 1 && pvecm delnode n2 && pvecm delnode n3`"),
+        "{findings}"
+    );
     let n2 = world.host(2);
     (n2.connected, n2.quorate) = (true, false);
     n2.members.retain(|id| id.get() == 2);

@@ -1,0 +1,88 @@
+//! Converts what a host's history of /etc/pve has found.
+
+use jiff::Timestamp;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
+use pvecm_core::pve::history::loss::{self, Conflict, Writing};
+use pvecm_core::pve::history::paths::Item;
+use pvecm_core::pve::history::{self, HistoryReport};
+
+use crate::host::{
+    FileWritten, HistoryItem, HostHealth, IdleDatabase, LostWrite, UnsharedWrite, WriteConflict,
+};
+
+impl HostHealth {
+    /// Adds the findings of the history. Further lost writes follow when the first ones are settled.
+    #[doc(hidden)]
+    pub fn add_history(&mut self, report: &HistoryReport) {
+        self.lost_writes = report.lost.iter().take(256).map(lost_write_to_api).collect();
+        self.database = report.database.as_ref().map(database_to_api);
+    }
+}
+
+fn item_to_api(item: &Item) -> HistoryItem {
+    match item {
+        Item::Guest(id) => HistoryItem { guest: Some((*id).into()), file: None },
+        Item::File(path) => {
+            HistoryItem { guest: None, file: Some(path.chars().take(256).collect()) }
+        }
+    }
+}
+
+fn item_to_core(item: &HistoryItem) -> Option<Item> {
+    match item.guest {
+        Some(id) => id.try_into().ok().map(Item::Guest),
+        None => item.file.clone().map(Item::File),
+    }
+}
+
+fn lost_write_to_api(write: &loss::LostWrite) -> LostWrite {
+    let written = |Writing { time_secs, node }: &Writing| FileWritten {
+        time: Time(Timestamp::from_second(*time_secs).unwrap_or_default()),
+        node: node.clone(),
+    };
+    LostWrite {
+        id: write.id.clone(),
+        item: item_to_api(&write.item),
+        conflict: write.conflict.map(|conflict| match conflict {
+            Conflict::BothChanged => WriteConflict::BothChanged,
+            Conflict::IdInUse => WriteConflict::IdInUse,
+        }),
+        lost: written(&write.lost),
+        current: write.current.as_ref().map(written),
+    }
+}
+
+pub(super) fn lost_write_to_core(write: &LostWrite) -> Option<loss::LostWrite> {
+    let writing =
+        |it: &FileWritten| Writing { time_secs: it.time.0.as_second(), node: it.node.clone() };
+    Some(loss::LostWrite {
+        id: write.id.clone(),
+        item: item_to_core(&write.item)?,
+        conflict: write.conflict.map(|conflict| match conflict {
+            WriteConflict::BothChanged => Conflict::BothChanged,
+            WriteConflict::IdInUse => Conflict::IdInUse,
+        }),
+        lost: writing(&write.lost),
+        current: write.current.as_ref().map(writing),
+    })
+}
+
+fn database_to_api(database: &history::IdleDatabase) -> IdleDatabase {
+    let mut unshared = Vec::new();
+    for (item, nodes) in database.unshared.iter().take(64) {
+        let node_ids = nodes.iter().take(64).map(|id| (*id).into()).collect();
+        unshared.push(UnsharedWrite { item: item_to_api(item), node_ids });
+    }
+    IdleDatabase { version: database.version.try_into().unwrap_or(crate::LARGEST), unshared }
+}
+
+pub(super) fn database_to_core(database: &IdleDatabase) -> history::IdleDatabase {
+    let unshared = |write: &UnsharedWrite| {
+        let nodes = write.node_ids.iter().filter_map(|id| u32::try_from(*id).ok());
+        Some((item_to_core(&write.item)?, nodes.collect()))
+    };
+    history::IdleDatabase {
+        version: database.version.try_into().unwrap_or(0),
+        unshared: database.unshared.iter().filter_map(unshared).collect(),
+    }
+}

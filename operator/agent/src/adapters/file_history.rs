@@ -1,0 +1,250 @@
+//! Reads config.db beside the running pmxcfs, and opens the history in the agent's state directory.
+//!
+//! An ordinary connection to config.db would be dangerous. pmxcfs opens the database before it forks,
+//! so it holds none of `SQLite`'s locks (facts/pmxcfs.md 5). Another connection believes that it is
+//! alone: it resets the shared index, and deletes the write-ahead log when it closes. So this one takes
+//! no lock, builds its own index in memory, and checks afterwards that its pages were not overwritten.
+
+use std::collections::BTreeMap;
+use std::fs::{self, File};
+use std::io::{self, Read as _};
+use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _};
+use std::path::{Path, PathBuf};
+
+use pvecm_core::health::host::DiskSpace;
+use pvecm_core::pve::history::lineage::{Listing, Stamp};
+use rusqlite::config::DbConfig;
+use rusqlite::{Connection, OpenFlags};
+
+use super::disk::DATABASE;
+use super::inspector::disk_space;
+use super::lock_directory::{create_if_missing, with_path};
+use super::pmxcfs::RealPmxcfs;
+use crate::STATE_FOLDER;
+use crate::ports::{Content, FileHistory, Pmxcfs as _, Snapshot};
+
+const HISTORY: &str = "history.db";
+/// The value of the column `type` for a directory.
+const DIRECTORY: u8 = 4;
+
+/// Implements [`FileHistory`] for the local machine.
+#[derive(Debug)]
+pub(super) struct RealFileHistory {
+    pmxcfs: RealPmxcfs,
+    database: PathBuf,
+    directory: PathBuf,
+}
+
+impl RealFileHistory {
+    pub fn new(pmxcfs: RealPmxcfs) -> Self {
+        Self { pmxcfs, database: DATABASE.into(), directory: STATE_FOLDER.into() }
+    }
+}
+
+fn log_of(database: &Path) -> PathBuf {
+    database.with_extension("db-wal")
+}
+
+/// Changes when pmxcfs overwrites pages: a checkpoint writes to the database, and a restart of the
+/// write-ahead log gives that a new header. Other writes only append to the log.
+fn generation(database: &Path) -> io::Result<(u64, i64, i64, [u8; 32])> {
+    let (file, mut header) = (fs::metadata(database)?, [0; 32]);
+    let _shorter_while_empty = File::open(log_of(database))?.read(&mut header)?;
+    Ok((file.ino(), file.mtime(), file.mtime_nsec(), header))
+}
+
+impl FileHistory for RealFileHistory {
+    fn has_database(&self) -> bool {
+        self.database.exists()
+    }
+
+    fn database_activity(&self) -> Option<String> {
+        let log = fs::metadata(log_of(&self.database)).ok()?;
+        Some(format!("{} {} {}.{}", log.ino(), log.len(), log.mtime(), log.mtime_nsec()))
+    }
+
+    fn snapshot(&self) -> io::Result<Option<Box<dyn Snapshot + '_>>> {
+        let Ok(before) = generation(&self.database) else { return Ok(None) };
+        let read = RealSnapshot::read(&self.database, before);
+        if generation(&self.database).ok() != Some(before) {
+            return Ok(None);
+        }
+        Ok(Some(Box::new(read.map_err(io::Error::other)?)))
+    }
+
+    fn has_history(&self) -> bool {
+        self.directory.join(HISTORY).exists()
+    }
+
+    fn open_history(&self) -> rusqlite::Result<Connection> {
+        let path = self.directory.join(HISTORY);
+        // SQLite would let everybody read a new file. If this fails, its own attempt gives the reason.
+        if !path.exists() {
+            let _ = File::options().append(true).create(true).mode(0o600).open(&path);
+        }
+        Connection::open_with_flags(path, OpenFlags::SQLITE_OPEN_READ_WRITE)
+    }
+
+    fn history_disk(&self) -> Option<DiskSpace> {
+        disk_space(&self.directory)
+    }
+
+    fn write_path(&self, path: &str, content: &Content) -> io::Result<()> {
+        let mut target = self.pmxcfs.root().to_owned();
+        // pmxcfs cannot start on a mount point that has files.
+        if !self.pmxcfs.mounted() {
+            return Err(with_path(&target, &io::ErrorKind::NotConnected.into()));
+        }
+        for name in path.split('/') {
+            if *content != Content::Absent && !target.is_dir() {
+                create_if_missing(&target)?;
+            }
+            target.push(name);
+        }
+        match content {
+            Content::Absent => fs::remove_file(&target).map_err(|error| with_path(&target, &error)),
+            Content::Directory => create_if_missing(&target),
+            Content::File(bytes) => self.pmxcfs.put(&target, bytes),
+        }
+    }
+}
+
+/// An open read transaction.
+struct RealSnapshot<'a> {
+    database: &'a Path,
+    generation: (u64, i64, i64, [u8; 32]),
+    connection: Connection,
+    listing: Listing,
+    inodes: BTreeMap<String, i64>,
+}
+
+impl<'a> RealSnapshot<'a> {
+    fn read(database: &'a Path, generation: (u64, i64, i64, [u8; 32])) -> rusqlite::Result<Self> {
+        let flags = OpenFlags::SQLITE_OPEN_READ_ONLY;
+        let connection = Connection::open_with_flags_and_vfs(database, flags, "unix-none")?;
+        connection.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, true)?;
+        connection
+            .execute_batch("PRAGMA locking_mode = EXCLUSIVE; PRAGMA cache_size = -256; BEGIN")?;
+        let mut children: BTreeMap<i64, Vec<(i64, String, Stamp)>> = BTreeMap::new();
+        let (mut listing, mut inodes) = (Listing::default(), BTreeMap::new());
+        let mut query =
+            connection.prepare("SELECT inode, parent, name, version, writer, mtime FROM tree")?;
+        let mut rows = query.query([])?;
+        while let Some(row) = rows.next()? {
+            let version = row.get(3).map(i64::cast_unsigned)?;
+            let stamp = Stamp { version, writer: row.get(4)?, mtime: row.get(5)? };
+            // The history has no name for a file whose name is not UTF-8.
+            match (row.get(0)?, row.get(2)) {
+                (0, _) => listing.tip = stamp,
+                (inode, Ok(name)) => {
+                    children.entry(row.get(1)?).or_default().push((inode, name, stamp))
+                }
+                (_, Err(_)) => {}
+            }
+        }
+        drop(rows);
+        drop(query);
+        let mut directories = vec![(0, String::new())];
+        while let Some((directory, prefix)) = directories.pop() {
+            for (inode, name, stamp) in children.remove(&directory).unwrap_or_default() {
+                let path = format!("{prefix}{name}");
+                if children.contains_key(&inode) {
+                    directories.push((inode, format!("{path}/")));
+                }
+                inodes.insert(path.clone(), inode);
+                listing.rows.insert(path, stamp);
+            }
+        }
+        Ok(Self { database, generation, connection, listing, inodes })
+    }
+}
+
+impl Snapshot for RealSnapshot<'_> {
+    fn listing(&self) -> &Listing {
+        &self.listing
+    }
+
+    fn content(&self, path: &str) -> io::Result<Content> {
+        let Some(inode) = self.inodes.get(path) else { return Ok(Content::Absent) };
+        let read = || {
+            let mut query =
+                self.connection.prepare_cached("SELECT type, data FROM tree WHERE inode = ?")?;
+            query.query_row([inode], |row| {
+                if row.get::<_, u8>(0)? == DIRECTORY {
+                    return Ok(Content::Directory);
+                }
+                // A row that was edited with `sqlite3` may have text in place of a blob.
+                Ok(Content::File(row.get_ref(1)?.as_bytes_or_null()?.unwrap_or_default().to_vec()))
+            })
+        };
+        read().map_err(io::Error::other)
+    }
+
+    fn is_intact(&self) -> bool {
+        generation(self.database).ok() == Some(self.generation)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::adapters::node_references::tests::files;
+
+    /// A database as a running pmxcfs has it, with its latest writes in the write-ahead log.
+    fn running() -> (tempfile::TempDir, Connection, RealFileHistory) {
+        let (directory, pmxcfs) = files(&[]);
+        let database = directory.path().join("config.db");
+        let writer = Connection::open(&database).unwrap();
+        let rows = "PRAGMA journal_mode = WAL;
+            CREATE TABLE tree (inode INTEGER PRIMARY KEY, parent, version, writer, mtime, type, name, data);
+            INSERT INTO tree VALUES (0, 0, 9, 2, 70, 8, '__version__', NULL), (5, 0, 5, 1, 50, 4, 'priv', NULL),
+                (2, 5, 9, 2, 70, 8, 'token.cfg', x'6b6579'), (7, 0, 7, 1, 60, 8, 'empty', NULL)";
+        writer.execute_batch(rows).unwrap();
+        let real = RealFileHistory { pmxcfs, database, directory: directory.path().into() };
+        (directory, writer, real)
+    }
+
+    #[test]
+    fn a_snapshot_has_the_writes_in_the_log_and_changes_no_file() {
+        let (_directory, _writer, real) = running();
+        let bytes =
+            || ["db", "db-wal"].map(|it| fs::read(real.database.with_extension(it)).unwrap());
+        let before = bytes();
+        let snapshot = real.snapshot().unwrap().unwrap();
+        assert_eq!(snapshot.listing().tip, Stamp { version: 9, writer: 2, mtime: 70 });
+        assert_eq!(
+            Vec::from_iter(snapshot.listing().rows.keys()),
+            ["empty", "priv", "priv/token.cfg"]
+        );
+        assert_eq!(snapshot.content("priv/token.cfg").unwrap(), Content::File(b"key".into()));
+        assert_eq!(snapshot.content("empty").unwrap(), Content::File(Vec::new()));
+        assert_eq!(snapshot.content("priv").unwrap(), Content::Directory);
+        drop(snapshot);
+        assert!(bytes() == before);
+    }
+
+    #[test]
+    fn a_reader_never_holds_up_the_writer_and_notices_overwritten_pages() {
+        let (_directory, writer, real) = running();
+        let snapshot = real.snapshot().unwrap().unwrap();
+        writer.execute_batch("UPDATE tree SET data = 'new' WHERE inode = 2").unwrap();
+        assert_eq!(snapshot.content("priv/token.cfg").unwrap(), Content::File(b"key".into()));
+        assert!(snapshot.is_intact());
+        let is_blocked: bool =
+            writer.query_row("PRAGMA wal_checkpoint(TRUNCATE)", [], |it| it.get(0)).unwrap();
+        assert!(!is_blocked && !snapshot.is_intact());
+        drop(writer);
+        assert_eq!(real.database_activity(), None, "the writer has removed its log");
+    }
+
+    #[test]
+    fn the_history_is_private_and_an_unmounted_etc_pve_is_not_written() {
+        let (directory, _writer, real) = running();
+        real.open_history().unwrap();
+        assert_eq!(
+            fs::metadata(directory.path().join("history.db")).unwrap().mode() & 0o777,
+            0o600
+        );
+        assert!(real.write_path("storage.cfg", &Content::File(Vec::new())).is_err());
+    }
+}

@@ -1,0 +1,204 @@
+//! `pvecm-agent files`: reads the history of /etc/pve, and restores from it.
+
+mod moment;
+mod print;
+mod selection;
+#[cfg(test)]
+mod tests;
+
+use std::io::{self, IsTerminal as _, Write};
+
+use anyhow::{Context as _, bail, ensure};
+use pvecm_core::pve::history::loss::Conflict;
+
+use self::moment::Moment;
+use self::selection::{Selection, Target};
+use crate::history::recorder::Recorder;
+use crate::history::store::{Cause, Store};
+use crate::history::{HistoryError, restore, settings};
+use crate::ports::{Content, Host};
+
+/// The subcommands of `files`.
+#[derive(Debug, clap::Subcommand)]
+pub enum Command {
+    /// List when files changed, and on which node.
+    Log {
+        /// A guest's ID, or a file or directory in /etc/pve [default: everything].
+        target: Option<Target>,
+        /// The number of changes to list.
+        #[arg(short = 'n', long, default_value_t = 40)]
+        limit: usize,
+    },
+    /// Print an earlier version of a file. Works while /etc/pve is down.
+    Show {
+        /// A guest's ID, or a file in /etc/pve.
+        target: Target,
+        #[command(flatten)]
+        moment: Moment,
+    },
+    /// Show what has changed since an earlier version [default: before the last change].
+    Diff {
+        /// A guest's ID, or a file or directory in /etc/pve.
+        #[arg(required_unless_present = "lost")]
+        target: Option<Target>,
+        #[command(flatten)]
+        moment: Moment,
+    },
+    /// Bring back an earlier version, after showing the difference [default: undo the last change].
+    Restore {
+        /// A guest's ID, or a file or directory in /etc/pve.
+        #[arg(required_unless_present = "lost")]
+        target: Option<Target>,
+        #[command(flatten)]
+        moment: Moment,
+        /// Also delete the files that did not exist then.
+        #[arg(long)]
+        delete: bool,
+        /// Do not ask.
+        #[arg(short, long)]
+        yes: bool,
+    },
+    /// Give up lost writes on all nodes. Their versions stay in the history.
+    Dismiss {
+        /// A guest's ID, or a file or directory in /etc/pve [default: all lost writes].
+        target: Option<Target>,
+        /// Do not ask.
+        #[arg(short, long)]
+        yes: bool,
+    },
+    /// Show whether the history records, how far back it goes, and its size.
+    Status,
+}
+
+/// Asks a question whose default is no.
+type Ask<'a> = &'a mut dyn FnMut(&str) -> anyhow::Result<bool>;
+
+impl Command {
+    /// Runs the subcommand.
+    pub fn run(self) -> anyhow::Result<()> {
+        ensure!(nix::unistd::geteuid().is_root(), "`pvecm-agent files` must run as root");
+        let ended = self.run_on(&Host::real()?, &mut io::stdout(), &mut ask_on_terminal);
+        // A pager or `head` has read enough.
+        let is_closed = |it: &io::Error| it.kind() == io::ErrorKind::BrokenPipe;
+        ended.or_else(
+            |error| if error.downcast_ref().is_some_and(is_closed) { Ok(()) } else { Err(error) },
+        )
+    }
+
+    fn run_on(self, host: &Host, out: &mut dyn Write, ask: Ask<'_>) -> anyhow::Result<()> {
+        let recorded = Recorder::record_now(host, Cause::Write);
+        let store = Store::open(host)?;
+        let select = |target: Option<Target>| Selection::new(&store, target);
+        match self {
+            Self::Log { target, limit } => print::log(out, &select(target)?, limit),
+            Self::Show { target, moment } => show(out, &select(Some(target))?, &moment.at(host)?),
+            Self::Diff { target, moment } => print::diff(out, &select(target)?, &moment.at(host)?),
+            Self::Restore { target, moment, delete, yes } => {
+                recorded
+                    .context("nothing was restored, because the restore could not be undone")?;
+                restore(
+                    host,
+                    out,
+                    &select(target)?,
+                    &moment.at(host)?,
+                    delete,
+                    (!yes).then_some(ask),
+                )
+            }
+            Self::Dismiss { target, yes } => {
+                dismiss(host, out, &select(target)?, (!yes).then_some(ask))
+            }
+            Self::Status => print::status(out, &store, settings::bounds(host), recorded),
+        }
+    }
+}
+
+fn ask_on_terminal(question: &str) -> anyhow::Result<bool> {
+    ensure!(io::stdin().is_terminal(), "nothing was changed: no terminal to ask on; pass --yes");
+    print!("{question} [y/N] ");
+    io::stdout().flush()?;
+    let mut reply = String::new();
+    io::stdin().read_line(&mut reply)?;
+    Ok(["y", "yes"].contains(&reply.trim().to_lowercase().as_str()))
+}
+
+fn show(
+    out: &mut dyn Write,
+    selection: &Selection<'_>,
+    point: &moment::Point,
+) -> anyhow::Result<()> {
+    match selection.one_file(point)? {
+        Content::File(bytes) => Ok(out.write_all(&bytes)?),
+        Content::Directory => bail!(
+            "{selection} is a directory; list its changes with `{}`",
+            selection.command("log")
+        ),
+        Content::Absent => bail!(
+            "{selection} did not exist then; list its versions with `{}`",
+            selection.command("log")
+        ),
+    }
+}
+
+fn restore(
+    host: &Host,
+    out: &mut dyn Write,
+    selection: &Selection<'_>,
+    point: &moment::Point,
+    deletes: bool,
+    ask: Option<Ask<'_>>,
+) -> anyhow::Result<()> {
+    let plan = selection.plan(point, deletes)?;
+    plan.edits.iter().try_for_each(|edit| print::edit(out, edit))?;
+    plan.left_alone.iter().try_for_each(|reason| writeln!(out, "Left alone: {reason}."))?;
+    if plan.edits.is_empty() {
+        ensure!(plan.left_alone.is_empty(), "nothing was restored");
+        return Ok(writeln!(out, "Nothing differs.")?);
+    }
+    ensure!(host.pmxcfs.writable(), HistoryError::ReadOnly);
+    let files = plan.edits.iter().filter(|edit| edit.wanted != Content::Directory).count();
+    let files = if files == 1 { "1 file".to_owned() } else { format!("{files} files") };
+    if let Some(ask) = ask {
+        ensure!(ask(&format!("Change {files} on all nodes?"))?, "nothing was changed");
+    }
+    let before = selection.newest_id();
+    restore::apply(host, &plan.edits)?;
+    let creates = plan.edits.iter().any(|edit| edit.current == Content::Absent);
+    let undo = format!(
+        "{} --version {before}{}",
+        selection.command("restore"),
+        if creates { " --delete" } else { "" }
+    );
+    Ok(writeln!(out, "Restored {files}. To undo that: {undo}")?)
+}
+
+fn dismiss(
+    host: &Host,
+    out: &mut dyn Write,
+    selection: &Selection<'_>,
+    ask: Option<Ask<'_>>,
+) -> anyhow::Result<()> {
+    let losses = selection.losses()?;
+    for loss in &losses {
+        let reason = match loss.write.conflict {
+            None => "",
+            Some(Conflict::BothChanged) => ", which conflicts with the present version",
+            Some(Conflict::IdInUse) => ", whose ID another guest has",
+        };
+        writeln!(
+            out,
+            "{}: the change of {}{reason}",
+            loss.write.item,
+            print::writing(&loss.write.lost)
+        )?;
+    }
+    if let Some(ask) = ask {
+        ensure!(ask("Give up these changes?")?, "nothing was changed");
+    }
+    restore::dismiss(host, losses.iter().map(|loss| &loss.write.id))?;
+    Ok(writeln!(
+        out,
+        "They are no longer reported. `{}` still lists them.",
+        selection.command("log")
+    )?)
+}

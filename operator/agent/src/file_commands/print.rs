@@ -1,0 +1,130 @@
+//! The output of `pvecm-agent files`.
+
+use std::io::{self, Write};
+
+use pvecm_core::pve::history::loss::Writing;
+use similar::TextDiff;
+
+use super::moment::{Point, time};
+use super::selection::Selection;
+use crate::history::HistoryError;
+use crate::history::restore::Edit;
+use crate::history::settings::Bounds;
+use crate::history::store::{Cause, Kind, Store};
+use crate::ports::Content;
+
+pub(super) fn writing(Writing { time_secs, node }: &Writing) -> String {
+    let on_node = node.as_ref().map(|node| format!(" on {node}"));
+    format!("{}{}", time(*time_secs), on_node.unwrap_or_default())
+}
+
+/// Whoever may edit a guest can put a terminal's control sequences into its file.
+fn printable(text: &str) -> String {
+    let is_control = |it: char| it.is_control() && !['\n', '\t'].contains(&it);
+    text.replace(is_control, "\u{fffd}")
+}
+
+pub(super) fn log(
+    out: &mut dyn Write,
+    selection: &Selection<'_>,
+    limit: usize,
+) -> anyhow::Result<()> {
+    let (store, versions) = (selection.store, &selection.versions);
+    let lost: Vec<i64> =
+        store.losses()?.iter().flat_map(|loss| &loss.versions).map(|it| it.id).collect();
+    let (older, shown) = versions.split_at(versions.len().saturating_sub(limit));
+    let names = shown.iter().filter_map(|version| version.writing.node.as_ref());
+    let width = names.map(String::len).fold("NODE".len(), usize::max);
+    writeln!(out, "VERSION  {:19}  {:width$}  {:7}  PATH", "TIME", "NODE", "CHANGE")?;
+    for version in shown {
+        let existed =
+            store.before(&version.path, version.id)?.is_some_and(|it| it.kind != Kind::Deleted);
+        let change = match (version.kind, version.cause) {
+            (Kind::Deleted, _) => "deleted",
+            (Kind::File | Kind::Directory, Cause::First) => "present",
+            (Kind::File | Kind::Directory, _) if existed => "changed",
+            (Kind::File | Kind::Directory, _) => "created",
+        };
+        let remark = match version.cause {
+            _ if lost.contains(&version.id) => " (lost)",
+            Cause::Merge => " (by a merge)",
+            Cause::Restore => " (by a restore)",
+            Cause::First | Cause::Write => "",
+        };
+        let (id, time, path) =
+            (version.id, time(version.writing.time_secs), printable(&version.path));
+        let node = version
+            .writing
+            .node
+            .as_deref()
+            .filter(|_| version.cause != Cause::Merge)
+            .unwrap_or("-");
+        writeln!(out, "{id:7}  {time}  {node:width$}  {change}  /etc/pve/{path}{remark}")?;
+    }
+    if !older.is_empty() {
+        writeln!(
+            out,
+            "For the older changes: {} --limit {}",
+            selection.command("log"),
+            versions.len()
+        )?;
+    }
+    Ok(())
+}
+
+pub(super) fn diff(
+    out: &mut dyn Write,
+    selection: &Selection<'_>,
+    point: &Point,
+) -> anyhow::Result<()> {
+    let edits = selection.differences(point)?;
+    let then = if *point == Point::Lost { "lost" } else { "then" };
+    for Edit { path, current, wanted } in &edits {
+        difference(out, path, (then, wanted), ("now", current))?;
+    }
+    if edits.is_empty() {
+        writeln!(out, "Nothing differs.")?;
+    }
+    Ok(())
+}
+
+pub(super) fn edit(out: &mut dyn Write, Edit { path, current, wanted }: &Edit) -> io::Result<()> {
+    difference(out, path, ("now", current), ("restored", wanted))
+}
+
+fn difference(
+    out: &mut dyn Write,
+    path: &str,
+    old: (&str, &Content),
+    new: (&str, &Content),
+) -> io::Result<()> {
+    let side = |(when, content): (&str, &Content)| match content {
+        Content::Absent => (format!("/etc/pve/{path} ({when}: missing)"), String::new()),
+        Content::Directory => (format!("/etc/pve/{path} ({when}: a directory)"), String::new()),
+        Content::File(bytes) => {
+            (format!("/etc/pve/{path} ({when})"), String::from_utf8_lossy(bytes).into_owned())
+        }
+    };
+    let ((old_name, old), (new_name, new)) = (side(old), side(new));
+    let lines = TextDiff::from_lines(&old, &new).unified_diff().to_string();
+    write!(out, "{}", printable(&format!("--- {old_name}\n+++ {new_name}\n{lines}")))
+}
+
+/// Fails with the reason if the history has stopped.
+pub(super) fn status(
+    out: &mut dyn Write,
+    store: &Store,
+    bounds: Option<Bounds>,
+    recorded: Result<(), HistoryError>,
+) -> anyhow::Result<()> {
+    let (state, used_kib) = (store.state()?, store.size()?.div_ceil(1024));
+    if state.serial > 0 {
+        writeln!(out, "Complete since  {}", time(state.complete_since))?;
+    }
+    writeln!(out, "Size            {used_kib} KiB in /var/lib/pvecm-agent/history.db")?;
+    if let Some(Bounds { max_age_secs, max_size_mib }) = bounds {
+        writeln!(out, "Bounds          {} days, {max_size_mib} MiB", max_age_secs / 86_400)?;
+    }
+    writeln!(out, "Lost writes     {}", store.losses()?.len())?;
+    recorded.map_err(|error| anyhow::anyhow!("the history records nothing: {error}"))
+}

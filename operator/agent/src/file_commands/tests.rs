@@ -1,0 +1,144 @@
+use clap::Parser;
+
+use super::Command;
+use crate::history::tests::{GUEST, Node, file};
+use crate::ports::{Clock as _, Content, FileHistory as _};
+
+#[derive(Parser)]
+struct Files {
+    #[command(subcommand)]
+    command: Command,
+}
+
+/// Runs a command and answers its question. Returns the output, followed by the error.
+fn answer(node: &Node, words: &str, agrees: bool) -> String {
+    let files = Files::try_parse_from(["files"].into_iter().chain(words.split(' '))).unwrap();
+    let mut out = Vec::new();
+    let error = files.command.run_on(&node.fake.host(), &mut out, &mut |_| Ok(agrees)).err();
+    String::from_utf8(out).unwrap()
+        + &error.map(|error| format!("error: {error:#}")).unwrap_or_default()
+}
+
+fn run(node: &Node, words: &str) -> String {
+    answer(node, words, true)
+}
+
+/// Runs the command at the end of an output.
+fn follow(node: &Node, output: &str) -> String {
+    run(node, output.rsplit_once("pvecm-agent files ").unwrap().1.trim())
+}
+
+#[test]
+fn a_wrong_edit_is_shown_and_undone_and_that_is_undone_too() {
+    let mut node = Node::new();
+    node.write("storage.cfg", "dir: \x1b[2Jwrong\n");
+    node.poll();
+    let refused = answer(&node, "restore /etc/pve/storage.cfg", false);
+    let diff = "--- /etc/pve/storage.cfg (now)\n+++ /etc/pve/storage.cfg (restored)\n@@ -1 +1 @@\n\
+                -dir: \u{fffd}[2Jwrong\n+dir: local\n";
+    assert_eq!(refused, format!("{diff}error: nothing was changed"));
+    let restored = run(&node, "restore storage.cfg");
+    assert_eq!(node.read("storage.cfg"), file("dir: local\n"));
+    assert!(
+        run(&node, "log storage.cfg")
+            .ends_with("n1    changed  /etc/pve/storage.cfg (by a restore)\n")
+    );
+    follow(&node, &restored);
+    assert_eq!(node.read("storage.cfg"), file("dir: \x1b[2Jwrong\n"));
+}
+
+#[test]
+fn a_directory_whose_deletion_took_several_polls_comes_back_by_one_command() {
+    let mut node = Node::new();
+    let paths: Vec<_> = (100..150).map(|id| format!("nodes/n2/qemu-server/{id}.conf")).collect();
+    paths.iter().for_each(|path| node.write(path, path));
+    node.fake.write_path("nodes/n2/lxc", &Content::Directory).unwrap();
+    node.poll();
+    for part in paths.chunks(20) {
+        part.iter().for_each(|path| node.delete(path));
+        node.poll();
+    }
+    node.delete("nodes/n2/lxc");
+    let restored = run(&node, "restore /etc/pve/nodes/n2/");
+    assert!(paths.iter().all(|path| node.read(path) == file(path)), "{restored}");
+    assert_eq!(node.read("nodes/n2/lxc"), Content::Directory);
+    follow(&node, &restored);
+    assert_eq!(node.read(&paths[0]), Content::Absent);
+}
+
+#[test]
+fn a_restore_keeps_newer_guests_ids_in_use_and_corosync_conf() {
+    let mut node = Node::new();
+    node.write(GUEST, "old");
+    node.poll();
+    let then = node.fake.time();
+    node.poll();
+    node.delete(GUEST);
+    for path in ["nodes/n2/qemu-server/100.conf", "nodes/n1/lxc/101.conf", "corosync.conf"] {
+        node.write(path, "new");
+    }
+    let output = run(&node, &format!("restore /etc/pve --at {then}"));
+    for part in [
+        "has the ID of",
+        "101.conf did not exist then",
+        "kubectl pvecm edit",
+        "error: nothing was restored",
+    ] {
+        assert!(output.contains(part), "{output}");
+    }
+    assert!(
+        run(&node, "restore corosync.conf").starts_with("error: /etc/pve/corosync.conf cannot be")
+    );
+    // The guest has migrated, and gets its old configuration where it is.
+    run(&node, &format!("restore 100 --at {then}"));
+    assert_eq!(
+        (node.read(GUEST), node.read("nodes/n2/qemu-server/100.conf")),
+        (Content::Absent, file("old"))
+    );
+}
+
+#[test]
+fn without_etc_pve_a_version_is_shown_but_not_restored() {
+    let mut node = Node::new();
+    node.write(GUEST, "memory: 512\n");
+    node.poll();
+    node.delete(GUEST);
+    node.poll();
+    node.fake.world().corosync_runs = false;
+    assert!(run(&node, "restore 100").ends_with("has no quorum or pve-cluster is stopped"));
+    node.fake.world().pmxcfs_runs = false;
+    assert_eq!(run(&node, "show 100"), "memory: 512\n");
+    assert!(run(&node, "diff 100").contains("-memory: 512"));
+    assert!(run(&node, "restore 100").starts_with("error: nothing was restored"));
+    assert!(run(&node, "show 100 --at 1970-01-01T00:00:00Z").contains("goes back only to"));
+    assert!(run(&node, "show 999").contains("no version of guest 999"));
+    assert!(run(&node, "status").contains("30 days, 256 MiB"));
+}
+
+#[test]
+fn a_conflict_is_only_restored_by_its_name() {
+    let mut node = Node::new();
+    let own = |node: &Node| {
+        [GUEST, "storage.cfg", "jobs.cfg"].iter().for_each(|path| node.write(path, "own"))
+    };
+    node.lose(own, &[("storage.cfg", "theirs"), ("nodes/n2/lxc/100.conf", "theirs")]);
+    assert!(run(&node, "log 100").contains("100.conf (lost)\n"));
+    let output = run(&node, "restore --lost");
+    assert_eq!(
+        [GUEST, "storage.cfg", "jobs.cfg"].map(|it| node.read(it)),
+        [Content::Absent, file("theirs"), file("own")]
+    );
+    assert!(output.contains("`pvecm-agent files restore /etc/pve/storage.cfg --lost`"), "{output}");
+    run(&node, "restore /etc/pve/storage.cfg --lost");
+    assert_eq!(node.read("storage.cfg"), file("own"));
+    assert_eq!(run(&node, "show 100 --lost"), "own");
+    run(&node, "dismiss 100");
+    assert_eq!(node.poll().lost, []);
+}
+
+#[test]
+fn a_path_outside_etc_pve_is_refused() {
+    for path in ["/etc/hosts", "/etc/pve/../hosts", "/etc/pvex"] {
+        assert!(Files::try_parse_from(["files", "log", path]).is_err(), "{path}");
+    }
+}

@@ -1,0 +1,47 @@
+//! Why the history cannot record or restore.
+
+use std::io;
+
+/// Why the history cannot record or restore. No message has the content of a file.
+#[derive(Debug, thiserror::Error)]
+pub enum HistoryError {
+    /// The spec has switched it off.
+    #[error("`spec.fileHistory.enabled` is false")]
+    Off,
+    /// The history leaves the last free space to pmxcfs.
+    #[error(
+        "the file system of /var/lib/pvecm-agent has less than {0} MiB free; free some space there"
+    )]
+    DiskNearlyFull(u64),
+    /// The present files and the lost writes alone exceed the bound.
+    #[error("the present files need more than {0} MiB; raise `spec.fileHistory.maxSizeMiB`")]
+    TooLarge(u64),
+    /// The store cannot be read or written.
+    #[error(
+        "cannot use /var/lib/pvecm-agent/history.db: {0}; if it is damaged, move it away to begin a new history"
+    )]
+    Store(#[from] rusqlite::Error),
+    /// A later release has written the store.
+    #[error(
+        "/var/lib/pvecm-agent/history.db has format {0}, which this agent does not know; upgrade the agent"
+    )]
+    NewerFormat(u32),
+    /// The database of pmxcfs cannot be read.
+    #[error("cannot read /var/lib/pve-cluster/config.db: {0}")]
+    Database(#[source] io::Error),
+    /// No consistent state of /etc/pve could be read.
+    #[error("pmxcfs does not run, or has changed its database during each attempt to read it")]
+    NotCurrent,
+    /// /etc/pve accepts no write that the cluster would keep.
+    #[error("/etc/pve is not writable, because this node has no quorum or pve-cluster is stopped")]
+    ReadOnly,
+    /// A file is no longer the one that was shown or approved.
+    #[error("/etc/pve/{0} has changed meanwhile")]
+    Changed(String),
+    /// A change names something else than a guest's lost write in that state.
+    #[error("{0} is not a lost write of a guest that this host can restore")]
+    NotRestorable(String),
+    /// A write to /etc/pve has failed.
+    #[error("cannot write {0}")]
+    Write(#[source] io::Error),
+}

@@ -1,0 +1,267 @@
+use std::collections::BTreeSet;
+
+use pvecm_core::health::host::DiskSpace;
+use pvecm_core::ids::NodeId;
+use pvecm_core::pve::history::HistoryReport;
+use pvecm_core::pve::history::loss::Conflict;
+
+use super::HistoryError;
+use super::recorder::{Announcement, Recorder, Surroundings};
+use super::restore::{dismiss, restore_guests};
+use super::settings;
+use super::store::Store;
+use crate::observe::observe;
+use crate::ports::{Content, FileHistory as _};
+use crate::testing::{Database, FakeHost};
+
+const CONF: &str = "totem {\ncluster_name: c\nconfig_version: 1\nversion: 2\n}\nnodelist {\n\
+    node {\nname: n1\nnodeid: 1\nring0_addr: 10.0.0.1\n}\n\
+    node {\nname: n2\nnodeid: 2\nring0_addr: 10.0.0.2\n}\n}\n";
+pub(crate) const GUEST: &str = "nodes/n1/qemu-server/100.conf";
+const DAY_MS: u64 = 86_400_000;
+
+/// The node n1 of two, and its agent's recorder.
+pub(crate) struct Node {
+    pub fake: FakeHost,
+    recorder: Recorder,
+    heard: Announcement,
+}
+
+pub(crate) fn file(text: &str) -> Content {
+    Content::File(text.into())
+}
+
+impl Node {
+    pub fn new() -> Self {
+        let mut node = Self {
+            fake: FakeHost::member(CONF),
+            recorder: Recorder::default(),
+            heard: Announcement::default(),
+        };
+        node.fake.world().millis = DAY_MS;
+        node.write("corosync.conf", CONF);
+        node.write("storage.cfg", "dir: local\n");
+        node.set_peer(true);
+        node
+    }
+
+    pub fn write(&self, path: &str, text: &str) {
+        self.fake.write_path(path, &file(text)).unwrap();
+    }
+
+    pub fn delete(&self, path: &str) {
+        self.fake.write_path(path, &Content::Absent).unwrap();
+    }
+
+    pub fn read(&self, path: &str) -> Content {
+        self.fake.snapshot().unwrap().unwrap().content(path).unwrap()
+    }
+
+    pub fn poll(&mut self) -> HistoryReport {
+        self.fake.world().millis += 2_000;
+        let host = self.fake.host();
+        let mut surroundings = Surroundings::of(&observe(&host));
+        surroundings.heard.insert(2, self.heard.clone());
+        self.recorder.poll(&host, &surroundings)
+    }
+
+    fn set_peer(&mut self, is_present: bool) -> HistoryReport {
+        self.fake.world().others = NodeId::try_from(2).into_iter().filter(|_| is_present).collect();
+        (0..5).map(|_| self.poll()).last().unwrap()
+    }
+
+    /// This node makes its changes alone. The database of n2 has its own, and wins.
+    pub fn lose(&mut self, own: impl FnOnce(&Self), theirs: &[(&str, &str)]) -> HistoryReport {
+        self.poll();
+        let mut other: Database = self.fake.world().history.database.clone().unwrap();
+        self.set_peer(false);
+        own(self);
+        self.poll();
+        other.write("user.cfg", file(&self.fake.world().millis.to_string()), 2, 0);
+        theirs.iter().for_each(|(path, text)| other.write(path, file(text), 2, 0));
+        (0..50).for_each(|_| other.write("nodes/n2/lrm_status", file(""), 2, 0));
+        self.fake.world().history.database = Some(other);
+        self.set_peer(true)
+    }
+
+    fn store(&self) -> Store {
+        Store::open(&self.fake.host()).unwrap()
+    }
+
+    fn configure(&self, settings: &str) {
+        settings::write(&self.fake.host(), serde_json::from_str(settings).unwrap()).unwrap();
+    }
+
+    fn bytes(&self) -> Vec<u8> {
+        std::fs::read(
+            self.fake.world().history.directory.as_ref().unwrap().path().join("history.db"),
+        )
+        .unwrap()
+    }
+}
+
+fn found(report: &HistoryReport) -> Vec<(String, Option<Conflict>)> {
+    report.lost.iter().map(|write| (write.item.to_string(), write.conflict)).collect()
+}
+
+fn ids(report: &HistoryReport) -> BTreeSet<String> {
+    report.lost.iter().map(|write| write.id.clone()).collect()
+}
+
+#[test]
+fn status_files_locks_and_idle_hours_cause_no_write() {
+    let mut node = Node::new();
+    let before = node.bytes();
+    for round in 0..2_000 {
+        node.write("nodes/n1/lrm_status", &round.to_string());
+        node.write("priv/lock/ha_agent_n1_lock", "");
+        assert_eq!(node.poll(), HistoryReport::default());
+    }
+    assert!(node.bytes() == before);
+}
+
+#[test]
+fn a_lost_guest_is_reported_across_a_restart_and_restored_byte_for_byte() {
+    let mut node = Node::new();
+    let create =
+        |node: &Node| [GUEST, "firewall/100.fw"].iter().for_each(|path| node.write(path, path));
+    let report = node.lose(create, &[]);
+    assert_eq!(found(&report), [("guest 100".to_owned(), None)]);
+    node.recorder = Recorder::default();
+    assert_eq!(node.poll(), report);
+    assert_eq!(Recorder::read_report(&node.fake.host()), report);
+    restore_guests(&node.fake.host(), &ids(&report), &[].into()).unwrap();
+    assert_eq!(
+        [GUEST, "firewall/100.fw"].map(|path| node.read(path)),
+        [GUEST, "firewall/100.fw"].map(file)
+    );
+    assert_eq!(node.poll().lost, []);
+    assert_eq!(node.recorder.announcement().settled, ids(&report));
+}
+
+#[test]
+fn a_change_restores_no_other_file_no_conflict_and_no_id_in_use() {
+    let mut node = Node::new();
+    node.write(GUEST, "old");
+    let own = |node: &Node| {
+        [GUEST, "nodes/n1/lxc/101.conf", "priv/token.cfg"]
+            .iter()
+            .for_each(|path| node.write(path, "own"));
+    };
+    let report = node.lose(own, &[(GUEST, "theirs"), ("nodes/n2/lxc/101.conf", "theirs")]);
+    let conflicts: Vec<_> = report.lost.iter().map(|write| write.conflict).collect();
+    assert_eq!(conflicts, [Some(Conflict::BothChanged), Some(Conflict::IdInUse), None]);
+    let (host, none) = (node.fake.host(), BTreeSet::new());
+    let [edited, in_use, token] = [0, 1, 2].map(|at| BTreeSet::from([report.lost[at].id.clone()]));
+    for (restore, overwrite) in
+        [(&edited, &none), (&none, &in_use), (&token, &none), (&none, &token)]
+    {
+        assert!(matches!(
+            restore_guests(&host, restore, overwrite),
+            Err(HistoryError::NotRestorable(_))
+        ));
+    }
+    assert_eq!(node.read(GUEST), file("theirs"));
+    restore_guests(&host, &none, &edited).unwrap();
+    assert_eq!(node.read(GUEST), file("own"));
+}
+
+#[test]
+fn a_lost_write_ends_when_this_node_or_a_peer_gives_it_up() {
+    let mut node = Node::new();
+    let report =
+        node.lose(|node| [GUEST, "jobs.cfg"].iter().for_each(|path| node.write(path, "own")), &[]);
+    dismiss(&node.fake.host(), [&report.lost[0].id]).unwrap();
+    assert_eq!(found(&node.poll()), [("/etc/pve/jobs.cfg".to_owned(), None)]);
+    node.heard.settled = ids(&report);
+    assert_eq!(node.poll().lost, []);
+}
+
+#[test]
+fn a_deletion_in_a_settled_group_or_a_join_is_no_loss() {
+    let mut node = Node::new();
+    node.write(GUEST, "own");
+    node.poll();
+    node.delete(GUEST);
+    assert_eq!(node.poll().lost, []);
+    // A standalone host gets the database of the cluster that it joins.
+    let cluster = node.fake.world().history.database.clone();
+    node.set_peer(false);
+    node.delete("corosync.conf");
+    node.write("user.cfg", "own");
+    node.poll();
+    node.fake.world().history.database = cluster;
+    assert_eq!(node.set_peer(true).lost, []);
+}
+
+#[test]
+fn a_node_without_quorum_reports_what_only_it_has() {
+    let mut node = Node::new();
+    node.set_peer(false);
+    node.write(GUEST, "own");
+    assert_eq!(node.poll().database, None);
+    node.fake.world().pmxcfs_runs = false;
+    node.recorder = Recorder::default();
+    let database = node.poll().database.unwrap();
+    let unshared: Vec<_> =
+        database.unshared.iter().map(|(item, nodes)| format!("{item} {nodes:?}")).collect();
+    assert_eq!((database.version, unshared), (3, vec!["guest 100 {2}".to_owned()]));
+}
+
+#[test]
+fn old_versions_expire_but_current_ones_and_those_of_a_merge_stay() {
+    let mut node = Node::new();
+    node.write("storage.cfg", "dir: other\n");
+    let report = node.lose(|node| node.write(GUEST, "own"), &[]);
+    dismiss(&node.fake.host(), &ids(&report)).unwrap();
+    node.fake.world().millis += 31 * DAY_MS;
+    (0..2).for_each(|_| drop(node.poll()));
+    let count = |path| node.store().versions(path).unwrap().len();
+    assert_eq!((count("storage.cfg"), count(GUEST)), (1, 2));
+    assert!(
+        !node.bytes().windows(10).any(|bytes| bytes == b"dir: local"),
+        "a deleted secret stays in the file"
+    );
+}
+
+#[test]
+fn the_store_keeps_its_size_and_its_lost_writes() {
+    let mut node = Node::new();
+    node.configure(r#"{"maxSizeMiB": 1}"#);
+    let report = node.lose(|node| node.write(GUEST, "own"), &[]);
+    for round in 0..100 {
+        node.write("large", &format!("{round:50000}"));
+        assert_eq!(node.poll(), report);
+        assert!(node.bytes().len() <= 1 << 20);
+    }
+    assert!(node.store().versions("large").unwrap().len() > 1);
+    node.write("huge", &"x".repeat(1 << 20));
+    assert!(node.poll().failure.unwrap().contains("raise `spec.fileHistory.maxSizeMiB`"));
+    assert!(node.bytes().len() <= 1 << 20);
+}
+
+#[test]
+fn a_full_disk_or_the_setting_stops_the_history_until_that_ends() {
+    let mut node = Node::new();
+    let before = node.bytes();
+    node.fake.world().history.disk = Some(DiskSpace { size: 100 << 30, free: 500 << 20 });
+    node.write(GUEST, "own");
+    assert!(node.poll().failure.unwrap().contains("less than 512 MiB free"));
+    node.fake.world().history.disk = None;
+    node.configure(r#"{"enabled": false}"#);
+    assert_eq!(node.poll(), HistoryReport::default());
+    assert!(node.bytes() == before);
+    node.configure("{}");
+    assert_eq!(node.poll().failure, None);
+    assert_eq!(node.store().versions(GUEST).unwrap().len(), 1);
+}
+
+#[test]
+fn a_store_of_a_later_release_is_left_alone() {
+    let mut node = Node::new();
+    node.store().0.execute_batch("PRAGMA user_version = 2").unwrap();
+    let before = node.bytes();
+    node.write(GUEST, "own");
+    assert!(node.poll().failure.unwrap().contains("has format 2"));
+    assert!(node.bytes() == before);
+}

@@ -1,0 +1,80 @@
+//! The database of pmxcfs and the history of the in-memory host.
+
+use std::collections::BTreeMap;
+use std::io;
+
+use pvecm_core::health::host::DiskSpace;
+use pvecm_core::pve::history::lineage::{Listing, Stamp};
+
+use super::FakeHost;
+use crate::ports::{Content, FileHistory, Snapshot};
+
+/// A database of pmxcfs.
+#[derive(Debug, Clone, Default)]
+pub struct Database {
+    listing: Listing,
+    contents: BTreeMap<String, Content>,
+}
+
+impl Database {
+    /// One write by a node, at a time in seconds since 1970.
+    pub fn write(&mut self, path: &str, content: Content, writer: u32, mtime: i64) {
+        let stamp = Stamp { version: self.listing.tip.version + 1, writer, mtime };
+        self.listing.tip = stamp;
+        if content == Content::Absent {
+            self.listing.rows.remove(path);
+        } else {
+            self.listing.rows.insert(path.to_owned(), stamp);
+        }
+        self.contents.insert(path.to_owned(), content);
+    }
+}
+
+impl Snapshot for Database {
+    fn listing(&self) -> &Listing {
+        &self.listing
+    }
+    fn content(&self, path: &str) -> io::Result<Content> {
+        Ok(self.contents.get(path).cloned().unwrap_or(Content::Absent))
+    }
+    fn is_intact(&self) -> bool {
+        true
+    }
+}
+
+/// The part of the host that only the history uses.
+#[derive(Debug, Default)]
+pub struct History {
+    pub database: Option<Database>,
+    /// The directory of the store, once it was opened.
+    pub directory: Option<tempfile::TempDir>,
+    pub disk: Option<DiskSpace>,
+}
+
+impl FileHistory for FakeHost {
+    fn has_database(&self) -> bool {
+        self.world().history.database.is_some()
+    }
+    fn database_activity(&self) -> Option<String> {
+        self.world().history.database.as_ref().map(|it| format!("{:?}", it.listing.tip))
+    }
+    fn snapshot(&self) -> io::Result<Option<Box<dyn Snapshot + '_>>> {
+        Ok(self.world().history.database.clone().map(|it| Box::new(it) as _))
+    }
+    fn has_history(&self) -> bool {
+        self.world().history.directory.is_some()
+    }
+    fn open_history(&self) -> rusqlite::Result<rusqlite::Connection> {
+        let history = &mut self.world().history;
+        let directory = history.directory.get_or_insert_with(|| tempfile::tempdir().unwrap());
+        rusqlite::Connection::open(directory.path().join("history.db"))
+    }
+    fn history_disk(&self) -> Option<DiskSpace> {
+        self.world().history.disk
+    }
+    fn write_path(&self, path: &str, content: &Content) -> io::Result<()> {
+        let now = crate::ports::Clock::time(self).as_second();
+        self.world().history.database.get_or_insert_default().write(path, content.clone(), 1, now);
+        Ok(())
+    }
+}

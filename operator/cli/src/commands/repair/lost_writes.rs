@@ -1,0 +1,149 @@
+//! Lets the administrator decide about the lost writes that conflict with /etc/pve.
+//!
+//! The API has no content of any file, so the two sides are shown by their times and nodes.
+
+use pvecm_core::pve::history::loss::{Conflict, LostWrite, Writing};
+use pvecm_core::rollout::ManagedCluster;
+use serde_json::{Value, json};
+
+use crate::output::{self, Text};
+use crate::prompt::Ask;
+
+/// A lost write of a guest that the spec does not decide, and a host that has it.
+#[derive(Debug)]
+pub(super) struct Undecided {
+    host: String,
+    write: LostWrite,
+}
+
+/// The decisions for the spec.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(super) struct Choices {
+    keep_lost: Vec<String>,
+    keep_current: Vec<String>,
+}
+
+/// The conflicts, each once although all nodes of a side report it.
+pub(super) fn undecided(state: &ManagedCluster) -> Vec<Undecided> {
+    let Some(chosen) = &state.symptoms else { return Vec::new() };
+    let mut found: Vec<Undecided> = Vec::new();
+    for (host, _) in state.observed.current() {
+        for write in state.health.get(host).into_iter().flat_map(|health| &health.lost_writes) {
+            let is_decided =
+                chosen.keep_lost.contains(&write.id) || chosen.keep_current.contains(&write.id);
+            let is_known = found.iter().any(|known| known.write.id == write.id);
+            if write.conflict.is_some() && write.item.guest().is_some() && !is_decided && !is_known
+            {
+                found.push(Undecided { host: host.to_string(), write: write.clone() });
+            }
+        }
+    }
+    found
+}
+
+fn when(Writing { time_secs, node }: &Writing) -> String {
+    let time = jiff::Timestamp::from_second(*time_secs).unwrap_or_default().strftime("%F %T UTC");
+    node.as_ref()
+        .map_or_else(|| format!("written at {time}"), |node| format!("written on {node} at {time}"))
+}
+
+impl Undecided {
+    fn describe(&self) -> Text {
+        let Self { host, write } = self;
+        let (item, id) = (&write.item, write.item.guest().unwrap_or_default());
+        let current = write.current.as_ref().map_or_else(|| "deleted".to_owned(), when);
+        let (headline, next) = if write.conflict == Some(Conflict::IdInUse) {
+            let show = format!(
+                "`pvecm-agent files show {id} --lost` on {host} prints the lost one, to save it under a free ID"
+            );
+            (
+                format!(
+                    "Another configuration has the ID of the lost {item}, and is never overwritten."
+                ),
+                show,
+            )
+        } else {
+            (
+                format!("Both sides have changed {item}."),
+                format!("`pvecm-agent files diff {id} --lost` on {host}"),
+            )
+        };
+        let mut text = Text::default();
+        text.blank();
+        text.line(headline);
+        text.facts(&[("Lost", when(&write.lost)), ("Current", current), ("Compare", next)]);
+        text
+    }
+}
+
+/// Shows both sides of each conflict, and asks. A conflict without a valid reply stays.
+pub(super) fn choose(conflicts: &[Undecided], ask: Ask<'_>) -> anyhow::Result<Choices> {
+    let mut choices = Choices::default();
+    for conflict in conflicts {
+        output::show(&conflict.describe())?;
+        let may_overwrite = conflict.write.conflict == Some(Conflict::BothChanged);
+        let options = if may_overwrite { "lost, current" } else { "current" };
+        match ask(&format!("Which version stays? [{options}, or Enter to decide later]"))?
+            .as_deref()
+        {
+            Some("lost") if may_overwrite => choices.keep_lost.push(conflict.write.id.clone()),
+            Some("current") => choices.keep_current.push(conflict.write.id.clone()),
+            Some(_) | None => output::note(format!(
+                "{} stays undecided; run this command in a terminal and without --yes to choose",
+                conflict.write.item
+            )),
+        }
+    }
+    Ok(choices)
+}
+
+impl Choices {
+    /// Replaces the earlier choices. Their repair has run, because no change is open.
+    pub fn write(self, spec: &mut Value) {
+        for (key, ids) in [("keepLost", self.keep_lost), ("keepCurrent", self.keep_current)] {
+            spec["repairs"][key] = json!(ids);
+            if let Some(repairs) = spec["repairs"].as_object_mut().filter(|_| ids.is_empty()) {
+                repairs.remove(key);
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use pvecm_core::pve::history::paths::Item;
+
+    use super::*;
+
+    fn conflict(guest: u32, conflict: Conflict) -> Undecided {
+        let lost = Writing { time_secs: 86_400, node: Some("n1".to_owned()) };
+        let (id, item) = (format!("id{guest}"), Item::Guest(guest));
+        let write = LostWrite { id, item, conflict: Some(conflict), lost, current: None };
+        Undecided { host: "n2".to_owned(), write }
+    }
+
+    #[test]
+    fn a_conflict_shows_both_sides_and_the_command_that_compares_them() {
+        let text = conflict(100, Conflict::BothChanged).describe().to_string();
+        let words = text.split_whitespace().collect::<Vec<_>>().join(" ");
+        let expected = "Both sides have changed guest 100. Lost written on n1 at 1970-01-02 00:00:00 UTC \
+                        Current deleted Compare `pvecm-agent files diff 100 --lost` on n2";
+        assert_eq!(words, expected);
+    }
+
+    #[test]
+    fn only_a_clear_reply_decides_and_an_id_in_use_is_not_overwritten() {
+        let kinds =
+            [Conflict::BothChanged, Conflict::BothChanged, Conflict::IdInUse, Conflict::IdInUse];
+        let conflicts: Vec<_> =
+            (100..).zip(kinds).map(|(guest, kind)| conflict(guest, kind)).collect();
+        let mut replies = ["lost", "", "lost", "current"].into_iter();
+        let choices = choose(&conflicts, &mut |_| Ok(replies.next().map(str::to_owned))).unwrap();
+        let mut spec = json!({"repairs": {"enabled": true, "keepLost": ["old"]}});
+        choices.write(&mut spec);
+        assert_eq!(
+            spec["repairs"],
+            json!({"enabled": true, "keepLost": ["id100"], "keepCurrent": ["id103"]})
+        );
+    }
+}

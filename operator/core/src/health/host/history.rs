@@ -1,0 +1,68 @@
+//! Databases that diverge, the writes that their merge has lost, and a history that has stopped.
+
+use super::facts::HostFacts;
+use crate::conf::quorum::is_quorate;
+use crate::pve::history::loss::LostWrite;
+use crate::reason::code::Code;
+use crate::situation::problem::{Problem, Subject, listed};
+
+pub(super) fn check(facts: &HostFacts<'_>) -> Vec<Problem> {
+    let mut found = Vec::from_iter(forced_quorum(facts));
+    let Some(history) = facts.history else { return found };
+    let (guests, files): (Vec<_>, Vec<_>) =
+        history.lost.iter().partition(|it| it.item.guest().is_some());
+    found.extend(lost_writes(facts, Code::GuestChangesLost, &guests));
+    found.extend(lost_writes(facts, Code::FileChangesLost, &files));
+    if let Some(failure) = &history.failure {
+        let name = facts.name();
+        let headline = format!("The history of /etc/pve on {name} has stopped");
+        let problem = facts.problem(Code::HistoryStopped, headline);
+        let evidence =
+            format!("It records no change, and finds no lost write. The agent says: {failure}.");
+        found.push(problem.because(evidence).then_run("pvecm-agent files status"));
+    }
+    found
+}
+
+/// All nodes of the losing side report the same writes, so the problem is about no single node.
+fn lost_writes(facts: &HostFacts<'_>, code: Code, lost: &[&LostWrite]) -> Option<Problem> {
+    let (name, subject) = (facts.name(), Subject::default().part(&lost.first()?.id));
+    let headline = format!("Changes to {} were lost", listed(lost.iter().map(|it| &it.item)));
+    let mut evidence = format!(
+        "The nodes changed /etc/pve while they were apart, and pmxcfs kept only the database with \
+         more writes. The history on {name} has the lost versions."
+    );
+    let conflicts: Vec<_> =
+        lost.iter().filter(|it| it.conflict.is_some()).map(|it| &it.item).collect();
+    if !conflicts.is_empty() {
+        evidence += &format!(" You have to choose a version of {}.", listed(conflicts));
+    }
+    let next = format!("run `pvecm-agent files restore --lost` on {name}");
+    Some(Problem::new(code, subject, headline).because(evidence).then(next))
+}
+
+/// `pvecm expected` gives quorum to a partition that the nodelist gives none.
+fn forced_quorum(facts: &HostFacts<'_>) -> Option<Problem> {
+    let corosync = facts.state.corosync.as_ref().filter(|corosync| corosync.quorate)?;
+    let config = facts.config().filter(|it| Some(it.version) == facts.state.running_version())?;
+    let of_nodes: u64 = config.nodes.iter().map(|node| u64::from(node.votes())).sum();
+    let all =
+        of_nodes + config.quorum.device.as_ref().map_or(0, |device| device.votes_of(of_nodes));
+    let (votes, name) = (corosync.votes?, facts.name());
+    let lowers_itself = corosync.values.get("quorum.last_man_standing").is_some_and(|it| it == "1");
+    let is_declared =
+        lowers_itself || config.quorum.two_node || config.quorum.expected_votes.is_some();
+    let is_forced = u64::from(votes.expected) < of_nodes && !is_quorate(votes.total.into(), all);
+    // A recovery lowers the votes too, and restores them by itself.
+    (is_forced && !is_declared && facts.ledger.lowered.is_none()).then(|| {
+        facts
+            .problem(Code::QuorumForced, format!("Quorum is forced on {name}"))
+            .because(format!(
+                "Its partition has {} of {all} votes, but `pvecm expected` has lowered the expected \
+                 votes to {}. If the missing nodes have changed /etc/pve too, pmxcfs drops the \
+                 changes of one side when they meet.",
+                votes.total, votes.expected
+            ))
+            .then("bring the missing nodes back, which restores the expected votes")
+    })
+}

@@ -1,0 +1,38 @@
+//! The guard on the restore of lost writes.
+
+use crate::change::{RepairAction, Risk};
+use crate::kinds::common::guard::input::GuardInput;
+use crate::kinds::common::guard::repairs::{first_fault, parts};
+use crate::pve::history::loss::Conflict;
+use crate::reason::refusal::Refusal;
+
+/// Prevents a restore into a database that will be dropped too, and over a version that the
+/// administrator has not given up.
+pub(crate) fn check_restored_files(case: &GuardInput<'_>) -> Result<(), Refusal> {
+    let (_, parts) = parts(case, Risk::Live)?;
+    let [part] = parts.as_slice() else { return Err(Refusal::WrongGroup { stage: 1 }) };
+    let RepairAction::RestoreFiles { restore, overwrite, dismiss } = part.action else {
+        return Err(part.misplaced());
+    };
+    let (Some(health), Some(chosen)) =
+        (case.situation.health.get(part.host), case.situation.symptoms)
+    else {
+        return Err(part.misplaced());
+    };
+    let is_lost_guest = |id: &String, conflict: Option<Conflict>| {
+        let mut reported = health.lost_writes.iter();
+        reported.any(|it| it.id == *id && it.item.guest().is_some() && it.conflict == conflict)
+    };
+    let are_lost = restore.iter().all(|id| is_lost_guest(id, None))
+        && overwrite.iter().all(|id| is_lost_guest(id, Some(Conflict::BothChanged)));
+    let are_chosen =
+        overwrite.is_subset(&chosen.keep_lost) && dismiss.is_subset(&chosen.keep_current);
+    first_fault(
+        part.host,
+        &[
+            (!health.has_the_clusters_files(part.view), "does not write to the cluster's /etc/pve"),
+            (!are_lost, "does not report that lost write of a guest"),
+            (!are_chosen, "has a conflict that the spec does not decide"),
+        ],
+    )
+}

@@ -1,0 +1,61 @@
+//! Plans the restore of the lost writes that one host reports.
+
+use std::collections::BTreeSet;
+
+use crate::change::{Plan, Proposed, RepairAction, Risk};
+use crate::kinds::common::plan::baseline::Member;
+use crate::kinds::common::plan::repair_stage::{KnownFile, available};
+use crate::pve::history::loss::{Conflict, LostWrite};
+use crate::situation::Situation;
+use crate::situation::problem::listed;
+use crate::situation::symptoms::Symptoms;
+
+/// One host is enough. The others see the restored files, and its agent tells them what was decided.
+pub(crate) fn plan(situation: Situation<'_>, symptoms: &Symptoms) -> Option<Plan<Proposed>> {
+    let members = available(&situation.desired.nodes, situation);
+    members.into_iter().find_map(|member| plan_on(member, situation, symptoms))
+}
+
+fn plan_on(
+    member: Member<'_>,
+    situation: Situation<'_>,
+    symptoms: &Symptoms,
+) -> Option<Plan<Proposed>> {
+    let Situation { desired, observed, health, .. } = situation;
+    let host = &member.node.host;
+    let health = health.get(host).filter(|health| health.has_the_clusters_files(member.view))?;
+    let (mut restore, mut overwrite, mut dismiss) = (Vec::new(), Vec::new(), Vec::new());
+    for write in &health.lost_writes {
+        match write.conflict {
+            _ if symptoms.keep_current.contains(&write.id) => dismiss.push(write),
+            _ if write.item.guest().is_none() => {}
+            None => restore.push(write),
+            Some(Conflict::BothChanged) if symptoms.keep_lost.contains(&write.id) => {
+                overwrite.push(write)
+            }
+            Some(Conflict::BothChanged | Conflict::IdInUse) => {}
+        }
+    }
+    let parts = [
+        ("restore", &restore),
+        ("replace the current version with the lost one for", &overwrite),
+        ("give up the lost version of", &dismiss),
+    ];
+    let mut steps = Vec::new();
+    for (verb, writes) in parts.into_iter().filter(|(_, writes)| !writes.is_empty()) {
+        steps.push(format!("{verb} {}", listed(writes.iter().map(|write| &write.item))));
+    }
+    let file = KnownFile::of(desired, observed, member).filter(|_| !steps.is_empty())?;
+    let summary = format!("From the history of {host}, {}", steps.join("; "));
+    let action = RepairAction::RestoreFiles {
+        restore: ids(&restore),
+        overwrite: ids(&overwrite),
+        dismiss: ids(&dismiss),
+    };
+    let stage = file.stage(desired, summary.clone(), Risk::Live, [host], action);
+    Some(file.plan(desired, summary, vec![stage]))
+}
+
+fn ids(writes: &[&LostWrite]) -> BTreeSet<String> {
+    writes.iter().map(|write| write.id.clone()).collect()
+}

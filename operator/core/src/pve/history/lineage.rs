@@ -1,0 +1,237 @@
+//! Tells a merge that has dropped this host's writes from one that only brought newer writes.
+//!
+//! pmxcfs numbers all writes to a database, and each row has the number and the node of its last
+//! write. Two databases that were written apart use the same numbers for different writes. Either of
+//! these two facts proves that this has happened:
+//!
+//! - The new database has a row with a number that this host's database had already used.
+//! - A peer has seen who made the writes with those numbers, and this host's writer is not among them.
+//!
+//! Without such proof, a file that has vanished was deleted by the others while this host was away.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+/// pmxcfs lists a new member before it has exchanged the databases, which takes about a second.
+const SYNCHRONISED_AFTER_MS: u64 = 5_000;
+const MOST_SPANS: usize = 32;
+/// The first writes after the databases parted are enough for a proof.
+const MOST_DROPPED: usize = 64;
+/// The writer of a pmxcfs in local mode.
+const LOCAL_MODE: u32 = 0;
+
+/// Identifies one write to a database.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Stamp {
+    /// Its number.
+    pub version: u64,
+    /// The ID of the node that made it.
+    pub writer: u32,
+    /// Its time in seconds since 1970.
+    pub mtime: i64,
+}
+
+/// A range of writes in one database, and the only nodes that can have made them.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Span {
+    after: u64,
+    last: u64,
+    writers: BTreeSet<u32>,
+}
+
+impl Span {
+    fn excludes(&self, write: &Stamp) -> bool {
+        (self.after + 1..=self.last).contains(&write.version)
+            && !self.writers.contains(&write.writer)
+    }
+}
+
+/// The nodes whose pmxcfs shares this host's database at one moment.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Group {
+    /// This host's node ID.
+    pub node: u32,
+    /// The other members.
+    pub peers: BTreeSet<u32>,
+    /// Whether /etc/pve accepts writes.
+    pub is_writable: bool,
+}
+
+impl Group {
+    fn members(&self) -> BTreeSet<u32> {
+        self.peers.iter().copied().chain([self.node]).collect()
+    }
+}
+
+/// The rows of a database by their paths, and its last write.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Listing {
+    /// The last write.
+    pub tip: Stamp,
+    /// The last write to each file and directory.
+    pub rows: BTreeMap<String, Stamp>,
+}
+
+impl Listing {
+    /// The rows that `other` lacks or has from another write.
+    fn not_in<'a>(&'a self, other: &'a Self) -> impl Iterator<Item = Stamp> + 'a {
+        let differs = |(path, stamp): &(&String, &Stamp)| other.rows.get(*path) != Some(*stamp);
+        self.rows.iter().filter(differs).map(|(_, stamp)| *stamp)
+    }
+}
+
+/// What one host knows about who has written its database, and who has a copy.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct Lineage {
+    group: Group,
+    /// A member may not have this database yet.
+    is_synchronising: bool,
+    /// The oldest first.
+    spans: Vec<Span>,
+    /// For each node: the last write that it is known to have got.
+    shared: BTreeMap<u32, u64>,
+    /// The last write before the first observation.
+    began: Option<u64>,
+    /// When the group last grew, and when it was last seen, on a monotonic clock.
+    #[serde(skip)]
+    grew_ms: u64,
+    #[serde(skip)]
+    seen_ms: Option<u64>,
+}
+
+impl Lineage {
+    /// Takes the next observation of a member's database. `group` was read after `new`. Returns the merge
+    /// that may lie between the two listings.
+    pub fn observe(
+        &mut self,
+        old: &Listing,
+        new: &Listing,
+        group: Group,
+        now_ms: u64,
+    ) -> Option<Merge> {
+        let is_gap =
+            self.seen_ms.is_none_or(|at| now_ms.saturating_sub(at) > SYNCHRONISED_AFTER_MS);
+        self.began.get_or_insert(old.tip.version);
+        let has_grown = !group.peers.is_subset(&self.group.peers);
+        let may_have_merged = is_gap || has_grown || self.is_synchronising;
+        let merge = (may_have_merged && old.tip != new.tip).then(|| self.merge(old, new, &group));
+        // A group that could not write can only have got its new rows from the new member.
+        if !self.is_synchronising && (!has_grown || self.group.is_writable) {
+            let writers = if has_grown { self.group.members() } else { group.members() };
+            self.attribute(old, new, writers);
+        }
+        if is_gap || has_grown {
+            (self.is_synchronising, self.grew_ms) = (true, now_ms);
+        }
+        if group.peers.is_empty() || now_ms >= self.grew_ms + SYNCHRONISED_AFTER_MS {
+            self.is_synchronising = false;
+            self.shared.extend(group.peers.iter().map(|peer| (*peer, new.tip.version)));
+        }
+        (self.group, self.seen_ms) = (group, Some(now_ms));
+        merge.filter(|merge| !merge.dropped.is_empty())
+    }
+
+    /// Notes that these nodes have made the new writes, from the last one that another node has made.
+    fn attribute(&mut self, old: &Listing, new: &Listing, mut writers: BTreeSet<u32>) {
+        if new.tip.version <= old.tip.version {
+            return;
+        }
+        if writers.len() == 1 && new.tip.writer == LOCAL_MODE {
+            writers.insert(LOCAL_MODE);
+        }
+        let foreign =
+            new.not_in(old).chain([new.tip]).filter(|write| !writers.contains(&write.writer));
+        let after = foreign.map(|write| write.version).fold(old.tip.version, u64::max);
+        let last = new.tip.version;
+        match self.spans.last_mut() {
+            _ if after >= last => {}
+            Some(span) if span.last == after && span.writers == writers => span.last = last,
+            Some(_) | None => self.spans.push(Span { after, last, writers }),
+        }
+        self.spans.drain(..self.spans.len().saturating_sub(MOST_SPANS));
+    }
+
+    fn merge(&self, old: &Listing, new: &Listing, group: &Group) -> Merge {
+        let shared_with = |peer: &u32| (*peer, self.shared.get(peer).copied().unwrap_or(0));
+        let shared: BTreeMap<u32, u64> = if group.peers.is_empty() {
+            self.shared.clone()
+        } else {
+            group.peers.iter().map(shared_with).collect()
+        };
+        let kept = old.rows.iter().filter(|(path, stamp)| new.rows.get(*path) == Some(*stamp));
+        let survived = kept.map(|(_, stamp)| stamp.version).max().unwrap_or(0);
+        let is_proven = new.not_in(old).chain([new.tip]).any(|it| it.version <= old.tip.version);
+        let mut merge =
+            Merge { tip: old.tip.version, survived, shared, is_proven, dropped: Vec::new() };
+        let gone = old.not_in(new).chain([old.tip]).filter(|it| it.version > merge.safe_up_to());
+        merge.dropped = BTreeSet::from_iter(gone).into_iter().take(MOST_DROPPED).collect();
+        merge
+    }
+
+    /// The spans in which not all of these nodes could write. The other agents need them for their proofs.
+    #[must_use]
+    pub fn spans_apart(&self) -> Vec<Span> {
+        let members = self.group.members();
+        self.spans.iter().filter(|span| !members.is_subset(&span.writers)).cloned().collect()
+    }
+
+    /// Whether a node may lack a write. About older writes than the first observation, nothing is known.
+    #[must_use]
+    pub fn may_lack(&self, node: u32, write: Stamp) -> bool {
+        let known = self.shared.get(&node).copied().or(self.began);
+        node != self.group.node && known.is_some_and(|known| known < write.version)
+    }
+
+    /// Whether the members or their state differ. That is worth a write to the disk, unlike a mere
+    /// rewrite of a status file.
+    #[must_use]
+    pub fn has_other_group_than(&self, other: &Self) -> bool {
+        (&self.group, self.is_synchronising) != (&other.group, other.is_synchronising)
+    }
+}
+
+/// A change of the database that may have been a merge, with the writes that it may have dropped.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Merge {
+    /// The last write before it.
+    tip: u64,
+    /// The newest row that both databases have.
+    survived: u64,
+    /// For each peer whose database may have won: the last write that it is known to have got.
+    shared: BTreeMap<u32, u64>,
+    /// The new database alone shows that it does not descend from the old one.
+    is_proven: bool,
+    dropped: Vec<Stamp>,
+}
+
+impl Merge {
+    /// No write up to this one can have been lost.
+    #[must_use]
+    pub fn safe_up_to(&self) -> u64 {
+        self.shared.values().min().copied().unwrap_or(self.tip).max(self.survived)
+    }
+
+    /// The last write that both databases had, if this host's later ones are proven to be dropped.
+    /// `spans` has what each peer has announced.
+    #[must_use]
+    pub fn fork(&self, node: u32, spans: &BTreeMap<u32, Vec<Span>>) -> Option<u64> {
+        let proven_by = |(peer, shared): (&u32, &u64)| {
+            let apart =
+                || spans.get(peer).into_iter().flatten().filter(|it| !it.writers.contains(&node));
+            // The spans of the loser exclude the writes of the winner too.
+            let has_won = apart().any(|span| span.last >= self.tip);
+            let mut unshared = self.dropped.iter().filter(|write| write.version > *shared);
+            let is_excluded = unshared.any(|write| apart().any(|span| span.excludes(write)));
+            (has_won && is_excluded).then_some(self.survived.max(*shared))
+        };
+        let by_peers = self.shared.iter().filter_map(proven_by).max();
+        by_peers.or_else(|| self.is_proven.then(|| self.safe_up_to()))
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,104 @@
+//! Which paths of /etc/pve the history keeps, and which guest a path belongs to. All paths are
+//! relative to /etc/pve.
+
+use std::fmt;
+
+/// What the administrator restores as a whole.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Item {
+    /// A guest's configuration and its firewall rules.
+    Guest(u32),
+    /// Any other file.
+    File(String),
+}
+
+impl Item {
+    /// The item that a file belongs to.
+    #[must_use]
+    pub fn of(path: &str) -> Self {
+        let rules = || guest_id(path.strip_prefix("firewall/")?.strip_suffix(".fw")?);
+        configured_guest(path)
+            .or_else(rules)
+            .map_or_else(|| Self::File(path.to_owned()), Self::Guest)
+    }
+
+    /// The guest's ID.
+    #[must_use]
+    pub const fn guest(&self) -> Option<u32> {
+        match self {
+            Self::Guest(id) => Some(*id),
+            Self::File(_) => None,
+        }
+    }
+}
+
+impl fmt::Display for Item {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Guest(id) => write!(f, "guest {id}"),
+            Self::File(path) => write!(f, "/etc/pve/{path}"),
+        }
+    }
+}
+
+/// The ID of the guest whose configuration a file is. pmxcfs allows one such file for each ID.
+#[must_use]
+pub fn configured_guest(path: &str) -> Option<u32> {
+    let (_node, rest) = path.strip_prefix("nodes/")?.split_once('/')?;
+    let name = rest.strip_prefix("qemu-server/").or_else(|| rest.strip_prefix("lxc/"))?;
+    guest_id(name.strip_suffix(".conf")?)
+}
+
+fn guest_id(digits: &str) -> Option<u32> {
+    digits.parse().ok().filter(|_| !digits.starts_with(['0', '+']))
+}
+
+/// Whether the history keeps a path. It leaves out locks, the status files that daemons rewrite
+/// every few seconds, and the temporary files from which others are renamed.
+#[must_use]
+pub fn is_recorded(path: &str) -> bool {
+    let name = path.rsplit('/').next().unwrap_or(path);
+    let is_status =
+        name == "lrm_status" || ["ha/manager_status", "ha/crm_commands"].contains(&path);
+    let is_temporary = name.contains(".tmp.")
+        || name.contains(".pvecm-")
+        || name.starts_with(".fuse_hidden")
+        || name.starts_with("corosync.conf.new")
+        || name == "pvecm-flush";
+    !is_status && !is_temporary && !path.starts_with("priv/lock/")
+}
+
+/// Whether it is a problem if a merge undoes a write to this file. The operator keeps corosync.conf
+/// as declared, and Proxmox VE replaces the key of its tickets every day.
+#[must_use]
+pub fn is_missed_when_lost(path: &str) -> bool {
+    const RENEWED: [&str; 4] =
+        ["corosync.conf", "authkey.pub", "authkey.pub.old", "priv/authkey.key"];
+    is_recorded(path) && !RENEWED.contains(&path)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_guest_has_its_configuration_and_its_firewall_rules() {
+        for path in ["nodes/n1/qemu-server/100.conf", "nodes/n2/lxc/100.conf", "firewall/100.fw"] {
+            assert_eq!(Item::of(path), Item::Guest(100), "{path}");
+        }
+        for path in ["firewall/cluster.fw", "nodes/n1/lxc/0100.conf", "priv/lxc/100.conf"] {
+            assert_eq!(Item::of(path).guest(), None, "{path}");
+        }
+        assert_eq!(configured_guest("firewall/100.fw"), None);
+    }
+
+    #[test]
+    fn locks_status_files_and_temporary_files_are_left_out() {
+        let left_out = "priv/lock/file-user_cfg nodes/n1/lrm_status nodes/n1/lrm_status.tmp.812 \
+            ha/manager_status .fuse_hidden0000000200000001 storage.cfg.pvecm-n1";
+        assert_eq!(left_out.split(' ').find(|path| is_recorded(path)), None);
+        let kept = ["priv/lock", "priv/shadow.cfg", "ha/resources.cfg", "corosync.conf"];
+        assert!(kept.into_iter().all(is_recorded));
+        assert!(!is_missed_when_lost("corosync.conf"));
+    }
+}
