@@ -20,10 +20,13 @@ use crate::support::{
 const REPORTED_WITHIN: Duration = Duration::from_secs(30);
 /// Every guest's configuration has this text, which must not leave the hosts.
 const SECRET: &str = "s3cret-of-guest";
+/// A stand-in for a mail server.
+const SENDMAIL: &str = "#!/bin/sh\ncat >> /root/mail\n";
 
 #[test]
 fn a_lost_guest_and_a_deleted_directory_come_back() -> Result<()> {
     let lab = cluster(Options::scenario("history"))?;
+    lab.on_every_host(|host| host.write_file("/usr/sbin/sendmail", SENDMAIL.as_bytes(), 0o755))?;
     lab.host("n3")?.cut(Net0)?;
     merges::diverge_with_forced_quorum(&lab)?;
     lab.host("n3")?.heal(Net0)?;
@@ -198,7 +201,7 @@ fn repair(lab: &Lab, guests: &[(&str, u32)]) -> Result<String> {
 
 fn no_content_has_left_the_hosts(lab: &Lab) -> Result<()> {
     expect(lab, &["status", CLUSTER], "guest 100")?;
-    wait_for(lab, "n1", "journalctl -u pvecm-agent | grep 'notification.*guest 100 were lost'")?;
+    wait_for(lab, "n1", "grep 'guest 100 were lost' /root/mail")?;
     let directory = tempfile::tempdir()?;
     let report = directory.path().join("report.tar.gz").display().to_string();
     expect(lab, &["report", CLUSTER, "--output", &report], "")?;
@@ -207,6 +210,7 @@ fn no_content_has_left_the_hosts(lab: &Lab) -> Result<()> {
             "an API object",
             kubectl(lab, &["get", "pveclusters,pvehosts,pvechanges,events", "-o", "json"])?,
         ),
+        ("a notification", lab.host("n1")?.sh("cat /root/mail")?),
         ("a journal", journals(lab, 10_000)),
         (
             "the report",

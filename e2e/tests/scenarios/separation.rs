@@ -11,8 +11,9 @@ use serde_json::{Value, json};
 
 use crate::full_restart::ask;
 use crate::removal::{authorizes, of, votes, wait_standalone};
-use crate::support::{assert_no_lost_write, CLUSTER, HOSTS, apply, changes, formed, get, kubectl, now_ms, undisturbed_but_for, wait_ready,
-    wait_stalled, wait_stalled_with,
+use crate::support::{
+    CLUSTER, HOSTS, apply, assert_no_lost_write, changes, formed, get, kubectl, now_ms,
+    undisturbed_but_for, wait_ready, wait_stalled, wait_stalled_with,
 };
 
 const LONG: Duration = Duration::from_secs(60);

@@ -10,6 +10,7 @@ use std::fs::{self, File};
 use std::io::{self, Read as _};
 use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
+use std::time::UNIX_EPOCH;
 
 use pvecm_core::health::host::DiskSpace;
 use pvecm_core::pve::history::lineage::{Listing, Stamp};
@@ -45,9 +46,12 @@ fn log_of(database: &Path) -> PathBuf {
     database.with_extension("db-wal")
 }
 
+/// The inode and the modification time of the database, and the header of its write-ahead log.
+type Generation = (u64, i64, i64, [u8; 32]);
+
 /// Changes when pmxcfs overwrites pages: a checkpoint writes to the database, and a restart of the
 /// write-ahead log gives that a new header. Other writes only append to the log.
-fn generation(database: &Path) -> io::Result<(u64, i64, i64, [u8; 32])> {
+fn generation(database: &Path) -> io::Result<Generation> {
     let (file, mut header) = (fs::metadata(database)?, [0; 32]);
     let _shorter_while_empty = File::open(log_of(database))?.read(&mut header)?;
     Ok((file.ino(), file.mtime(), file.mtime_nsec(), header))
@@ -112,21 +116,28 @@ impl FileHistory for RealFileHistory {
 /// An open read transaction.
 struct RealSnapshot<'a> {
     database: &'a Path,
-    generation: (u64, i64, i64, [u8; 32]),
+    generation: Generation,
     connection: Connection,
     listing: Listing,
     inodes: BTreeMap<String, i64>,
 }
 
 impl<'a> RealSnapshot<'a> {
-    fn read(database: &'a Path, generation: (u64, i64, i64, [u8; 32])) -> rusqlite::Result<Self> {
+    fn read(database: &'a Path, generation: Generation) -> rusqlite::Result<Self> {
         let flags = OpenFlags::SQLITE_OPEN_READ_ONLY;
         let connection = Connection::open_with_flags_and_vfs(database, flags, "unix-none")?;
         connection.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, true)?;
         connection
             .execute_batch("PRAGMA locking_mode = EXCLUSIVE; PRAGMA cache_size = -256; BEGIN")?;
         let mut children: BTreeMap<i64, Vec<(i64, String, Stamp)>> = BTreeMap::new();
-        let (mut listing, mut inodes) = (Listing::default(), BTreeMap::new());
+        // A new file may get the inode of a deleted one.
+        let created = fs::metadata(database).and_then(|file| file.created()).ok();
+        let file = format!(
+            "{} {:?}",
+            generation.0,
+            created.and_then(|it| it.duration_since(UNIX_EPOCH).ok())
+        );
+        let (mut listing, mut inodes) = (Listing { file, ..Listing::default() }, BTreeMap::new());
         let mut query =
             connection.prepare("SELECT inode, parent, name, version, writer, mtime FROM tree")?;
         let mut rows = query.query([])?;
@@ -137,7 +148,7 @@ impl<'a> RealSnapshot<'a> {
             match (row.get(0)?, row.get(2)) {
                 (0, _) => listing.tip = stamp,
                 (inode, Ok(name)) => {
-                    children.entry(row.get(1)?).or_default().push((inode, name, stamp))
+                    children.entry(row.get(1)?).or_default().push((inode, name, stamp));
                 }
                 (_, Err(_)) => {}
             }
@@ -213,7 +224,7 @@ mod tests {
         let snapshot = real.snapshot().unwrap().unwrap();
         assert_eq!(snapshot.listing().tip, Stamp { version: 9, writer: 2, mtime: 70 });
         assert_eq!(
-            Vec::from_iter(snapshot.listing().rows.keys()),
+            snapshot.listing().rows.keys().collect::<Vec<_>>(),
             ["empty", "priv", "priv/token.cfg"]
         );
         assert_eq!(snapshot.content("priv/token.cfg").unwrap(), Content::File(b"key".into()));

@@ -58,8 +58,8 @@ fn parse(text: &str, now: &Zoned) -> anyhow::Result<Timestamp> {
         exact
     } else if let Ok(local) = text.parse::<DateTime>() {
         local.to_zoned(now.time_zone().clone())?.timestamp()
-    } else if let Some(time) =
-        Time::strptime("%H:%M:%S", text).or_else(|_| Time::strptime("%H:%M", text)).ok()
+    } else if let Ok(time) =
+        Time::strptime("%H:%M:%S", text).or_else(|_| Time::strptime("%H:%M", text))
     {
         let today = now.with().time(time).build()?;
         if today > *now { today.yesterday()?.timestamp() } else { today.timestamp() }

@@ -51,11 +51,15 @@ fn a_wrong_edit_is_shown_and_undone_and_that_is_undone_too() {
 fn a_directory_whose_deletion_took_several_polls_comes_back_by_one_command() {
     let mut node = Node::new();
     let paths: Vec<_> = (100..150).map(|id| format!("nodes/n2/qemu-server/{id}.conf")).collect();
-    paths.iter().for_each(|path| node.write(path, path));
+    for path in &paths {
+        node.write(path, path);
+    }
     node.fake.write_path("nodes/n2/lxc", &Content::Directory).unwrap();
     node.poll();
     for part in paths.chunks(20) {
-        part.iter().for_each(|path| node.delete(path));
+        for path in part {
+            node.delete(path);
+        }
         node.poll();
     }
     node.delete("nodes/n2/lxc");
@@ -119,7 +123,9 @@ fn without_etc_pve_a_version_is_shown_but_not_restored() {
 fn a_conflict_is_only_restored_by_its_name() {
     let mut node = Node::new();
     let own = |node: &Node| {
-        [GUEST, "storage.cfg", "jobs.cfg"].iter().for_each(|path| node.write(path, "own"))
+        for path in [GUEST, "storage.cfg", "jobs.cfg"] {
+            node.write(path, "own");
+        }
     };
     node.lose(own, &[("storage.cfg", "theirs"), ("nodes/n2/lxc/100.conf", "theirs")]);
     assert!(run(&node, "log 100").contains("100.conf (lost)\n"));

@@ -9,8 +9,10 @@ pub(crate) mod recorder;
 pub(crate) mod restore;
 pub(crate) mod settings;
 pub(crate) mod store;
+pub(crate) mod surroundings;
 #[cfg(test)]
 pub(crate) mod tests;
+mod transaction;
 
 pub use error::HistoryError;
 pub(crate) use losses::Loss;

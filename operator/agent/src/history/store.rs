@@ -47,6 +47,8 @@ pub(crate) struct State {
     pub serial: i64,
     /// Every version since this time is still there, in seconds since 1970.
     pub complete_since: i64,
+    /// These two are those of the last [`Listing`].
+    pub file: String,
     pub tip: Stamp,
     /// The locks and status files, of which no version is kept.
     pub unrecorded: BTreeMap<String, Stamp>,
@@ -189,7 +191,7 @@ impl Store {
         let current = self.select("replaced IS NULL AND kind != 'deleted'", [])?;
         let mut rows = state.unrecorded.clone();
         rows.extend(current.into_iter().map(|version| (version.path, version.stamp)));
-        Ok(Listing { tip: state.tip, rows })
+        Ok(Listing { file: state.file.clone(), tip: state.tip, rows })
     }
 
     /// The versions that meet an SQL condition.

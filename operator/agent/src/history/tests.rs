@@ -6,10 +6,11 @@ use pvecm_core::pve::history::HistoryReport;
 use pvecm_core::pve::history::loss::Conflict;
 
 use super::HistoryError;
-use super::recorder::{Announcement, Recorder, Surroundings};
+use super::recorder::Recorder;
 use super::restore::{dismiss, restore_guests};
 use super::settings;
 use super::store::Store;
+use super::surroundings::{Announcement, Surroundings};
 use crate::observe::observe;
 use crate::ports::{Content, FileHistory as _};
 use crate::testing::{Database, FakeHost};
@@ -78,7 +79,9 @@ impl Node {
         own(self);
         self.poll();
         other.write("user.cfg", file(&self.fake.world().millis.to_string()), 2, 0);
-        theirs.iter().for_each(|(path, text)| other.write(path, file(text), 2, 0));
+        for (path, text) in theirs {
+            other.write(path, file(text), 2, 0);
+        }
         (0..50).for_each(|_| other.write("nodes/n2/lrm_status", file(""), 2, 0));
         self.fake.world().history.database = Some(other);
         self.set_peer(true)
@@ -144,17 +147,17 @@ fn a_change_restores_no_other_file_no_conflict_and_no_id_in_use() {
     let mut node = Node::new();
     node.write(GUEST, "old");
     let own = |node: &Node| {
-        [GUEST, "nodes/n1/lxc/101.conf", "priv/token.cfg"]
-            .iter()
-            .for_each(|path| node.write(path, "own"));
+        for path in [GUEST, "nodes/n1/lxc/101.conf", "priv/token.cfg"] {
+            node.write(path, "own");
+        }
     };
     let report = node.lose(own, &[(GUEST, "theirs"), ("nodes/n2/lxc/101.conf", "theirs")]);
     let conflicts: Vec<_> = report.lost.iter().map(|write| write.conflict).collect();
     assert_eq!(conflicts, [Some(Conflict::BothChanged), Some(Conflict::IdInUse), None]);
-    let (host, none) = (node.fake.host(), BTreeSet::new());
+    let (host, empty) = (node.fake.host(), BTreeSet::new());
     let [edited, in_use, token] = [0, 1, 2].map(|at| BTreeSet::from([report.lost[at].id.clone()]));
     for (restore, overwrite) in
-        [(&edited, &none), (&none, &in_use), (&token, &none), (&none, &token)]
+        [(&edited, &empty), (&empty, &in_use), (&token, &empty), (&empty, &token)]
     {
         assert!(matches!(
             restore_guests(&host, restore, overwrite),
@@ -162,7 +165,7 @@ fn a_change_restores_no_other_file_no_conflict_and_no_id_in_use() {
         ));
     }
     assert_eq!(node.read(GUEST), file("theirs"));
-    restore_guests(&host, &none, &edited).unwrap();
+    restore_guests(&host, &empty, &edited).unwrap();
     assert_eq!(node.read(GUEST), file("own"));
 }
 
@@ -191,6 +194,25 @@ fn a_deletion_in_a_settled_group_or_a_join_is_no_loss() {
     node.write("user.cfg", "own");
     node.poll();
     node.fake.world().history.database = cluster;
+    assert_eq!(node.set_peer(true).lost, []);
+}
+
+#[test]
+fn a_database_that_a_power_cut_has_set_back_waits_for_the_others_copy() {
+    let mut node = Node::new();
+    let before = node.fake.world().history.database.clone();
+    node.set_peer(false);
+    node.write(GUEST, "own");
+    node.poll();
+    let after = std::mem::replace(&mut node.fake.world().history.database, before);
+    node.fake.world().corosync_runs = false;
+    node.recorder = Recorder::default();
+    Recorder::record_before_merge(&node.fake.host());
+    assert_eq!(node.poll().lost, []);
+    node.fake.world().corosync_runs = true;
+    assert_eq!(node.poll().lost, []);
+    node.fake.world().history.database = after;
+    node.write(GUEST, "edited");
     assert_eq!(node.set_peer(true).lost, []);
 }
 

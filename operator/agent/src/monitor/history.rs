@@ -9,8 +9,9 @@ use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
 use crate::env::Env;
-use crate::history::recorder::{Announcement, Recorder, Surroundings};
+use crate::history::recorder::Recorder;
 use crate::history::settings;
+use crate::history::surroundings::{Announcement, Surroundings};
 use crate::job::Job;
 use crate::ports::Source;
 

@@ -116,7 +116,7 @@ fn forced_quorum_is_only_advised_if_no_other_partition_can_have_quorum() {
     let tested = |result| {
         let paths = [(0, 2), (0, 3), (1, 2), (1, 3)];
         report(1, |it| {
-            it.tests = paths.map(|(number, node)| ((link(number), id(node)), result)).into()
+            it.tests = paths.map(|(number, node)| ((link(number), id(node)), result)).into();
         })
     };
     let advice = |found: Vec<Problem>| found.into_iter().map(|it| it.next).collect::<Vec<_>>();

@@ -37,27 +37,8 @@ pub async fn play(shared: &Shared, desired: &mut DesiredSpec) {
     desired.options.repairs = true;
     shared.with(|world| world.apply_spec(desired));
     pause(shared, 15_000).await;
-    shared.with(|world| world.part(alone, is_local, &members));
-    pause(shared, 8_000).await;
-    if !is_local {
-        shared.with(|world| world.force_quorum(&members));
-    }
-    let mut guests = BTreeMap::new();
-    for _ in 0..shared.with(|world| world.feature_rng.between(2, 9)) {
-        pause(shared, shared.with(|world| world.feature_rng.below(4_000))).await;
-        shared.with(|world| world.write_apart(alone, &members, &mut guests));
-    }
-    pause(shared, LASTS_MS).await;
-    let rebooted = shared.with(|world| world.switch_off_and_reconnect(alone, &members));
-    pause(shared, 5_000).await;
-    shared.with(|world| rebooted.iter().for_each(|at| world.power_on(*at)));
-    for _ in 0..MEET_WITHIN_SECS {
-        if shared.with(|world| world.have_met(&members)) {
-            break;
-        }
-        shared.with(World::approve_waiting_change);
-        pause(shared, 1_000).await;
-    }
+    let guests = diverge(shared, alone, is_local, &members).await;
+    meet(shared, alone, &members).await;
     pause(shared, REPORTED_WITHIN_MS).await;
     shared.with(|world| world.check_reported(&guests, members[0]));
     approve_under_faults(shared, &members).await;
@@ -67,6 +48,40 @@ pub async fn play(shared: &Shared, desired: &mut DesiredSpec) {
         pause(shared, 30_000).await;
     }
     shared.with(|world| world.check_guests_restored(&guests, &members));
+}
+
+/// Returns the new guests, each with its host.
+async fn diverge(
+    shared: &Shared,
+    alone: usize,
+    is_local: bool,
+    members: &[usize],
+) -> BTreeMap<u32, usize> {
+    shared.with(|world| world.part(alone, is_local, members));
+    pause(shared, 8_000).await;
+    if !is_local {
+        shared.with(|world| world.force_quorum(members));
+    }
+    let mut guests = BTreeMap::new();
+    for _ in 0..shared.with(|world| world.feature_rng.between(2, 9)) {
+        pause(shared, shared.with(|world| world.feature_rng.below(4_000))).await;
+        shared.with(|world| world.write_apart(alone, members, &mut guests));
+    }
+    pause(shared, LASTS_MS).await;
+    guests
+}
+
+async fn meet(shared: &Shared, alone: usize, members: &[usize]) {
+    let rebooted = shared.with(|world| world.switch_off_and_reconnect(alone, members));
+    pause(shared, 5_000).await;
+    shared.with(|world| rebooted.iter().for_each(|at| world.power_on(*at)));
+    for _ in 0..MEET_WITHIN_SECS {
+        if shared.with(|world| world.have_met(members)) {
+            break;
+        }
+        shared.with(World::approve_waiting_change);
+        pause(shared, 1_000).await;
+    }
 }
 
 impl World {
@@ -109,7 +124,9 @@ impl World {
             self.hosts[at].daemon.iter_mut().for_each(|daemon| daemon.forced = Some(present));
             self.record("quorum forced", at);
         }
-        without.into_iter().for_each(|at| self.count_ring(at));
+        for at in without {
+            self.count_ring(at);
+        }
     }
 
     /// Creates a guest, or rewrites status files, which count as writes too.
@@ -142,7 +159,9 @@ impl World {
             Return::Rebooted => std::slice::from_ref(&alone),
             Return::AllRebooted => members,
         };
-        rebooted.iter().for_each(|at| self.power_off(*at));
+        for at in rebooted {
+            self.power_off(*at);
+        }
         self.network.reconnect_all();
         self.settle();
         rebooted.to_vec()

@@ -31,7 +31,7 @@ fn plan_on(
             _ if write.item.guest().is_none() => {}
             None => restore.push(write),
             Some(Conflict::BothChanged) if symptoms.keep_lost.contains(&write.id) => {
-                overwrite.push(write)
+                overwrite.push(write);
             }
             Some(Conflict::BothChanged | Conflict::IdInUse) => {}
         }

@@ -71,7 +71,7 @@ fn only_guests_without_a_conflict_are_restored_unless_the_spec_decides() {
 fn nothing_is_restored_under_forced_quorum() {
     let mut health = after_a_merge();
     let forced = Problem::new(Code::QuorumForced, Subject::node("n2"), "");
-    health.values_mut().for_each(|health| health.findings.push(forced.clone()));
+    health.get_mut(&host(2)).unwrap().findings.push(forced);
     assert!(next(&cluster(), &health, Some(&Symptoms::default())).is_err());
 }
 

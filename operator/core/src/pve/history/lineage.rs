@@ -1,11 +1,12 @@
 //! Tells a merge that has dropped this host's writes from one that only brought newer writes.
 //!
 //! pmxcfs numbers all writes to a database, and each row has the number and the node of its last
-//! write. Two databases that were written apart use the same numbers for different writes. Either of
-//! these two facts proves that this has happened:
+//! write. Two databases that were written apart use the same numbers for different writes. Each of
+//! these facts proves that this host's last writes were dropped:
 //!
 //! - The new database has a row with a number that this host's database had already used.
 //! - A peer has seen who made the writes with those numbers, and this host's writer is not among them.
+//! - The database's file was replaced, and no member had got those writes.
 //!
 //! Without such proof, a file that has vanished was deleted by the others while this host was away.
 
@@ -14,7 +15,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 /// pmxcfs lists a new member before it has exchanged the databases, which takes about a second.
-const SYNCHRONISED_AFTER_MS: u64 = 5_000;
+pub const SYNCHRONISED_AFTER_MS: u64 = 5_000;
 const MOST_SPANS: usize = 32;
 /// The first writes after the databases parted are enough for a proof.
 const MOST_DROPPED: usize = 64;
@@ -68,6 +69,8 @@ impl Group {
 /// The rows of a database by their paths, and its last write.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Listing {
+    /// Identifies the database's file. A merge keeps the file.
+    pub file: String,
     /// The last write.
     pub tip: Stamp,
     /// The last write to each file and directory.
@@ -116,7 +119,7 @@ impl Lineage {
             self.seen_ms.is_none_or(|at| now_ms.saturating_sub(at) > SYNCHRONISED_AFTER_MS);
         self.began.get_or_insert(old.tip.version);
         let has_grown = !group.peers.is_subset(&self.group.peers);
-        let may_have_merged = is_gap || has_grown || self.is_synchronising;
+        let may_have_merged = is_gap || has_grown || self.is_synchronising || old.file != new.file;
         let merge = (may_have_merged && old.tip != new.tip).then(|| self.merge(old, new, &group));
         // A group that could not write can only have got its new rows from the new member.
         if !self.is_synchronising && (!has_grown || self.group.is_writable) {
@@ -164,10 +167,11 @@ impl Lineage {
         let kept = old.rows.iter().filter(|(path, stamp)| new.rows.get(*path) == Some(*stamp));
         let survived = kept.map(|(_, stamp)| stamp.version).max().unwrap_or(0);
         let is_proven = new.not_in(old).chain([new.tip]).any(|it| it.version <= old.tip.version);
+        let (tip, is_replaced) = (old.tip.version, old.file != new.file);
         let mut merge =
-            Merge { tip: old.tip.version, survived, shared, is_proven, dropped: Vec::new() };
+            Merge { tip, survived, shared, is_proven, is_replaced, dropped: Vec::new() };
         let gone = old.not_in(new).chain([old.tip]).filter(|it| it.version > merge.safe_up_to());
-        merge.dropped = BTreeSet::from_iter(gone).into_iter().take(MOST_DROPPED).collect();
+        merge.dropped = gone.collect::<BTreeSet<_>>().into_iter().take(MOST_DROPPED).collect();
         merge
     }
 
@@ -205,6 +209,8 @@ pub struct Merge {
     shared: BTreeMap<u32, u64>,
     /// The new database alone shows that it does not descend from the old one.
     is_proven: bool,
+    /// The host had no database to offer, so it has got a peer's.
+    is_replaced: bool,
     dropped: Vec<Stamp>,
 }
 
@@ -229,7 +235,9 @@ impl Merge {
             (has_won && is_excluded).then_some(self.survived.max(*shared))
         };
         let by_peers = self.shared.iter().filter_map(proven_by).max();
-        by_peers.or_else(|| self.is_proven.then(|| self.safe_up_to()))
+        let newest_copy = self.shared.values().copied().fold(self.survived, u64::max);
+        let by_itself = self.is_proven.then(|| self.safe_up_to());
+        by_peers.or(self.is_replaced.then_some(newest_copy)).or(by_itself)
     }
 }
 

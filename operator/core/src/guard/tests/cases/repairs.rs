@@ -232,7 +232,7 @@ fn files() -> Vec<Case> {
     let restoring = || repair_with(cluster(), &Symptoms::default(), after_a_merge());
     vec![
         case(GUARD, "does not write to the cluster", restoring(), |world, _| {
-            world.host(2).quorate = false
+            world.host(2).quorate = false;
         }),
         case(GUARD, "does not report", restoring(), |_, stages| settle(stages, ["b", "", ""])),
         case(GUARD, "does not report", restoring(), |_, stages| settle(stages, ["d", "", ""])),

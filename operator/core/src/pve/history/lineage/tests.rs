@@ -110,6 +110,9 @@ fn an_older_copy_in_place_of_a_damaged_database_is_a_loss() {
     n1.write(GUEST);
     n1.stay(&[]);
     n1.database = n2.database.clone();
+    // The first writes after the start leave no trace of the older copy.
+    n1.database.file = "new".to_owned();
+    n1.write_status(5);
     meet(&mut n1, &mut n2);
     assert_eq!(n1.fork(&[]), Some(10));
 }
