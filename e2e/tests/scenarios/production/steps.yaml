@@ -160,6 +160,30 @@
   - {on: [w1], until: kubectl-pvecm status | grep 'on n2 is damaged'}
   - {run: repair --yes, says: [Back up the damaged database of n2, Healthy]}
 
+- name: restore-a-guest
+  short: true
+  do:
+  - {on: [n1], sh: "pvecm-agent files log 101; rm /etc/pve/local/qemu-server/101.conf /etc/pve/firewall/101.fw"}
+  - {on: [n1], sh: pvecm-agent files restore 101 --yes}
+
+# The database of n4 gets more writes, so it replaces the cluster's.
+- name: repair-lost-guest
+  short: true
+  interrupts: [n4]
+  do:
+  - on: [n4]
+    sh: |
+      systemctl disable --now pve-ha-lrm pve-ha-crm
+      systemctl stop pve-cluster
+      systemd-run --service-type=forking pmxcfs -l
+      for n in $(seq 2000); do echo "$n" > /etc/pve/local/lrm_status.tmp.1; done
+      rm /etc/pve/local/lrm_status.tmp.1
+  - {on: [n1], sh: "echo 'name: lost' > /etc/pve/local/qemu-server/777.conf"}
+  - {on: [w1], until: kubectl-pvecm status | grep 'runs in local mode'}
+  - {run: repair --yes, says: [restore guest 777, Healthy]}
+  - {on: [n4], sh: "systemctl enable --now pve-ha-crm pve-ha-lrm; grep lost /etc/pve/nodes/n1/qemu-server/777.conf"}
+  - {on: [n1], sh: rm /etc/pve/local/qemu-server/777.conf}
+
 - name: repair-keys
   do:
   - {on: [n1], sh: rm /etc/ssh/ssh_host_*; ssh-keygen -A; systemctl restart ssh}

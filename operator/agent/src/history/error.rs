@@ -29,6 +29,12 @@ pub enum HistoryError {
     /// The database of pmxcfs cannot be read.
     #[error("cannot read /var/lib/pve-cluster/config.db: {0}")]
     Database(#[source] io::Error),
+    /// pmxcfs writes to a file that no other process can open.
+    #[error(
+        "a program such as sqlite3 has opened config.db beside pmxcfs and deleted its write-ahead log, so a \
+         crash would lose every later change; run `systemctl restart pve-cluster`"
+    )]
+    LogDeleted,
     /// No consistent state of /etc/pve could be read.
     #[error("pmxcfs does not run, or has changed its database during each attempt to read it")]
     NotCurrent,

@@ -10,7 +10,7 @@ use super::store::{Cause, Store};
 use super::surroundings::{Announcement, Surroundings};
 use super::transaction::{Known, Observed, check_space};
 use crate::observe::observe_known;
-use crate::ports::{Host, Snapshot};
+use crate::ports::{Host, Snapshot, Source};
 
 const CONF: &str = "corosync.conf";
 const EXPIRY_INTERVAL_SECS: u64 = 3_600;
@@ -81,8 +81,8 @@ impl Recorder {
         }
         let losses =
             Store::open_existing(host).map_or(Ok(Vec::new()), |store| Ok(store?.losses()?));
-        let failure =
-            losses.as_ref().err().or(check_space(host).err().as_ref()).map(HistoryError::to_string);
+        let obstacle = check_space(host).and_then(|()| check_log(host)).err();
+        let failure = losses.as_ref().err().or(obstacle.as_ref()).map(HistoryError::to_string);
         let lost = losses.into_iter().flatten().map(|loss| loss.write).collect();
         HistoryReport { lost, failure, database: None }
     }
@@ -104,9 +104,11 @@ impl Recorder {
     ) -> Result<bool, HistoryError> {
         let bounds = bounds(host).ok_or(HistoryError::Off)?;
         self.load_if_outdated(host)?;
-        let Some(activity) = host.history.database_activity().filter(|_| surroundings.is_mounted)
-        else {
+        if !surroundings.is_mounted {
             return Ok(false);
+        }
+        let Some(activity) = host.history.database_activity() else {
+            return check_log(host).map(|()| false);
         };
         let snapshot = match &self.activity {
             Some((known, true)) if *known == activity => None,
@@ -196,6 +198,15 @@ impl Recorder {
         }
         Ok(true)
     }
+}
+
+/// pmxcfs has a write-ahead log for as long as it is mounted, unless another program has deleted that.
+fn check_log(host: &Host) -> Result<(), HistoryError> {
+    let is_mounted = host.ask(Source::Pmxcfs, |host| host.pmxcfs.mounted()) == Ok(true);
+    if is_mounted && host.history.database_activity().is_none() {
+        return Err(HistoryError::LogDeleted);
+    }
+    Ok(())
 }
 
 /// The recorded paths that were written or deleted. The deletions come first, as in a migration.

@@ -15,7 +15,8 @@ use crate::observe::observe;
 use crate::ports::{Content, FileHistory as _};
 use crate::testing::{Database, FakeHost};
 
-const CONF: &str = "totem {\ncluster_name: c\nconfig_version: 1\nversion: 2\n}\nnodelist {\n\
+const CONF: &str = "totem {\ncluster_name: c\nconfig_version: 1\nversion: 2\n}\n\
+    quorum {\nprovider: corosync_votequorum\n}\nnodelist {\n\
     node {\nname: n1\nnodeid: 1\nring0_addr: 10.0.0.1\n}\n\
     node {\nname: n2\nnodeid: 2\nring0_addr: 10.0.0.2\n}\n}\n";
 pub(crate) const GUEST: &str = "nodes/n1/qemu-server/100.conf";
@@ -276,6 +277,15 @@ fn a_full_disk_or_the_setting_stops_the_history_until_that_ends() {
     node.configure("{}");
     assert_eq!(node.poll().failure, None);
     assert_eq!(node.store().versions(GUEST).unwrap().len(), 1);
+}
+
+#[test]
+fn a_deleted_write_ahead_log_is_reported_and_a_stopped_pmxcfs_is_not() {
+    let mut node = Node::new();
+    node.fake.world().history.is_log_deleted = true;
+    assert!(node.poll().failure.unwrap().ends_with("run `systemctl restart pve-cluster`"));
+    node.fake.world().pmxcfs_runs = false;
+    assert_eq!(node.poll().failure, None);
 }
 
 #[test]

@@ -49,6 +49,7 @@ pub struct History {
     /// The directory of the store, once it was opened.
     pub directory: Option<tempfile::TempDir>,
     pub disk: Option<DiskSpace>,
+    pub is_log_deleted: bool,
 }
 
 impl FileHistory for FakeHost {
@@ -56,7 +57,12 @@ impl FileHistory for FakeHost {
         self.world().history.database.is_some()
     }
     fn database_activity(&self) -> Option<String> {
-        self.world().history.database.as_ref().map(|it| format!("{:?}", it.listing.tip))
+        let history = &self.world().history;
+        history
+            .database
+            .as_ref()
+            .filter(|_| !history.is_log_deleted)
+            .map(|it| format!("{:?}", it.listing.tip))
     }
     fn snapshot(&self) -> io::Result<Option<Box<dyn Snapshot + '_>>> {
         Ok(self.world().history.database.clone().map(|it| Box::new(it) as _))
