@@ -76,7 +76,8 @@ pub fn measure(args: &Args) -> Result<()> {
 fn measure_idle(host: &Host<'_>, agent: &Process) -> Result<()> {
     const SECS: u32 = 60;
     bash(host, "pause 5")?;
-    let before = agent.work()?;
+    let last_write = || host.run(&["stat", "--format=%y", STORE]);
+    let (before, written_at) = (agent.work()?, last_write()?);
     bash(
         host,
         &format!(
@@ -85,11 +86,9 @@ fn measure_idle(host: &Host<'_>, agent: &Process) -> Result<()> {
         ),
     )?;
     let after = agent.work()?;
-    row(
-        "agent: written to disk when idle",
-        "0 B",
-        &format!("{} B", after.written - before.written),
-    );
+    let store = if last_write()? == written_at { "not written" } else { "written" };
+    row("the history when idle", "not written", store);
+    row("agent: all writes when idle", "", &format!("{} B", after.written - before.written));
     let cpu = 100.0 * (after.cpu_secs - before.cpu_secs) / f64::from(SECS);
     row("agent: CPU when idle", "", &format!("{cpu:.2} %"));
     Ok(())
