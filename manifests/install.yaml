@@ -1658,6 +1658,31 @@ spec:
               The desired state of the cluster. An unset setting is not managed: it keeps its current value on
               the hosts.
             properties:
+              acceptedProblems:
+                description: |-
+                  The warnings and risks that are neither listed, nor sent, nor repaired. A critical problem is
+                  always listed.
+                items:
+                  description: A kind of warning or risk that the administrator wants
+                    to live with.
+                  properties:
+                    code:
+                      description: The problem's code, such as `SshStopped`.
+                      maxLength: 64
+                      minLength: 1
+                      type: string
+                    node:
+                      description: The node for which it is accepted. If unset, it
+                        is accepted for all.
+                      maxLength: 64
+                      minLength: 1
+                      nullable: true
+                      type: string
+                  required:
+                  - code
+                  type: object
+                maxItems: 128
+                type: array
               acceptedRisks:
                 description: |-
                   The codes of risks that `status.problems` leaves out, such as `SingleLink`. A problem of a
@@ -3779,6 +3804,29 @@ spec:
                     description: Present if the cluster's agents send notifications.
                     nullable: true
                     properties:
+                      accepted:
+                        description: The cluster's `spec.acceptedProblems`.
+                        items:
+                          description: A kind of warning or risk that the administrator
+                            wants to live with.
+                          properties:
+                            code:
+                              description: The problem's code, such as `SshStopped`.
+                              maxLength: 64
+                              minLength: 1
+                              type: string
+                            node:
+                              description: The node for which it is accepted. If unset,
+                                it is accepted for all.
+                              maxLength: 64
+                              minLength: 1
+                              nullable: true
+                              type: string
+                          required:
+                          - code
+                          type: object
+                        maxItems: 128
+                        type: array
                       delaySeconds:
                         description: How long a problem must last.
                         format: int32

@@ -170,6 +170,11 @@ pub struct PveClusterSpec {
     #[schemars(length(max = 32), inner(length(min = 1, max = 64)))]
     #[x_kube(merge_strategy = ListMerge::Set)]
     pub accepted_risks: Vec<String>,
+    /// The warnings and risks that are neither listed, nor sent, nor repaired. A critical problem is
+    /// always listed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 128))]
+    pub accepted_problems: Vec<crate::problem::AcceptedProblem>,
     /// The history of /etc/pve on each host. It is on if unset.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub file_history: Option<FileHistory>,

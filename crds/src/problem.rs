@@ -74,3 +74,16 @@ impl Problem {
         self.severity != Severity::Risk
     }
 }
+
+/// A kind of warning or risk that the administrator wants to live with.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
+#[non_exhaustive]
+pub struct AcceptedProblem {
+    /// The problem's code, such as `SshStopped`.
+    #[schemars(length(min = 1, max = 64))]
+    pub code: String,
+    /// The node for which it is accepted. If unset, it is accepted for all.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 64))]
+    pub node: Option<String>,
+}

@@ -49,6 +49,7 @@ pub fn adopted(
         management: None,
         repairs: None,
         accepted_risks: Vec::new(),
+        accepted_problems: Vec::new(),
         cluster_name: Some(desired.name.to_string()).filter(|real| real != name),
         nodes: desired.nodes.iter().map(node).collect(),
         links: desired.links.iter().map(link).collect(),

@@ -14,7 +14,7 @@ use crate::cluster::PveCluster;
 use crate::condition::{kind, reason};
 use crate::host::{self, HostHealth, HostNotifications, LinkClass, PathResult, PveHostStatus};
 use crate::maintenance::MaintenanceState;
-use crate::problem::Problem;
+use crate::problem::{AcceptedProblem, Problem};
 
 /// A permission to go down that is held for longer may have been forgotten.
 const LONGEST_MAINTENANCE_SECS: i64 = 60 * 60;
@@ -48,6 +48,12 @@ impl From<&Problem> for health::Problem {
         let mut problem = problem.because(&stored.evidence).then(&stored.next);
         problem.severity = stored.severity.into();
         problem
+    }
+}
+
+impl From<&AcceptedProblem> for health::Acceptance {
+    fn from(AcceptedProblem { code, node }: &AcceptedProblem) -> Self {
+        Self::new(code.clone(), node.clone())
     }
 }
 
@@ -169,7 +175,9 @@ impl PveCluster {
 /// they send none.
 pub(super) fn notifications(cluster: &PveCluster) -> Option<HostNotifications> {
     let delay_seconds = cluster.spec.notifications.as_ref()?.active_delay_seconds()?;
-    let mut notifications = HostNotifications { delay_seconds, ..HostNotifications::default() };
+    let accepted = cluster.spec.accepted_problems.clone();
+    let mut notifications =
+        HostNotifications { delay_seconds, accepted, ..HostNotifications::default() };
     let Some(status) = &cluster.status else { return Some(notifications) };
     let is_expected =
         |state| matches!(state, MaintenanceState::Granted | MaintenanceState::Returning);

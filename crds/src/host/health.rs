@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::history::{IdleDatabase, LostWrite};
-use crate::problem::Problem;
+use crate::problem::{AcceptedProblem, Problem};
 
 /// The results of the agent's own checks.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
@@ -133,6 +133,10 @@ pub struct HostNotifications {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 32))]
     pub problems: Vec<Problem>,
+    /// The cluster's `spec.acceptedProblems`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 128))]
+    pub accepted: Vec<AcceptedProblem>,
 }
 
 /// When a guest's configuration was written.

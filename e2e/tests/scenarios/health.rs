@@ -15,7 +15,8 @@ use serde_json::{Value, json};
 use crate::approval::plugin;
 use crate::qdevice::with_qdevice;
 use crate::support::{
-    CLUSTER, apply, assert_no_alarm, condition, faults as listed, two_links, wait_ready,
+    CLUSTER, apply, assert_no_alarm, condition, faults as listed, kubectl, lab, two_links,
+    wait_ready,
 };
 
 /// A cause must be named within this time, or within [`SLOW`] for a check that runs rarely.
@@ -60,7 +61,7 @@ fn two_unrelated_faults_are_two_problems_and_a_hanging_pmxcfs_is_not_ready() -> 
     check_all(&lab, faults::BRIEF)?;
     let history = say(&lab, &["status", CLUSTER, "--history"])?;
     ensure!(history.contains("/etc/pve on n2 does not answer"), "{history}");
-    let events = crate::support::kubectl(&lab, &["get", "events", "-o", "custom-columns=:reason"])?;
+    let events = kubectl(&lab, &["get", "events", "-o", "custom-columns=:reason"])?;
     ensure!(events.contains("ProblemBegan") && events.contains("ProblemEnded"), "{events}");
     Ok(())
 }
@@ -99,6 +100,23 @@ fn faults_of_pmxcfs_are_named() -> Result<()> {
 #[ignore = "runs with cargo xtask test --all"]
 fn faults_of_trust_and_of_daemons_are_named() -> Result<()> {
     check_all(&three_nodes("health-trust")?, faults::trust::ALL)
+}
+
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn faults_of_a_host_are_named_and_slow_guests_are_none() -> Result<()> {
+    let lab = lab("health-host")?;
+    // The plugin edits no spec that another tool manages.
+    let mut spec = two_links();
+    spec["spec"]["notifications"] = json!({"enabled": true});
+    let file = tempfile::NamedTempFile::new()?;
+    std::fs::write(&file, spec.to_string())?;
+    kubectl(&lab, &["apply", "-f", &file.path().display().to_string()])?;
+    wait_healthy(&lab)?;
+    lab.host("n1")?.sh(faults::host::SLOW_GUESTS)?;
+    assert_no_alarm(&lab)?;
+    check_all(&lab, faults::host::ALL)?;
+    lab.host("n2")?.sh("systemctl start ssh").map(drop)
 }
 
 #[test]

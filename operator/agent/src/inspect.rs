@@ -49,6 +49,8 @@ pub fn inspect(host: &Host, state: &HostState) -> Reading {
     found.renaming = renaming(&host.settings.read_files(&[RENAMING]).unwrap_or_default());
     found.disk = host.inspector.database_disk();
     found.stopped_daemons = host.inspector.stopped_daemons();
+    found.disabled_daemons = host.inspector.disabled_daemons();
+    found.is_disk_read_only = host.inspector.is_disk_read_only();
     found.kernels = host.inspector.kernels();
     found.now_secs = host.clock.time().as_second();
     let ended = |unit| host.inspector.ended_unit(unit);

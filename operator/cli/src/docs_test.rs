@@ -72,9 +72,10 @@ fn every_command_that_a_message_suggests_parses() {
                     .enumerate()
                     .map(|(at, it)| if at % 2 == 0 { it } else { "1" })
                     .collect();
-                let wrong = parse(
-                    &filled.replace("CLUSTER", "prod").replace("HOST", "n1").replace("NAME", "n1"),
-                );
+                let examples =
+                    [("CLUSTER", "prod"), ("HOST", "n1"), ("NAME", "n1"), ("CODE", "SingleLink")];
+                let filled = examples.iter().fold(filled, |it, (word, by)| it.replace(word, by));
+                let wrong = parse(&filled);
                 let wrong = wrong.filter(|(kind, _)| *kind != ErrorKind::DisplayHelp);
                 faults.extend(wrong.map(|(kind, _)| format!("{file}: `{command}`: {kind}")));
             }

@@ -6,6 +6,7 @@ use pvecm_core::ids::ConfigVersion;
 use pvecm_core::node::boot_check::{Held, Idle};
 use pvecm_core::node::state::Votes;
 use pvecm_core::pve::history::paths::Item;
+use pvecm_core::pve::references::{Reference, ReferenceKind};
 
 use super::host::{DAY_SECS, Host};
 use super::{Case, corosync_conf, id, link};
@@ -100,6 +101,10 @@ const COROSYNC: &[Case<Host>] = &[
 ];
 
 const PMXCFS: &[Case<Host>] = &[
+    (Code::DiskReadOnly, "The disk of config.db on n1 is read-only", |host| {
+        host.stop_pmxcfs().log.push("unable to open database".to_owned());
+        host.inspection.is_disk_read_only = true;
+    }),
     (Code::PmxcfsStopped, "pve-cluster is stopped on n1", |host| {
         host.stop_pmxcfs();
     }),
@@ -159,6 +164,12 @@ const TRUST: &[Case<Host>] = &[
 const DAEMONS: &[Case<Host>] = &[
     (Code::DaemonStopped, "`systemctl start pveproxy` on n1", |host| {
         host.inspection.stopped_daemons.push("pveproxy".to_owned());
+    }),
+    (Code::DaemonStopped, "HA manages vm:100 on that node", |host| {
+        host.inspection.disabled_daemons.push("pve-ha-lrm".to_owned());
+        let (kind, name) = (ReferenceKind::HaResource, "vm:100".to_owned());
+        let references = &mut host.state.inventory.get_or_insert_default().references;
+        references.insert(Reference { kind, name, names_others: false });
     }),
     (Code::StatusDaemonStuck, "pvestatd is stuck on n1", |host| {
         host.inspection.is_status_stuck = true;

@@ -34,9 +34,10 @@ const ELSEWHERE: [&str; 13] = [
     "sqlite3 ",
 ];
 
-/// `ssh::everyday`, `ssh::repairs`, `host_edits`, `file_history` and `health::notifications` run these
+/// `ssh::everyday`, `ssh::repairs`, `host_edits`, `file_history` and `health` run these
 /// commands, with their own names. They need SSH, a fourth node, a broken cluster, ifupdown2 or a mail server.
-const NEED_MORE: [&str; 10] = [
+const NEED_MORE: [&str; 11] = [
+    "pvecm accept ",
     "pvecm-agent files ",
     "node address ",
     "node rename ",

@@ -2,6 +2,7 @@
 //! /etc/network/interfaces.
 
 pub mod corosync;
+pub mod host;
 pub mod network;
 pub mod pair;
 pub mod pmxcfs;

@@ -115,6 +115,11 @@
   - run: migration set --network 10.50.0.0/24 --interface net0 --yes
   - {on: [n4], sh: grep 10.50.0.0/24 /etc/pve/datacenter.cfg}
 
+- name: accept
+  do:
+  - {run: accept SharedCard --node n4, says: [SharedCard is accepted for n4]}
+  - {run: accept SharedCard --withdraw, says: [no longer accepted]}
+
 - name: retry
   do:
   - {on: [n2], sh: ip link set net1 mtu 1300}
@@ -168,7 +173,6 @@
 
 # The database of n4 gets more writes, so it replaces the cluster's.
 - name: repair-lost-guest
-  short: true
   interrupts: [n4]
   do:
   - on: [n4]

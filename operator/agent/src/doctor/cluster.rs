@@ -41,6 +41,7 @@ pub(super) fn diagnose(
     let mut scope = Scope::default();
     scope.namespace = object.and_then(|object| object.metadata.namespace.clone());
     scope.cluster = stored.and_then(|status| Some(status.cluster.as_ref()?.name.clone()));
+    scope.may_be_managed = object.is_none() && ledger.digest.is_some();
     let status = PveHostStatus {
         device: build::qdevice(state, &*host.machine),
         health: Some(HostHealth::new(&found, &tests)),

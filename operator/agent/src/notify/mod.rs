@@ -138,6 +138,7 @@ impl Notifications {
             settings.cluster.clone_from(&claim.name);
             settings.delay_secs = stated.delay_seconds.try_into().unwrap_or_default();
             settings.quiet_nodes = stated.quiet_nodes.iter().cloned().collect();
+            settings.accepted = stated.accepted.iter().map(Into::into).collect();
             Some(settings)
         });
         if self.settings.is_none() {

@@ -12,12 +12,17 @@ pub trait Inspector: Send + Sync {
     fn interface(&self, name: &str) -> Option<Interface>;
     /// The file system of config.db.
     fn database_disk(&self) -> Option<DiskSpace>;
+    /// Whether that file system is mounted read-only.
+    fn is_disk_read_only(&self) -> bool;
     /// Whether the directory /etc/pve has files. Call it only while nothing is mounted there.
     fn has_files_below_mount(&self) -> bool;
     /// Whether pmxcfs reports no cluster. Reads /etc/pve.
     fn is_in_local_mode(&self) -> bool;
-    /// The units of Proxmox VE that are enabled and do not run. No process is started.
+    /// The units of Proxmox VE that are enabled, and neither run nor wait for their start. Runs a
+    /// program only if one does not run.
     fn stopped_daemons(&self) -> Vec<String>;
+    /// The units of Proxmox VE that are installed, and neither enabled nor running.
+    fn disabled_daemons(&self) -> Vec<String>;
     /// The running kernel and the one that would boot, if they differ.
     fn kernels(&self) -> Option<(String, String)>;
     /// Whether the machine is starting or shutting down. Runs a program.

@@ -265,6 +265,7 @@ pub fn keep_settings(spec: &mut Value, stored: &Value) {
         "notifications",
         "repairs",
         "acceptedRisks",
+        "acceptedProblems",
         "fileHistory",
         "quorum",
     ] {

@@ -59,17 +59,18 @@ pub fn since(problem: &Problem, now: &Zoned) -> String {
 /// Adds each problem with its next step.
 pub fn add<'a>(text: &mut Text, problems: impl IntoIterator<Item = &'a Problem>, now: &Zoned) {
     for problem in problems {
-        text.line(format!("{}{}. {}", problem.headline, since(problem, now), problem.evidence));
+        let Problem { code, headline, evidence, .. } = problem;
+        text.line(format!("{headline}{}. {evidence} ({code})", since(problem, now)));
         text.indented(format!("Next: {}", problem.next));
     }
 }
 
-/// Adds the risks under a heading, with the codes by which the spec accepts them.
+/// Adds the risks under a heading, with the codes by which they are accepted.
 pub fn add_risks(text: &mut Text, problems: &[Problem]) {
     let risks: Vec<_> = problems.iter().filter(|problem| !problem.is_fault()).collect();
     if !risks.is_empty() {
         text.blank();
-        text.styled(Tone::Heading, "Risks (to accept one, add its code to `spec.acceptedRisks`)");
+        text.styled(Tone::Heading, "Risks (to live with one, run `kubectl pvecm accept CODE`)");
     }
     for Problem { code, headline, evidence, next, .. } in risks {
         text.line(format!("{headline} ({code}). {evidence}"));
@@ -124,7 +125,7 @@ mod tests {
         let mut text = Text::default();
         add(&mut text, faults(&status(fake::with_dead_node())), &at("2026-01-01T14:08:30Z"));
         let expected = "\
-n3 is offline since 14:02 (6 min). It answers on no link, and its agent is silent.
+n3 is offline since 14:02 (6 min). It answers on no link, and its agent is silent. (NodeOffline)
   Next: switch it on
 ";
         assert_eq!(text.to_string(), expected);

@@ -10,6 +10,7 @@ use crate::server::{Server, failure, one_cluster};
 
 /// The arguments with which each command is run. Any other command is run without arguments.
 const ARGUMENTS: &[(&str, &[&str])] = &[
+    ("accept", &["SingleLink"]),
     ("adopt", &["n1"]),
     ("apply", &["-f prod.yaml", "-f prod.yaml --yes --timeout 0s"]),
     ("approve", &["prod"]),

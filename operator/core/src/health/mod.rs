@@ -15,6 +15,6 @@ mod tests;
 pub use crate::compat::situation::diagnose;
 pub use crate::reason::code::{Code, Effect, Severity};
 pub use crate::situation::host_health::{HostHealth, Outages, PathTest};
-pub use crate::situation::problem::{Problem, Subject, without_symptoms};
+pub use crate::situation::problem::{Acceptance, Problem, Subject, without_symptoms};
 pub use cluster::{Scope, WaitingRepair, find_problems};
 pub use onsets::Onsets;

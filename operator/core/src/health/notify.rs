@@ -136,14 +136,17 @@ impl<'a> Situation<'a> {
     }
 
     fn announces(&self, topic: &str, problems: &[&Problem], before: &Entry, age: Duration) -> bool {
-        let Settings { delay_secs, quiet_nodes, .. } = self.settings;
+        let Settings { delay_secs, quiet_nodes, accepted, .. } = self.settings;
         let delay = match (topic == QUORUM, self.is_changing) {
             (true, false) => QUORUM_DELAY,
             (true, true) => QUORUM_DELAY_IN_CHANGE,
             (false, false) => Duration::from_secs((*delay_secs).into()),
             (false, true) => DELAY_IN_CHANGE.max(Duration::from_secs((*delay_secs).into())),
         };
-        let is_quiet = |it: &&Problem| quiet_nodes.iter().any(|node| it.subject.concerns(node));
+        let is_quiet = |it: &&Problem| {
+            quiet_nodes.iter().any(|node| it.subject.concerns(node))
+                || accepted.iter().any(|accepted| accepted.covers(it))
+        };
         let recent = before.began.iter().filter(|at| self.now_secs - **at < FLAP_WINDOW_SECS);
         let flaps =
             problems.iter().any(|it| it.subject.link.is_some()) && recent.count() >= MOST_PER_LINK;

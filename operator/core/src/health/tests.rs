@@ -141,6 +141,20 @@ fn forced_quorum_is_only_advised_if_no_other_partition_can_have_quorum() {
 }
 
 #[test]
+fn the_certificate_of_an_idle_qdevice_is_no_leftover_while_the_server_is_down() {
+    let voting =
+        World::running(2, &[0, 1]).voting(crate::situation::qdevice::AlgorithmWish::FfSplit);
+    let mut world = World::running(3, &[0, 1]);
+    world.host(1).device.certificate = voting.observed.hosts[&host(1)].device.certificate.clone();
+    let codes = |may_be_managed| {
+        let scope = Scope { may_be_managed, ..Scope::default() };
+        let found = find_problems(&world.text(), Situation::of_hosts(&world.observed), &scope);
+        found.into_iter().map(|problem| problem.code).collect::<Vec<_>>()
+    };
+    assert_eq!((codes(false), codes(true)), (vec![Code::QdeviceLeftover], vec![]));
+}
+
+#[test]
 fn faulty_paths_are_reduced_to_a_node_a_pair_or_the_link() {
     let with = |pairs: &[(u32, u32)]| {
         let mut world = World::running(4, &[0, 1]);

@@ -309,4 +309,7 @@ codes! {
         "A member runs `pmxcfs -l`, so its /etc/pve diverges from the cluster's.";
     HistoryStopped: Warning, Other, [], [],
         "A node cannot record the history of /etc/pve, for example because its disk is nearly full.";
+    DiskReadOnly: Warning, Files,
+        [DiskFull, DiskNearlyFull, DatabaseDamaged, PmxcfsStopped, PmxcfsHangs, PmxcfsOutdated, HistoryStopped], [],
+        "The file system with a node's config.db is read-only, so pmxcfs cannot store changes.";
 }

@@ -125,6 +125,32 @@ impl fmt::Display for Problem {
     }
 }
 
+/// A kind of problem that the administrator wants to live with.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Acceptance {
+    /// The name of its code.
+    pub code: String,
+    /// The node, or `None` for all.
+    pub node: Option<String>,
+}
+
+impl Acceptance {
+    /// Accepts a code for one node or for all.
+    #[must_use]
+    pub const fn new(code: String, node: Option<String>) -> Self {
+        Self { code, node }
+    }
+
+    /// Whether it hides a problem. A warning that has cost the cluster its quorum is critical, and stays.
+    #[must_use]
+    pub fn covers(&self, problem: &Problem) -> bool {
+        problem.severity != Severity::Critical
+            && problem.code.name() == self.code
+            && self.node.as_ref().is_none_or(|node| problem.subject.concerns(node))
+    }
+}
+
 /// Drops duplicates and every problem that another one explains, and sorts the rest.
 #[must_use]
 pub fn without_symptoms(mut all: Vec<Problem>) -> Vec<Problem> {

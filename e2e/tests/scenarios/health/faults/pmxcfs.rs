@@ -4,7 +4,8 @@ use crate::health::Step::{self, Next, Sh};
 use crate::health::{Fault, USUAL};
 
 /// With these problems /etc/pve does not work, so the cluster is not Ready.
-pub const BREAK_FILES: [&str; 6] = [
+pub const BREAK_FILES: [&str; 7] = [
+    "DiskReadOnly",
     "DiskFull",
     "PmxcfsOutdated",
     "PmxcfsHangs",
@@ -14,7 +15,7 @@ pub const BREAK_FILES: [&str; 6] = [
 ];
 
 /// Moves config.db of n2 to a small file system.
-const SMALL_DISK: Step = Sh(
+pub const SMALL_DISK: Step = Sh(
     "n2",
     "cd /var/lib; mountpoint -q pve-cluster && exit; systemctl stop pve-cluster; cp -a pve-cluster db; \
      mount -t tmpfs -o size=40m disk pve-cluster; cp -a db/. pve-cluster; systemctl start pve-cluster; \

@@ -11,7 +11,7 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
-use nix::sys::statvfs::statvfs;
+use nix::sys::statvfs::{FsFlags, statvfs};
 use pvecm_core::health::host::{DiskSpace, Interface, TrustFiles, UnitState};
 
 use super::command::{output_within, run_within};
@@ -20,6 +20,8 @@ use super::services::{is_enabled, journalctl, name};
 use crate::ports::{Inspector, Source, Unit};
 
 const CEPH_TIMEOUT: Duration = Duration::from_secs(20);
+const DATABASE_DIRECTORY: &str = "/var/lib/pve-cluster";
+const UNIT_DIRECTORIES: [&str; 2] = ["/lib/systemd/system", "/etc/systemd/system"];
 const DAEMONS: [&str; 7] = [
     "pvestatd",
     "pvedaemon",
@@ -48,7 +50,7 @@ impl Inspector for RealInspector {
     }
 
     fn database_disk(&self) -> Option<DiskSpace> {
-        disk_space(Path::new("/var/lib/pve-cluster"))
+        disk_space(Path::new(DATABASE_DIRECTORY))
     }
 
     fn is_in_local_mode(&self) -> bool {
@@ -63,7 +65,28 @@ impl Inspector for RealInspector {
     fn stopped_daemons(&self) -> Vec<String> {
         let is_stopped =
             |daemon: &&str| is_enabled(&format!("{daemon}.service")) && !is_active(daemon);
-        DAEMONS.into_iter().filter(is_stopped).map(str::to_owned).collect()
+        let mut stopped: Vec<&str> = DAEMONS.into_iter().filter(is_stopped).collect();
+        if !stopped.is_empty() {
+            // At a boot, pvescheduler waits until all guests have started.
+            let mut command = Command::new("systemctl");
+            command.args(["list-jobs", "--no-legend", "--full"]);
+            let jobs = output_within(command, Source::DEADLINE).unwrap_or_default();
+            stopped.retain(|daemon| !has_job(&jobs, daemon) && !is_active(daemon));
+        }
+        stopped.into_iter().map(str::to_owned).collect()
+    }
+
+    fn disabled_daemons(&self) -> Vec<String> {
+        let is_disabled = |daemon: &&str| {
+            let unit = format!("{daemon}.service");
+            let is_installed = UNIT_DIRECTORIES.iter().any(|it| Path::new(it).join(&unit).exists());
+            is_installed && !is_enabled(&unit) && !is_active(daemon)
+        };
+        DAEMONS.into_iter().filter(is_disabled).map(str::to_owned).collect()
+    }
+
+    fn is_disk_read_only(&self) -> bool {
+        statvfs(DATABASE_DIRECTORY).is_ok_and(|found| found.flags().contains(FsFlags::ST_RDONLY))
     }
 
     fn kernels(&self) -> Option<(String, String)> {
@@ -126,6 +149,11 @@ impl Inspector for RealInspector {
 /// systemd keeps this link for as long as a unit starts, runs or stops.
 fn is_active(daemon: &str) -> bool {
     Path::new(&format!("/run/systemd/units/invocation:{daemon}.service")).is_symlink()
+}
+
+/// Whether the output of `systemctl list-jobs` has a job for a daemon.
+fn has_job(jobs: &str, daemon: &str) -> bool {
+    jobs.split_whitespace().any(|word| word.strip_suffix(".service") == Some(daemon))
 }
 
 /// Parses the output of `systemctl show`.

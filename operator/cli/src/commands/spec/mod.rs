@@ -1,5 +1,6 @@
 //! The commands that edit the spec. Each computes an edit, which then takes the path of `apply`.
 
+mod accept;
 mod addresses;
 mod create;
 mod hosts;
@@ -53,10 +54,13 @@ pub enum SpecCommand {
     Undo(undo::Args),
     /// Try a change again that has failed or was rolled back.
     Retry(Args),
+    /// Stop listing and sending a warning or a risk that you want to live with.
+    Accept(accept::Args),
 }
 
 impl SpecCommand {
     /// Runs the command. The exit code is that of `apply`.
+    #[expect(clippy::cognitive_complexity, reason = "one arm for each command")]
     pub async fn run(self, connection: &Connection) -> anyhow::Result<Verdict> {
         match self {
             Self::Create(args) => Box::pin(create::run(&args, connection)).await,
@@ -68,6 +72,7 @@ impl SpecCommand {
             Self::Edit(args) => Box::pin(text::edit(&args, connection)).await,
             Self::Export(cluster) => text::export(cluster.name(), connection).await,
             Self::Undo(args) => Box::pin(undo::run(&args, connection)).await,
+            Self::Accept(args) => Box::pin(accept::run(&args, connection)).await,
             Self::Retry(args) => Box::pin(retry(&args, connection)).await,
         }
     }

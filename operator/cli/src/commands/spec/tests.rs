@@ -17,6 +17,7 @@ fn after(mut spec: Value, line: &str) -> Result<Value, String> {
     match parsed.map_err(|error| error.to_string())?.command {
         SpecCommand::Link(command) => command.edit(&mut spec).map_err(|error| error.to_string())?,
         SpecCommand::Migration(command) => command.edit(&mut spec),
+        SpecCommand::Accept(args) => args.edit(&mut spec).map_err(|error| error.to_string())?,
         other => panic!("{other:?}"),
     }
     Ok(spec)
@@ -135,4 +136,29 @@ fn undo_says_what_it_cannot_undo() {
         error(&one, &conf(&[ONE], "consensus: 9000")).starts_with("`consensusMillis` had no value")
     );
     assert!(error(&one, &one).contains("no setting"));
+}
+
+#[test]
+fn a_warning_is_accepted_once_and_withdrawn_from_both_lists() {
+    let mut spec = by_addresses();
+    spec["acceptedRisks"] = json!(["SharedCard"]);
+    let spec = after(spec, "accept sharedcard --node n1").unwrap();
+    assert_eq!(spec["acceptedProblems"], json!([{"code": "SharedCard", "node": "n1"}]));
+    assert_eq!(after(spec.clone(), "accept SharedCard --node n1").unwrap(), spec);
+    assert_eq!(after(spec, "accept SharedCard --withdraw").unwrap(), by_addresses());
+}
+
+#[test]
+fn a_wrong_code_or_node_and_a_critical_problem_are_not_accepted() {
+    let error = |line| after(by_addresses(), line).unwrap_err();
+    assert!(error("accept SshStoped").contains("no problem has this code"));
+    assert!(error("accept SplitBrain").contains("a critical problem cannot be accepted"));
+    assert_eq!(
+        error("accept SshStopped --node n9"),
+        "the cluster has no node n9; its nodes are n1"
+    );
+    assert!(
+        error("accept SshStopped --withdraw")
+            .starts_with("SshStopped is not accepted for all nodes")
+    );
 }

@@ -6,7 +6,9 @@ use std::time::Duration;
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use pvecm_core::conf::Config;
-use pvecm_core::health::{self, Code, Onsets, Scope, Severity, WaitingRepair, find_problems};
+use pvecm_core::health::{
+    self, Acceptance, Code, Onsets, Scope, Severity, WaitingRepair, find_problems,
+};
 use pvecm_core::rollout::{Status, WaitReason};
 use pvecm_crds::PveCluster;
 use pvecm_crds::problem::Problem;
@@ -47,6 +49,8 @@ pub fn find(
     found.extend(cluster.maintenance_problem(now));
     let is_accepted = |code: Code| cluster.spec.accepted_risks.iter().any(|it| it == code.name());
     found.retain(|it| it.severity != Severity::Risk || !is_accepted(it.code));
+    let accepted: Vec<Acceptance> = cluster.spec.accepted_problems.iter().map(Into::into).collect();
+    found.retain(|problem| !accepted.iter().any(|accepted| accepted.covers(problem)));
     Some(found)
 }
 

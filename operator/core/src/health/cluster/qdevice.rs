@@ -43,7 +43,7 @@ fn of_node(cluster: &Cluster<'_>, member: Member<'_>, view: &HostView) -> Option
             .because("corosync.conf has no QDevice, so it was only half removed.")
             .then_run("systemctl disable --now corosync-qdevice && rm -rf /etc/corosync/qdevice"),
         // The operator keeps the certificates while an odd number of nodes needs no QDevice.
-        QdeviceFault::CertificateLeft if cluster.scope.cluster.is_some() => return None,
+        QdeviceFault::CertificateLeft if cluster.scope.cluster.is_some() || cluster.scope.may_be_managed => return None,
         QdeviceFault::CertificateLeft => problem(Code::QdeviceLeftover, format!("{name} has the \
             certificate of a former QDevice"))
             .because("It would get in the way of `pvecm qdevice setup`.")

@@ -15,6 +15,7 @@ use crate::situation::{NoSpec, Situation};
 /// Whose reports a diagnosis has, and how its commands name the cluster.
 #[derive(Debug, Clone, Default)]
 #[non_exhaustive]
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent of each other")]
 pub struct Scope {
     /// The reports of all enrolled agents are there, so a missing one is a fact.
     pub has_all_reports: bool,
@@ -22,6 +23,8 @@ pub struct Scope {
     pub namespace: Option<String>,
     /// The name of the PveCluster, if one manages the hosts.
     pub cluster: Option<String>,
+    /// A PveCluster may manage the hosts although its name is unknown, as without the API server.
+    pub may_be_managed: bool,
     /// Problems that others have found and passed on.
     pub relayed: Vec<Problem>,
     /// How many seconds each host's clock is ahead of the others.

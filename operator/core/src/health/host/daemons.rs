@@ -1,8 +1,9 @@
 //! Proxmox VE's own daemons, and its kernel.
 
 use super::facts::HostFacts;
+use crate::pve::references::ReferenceKind;
 use crate::reason::code::Code;
-use crate::situation::problem::{Problem, Subject};
+use crate::situation::problem::{Problem, Subject, listed};
 
 const GREY: &str = "The web interface shows the node and its guests with a grey question mark.";
 
@@ -42,5 +43,20 @@ pub(super) fn check(facts: &HostFacts<'_>) -> Vec<Problem> {
             .because(format!("It runs the kernel {running}, and would start {next}."))
             .then(format!("run `kubectl pvecm maintenance begin {name}`, and reboot it"))
     });
-    stopped.chain(stuck).chain(reboot).collect()
+    stopped.chain(disabled_lrm(facts)).chain(stuck).chain(reboot).collect()
+}
+
+/// Scripts disable HA's daemons to save writes. That is harmless until the node gets an HA guest.
+fn disabled_lrm(facts: &HostFacts<'_>) -> Option<Problem> {
+    let (name, references) = (facts.name(), &facts.state.inventory.as_ref()?.references);
+    let unit = facts.inspection.disabled_daemons.iter().find(|unit| *unit == "pve-ha-lrm")?;
+    let under_ha = references.iter().filter(|it| it.kind == ReferenceKind::HaResource);
+    let guests = Some(listed(under_ha.map(|it| &it.name))).filter(|guests| !guests.is_empty())?;
+    let subject = Subject::node(name).part(unit);
+    let problem =
+        Problem::new(Code::DaemonStopped, subject, format!("{unit} is disabled on {name}"))
+            .because(format!(
+                "HA manages {guests} on that node, but cannot start or migrate a guest there."
+            ));
+    Some(problem.then_run(&format!("systemctl unmask {unit}; systemctl enable --now {unit}")))
 }

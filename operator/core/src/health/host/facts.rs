@@ -136,12 +136,16 @@ pub struct Inspection {
     pub is_in_local_mode: bool,
     /// The file system of config.db.
     pub disk: Option<DiskSpace>,
+    /// That file system is mounted read-only.
+    pub is_disk_read_only: bool,
     /// This node's address in /etc/pve/.members.
     pub announced_address: Option<IpAddr>,
     /// The SSH keys and certificates.
     pub trust: Option<TrustFiles>,
-    /// The units of Proxmox VE that are enabled and do not run.
+    /// The units of Proxmox VE that are enabled, and neither run nor wait for their start.
     pub stopped_daemons: Vec<String>,
+    /// The units of Proxmox VE that are installed, and neither enabled nor running.
+    pub disabled_daemons: Vec<String>,
     /// The running kernel and the one that would boot, if they differ.
     pub kernels: Option<(String, String)>,
     /// pvestatd runs, but has not published its task list for several of its rounds.

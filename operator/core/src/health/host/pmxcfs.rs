@@ -11,7 +11,20 @@ const START: &str = "systemctl reset-failed pve-cluster; systemctl start pve-clu
 
 pub(super) fn check(facts: &HostFacts<'_>) -> Vec<Problem> {
     let disk = facts.inspection.disk.and_then(|space| disk(facts, space));
-    disk.into_iter().chain(daemon(facts)).collect()
+    disk.into_iter().chain(read_only_disk(facts)).chain(daemon(facts)).collect()
+}
+
+fn read_only_disk(facts: &HostFacts<'_>) -> Option<Problem> {
+    let name = facts.name();
+    facts.inspection.is_disk_read_only.then(|| {
+        facts
+            .problem(Code::DiskReadOnly, format!("The disk of config.db on {name} is read-only"))
+            .because("pmxcfs cannot store changes. The kernel makes a file system read-only after an error of it or of its disk.")
+            .then(format!(
+                "read the error with `journalctl -k -p err` on {name}, and repair the file system of \
+                 /var/lib/pve-cluster or replace its disk"
+            ))
+    })
 }
 
 fn daemon(facts: &HostFacts<'_>) -> Option<Problem> {

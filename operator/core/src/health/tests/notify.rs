@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use crate::health::notify::{Journal, Schedule, Settings, Situation};
-use crate::health::{Code, Problem, Subject};
+use crate::health::{Acceptance, Code, Problem, Subject};
 use crate::plan::tests::world::link;
 
 /// The agent of n1.
@@ -12,6 +12,7 @@ struct Sender {
     schedule: Schedule,
     journal: Journal,
     quiet: Option<&'static str>,
+    accepted: Vec<Acceptance>,
     lacks_quorum: bool,
     now: u32,
 }
@@ -20,8 +21,13 @@ impl Sender {
     /// The subjects of these seconds, each with its delay.
     fn during(&mut self, secs: u32, problems: &[Problem]) -> Vec<String> {
         let quiet_nodes = self.quiet.iter().map(|&node| node.to_owned()).collect();
-        let settings =
-            Settings { cluster: "prod".into(), delay_secs: 30, quiet_nodes, ..Settings::default() };
+        let settings = Settings {
+            cluster: "prod".into(),
+            delay_secs: 30,
+            quiet_nodes,
+            accepted: self.accepted.clone(),
+            ..Settings::default()
+        };
         let second = |delay| {
             self.now += 1;
             let situation = Situation {
@@ -90,4 +96,16 @@ fn the_problem_of_an_agent_that_is_not_heard_has_not_ended() {
     let mut sender = Sender::default();
     assert_eq!(sender.during(40, &of_n3(Code::DiskFull)).len(), 1);
     assert_eq!(sender.during(60, &[]), NONE);
+}
+
+#[test]
+fn an_accepted_warning_is_not_sent_unless_it_is_another_nodes_or_critical() {
+    let sent = |node: &str, problems: &[Problem]| {
+        let accepted = vec![Acceptance::new("NodeOffline".to_owned(), Some(node.to_owned()))];
+        Sender { accepted, ..Sender::default() }.during(60, problems).len()
+    };
+    let mut offline = of_n3(Code::NodeOffline);
+    assert_eq!((sent("n3", &offline), sent("n2", &offline)), (0, 1));
+    offline[0].severity = crate::health::Severity::Critical;
+    assert_eq!(sent("n3", &offline), 1);
 }

@@ -4,6 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+use crate::situation::problem::Acceptance;
+
 const MOST_ENTRIES: usize = 64;
 
 /// The cluster's settings for notifications.
@@ -19,6 +21,9 @@ pub struct Settings {
     pub delay_secs: u32,
     /// The nodes about which nothing is sent, because they are expected to be down.
     pub quiet_nodes: BTreeSet<String>,
+    /// The problems about which nothing is sent.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub accepted: Vec<Acceptance>,
 }
 
 /// The last message on each topic. A topic is a problem, a missing node or the quorum.

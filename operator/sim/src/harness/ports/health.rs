@@ -25,6 +25,12 @@ impl Inspector for Port {
     fn is_in_local_mode(&self) -> bool {
         self.inspect(|world| world.hosts[self.at].mode == Mode::Local)
     }
+    fn is_disk_read_only(&self) -> bool {
+        false
+    }
+    fn disabled_daemons(&self) -> Vec<String> {
+        Vec::new()
+    }
     fn stopped_daemons(&self) -> Vec<String> {
         Vec::new()
     }
