@@ -145,7 +145,7 @@ fn the_certificate_of_an_idle_qdevice_is_no_leftover_while_the_server_is_down() 
     let voting =
         World::running(2, &[0, 1]).voting(crate::situation::qdevice::AlgorithmWish::FfSplit);
     let mut world = World::running(3, &[0, 1]);
-    world.host(1).device.certificate = voting.observed.hosts[&host(1)].device.certificate.clone();
+    world.host(1).device.certificate = voting.observed.hosts[&host(1)].device.certificate;
     let codes = |may_be_managed| {
         let scope = Scope { may_be_managed, ..Scope::default() };
         let found = find_problems(&world.text(), Situation::of_hosts(&world.observed), &scope);
