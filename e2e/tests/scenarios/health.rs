@@ -15,8 +15,8 @@ use serde_json::{Value, json};
 use crate::approval::plugin;
 use crate::qdevice::with_qdevice;
 use crate::support::{
-    CLUSTER, apply, assert_no_alarm, condition, faults as listed, kubectl, lab, two_links,
-    wait_ready,
+    CLUSTER, apply, apply_editable, assert_no_alarm, condition, faults as listed, kubectl, lab,
+    two_links, wait_ready,
 };
 
 /// A cause must be named within this time, or within [`SLOW`] for a check that runs rarely.
@@ -106,12 +106,9 @@ fn faults_of_trust_and_of_daemons_are_named() -> Result<()> {
 #[ignore = "runs with cargo xtask test --all"]
 fn faults_of_a_host_are_named_and_slow_guests_are_none() -> Result<()> {
     let lab = lab("health-host")?;
-    // The plugin edits no spec that another tool manages.
     let mut spec = two_links();
     spec["spec"]["notifications"] = json!({"enabled": true});
-    let file = tempfile::NamedTempFile::new()?;
-    std::fs::write(&file, spec.to_string())?;
-    kubectl(&lab, &["apply", "-f", &file.path().display().to_string()])?;
+    apply_editable(&lab, &spec)?;
     wait_healthy(&lab)?;
     lab.host("n1")?.sh(faults::host::SLOW_GUESTS)?;
     assert_no_alarm(&lab)?;

@@ -13,7 +13,7 @@ use serde_json::json;
 
 use crate::qdevice::kept_quorum;
 use crate::support::{
-    HOSTS, WRITES, apply, assert_no_alarm, changes, in_lab, now_ms, wait_for, wait_ready,
+    HOSTS, WRITES, apply_editable, assert_no_alarm, changes, in_lab, now_ms, wait_for, wait_ready,
     with_links,
 };
 
@@ -117,7 +117,7 @@ fn cluster(options: Options) -> Result<Lab> {
 /// The agents have just restarted, and their first reports may change the plan between the two
 /// readings of `kubectl pvecm apply`. That command would then rightly refuse.
 fn apply_first_spec(lab: &Lab) -> Result<()> {
-    apply(lab, &with_links(&json!([{"number": 0, "network": "10.49.0.0/24"}])))?;
+    apply_editable(lab, &with_links(&json!([{"number": 0, "network": "10.49.0.0/24"}])))?;
     wait_ready(lab, Duration::from_secs(120)).map(drop)
 }
 

@@ -44,6 +44,16 @@ pub fn stay_idle(lab: &Lab) -> Result<()> {
         let hosts = statuses(lab).map_err(|error| format!("{error:#}"))?;
         if hosts.matches(r#""state":"Idle""#).count() == HOSTS.len() { Ok(()) } else { Err(hosts) }
     })?;
+    // The history records a write to /etc/pve, and the end of a join, some seconds after them.
+    for host in HOSTS {
+        let host = lab.host(host)?;
+        wait_until(Duration::from_secs(60), "the history to have caught up", || {
+            match host.sh("find /var/lib/pvecm-agent/history.db -newermt '10 seconds ago'") {
+                Ok(recent) if recent.is_empty() => Ok(()),
+                other => Err(format!("{other:?}")),
+            }
+        })?;
+    }
     for host in HOSTS {
         lab.host(host)?.run(&["touch", "/run/rest"])?;
     }

@@ -150,6 +150,13 @@ pub fn apply(lab: &Lab, object: &Value) -> Result<()> {
     lab.control_plane()?.apply(object)
 }
 
+/// Applies an object under kubectl's own field manager. The plugin edits no spec that another tool manages.
+pub fn apply_editable(lab: &Lab, object: &Value) -> Result<()> {
+    let file = tempfile::NamedTempFile::new()?;
+    std::fs::write(&file, object.to_string())?;
+    kubectl(lab, &["apply", "--server-side", "-f", &file.path().display().to_string()]).map(drop)
+}
+
 /// Waits with `kubectl wait` until the cluster is ready, and returns how long that took.
 pub fn wait_ready(lab: &Lab, deadline: Duration) -> Result<Duration> {
     let began = Instant::now();
