@@ -8,6 +8,7 @@ mod notifications;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, bail, ensure};
+use pvecm_e2e::hosts::Layout;
 use pvecm_e2e::network::Network;
 use pvecm_e2e::{Lab, Options, wait_until};
 use serde_json::{Value, json};
@@ -16,7 +17,7 @@ use crate::approval::plugin;
 use crate::qdevice::with_qdevice;
 use crate::support::{
     CLUSTER, apply, apply_editable, assert_no_alarm, condition, faults as listed, kubectl, lab,
-    two_links, wait_ready,
+    two_links, wait_ready, with_links,
 };
 
 /// A cause must be named within this time, or within [`SLOW`] for a check that runs rarely.
@@ -114,6 +115,30 @@ fn faults_of_a_host_are_named_and_slow_guests_are_none() -> Result<()> {
     assert_no_alarm(&lab)?;
     check_all(&lab, faults::host::ALL)?;
     lab.host("n2")?.sh("systemctl start ssh").map(drop)
+}
+
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn the_kernel_names_a_route_of_a_vpn_and_a_duplicate_ipv6_address() -> Result<()> {
+    let lab = Lab::up(Options { witnesses: 1, ..Options::scenario("health-routes") }, &mut |_| ())?;
+    for number in 1..=3 {
+        let host = lab.host(&format!("n{number}"))?;
+        host.sh(&format!("ip address add fd51::{number}/64 dev net1 nodad"))?;
+    }
+    let links =
+        json!([{"number": 0, "network": "10.50.0.0/24"}, {"number": 1, "network": "fd51::/64"}]);
+    form(&lab, with_links(&links))?;
+    check_all(&lab, faults::kernel::ADDRESSES)
+}
+
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn a_pulled_cable_of_a_bond_on_an_own_kernel_is_named() -> Result<()> {
+    let own_kernel = vec![("n2".to_owned(), Layout::Bond)];
+    let lab = Lab::up(Options { own_kernel, ..Options::scenario("health-bond") }, &mut |_| ())?;
+    lab.host("n2")?.sh(faults::kernel::MAKE_BOND)?;
+    form(&lab, two_links())?;
+    check_all(&lab, faults::kernel::BOND)
 }
 
 #[test]

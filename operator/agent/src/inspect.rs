@@ -3,9 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
+use ipnet::IpNet;
 use pvecm_core::conf::{Config, Node};
 use pvecm_core::health::PathTest;
-use pvecm_core::health::host::Inspection;
+use pvecm_core::health::host::{Inspection, Route};
 use pvecm_core::ids::{LinkNumber, NodeId};
 use pvecm_core::net::host_files::{RENAMING, renaming};
 use pvecm_core::net::link_quality::{Limits, Measured};
@@ -41,9 +42,13 @@ pub fn inspect(host: &Host, state: &HostState) -> Reading {
     found.interfaces = interfaces
         .filter_map(|name| Some((name.clone(), host.inspector.interface(name)?)))
         .collect();
-    let listed =
-        config(state).into_iter().flat_map(|it| &it.nodes).flat_map(|node| node.addresses.values());
-    let names = listed.filter(|text| text.parse::<IpAddr>().is_err()).chain([&state.hostname]);
+    if link_addresses(state).any(|(_, ip)| ip.is_ipv6()) {
+        found.rejected_addresses = host.inspector.rejected_addresses();
+    }
+    found.routes = routes(host, state);
+    let names = listed_addresses(state)
+        .filter(|text| text.parse::<IpAddr>().is_err())
+        .chain([&state.hostname]);
     found.resolved =
         names.filter_map(|name| Some((name.clone(), host.machine.resolve(name)?))).collect();
     found.renaming = renaming(&host.settings.read_files(&[RENAMING]).unwrap_or_default());
@@ -106,13 +111,31 @@ fn config(state: &HostState) -> Option<&Config> {
     state.disk_conf.as_ref().and_then(ConfFile::config)
 }
 
+/// The values of all `ringX_addr`.
+fn listed_addresses(state: &HostState) -> impl Iterator<Item = &String> {
+    let nodes = config(state).into_iter().flat_map(|it| &it.nodes);
+    nodes.flat_map(|node: &Node| node.addresses.values())
+}
+
+/// Asks for the routes to the neighbours only while a link is down.
+fn routes(host: &Host, state: &HostState) -> BTreeMap<IpAddr, Route> {
+    let mut routes = BTreeMap::new();
+    if state.corosync.iter().flat_map(|it| it.links.values()).all(|is_up| *is_up) {
+        return routes;
+    }
+    for (address, from) in link_addresses(state) {
+        let Ok(network) = address.cidr.parse::<IpNet>() else { continue };
+        let listed = listed_addresses(state).filter_map(|text| text.parse::<IpAddr>().ok());
+        let neighbours = listed.filter(|to| *to != from && network.contains(to));
+        routes.extend(neighbours.filter_map(|to| Some((to, host.inspector.route(from, to)?))));
+    }
+    routes
+}
+
 /// The host's addresses that corosync.conf lists. With a name in the nodelist, any may be listed.
 fn link_addresses(state: &HostState) -> impl Iterator<Item = (&InterfaceAddress, IpAddr)> {
-    let listed = config(state)
-        .into_iter()
-        .flat_map(|it| &it.nodes)
-        .flat_map(|node: &Node| node.addresses.values());
-    let listed: BTreeSet<Option<IpAddr>> = listed.map(|text| text.parse().ok()).collect();
+    let listed: BTreeSet<Option<IpAddr>> =
+        listed_addresses(state).map(|text| text.parse().ok()).collect();
     let own = state.addresses.iter().filter_map(|address| Some((address, address.ip()?)));
     own.filter(move |(_, ip)| listed.contains(&Some(*ip)) || listed.contains(&None))
 }

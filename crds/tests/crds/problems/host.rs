@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use pvecm_core::health::host::{
-    Certificate, DiskSpace, HostFacts, Inspection, Interface, NodeCertificates, TrustFiles,
+    Certificate, DiskSpace, HostFacts, Inspection, Interface, NodeCertificates, Route, TrustFiles,
     UnitState, findings,
 };
 use pvecm_core::health::{PathTest, Problem};
@@ -16,7 +16,7 @@ use pvecm_core::pve::history::HistoryReport;
 use pvecm_core::pve::history::loss::{LostWrite, Writing};
 use pvecm_core::pve::history::paths::Item;
 
-use super::{corosync_conf, id};
+use super::{corosync_conf, id, link};
 
 pub const DAY_SECS: i64 = 86_400;
 
@@ -49,6 +49,14 @@ impl Host {
         host.inspection.announced_address = "10.0.0.1".parse().ok();
         host.inspection.trust = Some(trust_files());
         host
+    }
+
+    /// n2 does not answer on link 1, and its packets leave through this interface.
+    pub fn route_silent_peer(&mut self, interface: &str) -> &mut Route {
+        self.tests.insert((link(1), id(2)), PathTest::Silent);
+        let route = self.inspection.routes.entry("10.0.1.2".parse().unwrap()).or_default();
+        interface.clone_into(&mut route.interface);
+        route
     }
 
     pub fn problems(&self) -> Vec<Problem> {

@@ -4,7 +4,7 @@ use pvecm_core::health::host::Bond;
 use pvecm_core::health::{Code, PathTest};
 use pvecm_core::ids::ConfigVersion;
 use pvecm_core::node::boot_check::{Held, Idle};
-use pvecm_core::node::state::Votes;
+use pvecm_core::node::state::{InterfaceAddress, Votes};
 use pvecm_core::pve::history::paths::Item;
 use pvecm_core::pve::references::{Reference, ReferenceKind};
 
@@ -12,6 +12,18 @@ use super::host::{DAY_SECS, Host};
 use super::{Case, corosync_conf, id, link};
 
 pub const TABLES: &[&[Case<Host>]] = &[NETWORK, NAMES, COROSYNC, PMXCFS, HISTORY, TRUST, DAEMONS];
+
+#[test]
+fn a_route_through_a_card_in_the_links_subnet_is_not_wrong() {
+    let mut host = Host::healthy();
+    host.route_silent_peer("vmbr1");
+    assert_eq!(host.problems(), []);
+    // A routed mesh has the same address on each card.
+    host.route_silent_peer("eno3");
+    let (interface, cidr) = ("eno3".to_owned(), "10.0.1.1/24".to_owned());
+    host.state.addresses.push(InterfaceAddress { interface, cidr });
+    assert_eq!(host.problems(), []);
+}
 
 const NETWORK: &[Case<Host>] = &[
     (Code::AddressMissing, "n1 is listed as 10.0.1.1 on link 1", |host| {
@@ -30,6 +42,20 @@ const NETWORK: &[Case<Host>] = &[
     (Code::DuplicateAddress, "Another machine uses 10.0.1.1", |host| {
         let mac = "02:00:00:00:00:09".to_owned();
         host.inspection.duplicates.insert("10.0.1.1".parse().unwrap(), mac);
+    }),
+    (Code::DuplicateAddress, "`ip address del 10.0.1.1/24 dev vmbr1 && ip address add", |host| {
+        host.inspection.rejected_addresses.insert("10.0.1.1".parse().unwrap());
+    }),
+    (Code::WrongRoute, "`ip rule add to 10.0.1.0/24 lookup main priority 1` on n1", |host| {
+        host.route_silent_peer("vpn0").table = Some(52);
+    }),
+    (Code::WrongRoute, "`ip route get fibmatch 10.0.1.2`", |host| {
+        host.route_silent_peer("vpn0");
+    }),
+    (Code::BondDegraded, "bond0 on n1 has no carrier on eno2", |host| {
+        let (name, mode) = ("bond0".to_owned(), "active-backup".to_owned());
+        host.vmbr1().bond = Some(Bond { name, mode, is_lacp_slow: false });
+        host.vmbr1().failed_cards.insert("eno2".to_owned());
     }),
     (Code::NoRoute, "n1 has no route to n2 on link 1", |host| {
         host.tests.insert((link(1), id(2)), PathTest::NoRoute);

@@ -3,6 +3,7 @@
 
 pub mod corosync;
 pub mod host;
+pub mod kernel;
 pub mod network;
 pub mod pair;
 pub mod pmxcfs;

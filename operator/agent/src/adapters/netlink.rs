@@ -22,6 +22,10 @@ const ADDRESS_HEADER: usize = 8;
 /// Attributes that the libc crate does not have for every target.
 const RTA_VIA: u16 = 18;
 const RTAX_MTU: u16 = 2;
+/// The flag of an address that has failed duplicate address detection.
+const IFA_F_DADFAILED: u8 = 0x08;
+/// Without this flag, the kernel names the main table for every IPv4 route.
+const RTM_F_LOOKUP_TABLE: u32 = 0x1000;
 
 /// An address of this host.
 #[derive(Debug, PartialEq, Eq)]
@@ -30,6 +34,8 @@ pub(super) struct Address {
     pub interface: String,
     pub ip: IpAddr,
     pub prefix: u8,
+    /// The kernel has found the address on another machine, and does not use it.
+    pub is_rejected: bool,
 }
 
 /// The route that the kernel chooses for a pair of addresses.
@@ -39,6 +45,8 @@ pub(super) struct Route {
     /// The largest packet in bytes.
     pub mtu: u32,
     pub has_gateway: bool,
+    /// The routing table, unless it is the main or the local one.
+    pub table: Option<u32>,
 }
 
 /// Lists all addresses.
@@ -48,7 +56,8 @@ pub(super) fn addresses() -> io::Result<Vec<Address>> {
         // On a point-to-point link, `IFA_ADDRESS` is the other end.
         let ip = find(attributes, libc::IFA_LOCAL).or_else(|| find(attributes, libc::IFA_ADDRESS));
         let interface = name(parse_u32(&header[4..]).ok()?).ok()?;
-        Some(Address { interface, ip: parse_ip(ip?).ok()?, prefix: header[1] })
+        let (prefix, is_rejected) = (header[1], header[2] & IFA_F_DADFAILED != 0);
+        Some(Address { interface, ip: parse_ip(ip?).ok()?, prefix, is_rejected })
     };
     let messages = request(libc::RTM_GETADDR, NLM_F_DUMP, vec![0; ADDRESS_HEADER])?;
     Ok(messages.iter().filter_map(address).collect())
@@ -63,6 +72,9 @@ pub(super) fn route(from: IpAddr, to: IpAddr) -> io::Result<Route> {
     let (family, bits) = if to.is_ipv4() { (libc::AF_INET, 32) } else { (libc::AF_INET6, 128) };
     let mut query = vec![u8::try_from(family).map_err(io::Error::other)?, bits, bits];
     query.resize(ROUTE_HEADER, 0);
+    if to.is_ipv4() {
+        query[8..].copy_from_slice(&RTM_F_LOOKUP_TABLE.to_ne_bytes());
+    }
     let ends = [(libc::RTA_DST, to), (libc::RTA_SRC, from)];
     let ends = ends.map(|(kind, ip)| DefaultNla::new(kind, octets(ip)));
     ends.emit(&mut query).map_err(io::Error::other)?;
@@ -72,7 +84,9 @@ pub(super) fn route(from: IpAddr, to: IpAddr) -> io::Result<Route> {
         Some(Ok(mtu)) => mtu,
         Some(Err(_)) | None => interface_mtu(index)?,
     };
+    let usual_tables = [libc::RT_TABLE_MAIN, libc::RT_TABLE_LOCAL].map(u32::from);
     Ok(Route {
+        table: number(attributes, libc::RTA_TABLE).ok().filter(|it| !usual_tables.contains(it)),
         interface: name(index)?,
         // The loopback MTU exceeds the maximum size of an IP packet.
         mtu: mtu.min(u16::MAX.into()),
@@ -145,8 +159,9 @@ mod tests {
     #[test]
     fn reads_the_address_and_the_route_of_the_loopback_interface() {
         let ip = IpAddr::from([127, 0, 0, 1]);
-        assert!(addresses().unwrap().contains(&Address { interface: "lo".into(), ip, prefix: 8 }));
-        let local = Route { interface: "lo".into(), mtu: 65_535, has_gateway: false };
+        let own = Address { interface: "lo".into(), ip, prefix: 8, is_rejected: false };
+        assert!(addresses().unwrap().contains(&own));
+        let local = Route { interface: "lo".into(), mtu: 65_535, has_gateway: false, table: None };
         assert_eq!(route(ip, ip).unwrap(), local);
         route([192, 0, 2, 1].into(), ip).expect_err("this host does not have the source address");
     }

@@ -195,7 +195,7 @@ impl From<String> for HostName {
     }
 }
 
-fn interface_address(Address { interface, ip, prefix }: Address) -> Option<InterfaceAddress> {
+fn interface_address(Address { interface, ip, prefix, .. }: Address) -> Option<InterfaceAddress> {
     let useless = match ip {
         IpAddr::V4(v4) => v4.is_loopback() || v4.is_link_local(),
         IpAddr::V6(v6) => v6.is_loopback() || v6.is_unicast_link_local(),

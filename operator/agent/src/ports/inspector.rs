@@ -1,8 +1,9 @@
 //! The facts that only the health checks need. No call changes the host or writes to its logs.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
 
-use pvecm_core::health::host::{DiskSpace, Interface, TrustFiles, UnitState};
+use pvecm_core::health::host::{DiskSpace, Interface, Route, TrustFiles, UnitState};
 
 use super::services::Unit;
 
@@ -10,6 +11,10 @@ use super::services::Unit;
 pub trait Inspector: Send + Sync {
     /// A network interface, with the bridge, bond and cards below it.
     fn interface(&self, name: &str) -> Option<Interface>;
+    /// The IPv6 addresses that have failed the kernel's duplicate address detection.
+    fn rejected_addresses(&self) -> BTreeSet<IpAddr>;
+    /// The route of a socket that is bound to `from`.
+    fn route(&self, from: IpAddr, to: IpAddr) -> Option<Route>;
     /// The file system of config.db.
     fn database_disk(&self) -> Option<DiskSpace>;
     /// Whether that file system is mounted read-only.

@@ -1,6 +1,9 @@
 //! The facts for the health checks, and the notifications of the in-memory host.
 
-use pvecm_core::health::host::{DiskSpace, Interface, TrustFiles, UnitState};
+use std::collections::BTreeSet;
+use std::net::IpAddr;
+
+use pvecm_core::health::host::{DiskSpace, Interface, Route, TrustFiles, UnitState};
 
 use super::{FakeHost, failure};
 use crate::ports::{Channel, HostError, Inspector, Notification, Notifier, Unit};
@@ -25,6 +28,12 @@ impl Inspector for FakeHost {
         (interface.is_up, interface.has_carrier, interface.mtu) =
             (true, true, self.world().health.mtu?);
         Some(interface)
+    }
+    fn rejected_addresses(&self) -> BTreeSet<IpAddr> {
+        BTreeSet::new()
+    }
+    fn route(&self, _: IpAddr, _: IpAddr) -> Option<Route> {
+        None
     }
     fn database_disk(&self) -> Option<DiskSpace> {
         self.world().health.disk

@@ -312,4 +312,8 @@ codes! {
     DiskReadOnly: Warning, Files,
         [DiskFull, DiskNearlyFull, DatabaseDamaged, PmxcfsStopped, PmxcfsHangs, PmxcfsOutdated, HistoryStopped], [],
         "The file system with a node's config.db is read-only, so pmxcfs cannot store changes.";
+    BondDegraded: Warning, Other, [], [],
+        "A card of the bond below a link has no signal. The link works through another card.";
+    WrongRoute: Warning, Link, [], [],
+        "A node sends the packets of a link through another interface, such as that of a VPN.";
 }

@@ -18,9 +18,12 @@ pub(super) fn read(root: &Path, name: &str) -> Option<Interface> {
     interface.mtu = value(root, name, "mtu")?.parse().ok()?;
     descend(root, name, MOST_LEVELS, &mut interface);
     // A guest's port gives a bridge carrier, although no card has any.
-    interface.has_carrier =
-        interface.cards.iter().any(|card| value(root, card, "carrier").as_deref() == Some("1"));
+    interface.has_carrier = interface.cards.iter().any(|card| has_carrier(root, card));
     Some(interface)
+}
+
+fn has_carrier(root: &Path, card: &str) -> bool {
+    value(root, card, "carrier").as_deref() == Some("1")
 }
 
 fn value(root: &Path, name: &str, file: &str) -> Option<String> {
@@ -36,6 +39,8 @@ fn descend(root: &Path, name: &str, levels: usize, interface: &mut Interface) {
     if let Some(mode) = first_word("bonding/mode") {
         let is_lacp_slow = first_word("bonding/lacp_rate").as_deref() == Some("slow");
         interface.bond = Some(Bond { name: name.to_owned(), mode, is_lacp_slow });
+        interface.failed_cards =
+            lower.iter().filter(|card| !has_carrier(root, card)).cloned().collect();
     }
     if lower.is_empty() && root.join(name).join("bridge").is_dir() {
         interface.lacks_port = true;
@@ -85,6 +90,7 @@ mod tests {
         let found = read(root.path(), "vmbr0").unwrap();
         assert!(found.is_up && found.has_carrier && !found.lacks_port);
         assert_eq!(Vec::from_iter(found.cards), ["eno1", "eno2"]);
+        assert_eq!(Vec::from_iter(found.failed_cards), ["eno1"]);
         assert_eq!(
             found.bond,
             Some(Bond { name: "bond0".into(), mode: "802.3ad".into(), is_lacp_slow: true })

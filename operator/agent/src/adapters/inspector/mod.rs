@@ -4,17 +4,19 @@ mod interfaces;
 mod kernel;
 mod trust;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
+use std::net::IpAddr;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
 use nix::sys::statvfs::{FsFlags, statvfs};
-use pvecm_core::health::host::{DiskSpace, Interface, TrustFiles, UnitState};
+use pvecm_core::health::host::{DiskSpace, Interface, Route, TrustFiles, UnitState};
 
 use super::command::{output_within, run_within};
+use super::netlink;
 use super::pmxcfs::RealPmxcfs;
 use super::services::{is_enabled, journalctl, name};
 use crate::ports::{Inspector, Source, Unit};
@@ -47,6 +49,18 @@ pub(super) fn disk_space(directory: &Path) -> Option<DiskSpace> {
 impl Inspector for RealInspector {
     fn interface(&self, name: &str) -> Option<Interface> {
         interfaces::read(Path::new("/sys/class/net"), name)
+    }
+
+    fn rejected_addresses(&self) -> BTreeSet<IpAddr> {
+        let addresses = netlink::addresses().unwrap_or_default();
+        addresses.into_iter().filter(|it| it.is_rejected).map(|it| it.ip).collect()
+    }
+
+    fn route(&self, from: IpAddr, to: IpAddr) -> Option<Route> {
+        let found = netlink::route(from, to).ok()?;
+        let mut route = Route::default();
+        (route.interface, route.table) = (found.interface, found.table);
+        Some(route)
     }
 
     fn database_disk(&self) -> Option<DiskSpace> {

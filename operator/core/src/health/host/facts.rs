@@ -116,6 +116,10 @@ pub struct Inspection {
     pub interfaces: BTreeMap<String, Interface>,
     /// The MAC addresses of other machines that use one of the node's link addresses.
     pub duplicates: BTreeMap<IpAddr, String>,
+    /// The IPv6 addresses that the kernel does not use, because it has found them on another machine.
+    pub rejected_addresses: BTreeSet<IpAddr>,
+    /// While a link is down: the kernel's routes to the other nodes in the host's own subnets.
+    pub routes: BTreeMap<IpAddr, Route>,
     /// What the host's own name and the names in `ringX_addr` resolve to.
     pub resolved: BTreeMap<String, BTreeSet<IpAddr>>,
     /// The old and the new name of the last rename that the host has begun and not finished.
@@ -172,6 +176,18 @@ pub struct Interface {
     pub cards: BTreeSet<String>,
     /// The bond between the interface and its cards.
     pub bond: Option<Bond>,
+    /// The cards of that bond that have no signal.
+    pub failed_cards: BTreeSet<String>,
+}
+
+/// The way that the kernel chooses to an address.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Route {
+    /// The interface through which the packets leave.
+    pub interface: String,
+    /// The routing table, if a policy rule has chosen another than the main one.
+    pub table: Option<u32>,
 }
 
 /// The settings of a bond.

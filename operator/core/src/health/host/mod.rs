@@ -10,8 +10,8 @@ mod pmxcfs;
 mod trust;
 
 pub use facts::{
-    Bond, Certificate, DiskSpace, HostFacts, Inspection, Interface, NodeCertificates, TrustFiles,
-    UnitState,
+    Bond, Certificate, DiskSpace, HostFacts, Inspection, Interface, NodeCertificates, Route,
+    TrustFiles, UnitState,
 };
 
 pub(super) use corosync::copy_authkey;

@@ -5,7 +5,7 @@ use std::net::IpAddr;
 
 use ipnet::IpNet;
 
-use super::facts::{Bond, HostFacts, Interface};
+use super::facts::{Bond, HostFacts, Interface, Route};
 use crate::conf::Node;
 use crate::ids::LinkNumber;
 use crate::node::state::InterfaceAddress;
@@ -36,7 +36,8 @@ pub(super) fn check(facts: &HostFacts<'_>) -> Vec<Problem> {
             found.push(end.missing_address());
             continue;
         };
-        found.extend(end.duplicate().into_iter().chain(end.route(address)));
+        found.extend(end.duplicate().or_else(|| end.rejected(address)));
+        found.extend(end.route(address).or_else(|| end.wrong_route(address)));
         let Some(interface) = facts.inspection.interfaces.get(&address.interface) else { continue };
         found.extend(end.interface(&address.interface, interface));
         found.extend(interface.bond.as_ref().and_then(|bond| end.bond(bond)));
@@ -44,6 +45,7 @@ pub(super) fn check(facts: &HostFacts<'_>) -> Vec<Problem> {
             cards.entry(card).or_default().push(end.link);
         }
     }
+    found.extend(degraded_bonds(facts));
     let shared = cards.iter().find(|(_, links)| links.len() == node.addresses.len().max(2));
     found.extend(shared.map(|(card, links)| {
         let headline = format!("Links {} of {} use the same card", listed(links), node.name);
@@ -53,6 +55,28 @@ pub(super) fn check(facts: &HostFacts<'_>) -> Vec<Problem> {
             .then("move one link to a network on another card")
     }));
     found
+}
+
+/// One problem for each bond that has lost some of its cards, however many links run over it.
+fn degraded_bonds(facts: &HostFacts<'_>) -> Vec<Problem> {
+    let name = facts.name();
+    let mut found = BTreeMap::new();
+    for interface in facts.inspection.interfaces.values() {
+        let Some(Bond { name: bond, .. }) = &interface.bond else { continue };
+        if !interface.has_carrier || interface.failed_cards.is_empty() {
+            continue;
+        }
+        let cards = listed(&interface.failed_cards);
+        let subject = Subject { component: Some(bond.clone()), ..Subject::node(name) };
+        let headline = format!("{bond} on {name} has no carrier on {cards}");
+        // The cards of a bond do not get their signal at the same moment.
+        let problem = Problem::new(Code::BondDegraded, subject, headline)
+            .because("The bond still works through another card.")
+            .then(format!("check the cable and the switch port of {cards} on {name}"))
+            .tentative(true);
+        found.insert(bond, problem);
+    }
+    found.into_values().collect()
 }
 
 /// The problem of a node that lacks the address `ip`, and may have another one in its place. That
@@ -107,17 +131,60 @@ impl End<'_> {
         }
     }
 
-    fn duplicate(&self) -> Option<Problem> {
+    fn used_twice(&self) -> Problem {
         let Self { link, ip, .. } = self;
-        let mac = self.facts.inspection.duplicates.get(ip)?;
         let headline =
             format!("Another machine uses {ip}, the address of {} on link {link}", self.node.name);
-        let problem = self.problem(Code::DuplicateAddress, headline);
-        Some(
-            problem
-                .because(format!("It has the MAC address {mac}."))
-                .then("give that machine another address"),
-        )
+        self.problem(Code::DuplicateAddress, headline)
+    }
+
+    fn duplicate(&self) -> Option<Problem> {
+        let mac = self.facts.inspection.duplicates.get(&self.ip)?;
+        let problem = self.used_twice().because(format!("It has the MAC address {mac}."));
+        Some(problem.then("give that machine another address"))
+    }
+
+    /// The kernel tests an IPv6 address only when it is added, so it must be added again.
+    fn rejected(&self, InterfaceAddress { interface, cidr }: &InterfaceAddress) -> Option<Problem> {
+        self.facts.inspection.rejected_addresses.get(&self.ip)?;
+        let name = &self.node.name;
+        let evidence = format!("The kernel of {name} has marked the address as dadfailed.");
+        Some(self.used_twice().because(evidence).then(format!(
+            "give that machine another address, and then run `ip address del {cidr} dev {interface} \
+             && ip address add {cidr} dev {interface}` on {name}"
+        )))
+    }
+
+    /// A silent peer in the link's subnet, whose packets leave through an interface outside that
+    /// subnet. A routed mesh has its address on `lo` or on each card, so it does not count.
+    fn wrong_route(&self, address: &InterfaceAddress) -> Option<Problem> {
+        let (facts, name, link) = (self.facts, &self.node.name, self.link);
+        let detour = |peer: &Node| {
+            let far = facts.resolve(peer.addresses.get(&link)?)?;
+            let route = facts.inspection.routes.get(&far)?;
+            let is_direct = |own: &InterfaceAddress| {
+                own.interface == route.interface
+                    && own.cidr.parse::<IpNet>().is_ok_and(|net| net.contains(&far))
+            };
+            let is_silent = facts.tests.get(&(link, peer.id)) == Some(&PathTest::Silent);
+            (is_silent && !facts.state.addresses.iter().any(is_direct)).then_some((far, route))
+        };
+        let own = Some(&address.interface).filter(|own| *own != "lo")?;
+        let (far, Route { interface, table }) = facts.config()?.nodes.iter().find_map(detour)?;
+        let headline = format!("{name} sends link {link} through {interface} instead of {own}");
+        let problem = self.problem(Code::WrongRoute, headline);
+        let Some(table) = table else {
+            return Some(problem.because(format!("A route leads {far} to {interface}.")).then(
+                format!("delete the route that `ip route get fibmatch {far}` prints on {name}"),
+            ));
+        };
+        let network = address.cidr.parse::<IpNet>().ok()?.trunc();
+        let ip = if far.is_ipv4() { "ip" } else { "ip -6" };
+        let evidence = format!("A policy rule looks up {far} in the routing table {table}.");
+        Some(problem.because(evidence).then(format!(
+            "take {network} out of the routes of {interface}. Until then, run \
+             `{ip} rule add to {network} lookup main priority 1` on {name}"
+        )))
     }
 
     fn route(&self, address: &InterfaceAddress) -> Option<Problem> {

@@ -1,10 +1,11 @@
 //! The facts for the health checks, and notifications. Interfaces are simulated only for host edits. Disks, keys and Proxmox VE's
 //! daemons are not simulated, so they are unknown.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
 
 use pvecm_agent::ports::{Channel, HostError, Inspector, Notification, Notifier, Unit};
-use pvecm_core::health::host::{DiskSpace, Interface, TrustFiles, UnitState};
+use pvecm_core::health::host::{DiskSpace, Interface, Route, TrustFiles, UnitState};
 
 use super::Port;
 use crate::model::Mode;
@@ -15,6 +16,12 @@ impl Inspector for Port {
         (found.is_up, found.has_carrier, found.mtu) = (true, true, 1500);
         found.cards.insert(name.to_owned());
         self.inspect(|world| world.hosts[self.at].settings.allows_edits).then_some(found)
+    }
+    fn rejected_addresses(&self) -> BTreeSet<IpAddr> {
+        BTreeSet::new()
+    }
+    fn route(&self, _: IpAddr, _: IpAddr) -> Option<Route> {
+        None
     }
     fn database_disk(&self) -> Option<DiskSpace> {
         None
