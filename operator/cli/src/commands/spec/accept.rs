@@ -66,7 +66,7 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
 }
 
 const PROBLEMS: &str = "acceptedProblems";
-/// The list that earlier releases have. It names only risks, and no node.
+/// This list names only risks, and no node. `--withdraw` also takes a code out of it.
 const RISKS: &str = "acceptedRisks";
 
 fn list(spec: &Value, key: &str) -> Vec<Value> {
