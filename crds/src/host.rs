@@ -25,8 +25,8 @@ pub use guest_import::{
 };
 pub use ha::{DisarmObstacle, HaState, HostHa};
 pub use health::{
-    GuestWritten, HostHealth, HostNotifications, LinkOutages, NotificationTest, PathResult,
-    PathTest,
+    GuestWritten, HostHealth, HostNotifications, HostTrials, LinkOutages, NotificationTest,
+    PathResult, PathTest,
 };
 pub use history::{
     FileWritten, HistoryItem, IdleDatabase, LostWrite, UnsharedWrite, WriteConflict,
@@ -140,9 +140,9 @@ pub struct PveHostSpec {
     #[schemars(length(max = 64), inner(length(min = 1, max = 128)))]
     #[x_kube(merge_strategy = ListMerge::Set)]
     pub shared_storages: Vec<String>,
-    /// Increment it to make the agent measure the network to the other members once. The result
-    /// appears in `status.measured`. `kubectl pvecm status CLUSTER --links --measure` does this on
-    /// all members.
+    /// Increment it to make the agent measure the network to the other members once, and try their SSH
+    /// and web interface. The results appear in `status.measured` and `status.health`. `kubectl pvecm
+    /// check` and `kubectl pvecm status CLUSTER --links --measure` do this on all members.
     #[serde(default)]
     #[schemars(range(min = 0, max = crate::LARGEST))]
     #[x_kube(

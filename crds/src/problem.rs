@@ -28,18 +28,20 @@ pub struct Problem {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 7))]
     pub link: Option<i32>,
-    /// The unit, file or name that it is about, or `witness`.
+    /// The unit, file, name or port that it is about, or `witness`. For a reboot, its time in seconds
+    /// since 1970.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 256))]
     pub component: Option<String>,
     /// One line that names the cause.
     #[schemars(length(max = 256))]
     pub headline: String,
-    /// The values that were seen. Empty in the history.
+    /// The values that were seen. For a reboot, one line for each event that led to it. The history
+    /// keeps it only for reboots.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     #[schemars(length(max = 1024))]
     pub evidence: String,
-    /// The next step. Commands are between backticks. Empty in the history.
+    /// The next step. Commands are between backticks. The history keeps it only for reboots.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     #[schemars(length(max = 1024))]
     pub next: String,
@@ -72,6 +74,12 @@ impl Problem {
     #[must_use]
     pub fn is_fault(&self) -> bool {
         self.severity != Severity::Risk
+    }
+
+    /// Whether it tells of a reboot in the past.
+    #[must_use]
+    pub fn is_event(&self) -> bool {
+        pvecm_core::health::Code::named(&self.code).is_event()
     }
 }
 

@@ -1383,12 +1383,16 @@ spec:
                       minLength: 1
                       type: string
                     component:
-                      description: The unit, file or name that it is about, or `witness`.
+                      description: |-
+                        The unit, file, name or port that it is about, or `witness`. For a reboot, its time in seconds
+                        since 1970.
                       maxLength: 256
                       nullable: true
                       type: string
                     evidence:
-                      description: The values that were seen. Empty in the history.
+                      description: |-
+                        The values that were seen. For a reboot, one line for each event that led to it. The history
+                        keeps it only for reboots.
                       maxLength: 1024
                       type: string
                     headline:
@@ -1403,7 +1407,7 @@ spec:
                       nullable: true
                       type: integer
                     next:
-                      description: The next step. Commands are between backticks. Empty in the history.
+                      description: The next step. Commands are between backticks. The history keeps it only for reboots.
                       maxLength: 1024
                       type: string
                     node:
@@ -1453,12 +1457,16 @@ spec:
                       minLength: 1
                       type: string
                     component:
-                      description: The unit, file or name that it is about, or `witness`.
+                      description: |-
+                        The unit, file, name or port that it is about, or `witness`. For a reboot, its time in seconds
+                        since 1970.
                       maxLength: 256
                       nullable: true
                       type: string
                     evidence:
-                      description: The values that were seen. Empty in the history.
+                      description: |-
+                        The values that were seen. For a reboot, one line for each event that led to it. The history
+                        keeps it only for reboots.
                       maxLength: 1024
                       type: string
                     headline:
@@ -1473,7 +1481,7 @@ spec:
                       nullable: true
                       type: integer
                     next:
-                      description: The next step. Commands are between backticks. Empty in the history.
+                      description: The next step. Commands are between backticks. The history keeps it only for reboots.
                       maxLength: 1024
                       type: string
                     node:

@@ -44,6 +44,34 @@ pub struct HostHealth {
     /// The database of /etc/pve, while it is a member's and does not accept writes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub database: Option<IdleDatabase>,
+    /// How far the agent has come with trying SSH and port 8006 of the other nodes. Failures are among
+    /// the findings. Absent on a host without Proxmox VE's tools.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub trials: Option<HostTrials>,
+}
+
+/// The request and the change after which the agent has last tried the other nodes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct HostTrials {
+    /// The value of `spec.measure`.
+    #[schemars(range(min = 0, max = crate::LARGEST))]
+    pub request: i64,
+    /// The number of the change, or 0.
+    #[schemars(range(min = 0, max = crate::LARGEST))]
+    pub change: i64,
+    /// A trial that passed before a change has failed ever since.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_broken_by_change: bool,
+}
+
+impl HostTrials {
+    /// The answer of a host on which no change has broken anything.
+    #[must_use]
+    pub const fn new(request: i64, change: i64) -> Self {
+        Self { request, change, is_broken_by_change: false }
+    }
 }
 
 /// The result of sending small and large packets to a node's address on a link.

@@ -208,7 +208,7 @@ impl Agent {
         if is_current {
             repairs.run(env, ledger_file, in_stage)?;
         }
-        monitors.check_health(env, in_stage);
+        monitors.check_health(env, ledger_file.ledger(), in_stage);
         if in_stage {
             return Ok(());
         }
@@ -333,13 +333,13 @@ impl Agent {
             CorosyncEvent::Down => self.env.agents.clear(),
             CorosyncEvent::Group(members) => {
                 self.env.agents = members;
-                self.notifications.on_group_change();
-                self.monitors.history.on_group_change();
+                self.notifications.exchange.on_group_change();
+                self.monitors.on_group_change();
                 self.executor.feed_state(&self.env, &mut self.ledger_file)?;
             }
             CorosyncEvent::Message { from, bytes } => {
                 self.notifications.receive(from, &bytes);
-                self.monitors.history.receive(from, &bytes);
+                self.monitors.receive(from, &bytes);
                 self.executor.receive(&self.env, &mut self.ledger_file, from, &bytes)?;
                 return Ok(false);
             }

@@ -11,10 +11,11 @@ use pvecm_core::ids::{LinkNumber, NodeId};
 use pvecm_core::net::host_files::{RENAMING, renaming};
 use pvecm_core::net::link_quality::{Limits, Measured};
 use pvecm_core::node::conf_file::ConfFile;
+use pvecm_core::node::inventory::Inventory;
 use pvecm_core::node::state::HostState;
 use pvecm_core::plan::Symptoms;
 
-use crate::paths::{PathError, PathRequest, measured};
+use crate::paths::{PathError, PathRequest, asks, measured};
 use crate::ports::{
     CommandError, Host, HostError, InterfaceAddress, NetworkPath, Reach, Source, Unit,
 };
@@ -28,10 +29,13 @@ const MOST_LOSS_FOR_SIZES: u32 = 50;
 /// One inspection, with the counters that only a series of them can judge.
 #[derive(Debug, Default)]
 pub struct Reading {
-    /// `has_left_group` says only what is true at this moment.
+    /// `has_left_group` and `is_ha_stalled` say only what is true at this moment.
     pub inspection: Inspection,
     pub retransmits: Option<u64>,
     pub status_rounds: Option<u64>,
+    /// See [`crate::ports::Trials::trial_inputs`].
+    pub trial_inputs: Option<String>,
+    pub has_booted: bool,
 }
 
 /// Reads everything that starts no process on a healthy host and sends no packet.
@@ -56,6 +60,7 @@ pub fn inspect(host: &Host, state: &HostState) -> Reading {
     found.stopped_daemons = host.inspector.stopped_daemons();
     found.disabled_daemons = host.inspector.disabled_daemons();
     found.is_disk_read_only = host.inspector.is_disk_read_only();
+    found.overload = host.inspector.overload();
     found.kernels = host.inspector.kernels();
     found.now_secs = host.clock.time().as_second();
     let ended = |unit| host.inspector.ended_unit(unit);
@@ -72,6 +77,11 @@ pub fn inspect(host: &Host, state: &HostState) -> Reading {
             )
         });
         (found.trust, found.announced_address, reading.status_rounds) = files.unwrap_or_default();
+        let trials = host
+            .ask(Source::Pmxcfs, |host| (host.trials.trial_inputs(), host.ha.files().is_stalled()));
+        found.is_ha_stalled = trials.as_ref().is_ok_and(|(_, is_stalled)| *is_stalled);
+        reading.trial_inputs = trials.ok().map(|(inputs, _)| inputs);
+        found.unstarted_guests = unstarted_guests(host, state);
         found.is_in_local_mode = is_in_local_mode(host, state);
         found.newest_guests = newest_guests(host, state);
     } else {
@@ -95,6 +105,24 @@ pub fn inspect(host: &Host, state: &HostState) -> Reading {
 pub fn is_in_local_mode(host: &Host, state: &HostState) -> bool {
     let is_local = |host: &Host| host.inspector.is_in_local_mode() && host.pmxcfs.writable();
     state.pmxcfs_conf.is_some() && state.writable && host.ask(Source::Pmxcfs, is_local) == Ok(true)
+}
+
+/// The guests with `onboot: 1`, if pve-guests has failed.
+fn unstarted_guests(host: &Host, state: &HostState) -> Vec<u32> {
+    let has_guests =
+        |it: &&Inventory| !it.guests.is_empty() && host.inspector.has_guest_start_failed();
+    let Some(inventory) = state.inventory.as_ref().filter(has_guests) else { return Vec::new() };
+    let (guests, name) = (inventory.guests.clone(), state.hostname.clone());
+    let read = move |host: &Host| {
+        let starts_at_boot = |id: &u32| {
+            let read = |kind| host.guest_files.read_path(&format!("nodes/{name}/{kind}/{id}.conf"));
+            let config = ["qemu-server", "lxc"].into_iter().find_map(|kind| read(kind).ok()?);
+            let config = String::from_utf8_lossy(&config.unwrap_or_default()).into_owned();
+            config.lines().take_while(|line| !line.starts_with('[')).any(|line| line == "onboot: 1")
+        };
+        guests.into_iter().filter(starts_at_boot).collect()
+    };
+    host.ask(Source::Pmxcfs, read).unwrap_or_default()
 }
 
 /// Only a host that misses other nodes can have a database that differs from theirs.
@@ -133,7 +161,7 @@ fn routes(host: &Host, state: &HostState) -> BTreeMap<IpAddr, Route> {
 }
 
 /// The host's addresses that corosync.conf lists. With a name in the nodelist, any may be listed.
-fn link_addresses(state: &HostState) -> impl Iterator<Item = (&InterfaceAddress, IpAddr)> {
+pub fn link_addresses(state: &HostState) -> impl Iterator<Item = (&InterfaceAddress, IpAddr)> {
     let listed: BTreeSet<Option<IpAddr>> =
         listed_addresses(state).map(|text| text.parse().ok()).collect();
     let own = state.addresses.iter().filter_map(|address| Some((address, address.ip()?)));
@@ -170,6 +198,26 @@ pub fn duplicates(host: &Host, state: &HostState) -> BTreeMap<IpAddr, String> {
         link_addresses(state).map(|(address, ip)| path((address.interface.as_str(), ip))).collect();
     let claimed = host.network.survey(&[], &own).claimed;
     own.iter().zip(claimed).filter_map(|(path, mac)| Some((path.address, mac.ok()??))).collect()
+}
+
+/// Finds the links whose answers arrive on another interface than the one with the link's address. A
+/// node with crossed cables causes that on every other node, so only what all peers show counts.
+pub fn stray_arrivals(host: &Host, state: &HostState) -> BTreeMap<LinkNumber, String> {
+    const PEERS: usize = 2;
+    let me = state.corosync.as_ref().and_then(|corosync| corosync.local);
+    let Some((config, me)) = config(state).filter(|it| it.links().len() > 1).zip(me) else {
+        return BTreeMap::new();
+    };
+    let (all, limits) = (asks(config, None, me), BTreeMap::new());
+    let of_link = |link: LinkNumber| {
+        let requests = all.iter().filter(|request| request.link == link).take(PEERS);
+        let paths: Vec<_> =
+            requests.filter_map(|it| it.way(&state.addresses, &limits).ok()).collect();
+        let arrivals: BTreeSet<_> = paths.iter().map(|path| host.network.arrival(path)).collect();
+        let only = arrivals.first().filter(|_| arrivals.len() == 1)?.clone()?;
+        (only != paths.first()?.nic).then_some((link, only))
+    };
+    config.links().into_iter().filter_map(of_link).collect()
 }
 
 /// Sends small and large packets on these paths. One that cannot be tested has no result.

@@ -19,6 +19,7 @@ mod edit_commands;
 pub mod encryption;
 mod enrol;
 mod env;
+mod exchange;
 pub mod execute;
 mod file_commands;
 pub mod guest_import;
@@ -46,6 +47,7 @@ mod systemd;
 mod telemetry;
 #[cfg(test)]
 mod testing;
+mod trials;
 mod watchdog;
 
 /// The directory of the agent's persistent state.

@@ -14,6 +14,7 @@ use pvecm_crds::PveHost;
 use pvecm_crds::convert::host_view;
 use serde_json::json;
 
+use super::host::Host;
 use super::{corosync_conf, id, link};
 
 const QDEVICE: &str =
@@ -108,6 +109,16 @@ impl Cluster {
     pub fn remove_link_1(&mut self) {
         for number in 1..=self.nodes {
             self.replace(&format!("ring1_addr: 10.0.1.{number}\n"), "");
+        }
+    }
+
+    /// The agent of a node reports what it finds on a host with this fault.
+    pub fn report(&mut self, number: u32, fault: impl FnOnce(&mut Host)) {
+        let mut host = Host::healthy();
+        fault(&mut host);
+        for mut problem in host.problems() {
+            problem.subject.node = Some(format!("n{number}"));
+            self.health(number).findings.push(problem);
         }
     }
 

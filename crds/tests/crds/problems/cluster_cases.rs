@@ -1,17 +1,42 @@
 //! The faults that show in corosync.conf or in a comparison of the hosts' reports.
 
+use pvecm_core::health::trials::Function;
 use pvecm_core::health::{Code, Outages, PathTest};
 use pvecm_core::ids::{ConfigVersion, Fingerprint};
 use pvecm_core::net::link_quality::{Large, LinkClass};
 use pvecm_core::plan::drift::HostDrift;
 use pvecm_core::pve::ha::{DisarmObstacle, HaState};
+use pvecm_core::pve::history::paths::Item;
 use pvecm_core::situation::observed::Absence;
 use pvecm_core::situation::qdevice::DeviceView;
 
 use super::cluster::{Cluster, file, host_name, standalone};
 use super::{Case, id, link};
 
-pub const TABLES: &[&[Case<Cluster>]] = &[MEMBERSHIP, QUORUM, AGREEMENT, LINKS, QDEVICE, HA, RISKS];
+pub const TABLES: &[&[Case<Cluster>]] =
+    &[MEMBERSHIP, QUORUM, AGREEMENT, LINKS, QDEVICE, HA, RISKS, TRIALS];
+
+#[test]
+fn a_next_step_begins_with_what_it_needs() {
+    let next = |cluster: &Cluster, code| {
+        cluster.problems().into_iter().find(|it| it.code == code).unwrap().next
+    };
+    let mut without_quorum = Cluster::running(3);
+    without_quorum.report(1, |host| host.lose(Item::Guest(100)));
+    assert!(!next(&without_quorum, Code::GuestChangesLost).starts_with("first"));
+    (1..=3).for_each(|number| without_quorum.form_partition(&[number]));
+    assert!(next(&without_quorum, Code::GuestChangesLost).starts_with("first bring quorum back"));
+
+    let mut changing = Cluster::running(3);
+    changing.scope.is_changing = true;
+    changing.host(3).running_version = Some(ConfigVersion(6));
+    assert!(next(&changing, Code::ConfigNotLoaded).starts_with("wait while the running change"));
+
+    let mut full = Cluster::running(3);
+    full.report(3, |host| host.set_free_mib(16));
+    full.host(3).disk_file = Some(file(full.text.replace("secauth: on", "secauth: off")));
+    assert!(next(&full, Code::ConfigDiffers).starts_with("first make the disk of n3 writable"));
+}
 
 const MEMBERSHIP: &[Case<Cluster>] = &[
     (Code::NodeOffline, "n3 is offline", |cluster| {
@@ -148,6 +173,16 @@ const HA: &[Case<Cluster>] = &[
             view.fitness.disarm_obstacle = Some(DisarmObstacle::CrmStopped);
         }
     }),
+    (Code::HaStopped, "HA is stopped on all nodes", |cluster| {
+        for number in 1..=3 {
+            cluster.report(number, |host| {
+                host.inspection.stopped_daemons.push("pve-ha-lrm".to_owned())
+            });
+        }
+    }),
+    (Code::ClusterReset, "All nodes were reset by the HA watchdog at about 03:12:20", |cluster| {
+        (1..=3).for_each(|number| cluster.report(number, |host| host.end_last_boot("watchdog")));
+    }),
     (Code::TimersTooLong, "stalls the cluster for 44 s", |cluster| {
         cluster.replace("totem {", "totem {\ntoken: 20000\ntoken_coefficient: 0");
         cluster.host(2).ha = HaState::Active;
@@ -177,5 +212,18 @@ const RISKS: &[Case<Cluster>] = &[
         for view in cluster.observed.hosts.values_mut() {
             view.node_directories.leftover.insert("n9".parse().unwrap(), 0);
         }
+    }),
+];
+
+const TRIALS: &[Case<Cluster>] = &[
+    (Code::LoginFails, "Migrations from n1 and n3 to n2 fail", |cluster| {
+        for number in [1, 3] {
+            cluster.report(number, |host| host.fail(2, Function::Login, "Connection closed"));
+        }
+    }),
+    // A known cause replaces the failed trials.
+    (Code::SshStopped, "Nothing listens", |cluster| {
+        cluster.report(1, |host| host.fail(2, Function::Login, "Connection closed"));
+        cluster.report(2, |host| host.state.lacks_ssh = true);
     }),
 ];

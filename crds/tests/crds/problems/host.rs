@@ -7,6 +7,8 @@ use pvecm_core::health::host::{
     Certificate, DiskSpace, HostFacts, Inspection, Interface, NodeCertificates, Route, TrustFiles,
     UnitState, findings,
 };
+use pvecm_core::health::last_boot::LastBoot;
+use pvecm_core::health::trials::{Failure, Function, Report, Trial};
 use pvecm_core::health::{PathTest, Problem};
 use pvecm_core::ids::{Fingerprint, LinkNumber, NodeId};
 use pvecm_core::node::conf_file::ConfFile;
@@ -15,6 +17,7 @@ use pvecm_core::node::state::{CorosyncView, HostState, InterfaceAddress};
 use pvecm_core::pve::history::HistoryReport;
 use pvecm_core::pve::history::loss::{LostWrite, Writing};
 use pvecm_core::pve::history::paths::Item;
+use pvecm_core::pve::references::{Reference, ReferenceKind};
 
 use super::{corosync_conf, id, link};
 
@@ -30,6 +33,8 @@ pub struct Host {
     pub pmxcfs_hangs: bool,
     pub history: HistoryReport,
     pub twin: Option<(&'static str, &'static str)>,
+    pub trials: Option<Report>,
+    pub last_boot: Option<LastBoot>,
 }
 
 impl Host {
@@ -65,6 +70,7 @@ impl Host {
         facts.pmxcfs_hangs = self.pmxcfs_hangs;
         facts.twin = self.twin;
         facts.history = Some(&self.history);
+        (facts.trials, facts.last_boot) = (self.trials.as_ref(), self.last_boot.as_ref());
         findings(&facts)
     }
 
@@ -101,6 +107,28 @@ impl Host {
             lost,
             current: None,
         });
+    }
+
+    /// A trial of n1 or n2 ends with this line of the SSH client.
+    pub fn fail(&mut self, number: u8, function: Function, error: &str) {
+        let trial =
+            Trial { node: format!("n{number}"), function, address: [10, 0, 0, number].into() };
+        self.trials.get_or_insert_default().failures.insert(trial, Failure::of_ssh(error));
+    }
+
+    /// The last boot has ended in this way, after a loss of quorum.
+    pub fn end_last_boot(&mut self, ending: &str) {
+        let stored = serde_json::json!({
+            "ending": ending, "atSecs": 0, "at": "03:12:20", "timeline": ["03:11:20  it lost quorum"],
+            "cause": "noQuorum",
+        });
+        self.last_boot = Some(serde_json::from_value(stored).unwrap());
+    }
+
+    pub fn add_ha_guest(&mut self) {
+        let (kind, name) = (ReferenceKind::HaResource, "vm:100".to_owned());
+        let references = &mut self.state.inventory.get_or_insert_default().references;
+        references.insert(Reference { kind, name, names_others: false });
     }
 
     pub fn vmbr1(&mut self) -> &mut Interface {

@@ -1,17 +1,21 @@
 //! The faults that a host finds by itself.
 
+use pvecm_core::change::StageResult;
 use pvecm_core::health::host::Bond;
+use pvecm_core::health::trials::{Function, Report};
 use pvecm_core::health::{Code, PathTest};
-use pvecm_core::ids::ConfigVersion;
+use pvecm_core::ids::{ChangeNumber, ConfigVersion, Digest};
 use pvecm_core::node::boot_check::{Held, Idle};
+use pvecm_core::node::ledger::Last;
 use pvecm_core::node::state::{InterfaceAddress, Votes};
+use pvecm_core::pve::ha::HaState;
 use pvecm_core::pve::history::paths::Item;
-use pvecm_core::pve::references::{Reference, ReferenceKind};
 
 use super::host::{DAY_SECS, Host};
 use super::{Case, corosync_conf, id, link};
 
-pub const TABLES: &[&[Case<Host>]] = &[NETWORK, NAMES, COROSYNC, PMXCFS, HISTORY, TRUST, DAEMONS];
+pub const TABLES: &[&[Case<Host>]] =
+    &[NETWORK, NAMES, COROSYNC, PMXCFS, HISTORY, TRUST, DAEMONS, TRIALS, BOOTS];
 
 #[test]
 fn a_route_through_a_card_in_the_links_subnet_is_not_wrong() {
@@ -22,6 +26,37 @@ fn a_route_through_a_card_in_the_links_subnet_is_not_wrong() {
     host.route_silent_peer("eno3");
     let (interface, cidr) = ("eno3".to_owned(), "10.0.1.1/24".to_owned());
     host.state.addresses.push(InterfaceAddress { interface, cidr });
+    assert_eq!(host.problems(), []);
+}
+
+#[test]
+fn a_predicted_failure_of_ssh_counts_only_if_the_login_fails_in_that_way() {
+    let mut host = Host::healthy();
+    (host.state.lacks_ssh, host.trials) = (true, Some(Report::default()));
+    host.trust().accepted_keys.clear();
+    assert_eq!(host.problems(), []);
+    host.fail(1, Function::Login, "ssh: connect to host 10.0.0.1 port 22: Connection refused");
+    assert_eq!(Vec::from_iter(host.problems().iter().map(|it| it.code)), [Code::SshStopped]);
+}
+
+#[test]
+fn a_certificate_for_one_day_from_another_authority_is_no_problem_until_its_last_hours() {
+    let mut host = Host::healthy();
+    let certificate = host.certificates().node.as_mut().unwrap();
+    (certificate.issuer, certificate.expires_secs) = ("other".to_owned(), DAY_SECS);
+    host.trust().lifetimes.insert("pve-ssl.pem".to_owned(), DAY_SECS);
+    assert_eq!(host.problems(), []);
+    host.inspection.now_secs = DAY_SECS - 600;
+    assert_eq!(host.problems()[0].code, Code::CertificateExpired);
+}
+
+#[test]
+fn a_clean_shutdown_and_an_old_reset_are_not_listed() {
+    let mut host = Host::healthy();
+    host.end_last_boot("shutdown");
+    assert_eq!(host.problems(), []);
+    host.end_last_boot("watchdog");
+    host.inspection.now_secs = 4 * DAY_SECS;
     assert_eq!(host.problems(), []);
 }
 
@@ -62,6 +97,13 @@ const NETWORK: &[Case<Host>] = &[
     }),
     (Code::SharedCard, "If eno0 or its cable fails", |host| {
         host.vmbr1().cards = ["eno0".to_owned()].into();
+    }),
+    (Code::LinksCrossed, "swap the cables or the addresses of vmbr0 and vmbr1", |host| {
+        host.inspection.stray_arrivals =
+            [(link(0), "vmbr1".to_owned()), (link(1), "vmbr0".to_owned())].into();
+    }),
+    (Code::SharedCard, "both are in one Ethernet segment", |host| {
+        host.inspection.stray_arrivals.insert(link(1), "vmbr0".to_owned());
     }),
     (Code::BondMode, "set `bond-mode active-backup` for bond0", |host| {
         let (name, mode) = ("bond0".to_owned(), "balance-rr".to_owned());
@@ -176,9 +218,6 @@ const TRUST: &[Case<Host>] = &[
     (Code::CertificateMissing, "is missing or damaged", |host| {
         host.certificates().node = None;
     }),
-    (Code::CertificateMissing, "is from another certificate authority", |host| {
-        "other".clone_into(&mut host.certificates().node.as_mut().unwrap().issuer);
-    }),
     (Code::CertificateExpired, "The certificate of n1 expires soon", |host| {
         host.certificates().node.as_mut().unwrap().expires_secs = DAY_SECS;
     }),
@@ -193,9 +232,24 @@ const DAEMONS: &[Case<Host>] = &[
     }),
     (Code::DaemonStopped, "HA manages vm:100 on that node", |host| {
         host.inspection.disabled_daemons.push("pve-ha-lrm".to_owned());
-        let (kind, name) = (ReferenceKind::HaResource, "vm:100".to_owned());
-        let references = &mut host.state.inventory.get_or_insert_default().references;
-        references.insert(Reference { kind, name, names_others: false });
+        host.add_ha_guest();
+    }),
+    (Code::HaStalled, "its status files in /etc/pve cannot be parsed", |host| {
+        (host.inspection.is_ha_stalled, host.state.ha.state) = (true, HaState::Unknown);
+        host.add_ha_guest();
+    }),
+    (Code::GuestsNotStarted, "`onboot` is set for 100", |host| {
+        host.inspection.unstarted_guests.push(100);
+    }),
+    (Code::HostOverloaded, "above 8 on 2 cores", |host| {
+        host.inspection.overload = Some((8, 2));
+        host.ledger.last = Some(Last {
+            change: ChangeNumber(1),
+            digest: Digest::of(b"plan"),
+            stage: 1,
+            result: StageResult::RolledBack,
+            message: "n1 was not prepared in time".to_owned(),
+        });
     }),
     (Code::StatusDaemonStuck, "pvestatd is stuck on n1", |host| {
         host.inspection.is_status_stuck = true;
@@ -225,4 +279,33 @@ const HISTORY: &[Case<Host>] = &[
         let version = ("totem.config_version".to_owned(), "7".to_owned());
         std::sync::Arc::make_mut(&mut corosync.values).extend([version]);
     }),
+];
+
+const TRIALS: &[Case<Host>] = &[
+    (Code::PortUnreachable, "TCP port 22 of n2 does not answer n1", |host| {
+        host.fail(
+            2,
+            Function::Login,
+            "ssh: connect to host 10.0.0.2 port 22: Connection timed out",
+        );
+    }),
+    (Code::LoginFails, "fails: Too many authentication failures. The cause is unknown", |host| {
+        host.fail(2, Function::Login, "Too many authentication failures");
+    }),
+    (Code::ProxyFails, "The web interface of n1 cannot reach n2", |host| {
+        host.fail(2, Function::Proxy, "it serves another certificate");
+    }),
+    (Code::PmxcfsOutdated, "a write that n2 has", |host| {
+        host.trials.get_or_insert_default().is_behind = Some("n2".to_owned());
+    }),
+    (Code::TransferAddress, "n1 has 10.0.0.1 and 10.0.1.1 in the migration network", |host| {
+        host.state.datacenter = Some(b"migration: secure,network=10.0.0.0/16\n".to_vec().into());
+    }),
+];
+
+const BOOTS: &[Case<Host>] = &[
+    (Code::NodeReset, "n1 was reset by the HA watchdog at 03:12:20", |host| {
+        host.end_last_boot("watchdog");
+    }),
+    (Code::NodeCrashed, "crashed or lost power", |host| host.end_last_boot("abrupt")),
 ];

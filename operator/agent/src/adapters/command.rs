@@ -36,27 +36,45 @@ pub fn run_within(mut command: Command, timeout: Duration) -> Result<(), Command
     finish(command, timeout).map(drop)
 }
 
-/// Like [`run_within`], with this standard input. That must fit into a pipe's buffer.
+/// Like [`run_within`], with this standard input. That must fit into a pipe's buffer. Returns the
+/// error output.
 pub(super) fn feed_within(
     mut command: Command,
     input: &str,
     timeout: Duration,
-) -> Result<(), CommandError> {
+) -> Result<String, CommandError> {
     let (reader, mut writer) = std::io::pipe()?;
     writer.write_all(input.as_bytes())?;
     drop(writer);
     command.stdin(reader).stdout(Stdio::null());
-    finish(command, timeout).map(drop)
+    error_output(&mut finish(command, timeout)?)
+}
+
+/// A child of the program may keep the pipe open, so only what is there already is read.
+fn error_output(child: &mut Child) -> Result<String, CommandError> {
+    let mut log = Vec::new();
+    if let Some(mut pipe) = child.stderr.take() {
+        nix::fcntl::fcntl(&pipe, nix::fcntl::F_SETFL(nix::fcntl::OFlag::O_NONBLOCK))
+            .map_err(std::io::Error::from)?;
+        let _would_block = std::io::Read::read_to_end(&mut pipe, &mut log);
+    }
+    Ok(String::from_utf8_lossy(&log).into_owned())
 }
 
 /// Like [`run_within`], and returns the standard output. That must fit into a pipe's buffer.
-pub(super) fn output_within(
+pub(super) fn output_within(command: Command, timeout: Duration) -> Result<String, CommandError> {
+    Ok(outputs_within(command, timeout)?.0)
+}
+
+/// Like [`output_within`], and returns the error output too.
+pub(super) fn outputs_within(
     mut command: Command,
     timeout: Duration,
-) -> Result<String, CommandError> {
+) -> Result<(String, String), CommandError> {
     command.stdin(Stdio::null()).stdout(Stdio::piped());
-    let output = finish(command, timeout)?.stdout.map(std::io::read_to_string).transpose()?;
-    Ok(output.unwrap_or_default())
+    let mut child = finish(command, timeout)?;
+    let output = child.stdout.take().map(std::io::read_to_string).transpose()?;
+    Ok((output.unwrap_or_default(), error_output(&mut child)?))
 }
 
 /// Runs a command until it has succeeded.

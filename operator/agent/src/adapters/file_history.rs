@@ -57,6 +57,23 @@ fn generation(database: &Path) -> io::Result<Generation> {
     Ok((file.ino(), file.mtime(), file.mtime_nsec(), header))
 }
 
+fn begin_reading(database: &Path) -> rusqlite::Result<Connection> {
+    let flags = OpenFlags::SQLITE_OPEN_READ_ONLY;
+    let connection = Connection::open_with_flags_and_vfs(database, flags, "unix-none")?;
+    connection.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, true)?;
+    connection.execute_batch("PRAGMA locking_mode = EXCLUSIVE; PRAGMA cache_size = -256; BEGIN")?;
+    Ok(connection)
+}
+
+/// The number of the last write. `None` if pmxcfs has overwritten the database meanwhile.
+pub(super) fn database_version() -> Option<u64> {
+    let database = Path::new(DATABASE);
+    let (before, connection) = (generation(database).ok()?, begin_reading(database).ok()?);
+    let version =
+        connection.query_row("SELECT version FROM tree WHERE inode = 0", [], |it| it.get(0));
+    version.ok().filter(|_| generation(database).ok() == Some(before)).map(i64::cast_unsigned)
+}
+
 impl FileHistory for RealFileHistory {
     fn has_database(&self) -> bool {
         self.database.exists()
@@ -124,11 +141,7 @@ struct RealSnapshot<'a> {
 
 impl<'a> RealSnapshot<'a> {
     fn read(database: &'a Path, generation: Generation) -> rusqlite::Result<Self> {
-        let flags = OpenFlags::SQLITE_OPEN_READ_ONLY;
-        let connection = Connection::open_with_flags_and_vfs(database, flags, "unix-none")?;
-        connection.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, true)?;
-        connection
-            .execute_batch("PRAGMA locking_mode = EXCLUSIVE; PRAGMA cache_size = -256; BEGIN")?;
+        let connection = begin_reading(database)?;
         let mut children: BTreeMap<i64, Vec<(i64, String, Stamp)>> = BTreeMap::new();
         // A new file may get the inode of a deleted one.
         let created = fs::metadata(database).and_then(|file| file.created()).ok();

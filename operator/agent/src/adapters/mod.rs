@@ -3,6 +3,7 @@
 
 mod archive;
 mod atomic_file;
+mod boot_log;
 mod boot_query;
 mod certificates;
 mod cluster_file;
@@ -35,6 +36,7 @@ mod sshd;
 mod start_block;
 mod system_info;
 mod tcp_probe;
+mod trials;
 mod vmlist;
 
 use std::sync::Arc;
@@ -72,6 +74,8 @@ impl Host {
             disk: Arc::new(RealDisk),
             services: Arc::new(Systemd),
             inspector: Arc::new(inspector::RealInspector(files.clone())),
+            trials: Arc::new(trials::RealTrials(files.clone())),
+            boot_log: Arc::new(boot_log::RealBootLog),
             notifier: Arc::new(notifier::HostNotifier),
             trust: Arc::new(NodeTrust::new(files)),
             certificates: Arc::new(NodeCertificates::default()),

@@ -80,6 +80,15 @@ impl NodeFiles for RealPmxcfs {
         sweep(self, gone, keys)
     }
 
+    fn revoke_old_key(&self, node: &NodeName, keys: &[RootKey]) -> io::Result<()> {
+        let revocation = Revocation::of_replaced(node.as_str(), keys);
+        let becomes = |line: &str| {
+            if revocation.matches(line) { LineAction::Remove } else { LineAction::Keep }
+        };
+        let archive = self.root().join(ARCHIVE).join(format!("{node}-replaced"));
+        archive_lines(self, "authorized_keys", &archive, becomes)
+    }
+
     fn archive_other_nodes(&self, peers: &BTreeSet<NodeName>, keys: &[RootKey]) -> io::Result<()> {
         archive_other_nodes(self, peers, keys)
     }

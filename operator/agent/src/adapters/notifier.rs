@@ -1,12 +1,14 @@
-//! Sends a notification through Proxmox VE's notification system, or else as mail to root. Both run
+//! Sends a notification through Proxmox VE's notification system, or else as mail. Both run
 //! in a transient unit, because the agent's sandbox and memory limit suit neither Perl nor sendmail.
 
+use std::fs;
 use std::path::Path;
 use std::time::Duration;
 
 use pvecm_core::health::Severity;
 use serde_json::json;
 
+use super::atomic_file::replace_file;
 use super::command::{feed_within, transient_unit};
 use super::system_info::hostname;
 use crate::ports::{Channel, HostError, Notification, Notifier};
@@ -15,6 +17,7 @@ use crate::ports::{Channel, HostError, Notification, Notifier};
 const OWN_TEMPLATE: &str = "/usr/share/pve-manager/templates/default/test-subject.txt.hbs";
 /// The name of the package's templates, and the field `type` for matchers.
 const NAME: &str = "pvecm";
+const RECIPIENT: &str = "/var/lib/pvecm-agent/mail-recipient";
 /// The arguments arrive as JSON, so no text is ever a part of the program.
 const PERL: &str =
     "PVE::Cluster::cfs_update(); PVE::Notify::notify(@{decode_json(scalar <STDIN>)})";
@@ -33,15 +36,57 @@ impl Notifier for HostNotifier {
         if notification.can_read_targets && Path::new(OWN_TEMPLATE).exists() {
             let perl = ["perl", "-MJSON::PP", "-MPVE::Notify", "-e", PERL];
             match run(&perl, &arguments(notification, &hostname())) {
-                Ok(()) => return Ok(Channel::Proxmox),
+                // Root's mail would go to the same targets.
+                Ok(log) => return results(&log),
                 Err(error) => tracing::warn!(%error, "the notification is sent as mail instead"),
             }
         }
-        run(&["/usr/sbin/sendmail", "-i", "root"], &mail(notification)).map(|()| Channel::Mail)
+        // Root's mail goes through proxmox-mail-forward, which reads its targets in /etc/pve.
+        let known = fs::read_to_string(RECIPIENT).ok().filter(|_| !notification.can_read_targets);
+        let recipient = known.filter(|it| is_address(it)).unwrap_or_else(|| "root".to_owned());
+        run(&["/usr/sbin/sendmail", "-i", &recipient], &mail(notification, &recipient))?;
+        Ok(Channel::Mail(recipient))
+    }
+
+    fn remember_recipient(&self) {
+        let Ok(users) = fs::read_to_string("/etc/pve/user.cfg") else { return };
+        let address = address_of_root(&users).unwrap_or_default();
+        if fs::read_to_string(RECIPIENT).unwrap_or_default() != address
+            && let Err(error) = replace_file(Path::new(RECIPIENT), address.as_bytes(), 0o600)
+        {
+            tracing::warn!(%error, "cannot keep the mail address of root@pam");
+        }
     }
 }
 
-fn run(program: &[&str], input: &str) -> Result<(), HostError> {
+fn address_of_root(users: &str) -> Option<&str> {
+    const MAIL_FIELD: usize = 6;
+    let line = users.lines().find(|line| line.starts_with("user:root@pam:"))?;
+    line.split(':').nth(MAIL_FIELD).filter(|address| is_address(address))
+}
+
+/// The address becomes an argument and a header.
+fn is_address(text: &str) -> bool {
+    let is_plain = |c: char| c.is_ascii_alphanumeric() || "@.+-_".contains(c);
+    text.contains('@') && !text.starts_with('-') && text.chars().all(is_plain)
+}
+
+/// Proxmox VE only logs the result of each target, and reports success even if all have failed.
+fn results(log: &str) -> Result<Channel, HostError> {
+    let result = |line: &str| {
+        let start = ["could not notify via", "notified via"].iter().find_map(|it| line.find(it))?;
+        Some(line[start..].chars().take(200).collect::<String>())
+    };
+    let results: Vec<String> = log.lines().filter_map(result).collect();
+    if results.is_empty() || results.iter().any(|it| it.starts_with("notified")) {
+        Ok(Channel::Proxmox(results))
+    } else {
+        Err(HostError::TargetsFailed(results))
+    }
+}
+
+/// Returns what the program has logged.
+fn run(program: &[&str], input: &str) -> Result<String, HostError> {
     let mut command = transient_unit();
     // Some mail servers deliver from a child of sendmail.
     command
@@ -76,9 +121,9 @@ fn arguments(notification: &Notification, hostname: &str) -> String {
     json!([severity, NAME, data, {"type": NAME, "hostname": hostname}]).to_string()
 }
 
-fn mail(notification: &Notification) -> String {
+fn mail(notification: &Notification, recipient: &str) -> String {
     format!(
-        "To: root\nSubject: {}\nAuto-Submitted: auto-generated\nMIME-Version: 1.0\nContent-Type: \
+        "To: {recipient}\nSubject: {}\nAuto-Submitted: auto-generated\nMIME-Version: 1.0\nContent-Type: \
          text/plain; charset=UTF-8\nContent-Transfer-Encoding: 8bit\n\n{}",
         subject(notification),
         body(notification)
@@ -100,11 +145,30 @@ mod tests {
 
     #[test]
     fn text_from_a_host_adds_no_header_and_no_control_character() {
-        let mail = mail(&hostile());
+        let mail = mail(&hostile(), "root");
         let (head, body) = mail.split_once("\n\n").unwrap();
         assert_eq!(head.lines().nth(1), Some("Subject: n1  Bcc: x@example.org = ?utf-8?q?a?="));
         assert_eq!(head.lines().count(), 6, "{head}");
         assert_eq!(body, "{{x}} \"$HOME\" [2J \n.\nend\n");
+    }
+
+    #[test]
+    fn a_notification_is_sent_only_if_one_target_has_taken_it() {
+        let failed = "ERROR: could not notify via target `mail-to-root`: no recipients provided\n";
+        let error = results(failed).unwrap_err().to_string();
+        assert!(error.ends_with("target `mail-to-root`: no recipients provided"), "{error}");
+        let both = results(&format!("{failed}INFO: notified via target `phone`\n")).unwrap();
+        assert!(both.to_string().ends_with("provided; notified via target `phone`"), "{both}");
+    }
+
+    #[test]
+    fn only_a_plain_address_of_root_is_used() {
+        let of =
+            |mail| format!("user:a@pve:1:0:::a@example.org:::\nuser:root@pam:1:0:::{mail}:::\n");
+        assert_eq!(address_of_root(&of("ops@example.org")), Some("ops@example.org"));
+        for mail in ["", "-Xa@b", "a@b c"] {
+            assert_eq!(address_of_root(&of(mail)), None);
+        }
     }
 
     #[test]

@@ -11,6 +11,7 @@ use pvecm_core::node::boot_check::{Idle, outrun};
 
 use super::command::{TIMEOUT, run};
 use super::disk::RealDisk;
+use super::inspector::DAEMONS;
 use super::start_block::StartBlock;
 use crate::ports::{BlockRecord as _, Disk as _, DiskFile, HostError, Services, Unit};
 
@@ -62,6 +63,15 @@ impl Services for Systemd {
 
     fn is_enabled(&self, unit: Unit) -> bool {
         is_enabled(name(unit))
+    }
+
+    fn start_failed_daemons(&self) -> Result<(), HostError> {
+        let is_due = |daemon: &&str| is_enabled(&format!("{daemon}.service")) && has_failed(daemon);
+        DAEMONS.into_iter().filter(is_due).try_for_each(|daemon| {
+            systemctl_on("reset-failed", daemon)?;
+            // Some of them wait for quorum, or for each other.
+            systemctl_with(&["start", "--no-block"], daemon)
+        })
     }
 
     fn start_local_pmxcfs(&self) -> BoxFuture<'_, Result<(), HostError>> {
@@ -147,6 +157,11 @@ fn systemctl(verb: &str, unit: Unit) -> Result<(), HostError> {
 /// Whether the unit of this name starts at boot.
 pub(super) fn is_enabled(name: &str) -> bool {
     Path::new(WANTS_DIRECTORY).join(name).is_symlink()
+}
+
+/// Whether the last start or run of the unit of this name has failed.
+pub(super) fn has_failed(name: &str) -> bool {
+    systemctl_with(&["is-failed", "--quiet"], name).is_ok()
 }
 
 /// Runs `systemctl` on the unit of this name.

@@ -25,6 +25,7 @@ mod silent_sources;
 mod ssh_keys;
 mod status;
 mod successor;
+mod trials;
 
 use std::collections::BTreeMap;
 

@@ -123,6 +123,15 @@ impl ApiCache {
         })
     }
 
+    /// The number of the last change of this host's cluster that has ended, or 0.
+    pub fn last_ended_change(&self) -> i64 {
+        let is_own = |change: &&Arc<PveChange>| {
+            self.cluster().is_some_and(|cluster| cluster.uid == change.spec.cluster_ref.uid)
+        };
+        let ended = self.changes.values().filter(is_own).filter(|it| it.outcome().is_some());
+        ended.map(|change| change.spec.number).max().unwrap_or(0)
+    }
+
     /// The changes with this number, of the cluster with this UID or of any cluster for `None`.
     pub fn numbered<'a>(
         &'a self,

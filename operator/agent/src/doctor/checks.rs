@@ -28,6 +28,7 @@ pub fn all(facts: &Facts) -> Vec<Line> {
     } else {
         lines.push(packages(facts));
         lines.extend(cluster::lines(&facts.seen, &facts.problems));
+        lines.extend(facts.last_boot.as_ref().and_then(cluster::boot_line));
         lines.extend(programs(facts));
     }
     lines.extend(units(facts));

@@ -1,6 +1,7 @@
 //! The health checks in `doctor`: the problems of this host, and of the cluster as it sees it.
 
 use pvecm_core::health::host::{HostFacts, findings};
+use pvecm_core::health::last_boot::{Ending, LastBoot};
 use pvecm_core::health::{Problem, Scope, Severity};
 use pvecm_core::node::conf_file::ConfFile;
 use pvecm_core::node::ledger::Ledger;
@@ -12,11 +13,14 @@ use pvecm_crds::host::{HostHealth, PveHostStatus};
 use super::line::Line;
 use crate::history::recorder::Recorder;
 use crate::identity::Identity;
-use crate::inspect::{PathTests, duplicates, inspect, refusal, test_paths, unloaded_file};
+use crate::inspect::{
+    PathTests, duplicates, inspect, refusal, stray_arrivals, test_paths, unloaded_file,
+};
 use crate::observe::Observation;
 use crate::paths::asks;
 use crate::ports::{Host, Source};
 use crate::status::{build, own_view};
+use crate::trials::try_members;
 
 /// Runs all checks and tests once. `object` is the host's PveHost, if it could be read.
 pub(super) fn diagnose(
@@ -24,16 +28,20 @@ pub(super) fn diagnose(
     Observation { state, silent }: &Observation,
     ledger: &Ledger,
     object: Option<&PveHost>,
+    last_boot: Option<&LastBoot>,
 ) -> Vec<Problem> {
     let mut inspection = inspect(host, state).inspection;
     inspection.duplicates = duplicates(host, state);
     inspection.config_refusal = unloaded_file(state).and_then(|file| refusal(host, file));
+    inspection.stray_arrivals = stray_arrivals(host, state);
     let tests = test_all_paths(host, state);
     let mut facts = HostFacts::new(state, &inspection, ledger, &tests);
     (facts.corosync_hangs, facts.pmxcfs_hangs) =
         (silent.contains(&Source::Corosync), silent.contains(&Source::Pmxcfs));
     let history = Recorder::read_report(host);
     facts.history = Some(&history);
+    let trials = try_members(host, &facts);
+    (facts.trials, facts.last_boot) = (trials.as_ref(), last_boot);
     let found = findings(&facts);
     let name = facts.node().map_or(state.hostname.as_str(), |node| node.name.as_str());
     let Ok(name) = name.to_lowercase().parse() else { return found };
@@ -62,9 +70,11 @@ fn test_all_paths(host: &Host, state: &HostState) -> PathTests {
 /// One line for each problem, and for each reason why the product cannot read corosync.conf.
 pub(super) fn lines(state: &HostState, problems: &[Problem]) -> Vec<Line> {
     let line = |problem: &Problem| {
-        let Problem { headline, evidence, next, .. } = problem;
-        let text = format!("{headline}. {evidence}\n{:17}Next: {next}", "");
-        if problem.severity == Severity::Risk {
+        let text = format!("{}\n  Next: {}", problem.description(), problem.next);
+        let text = text.replace("\n  ", &format!("\n{:17}", ""));
+        if problem.code.is_event() {
+            Line::note("last boot", text)
+        } else if problem.severity == Severity::Risk {
             Line::note("risk", text)
         } else {
             Line::wrong("health", text)
@@ -82,4 +92,18 @@ pub(super) fn lines(state: &HostState, problems: &[Problem]) -> Vec<Line> {
     let found = file.into_iter().flat_map(|file| read_alone(&String::from_utf8_lossy(file)));
     lines.extend(found.filter(|it| it.kind.refuses()).map(|it| Line::wrong("conf", it.sentence)));
     lines
+}
+
+/// The line for a boot that is no problem.
+pub(super) fn boot_line(LastBoot { ending, at, .. }: &LastBoot) -> Option<Line> {
+    match ending {
+        Ending::Shutdown => {
+            Some(Line::fine("last boot", format!("at {at}, after a clean shutdown")))
+        }
+        Ending::Unknown => Some(Line::note(
+            "last boot",
+            format!("at {at}; the journal has nothing of the boot before, so its end is unknown"),
+        )),
+        Ending::Watchdog | Ending::MaybeWatchdog | Ending::Abrupt => None,
+    }
 }

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use pvecm_core::health::Problem;
+use pvecm_core::health::last_boot::LastBoot;
 use pvecm_core::ids::Fingerprint;
 use pvecm_core::node::ledger::Ledger;
 use pvecm_core::node::state::HostState;
@@ -20,6 +21,7 @@ use crate::adapters::{run_within, watch};
 use crate::api::{self, ConnectivityError, ConnectivityInfo};
 use crate::encryption::SealingKey;
 use crate::ledger_file::LedgerFile;
+use crate::monitor::last_boot::current_record;
 use crate::observe::{Observation, observe_in_time};
 use crate::ports::{Host, Source};
 use crate::{STATE_FOLDER, adapters::FileStore};
@@ -89,6 +91,8 @@ pub struct Facts {
     pub seen: HostState,
     /// The result of the health checks.
     pub problems: Vec<Problem>,
+    /// How the previous boot ended.
+    pub last_boot: Option<LastBoot>,
     /// The agent's units; `None` without systemd.
     pub units: Option<Units>,
     /// corosync-qnetd runs.
@@ -126,7 +130,8 @@ impl Facts {
         let held = held(Path::new(STATE_FOLDER));
         let ledger = held.ledger.as_ref().cloned().unwrap_or_default();
         let object = reach.as_ref().and_then(|reach| Some(&reach.as_ref().ok()?.host));
-        let problems = diagnose(&host, &observation, &ledger, object);
+        let last_boot = current_record(&host).before;
+        let problems = diagnose(&host, &observation, &ledger, object, last_boot.as_ref());
         let packages = PACKAGES.into_iter();
         let packages =
             packages.filter_map(|package| Some((package, host.machine.package_version(package)?)));
@@ -140,6 +145,7 @@ impl Facts {
             missing: missing(),
             seen: observation.state,
             problems,
+            last_boot,
             units: units(),
             serves: host.issuer.serves(),
             held,

@@ -72,6 +72,7 @@ fn healthy() -> Facts {
         units: Some(Units { agent_runs: true, boot_check_enabled: true }),
         serves: false,
         problems: Vec::new(),
+        last_boot: None,
         held: StoredState { ledger: Ok(Ledger::default()), writable: Ok(()) },
         machine_id: Some("m-1".to_owned()),
     }

@@ -6,7 +6,7 @@ use pvecm_core::change::{Action, HostAction, HostEdit, RepairAction};
 use crate::history::recorder::Recorder;
 use crate::kinds::authkey::{make_authkey, receive_authkey, seal_authkey, stage_authkey};
 use crate::kinds::form::form;
-use crate::kinds::join::{check_import, check_replaced, join};
+use crate::kinds::join::{accept_replacement, check_import, join};
 use crate::kinds::qdevice::CertificateSubject;
 use crate::kinds::refresh::{refresh_stale_config, reload};
 use crate::kinds::rejoin::rejoin;
@@ -136,7 +136,7 @@ async fn repair(host: &Host, task: &Task<'_>, action: &RepairAction) -> Result<(
             files::restore(host, task, [restore, overwrite, dismiss].map(Clone::clone)).await
         }
         RepairAction::TrustMachine { host: replaced, .. } => {
-            check_replaced(host, replaced).map_err(not_started)
+            accept_replacement(host, task, replaced).map_err(not_started)
         }
     }
 }

@@ -87,6 +87,11 @@ impl Recorder {
         HistoryReport { lost, failure, database: None }
     }
 
+    /// The number of files and directories in the database.
+    pub fn rows(&self) -> usize {
+        self.known.as_ref().map_or(0, |known| known.listing.rows.len())
+    }
+
     pub fn announcement(&self) -> Announcement {
         let Some(Known { state, .. }) = &self.known else { return Announcement::default() };
         Announcement {

@@ -138,8 +138,12 @@ async fn restore_standalone(host: &Host, attempt: Attempt) -> Result<(), StageEr
 }
 
 /// Checks that the machine which a reinstalled one replaces is not running. The ledger then records the
-/// new key.
-pub fn check_replaced(host: &Host, replaced: &HostName) -> Result<(), StageError> {
+/// new key, and the caller revokes the root key of the old machine.
+pub fn accept_replacement(
+    host: &Host,
+    task: &Task<'_>,
+    replaced: &HostName,
+) -> Result<(), StageError> {
     let observed = observe(host);
     let nodes = observed.disk_conf.iter().filter_map(|file| file.config()).flat_map(|it| &it.nodes);
     let corosync = observed.corosync.as_ref().ok_or(CheckFailure::CorosyncNotRunning)?;
@@ -150,6 +154,13 @@ pub fn check_replaced(host: &Host, replaced: &HostName) -> Result<(), StageError
         seen.iter().any(|node| node.name.as_str().eq_ignore_ascii_case(replaced.as_str()));
     if is_named || unseen.is_empty() {
         return Err(StageError::OldMachineRuns(replaced.clone()));
+    }
+    let named =
+        unseen.iter().find(|node| node.name.as_str().eq_ignore_ascii_case(replaced.as_str()));
+    let node = named.or(unseen.first().filter(|_| unseen.len() == 1));
+    // All members run this at once, and one write is enough.
+    if let Some(node) = node.filter(|_| corosync.members.first() == corosync.local.as_ref()) {
+        host.node_files.revoke_old_key(&node.name, &task.pending.claim.root_keys)?;
     }
     Ok(())
 }

@@ -14,7 +14,16 @@ pub async fn restart(host: &Host, task: &Task<'_>) -> Result<(), ActionError> {
     if is_in_local_mode(host, &observe_known(host).state) {
         host.services.stop_local_pmxcfs().await.map_err(not_started)?;
     }
-    restart_pmxcfs(host, task).await.map_err(ActionError::RolledBack)
+    restart_pmxcfs(host, task).await.map_err(ActionError::RolledBack)?;
+    start_failed_daemons(host);
+    Ok(())
+}
+
+/// A daemon that stays down is a problem of its own, and no reason to undo the repair.
+fn start_failed_daemons(host: &Host) {
+    if let Err(error) = host.services.start_failed_daemons() {
+        tracing::warn!(%error, "cannot start a daemon that had failed without /etc/pve");
+    }
 }
 
 /// Moves the database to the backup directory, and starts pmxcfs with an empty one. That has no
@@ -34,7 +43,10 @@ pub async fn replace_database(host: &Host, task: &Task<'_>) -> Result<(), Action
         // pmxcfs accepts a write only after it has got the others' copy.
         write_in_time(host, task, first_write).await
     };
-    let Err(cause) = fetched.await else { return Ok(()) };
+    let Err(cause) = fetched.await else {
+        start_failed_daemons(host);
+        return Ok(());
+    };
     let restored = async {
         host.services.stop(Unit::PveCluster).await?;
         Ok(host

@@ -1,27 +1,27 @@
 //! Runs the history of /etc/pve in the background, and exchanges its announcements with the other agents.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
-use pvecm_core::ids::NodeId;
 use pvecm_core::pve::history::HistoryReport;
-use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
 use crate::env::Env;
+use crate::exchange::{Exchange, Topic};
 use crate::history::recorder::Recorder;
 use crate::history::settings;
 use crate::history::surroundings::{Announcement, Surroundings};
 use crate::job::Job;
-use crate::ports::Source;
 
 /// A little less than the pause of an idle loop, so that each of its turns polls.
 const INTERVAL: Duration = Duration::from_millis(1_800);
 
-/// An announcement on the wire. An older agent ignores it.
-#[derive(Serialize, Deserialize)]
-struct Envelope {
-    history: Announcement,
+/// Each poll reads all rows of the database. While the cluster is whole and no guest changes, the pause
+/// grows by [`INTERVAL`] for each this many rows, up to [`LONGEST_PAUSE`].
+const ROWS_PER_INTERVAL: usize = 300;
+const LONGEST_PAUSE: Duration = Duration::from_secs(30);
+
+impl Topic for Announcement {
+    const KEY: &'static str = "history";
 }
 
 /// The recorder, and what it has found.
@@ -33,9 +33,10 @@ pub(crate) struct HistoryMonitor {
     started: Option<Instant>,
     report: HistoryReport,
     own: Announcement,
-    /// The announcement that every agent of the group has got from this one.
-    told: Announcement,
-    heard: BTreeMap<u32, Announcement>,
+    pub exchange: Exchange<Announcement>,
+    /// The rows of the database, and the stamp of /etc/pve at the last two polls.
+    rows: usize,
+    stamps: [Option<String>; 2],
 }
 
 impl HistoryMonitor {
@@ -43,41 +44,30 @@ impl HistoryMonitor {
         &self.report
     }
 
-    /// Takes a message of another agent, if it is an announcement.
-    pub fn receive(&mut self, from: NodeId, bytes: &[u8]) {
-        if let Ok(Envelope { history }) = serde_json::from_slice(bytes) {
-            self.heard.insert(from.get(), history);
-        }
-    }
-
-    /// An agent that has joined has not heard the announcement.
-    pub fn on_group_change(&mut self) {
-        self.told = Announcement::default();
-    }
-
     /// Collects a result, and starts the next poll if it is due. Call during stages too.
-    pub fn update(&mut self, env: &Env, in_stage: bool) {
+    pub fn update(&mut self, env: &Env, in_stage: bool, stamp: Option<&String>) {
         if let Some((recorder, report)) = self.job.collect() {
             if let Some(error) =
                 report.failure.as_ref().filter(|_| report.failure != self.report.failure)
             {
                 tracing::warn!(error, "the history of /etc/pve has stopped");
             }
+            self.rows = recorder.rows();
             (self.own, self.recorder, self.report) = (recorder.announcement(), recorder, report);
         }
-        self.tell(env);
-        if self.job.is_running() || self.started.is_some_and(|at| at.elapsed() < INTERVAL) {
+        self.exchange.tell(env, self.own.clone());
+        let pause = self.pause(env, in_stage, stamp);
+        if self.job.is_running() || self.started.is_some_and(|at| at.elapsed() < pause) {
             return;
         }
         self.started = Some(Instant::now());
+        self.stamps = [self.stamps[1].take(), stamp.cloned()];
         if !env.host.history.has_database() {
             return;
         }
-        self.heard.retain(|node, _| {
-            env.agents.iter().any(|id| id.get() == *node && Some(*id) != env.node_id())
-        });
+        let heard = self.exchange.heard().iter().map(|(id, it)| (id.get(), it.clone()));
         let mut surroundings = Surroundings::of(&env.state);
-        (surroundings.in_stage, surroundings.heard) = (in_stage, self.heard.clone());
+        (surroundings.in_stage, surroundings.heard) = (in_stage, heard.collect());
         let stated = env.api.cluster().map(|claim| claim.file_history.unwrap_or_default());
         let (host, mut recorder) = (env.host.clone(), std::mem::take(&mut self.recorder));
         self.job.start(&env.host, async move {
@@ -88,14 +78,15 @@ impl HistoryMonitor {
         });
     }
 
-    fn tell(&mut self, env: &Env) {
-        if self.own == self.told || env.agents.len() < 2 || env.silence.is_silent(Source::Corosync)
-        {
-            return;
+    fn pause(&self, env: &Env, in_stage: bool, stamp: Option<&String>) -> Duration {
+        let members = env.state.corosync.as_ref().map_or(1, |corosync| corosync.members.len());
+        let is_whole =
+            env.state.writable && env.config().is_none_or(|it| it.nodes.len() == members);
+        let is_unchanged = self.stamps.iter().all(|known| known.as_ref() == stamp);
+        if in_stage || !is_whole || !is_unchanged || !self.report.lost.is_empty() {
+            return INTERVAL;
         }
-        let bytes = serde_json::to_vec(&Envelope { history: self.own.clone() }).unwrap_or_default();
-        if env.host.ask(Source::Ring, move |host| host.corosync.send(&bytes).is_ok()) == Ok(true) {
-            self.told = self.own.clone();
-        }
+        let factor = u32::try_from(1 + self.rows / ROWS_PER_INTERVAL).unwrap_or(u32::MAX);
+        INTERVAL.saturating_mul(factor).min(LONGEST_PAUSE)
     }
 }

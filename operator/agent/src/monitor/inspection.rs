@@ -7,11 +7,14 @@ use std::time::Duration;
 use pvecm_core::health::host::Inspection;
 use pvecm_core::ids::{ConfigVersion, Digest, Fingerprint};
 use pvecm_core::node::conf_file::ConfFile;
-use pvecm_core::node::state::HostState;
+use pvecm_core::node::ledger::Ledger;
+use pvecm_core::node::state::{HostState, InterfaceAddress};
 use tokio::time::Instant;
 
 use crate::env::Env;
-use crate::inspect::{Reading, duplicates, inspect, refusal, unloaded_file};
+use crate::inspect::{
+    Reading, duplicates, inspect, link_addresses, refusal, stray_arrivals, unloaded_file,
+};
 use crate::job::Job;
 
 const INTERVAL: Duration = Duration::from_secs(10);
@@ -24,6 +27,11 @@ const DUPLICATES_INTERVAL: Duration = Duration::from_secs(60);
 const OUTSIDE_GROUP: Duration = Duration::from_secs(8);
 /// pvestatd has a round every ten seconds. The web interface turns grey after a minute.
 const STATUS_STUCK: Duration = Duration::from_secs(50);
+/// An LRM writes its status every ten seconds once it has quorum again.
+const HA_STALLED: Duration = Duration::from_secs(20);
+const ARRIVALS_INTERVAL: Duration = Duration::from_mins(10);
+/// A unit that never finishes its start must not keep a node from being tried.
+const LONGEST_BOOT: Duration = Duration::from_mins(10);
 /// A change of the membership causes a burst of retransmits. A bad network keeps causing them.
 const RETRANSMITS_PER_SEC: u64 = 5;
 const RETRANSMITS_LAST: Duration = Duration::from_secs(20);
@@ -34,17 +42,21 @@ struct Basis {
     running: Option<ConfigVersion>,
     file: Option<(Digest, Option<Fingerprint>)>,
     flags: [bool; 3],
-    addresses: usize,
+    addresses: Vec<InterfaceAddress>,
     links_down: usize,
+    /// `spec.measure`, and whether the host is still setting up its keys.
+    request: (i64, bool),
 }
 
 impl Basis {
-    fn of(state: &HostState) -> Self {
+    fn of(env: &Env, ledger: &Ledger) -> Self {
+        let state = &env.state;
         Self {
             running: state.running_version(),
             file: state.disk_conf.as_ref().map(|file| (file.digest(), state.authkey)),
             flags: [state.mounted, state.writable, state.quorate()],
-            addresses: state.addresses.len(),
+            addresses: state.addresses.clone(),
+            request: (env.api.host().map_or(0, |it| it.spec.measure), ledger.unshared.is_some()),
             links_down: state
                 .corosync
                 .iter()
@@ -69,11 +81,24 @@ pub(super) struct Inspections {
     status_rounds: Option<(u64, Instant)>,
     retransmits: Option<(u64, Instant)>,
     retransmitting_since: Option<Instant>,
+    ha_stalled_since: Option<Instant>,
+    trial_inputs: Option<String>,
+    /// `trial_inputs` was read for an earlier request, or before the host had its keys.
+    are_inputs_old: bool,
+    /// The addresses, the request and the time of the last test of the arrivals.
+    arrivals: Option<(Vec<InterfaceAddress>, i64, Instant)>,
+    first_started: Option<Instant>,
+    has_booted: bool,
 }
 
 impl Inspections {
     pub const fn current(&self) -> &Inspection {
         &self.current
+    }
+
+    /// The files on which the trials depend. `None` until the host has booted and was inspected.
+    pub fn trial_inputs(&self) -> Option<&String> {
+        self.trial_inputs.as_ref().filter(|_| self.has_booted && !self.are_inputs_old)
     }
 
     pub async fn ended(&self) {
@@ -82,15 +107,20 @@ impl Inspections {
 
     /// Forgets everything. A stage stops daemons and replaces files on purpose.
     pub fn suspend(&mut self) {
-        *self = Self { duplicates_at: self.duplicates_at, ..Self::default() };
+        let Self { duplicates_at, arrivals, first_started, has_booted, current, .. } =
+            std::mem::take(self);
+        let arrivals = arrivals.filter(|_| current.stray_arrivals.is_empty());
+        *self = Self { duplicates_at, arrivals, first_started, has_booted, ..Self::default() };
     }
 
     /// Collects a result, and starts the next inspection if it is due.
-    pub fn update(&mut self, env: &Env) {
+    pub fn update(&mut self, env: &Env, ledger: &Ledger) {
         if let Some(reading) = self.job.collect() {
             self.accept(reading, &env.state);
         }
-        let basis = Basis::of(&env.state);
+        let basis = Basis::of(env, ledger);
+        self.are_inputs_old |=
+            self.started.as_ref().is_some_and(|(it, _)| it.request != basis.request);
         let is_unsettled = self.changed_at.is_some_and(|at| at.elapsed() < SETTLED_AFTER);
         let interval = if is_unsettled { SOON } else { INTERVAL };
         let is_due = self
@@ -114,18 +144,47 @@ impl Inspections {
         let judged = file.as_ref().and(basis.file);
         let verdict = (std::mem::replace(&mut self.judged, judged) == judged)
             .then(|| self.current.config_refusal.clone());
+        let arrivals =
+            (!self.are_arrivals_due(env, &basis)).then(|| self.current.stray_arrivals.clone());
+        self.has_booted |= self.first_started.get_or_insert(now).elapsed() >= LONGEST_BOOT;
+        let has_booted = self.has_booted;
         self.started = Some((basis, now));
         self.job.start(&env.host, async move {
             let mut reading = inspect(&host, &state);
             reading.inspection.duplicates = known.unwrap_or_else(|| duplicates(&host, &state));
             reading.inspection.config_refusal = verdict.unwrap_or_else(|| refusal(&host, &file?));
+            reading.inspection.stray_arrivals =
+                arrivals.unwrap_or_else(|| stray_arrivals(&host, &state));
+            reading.has_booted = has_booted || !host.inspector.is_in_transition();
             reading
         });
     }
 
+    /// Records the test as made. It needs all links, and Proxmox VE's tools as every trial does.
+    fn are_arrivals_due(&mut self, env: &Env, basis: &Basis) -> bool {
+        let own = Vec::from_iter(link_addresses(&env.state).map(|(address, _)| address.clone()));
+        if basis.links_down > 0 || !env.state.quorate() || !env.host.trials.can_try() {
+            self.arrivals = None;
+            self.current.stray_arrivals.clear();
+            return false;
+        }
+        let pause = if self.current.stray_arrivals.is_empty() {
+            ARRIVALS_INTERVAL
+        } else {
+            DUPLICATES_INTERVAL
+        };
+        let is_current = self.arrivals.as_ref().is_some_and(|(known, request, at)| {
+            *known == own && *request == basis.request.0 && at.elapsed() < pause
+        });
+        if !is_current {
+            self.arrivals = Some((own, basis.request.0, Instant::now()));
+        }
+        !is_current
+    }
+
     fn accept(
         &mut self,
-        Reading { mut inspection, retransmits, status_rounds }: Reading,
+        Reading { mut inspection, retransmits, status_rounds, trial_inputs, has_booted }: Reading,
         state: &HostState,
     ) {
         let now = Instant::now();
@@ -134,6 +193,12 @@ impl Inspections {
         let was_outside = self.outside_since.is_some();
         self.outside_since = inspection.has_left_group.then(|| self.outside_since.unwrap_or(now));
         inspection.has_left_group = has_lasted(self.outside_since, OUTSIDE_GROUP);
+
+        (self.trial_inputs, self.are_inputs_old, self.has_booted) =
+            (trial_inputs, false, has_booted);
+        let is_stalled = inspection.is_ha_stalled && state.writable && has_booted;
+        self.ha_stalled_since = is_stalled.then(|| self.ha_stalled_since.unwrap_or(now));
+        inspection.is_ha_stalled = has_lasted(self.ha_stalled_since, HA_STALLED);
 
         let rounds = status_rounds.filter(|_| state.writable && self.outside_since.is_none());
         self.status_rounds = rounds.map(|count| {
@@ -153,7 +218,7 @@ impl Inspections {
         let known = std::mem::replace(&mut self.current, inspection);
         let mut expected = self.current.clone();
         (expected.now_secs, expected.disk) = (known.now_secs, known.disk);
-        if expected != known || was_outside != self.outside_since.is_some() {
+        if expected != known || !has_booted || was_outside != self.outside_since.is_some() {
             self.changed_at = Some(now);
         }
     }

@@ -2,10 +2,12 @@
 
 mod catalog;
 pub(crate) mod cluster_log;
+mod database_versions;
 mod drift;
 mod exit_reason;
 mod history;
 mod inspection;
+pub(crate) mod last_boot;
 mod link_quality;
 mod loss_check;
 mod maintenance;
@@ -14,10 +16,12 @@ mod path_probe;
 mod path_tests;
 mod poll;
 mod running_config;
+mod trials;
 mod twin;
 
 use pvecm_core::health::Problem;
 use pvecm_core::health::host::{HostFacts, findings};
+use pvecm_core::ids::NodeId;
 use pvecm_core::node::conf_file::ConfFile;
 use pvecm_core::node::ledger::{Ledger, Started};
 use pvecm_core::node::state::HostState;
@@ -35,6 +39,7 @@ use drift::DriftDebouncer;
 use exit_reason::ExitReasonSearch;
 use history::HistoryMonitor;
 use inspection::Inspections;
+use last_boot::BootMonitor;
 use link_quality::LinkMonitor;
 pub(crate) use link_quality::broken_links;
 use loss_check::LossCheck;
@@ -45,6 +50,7 @@ use path_tests::PathTester;
 use poll::Poller;
 pub(crate) use poll::links_connected;
 use running_config::RunningConfig;
+use trials::TrialMonitor;
 use twin::TwinWatch;
 
 /// The state of all monitors.
@@ -64,7 +70,9 @@ pub(crate) struct Monitors {
     outages: OutageCounter,
     twin: TwinWatch,
     maintenance: MaintenanceWork,
-    pub history: HistoryMonitor,
+    history: HistoryMonitor,
+    trials: TrialMonitor,
+    boot: BootMonitor,
 }
 
 impl Monitors {
@@ -107,17 +115,39 @@ impl Monitors {
 
     /// Gathers the facts for the health checks. Call during stages and while a source hangs too,
     /// because packet loss and a wrong MTU cause both.
-    pub fn check_health(&mut self, env: &Env, in_stage: bool) {
+    pub fn check_health(&mut self, env: &Env, ledger: &Ledger, in_stage: bool) {
         self.loss.update(env);
         if in_stage || env.api.is_witness() {
             self.inspections.suspend();
         } else {
-            self.inspections.update(env);
+            self.inspections.update(env, ledger);
         }
         self.tests.update(env, self.inspections.current(), in_stage);
         self.outages.update(env, in_stage);
         self.maintenance.update(env);
-        self.history.update(env, in_stage);
+        self.history.update(env, in_stage, self.poller.stamp());
+        if !env.api.is_witness() {
+            let facts = HostFacts::new(
+                &env.state,
+                self.inspections.current(),
+                ledger,
+                self.tests.results(),
+            );
+            self.trials.update(env, &facts, &self.inspections);
+            self.boot.update(env, &self.link_faults(env));
+        }
+    }
+
+    /// Takes a message of another agent.
+    pub fn receive(&mut self, from: NodeId, bytes: &[u8]) {
+        self.history.exchange.receive(from, bytes);
+        self.trials.exchange.receive(from, bytes);
+    }
+
+    /// Call when an agent has joined or left the group.
+    pub fn on_group_change(&mut self) {
+        self.history.exchange.on_group_change();
+        self.trials.exchange.on_group_change();
     }
 
     /// Stores the host's addresses, so that a new one can be told from them after a boot.
@@ -149,6 +179,7 @@ impl Monitors {
         facts.pmxcfs_hangs = env.silence.has_lasted(Source::Pmxcfs);
         facts.twin = self.twin.twin().map(|other| (env.name.as_str(), other));
         facts.history = Some(self.history.report());
+        (facts.trials, facts.last_boot) = (self.trials.report(), self.boot.last_boot());
         findings(&facts)
     }
 
@@ -157,6 +188,7 @@ impl Monitors {
         let mut health = HostHealth::new(findings, self.tests.results());
         health.outages = self.outages.report(env.host.clock.time());
         health.add_history(self.history.report());
+        health.trials = self.trials.answer();
         health.maintenance = self.maintenance.answer();
         let written = |(id, at): (&u32, &i64)| GuestWritten {
             id: (*id).into(),
@@ -195,6 +227,8 @@ impl Monitors {
             () = self.inspections.ended() => {}
             () = self.tests.ended() => {}
             () = self.maintenance.ended() => {}
+            () = self.trials.ended() => {}
+            () = self.boot.ended() => {}
         }
     }
 

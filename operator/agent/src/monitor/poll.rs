@@ -19,6 +19,11 @@ pub(super) struct Poller {
 }
 
 impl Poller {
+    /// Changes with the guests and with the main files of /etc/pve.
+    pub const fn stamp(&self) -> Option<&String> {
+        self.stamp.as_ref()
+    }
+
     /// Whether the host differs from the last observation.
     pub fn has_changed(&mut self, Env { host, state: seen, .. }: &Env) -> bool {
         let mounted = seen.mounted;

@@ -5,18 +5,17 @@
 
 mod test_message;
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use pvecm_core::health::notify::{Bulletin, Journal, Message, Schedule, Settings, Situation};
 use pvecm_core::health::{Effect, Problem, Scope};
 use pvecm_core::ids::NodeId;
 use pvecm_crds::host::{NotificationTest, PveHostStatus};
-use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
 use self::test_message::TestMessage;
 use crate::env::Env;
+use crate::exchange::{Exchange, Topic};
 use crate::job::Job;
 use crate::ledger_file::LedgerFile;
 use crate::monitor::Monitors;
@@ -26,10 +25,11 @@ use crate::status::{build, own_view};
 /// After a failure, another node gets this long to send.
 const RETRY_AFTER: Duration = Duration::from_secs(60);
 
-/// A bulletin on the wire. An older agent ignores it.
-#[derive(Serialize, Deserialize)]
-struct Envelope {
-    health: Bulletin,
+/// How often root's mail address is read, which the mail needs if /etc/pve does not work.
+const RECIPIENT_INTERVAL: Duration = Duration::from_mins(10);
+
+impl Topic for Bulletin {
+    const KEY: &'static str = "health";
 }
 
 /// The state of this host's notifications.
@@ -39,9 +39,8 @@ pub(crate) struct Notifications {
     settings: Option<Settings>,
     journal: Journal,
     schedule: Schedule,
-    peers: BTreeMap<NodeId, Bulletin>,
-    /// The bulletin that every agent of the group has got from this one.
-    told: Option<Bulletin>,
+    pub exchange: Exchange<Bulletin>,
+    recipient_read_at: Option<Instant>,
     /// Its result is `None` if sending has failed.
     job: Job<Option<Journal>>,
     failed_at: Option<Instant>,
@@ -55,8 +54,8 @@ impl Notifications {
             settings: ledger_file.ledger().notifications.clone(),
             journal: ledger_file.ledger().notified.clone(),
             schedule: Schedule::default(),
-            peers: BTreeMap::new(),
-            told: None,
+            exchange: Exchange::default(),
+            recipient_read_at: None,
             job: Job::default(),
             failed_at: None,
             started: Instant::now(),
@@ -66,15 +65,9 @@ impl Notifications {
 
     /// Takes a message of another agent, if it is a bulletin.
     pub fn receive(&mut self, from: NodeId, bytes: &[u8]) {
-        if let Ok(Envelope { health }) = serde_json::from_slice(bytes) {
-            self.journal.merge(&health.journal);
-            self.peers.insert(from, health);
+        if let Some(bulletin) = self.exchange.receive(from, bytes) {
+            self.journal.merge(&bulletin.journal);
         }
-    }
-
-    /// An agent that has left and joined again has lost the bulletin, although the group looks the same.
-    pub fn on_group_change(&mut self) {
-        self.told = None;
     }
 
     pub fn test_result(&self) -> Option<&NotificationTest> {
@@ -108,20 +101,21 @@ impl Notifications {
         }
         self.follow_claim(env);
         self.store(ledger_file);
-        self.peers.retain(|id, _| env.agents.contains(id) && Some(*id) != env.node_id());
         if self.settings.is_none() {
             self.schedule = Schedule::default();
             return;
         }
         let may_try = self.failed_at.is_none_or(|at| at.elapsed() >= RETRY_AFTER);
         let can_send = may_try && !findings.iter().any(|it| it.code.effect() == Effect::Files);
-        self.tell(
+        self.remember_recipient(env, can_read_targets);
+        self.exchange.tell(
             env,
             Bulletin { findings: findings.to_vec(), can_send, journal: self.journal.clone() },
         );
         let due = self.due(env, monitors, findings, in_stage);
         let is_first = self
-            .peers
+            .exchange
+            .heard()
             .iter()
             .all(|(id, peer)| (!can_send, env.node_id()) < (!peer.can_send, Some(*id)));
         if let Some(message) = due.filter(|_| is_first && may_try && !self.job.is_running()) {
@@ -157,15 +151,11 @@ impl Notifications {
         }
     }
 
-    /// Sends the bulletin if it or the group has changed.
-    fn tell(&mut self, env: &Env, bulletin: Bulletin) {
-        let next = Some(bulletin.clone());
-        if env.agents.len() < 2 || env.silence.is_silent(Source::Corosync) {
-            self.told = None;
-        } else if self.told != next {
-            let bytes = serde_json::to_vec(&Envelope { health: bulletin }).unwrap_or_default();
-            let sent = env.host.ask(Source::Ring, move |host| host.corosync.send(&bytes).is_ok());
-            self.told = next.filter(|_| sent == Ok(true));
+    fn remember_recipient(&mut self, env: &Env, can_read: bool) {
+        if can_read && self.recipient_read_at.is_none_or(|at| at.elapsed() >= RECIPIENT_INTERVAL) {
+            self.recipient_read_at = Some(Instant::now());
+            let _the_next_round_tries_again =
+                env.host.ask(Source::Pmxcfs, |host| host.notifier.remember_recipient());
         }
     }
 
@@ -183,7 +173,7 @@ impl Notifications {
             (Some(settings.namespace.clone()), Some(settings.cluster.clone()));
         let of_operator = env.api.cluster().and_then(|claim| claim.notifications.as_ref());
         scope.relayed = of_operator.iter().flat_map(|it| &it.problems).map(Problem::from).collect();
-        scope.relayed.extend(self.peers.values().flat_map(|peer| peer.findings.clone()));
+        scope.relayed.extend(self.exchange.heard().values().flat_map(|peer| peer.findings.clone()));
         let status = PveHostStatus {
             link_faults: monitors.link_faults(env),
             device: build::qdevice(&env.state, &*env.host.machine),
@@ -194,7 +184,7 @@ impl Notifications {
         let nodes = config.config().iter().flat_map(|config| &config.nodes).collect::<Vec<_>>();
         let peers = nodes
             .iter()
-            .filter(|node| self.peers.contains_key(&node.id))
+            .filter(|node| self.exchange.heard().contains_key(&node.id))
             .map(|node| node.name.to_string());
         let situation = Situation {
             settings,
@@ -232,14 +222,14 @@ mod tests {
     use pvecm_crds::cases::lost;
     use serde_json::Value;
 
-    use super::Envelope;
+    use super::{Bulletin, Topic as _};
 
     #[test]
     fn the_bulletins_of_released_agents_round_trip() {
         for release in HOST_EDIT_RELEASES {
             let released: Value = serde_json::from_str(&stored(release, "bulletin.json")).unwrap();
-            let read: Envelope = serde_json::from_value(released.clone()).unwrap();
-            assert_eq!(lost(&released, &serde_json::to_value(read).unwrap()), [""; 0]);
+            let written = Bulletin::decode(released.to_string().as_bytes()).unwrap().encode();
+            assert_eq!(lost(&released, &serde_json::from_slice(&written).unwrap()), [""; 0]);
         }
     }
 }

@@ -5,7 +5,7 @@ use pvecm_crds::limited;
 
 use crate::env::Env;
 use crate::job::Job;
-use crate::ports::Notification;
+use crate::ports::{Channel, Notification};
 
 /// The last test and the running one.
 #[derive(Debug, Default)]
@@ -48,7 +48,8 @@ impl TestMessage {
         let notifier = env.host.notifier.clone();
         self.job.start(&env.host, async move {
             let sent = notifier.notify(&notification);
-            let accepted = sent.is_ok();
+            let accepted =
+                sent.as_ref().is_ok_and(|channel| *channel != Channel::Proxmox(Vec::new()));
             let message = sent
                 .map_or_else(|error| limited(&error.to_string()), |channel| channel.to_string());
             NotificationTest { request, accepted, message }

@@ -64,6 +64,14 @@ pub enum HostError {
     /// A socket for a measurement could not be set up.
     #[error("cannot open a raw socket: {0}")]
     RawSocket(#[source] io::Error),
+    /// The kernel does not use one of this host's IPv6 addresses.
+    #[error(
+        "another machine uses {0}, so the kernel has marked it as dadfailed; give one of them another address"
+    )]
+    AddressRejected(IpAddr),
+    /// Proxmox VE has tried its notification targets, with these results.
+    #[error("no notification target has accepted it: {}", .0.join("; "))]
+    TargetsFailed(Vec<String>),
 
     // QDevice
     /// A certificate or a request is invalid.

@@ -2,6 +2,7 @@
 
 use std::sync::{Arc, mpsc};
 
+use super::boot_log::BootLog;
 use super::certificates::Certificates;
 use super::clock::Clock;
 use super::corosync::Corosync;
@@ -21,6 +22,7 @@ use super::settings::HostSettings;
 use super::sources::{NoAnswer, Source, Sources};
 use super::ssh_trust::SshTrust;
 use super::system_info::SystemInfo;
+use super::trials::Trials;
 use super::workers::Workers;
 
 /// One host, real or not.
@@ -58,6 +60,10 @@ pub struct Host {
     pub network: Arc<dyn Network>,
     /// The facts for the health checks.
     pub inspector: Arc<dyn Inspector>,
+    /// What Proxmox VE does between nodes.
+    pub trials: Arc<dyn Trials>,
+    /// What remains of a boot.
+    pub boot_log: Arc<dyn BootLog>,
     /// Notifications.
     pub notifier: Arc<dyn Notifier>,
     /// The clock.
@@ -82,7 +88,14 @@ impl Host {
     where
         P: Corosync + Pmxcfs + DatacenterFile + NodeFiles + HighAvailability + Disk + Services,
         P: Certificates + QnetdServer + SshTrust + SystemInfo + Network + Clock + Workers + 'static,
-        P: GuestFiles + Sources + Inspector + Notifier + HostSettings + FileHistory,
+        P: GuestFiles
+            + Sources
+            + Inspector
+            + Notifier
+            + HostSettings
+            + FileHistory
+            + Trials
+            + BootLog,
     {
         Self {
             corosync: own.clone(),
@@ -101,6 +114,8 @@ impl Host {
             settings: own.clone(),
             network: own.clone(),
             inspector: own.clone(),
+            trials: own.clone(),
+            boot_log: own.clone(),
             notifier: own.clone(),
             clock: own.clone(),
             workers: own.clone(),

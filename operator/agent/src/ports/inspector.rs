@@ -28,6 +28,10 @@ pub trait Inspector: Send + Sync {
     fn stopped_daemons(&self) -> Vec<String>;
     /// The units of Proxmox VE that are installed, and neither enabled nor running.
     fn disabled_daemons(&self) -> Vec<String>;
+    /// Whether pve-guests has failed to start the guests at boot. Runs a program if it is not active.
+    fn has_guest_start_failed(&self) -> bool;
+    /// A lower bound of the load average, and the number of cores, if the host is overloaded.
+    fn overload(&self) -> Option<(u32, u32)>;
     /// The running kernel and the one that would boot, if they differ.
     fn kernels(&self) -> Option<(String, String)>;
     /// Whether the machine is starting or shutting down. Runs a program.

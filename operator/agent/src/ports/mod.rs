@@ -7,6 +7,7 @@
 //! corosync and /etc/pve can hang. Whatever must not hang with them calls them through [`Host::ask`].
 
 mod block_record;
+mod boot_log;
 mod certificates;
 mod clock;
 mod corosync;
@@ -30,6 +31,7 @@ mod settings;
 mod sources;
 mod ssh_trust;
 mod system_info;
+mod trials;
 mod workers;
 
 pub use pvecm_core::node::ledger::{Arrival, BootTime};
@@ -38,6 +40,7 @@ pub use pvecm_core::node::state::{
 };
 
 pub use block_record::BlockRecord;
+pub use boot_log::BootLog;
 pub use certificates::{Certificates, RequestFor};
 pub use clock::Clock;
 pub use corosync::{Corosync, CorosyncError, CorosyncEvent};
@@ -61,4 +64,5 @@ pub use settings::HostSettings;
 pub use sources::{NoAnswer, Request, Source, Sources};
 pub use ssh_trust::SshTrust;
 pub use system_info::SystemInfo;
+pub use trials::Trials;
 pub use workers::Workers;

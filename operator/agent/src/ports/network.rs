@@ -80,6 +80,10 @@ pub trait Network: Send + Sync {
     /// Measures the paths and checks the `own` addresses for duplicates, in parallel. Takes a
     /// fraction of a second if all paths are sound, and a few seconds otherwise.
     fn survey(&self, ways: &[NetworkPath<'_>], own: &[NetworkPath<'_>]) -> PathSurvey;
+    /// The interface on which the peer's answer to one packet arrives. `None` without an answer.
+    fn arrival(&self, _path: &NetworkPath<'_>) -> Option<String> {
+        None
+    }
     /// Checks that a TCP connection succeeds within three seconds.
     fn answers(&self, at: SocketAddr) -> BoxFuture<'_, Result<(), HostError>>;
 }

@@ -45,6 +45,10 @@ pub trait NodeFiles: Send + Sync {
     /// Archives a removed node's directory and its lines in the shared key files. Archives its
     /// guests only if they left with it.
     fn sweep(&self, gone: &Tombstone, keys: &[RootKey]) -> io::Result<()>;
+    /// Archives the SSH key of a node's old machine. `keys` has those of the present machines.
+    fn revoke_old_key(&self, _node: &NodeName, _keys: &[RootKey]) -> io::Result<()> {
+        Ok(())
+    }
     /// On a host that becomes standalone, archives everything of the other nodes: their directories
     /// with their guests, the keys of `peers` and of every node with a directory, and the cluster's
     /// HA configuration.

@@ -20,20 +20,26 @@ pub struct Notification {
 }
 
 /// What has accepted a notification.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Channel {
-    /// Proxmox VE's notification system.
-    Proxmox,
-    /// The local mail server.
-    Mail,
+    /// Proxmox VE's notification system, with the result of each target. There is none if no matcher
+    /// has passed the notification on.
+    Proxmox(Vec<String>),
+    /// The local mail server, for this recipient.
+    Mail(String),
 }
 
 impl fmt::Display for Channel {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::Proxmox => "Proxmox VE's notification system",
-            Self::Mail => "the local mail server, as mail to root",
-        })
+        match self {
+            Self::Proxmox(results) if results.is_empty() => f.write_str(
+                "Proxmox VE's notification system, where no matcher passes it to a target",
+            ),
+            Self::Proxmox(results) => {
+                write!(f, "Proxmox VE's notification system: {}", results.join("; "))
+            }
+            Self::Mail(recipient) => write!(f, "the local mail server, as mail to {recipient}"),
+        }
     }
 }
 
@@ -41,4 +47,6 @@ impl fmt::Display for Channel {
 pub trait Notifier: Send + Sync {
     /// Sends one. It may take a minute, so it runs in a job.
     fn notify(&self, notification: &Notification) -> Result<Channel, HostError>;
+    /// Keeps the mail address of root@pam on disk, for a time when /etc/pve does not work.
+    fn remember_recipient(&self) {}
 }

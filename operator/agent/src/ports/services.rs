@@ -36,6 +36,10 @@ pub trait Services: Send + Sync {
     fn disable(&self, unit: Unit) -> BoxFuture<'_, Result<(), HostError>>;
     /// Whether a unit is enabled. No process is started.
     fn is_enabled(&self, unit: Unit) -> bool;
+    /// Starts the daemons of Proxmox VE that have failed, as they do without /etc/pve. Starts no guest.
+    fn start_failed_daemons(&self) -> Result<(), HostError> {
+        Ok(())
+    }
     /// Runs pmxcfs outside of any cluster until [`Services::stop_local_pmxcfs`], which is the only
     /// way to take corosync.conf out of its database. The unit must be stopped.
     fn start_local_pmxcfs(&self) -> BoxFuture<'_, Result<(), HostError>>;

@@ -3,10 +3,13 @@
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
+use ipnet::IpNet;
 use pvecm_core::health::host::{DiskSpace, Interface, Route, TrustFiles, UnitState};
+use pvecm_core::health::last_boot::{JournalEnd, Record};
+use pvecm_core::health::trials::{Failure, Outcome};
 
 use super::{FakeHost, failure};
-use crate::ports::{Channel, HostError, Inspector, Notification, Notifier, Unit};
+use crate::ports::{BootLog, Channel, HostError, Inspector, Notification, Notifier, Trials, Unit};
 
 /// The part of the host that only the health checks read.
 #[derive(Debug, Default)]
@@ -19,6 +22,11 @@ pub struct Health {
     pub retransmits: Option<u64>,
     pub notified: Vec<Notification>,
     pub cannot_notify: bool,
+    /// The host has the tools for trials, and its logins fail at these nodes.
+    pub can_try: bool,
+    pub refusing_nodes: BTreeSet<String>,
+    pub database_version: Option<u64>,
+    pub boot: Option<Record>,
     pub maintenance_commands: Vec<String>,
 }
 
@@ -53,6 +61,12 @@ impl Inspector for FakeHost {
     fn stopped_daemons(&self) -> Vec<String> {
         Vec::new()
     }
+    fn has_guest_start_failed(&self) -> bool {
+        false
+    }
+    fn overload(&self) -> Option<(u32, u32)> {
+        None
+    }
     fn kernels(&self) -> Option<(String, String)> {
         None
     }
@@ -83,6 +97,41 @@ impl Notifier for FakeHost {
             return Err(failure("sendmail is missing"));
         }
         health.notified.push(notification.clone());
-        Ok(Channel::Mail)
+        Ok(Channel::Mail("root".to_owned()))
+    }
+}
+
+impl Trials for FakeHost {
+    fn can_try(&self) -> bool {
+        self.world().health.can_try
+    }
+    fn trial_inputs(&self) -> String {
+        String::new()
+    }
+    fn may_ban(&self) -> bool {
+        false
+    }
+    fn shake_hands(&self, _: &str, _: IpAddr) -> Result<(), Failure> {
+        Ok(())
+    }
+    fn log_in(&self, node: &str, _: IpAddr, _: &[IpNet], _: bool) -> Outcome {
+        let is_refused = self.world().health.refusing_nodes.contains(node);
+        if is_refused { Err(Failure::other("Connection closed")) } else { Ok(Vec::new()) }
+    }
+    fn database_version(&self) -> Option<u64> {
+        self.world().health.database_version
+    }
+}
+
+impl BootLog for FakeHost {
+    fn load_boot(&self) -> Option<Record> {
+        self.world().health.boot.clone()
+    }
+    fn store_boot(&self, record: &Record) -> std::io::Result<()> {
+        self.world().health.boot = Some(record.clone());
+        Ok(())
+    }
+    fn journal_end(&self, _: &str) -> JournalEnd {
+        JournalEnd::default()
     }
 }

@@ -1,20 +1,26 @@
 //! Checks hosts, and then installs and enrols their agents in parallel.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use anyhow::Context as _;
 use futures::future::join_all;
 use jiff::Timestamp;
-use kube::ResourceExt as _;
+use kube::{Api, ResourceExt as _};
 use pvecm_core::ids::HostName;
+use pvecm_crds::PveHost;
 use pvecm_crds::host::Role;
+use tokio::time::{Instant, sleep};
 
 use super::identity::{Identity, identify};
 use super::{Failures, HostError, Inventory, Package, progress};
 use crate::enrolment::{Enrolment, Request, Settings, enrol, lifetime_warning};
 use crate::exit::Verdict;
-use crate::source::live::{allows_edits, is_connected};
+use crate::source::live::{self, allows_edits, is_connected};
 use crate::ssh::{Installed, Session};
+
+/// Three heartbeats of the default period, and the time in which the operator notices.
+const HEARTBEAT_EXPIRES_WITHIN: Duration = Duration::from_secs(110);
 
 /// Enrols machines with the same settings.
 pub struct Enroller<'a> {
@@ -118,7 +124,7 @@ impl Enroller<'_> {
                     if self.replaces && session.facts.conf.is_none() =>
                 {
                     let object = hosts.iter().find(|host| host.name_any() == name.as_str());
-                    if object.is_some_and(is_connected) {
+                    if object.is_some_and(is_connected) && self.stays_connected(&name).await? {
                         return Err(HostError::NameTaken(name));
                     }
                     (Identity { name, object, is_connected: false }, true)
@@ -150,6 +156,20 @@ impl Enroller<'_> {
             replaces,
             needs_consent,
         })
+    }
+
+    /// A machine that has just failed counts as connected until its heartbeat has expired.
+    async fn stays_connected(&self, name: &HostName) -> anyhow::Result<bool> {
+        progress(name, "waiting until the heartbeat of its old machine has expired");
+        let api = Api::namespaced(self.inventory.client.clone(), &self.inventory.namespace);
+        let until = Instant::now() + HEARTBEAT_EXPIRES_WITHIN;
+        while live::get::<PveHost>(&api, name.as_str()).await?.as_ref().is_some_and(is_connected) {
+            if Instant::now() >= until {
+                return Ok(true);
+            }
+            sleep(Duration::from_secs(1)).await;
+        }
+        Ok(false)
     }
 
     /// Checks what an enrolment needs. Returns the agent's version if it has to be installed.

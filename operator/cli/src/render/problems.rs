@@ -65,9 +65,25 @@ pub fn add<'a>(text: &mut Text, problems: impl IntoIterator<Item = &'a Problem>,
     }
 }
 
+/// Adds each reboot with the events that led to it.
+pub fn add_reboots<'a>(text: &mut Text, problems: impl IntoIterator<Item = &'a Problem>) {
+    for Problem { headline, evidence, next, .. } in problems.into_iter().filter(|it| it.is_event())
+    {
+        text.blank();
+        text.line(format!("{headline}."));
+        evidence.lines().for_each(|line| text.indented(line));
+        text.indented(format!("Next: {next}"));
+    }
+}
+
+/// The problems that neither are faults nor tell of a reboot.
+pub fn risks(problems: &[Problem]) -> Vec<&Problem> {
+    problems.iter().filter(|problem| !problem.is_fault() && !problem.is_event()).collect()
+}
+
 /// Adds the risks under a heading, with the codes by which they are accepted.
 pub fn add_risks(text: &mut Text, problems: &[Problem]) {
-    let risks: Vec<_> = problems.iter().filter(|problem| !problem.is_fault()).collect();
+    let risks = risks(problems);
     if !risks.is_empty() {
         text.blank();
         text.styled(Tone::Heading, "Risks (to live with one, run `kubectl pvecm accept CODE`)");
@@ -78,14 +94,16 @@ pub fn add_risks(text: &mut Text, problems: &[Problem]) {
     }
 }
 
-/// The current and the ended faults of the last 30 days, the newest first.
+/// The faults and the unplanned reboots of the last 30 days, the newest first.
 pub fn history<'a>(status: &'a PveClusterStatus, now: &Zoned) -> Vec<&'a Problem> {
     let is_old = |Time(until): &Time| {
         now.timestamp().as_second() - until.as_second() > Problem::HISTORY_SECS
     };
     let mut all = faults(status);
     all.extend(status.problem_history.iter().filter(|it| !it.until.as_ref().is_some_and(is_old)));
-    all.sort_by_key(|problem| std::cmp::Reverse(problem.since.clone()));
+    all.extend(status.problems.iter().filter(|problem| problem.is_event()));
+    all.sort_by_key(|it| (std::cmp::Reverse(it.since.clone()), &it.headline));
+    all.dedup_by(|one, other| one.is_event() && one.headline == other.headline);
     all
 }
 
@@ -95,6 +113,9 @@ pub const HISTORY_HEADER: [&str; 4] = ["Began", "Ended", "Lasted", "Problem"];
 /// One problem of the history.
 pub fn history_row(problem: &Problem, now: &Zoned) -> [String; 4] {
     let Problem { since, until, headline, .. } = problem;
+    if let Some(since) = since.as_ref().filter(|_| problem.is_event()) {
+        return [clock(since, now), String::new(), String::new(), headline.clone()];
+    }
     let end = until.as_ref().map_or_else(|| now.timestamp(), |until| until.0);
     [
         since.as_ref().map(|since| clock(since, now)).unwrap_or_default(),

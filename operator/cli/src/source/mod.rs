@@ -3,5 +3,6 @@
 pub mod files;
 pub mod live;
 pub mod liveness;
+pub mod measure;
 pub mod plan;
 pub mod preview;

@@ -43,6 +43,7 @@ mod secret;
 mod spec_recheck;
 mod ssh_keys;
 mod token_expiry;
+mod trials;
 mod witness;
 
 const GROUP: &str = "/apis/pvecm.io/v1alpha1/namespaces/pve";

@@ -18,6 +18,7 @@
 //! Files that only corosync 2 can run are parsed losslessly, but [`Config::read`] rejects them.
 //! Files for udp and udpu can be read, but the only supported edit is a change of transport.
 
+mod braces;
 mod config;
 mod convert;
 mod create;
@@ -54,6 +55,7 @@ mod values;
 #[cfg(test)]
 mod tests;
 
+pub use braces::with_braces_restored;
 pub use config::{Config, Interface, Node, Quorum, QuorumDevice};
 pub use convert::{ConvertError, Converted, Step, convert, convert_running, obsolete_keys};
 pub use create::{Formation, NodeEntry, form};

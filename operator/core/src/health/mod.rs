@@ -6,10 +6,14 @@
 
 mod cluster;
 pub mod host;
+#[doc(hidden)]
+pub mod last_boot;
 pub mod notify;
 mod onsets;
 #[cfg(test)]
 mod tests;
+#[doc(hidden)]
+pub mod trials;
 
 #[allow(deprecated, reason = "keeps the paths of earlier releases")]
 pub use crate::compat::situation::diagnose;

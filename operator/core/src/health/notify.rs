@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::last_boot::TOGETHER_SECS;
 use super::onsets::Onsets;
 use crate::node::ledger::notifications::Entry;
 pub use crate::node::ledger::notifications::{Journal, Settings};
@@ -24,6 +25,10 @@ const DELAY_IN_CHANGE: Duration = Duration::from_secs(120);
 const END_DELAY: Duration = Duration::from_secs(15);
 /// A problem of a link is announced this often within [`FLAP_WINDOW_SECS`].
 const MOST_PER_LINK: usize = 3;
+/// A reboot is announced together with its node's return. Otherwise it waits for the other nodes, which
+/// may have rebooted too.
+const EVENT_DELAY: Duration = Duration::from_secs(45);
+const EVENT: &str = "boot/";
 const FLAP_WINDOW_SECS: i64 = 86_400;
 
 /// What one node knows at one moment.
@@ -82,9 +87,13 @@ impl Schedule {
         let mut begun = Vec::new();
         for (topic, problems) in &topics {
             let before = journal.0.get(topic).cloned().unwrap_or_default();
-            if !before.is_open()
-                && situation.announces(topic, problems, &before, self.present.age(topic, now))
-            {
+            let age = self.present.age(topic, now);
+            let is_due = if topic.starts_with(EVENT) {
+                (age >= EVENT_DELAY || !ended.is_empty()) && situation.is_news(journal, problems)
+            } else {
+                !before.is_open() && situation.announces(topic, problems, &before, age)
+            };
+            if is_due {
                 begun.push((topic, situation.entry(topic, problems, before), problems));
             }
         }
@@ -108,8 +117,10 @@ impl<'a> Situation<'a> {
         if self.lacks_quorum {
             topics.insert(QUORUM.to_owned(), Vec::new());
         }
-        for problem in self.problems.iter().filter(|it| it.severity != Severity::Risk) {
+        let is_sent = |it: &&Problem| it.severity != Severity::Risk || it.code.is_event();
+        for problem in self.problems.iter().filter(is_sent) {
             let topic = match &problem.subject.node {
+                _ if let Some(secs) = problem.happened_secs() => format!("{EVENT}{secs}"),
                 _ if self.lacks_quorum && problem.severity == Severity::Critical => {
                     QUORUM.to_owned()
                 }
@@ -119,6 +130,16 @@ impl<'a> Situation<'a> {
             topics.entry(topic).or_default().push(problem);
         }
         topics
+    }
+
+    /// Whether these reboots are an incident that was not announced yet. The nodes of a partition
+    /// without quorum may still be booting.
+    fn is_news(&self, journal: &Journal, events: &[&Problem]) -> bool {
+        let sent = || journal.0.keys().filter_map(|topic| topic.strip_prefix(EVENT)?.parse().ok());
+        let is_new = |secs: i64| sent().all(|known: i64| (known - secs).abs() >= TOGETHER_SECS);
+        let is_wanted = |it: &&&Problem| !self.settings.accepted.iter().any(|one| one.covers(it));
+        !self.lacks_quorum
+            && events.iter().filter(is_wanted).any(|it| it.happened_secs().is_some_and(is_new))
     }
 
     /// A problem that is hidden or cannot be seen has not ended.
@@ -140,7 +161,16 @@ impl<'a> Situation<'a> {
         let delay = match (topic == QUORUM, self.is_changing) {
             (true, false) => QUORUM_DELAY,
             (true, true) => QUORUM_DELAY_IN_CHANGE,
-            (false, false) => Duration::from_secs((*delay_secs).into()),
+            (false, false) => {
+                let listed_after = problems
+                    .iter()
+                    .filter(|it| it.is_of_ha_daemon() || it.code == Code::HaWithoutMaster)
+                    .map(|it| it.delay(false));
+                listed_after
+                    .max()
+                    .unwrap_or_default()
+                    .max(Duration::from_secs((*delay_secs).into()))
+            }
             (false, true) => DELAY_IN_CHANGE.max(Duration::from_secs((*delay_secs).into())),
         };
         let is_quiet = |it: &&Problem| {
@@ -165,6 +195,8 @@ impl<'a> Situation<'a> {
         let entry = Entry { messages: before.messages + 1, began, ..Entry::default() };
         match (topic.strip_prefix("node/"), problems.first().filter(|_| topic != QUORUM)) {
             (_, None) => Entry { ending: "quorum is back".to_owned(), ..entry },
+            // An event has no end to announce.
+            _ if topic.starts_with(EVENT) => Entry { messages: entry.messages + 1, ..entry },
             (Some(node), _) => Entry { ending: format!("{node} is back"), ..entry },
             (None, Some(problem)) => Entry {
                 ending: match problem.code {
@@ -186,9 +218,7 @@ impl<'a> Situation<'a> {
             has_lost_quorum.then(|| format!("NO QUORUM on {}", self.node)).into_iter().collect();
         subject.extend(lines.first().cloned());
         subject.extend(lines.len().checked_sub(2).map(|more| format!("and {} more", more + 1)));
-        let begun = problems
-            .iter()
-            .map(|it| format!("{}. {}\n  Next: {}", it.headline, it.evidence, it.next));
+        let begun = problems.iter().map(|it| format!("{}\n  Next: {}", it.description(), it.next));
         let mut parts: Vec<String> =
             begun.chain(endings.iter().map(|line| format!("{line}."))).collect();
         let Settings { namespace, cluster, .. } = self.settings;

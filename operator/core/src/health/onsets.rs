@@ -40,12 +40,20 @@ impl Problem {
     ///
     /// Packet loss between two nodes may be the fault of one of them. Its other peers show that only
     /// later, because an agent measures a network path only after it has lost a ping there.
+    ///
+    /// A new HA master takes over two minutes after the old one has failed. An administrator needs
+    /// some time to stop HA on all nodes.
     #[must_use]
     pub const fn delay(&self, is_changing: bool) -> Duration {
         Duration::from_secs(match self.severity {
+            _ if matches!(self.code, Code::HaWithoutMaster) => 130,
             _ if is_changing => 60,
             Severity::Risk => 0,
-            _ if self.is_tentative && matches!(self.code, Code::LinkLossy) => 60,
+            _ if self.is_tentative
+                && matches!(self.code, Code::LinkLossy | Code::DaemonStopped) =>
+            {
+                60
+            }
             _ if self.is_tentative => 15,
             Severity::Critical | Severity::Warning => 5,
         })

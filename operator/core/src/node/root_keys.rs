@@ -57,6 +57,13 @@ impl Revocation {
         }
     }
 
+    /// For the old machine of a node that was reinstalled. Its key is no longer reported.
+    #[must_use]
+    pub fn of_replaced(node: &str, keys: &[RootKey]) -> Self {
+        let protected = keys.iter().map(|key| key.digest).collect();
+        Self { comment: format!("root@{node}"), key: None, protected }
+    }
+
     /// For a former peer of the host `own`, which has left the cluster.
     #[must_use]
     pub fn of_peer(peer: &str, own: &str, keys: &[RootKey]) -> Self {

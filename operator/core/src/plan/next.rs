@@ -57,21 +57,27 @@ fn checked(next: Option<Next>, observed: &ObservedCluster) -> Result<Option<Next
     Ok(next)
 }
 
-/// Like [`decide`], with the repairs that the health checks lead to. Those that every other change
+/// Like [`decide`]. A member that was reinstalled first has its new identity approved.
+pub(super) fn decide_for_members(situation: Situation<'_>) -> Result<Option<Next>, Obstacle> {
+    let mut next = decide(situation)?;
+    if let Some(Next { plan, .. }) = &mut next {
+        join::reinstall::confirm_identity(plan, situation.desired, situation.observed);
+    }
+    Ok(next)
+}
+
+/// Like [`decide_for_members`], with the repairs that the health checks lead to. Those that every other change
 /// needs come first. Keys and certificates come last, so that their approval delays nothing.
 pub(super) fn decide_with_repairs(
     situation: Situation<'_>,
     symptoms: &Symptoms,
 ) -> Result<Option<Next>, Obstacle> {
-    let Situation { desired, observed, .. } = situation;
+    let observed = situation.observed;
     let proposed = |plan| checked(Some(Next::new(plan, Motive::Repair, Vec::new())), observed);
-    let mut ordinary = decide(situation);
-    let planned = ordinary.as_mut().ok().and_then(Option::as_mut).map(|next| &mut next.plan);
+    let ordinary = decide_for_members(situation);
     // A rescue restarts a stuck pmxcfs itself.
-    let rescues = planned.as_ref().is_some_and(|plan| plan.stages.iter().any(Stage::rescues));
-    if let Some(plan) = planned {
-        join::reinstall::confirm_identity(plan, desired, observed);
-    }
+    let rescues =
+        matches!(&ordinary, Ok(Some(next)) if next.plan.stages.iter().any(Stage::rescues));
     if let Some(plan) = pmxcfs::plan::plan(situation, symptoms).filter(|_| !rescues) {
         return proposed(plan);
     }

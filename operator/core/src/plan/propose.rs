@@ -2,7 +2,7 @@
 
 use super::forecast::refuse_unreachable;
 use super::merge_review;
-use super::next::{Next, decide, decide_with_repairs};
+use super::next::{Next, decide, decide_for_members, decide_with_repairs};
 use super::pending::Motive;
 use super::report::{Report, State};
 use crate::change::{Plan, Proposed};
@@ -75,7 +75,7 @@ pub(crate) fn repair_summary(situation: Situation<'_>) -> Option<String> {
 fn next(situation: Situation<'_>) -> Result<Option<Next>, Obstacle> {
     let next = match situation.symptoms {
         Some(symptoms) => decide_with_repairs(situation, symptoms)?,
-        None => decide(situation)?,
+        None => decide_for_members(situation)?,
     };
     if let Some(next) = &next {
         merge_review::review(&next.plan, situation)?;

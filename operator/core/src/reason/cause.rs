@@ -48,6 +48,10 @@ pub enum Cause {
     NodeInMaintenance,
     /// A host's status may be from a backup of the API server.
     StatusFromBackup,
+    /// A change has ended, and the nodes are trying SSH and the web interface between each other.
+    TrialsRunning,
+    /// A function that worked before the last change fails after it.
+    TrialFailed,
 }
 
 impl Cause {
@@ -68,12 +72,13 @@ impl Cause {
             Self::QuorumNeedsQdevice => Blocker::NotQuorate,
             Self::EncryptionRequired => Blocker::VersionsDiffer,
             Self::TransportNotBuiltIn => Blocker::OldTransport,
-            Self::StatusFromBackup => Blocker::HostNotConnected,
+            Self::StatusFromBackup | Self::TrialsRunning => Blocker::HostNotConnected,
             // These stop a change after it was planned.
             Self::Released(_)
             | Self::EditUnwanted
             | Self::DatabaseMayBeNewest
             | Self::RepairNotNeeded
+            | Self::TrialFailed
             | Self::NodeInMaintenance => Blocker::LaterChangeRefused,
         }
     }

@@ -110,6 +110,18 @@ impl Code {
         Self::ALL.iter().copied().find(|code| code.name() == name).unwrap_or(Self::Unrecognised)
     }
 
+    /// Whether it tells of a reboot in the past, and not of a present state.
+    #[must_use]
+    pub const fn is_event(self) -> bool {
+        matches!(self, Self::NodeReset | Self::NodeCrashed | Self::ClusterReset)
+    }
+
+    /// Whether it is a failed trial between two nodes, which no other check explains.
+    #[must_use]
+    pub const fn is_trial(self) -> bool {
+        matches!(self, Self::PortUnreachable | Self::LoginFails | Self::ProxyFails)
+    }
+
     /// Whether finding it takes the reports of several agents, which only the operator has.
     #[must_use]
     pub const fn needs_operator(self) -> bool {
@@ -136,11 +148,11 @@ codes! {
         "A member has another host name than its entry in the nodelist, or its rename is unfinished.";
 
     AddressMissing: Warning, Link,
-        [HostNameWrong, MembersAddressStale, NoRoute, CorosyncStopped, QdeviceNoVote, QnetdUnreachable], [],
+        [HostNameWrong, MembersAddressStale, TransferAddress, NoRoute, CorosyncStopped, QdeviceNoVote, QnetdUnreachable], [],
         "corosync.conf lists an address for a node that none of its interfaces has.";
     BridgeWithoutPort: Warning, Link, [NoCarrier, InterfaceDown, QdeviceNoVote, QnetdUnreachable], [],
         "The bridge of a link has no network card. A card may have got a new name.";
-    InterfaceDown: Warning, Link, [NoRoute, NoCarrier], [],
+    InterfaceDown: Warning, Link, [NoRoute, NoCarrier, TransferAddress], [],
         "The interface of a link is switched off.";
     NoCarrier: Warning, Link, [NoRoute], [],
         "The interface of a link has no signal from the switch.";
@@ -240,7 +252,7 @@ codes! {
     ClockOffset: Warning, Other, [CertificateExpired], [],
         "A node's clock differs from the others by a minute or more.";
     SshStopped: Warning, Other, [], [],
-        "Nothing listens on a node's SSH port.";
+        "Nothing listens on a node's SSH port, so a login fails.";
     RootLoginRefused: Warning, Other, [], [],
         "A node's sshd does not let root log in with a key.";
     HostKeyChanged: Warning, Other, [], [],
@@ -252,7 +264,7 @@ codes! {
     AuthorityExpires: Warning, Other, [CertificateExpired], [],
         "The cluster's certificate authority has expired, or expires within a month.";
     CertificateMissing: Warning, Other, [RootKeyUnknown, ClusterKeysRefused], [],
-        "A node has no usable certificate from the cluster's certificate authority.";
+        "A node's certificate or its key is missing or damaged.";
     CertificateExpired: Warning, Other, [], [],
         "A node's certificate has expired, or expires within a week.";
     DaemonStopped: Warning, Other, [], [HaWithoutMaster],
@@ -316,4 +328,28 @@ codes! {
         "A card of the bond below a link has no signal. The link works through another card.";
     WrongRoute: Warning, Link, [], [],
         "A node sends the packets of a link through another interface, such as that of a VPN.";
+    LinksCrossed: Warning, Other, [], [],
+        "A node has the addresses of two links on each other's cards, so both links need both cables.";
+    TransferAddress: Warning, Other, [], [],
+        "A node has no address, or several, in the network for migration or replication.";
+    PortUnreachable: Warning, Other, [], [],
+        "A member gets no answer from the port for SSH or for the web interface of another member.";
+    LoginFails: Warning, Other, [], [],
+        "Root's SSH login from one node to another was tried and failed. No check knows the cause.";
+    ProxyFails: Warning, Other, [], [],
+        "The web interface's connection to another node was tried and failed. No check knows the cause.";
+    HaStalled: Warning, Other, [], [],
+        "A node has HA guests, but its LRM writes no status, or HA's status cannot be parsed.";
+    GuestsNotStarted: Warning, Other, [], [],
+        "A node has guests that start at boot, but that start has failed, for example without /etc/pve.";
+    HaStopped: Risk, Other, [], [],
+        "The LRM is stopped on all nodes, as before work on the network. No guest is recovered.";
+    HostOverloaded: Risk, Other, [], [],
+        "A change has failed because a host was late, and a node has far more work than cores.";
+    NodeReset: Risk, Other, [], [],
+        "The HA watchdog has reset a node. The problem lists what led to that, and stays for three days.";
+    NodeCrashed: Risk, Other, [], [],
+        "A node went down without a shutdown, as in a crash or a power cut. It stays for three days.";
+    ClusterReset: Risk, Other, [], [],
+        "All nodes were reset together, or went down together. It stays for three days.";
 }

@@ -32,7 +32,7 @@ pub fn repeats_a_problem(reason: &str) -> bool {
 #[must_use]
 pub fn is_progress(reason: &str) -> bool {
     let steps = [Reason::ChangeInProgress, Reason::WaitingForHost, Reason::KeysNotShared];
-    steps.iter().any(|step| step.as_str() == reason)
+    steps.iter().any(|step| step.as_str() == reason) || Cause::TrialsRunning.reason() == reason
 }
 
 /// Whether this reason of `Ready` means that an administrator holds back the next change.

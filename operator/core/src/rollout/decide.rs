@@ -74,6 +74,13 @@ impl NextStep {
         Self { obstacle: Some(obstacle), requeue: Some(delay), ..Status::Waiting(wait).into() }
     }
 
+    /// Waits for an administrator to remove an obstacle.
+    #[must_use]
+    pub fn stalled_by(obstacle: Obstacle) -> Self {
+        let reason = StallReason::Blocked(obstacle.cause.blocker(), obstacle.message.clone());
+        Self { obstacle: Some(obstacle), ..stalled(reason) }
+    }
+
     fn with(self, effect: Effect) -> Self {
         Self { effect: Some(effect), ..self }
     }
@@ -210,6 +217,9 @@ fn open_change(state: &ManagedCluster, change: &OpenChange) -> NextStep {
         Next::Release(1) | Next::Ask(_) | Next::Wait(_) if blocks_rescue(state, change) => {
             finish(Ending::Superseded(SupersededBy::QuorumLost))
         }
+        Next::Ask(_) | Next::Wait(StageWait::NotReleased(1, _)) if blocks_repair(state, change) => {
+            finish(Ending::Superseded(SupersededBy::NewerChange))
+        }
         Next::Ask(_) | Next::Wait(StageWait::NotReleased(..))
             if cleans_disconnected_host(state, change) =>
         {
@@ -291,6 +301,17 @@ fn blocks_rescue(state: &ManagedCluster, change: &OpenChange) -> bool {
         may_interrupt(rescue, stage, has_acted) && !has_working_ring(state, change)
     };
     change.current_stage().is_none_or(can_end) && prove(plan.clone(), situation).is_ok()
+}
+
+/// Whether an ordinary change that has not started holds back the repair of a problem. It is planned
+/// again after that repair.
+fn blocks_repair(state: &ManagedCluster, change: &OpenChange) -> bool {
+    let repairs = |stages: &[Stage]| stages.iter().any(|it| it.repair_actions().next().is_some());
+    let has_problems = state.symptoms.as_ref().is_some_and(|it| !it.problems.is_empty());
+    let may_plan = has_problems && !is_paused(state) && !repairs(&change.stages);
+    let Some(situation) = state.situation().filter(|_| may_plan) else { return false };
+    let plan = state.proposal(situation).planned.plan.as_ref();
+    plan.is_some_and(|plan| repairs(&plan.stages) && prove(plan.clone(), situation).is_ok())
 }
 
 /// Whether hosts work on the current stage in a quorate ring that loses no packets. They can finish

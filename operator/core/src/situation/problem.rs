@@ -18,7 +18,7 @@ pub struct Subject {
     pub peer: Option<String>,
     /// The link.
     pub link: Option<LinkNumber>,
-    /// A unit, a file, a new address or the witness.
+    /// A unit, a file, a new address, a port, the witness or the time of an event.
     pub component: Option<String>,
 }
 
@@ -67,6 +67,31 @@ impl Problem {
     /// Whether it says that a node lacks its address on this link.
     pub(crate) fn is_missing_address(&self, link: LinkNumber) -> bool {
         self.code == Code::AddressMissing && self.subject.link == Some(link)
+    }
+
+    /// The unit whose daemon does not run, if that is the problem.
+    pub(crate) fn stopped_unit(&self) -> Option<&str> {
+        self.subject.component.as_deref().filter(|_| self.code == Code::DaemonStopped)
+    }
+
+    pub(crate) fn is_of_ha_daemon(&self) -> bool {
+        self.stopped_unit().is_some_and(|unit| unit.starts_with("pve-ha-"))
+    }
+
+    /// The time of an event, such as a reset, in seconds since 1970. It is the subject's component, so
+    /// that each event has its own key.
+    #[must_use]
+    pub fn happened_secs(&self) -> Option<i64> {
+        self.subject.component.as_ref().filter(|_| self.code.is_event())?.parse().ok()
+    }
+
+    /// The headline with the evidence. An event has its evidence below it, line by line.
+    #[must_use]
+    pub fn description(&self) -> String {
+        if self.code.is_event() {
+            return format!("{}.\n  {}", self.headline, self.evidence.replace('\n', "\n  "));
+        }
+        format!("{}. {}", self.headline, self.evidence)
     }
 
     /// A problem with the usual severity of its code.

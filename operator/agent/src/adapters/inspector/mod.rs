@@ -18,13 +18,15 @@ use pvecm_core::health::host::{DiskSpace, Interface, Route, TrustFiles, UnitStat
 use super::command::{output_within, run_within};
 use super::netlink;
 use super::pmxcfs::RealPmxcfs;
-use super::services::{is_enabled, journalctl, name};
+use super::services::{has_failed, is_enabled, journalctl, name};
 use crate::ports::{Inspector, Source, Unit};
 
 const CEPH_TIMEOUT: Duration = Duration::from_secs(20);
 const DATABASE_DIRECTORY: &str = "/var/lib/pve-cluster";
 const UNIT_DIRECTORIES: [&str; 2] = ["/lib/systemd/system", "/etc/systemd/system"];
-const DAEMONS: [&str; 7] = [
+/// A host counts as overloaded from this many waiting processes for each core.
+const OVERLOAD_PER_CORE: u32 = 4;
+pub(super) const DAEMONS: [&str; 7] = [
     "pvestatd",
     "pvedaemon",
     "pveproxy",
@@ -85,7 +87,8 @@ impl Inspector for RealInspector {
             let mut command = Command::new("systemctl");
             command.args(["list-jobs", "--no-legend", "--full"]);
             let jobs = output_within(command, Source::DEADLINE).unwrap_or_default();
-            stopped.retain(|daemon| !has_job(&jobs, daemon) && !is_active(daemon));
+            let shuts_down = jobs.split_whitespace().any(|word| word == "shutdown.target");
+            stopped.retain(|daemon| !shuts_down && !has_job(&jobs, daemon) && !is_active(daemon));
         }
         stopped.into_iter().map(str::to_owned).collect()
     }
@@ -101,6 +104,18 @@ impl Inspector for RealInspector {
 
     fn is_disk_read_only(&self) -> bool {
         statvfs(DATABASE_DIRECTORY).is_ok_and(|found| found.flags().contains(FsFlags::ST_RDONLY))
+    }
+
+    fn has_guest_start_failed(&self) -> bool {
+        is_enabled("pve-guests.service") && !is_active("pve-guests") && has_failed("pve-guests")
+    }
+
+    fn overload(&self) -> Option<(u32, u32)> {
+        let cores = u32::try_from(std::thread::available_parallelism().ok()?.get()).ok()?;
+        let averages = fs::read_to_string("/proc/loadavg").ok()?;
+        let of_five_minutes: f32 = averages.split(' ').nth(1)?.parse().ok()?;
+        let limit = OVERLOAD_PER_CORE * cores;
+        (f64::from(of_five_minutes) > f64::from(limit)).then_some((limit, cores))
     }
 
     fn kernels(&self) -> Option<(String, String)> {

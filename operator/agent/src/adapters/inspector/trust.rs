@@ -25,11 +25,17 @@ pub(super) fn read(cluster: &RealPmxcfs) -> io::Result<TrustFiles> {
         if is_linked { files.cluster_keys.clone() } else { text(&own)?.unwrap_or_default() };
     if Path::new("/usr/bin/pvecm").exists() {
         let has_key = node.join("pve-ssl.key").metadata().is_ok_and(|key| key.len() > 0);
-        files.certificates = Some(NodeCertificates {
-            authority: certificate(&root.join("pve-root-ca.pem"))?,
-            node: certificate(&node.join("pve-ssl.pem"))?.filter(|_| has_key),
-            custom: certificate(&node.join("pveproxy-ssl.pem"))?,
-        });
+        let mut read = |directory: &Path, name: &str| {
+            let found = text(&directory.join(name))?.as_deref().and_then(first_certificate);
+            files.lifetimes.extend(found.as_ref().map(|(_, secs)| (name.to_owned(), *secs)));
+            io::Result::Ok(found.map(|(certificate, _)| certificate))
+        };
+        let certificates = NodeCertificates {
+            authority: read(root, "pve-root-ca.pem")?,
+            node: read(&node, "pve-ssl.pem")?.filter(|_| has_key),
+            custom: read(&node, "pveproxy-ssl.pem")?,
+        };
+        files.certificates = Some(certificates);
     }
     Ok(files)
 }
@@ -38,23 +44,22 @@ fn text(path: &Path) -> io::Result<Option<String>> {
     Ok(read_cluster_file(path)?.map(|bytes| String::from_utf8_lossy(&bytes).into_owned()))
 }
 
-fn certificate(path: &Path) -> io::Result<Option<Certificate>> {
-    Ok(text(path)?.as_deref().and_then(first_certificate))
-}
-
-/// A custom certificate is followed by its chain.
-fn first_certificate(pem: &str) -> Option<Certificate> {
+/// A custom certificate is followed by its chain. Returns it with its lifetime in seconds.
+fn first_certificate(pem: &str) -> Option<(Certificate, i64)> {
     const END: &str = "-----END CERTIFICATE-----";
     let first = pem.get(pem.find("-----BEGIN CERTIFICATE")?..pem.find(END)? + END.len())?;
     let parsed = x509_cert::Certificate::from_pem(first).ok()?;
     let fields = parsed.tbs_certificate;
     let expires_secs = fields.validity.not_after.to_unix_duration().as_secs().try_into().ok()?;
-    Some(Certificate {
+    let begins_secs: i64 =
+        fields.validity.not_before.to_unix_duration().as_secs().try_into().ok()?;
+    let certificate = Certificate {
         subject: fields.subject.to_string(),
         issuer: fields.issuer.to_string(),
         expires_secs,
         expires_on: jiff::Timestamp::from_second(expires_secs).ok()?.strftime("%F").to_string(),
-    })
+    };
+    Some((certificate, expires_secs - begins_secs))
 }
 
 #[cfg(test)]
@@ -67,8 +72,8 @@ mod tests {
             include_str!("../../certificate/n1.crt"),
             include_str!("../../certificate/authority.crt"),
         );
-        let first = first_certificate(&format!("{own}{authority}")).unwrap();
-        assert_eq!(first.issuer, first_certificate(authority).unwrap().subject);
+        let (first, _) = first_certificate(&format!("{own}{authority}")).unwrap();
+        assert_eq!(first.issuer, first_certificate(authority).unwrap().0.subject);
         assert_ne!(first.subject, first.issuer);
         assert_eq!(first_certificate(""), None);
     }

@@ -11,6 +11,7 @@ use std::{io, thread};
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
+use nix::net::if_::if_indextoname;
 use pvecm_core::net::link_quality::{Large, Measured};
 
 use self::duplicate::DuplicateCheck;
@@ -28,6 +29,8 @@ const TICK: Duration = Duration::from_millis(2);
 /// The number of paths that are measured at once. Each needs up to three file descriptors.
 const CONCURRENT_PATHS: usize = 64;
 
+/// How long to wait for the one answer that shows where a link's packets arrive.
+const ARRIVAL_TIMEOUT: Duration = Duration::from_millis(200);
 /// The TCP connect timeout. It allows for a retransmitted packet.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 
@@ -48,6 +51,22 @@ impl Network for Interfaces {
         run(Vec::new(), &mut running);
         let claimed = checks.into_iter().map(|check| Ok(check?.and_then(|check| check.other())));
         PathSurvey { ways: reports, claimed: claimed.collect() }
+    }
+
+    fn arrival(&self, path: &NetworkPath<'_>) -> Option<String> {
+        let probes = [Probe::echo, Probe::syn]
+            .map(|open| open(path.from, path.address).and_then(Probe::noting_interfaces).ok());
+        for probe in probes.iter().flatten() {
+            probe.send(0, None).ok();
+        }
+        let end = Instant::now() + ARRIVAL_TIMEOUT;
+        while Instant::now() < end {
+            thread::sleep(TICK);
+            if let Some(index) = probes.iter().flatten().find_map(Probe::arrival) {
+                return Some(if_indextoname(index).ok()?.to_string_lossy().into_owned());
+            }
+        }
+        None
     }
 
     fn answers(&self, at: SocketAddr) -> BoxFuture<'_, Result<(), HostError>> {
@@ -93,7 +112,11 @@ impl Meter {
         let (from, to) = (path.from, path.address);
         let route =
             netlink::route(from, to).map_err(|source| HostError::NoRoute { from, source })?;
-        let probes = probes(from, to, &route).map_err(HostError::RawSocket)?;
+        let probes = probes(from, to, &route).map_err(|error| {
+            let mut own = netlink::addresses().unwrap_or_default().into_iter();
+            let is_rejected = own.any(|address| address.ip == from && address.is_rejected);
+            if is_rejected { HostError::AddressRejected(from) } else { HostError::RawSocket(error) }
+        })?;
         let is_neighbour = probes.iter().any(|(method, _)| *method == Method::Neighbour);
         let schedule = Schedule::new(path.limits, route.mtu, is_neighbour, Instant::now());
         Ok(Self { from, to, route, probes, schedule })
@@ -124,6 +147,16 @@ impl Meter {
 
     fn report(self) -> PathReport {
         let mut reach = self.schedule.result().cloned().unwrap_or(Reach::Unknown);
+        // A reply that found this host's own socket full has crossed the network.
+        let counted = match &mut reach {
+            Reach::Ping(measured) => Some((Method::Ping, measured)),
+            Reach::Tcp(measured) => Some((Method::Tcp, measured)),
+            Reach::Neighbour(_) | Reach::Absent | Reach::Unknown => None,
+        };
+        if let Some((used, measured)) = counted.filter(|(_, measured)| measured.lost() > 0) {
+            let probe = self.probes.iter().find(|(method, _)| *method == used);
+            measured.sent -= probe.map_or(0, |(_, probe)| probe.overflows()).min(measured.lost());
+        }
         // If a router has announced a lower MTU meanwhile, the kernel fragmented the large packet
         // that passed. knet follows such an announcement too.
         if let Reach::Ping(Measured { large: Some(large), .. })

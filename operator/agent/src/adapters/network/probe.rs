@@ -120,6 +120,15 @@ impl Probe {
         Ok(Self { socket, kind, from, to, token: fastrand::u16(..) })
     }
 
+    /// Makes the kernel note the interface of each reply, for [`Self::arrival`].
+    pub fn noting_interfaces(self) -> io::Result<Self> {
+        match self.to {
+            IpAddr::V4(_) => socket::setsockopt(&self.socket, sockopt::Ipv4PacketInfo, &true)?,
+            IpAddr::V6(_) => socket::setsockopt(&self.socket, sockopt::Ipv6RecvPacketInfo, &true)?,
+        }
+        Ok(self)
+    }
+
     /// Sends a request. `bytes` is its size with the IP header. The kernel forbids fragmenting a
     /// packet that fits the route's MTU.
     pub fn send(&self, number: u16, bytes: Option<u32>) -> io::Result<()> {
@@ -206,6 +215,26 @@ impl Probe {
         replies
     }
 
+    /// The index of the interface on which a queued reply has arrived.
+    pub fn arrival(&self) -> Option<u32> {
+        let (mut packet, mut control) = ([0; 128], nix::cmsg_space!(TimeSpec, libc::in6_pktinfo));
+        let (fd, mut buffers) = (self.socket.as_raw_fd(), [IoSliceMut::new(&mut packet)]);
+        let message =
+            socket::recvmsg::<()>(fd, &mut buffers, Some(&mut control), MsgFlags::empty()).ok()?;
+        message.cmsgs().ok()?.find_map(|it| match it {
+            ControlMessageOwned::Ipv4PacketInfo(info) => u32::try_from(info.ipi_ifindex).ok(),
+            ControlMessageOwned::Ipv6PacketInfo(info) => Some(info.ipi6_ifindex),
+            _other => None,
+        })
+    }
+
+    /// How many packets the kernel has dropped because this socket's queue was full.
+    pub fn overflows(&self) -> u32 {
+        let table = if self.to.is_ipv4() { "/proc/net/raw" } else { "/proc/net/raw6" };
+        let inode = nix::sys::stat::fstat(&self.socket).map_or(0, |file| file.st_ino);
+        drops_of(&std::fs::read_to_string(table).unwrap_or_default(), inode).unwrap_or(0)
+    }
+
     fn parse(&self, packet: &[u8]) -> Option<Reply> {
         // Only an IPv4 socket delivers the IP header.
         let transport = || match self.to {
@@ -236,6 +265,14 @@ impl Probe {
             }
         }
     }
+}
+
+/// Finds a socket's drops in the kernel's table of raw sockets, where they are the last column.
+fn drops_of(table: &str, inode: u64) -> Option<u32> {
+    const INODE_COLUMN: usize = 9;
+    let is_its =
+        |line: &&str| line.split_whitespace().nth(INODE_COLUMN) == Some(&inode.to_string());
+    table.lines().find(is_its)?.split_whitespace().next_back()?.parse().ok()
 }
 
 /// The range of the first four bytes of an ICMP message of this type.

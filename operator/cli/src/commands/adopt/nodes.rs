@@ -1,6 +1,6 @@
 //! Finds the nodes of a cluster from one of them, and logs in to all.
 
-use pvecm_core::conf::{Config, Node};
+use pvecm_core::conf::{Config, Node, with_braces_restored};
 use pvecm_core::plan::adopt::read_alone;
 
 use crate::provision::{Failures, HostError, progress};
@@ -35,6 +35,9 @@ impl Cluster {
     /// Reads a node's corosync.conf. Refuses one that `import` would refuse later.
     pub fn of(first: &Facts) -> Result<Self, NodeError> {
         let text = first.conf.as_deref().ok_or(NodeError::NoCluster)?;
+        // `repair` restores a brace that keeps corosync from starting.
+        let restored = with_braces_restored(text);
+        let text = restored.as_deref().unwrap_or(text);
         let refusals = read_alone(text).into_iter().filter(|finding| finding.kind.refuses());
         let refusals: Vec<_> = refusals.map(|finding| finding.sentence).collect();
         if !refusals.is_empty() {

@@ -1,9 +1,10 @@
-//! `kubectl pvecm check`: checks the installation, and names the fix for each problem.
+//! `kubectl pvecm check`: checks the installation, runs the trials, and names the fix for each problem.
 
 mod clusters;
 mod finding;
 mod hosts;
 mod installation;
+mod trials;
 
 use anyhow::{Context as _, ensure};
 use jiff::Timestamp;
@@ -41,6 +42,7 @@ enum Subject {
     Hosts,
     Tokens,
     Health,
+    Trials,
 }
 
 #[derive(Debug, Serialize)]
@@ -90,7 +92,13 @@ impl Report {
             Ok(all) => all,
             Err(error) => {
                 return self.skip(
-                    &[Subject::Versions, Subject::Hosts, Subject::Tokens, Subject::Health],
+                    &[
+                        Subject::Versions,
+                        Subject::Hosts,
+                        Subject::Tokens,
+                        Subject::Health,
+                        Subject::Trials,
+                    ],
                     &error,
                 );
             }
@@ -101,20 +109,26 @@ impl Report {
         let connections = (!lacks_operator).then(|| hosts::connections(&all, namespace));
         self.add(Subject::Hosts, connections.context("only a running operator can tell"));
         self.add(Subject::Tokens, Ok(hosts::tokens(&all, now)));
+        let trials = async {
+            ensure!(!lacks_operator, "only a running operator can tell");
+            Ok(trials::run(client, namespace, live::clusters(client, namespace).await?).await)
+        };
+        let trials = Box::pin(trials).await;
         let found = live::clusters(client, namespace).await;
         let health = found.map(|found| (!lacks_operator).then(|| clusters::health(&found)));
         self.add(
             Subject::Health,
             health.and_then(|it| it.context("only a running operator can tell")),
         );
+        self.add(Subject::Trials, trials);
     }
 
     fn add_unreachable(&mut self, error: &anyhow::Error) {
-        use Subject::{Crds, Health, Hosts, Operator, Policies, Tokens, Versions};
+        use Subject::{Crds, Health, Hosts, Operator, Policies, Tokens, Trials, Versions};
         let fix = "on a standalone server, `pvecm-server status` shows what is down";
         self.add(Subject::ApiServer, Ok(Finding::failed(describe(error), fix)));
         let reason = anyhow::anyhow!("needs the API server");
-        self.skip(&[Crds, Policies, Operator, Versions, Hosts, Tokens, Health], &reason);
+        self.skip(&[Crds, Policies, Operator, Versions, Hosts, Tokens, Health, Trials], &reason);
     }
 
     fn add(&mut self, name: Subject, result: anyhow::Result<Finding>) {
@@ -162,6 +176,7 @@ impl Subject {
             Self::Hosts => "Hosts",
             Self::Tokens => "Tokens",
             Self::Health => "Health",
+            Self::Trials => "Trials",
         }
     }
 }

@@ -15,7 +15,7 @@ use ipnet::IpNet;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::ResourceExt as _;
 use pvecm_core::plan::stale_link;
-use pvecm_core::reason::Cause;
+use pvecm_core::reason::{Cause, is_progress};
 use pvecm_crds::change::Risk;
 use pvecm_crds::condition::kind;
 use pvecm_crds::{PveChange, PveCluster};
@@ -28,7 +28,6 @@ use super::apply::progress;
 use super::approve;
 use super::cluster_arg::ClusterArg;
 use super::editor::Editor;
-use super::spec::links::set_network;
 use crate::connection::Connection;
 use crate::exit::Verdict;
 use crate::output::{self, Text, Tone};
@@ -42,6 +41,8 @@ use crate::{duration, prompt};
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// A problem is listed after up to 15 s, and a repair is not repeated for 20 s.
 const NOTHING_FOLLOWS: Duration = Duration::from_secs(35);
+/// The trials after a repair may wait for a minute, and a new HA master takes two.
+const SETTLES_WITHIN: Duration = Duration::from_secs(200);
 /// A repaired cause may have hidden another problem.
 const STAYS_HEALTHY: Duration = Duration::from_secs(8);
 
@@ -161,8 +162,9 @@ impl Session<'_> {
         let cluster = &snapshot.cluster;
         let faults = cluster.reported().map(problems::faults).unwrap_or_default();
         let is_healthy = condition(cluster, kind::HEALTHY, "True").is_some();
+        let stalled = condition(cluster, kind::STALLED, "True");
         if is_healthy && !self.has_acted {
-            return self.end(snapshot, true).map(Some);
+            return self.end(snapshot, stalled.is_none()).map(Some);
         }
         self.show_new(
             faults.iter().map(|it| format!("{}. {}", it.headline, it.evidence)).collect(),
@@ -175,7 +177,7 @@ impl Session<'_> {
                 .await;
         }
         let other_waits = self.other_change(snapshot)?.is_some();
-        if let Some(change) = snapshot.open().filter(|_| has_work && !other_waits) {
+        if let Some(change) = self.change_to_follow(snapshot)?.filter(|_| has_work) {
             return self.follow(snapshot, change).await;
         }
         if has_work && let Some(found) = snapshot.state()?.situation().and_then(stale_link) {
@@ -184,7 +186,8 @@ impl Session<'_> {
                 return Ok(Some(Verdict::Findings));
             };
             let question = format!("Follow the new addresses of link {} in {network}?", found.link);
-            let follow = |spec: &mut _| set_network(spec, found.link.get(), network);
+            let follow =
+                |spec: &mut _| addresses::follow(spec, &snapshot.observed(), found.link, network);
             return self.edit(snapshot, &question, follow).await;
         }
         if has_work
@@ -193,7 +196,6 @@ impl Session<'_> {
         {
             return self.editor.store(snapshot, |spec| choices.write(spec)).await;
         }
-        let stalled = condition(cluster, kind::STALLED, "True");
         if stalled.is_some_and(|stalled| stalled.reason == Cause::ConfigChoiceNeeded.reason()) {
             let chosen =
                 choice::choose(snapshot, self.args.use_config_of.as_deref(), self.args.yes)?;
@@ -206,7 +208,14 @@ impl Session<'_> {
         let is_done = is_healthy
             && (other_waits || condition(cluster, kind::READY, "True").is_some())
             && cluster.metadata.deletion_timestamp.is_none();
-        let patience = if is_done { STAYS_HEALTHY } else { NOTHING_FOLLOWS };
+        let is_settling = condition(cluster, kind::READY, "False")
+            .is_some_and(|it| is_progress(&it.reason))
+            || condition(cluster, kind::HEALTHY, "Unknown").is_some();
+        let patience = match (is_done, is_settling && faults.is_empty()) {
+            (true, _) => STAYS_HEALTHY,
+            (false, true) => SETTLES_WITHIN,
+            (false, false) => NOTHING_FOLLOWS,
+        };
         (self.active_at.elapsed() >= patience).then(|| self.end(snapshot, is_done)).transpose()
     }
 
@@ -234,6 +243,16 @@ impl Session<'_> {
         }
         self.shown.0 = headlines;
         Ok(())
+    }
+
+    /// The open change, if it has started or is a repair. A repair replaces any other.
+    fn change_to_follow<'s>(
+        &self,
+        snapshot: &'s ClusterSnapshot,
+    ) -> anyhow::Result<Option<&'s PveChange>> {
+        let Some(change) = snapshot.open() else { return Ok(None) };
+        let is_repair = removes_dead_nodes(change) || self.mandate.covers(snapshot)?;
+        Ok((is_repair || live::released(change) > 0).then_some(change))
     }
 
     /// The open change, if it waits for approval and is not a repair.

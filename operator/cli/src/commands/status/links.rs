@@ -5,25 +5,19 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use anyhow::Context as _;
-use kube::api::{Patch, PatchParams};
-use kube::{Api, Client, ResourceExt as _};
+use kube::{Client, ResourceExt as _};
 use pvecm_core::conf::{Config, LinkMode};
 use pvecm_core::ids::LinkNumber;
 use pvecm_core::net::link_quality::advice::{LinkFigures, sentence};
 use pvecm_crds::PveHost;
-use pvecm_crds::host::{HostMeasured, LinkClass, MeasuredWay};
+use pvecm_crds::host::{HostMeasured, LinkClass, MeasuredWay, PveHostStatus};
 use serde::Serialize;
-use serde_json::json;
-use tokio::time::{Instant, sleep};
 
 use crate::exit::Verdict;
-use crate::field_owner::{FIELD_MANAGER, owner};
 use crate::output::{Format, GAP, Text, Tone, WIDTH, print};
-use crate::source::live::{self, ClusterSnapshot};
+use crate::source::live::ClusterSnapshot;
 use crate::source::liveness;
-
-const POLL_INTERVAL: Duration = Duration::from_millis(500);
+use crate::source::measure::{self, current, managed_elsewhere};
 
 /// The state of the links.
 #[derive(Debug, Default, Serialize)]
@@ -78,13 +72,14 @@ pub async fn run(
     let mut verdict = Verdict::Fine;
     let mut asked = BTreeMap::new();
     if let Some(timeout) = measure {
-        let api: Api<PveHost> = Api::namespaced(client.clone(), namespace);
         if let Some(why) = managed_elsewhere(&snapshot) {
             return Ok(Verdict::refused(&why));
         }
-        asked = ask(&api, &snapshot).await?;
-        snapshot = answered(client, namespace, name, &asked, timeout).await?;
-        let unanswered = unanswered(&snapshot, &asked);
+        asked = measure::ask(client, &snapshot, &current(&snapshot)).await?;
+        let answered = |status: &PveHostStatus| Some(status.measured.as_ref()?.request);
+        let unanswered;
+        (snapshot, unanswered) =
+            measure::wait(client, &snapshot, &asked, timeout, answered).await?;
         if !unanswered.is_empty() {
             let unanswered = unanswered.join(", ");
             verdict = Verdict::refused(&format!(
@@ -96,67 +91,6 @@ pub async fn run(
     let answer = LinksOutput::of(&snapshot, &asked)?;
     print(output, &answer, || answer.text(name))?;
     Ok(verdict)
-}
-
-/// The refusal if another tool manages `spec.measure` of a host.
-fn managed_elsewhere(snapshot: &ClusterSnapshot) -> Option<String> {
-    snapshot.hosts.values().find_map(|host| {
-        let owner = owner(host, &["spec", "measure"])?;
-        let name = host.name_any();
-        Some(format!(
-            "`spec.measure` of {name} is managed by {owner}, which would revert it; increment it there"
-        ))
-    })
-}
-
-/// The hosts whose reports are current.
-fn current(snapshot: &ClusterSnapshot) -> Vec<&PveHost> {
-    snapshot.observed().current().filter_map(|(name, _)| snapshot.hosts.get(name)).collect()
-}
-
-/// Increments `spec.measure` of every member with a current report, and returns the new values.
-async fn ask(
-    api: &Api<PveHost>,
-    snapshot: &ClusterSnapshot,
-) -> anyhow::Result<BTreeMap<String, i64>> {
-    let params =
-        PatchParams { field_manager: Some(FIELD_MANAGER.to_owned()), ..PatchParams::default() };
-    let mut asked = BTreeMap::new();
-    for host in current(snapshot) {
-        let (name, request) = (host.name_any(), host.spec.measure + 1);
-        let patch = json!({"spec": {"measure": request}});
-        let applied = api.patch(&name, &params, &Patch::Merge(&patch)).await;
-        applied.with_context(|| format!("cannot set `spec.measure` of {name}"))?;
-        asked.insert(name, request);
-    }
-    Ok(asked)
-}
-
-/// Polls until every host has answered or the timeout has passed.
-async fn answered(
-    client: &Client,
-    namespace: &str,
-    name: &str,
-    asked: &BTreeMap<String, i64>,
-    timeout: Duration,
-) -> anyhow::Result<ClusterSnapshot> {
-    let until = Instant::now() + timeout;
-    loop {
-        let snapshot = live::snapshot(client, namespace, name).await?;
-        if unanswered(&snapshot, asked).is_empty() || Instant::now() >= until {
-            return Ok(snapshot);
-        }
-        sleep(POLL_INTERVAL).await;
-    }
-}
-
-/// The hosts that have not answered.
-fn unanswered(snapshot: &ClusterSnapshot, asked: &BTreeMap<String, i64>) -> Vec<String> {
-    let has_answered = |name: &str| {
-        let host = snapshot.hosts.values().find(|host| host.name_any() == name);
-        host.is_some_and(|host| answer_of(host, asked).is_some())
-    };
-    asked.keys().filter(|name| !has_answered(name)).cloned().collect()
 }
 
 /// A host's measurements, if they answer the request.
@@ -379,8 +313,11 @@ fn advice(snapshot: &ClusterSnapshot, measured: &[Measurement]) -> anyhow::Resul
 mod tests {
     use serde_json::Value;
 
+    use serde_json::json;
+
     use super::*;
     use crate::fake;
+    use crate::source::live;
 
     /// The cluster `prod` of three nodes with two links, and its hosts. `of` returns extra status
     /// fields for each host.

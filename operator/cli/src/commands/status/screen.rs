@@ -39,6 +39,7 @@ pub fn screen(cluster: &PveCluster, outage: Option<&str>) -> Text {
         text.blank();
     }
     problems::add(&mut text, faults, &problems::now());
+    problems::add_reboots(&mut text, &status.problems);
     facts.extend(progress(cluster, status));
     facts.extend(state(status));
     text.blank();
@@ -62,6 +63,7 @@ pub fn history(name: &str, listed: &[&Problem]) -> Text {
     } else {
         let header = problems::HISTORY_HEADER.map(str::to_uppercase);
         text.table(header.each_ref().map(String::as_str), &rows);
+        problems::add_reboots(&mut text, listed.iter().copied());
     }
     text
 }

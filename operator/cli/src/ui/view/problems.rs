@@ -15,11 +15,15 @@ use crate::ui::state::{State, Tone};
 
 /// What does not work. It stands above everything else.
 pub fn faults(status: &PveClusterStatus) -> Markup {
-    list("faults", "Problems", &words::faults(status))
+    let reboots: Vec<_> = status.problems.iter().filter(|it| it.is_event()).collect();
+    html! {
+        (list("faults", "Problems", &words::faults(status)))
+        (list("reboots", "Unplanned reboots", &reboots))
+    }
 }
 
 pub fn risks(status: &PveClusterStatus) -> Markup {
-    list("risks", "Risks", &status.problems.iter().filter(|it| !it.is_fault()).collect::<Vec<_>>())
+    list("risks", "Risks", &words::risks(&status.problems))
 }
 
 fn list(id: &str, heading: &str, problems: &[&Problem]) -> Markup {
@@ -33,7 +37,7 @@ fn list(id: &str, heading: &str, problems: &[&Problem]) -> Markup {
         @for problem in problems {
             article.problem {
                 h3 { (icon(tone(problem))) span { (prose(&problem.headline)) (words::since(problem, &now)) } }
-                p { (prose(&problem.evidence)) }
+                @for line in problem.evidence.lines() { p { (prose(line)) } }
                 p.next { strong { "Next step " } (prose(&problem.next)) }
             }
         }

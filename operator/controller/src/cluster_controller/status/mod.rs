@@ -10,6 +10,7 @@ mod problems;
 mod quorate;
 mod quorum;
 mod ssh_keys;
+mod trials;
 
 use std::time::Duration;
 
@@ -187,8 +188,9 @@ fn status(
     let ready = cluster.spec.nodes.iter().filter(|wanted| {
         nodes.iter().any(|node| node.name == wanted.name && node.online && node.message.is_none())
     });
-    let incomplete_join = incomplete_join.map(NextStep::from);
-    let shown = incomplete_join.as_ref().unwrap_or(decision);
+    let unproven = || trials::unproven_change(cluster, seen, &decision.status, &problems);
+    let unfinished = incomplete_join.map(NextStep::from).or_else(unproven);
+    let shown = unfinished.as_ref().unwrap_or(decision);
     let facts = conditions::Facts {
         seen,
         status: &shown.status,

@@ -7,10 +7,11 @@ use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use pvecm_core::conf::Config;
 use pvecm_core::health::{
-    self, Acceptance, Code, Onsets, Scope, Severity, WaitingRepair, find_problems,
+    self, Acceptance, Code, Effect, Onsets, Scope, Severity, WaitingRepair, find_problems,
 };
 use pvecm_core::rollout::{Status, WaitReason};
 use pvecm_crds::PveCluster;
+use pvecm_crds::maintenance::{Maintenance, MaintenanceState};
 use pvecm_crds::problem::Problem;
 
 use crate::cluster_controller::read::Observation;
@@ -103,8 +104,10 @@ impl Problems {
             let left = problem.delay(is_changing).saturating_sub(age);
             if before.is_some() || left.is_zero() {
                 let mut listed = Problem::from(problem);
-                listed.since =
-                    before.map_or_else(|| Some(seconds(now.time, age)), |it| it.since.clone());
+                let happened =
+                    problem.happened_secs().and_then(|it| Timestamp::from_second(it).ok());
+                let began = happened.map_or_else(|| seconds(now.time, age), Time);
+                listed.since = before.map_or(Some(began), |it| it.since.clone());
                 problems.listed.push(listed);
             } else {
                 problems.recheck = Some(problems.recheck.map_or(left, |other| other.min(left)));
@@ -120,13 +123,34 @@ impl Problems {
                 .is_some_and(|node| pending.iter().any(|next| next.subject.concerns(node)));
             it.is_fault() && (is_followed || !is_sure)
         };
-        let (kept, ended): (Vec<&Problem>, Vec<&Problem>) = stored.into_values().partition(stays);
+        let (kept, mut ended): (Vec<_>, Vec<&Problem>) = stored.into_values().partition(stays);
+        ended.retain(|it| !is_planned(cluster, it) && !is_merged(it, &found));
         problems.listed.extend(kept.into_iter().cloned());
         problems.listed.sort_by_key(|it| it.severity);
         problems.listed.truncate(MOST_LISTED);
         problems.history = with_ended(history, &ended, now.time);
         problems
     }
+}
+
+/// A node in maintenance is expected to be down, so that is no entry for the history.
+fn is_planned(cluster: &PveCluster, problem: &Problem) -> bool {
+    let code = Code::named(&problem.code);
+    let is_down = matches!(code.effect(), Effect::Absence | Effect::Files)
+        || matches!(code, Code::AgentSilent | Code::DaemonStopped);
+    let has_permission = |it: &&Maintenance| {
+        matches!(it.state, MaintenanceState::Granted | MaintenanceState::Returning)
+    };
+    let node = cluster.maintenance().filter(has_permission).map(|it| &it.node);
+    is_down
+        && problem.severity != Severity::Critical.into()
+        && node.is_some()
+        && problem.node.as_ref() == node
+}
+
+/// Whether the reboot of one node has become a part of that of all.
+fn is_merged(problem: &Problem, found: &[health::Problem]) -> bool {
+    problem.is_event() && found.iter().any(|it| it.code == Code::ClusterReset)
 }
 
 /// Identifies a stored problem for as long as it lasts.
@@ -144,11 +168,19 @@ fn seconds(now: Timestamp, ago: Duration) -> Time {
 fn with_ended(history: &[Problem], ended: &[&Problem], now: Timestamp) -> Vec<Problem> {
     let entry = |problem: &&Problem| {
         let mut entry = (*problem).clone();
-        (entry.evidence, entry.next) = Default::default();
-        entry.until = Some(seconds(now, Duration::ZERO));
+        if entry.is_event() {
+            entry.until.clone_from(&entry.since);
+        } else {
+            (entry.evidence, entry.next) = Default::default();
+            entry.until = Some(seconds(now, Duration::ZERO));
+        }
         entry
     };
-    let mut all: Vec<Problem> = ended.iter().filter(|it| it.is_fault()).map(entry).collect();
+    // A reboot leaves the list whenever its node is offline, and comes back with it.
+    let is_new_event =
+        |it: &Problem| it.is_event() && history.iter().all(|known| key(known) != key(it));
+    let mut all: Vec<Problem> =
+        ended.iter().filter(|it| it.is_fault() || is_new_event(it)).map(entry).collect();
     if all.is_empty() {
         return history.to_vec();
     }

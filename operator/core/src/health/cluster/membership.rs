@@ -1,7 +1,7 @@
 //! Nodes that are in no membership, and members without an agent.
 
 use super::view::{Cluster, Member};
-use super::without_quorum::advise_without_quorum;
+use super::without_quorum::{advise_without_quorum, regain_quorum};
 use crate::ids::LinkNumber;
 use crate::reason::code::Code;
 use crate::situation::host_health::PathTest;
@@ -67,7 +67,10 @@ fn never_joined(cluster: &Cluster<'_>, member: Member<'_>) -> Problem {
         Some(own) => {
             format!("see what the join waits for with {}", cluster.plugin(&format!("plan {own}")))
         }
-        None => format!("run `pvecm delnode {name}` on a member, and join it again if you need it"),
+        None => format!(
+            "run `{}pvecm delnode {name}` on a member, and join it again if you need it",
+            regain_quorum(cluster, member).unwrap_or_default()
+        ),
     };
     problem(member, Code::NodeNeverJoined, "is in the nodelist but has not joined")
         .because("Its vote is missing.")

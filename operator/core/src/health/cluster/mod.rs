@@ -1,19 +1,23 @@
 //! The checks that compare the reports of several hosts, with one file for each subject.
 
+mod advice;
 mod agreement;
+mod boots;
+mod ha;
 mod links;
 mod membership;
 mod qdevice;
 mod quorum;
 mod renames;
 mod risks;
+mod trials;
 mod view;
 mod without_quorum;
 
 pub use view::{Scope, WaitingRepair};
 
 use self::view::Cluster;
-use crate::conf::Config;
+use crate::conf::{Config, with_braces_restored};
 use crate::reason::code::Code;
 use crate::situation::problem::{Problem, without_symptoms};
 use crate::situation::{NoSpec, Situation};
@@ -34,10 +38,14 @@ pub fn find_problems(
     cluster.found.extend(membership::check(&cluster));
     cluster.found.extend(links::check(&cluster));
     cluster.found.extend(qdevice::check(&cluster));
+    ha::check(&mut cluster);
+    trials::reduce(&mut cluster);
+    boots::merge(&mut cluster);
     renames::explain(&mut cluster);
     cluster.found.extend(risks::check(&cluster));
     let mut problems = without_symptoms(std::mem::take(&mut cluster.found));
     quorum::rate(&cluster, &mut problems);
+    advice::fit(&cluster, &mut problems);
     for problem in &mut problems {
         let repair = scope.cluster.as_ref().filter(|_| scope.plans_repairs);
         if let Some(name) = repair.filter(|_| may_have_moved(&cluster, problem)) {
@@ -49,6 +57,10 @@ pub fn find_problems(
         {
             let command = cluster.plugin(&format!("repair {name}"));
             problem.next = format!("run {command}. Without the server, {}", problem.next);
+        }
+        if let Some(name) = scope.cluster.as_ref().filter(|_| lacks_brace(&cluster, problem)) {
+            let command = cluster.plugin(&format!("repair {name}"));
+            problem.next = format!("restore the missing brace with {command}");
         }
         if let Some(repair) = &scope.repair {
             offer(repair, problem);
@@ -64,6 +76,16 @@ fn may_have_moved(cluster: &Cluster<'_>, problem: &Problem) -> bool {
     };
     problem.subject.component.is_some()
         || cluster.members.iter().all(|member| links::network_of(*member, link).is_none())
+}
+
+/// Whether no node has quorum, and the repair can correct the file that corosync refuses.
+fn lacks_brace(cluster: &Cluster<'_>, problem: &Problem) -> bool {
+    let files = cluster.members.iter().filter_map(|member| member.view?.disk_file.as_ref());
+    problem.code == Code::ConfigRefused
+        && cluster.main_partition().is_none_or(|main| !main.quorate)
+        && files
+            .filter_map(|file| file.text.as_deref())
+            .any(|it| with_braces_restored(it).is_some())
 }
 
 /// A repair that the operator has planned is safer than the manual one.

@@ -1,8 +1,7 @@
-//! The QDevice, and HA's master.
+//! The QDevice.
 
 use super::view::{Cluster, Member};
-use crate::pve::ha::DisarmObstacle;
-use crate::reason::code::{Code, Effect};
+use crate::reason::code::Code;
 use crate::situation::host_faults::QdeviceFault;
 use crate::situation::observed::HostView;
 use crate::situation::problem::{Problem, Subject, listed};
@@ -16,7 +15,6 @@ pub(super) fn check(cluster: &Cluster<'_>) -> Vec<Problem> {
     let cut_off: Vec<&str> =
         inside().filter(|(_, view)| view.device.unreachable).map(|(it, _)| it.name()).collect();
     found.extend(unreachable(cluster, &cut_off, cut_off.len() == inside().count()));
-    found.extend(ha_master(cluster, main));
     found
 }
 
@@ -79,17 +77,5 @@ fn unreachable(cluster: &Cluster<'_>, nodes: &[&str], is_all: bool) -> Option<Pr
                 .because(evidence)
                 .then("check the network and the firewall between them")
         }
-    })
-}
-
-/// A new master takes over two minutes after the old one has failed.
-fn ha_master(cluster: &Cluster<'_>, main: &HostView) -> Option<Problem> {
-    let lacks_master = main.fitness.disarm_obstacle == Some(DisarmObstacle::CrmStopped);
-    let has_cause =
-        cluster.found.iter().any(|it| matches!(it.code.effect(), Effect::Absence | Effect::Files));
-    (lacks_master && main.quorate && !has_cause).then(|| {
-        Problem::new(Code::HaWithoutMaster, Subject::default(), "HA has no master")
-            .because("There are HA resources, but no CRM has been active for a minute. No guest is recovered.")
-            .then("run `systemctl restart pve-ha-crm` on each node")
     })
 }

@@ -40,6 +40,15 @@ pub(super) fn advise_without_quorum(cluster: &Cluster<'_>, found: &mut [Problem]
     first.next += &format!(". If {gone} gone for good: {give_up}");
 }
 
+/// The start of a command that needs quorum, if only a node without a cluster is missing for that.
+pub(super) fn regain_quorum(cluster: &Cluster<'_>, empty: Member<'_>) -> Option<String> {
+    let main = cluster.main_partition().filter(|main| !main.quorate)?;
+    let others: Vec<_> =
+        cluster.members.iter().copied().filter(|it| it.node.id != empty.node.id).collect();
+    let are_present = others.iter().all(|it| main.members.contains(&it.node.id));
+    are_present.then(|| format!("{} && ", force_quorum(cluster, &others)))
+}
+
 fn votes(members: &[Member<'_>]) -> u64 {
     members.iter().map(|member| u64::from(member.node.votes())).sum()
 }

@@ -73,10 +73,13 @@ fn refusal(facts: &HostFacts<'_>) -> Option<Problem> {
     let problem = problem.because(format!("It says: {reason}.{runs}"));
     Some(if is_own_edit {
         problem.then_run(&format!("cp /etc/pve/corosync.conf /etc/corosync/ && {START}"))
+    } else if state.quorate() {
+        problem.then("correct /etc/pve/corosync.conf, and raise its `config_version`")
     } else {
-        problem.then(
-            "correct /etc/pve/corosync.conf on a node with quorum, and raise its `config_version`",
-        )
+        problem.then(format!(
+            "correct /etc/corosync/corosync.conf and raise its `config_version`, on every node that \
+             refuses it. Then run `{START}` there. Once they have quorum, copy that file to /etc/pve"
+        ))
     })
 }
 

@@ -1,6 +1,8 @@
 //! Proxmox VE's own daemons, and its kernel.
 
 use super::facts::HostFacts;
+use crate::protocol::NOT_PREPARED;
+use crate::pve::ha::HaState;
 use crate::pve::references::ReferenceKind;
 use crate::reason::code::Code;
 use crate::situation::problem::{Problem, Subject, listed};
@@ -43,15 +45,66 @@ pub(super) fn check(facts: &HostFacts<'_>) -> Vec<Problem> {
             .because(format!("It runs the kernel {running}, and would start {next}."))
             .then(format!("run `kubectl pvecm maintenance begin {name}`, and reboot it"))
     });
-    stopped.chain(disabled_lrm(facts)).chain(stuck).chain(reboot).collect()
+    let others = [disabled_lrm(facts), stalled_ha(facts), unstarted_guests(facts), overload(facts)];
+    stopped.chain(others.into_iter().flatten()).chain(stuck).chain(reboot).collect()
+}
+
+/// The resources that HA manages on this node, if there are any.
+fn ha_guests(facts: &HostFacts<'_>) -> Option<String> {
+    let references = facts.state.inventory.as_ref()?.references.iter();
+    let under_ha = references.filter(|it| it.kind == ReferenceKind::HaResource);
+    Some(listed(under_ha.map(|it| &it.name))).filter(|guests| !guests.is_empty())
+}
+
+fn stalled_ha(facts: &HostFacts<'_>) -> Option<Problem> {
+    let (name, inspection) = (facts.name(), facts.inspection);
+    let mut idle = inspection.stopped_daemons.iter().chain(&inspection.disabled_daemons);
+    let is_unexplained = inspection.is_ha_stalled && !idle.any(|unit| unit == "pve-ha-lrm");
+    let guests = ha_guests(facts).filter(|_| is_unexplained)?;
+    let fact = if facts.state.ha.state == HaState::Unknown {
+        "its status files in /etc/pve cannot be parsed"
+    } else {
+        "its LRM has written no status for a minute"
+    };
+    let problem = facts.problem(Code::HaStalled, format!("HA does not work on {name}"));
+    Some(
+        problem
+            .because(format!("It manages {guests} there, but {fact}. The cause is unknown."))
+            .then(format!("read `ha-manager status; journalctl -u pve-ha-lrm -n 20` on {name}")),
+    )
+}
+
+fn unstarted_guests(facts: &HostFacts<'_>) -> Option<Problem> {
+    let guests = Some(&facts.inspection.unstarted_guests).filter(|guests| !guests.is_empty())?;
+    let headline = format!("{} has not started its guests at boot", facts.name());
+    let evidence =
+        format!("The unit pve-guests has failed. `onboot` is set for {}.", listed(guests));
+    let problem = facts.problem(Code::GuestsNotStarted, headline).because(evidence);
+    Some(
+        problem.then_run(
+            "pvesh create /nodes/localhost/startall && systemctl reset-failed pve-guests",
+        ),
+    )
+}
+
+/// A busy host is the administrator's business, until a change has failed because it was late.
+fn overload(facts: &HostFacts<'_>) -> Option<Problem> {
+    let (name, (load, cores)) = (facts.name(), facts.inspection.overload?);
+    facts.ledger.last.as_ref().filter(|last| last.message.contains(NOT_PREPARED))?;
+    let problem = facts.problem(Code::HostOverloaded, format!("{name} is overloaded"));
+    Some(
+        problem
+            .because(format!(
+                "Its load average is above {load} on {cores} cores, and the last change failed because a host was late."
+            ))
+            .then(format!("take load off {name}, or raise `rollout.confirmTimeoutSeconds` in the spec")),
+    )
 }
 
 /// Scripts disable HA's daemons to save writes. That is harmless until the node gets an HA guest.
 fn disabled_lrm(facts: &HostFacts<'_>) -> Option<Problem> {
-    let (name, references) = (facts.name(), &facts.state.inventory.as_ref()?.references);
     let unit = facts.inspection.disabled_daemons.iter().find(|unit| *unit == "pve-ha-lrm")?;
-    let under_ha = references.iter().filter(|it| it.kind == ReferenceKind::HaResource);
-    let guests = Some(listed(under_ha.map(|it| &it.name))).filter(|guests| !guests.is_empty())?;
+    let (name, guests) = (facts.name(), ha_guests(facts)?);
     let subject = Subject::node(name).part(unit);
     let problem =
         Problem::new(Code::DaemonStopped, subject, format!("{unit} is disabled on {name}"))

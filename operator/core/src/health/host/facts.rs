@@ -5,6 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use crate::conf::{Config, Node};
+use crate::health::last_boot::LastBoot;
+use crate::health::trials;
 use crate::ids::{LinkNumber, NodeId, NodeName};
 use crate::node::conf_file::ConfFile;
 use crate::node::ledger::Ledger;
@@ -35,6 +37,12 @@ pub struct HostFacts<'a> {
     /// What the history of /etc/pve has found.
     #[doc(hidden)]
     pub history: Option<&'a HistoryReport>,
+    /// What the trials have shown. `None` on a host that cannot run them.
+    #[doc(hidden)]
+    pub trials: Option<&'a trials::Report>,
+    /// How the previous boot ended.
+    #[doc(hidden)]
+    pub last_boot: Option<&'a LastBoot>,
 }
 
 impl<'a> HostFacts<'a> {
@@ -56,11 +64,13 @@ impl<'a> HostFacts<'a> {
             pmxcfs_hangs,
             twin: None,
             history: None,
+            trials: None,
+            last_boot: None,
         }
     }
 
     /// The configuration that corosync starts with.
-    pub(super) fn config(&self) -> Option<&'a Config> {
+    pub(in crate::health) fn config(&self) -> Option<&'a Config> {
         self.state.disk_conf.as_ref().and_then(ConfFile::config)
     }
 
@@ -88,7 +98,7 @@ impl<'a> HostFacts<'a> {
         listed.parse().ok().or_else(|| self.inspection.resolved.get(listed)?.first().copied())
     }
 
-    pub(super) fn name(&self) -> &'a str {
+    pub(in crate::health) fn name(&self) -> &'a str {
         self.node().map_or(&self.state.hostname, |node| node.name.as_str())
     }
 
@@ -101,7 +111,9 @@ impl<'a> HostFacts<'a> {
     }
 
     /// Whether the files in /etc/pve are the cluster's current ones.
-    pub(super) const fn has_current_files(&self) -> bool {
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn has_current_files(&self) -> bool {
         let Inspection { has_left_group, is_in_local_mode, .. } = self.inspection;
         self.state.writable && !self.pmxcfs_hangs && !*has_left_group && !*is_in_local_mode
     }
@@ -120,6 +132,9 @@ pub struct Inspection {
     pub rejected_addresses: BTreeSet<IpAddr>,
     /// While a link is down: the kernel's routes to the other nodes in the host's own subnets.
     pub routes: BTreeMap<IpAddr, Route>,
+    /// The links whose packets from all tested nodes arrive on another interface than the one with the
+    /// link's address, each with that interface.
+    pub stray_arrivals: BTreeMap<LinkNumber, String>,
     /// What the host's own name and the names in `ringX_addr` resolve to.
     pub resolved: BTreeMap<String, BTreeSet<IpAddr>>,
     /// The old and the new name of the last rename that the host has begun and not finished.
@@ -150,6 +165,12 @@ pub struct Inspection {
     pub stopped_daemons: Vec<String>,
     /// The units of Proxmox VE that are installed, and neither enabled nor running.
     pub disabled_daemons: Vec<String>,
+    /// The guests with `onboot: 1`, if their start at boot has failed as a whole.
+    pub unstarted_guests: Vec<u32>,
+    /// HA's status is unreadable, or this node's LRM has stopped writing its own.
+    pub is_ha_stalled: bool,
+    /// The load average and the number of cores, if the host has far more work than cores.
+    pub overload: Option<(u32, u32)>,
     /// The running kernel and the one that would boot, if they differ.
     pub kernels: Option<(String, String)>,
     /// pvestatd runs, but has not published its task list for several of its rounds.
@@ -213,6 +234,16 @@ pub struct UnitState {
     pub log: Vec<String>,
 }
 
+impl TrustFiles {
+    /// The authority that has issued pve-ssl.pem, if that is not the cluster's.
+    #[must_use]
+    pub fn foreign_issuer(&self) -> Option<&str> {
+        let NodeCertificates { authority, node, .. } = self.certificates.as_ref()?;
+        let issuer = &node.as_ref()?.issuer;
+        (*issuer != authority.as_ref()?.subject).then_some(issuer)
+    }
+}
+
 impl UnitState {
     /// Whether pmxcfs has logged that `SQLite` or its own checks reject config.db.
     #[must_use]
@@ -246,6 +277,8 @@ pub struct TrustFiles {
     pub accepted_keys: String,
     /// The certificates, on a host that has Proxmox VE's tools.
     pub certificates: Option<NodeCertificates>,
+    /// For how many seconds each certificate was issued, by the name of its file.
+    pub lifetimes: BTreeMap<String, i64>,
 }
 
 /// The certificates of a node. One that is missing or damaged is `None`.

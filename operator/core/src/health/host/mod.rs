@@ -7,6 +7,7 @@ mod history;
 mod names;
 mod network;
 mod pmxcfs;
+mod trials;
 mod trust;
 
 pub use facts::{
@@ -16,6 +17,7 @@ pub use facts::{
 
 pub(super) use corosync::copy_authkey;
 pub(super) use network::missing_address;
+pub(super) use trials::headline as trial_headline;
 
 use crate::situation::problem::{Problem, without_symptoms};
 
@@ -29,5 +31,7 @@ pub fn findings(facts: &HostFacts<'_>) -> Vec<Problem> {
     found.extend(history::check(facts));
     found.extend(trust::check(facts));
     found.extend(daemons::check(facts));
+    found.extend(trials::check(facts));
+    found.extend(super::last_boot::check(facts));
     without_symptoms(found)
 }

@@ -39,13 +39,16 @@ pub(super) fn check(facts: &HostFacts<'_>) -> Vec<Problem> {
         found.extend(end.duplicate().or_else(|| end.rejected(address)));
         found.extend(end.route(address).or_else(|| end.wrong_route(address)));
         let Some(interface) = facts.inspection.interfaces.get(&address.interface) else { continue };
-        found.extend(end.interface(&address.interface, interface));
+        // In a routed mesh, each card leads to one node, and loses its carrier when that is off.
+        found.extend(end.interface(&address.interface, interface).filter(|_| !end.is_connected()));
         found.extend(interface.bond.as_ref().and_then(|bond| end.bond(bond)));
-        if let (Some(card), 1) = (interface.cards.first(), interface.cards.len()) {
+        let card = interface.cards.first().filter(|card| *card != "lo");
+        if let (Some(card), 1) = (card, interface.cards.len()) {
             cards.entry(card).or_default().push(end.link);
         }
     }
     found.extend(degraded_bonds(facts));
+    found.extend(crossed_links(facts, node));
     let shared = cards.iter().find(|(_, links)| links.len() == node.addresses.len().max(2));
     found.extend(shared.map(|(card, links)| {
         let headline = format!("Links {} of {} use the same card", listed(links), node.name);
@@ -79,6 +82,33 @@ fn degraded_bonds(facts: &HostFacts<'_>) -> Vec<Problem> {
     found.into_values().collect()
 }
 
+/// Linux answers ARP for all its addresses on every card, so such links work until a cable fails.
+fn crossed_links(facts: &HostFacts<'_>, node: &Node) -> Option<Problem> {
+    let (name, strays) = (&node.name, &facts.inspection.stray_arrivals);
+    let interface_of = |link: &LinkNumber| {
+        Some(&facts.interface_of(facts.resolve(node.addresses.get(link)?)?)?.interface)
+    };
+    let (link, arrival, other) = strays.iter().find_map(|(link, arrival)| {
+        let is_there = |other: &&LinkNumber| interface_of(other) == Some(arrival);
+        Some((link, arrival, node.addresses.keys().find(is_there)?))
+    })?;
+    let own = interface_of(link)?;
+    if strays.get(other) == Some(own) {
+        let headline = format!("Links {link} and {other} of {name} are on each other's cables");
+        return Some(facts.problem(Code::LinksCrossed, headline)
+            .because(format!(
+                "The packets of link {link} leave on {own} and arrive on {arrival}. Both links fail if either cable does."
+            ))
+            .then(format!("swap the cables or the addresses of {own} and {arrival} on {name}")));
+    }
+    let headline = format!("Links {link} and {other} of {name} use the same card");
+    Some(facts.problem(Code::SharedCard, headline)
+        .because(format!(
+            "The packets of link {link} arrive on {arrival} and not on {own}, so both are in one Ethernet segment."
+        ))
+        .then(format!("give each link a VLAN or a switch of its own, or set the sysctl net.ipv4.conf.all.arp_ignore to 1 on {name}")))
+}
+
 /// The problem of a node that lacks the address `ip`, and may have another one in its place. That
 /// successor is the component of the subject, from which `kubectl pvecm repair` reads it.
 pub fn missing_address(
@@ -102,6 +132,11 @@ pub fn missing_address(
 impl End<'_> {
     fn problem(&self, code: Code, headline: String) -> Problem {
         Problem::new(code, Subject::node(&self.node.name).on(self.link), headline)
+    }
+
+    fn is_connected(&self) -> bool {
+        let corosync = self.facts.state.corosync.iter().filter(|it| it.has_links());
+        corosync.flat_map(|it| &it.links).any(|((_, link), is_up)| *link == self.link && *is_up)
     }
 
     fn missing_address(&self) -> Problem {

@@ -1,12 +1,15 @@
-//! SSH between the nodes as Proxmox VE calls it, and the certificates. Keys and files are compared,
-//! because a login would leave a trail in the logs.
+//! The known causes of a failed SSH login, and the certificates.
 
 use super::facts::{Certificate, HostFacts, NodeCertificates, TrustFiles};
+use crate::health::trials::Stop;
 use crate::node::root_keys::key_data;
 use crate::reason::code::Code;
 use crate::situation::problem::{Problem, Subject, listed};
 
 const DAY: i64 = 86_400;
+const WEEK: i64 = 7 * DAY;
+const NODE_FILE: &str = "pve-ssl.pem";
+const CUSTOM_FILE: &str = "pveproxy-ssl.pem";
 const UPDATE: &str = "pvecm updatecerts";
 const RENEW: &str = "pvecm updatecerts --force && systemctl reload-or-restart pveproxy";
 
@@ -22,9 +25,32 @@ pub(super) fn check(facts: &HostFacts<'_>) -> Vec<Problem> {
                 [host_key(facts, trust), root_key(facts, trust), accepted_keys(facts, trust)];
             found.extend(keys.into_iter().flatten());
         }
-        found.extend(trust.certificates.iter().flat_map(|files| certificates(facts, files)));
+        found.extend(trust.certificates.iter().flat_map(|files| certificates(facts, trust, files)));
     }
+    found.retain(|problem| is_confirmed(facts, problem.code));
     found
+}
+
+/// A cause counts only if the node's login to itself fails in the way that it predicts. sshd may use
+/// another port, another file of keys or a certificate authority.
+fn is_confirmed(facts: &HostFacts<'_>, code: Code) -> bool {
+    let predicted = match code {
+        Code::SshStopped => Stop::Refused,
+        Code::HostKeyChanged => Stop::HostKey,
+        Code::RootLoginRefused | Code::RootKeyUnknown => Stop::Denied,
+        Code::ClusterKeysRefused if !accepts_own_key(facts) => Stop::Denied,
+        _other => return true,
+    };
+    facts.trials.is_none_or(|report| report.failed_login(facts.name()) == Some(predicted))
+}
+
+/// With its own key in root's file, the node's login to itself says nothing about the others' keys.
+fn accepts_own_key(facts: &HostFacts<'_>) -> bool {
+    let has_own = |trust: &TrustFiles| {
+        let own = trust.root_key.as_deref().and_then(key_data);
+        own.is_some_and(|key| has_key(&trust.accepted_keys, key))
+    };
+    facts.inspection.trust.as_ref().is_some_and(has_own)
 }
 
 fn migrations_fail(facts: &HostFacts<'_>, code: Code) -> Problem {
@@ -83,7 +109,11 @@ fn accepted_keys(facts: &HostFacts<'_>, trust: &TrustFiles) -> Option<Problem> {
     Some(migrations_fail(facts, Code::ClusterKeysRefused).because(evidence).then_run(UPDATE))
 }
 
-fn certificates(facts: &HostFacts<'_>, files: &NodeCertificates) -> Vec<Problem> {
+fn certificates(
+    facts: &HostFacts<'_>,
+    trust: &TrustFiles,
+    files: &NodeCertificates,
+) -> Vec<Problem> {
     let name = facts.name();
     let NodeCertificates { authority, node, custom } = files;
     let fails = |why: &str| {
@@ -98,15 +128,22 @@ fn certificates(facts: &HostFacts<'_>, files: &NodeCertificates) -> Vec<Problem>
             .because(format!("Its certificate pve-ssl.pem {why}.{}", error.unwrap_or_default()))
             .then_run(RENEW)
     };
-    let of_node = match (node, authority) {
+    // Some authorities issue certificates for a day, and renew them in its last third.
+    let warning_secs = |file: &str| trust.lifetimes.get(file).map_or(WEEK, |it| WEEK.min(it / 6));
+    let of_node = match (node, trust.foreign_issuer()) {
         (None, _) => Some(fails("or its key is missing or damaged")),
-        (Some(node), Some(authority)) if node.issuer != authority.subject => {
-            Some(fails("is from another certificate authority"))
+        // The other nodes compare its fingerprint, so its authority does not matter to them.
+        (Some(node), Some(issuer)) => {
+            expiry(facts, node, NODE_FILE, warning_secs(NODE_FILE)).map(|it| {
+                let it = Problem { subject: Subject::node(name).part(issuer), ..it };
+                it.then(format!("get a new one for {name} from its authority, {issuer}"))
+            })
         }
         // Proxmox VE renews it by itself in its last two weeks.
-        (Some(node), _) => expiry(facts, node, "pve-ssl.pem").map(|it| it.then_run(RENEW)),
+        (Some(node), None) => expiry(facts, node, NODE_FILE, WEEK).map(|it| it.then_run(RENEW)),
     };
-    let of_custom = custom.as_ref().and_then(|custom| expiry(facts, custom, "pveproxy-ssl.pem"));
+    let of_custom =
+        custom.as_ref().and_then(|it| expiry(facts, it, CUSTOM_FILE, warning_secs(CUSTOM_FILE)));
     let of_custom = of_custom.map(|it| {
         it.then(format!("renew it under System, Certificates of {name} in the web interface"))
     });
@@ -126,9 +163,14 @@ fn certificates(facts: &HostFacts<'_>, files: &NodeCertificates) -> Vec<Problem>
     [of_node, of_custom, of_authority].into_iter().flatten().collect()
 }
 
-fn expiry(facts: &HostFacts<'_>, certificate: &Certificate, file: &str) -> Option<Problem> {
+fn expiry(
+    facts: &HostFacts<'_>,
+    certificate: &Certificate,
+    file: &str,
+    warning_secs: i64,
+) -> Option<Problem> {
     let (name, left) = (facts.name(), certificate.expires_secs - facts.inspection.now_secs);
-    (left < 7 * DAY).then(|| {
+    (left < warning_secs).then(|| {
         let state = if left < 0 { "has expired" } else { "expires soon" };
         let subject = Subject::node(name).part(file);
         Problem::new(

@@ -109,3 +109,14 @@ fn an_accepted_warning_is_not_sent_unless_it_is_another_nodes_or_critical() {
     offline[0].severity = crate::health::Severity::Critical;
     assert_eq!(sent("n3", &offline), 1);
 }
+
+#[test]
+fn a_reset_is_announced_once_with_the_return_of_its_node() {
+    let reset = [Problem::new(Code::NodeReset, Subject::node("n3").part(7), "n3 was reset")];
+    let mut sender = Sender::default();
+    assert_eq!(sender.during(60, &of_n3(Code::NodeOffline)).len(), 1);
+    let sent = sender.during(600, &reset);
+    assert!(matches!(&sent[..], [one] if one.starts_with("15 s: prod: n3 was reset")), "{sent:?}");
+    assert_eq!(sender.during(600, &[]), NONE);
+    assert_eq!(Sender::default().during(600, &reset), ["45 s: prod: n3 was reset"]);
+}

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
-use crate::change::{Plan, Probe, Proposed, RepairAction, Risk, Stage};
+use crate::change::{ConfText, Plan, Probe, Proposed, RepairAction, Risk, Stage};
 use crate::conf::host_drift::HostDrift;
 use crate::conf::quorum::{expected, needed_by};
-use crate::conf::{Config, Document, edit};
+use crate::conf::{Config, Document, edit, with_braces_restored};
 use crate::health::Code;
 use crate::ids::{ConfigVersion, LinkNumber};
 use crate::kinds::common::plan::addresses;
@@ -18,7 +18,7 @@ use crate::kinds::common::plan::repair_stage::{KnownFile, available};
 use crate::reason::{Cause, Cure, Field, Obstacle};
 use crate::situation::Situation;
 use crate::situation::desired::DesiredCluster;
-use crate::situation::observed::ObservedCluster;
+use crate::situation::observed::{FileView, ObservedCluster};
 use crate::situation::symptoms::Symptoms;
 
 /// A file from a host's disk, with the addresses that the hosts have now.
@@ -75,14 +75,13 @@ fn candidates<'a>(
 ) -> Result<Vec<Candidate<'a>>, Obstacle> {
     let mut found: Vec<Candidate<'a>> = Vec::new();
     for member in members {
-        let file =
-            member.view.disk_file.as_ref().and_then(|it| KnownFile::read(desired, observed, it));
-        let Some(file) = file else { continue };
+        let own = member.view.disk_file.as_ref();
+        let Some((file, text)) = own.and_then(|it| usable(desired, observed, it)) else { continue };
         if let Some(known) = found.iter_mut().find(|it| it.file.conf == file.conf) {
             known.owners.push(*member);
             continue;
         }
-        let corrected = Document::parse(file.conf.text.as_bytes());
+        let corrected = Document::parse(text.as_bytes());
         let mut candidate = Candidate { file, owners: vec![*member], corrected, moves: Vec::new() };
         for link in candidate.file.config.links() {
             candidate.correct(desired, symptoms, members, link)?;
@@ -90,6 +89,22 @@ fn candidates<'a>(
         found.push(candidate);
     }
     Ok(found)
+}
+
+/// A file with the text that corosync accepts, which may have a brace restored.
+fn usable(
+    desired: &DesiredCluster,
+    observed: &ObservedCluster,
+    file: &FileView,
+) -> Option<(KnownFile, String)> {
+    if let Some(known) = KnownFile::read(desired, observed, file) {
+        let text = known.conf.text.clone();
+        return Some((known, text));
+    }
+    let text = KnownFile::text_of(observed, file)?;
+    let restored = with_braces_restored(text)?;
+    let config = Config::parse(&restored).ok().filter(|it| it.cluster_name == desired.name)?;
+    Some((KnownFile { conf: ConfText::new(config.version, text.clone()), config }, restored))
 }
 
 /// A file is clearly right if the others differ from it only in their version, or are older and list
@@ -227,6 +242,9 @@ impl Candidate<'_> {
                 format!("Restart corosync on all nodes with {moves}{more}, starting from {self}")
             }
         };
-        Ok(Some(self.file.plan(desired, summary, stages)))
+        let has_new_braces = with_braces_restored(&self.file.conf.text).is_some();
+        let braces =
+            if has_new_braces { ", with its braces restored from its indentation" } else { "" };
+        Ok(Some(self.file.plan(desired, summary + braces, stages)))
     }
 }

@@ -41,10 +41,10 @@ pub(crate) fn plan(situation: Situation<'_>, symptoms: &Symptoms) -> Option<Plan
         let trust = |renews_certificate| RepairAction::UpdateTrust { renews_certificate };
         let has = |codes: &[Code]| {
             symptoms.problems.iter().any(|it| {
-                // Only the administrator can renew a custom certificate.
+                // Only the administrator can renew the certificate of another authority.
                 codes.contains(&it.code)
                     && it.subject.concerns(member.node.name.as_str())
-                    && it.subject.component.as_deref() != Some("pveproxy-ssl.pem")
+                    && it.subject.component.as_deref().is_none_or(|file| file == "pve-ssl.pem")
             })
         };
         let (summary, risk, action) = if has(&[Code::MembersAddressStale]) {

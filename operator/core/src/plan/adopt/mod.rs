@@ -26,6 +26,7 @@ pub use hosts::places;
 use std::collections::BTreeMap;
 
 use crate::conf::lint::{Effect, Reader, lint};
+use crate::conf::with_braces_restored;
 use crate::conf::{Config, Dialect, Document, objections, obsolete_keys};
 use crate::health::{HostHealth, Scope, find_problems};
 use crate::ids::{Digest, HostName};
@@ -94,7 +95,8 @@ fn inspect(
         }
         return Adoption { desired: None, findings: found.sorted() };
     };
-    let (document, mut found) = parse_and_lint(text);
+    let restored = is_broken.then(|| with_braces_restored(text)).flatten();
+    let (document, mut found) = parse_and_lint(restored.as_deref().unwrap_or(text));
     let Ok(config) = Config::read(&document) else {
         return Adoption { desired: None, findings: found.sorted() };
     };

@@ -3,6 +3,7 @@
 use super::rescue::cut;
 use super::restore::{cluster, file};
 use super::world::{World, host, link};
+use crate::change::ConfText;
 use crate::guard::prove;
 use crate::health::{Code, Problem, Subject};
 use crate::plan::{Blocker, Symptoms, propose};
@@ -10,6 +11,7 @@ use crate::pve::references::{Reference, ReferenceKind};
 use crate::reason::Cause;
 use crate::rollout::ManagedCluster;
 use crate::situation::Situation;
+use crate::situation::observed::FileView;
 
 pub(crate) fn symptoms(code: Code, nodes: &[&str]) -> Symptoms {
     let problem = |node: &&str| {
@@ -105,6 +107,21 @@ fn a_node_with_a_guest_under_ha_does_not_become_standalone_alone() {
     world.host(3).references.insert(Reference { kind, name, names_others: false });
     let found = symptoms(Code::NodeCutOff, &["n3"]);
     assert_stalled(&world, &found, Cause::GuestWouldRunTwice, Blocker::StillReferenced);
+}
+
+#[test]
+fn a_missing_brace_is_restored_when_corosync_runs_nowhere() {
+    let mut world = cut(cluster());
+    let sound = world.host(1).disk_file.clone().unwrap();
+    let text = sound.text.as_ref().unwrap().trim_end().strip_suffix('}').unwrap().to_owned();
+    let broken = FileView::from(&ConfText::new(sound.version.unwrap(), text));
+    for number in 1..=3 {
+        let view = world.host(number);
+        (view.disk_file, view.pmxcfs_file) = (Some(broken.clone()), Some(broken.clone()));
+        view.running_version = None;
+    }
+    let found = symptoms(Code::ConfigRefused, &["n1", "n2", "n3"]);
+    assert!(next(&world, &found).unwrap().contains("brace"));
 }
 
 #[test]

@@ -2,6 +2,7 @@
 
 use super::state::ForwardWrite;
 use super::{ALONE_MS, LEADER_SILENT_MS, Machine, PREPARE_MS};
+use crate::protocol::NOT_PREPARED;
 use crate::protocol::event::Effect;
 use crate::protocol::message::Phase;
 use crate::protocol::outcome::{Learned, learn};
@@ -93,7 +94,7 @@ impl Machine {
             Cast::First => self.begin(),
             Cast::Start => self.go(),
             Cast::Abort => {
-                let late = |id| format!("{} was not prepared in time", self.setup.name(id));
+                let late = |id| format!("{} {NOT_PREPARED}", self.setup.name(id));
                 let sentence = self.tally.votes.unprepared().map(late);
                 let sentence =
                     sentence.unwrap_or_else(|| "no host was able to write to /etc/pve".to_owned());
@@ -110,13 +111,18 @@ impl Machine {
         true
     }
 
+    /// An administrator who gives slow hosts a long time to confirm gives them longer to prepare too.
+    fn prepare_deadline(&self) -> u64 {
+        self.prepared_at + PREPARE_MS.max(self.setup.confirm_timeout_ms / 4)
+    }
+
     pub(super) fn next_vote(&self, has_failed: bool) -> Option<Cast> {
         let local = Local {
             is_quorate: self.view.quorate,
             was_written: self.setup.writes_file()
                 && !self.is_outage()
                 && self.setup.in_force == WhichConfig::New,
-            is_late: self.now >= self.prepared_at + PREPARE_MS,
+            is_late: self.now >= self.prepare_deadline(),
             has_failed,
         };
         self.tally.votes.next(self.role, self.vote()?, local)
@@ -131,7 +137,7 @@ impl Machine {
     /// too few to decide. Half of the members can be quorate with a joining host, and may wait for
     /// the other half.
     pub(super) fn give_up(&mut self) -> bool {
-        let deadline = self.deadline.unwrap_or(self.prepared_at + PREPARE_MS);
+        let deadline = self.deadline.unwrap_or(self.prepare_deadline());
         let group = &self.setup.group;
         let present = || 2 * group.intersection(&self.view.members).count();
         let are_few = || present() < group.len() + usize::from(self.setup.starts_hosts());

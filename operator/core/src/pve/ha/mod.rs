@@ -40,6 +40,13 @@ impl HaFiles {
         Status::parse(self).is_some_and(|status| status.lrm_runs())
     }
 
+    /// Whether a status file cannot be parsed, or the LRM of this host has stopped writing its own.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_stalled(&self) -> bool {
+        Status::parse(self).is_none_or(|status| !status.has_fresh_lrm())
+    }
+
     /// Whether the CRM lists a node; `None` if its file is missing or cannot be parsed. The CRM
     /// lists a removed node for another hour.
     #[must_use]

@@ -148,7 +148,11 @@ impl<'a> Status<'a> {
 
     /// Whether the LRM of this host runs and is not shutting down.
     pub fn lrm_runs(&self) -> bool {
-        self.lrm.state.is_some() && !self.lrm_exits() && !self.is_outdated(self.lrm.timestamp)
+        self.has_fresh_lrm() && !self.lrm_exits()
+    }
+
+    pub fn has_fresh_lrm(&self) -> bool {
+        self.lrm.state.is_some() && !self.is_outdated(self.lrm.timestamp)
     }
 
     /// The CRM's state for a node; `None` if the CRM does not list the node.

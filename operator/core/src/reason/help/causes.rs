@@ -142,4 +142,17 @@ pages! { Cause, Released:
         prevents: "A change could be planned from a state that the hosts have left long ago.",
         act: "Wait half a minute. Each agent writes its status again."
     }
+    TrialsRunning {
+        means: "A change has ended. The nodes now try SSH and port 8006 between each other, and \
+            compare their databases.",
+        prevents: "The cluster would be Ready although the change has broken migrations or the web \
+            interface.",
+        act: "Wait a few seconds. A node that is still booting delays the trials by up to a minute."
+    }
+    TrialFailed {
+        means: "SSH or port 8006 worked between two nodes before the last change, and fails after it.",
+        prevents: "The change would count as done although migrations or the web interface fail.",
+        act: "Follow the next step that `kubectl pvecm status` shows. Then run `kubectl pvecm check` \
+            to repeat the trials."
+    }
 }

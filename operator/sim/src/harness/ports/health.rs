@@ -1,11 +1,16 @@
 //! The facts for the health checks, and notifications. Interfaces are simulated only for host edits. Disks, keys and Proxmox VE's
-//! daemons are not simulated, so they are unknown.
+//! daemons are not simulated, so they are unknown. Neither are the trials and the journal.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
-use pvecm_agent::ports::{Channel, HostError, Inspector, Notification, Notifier, Unit};
+use ipnet::IpNet;
+use pvecm_agent::ports::{
+    BootLog, Channel, HostError, Inspector, Notification, Notifier, Trials, Unit,
+};
 use pvecm_core::health::host::{DiskSpace, Interface, Route, TrustFiles, UnitState};
+use pvecm_core::health::last_boot::{JournalEnd, Record};
+use pvecm_core::health::trials::{Failure, Outcome};
 
 use super::Port;
 use crate::model::Mode;
@@ -40,6 +45,12 @@ impl Inspector for Port {
     }
     fn stopped_daemons(&self) -> Vec<String> {
         Vec::new()
+    }
+    fn has_guest_start_failed(&self) -> bool {
+        false
+    }
+    fn overload(&self) -> Option<(u32, u32)> {
+        None
     }
     fn kernels(&self) -> Option<(String, String)> {
         None
@@ -85,6 +96,39 @@ impl Inspector for Port {
 impl Notifier for Port {
     fn notify(&self, notification: &Notification) -> Result<Channel, HostError> {
         self.effect(|world| world.watch_notification(self.at, notification));
-        Ok(Channel::Mail)
+        Ok(Channel::Mail("root".to_owned()))
+    }
+}
+
+impl Trials for Port {
+    fn can_try(&self) -> bool {
+        false
+    }
+    fn trial_inputs(&self) -> String {
+        String::new()
+    }
+    fn may_ban(&self) -> bool {
+        false
+    }
+    fn shake_hands(&self, _: &str, _: IpAddr) -> Result<(), Failure> {
+        Err(Failure::other("pveproxy is not simulated"))
+    }
+    fn log_in(&self, _: &str, _: IpAddr, _: &[IpNet], _: bool) -> Outcome {
+        Err(Failure::other("sshd is not simulated"))
+    }
+    fn database_version(&self) -> Option<u64> {
+        None
+    }
+}
+
+impl BootLog for Port {
+    fn load_boot(&self) -> Option<Record> {
+        None
+    }
+    fn store_boot(&self, _: &Record) -> std::io::Result<()> {
+        Ok(())
+    }
+    fn journal_end(&self, _: &str) -> JournalEnd {
+        JournalEnd::default()
     }
 }

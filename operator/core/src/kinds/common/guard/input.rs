@@ -5,8 +5,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::change::Kind;
 use crate::change::{Action, ConfText, HostEdit, Plan, Proposed, Stage};
 use crate::conf::quorum::{Votes, expected};
+use crate::conf::with_braces_restored;
 use crate::conf::{Config, Document, Node, edit};
 use crate::ids::{HostName, NodeId, NodeName};
 use crate::reason::refusal::Refusal;
@@ -386,7 +388,15 @@ fn read_parent(
     let content =
         files.find_map(|file| file.text.as_ref().filter(|_| file.digest == parent.digest));
     let content = content.ok_or(Refusal::ParentUnknown)?;
-    let read = ParsedConfig::read(&ConfText::new(parent.version, content.clone()), 0)?;
+    let conf = ConfText::new(parent.version, content.clone());
+    // Only a restart of all nodes can start from a file that corosync refuses.
+    let reunites = plan.stages.iter().all(|stage| stage.change_kind() == Kind::Reunite);
+    let read = match reunites.then(|| with_braces_restored(content)).flatten() {
+        Some(text) => {
+            ParsedConfig { conf, ..ParsedConfig::read(&ConfText::new(parent.version, text), 0)? }
+        }
+        None => ParsedConfig::read(&conf, 0)?,
+    };
     if read.config.version != parent.version || read.conf.digest != parent.digest {
         return Err(Refusal::ParentUnknown);
     }

@@ -38,13 +38,17 @@ pub(crate) struct KnownFile {
 
 impl KnownFile {
     /// A host may report only the digest of a file whose contents another host reports.
+    pub fn text_of<'a>(observed: &'a ObservedCluster, file: &FileView) -> Option<&'a String> {
+        let all = observed.hosts.values().flat_map(|it| it.pmxcfs_file.iter().chain(&it.disk_file));
+        all.filter(|it| it.digest == file.digest).find_map(|it| it.text.as_ref())
+    }
+
     pub fn read(
         desired: &DesiredCluster,
         observed: &ObservedCluster,
         file: &FileView,
     ) -> Option<Self> {
-        let all = observed.hosts.values().flat_map(|it| it.pmxcfs_file.iter().chain(&it.disk_file));
-        let text = all.filter(|it| it.digest == file.digest).find_map(|it| it.text.as_ref())?;
+        let text = Self::text_of(observed, file)?;
         let config = Config::parse(text).ok().filter(|it| it.cluster_name == desired.name)?;
         Some(Self { conf: ConfText::new(config.version, text.clone()), config })
     }

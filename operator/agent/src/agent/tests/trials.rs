@@ -1,0 +1,84 @@
+//! The trials of n1 with its peer n2, and the answers to the operator.
+
+use pvecm_core::health::Code;
+use pvecm_crds::host::HostHealth;
+
+use super::*;
+
+/// A member whose trials have passed.
+async fn tried() -> (FakeHost, Agent) {
+    let (fake, mut agent) = member(TEXT);
+    fake.world().health.can_try = true;
+    fake.world().health.database_version = Some(7);
+    let addresses = [1, 2].map(|number| (format!("n{number}"), [10, 0, 0, number].into()));
+    fake.world().node_addresses = addresses.into();
+    let status = json!({"cluster": {"name": "prod", "uid": "own"}});
+    edit_host(&mut agent, |host| host.status = serde_json::from_value(status).unwrap());
+    agent.on_api(ApiUpdate::Changes(BTreeMap::new()));
+    agent.env.agents = [1, 2].map(node).into();
+    announce(&mut agent, "files", 7);
+    assert_eq!(codes(&after(&mut agent, 30).await), []);
+    (fake, agent)
+}
+
+fn announce(agent: &mut Agent, files: &str, version: u64) {
+    let own = json!({"readiness": {"ready": files}, "mayBan": false, "databaseVersion": version});
+    agent.monitors.receive(node(2), json!({"trials": own}).to_string().as_bytes());
+}
+
+async fn after(agent: &mut Agent, secs: u32) -> HostHealth {
+    for _ in 0..secs {
+        tokio::time::advance(Duration::from_secs(1)).await;
+        step(agent);
+    }
+    published(agent).health.unwrap()
+}
+
+fn codes(health: &HostHealth) -> Vec<Code> {
+    let all = health.findings.iter().map(|it| Code::named(&it.code));
+    all.filter(|code| code.is_trial() || *code == Code::PmxcfsOutdated).collect()
+}
+
+fn end_a_change(agent: &mut Agent) {
+    let change = serde_json::from_value(json!({
+        "apiVersion": "pvecm.io/v1alpha1", "kind": "PveChange", "metadata": {"name": "prod-3"},
+        "spec": {"clusterRef": {"name": "prod", "uid": "own"}, "number": 3,
+            "plan": {"generation": 1, "summary": "", "risk": "Live", "stages": []}},
+        "status": {"releasedStage": 1, "outcome": "Succeeded"},
+    }));
+    agent.on_api(ApiUpdate::Changes([("prod-3".to_owned(), Arc::new(change.unwrap()))].into()));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_login_that_has_worked_is_repeated_on_request() {
+    let (fake, mut agent) = tried().await;
+    fake.world().health.refusing_nodes.insert("n2".to_owned());
+    assert_eq!(codes(&after(&mut agent, 30).await), []);
+    edit_host(&mut agent, |host| host.spec.measure = 1);
+    let health = after(&mut agent, 5).await;
+    assert_eq!((codes(&health), health.trials.unwrap().request), (vec![Code::LoginFails], 1));
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_a_trial_that_passed_before_a_change_is_blamed_on_it() {
+    for has_failed_before in [false, true] {
+        let (fake, mut agent) = tried().await;
+        fake.world().health.refusing_nodes.insert("n2".to_owned());
+        announce(&mut agent, "other files", 7);
+        if has_failed_before {
+            after(&mut agent, 5).await;
+        }
+        end_a_change(&mut agent);
+        let answer = after(&mut agent, 5).await.trials.unwrap();
+        assert_eq!((answer.change, answer.is_broken_by_change), (3, !has_failed_before));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_write_that_does_not_arrive_is_a_problem_until_it_does() {
+    let (fake, mut agent) = tried().await;
+    announce(&mut agent, "files", 8);
+    assert_eq!(codes(&after(&mut agent, 90).await), [Code::PmxcfsOutdated]);
+    fake.world().health.database_version = Some(8);
+    assert_eq!(codes(&after(&mut agent, 5).await), []);
+}

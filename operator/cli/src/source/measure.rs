@@ -1,0 +1,87 @@
+//! Asks the agents of a cluster to measure and to try the other nodes now, through `spec.measure`.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use anyhow::{Context as _, bail};
+use kube::api::{Patch, PatchParams};
+use kube::{Api, Client, ResourceExt as _};
+use pvecm_crds::PveHost;
+use pvecm_crds::host::PveHostStatus;
+use serde_json::json;
+use tokio::time::{Instant, sleep};
+
+use super::live::{self, ClusterSnapshot};
+use crate::field_owner::{FIELD_MANAGER, owner};
+
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
+
+/// The value of `spec.measure` that each host is to answer.
+pub type Requests = BTreeMap<String, i64>;
+
+/// The refusal if another tool manages `spec.measure` of a host.
+pub fn managed_elsewhere(snapshot: &ClusterSnapshot) -> Option<String> {
+    snapshot.hosts.values().find_map(|host| {
+        let owner = owner(host, &["spec", "measure"])?;
+        let name = host.name_any();
+        Some(format!(
+            "`spec.measure` of {name} is managed by {owner}, which would revert it; increment it there"
+        ))
+    })
+}
+
+/// The hosts whose reports are current.
+pub fn current(snapshot: &ClusterSnapshot) -> Vec<&PveHost> {
+    snapshot.observed().current().filter_map(|(name, _)| snapshot.hosts.get(name)).collect()
+}
+
+/// Increments `spec.measure` of these hosts.
+pub async fn ask(
+    client: &Client,
+    snapshot: &ClusterSnapshot,
+    hosts: &[&PveHost],
+) -> anyhow::Result<Requests> {
+    if let Some(why) = managed_elsewhere(snapshot) {
+        bail!(why);
+    }
+    let api: Api<PveHost> =
+        Api::namespaced(client.clone(), &snapshot.cluster.namespace().unwrap_or_default());
+    let params =
+        PatchParams { field_manager: Some(FIELD_MANAGER.to_owned()), ..PatchParams::default() };
+    let mut asked = Requests::new();
+    for host in hosts {
+        let (name, request) = (host.name_any(), host.spec.measure + 1);
+        let patch = json!({"spec": {"measure": request}});
+        let applied = api.patch(&name, &params, &Patch::Merge(&patch)).await;
+        applied.with_context(|| format!("cannot set `spec.measure` of {name}"))?;
+        asked.insert(name, request);
+    }
+    Ok(asked)
+}
+
+/// Polls until every host has answered or the timeout has passed. `answered` finds the request that a
+/// status answers. Returns the last snapshot, and the hosts without an answer.
+pub async fn wait(
+    client: &Client,
+    before: &ClusterSnapshot,
+    asked: &Requests,
+    timeout: Duration,
+    answered: fn(&PveHostStatus) -> Option<i64>,
+) -> anyhow::Result<(ClusterSnapshot, Vec<String>)> {
+    let (namespace, name) =
+        (before.cluster.namespace().unwrap_or_default(), before.cluster.name_any());
+    let until = Instant::now() + timeout;
+    loop {
+        let snapshot = live::snapshot(client, &namespace, &name).await?;
+        let is_late = |(name, request): &(&String, &i64)| {
+            let host = snapshot.hosts.values().find(|host| host.name_any() == **name);
+            host.and_then(|host| answered(host.status.as_ref()?)) < Some(**request)
+        };
+        let late: Vec<String> =
+            asked.iter().filter(is_late).map(|(name, _)| name.clone()).collect();
+        if late.is_empty() || Instant::now() >= until {
+            return Ok((snapshot, late));
+        }
+        sleep(POLL_INTERVAL).await;
+    }
+}

@@ -1,0 +1,47 @@
+//! A change counts as done only after the nodes have tried each other (ADR 30).
+
+use std::time::Duration;
+
+use kube::ResourceExt as _;
+use pvecm_core::health::Code;
+use pvecm_core::reason::{Cause, Obstacle};
+use pvecm_core::rollout::{NextStep, Status};
+use pvecm_crds::PveCluster;
+
+use super::problems::Problems;
+use crate::cluster_controller::read::Observation;
+
+/// The state to report if the cluster matches its spec, but its last change has not passed the trials.
+/// It stops no change, because the next one may be the cure.
+pub fn unproven_change(
+    cluster: &PveCluster,
+    seen: &Observation,
+    decided: &Status,
+    problems: &Problems,
+) -> Option<NextStep> {
+    let own =
+        seen.changes.iter().filter(|it| Some(&it.spec.cluster_ref.uid) == cluster.uid().as_ref());
+    let last = own.filter(|change| change.outcome().is_some()).max_by_key(|it| it.spec.number);
+    let last = last.filter(|_| decided.is_settled())?;
+    let answers = seen
+        .state
+        .observed
+        .current()
+        .filter_map(|(host, _)| seen.hosts.get(host)?.status.as_ref()?.health.as_ref()?.trials);
+    let answers: Vec<_> = answers.collect();
+    let is_broken = answers.iter().any(|answer| answer.is_broken_by_change);
+    let name = last.name_any();
+    let listed = problems.listed.iter().find(|it| Code::named(&it.code).is_trial());
+    if let Some(problem) = listed.filter(|_| is_broken) {
+        let message =
+            format!("{name} has ended, but a trial fails since then: {}", problem.headline);
+        return Some(NextStep::stalled_by(Obstacle::new(Cause::TrialFailed, message)));
+    }
+    // A failure that is accepted, or that another problem explains, is not about to be listed.
+    let is_busy = answers.iter().any(|answer| answer.change < last.spec.number);
+    if !(is_busy || is_broken && problems.is_undecided) {
+        return None;
+    }
+    let message = format!("{name} has ended; the nodes try SSH and port 8006 between each other");
+    Some(NextStep::postponed(Obstacle::new(Cause::TrialsRunning, message), Duration::ZERO))
+}

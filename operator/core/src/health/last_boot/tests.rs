@@ -1,0 +1,76 @@
+use super::*;
+use crate::node::state::CorosyncView;
+use crate::plan::tests::world::link;
+
+const EXPIRED: &str = "client (PID 9) watchdog expired - disable watchdog updates";
+const WARNING: &str = "client (PID 9) watchdog is about to expire";
+
+/// A boot whose only link lost packets at second 1000, and that lost quorum at second 1018.
+fn without_quorum(ha: HaState) -> Record {
+    let corosync = Some(CorosyncView { quorate: true, ..CorosyncView::default() });
+    let mut before = HostState { corosync, ..HostState::default() };
+    before.ha.state = ha;
+    let mut record = Record::default();
+    record.note(&[Trouble::PmxcfsHangs].into(), &before, 10);
+    record.note(&BTreeSet::new(), &before, 20);
+    record.note(&[Trouble::LinkLossy(link(0))].into(), &before, 1000);
+    record.note(&[Trouble::LinkLossy(link(0)), Trouble::NoQuorum].into(), &before, 1018);
+    Record { links: 1, ..record }
+}
+
+fn journal(has_shutdown: bool, watchdog: &[(i64, &str)]) -> JournalEnd {
+    let watchdog = watchdog.iter().map(|(secs, line)| (*secs, (*line).to_owned())).collect();
+    JournalEnd { last_secs: Some(1070), has_shutdown, watchdog }
+}
+
+fn judged(record: &Record, journal: &JournalEnd) -> LastBoot {
+    let local = |secs: i64| [secs.to_string(), "day".to_owned()];
+    record.followed_by(String::new(), journal, 1200, local).before.unwrap()
+}
+
+#[test]
+fn a_reset_has_its_time_and_only_the_troubles_that_led_to_it() {
+    let boot = judged(&without_quorum(HaState::Active), &journal(false, &[(1070, EXPIRED)]));
+    assert_eq!((boot.ending, boot.at.as_str()), (Ending::Watchdog, "1080 on day"));
+    let expected = ["1000  link 0, its only link, began to lose packets", "1018  it lost quorum"];
+    assert_eq!(boot.timeline, expected);
+    assert_eq!(boot.cause, Some(Trouble::NoQuorum));
+}
+
+#[test]
+fn only_the_journal_proves_a_reset() {
+    let (starving, idle) = (without_quorum(HaState::Active), without_quorum(HaState::Idle));
+    let updated = "client (PID 9) watchdog was updated before expiring";
+    for (record, journal, ending) in [
+        (&idle, journal(false, &[(1060, WARNING)]), Ending::Watchdog),
+        (&idle, journal(true, &[(1060, EXPIRED)]), Ending::Watchdog),
+        (&idle, journal(false, &[(1060, WARNING), (1062, updated)]), Ending::Abrupt),
+        (&idle, journal(false, &[(100, EXPIRED)]), Ending::Abrupt),
+        (&starving, journal(false, &[]), Ending::MaybeWatchdog),
+        (&starving, JournalEnd::default(), Ending::MaybeWatchdog),
+        (&starving, journal(true, &[]), Ending::Shutdown),
+        (&idle, JournalEnd::default(), Ending::Unknown),
+    ] {
+        assert_eq!(judged(record, &journal).ending, ending, "{journal:?}");
+    }
+}
+
+#[test]
+fn a_flapping_link_neither_grows_the_record_nor_pushes_out_a_lasting_trouble() {
+    let (mut record, state) = (Record::default(), HostState::default());
+    for secs in 0..100 {
+        let down = (secs % 2 == 0).then_some(Trouble::LinkDown(link(1)));
+        record.note(&down.into_iter().chain([Trouble::PmxcfsHangs]).collect(), &state, secs);
+    }
+    assert_eq!(
+        (record.spells.len(), &record.spells[0].trouble),
+        (MOST_SPELLS, &Trouble::PmxcfsHangs)
+    );
+}
+
+#[test]
+fn the_stored_form_stays_readable() {
+    let stored = r#"{"bootId":"b","before":{"ending":"watchdog","atSecs":9,"at":"t","timeline":["l"],"cause":"noQuorum"},"links":1,"spells":[{"trouble":{"linkDown":0},"sinceSecs":1,"untilSecs":null,"hadWatchdog":true}]}"#;
+    let record: Record = serde_json::from_str(stored).unwrap();
+    assert_eq!(serde_json::to_string(&record).unwrap(), stored);
+}

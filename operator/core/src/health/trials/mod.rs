@@ -1,0 +1,111 @@
+//! The trials: what Proxmox VE does between nodes, tried by the agents (ADR 30).
+//!
+//! A list of known causes is never complete. So a function counts as working only after it was tried,
+//! and the other checks explain its failure.
+
+mod schedule;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+use std::net::IpAddr;
+
+pub use schedule::{Node, Schedule};
+
+/// The port of pveproxy.
+pub const PROXY_PORT: u16 = 8006;
+
+/// Something that one node does with another.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Function {
+    /// The TLS handshake with which the web interface reaches another node.
+    Proxy,
+    /// Root's SSH login at the management address.
+    Login,
+    /// The same login on the network for migration or replication.
+    Transfer,
+}
+
+/// One function at one address of a node.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Trial {
+    /// The node that is tried.
+    pub node: String,
+    /// What is tried.
+    pub function: Function,
+    /// The node's address.
+    pub address: IpAddr,
+}
+
+/// How far a failed trial came.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Stop {
+    /// No packet came back from this port.
+    NoAnswer(u16),
+    /// Nothing listens on the port, or a firewall rejects the connection.
+    Refused,
+    /// The client does not accept the node's host key.
+    HostKey,
+    /// The node does not accept root's key.
+    Denied,
+    /// Anything else.
+    Other,
+}
+
+/// Why a trial failed.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Failure {
+    /// How far it came.
+    pub stop: Stop,
+    /// The error, as one line without a full stop.
+    pub error: String,
+}
+
+impl Failure {
+    /// A failure that no check can explain by its kind.
+    pub fn other(error: impl Into<String>) -> Self {
+        Self { stop: Stop::Other, error: error.into() }
+    }
+
+    /// Reads the last error line of OpenSSH's client.
+    #[must_use]
+    pub fn of_ssh(line: &str) -> Self {
+        let error: String = line.trim().trim_end_matches('.').chars().take(200).collect();
+        let connection = error.strip_prefix("ssh: connect to host ");
+        let port_and_reason = connection.and_then(|it| it.split_once(" port ")?.1.split_once(": "));
+        let stop = match port_and_reason {
+            Some((_, "Connection refused")) => Stop::Refused,
+            Some((port, _)) => port.parse().map_or(Stop::Other, Stop::NoAnswer),
+            None if error.starts_with("Host key verification failed") => Stop::HostKey,
+            None if error.contains("Permission denied (") => Stop::Denied,
+            None => Stop::Other,
+        };
+        Self { stop, error }
+    }
+
+    /// Whether sshd has seen the login. It then logs the failure, and fail2ban may count it.
+    #[must_use]
+    pub const fn has_reached_daemon(&self) -> bool {
+        !matches!(self.stop, Stop::NoAnswer(_) | Stop::Refused)
+    }
+}
+
+/// The result of a trial. A login learns the node's addresses for migration and replication.
+pub type Outcome = Result<Vec<IpAddr>, Failure>;
+
+/// What the trials of one node have shown.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Report {
+    /// The failures that have lasted, also that of the node's login to itself.
+    pub failures: BTreeMap<Trial, Failure>,
+    /// A node whose database has a write that this node has not received.
+    pub is_behind: Option<String>,
+}
+
+impl Report {
+    /// How a node's login at its management address has failed.
+    pub(super) fn failed_login(&self, node: &str) -> Option<Stop> {
+        let is_meant = |trial: &Trial| trial.node == node && trial.function == Function::Login;
+        self.failures.iter().find(|(trial, _)| is_meant(trial)).map(|(_, failure)| failure.stop)
+    }
+}
