@@ -10,8 +10,8 @@ use serde_json::json;
 
 use crate::rolling_restart::one_at_a_time;
 use crate::support::{
-    apply, changes, current_conf, formed, get, now_ms, script_under, wait_ready, wait_stalled,
-    wait_stalled_with, with_links,
+    CLUSTER, apply, assert_no_alarm, changes, current_conf, formed, get, now_ms, script_under,
+    wait_ready, wait_stalled, wait_stalled_with, with_links,
 };
 
 const GUIDE: &str = include_str!("../../../operator/docs/guides/ha.md");
@@ -85,6 +85,9 @@ fn a_change_starts_once_ha_is_stopped_as_the_guide_says() -> Result<()> {
     on_all_nodes(stop_managers)?;
     wait_ready(&lab, 4 * SOON)?;
     ensure!(current_conf(&lab)?.contains("link_mode: rr"), "nothing was changed");
+    let problems = get(&lab, &["pvecluster", CLUSTER])?["status"]["problems"].to_string();
+    ensure!(problems.contains("HA is stopped on all nodes"), "{problems}");
+    assert_no_alarm(&lab)?;
 
     on_all_nodes(start)?;
     wait_ha(&lab, "n2", "Active")?;

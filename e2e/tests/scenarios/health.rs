@@ -1,8 +1,10 @@
 //! Injects each fault of a table into a healthy cluster. The status must name its cause and nothing
 //! else, and its next step must make the cluster healthy again.
 
+mod fail2ban;
 pub mod faults;
 mod idle;
+mod last_boot;
 mod notifications;
 
 use std::time::{Duration, Instant};
@@ -16,8 +18,8 @@ use serde_json::{Value, json};
 use crate::approval::plugin;
 use crate::qdevice::with_qdevice;
 use crate::support::{
-    CLUSTER, apply, apply_editable, assert_no_alarm, condition, faults as listed, kubectl, lab,
-    two_links, wait_ready, with_links,
+    CLUSTER, HOSTS, apply, apply_editable, assert_no_alarm, condition, faults as listed, judge,
+    kubectl, lab, two_links, wait_ready, with_links,
 };
 
 /// A cause must be named within this time, or within [`SLOW`] for a check that runs rarely.
@@ -101,6 +103,33 @@ fn faults_of_pmxcfs_are_named() -> Result<()> {
 #[ignore = "runs with cargo xtask test --all"]
 fn faults_of_trust_and_of_daemons_are_named() -> Result<()> {
     check_all(&three_nodes("health-trust")?, faults::trust::ALL)
+}
+
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn faults_without_a_check_of_their_own_fail_a_trial() -> Result<()> {
+    check_all(&three_nodes("health-trial")?, faults::trials::UNFORESEEN)
+}
+
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn what_works_in_an_unusual_way_is_no_alarm_and_what_only_seems_to_work_is() -> Result<()> {
+    let lab = three_nodes("health-works")?;
+    for setup in faults::trials::UNUSUAL {
+        run(&lab, setup, "")?;
+        let printed = say(&lab, &["check"])?;
+        ensure!(printed.contains("3 nodes have just tried each other"), "{printed}");
+        assert_no_alarm(&lab)?;
+    }
+    check_all(&lab, faults::trials::HIDDEN)
+}
+
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn the_next_steps_work_without_quorum() -> Result<()> {
+    let lab = three_nodes("health-quorum")?;
+    check_all(&lab, faults::without_quorum::ALL)?;
+    judge(&lab, &HOSTS)
 }
 
 #[test]

@@ -22,8 +22,6 @@ use crate::{binaries, command};
 const MACHINE: &str = include_str!("machine.sh");
 const SWITCH: &str = include_str!("lab-switch");
 const CONTROL_UNIT: &str = include_str!("lab-control.service");
-/// Packets arrive in bursts here. With the default buffer, the agent's path check would lose some.
-const SYSCTLS: &str = "net.core.rmem_default=4194304\n";
 /// The cards of a new host. They have the names and addresses of a container's.
 const FIRST_CARDS: &str = "mgmt:mgmt net0:net0 net1:net1 net2:net2";
 
@@ -34,10 +32,9 @@ pub(super) fn write_files(host: &Host<'_>, upper: &Path) -> Result<()> {
     fs::create_dir_all(&wanted)?;
     fs::write(units.join("lab-control.service"), CONTROL_UNIT)?;
     symlink("../lab-control.service", wanted.join("lab-control.service"))?;
-    for directory in ["etc/sysctl.d", "usr/local/sbin", "var/log"] {
+    for directory in ["usr/local/sbin", "var/log"] {
         fs::create_dir_all(upper.join(directory))?;
     }
-    fs::write(upper.join("etc/sysctl.d/lab.conf"), SYSCTLS)?;
     let switch = upper.join("usr/local/sbin/lab-switch");
     fs::write(&switch, SWITCH)?;
     fs::set_permissions(&switch, fs::Permissions::from_mode(0o755))?;

@@ -7,7 +7,9 @@ pub mod kernel;
 pub mod network;
 pub mod pair;
 pub mod pmxcfs;
+pub mod trials;
 pub mod trust;
+pub mod without_quorum;
 
 use pvecm_e2e::network::Network::Net1;
 
@@ -29,4 +31,5 @@ pub const BRIEF: &[Fault] = &[
         repair: &[Next],
         ..USUAL
     },
+    trials::SHELL_PRINTS,
 ];

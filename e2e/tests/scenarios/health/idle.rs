@@ -6,7 +6,7 @@ use anyhow::{Context as _, Result, ensure};
 use pvecm_e2e::{Host, Lab};
 
 use super::three_nodes;
-use crate::support::{HOSTS, assert_no_alarm};
+use crate::support::{HOSTS, assert_no_alarm, now_ms};
 
 const PERIOD: Duration = Duration::from_mins(20);
 
@@ -19,6 +19,7 @@ fn twenty_minutes_under_cpu_load_raise_no_alarm() -> Result<()> {
         lab.host(host)?.sh(&burn)?;
     }
     let (n1, began) = (lab.host("n1")?, Instant::now());
+    let first_second = now_ms() / 1000 + 30;
     let before = ticks(&n1)?;
     // The last change releases its objects within this time.
     lab.etcd()?.watch_writes(Duration::from_secs(30))?;
@@ -26,6 +27,11 @@ fn twenty_minutes_under_cpu_load_raise_no_alarm() -> Result<()> {
     let per_mille = (ticks(&n1)? - before) * 10 / began.elapsed().as_secs();
     let memory = agent(&n1, "grep -E 'VmRSS|RssAnon' status")?;
     println!("the agent of n1 used {per_mille} thousandths of a core\n{memory}");
+    // The period has at most one of the hourly logins, which write nearly all of the lines.
+    let journal =
+        n1.sh(&format!("journalctl -q --since @{first_second} | grep -v sha256sum || true"))?;
+    println!("the journal of n1 has grown by {} lines", journal.lines().count());
+    ensure!(journal.lines().count() <= 60, "{journal}");
     // The API server compacts etcd, and Kubernetes notes that the lab runs no pods.
     let expected = ["leases/", "compact_rev_key", "/registry/deployments/"];
     let others: Vec<_> =

@@ -251,13 +251,10 @@
 - name: blocked-ports
   do:
   - {on: [n1], sh: "iptables -I INPUT -p tcp -m multiport --dports 22,8006 -j DROP"}
-  knownFailure:
-    fault: C1
-    says: [SSH to n1 fails on n3, TLS to n1 fails on n3]
-    cure:
-    # The fault is that the product sees no problem.
-    - {run: status --check, says: [PVECM OK]}
-    - {on: [n1], sh: "iptables -D INPUT -p tcp -m multiport --dports 22,8006 -j DROP"}
+  - {run: check, exit: 1, says: [of n1 does not answer]}
+  - {run: status --check, exit: 1, says: [PVECM WARNING]}
+  - {on: [n1], sh: "iptables -D INPUT -p tcp -m multiport --dports 22,8006 -j DROP"}
+  - {run: check}
 
 - name: host-upgrade
   do:

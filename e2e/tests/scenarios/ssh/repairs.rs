@@ -10,9 +10,12 @@ use pvecm_e2e::{Lab, wait_until};
 
 use super::workstation::{allow_login, expect, hosts_with_chart, learn_host_key};
 use crate::adoption::{footprint, form, plain};
+use crate::health::faults::without_quorum::{DROP_BRACE, RESTART_WITH_IT};
 use crate::health::{boot, crash};
 use crate::qdevice::kept_quorum;
-use crate::support::{CLUSTER, HOSTS, WRITES, changes, get, now_ms, record, wait_for};
+use crate::support::{
+    CLUSTER, HOSTS, WRITES, changes, get, kubectl, now_ms, record, wait_for, wait_reason,
+};
 
 const SOON: Duration = Duration::from_secs(120);
 const ADOPT: &str = "adopt root@n1 --package pvecm-agent.deb --yes";
@@ -23,12 +26,7 @@ const N3_IS_OFFLINE: &str = "corosync-quorumtool -s | grep '^Nodes: *2$'";
 #[ignore = "runs with cargo xtask test --all"]
 fn three_renumbered_nodes_are_followed() -> Result<()> {
     let lab = cluster("renumber", 3)?;
-    for (name, number) in HOSTS.into_iter().zip(1..).chain([("w1", 99)]) {
-        lab.host(name)?
-            .sh(&format!("ip addr flush dev net0; ip addr add 10.60.0.{number}/24 dev net0"))?;
-    }
-    lab.host("w1")?.sh("sed -i s/^10.50/10.60/ /etc/hosts")?;
-    HOSTS.iter().try_for_each(|name| reboot(&lab, name))?;
+    renumber(&lab)?;
     adopt(&lab, &HOSTS, &["n1 is listed as 10.50.0.1 on link 0"])?;
     expect(
         &lab,
@@ -111,6 +109,53 @@ fn a_reinstalled_node_takes_its_old_place() -> Result<()> {
     expect(&lab, REPAIR, 0, &["its old disk must never boot again", "Healthy"])?;
     kept_quorum(&lab, &["n1", "n2"], began)?;
     survives_reboots(&lab)
+}
+
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn a_missing_brace_is_restored_on_nodes_whose_corosync_refuses_to_start() -> Result<()> {
+    let lab = cluster("brace", 3)?;
+    lab.host("n1")?.sh(DROP_BRACE)?;
+    HOSTS.iter().try_for_each(|name| lab.host(name)?.sh(RESTART_WITH_IT).map(drop))?;
+    adopt(&lab, &HOSTS, &["restore the missing brace"])?;
+    expect(&lab, REPAIR, 0, &["Healthy"])?;
+    survives_reboots(&lab)
+}
+
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn a_member_that_is_reinstalled_and_enrolled_again_takes_its_old_place() -> Result<()> {
+    let lab = cluster("renewed", 3)?;
+    expect(&lab, ADOPT, 0, &["Ready"])?;
+    kubectl(
+        &lab,
+        &["patch", "pvecluster", CLUSTER, "--type=merge", "-p", r#"{"spec":{"repairs":null}}"#],
+    )?;
+    let old_key = lab.host("n3")?.sh("cut -d' ' -f2 .ssh/id_rsa.pub")?;
+    lose_n3(&lab)?;
+    lab.wipe("n3")?;
+    boot(&lab, "n3")?;
+    give_access(&lab, "n3")?;
+    expect(&lab, "host enrol --renew --ssh n3 --package pvecm-agent.deb", 0, &[])?;
+    wait_for(&lab, "w1", "kubectl-pvecm status | grep 'n3 is in the nodelist but has no cluster'")?;
+    expect(&lab, REPAIR, 0, &["its old disk must never boot again", "Healthy"])?;
+    lab.host("n1")?.sh(&format!("! grep -F '{}' /etc/pve/priv/authorized_keys", old_key.trim()))?;
+    survives_reboots(&lab)
+}
+
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn a_repair_replaces_a_waiting_change_and_moves_the_management_network_too() -> Result<()> {
+    let lab = cluster("waiting", 3)?;
+    expect(&lab, ADOPT, 0, &["Ready"])?;
+    let spec = r#"{"spec":{"management":{"network":"10.50.0.0/24"},"totem":{"tokenMillis":4000}}}"#;
+    kubectl(&lab, &["patch", "pvecluster", CLUSTER, "--type=merge", "-p", spec])?;
+    wait_reason(&lab, "Ready", "WaitingForApproval")?;
+    renumber(&lab)?;
+    expect(&lab, &format!("{REPAIR} --network 10.60.0.0/24"), 0, &["Follow the new", "Healthy"])?;
+    let spec = get(&lab, &["pvecluster", CLUSTER])?["spec"].to_string();
+    ensure!(!spec.contains("10.50.0."), "{spec}");
+    Ok(())
 }
 
 #[test]
@@ -262,6 +307,16 @@ fn adopt(lab: &Lab, running: &[&str], phrases: &[&str]) -> Result<()> {
     let after = files()?;
     ensure!(after == before, "adopt has changed a file:\n{before}\n{after}");
     Ok(())
+}
+
+/// Gives all machines addresses in 10.60.0.0/24, and reboots the nodes.
+fn renumber(lab: &Lab) -> Result<()> {
+    for (name, number) in HOSTS.into_iter().zip(1..).chain([("w1", 99)]) {
+        lab.host(name)?
+            .sh(&format!("ip addr flush dev net0; ip addr add 10.60.0.{number}/24 dev net0"))?;
+    }
+    lab.host("w1")?.sh("sed -i s/^10.50/10.60/ /etc/hosts")?;
+    HOSTS.iter().try_for_each(|name| reboot(lab, name))
 }
 
 fn lose_n3(lab: &Lab) -> Result<()> {
