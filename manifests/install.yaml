@@ -3066,12 +3066,16 @@ spec:
                       minLength: 1
                       type: string
                     component:
-                      description: The unit, file or name that it is about, or `witness`.
+                      description: |-
+                        The unit, file, name or port that it is about, or `witness`. For a reboot, its time in seconds
+                        since 1970.
                       maxLength: 256
                       nullable: true
                       type: string
                     evidence:
-                      description: The values that were seen. Empty in the history.
+                      description: |-
+                        The values that were seen. For a reboot, one line for each event that led to it. The history
+                        keeps it only for reboots.
                       maxLength: 1024
                       type: string
                     headline:
@@ -3087,7 +3091,7 @@ spec:
                       type: integer
                     next:
                       description: The next step. Commands are between backticks.
-                        Empty in the history.
+                        The history keeps it only for reboots.
                       maxLength: 1024
                       type: string
                     node:
@@ -3141,12 +3145,16 @@ spec:
                       minLength: 1
                       type: string
                     component:
-                      description: The unit, file or name that it is about, or `witness`.
+                      description: |-
+                        The unit, file, name or port that it is about, or `witness`. For a reboot, its time in seconds
+                        since 1970.
                       maxLength: 256
                       nullable: true
                       type: string
                     evidence:
-                      description: The values that were seen. Empty in the history.
+                      description: |-
+                        The values that were seen. For a reboot, one line for each event that led to it. The history
+                        keeps it only for reboots.
                       maxLength: 1024
                       type: string
                     headline:
@@ -3162,7 +3170,7 @@ spec:
                       type: integer
                     next:
                       description: The next step. Commands are between backticks.
-                        Empty in the history.
+                        The history keeps it only for reboots.
                       maxLength: 1024
                       type: string
                     node:
@@ -3399,9 +3407,9 @@ spec:
               measure:
                 default: 0
                 description: |-
-                  Increment it to make the agent measure the network to the other members once. The result
-                  appears in `status.measured`. `kubectl pvecm status CLUSTER --links --measure` does this on
-                  all members.
+                  Increment it to make the agent measure the network to the other members once, and try their SSH
+                  and web interface. The results appear in `status.measured` and `status.health`. `kubectl pvecm
+                  check` and `kubectl pvecm status CLUSTER --links --measure` do this on all members.
                 format: int64
                 maximum: 9007199254740991
                 minimum: 0
@@ -3846,14 +3854,16 @@ spec:
                               minLength: 1
                               type: string
                             component:
-                              description: The unit, file or name that it is about,
-                                or `witness`.
+                              description: |-
+                                The unit, file, name or port that it is about, or `witness`. For a reboot, its time in seconds
+                                since 1970.
                               maxLength: 256
                               nullable: true
                               type: string
                             evidence:
-                              description: The values that were seen. Empty in the
-                                history.
+                              description: |-
+                                The values that were seen. For a reboot, one line for each event that led to it. The history
+                                keeps it only for reboots.
                               maxLength: 1024
                               type: string
                             headline:
@@ -3869,7 +3879,7 @@ spec:
                               type: integer
                             next:
                               description: The next step. Commands are between backticks.
-                                Empty in the history.
+                                The history keeps it only for reboots.
                               maxLength: 1024
                               type: string
                             node:
@@ -4484,13 +4494,16 @@ spec:
                           minLength: 1
                           type: string
                         component:
-                          description: The unit, file or name that it is about, or
-                            `witness`.
+                          description: |-
+                            The unit, file, name or port that it is about, or `witness`. For a reboot, its time in seconds
+                            since 1970.
                           maxLength: 256
                           nullable: true
                           type: string
                         evidence:
-                          description: The values that were seen. Empty in the history.
+                          description: |-
+                            The values that were seen. For a reboot, one line for each event that led to it. The history
+                            keeps it only for reboots.
                           maxLength: 1024
                           type: string
                         headline:
@@ -4506,7 +4519,7 @@ spec:
                           type: integer
                         next:
                           description: The next step. Commands are between backticks.
-                            Empty in the history.
+                            The history keeps it only for reboots.
                           maxLength: 1024
                           type: string
                         node:
@@ -4785,6 +4798,32 @@ spec:
                       type: object
                     maxItems: 512
                     type: array
+                  trials:
+                    description: |-
+                      How far the agent has come with trying SSH and port 8006 of the other nodes. Failures are among
+                      the findings. Absent on a host without Proxmox VE's tools.
+                    nullable: true
+                    properties:
+                      change:
+                        description: The number of the change, or 0.
+                        format: int64
+                        maximum: 9007199254740991
+                        minimum: 0
+                        type: integer
+                      isBrokenByChange:
+                        description: A trial that passed before a change has failed
+                          ever since.
+                        type: boolean
+                      request:
+                        description: The value of `spec.measure`.
+                        format: int64
+                        maximum: 9007199254740991
+                        minimum: 0
+                        type: integer
+                    required:
+                    - change
+                    - request
+                    type: object
                 type: object
                 x-kubernetes-map-type: atomic
               hostname:
