@@ -121,7 +121,9 @@ fn what_works_in_an_unusual_way_is_no_alarm_and_what_only_seems_to_work_is() -> 
         ensure!(printed.contains("3 nodes have just tried each other"), "{printed}");
         assert_no_alarm(&lab)?;
     }
-    check_all(&lab, faults::trials::HIDDEN)
+    check_all(&lab, faults::trials::HIDDEN)?;
+    // The judge trusts only the cluster's authority.
+    lab.host("n3")?.sh("pvecm updatecerts --force; systemctl reload pveproxy").map(drop)
 }
 
 #[test]

@@ -72,8 +72,13 @@ fn every_command_that_a_message_suggests_parses() {
                     .enumerate()
                     .map(|(at, it)| if at % 2 == 0 { it } else { "1" })
                     .collect();
-                let examples =
-                    [("CLUSTER", "prod"), ("HOST", "n1"), ("NAME", "n1"), ("CODE", "SingleLink")];
+                let examples = [
+                    ("CLUSTER", "prod"),
+                    ("HOST", "n1"),
+                    ("NAME", "n1"),
+                    ("CODE", "SingleLink"),
+                    ("NETWORK", "10.0.0.0/24"),
+                ];
                 let filled = examples.iter().fold(filled, |it, (word, by)| it.replace(word, by));
                 let wrong = parse(&filled);
                 let wrong = wrong.filter(|(kind, _)| *kind != ErrorKind::DisplayHelp);

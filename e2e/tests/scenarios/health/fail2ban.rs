@@ -24,7 +24,7 @@ fn failing_trials_get_no_node_banned() -> Result<()> {
     n2.sh(REFUSE_ROOT)?;
     for _ in 0..ROUNDS {
         let printed = say(&lab, &["check"])?;
-        ensure!(printed.contains("Migrations from"), "{printed}");
+        ensure!(printed.contains("Health      warning"), "{printed}");
         n1.sh("pvecm-agent doctor || true; systemctl restart pvecm-agent")?;
     }
     let jail = n2.sh("fail2ban-client status sshd")?;

@@ -32,7 +32,8 @@ fn a_crash_its_end_and_lost_quorum_are_each_announced_once() -> Result<()> {
     inbox.after(|| crash(&lab, "n1"), 60, &["n2: n1 is offline"])?;
     lab.host("n2")?.sh("systemctl restart pvecm-agent")?;
     inbox.stays_quiet()?;
-    inbox.after(|| boot(&lab, "n1"), 60, &["n1: n1 is back"])?;
+    inbox.after(|| boot(&lab, "n1"), 60, &["n1: n1 went down without a shutdown"])?;
+    lab.host("n1")?.sh("grep 'n1 is back' /var/mail/root")?;
     inbox.stays_quiet()?;
 
     let cables = || HOSTS.into_iter().flat_map(|host| [(host, Net0), (host, Net1)]);

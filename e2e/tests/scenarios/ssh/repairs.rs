@@ -117,7 +117,7 @@ fn a_missing_brace_is_restored_on_nodes_whose_corosync_refuses_to_start() -> Res
     let lab = cluster("brace", 3)?;
     lab.host("n1")?.sh(DROP_BRACE)?;
     HOSTS.iter().try_for_each(|name| lab.host(name)?.sh(RESTART_WITH_IT).map(drop))?;
-    adopt(&lab, &HOSTS, &["restore the missing brace"])?;
+    adopt(&lab, &HOSTS, &["corosync.conf:", "Missing closing brace"])?;
     expect(&lab, REPAIR, 0, &["Healthy"])?;
     survives_reboots(&lab)
 }
@@ -136,7 +136,9 @@ fn a_member_that_is_reinstalled_and_enrolled_again_takes_its_old_place() -> Resu
     lab.wipe("n3")?;
     boot(&lab, "n3")?;
     give_access(&lab, "n3")?;
-    expect(&lab, "host enrol --renew --ssh n3 --package pvecm-agent.deb", 0, &[])?;
+    lab.host("w1")?
+        .sh("kubectl-pvecm host enrol n3 --renew > n3.yaml; scp n3.yaml pvecm-agent.deb n3:")?;
+    lab.host("n3")?.sh("dpkg --install pvecm-agent.deb; pvecm-agent enrol n3.yaml")?;
     wait_for(&lab, "w1", "kubectl-pvecm status | grep 'n3 is in the nodelist but has no cluster'")?;
     expect(&lab, REPAIR, 0, &["its old disk must never boot again", "Healthy"])?;
     lab.host("n1")?.sh(&format!("! grep -F '{}' /etc/pve/priv/authorized_keys", old_key.trim()))?;

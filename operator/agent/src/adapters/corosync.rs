@@ -23,6 +23,7 @@ use tokio::sync::mpsc::UnboundedSender;
 
 use super::command::run;
 use super::recycled_connection::RecycledConnection;
+use crate::ports::CommandError;
 use crate::ports::{
     Corosync, CorosyncError, CorosyncEvent, CorosyncView, DeviceState, HostError, Votes,
 };
@@ -597,6 +598,11 @@ impl Corosync for RealCorosync {
         file.write_all(text.as_bytes())?;
         let mut command = Command::new("corosync");
         command.arg("-c").arg(file.path()).arg("-t");
-        run(command).map_err(HostError::ConfigRejected)
+        let mut result = run(command);
+        // corosync names the copy in its errors.
+        if let Err(CommandError::Failed { stderr: Some(line), .. }) = &mut result {
+            *line = line.replace(&*file.path().to_string_lossy(), "corosync.conf");
+        }
+        result.map_err(HostError::ConfigRejected)
     }
 }

@@ -11,10 +11,19 @@ use pvecm_core::node::boot_check::{Idle, outrun};
 
 use super::command::{TIMEOUT, run};
 use super::disk::RealDisk;
-use super::inspector::DAEMONS;
 use super::start_block::StartBlock;
 use crate::ports::{BlockRecord as _, Disk as _, DiskFile, HostError, Services, Unit};
 
+/// The daemons of Proxmox VE that need /etc/pve.
+pub(super) const DAEMONS: [&str; 7] = [
+    "pvestatd",
+    "pvedaemon",
+    "pveproxy",
+    "pvescheduler",
+    "pve-firewall",
+    "pve-ha-lrm",
+    "pve-ha-crm",
+];
 /// The PID file of pmxcfs.
 const PID_FILE: &str = "/run/pve-cluster.pid";
 

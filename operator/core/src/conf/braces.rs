@@ -23,6 +23,10 @@ pub fn with_braces_restored(text: &str) -> Option<String> {
         if closes && open.pop_if(|outer| *outer == indent).is_none() {
             continue;
         }
+        // The brace before it may have been one too many, or this line may be indented by mistake.
+        if is_text && !closes && open.is_empty() && !indent.is_empty() {
+            return None;
+        }
         let opens = is_text && !closes && !content.contains(':');
         open.extend(opens.then_some(indent));
         let brace = if opens && !content.ends_with('{') { " {" } else { "" };
@@ -45,7 +49,10 @@ mod tests {
         let keys = |text: &str| flat(&Document::parse(text.as_bytes()));
         for (at, brace) in FILE.match_indices(['{', '}']) {
             let (before, after) = (&FILE[..at], &FILE[at + 1..]);
-            let doubled = (brace == "}").then(|| format!("{before}}}\n}}{after}"));
+            let doubled = (brace == "}").then(|| {
+                let indent = before.rsplit('\n').next().unwrap();
+                format!("{before}}}\n{indent}}}{after}")
+            });
             for broken in doubled.into_iter().chain([format!("{before}{after}")]) {
                 let restored = with_braces_restored(&broken);
                 // A brace in a comment does no harm, and one at the margin may close another section.
@@ -59,8 +66,12 @@ mod tests {
     }
 
     #[test]
-    fn a_right_file_and_one_without_indentation_are_left_alone() {
+    fn a_right_file_and_one_whose_indentation_does_not_decide_are_left_alone() {
         assert_eq!(with_braces_restored(FILE), None);
+        assert_eq!(
+            with_braces_restored(&FILE.replacen("  }\n  interface", "  }\n}\n  interface", 1)),
+            None
+        );
         let flush: String = FILE.lines().flat_map(|line| [line.trim(), "\n"]).collect();
         assert_eq!(with_braces_restored(&flush.replacen("}\n", "", 1)), None);
     }

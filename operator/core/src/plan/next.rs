@@ -60,7 +60,10 @@ fn checked(next: Option<Next>, observed: &ObservedCluster) -> Result<Option<Next
 /// Like [`decide`]. A member that was reinstalled first has its new identity approved.
 pub(super) fn decide_for_members(situation: Situation<'_>) -> Result<Option<Next>, Obstacle> {
     let mut next = decide(situation)?;
-    if let Some(Next { plan, .. }) = &mut next {
+    // An agent from before the health checks cannot accept a new identity.
+    let can_confirm =
+        situation.symptoms.is_some() || situation.health.values().any(|it| it.checks_itself);
+    if let Some(Next { plan, .. }) = next.as_mut().filter(|_| can_confirm) {
         join::reinstall::confirm_identity(plan, situation.desired, situation.observed);
     }
     Ok(next)

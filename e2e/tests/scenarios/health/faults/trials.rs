@@ -62,7 +62,10 @@ pub const UNFORESEEN: &[Fault] = &[
     },
     Fault {
         inject: &[
-            Sh("n2", "echo AllowUsers admin > /etc/ssh/sshd_config.d/0.conf; systemctl reload ssh"),
+            Sh(
+                "n2",
+                "echo Ciphers aes128-cbc > /etc/ssh/sshd_config.d/0.conf; systemctl reload ssh",
+            ),
             CHECK,
         ],
         repair: &[RESTORE_SSHD],

@@ -5,7 +5,7 @@ use pvecm_e2e::Lab;
 
 use crate::health::Step::{Call, Sh};
 use crate::health::{Fault, USUAL, follow, say};
-use crate::support::faults;
+use crate::support::{CLUSTER, faults, kubectl};
 
 /// Takes the last brace out of the cluster's file, and waits until pmxcfs has copied that file.
 pub const DROP_BRACE: &str = r"cd /etc/pve
@@ -50,6 +50,8 @@ fn follow_all(lab: &Lab) -> Result<()> {
 }
 
 fn repair(lab: &Lab) -> Result<()> {
+    let patch = r#"{"spec":{"repairs":{"enabled":true}}}"#;
+    kubectl(lab, &["patch", "pvecluster", CLUSTER, "--type=merge", "-p", patch])?;
     let printed = say(lab, &["repair", "--yes"])?;
     ensure!(printed.contains(": Healthy"), "{printed}");
     Ok(())

@@ -18,7 +18,7 @@ use pvecm_core::health::host::{DiskSpace, Interface, Route, TrustFiles, UnitStat
 use super::command::{output_within, run_within};
 use super::netlink;
 use super::pmxcfs::RealPmxcfs;
-use super::services::{has_failed, is_enabled, journalctl, name};
+use super::services::{DAEMONS, has_failed, is_enabled, journalctl, name};
 use crate::ports::{Inspector, Source, Unit};
 
 const CEPH_TIMEOUT: Duration = Duration::from_secs(20);
@@ -26,15 +26,6 @@ const DATABASE_DIRECTORY: &str = "/var/lib/pve-cluster";
 const UNIT_DIRECTORIES: [&str; 2] = ["/lib/systemd/system", "/etc/systemd/system"];
 /// A host counts as overloaded from this many waiting processes for each core.
 const OVERLOAD_PER_CORE: u32 = 4;
-pub(super) const DAEMONS: [&str; 7] = [
-    "pvestatd",
-    "pvedaemon",
-    "pveproxy",
-    "pvescheduler",
-    "pve-firewall",
-    "pve-ha-lrm",
-    "pve-ha-crm",
-];
 
 /// Implements [`Inspector`] for the local machine.
 #[derive(Debug)]

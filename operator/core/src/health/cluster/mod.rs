@@ -45,7 +45,6 @@ pub fn find_problems(
     cluster.found.extend(risks::check(&cluster));
     let mut problems = without_symptoms(std::mem::take(&mut cluster.found));
     quorum::rate(&cluster, &mut problems);
-    advice::fit(&cluster, &mut problems);
     for problem in &mut problems {
         let repair = scope.cluster.as_ref().filter(|_| scope.plans_repairs);
         if let Some(name) = repair.filter(|_| may_have_moved(&cluster, problem)) {
@@ -62,9 +61,10 @@ pub fn find_problems(
             let command = cluster.plugin(&format!("repair {name}"));
             problem.next = format!("restore the missing brace with {command}");
         }
-        if let Some(repair) = &scope.repair {
-            offer(repair, problem);
-        }
+    }
+    advice::fit(&cluster, &mut problems);
+    if let Some(repair) = &scope.repair {
+        problems.iter_mut().for_each(|problem| offer(repair, problem));
     }
     problems
 }

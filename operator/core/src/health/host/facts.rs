@@ -70,7 +70,7 @@ impl<'a> HostFacts<'a> {
     }
 
     /// The configuration that corosync starts with.
-    pub(in crate::health) fn config(&self) -> Option<&'a Config> {
+    pub(super) fn config(&self) -> Option<&'a Config> {
         self.state.disk_conf.as_ref().and_then(ConfFile::config)
     }
 
@@ -98,7 +98,7 @@ impl<'a> HostFacts<'a> {
         listed.parse().ok().or_else(|| self.inspection.resolved.get(listed)?.first().copied())
     }
 
-    pub(in crate::health) fn name(&self) -> &'a str {
+    pub(super) fn name(&self) -> &'a str {
         self.node().map_or(&self.state.hostname, |node| node.name.as_str())
     }
 

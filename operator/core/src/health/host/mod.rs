@@ -4,6 +4,7 @@ mod corosync;
 mod daemons;
 mod facts;
 mod history;
+mod last_boot;
 mod names;
 mod network;
 mod pmxcfs;
@@ -32,6 +33,6 @@ pub fn findings(facts: &HostFacts<'_>) -> Vec<Problem> {
     found.extend(trust::check(facts));
     found.extend(daemons::check(facts));
     found.extend(trials::check(facts));
-    found.extend(super::last_boot::check(facts));
+    found.extend(last_boot::check(facts));
     without_symptoms(found)
 }

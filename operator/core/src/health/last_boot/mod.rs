@@ -3,7 +3,6 @@
 //! The agent writes down its host's troubles when they begin, because a reset leaves no time for that.
 //! After a boot, that [`Record`] and the end of the previous journal tell how the host went down.
 
-mod problem;
 #[cfg(test)]
 mod tests;
 
@@ -11,7 +10,6 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-pub(super) use self::problem::check;
 use crate::ids::LinkNumber;
 use crate::node::state::HostState;
 use crate::pve::ha::HaState;
@@ -149,9 +147,9 @@ pub struct LastBoot {
     /// The same as a local time, such as `03:12:20 on 2026-12-31`.
     pub at: String,
     /// One line for each trouble that led to it.
-    timeline: Vec<String>,
+    pub(super) timeline: Vec<String>,
     /// The trouble that is nearest to the cause.
-    cause: Option<Trouble>,
+    pub(super) cause: Option<Trouble>,
 }
 
 /// The end of a boot's journal. Each entry is its time in seconds since 1970, and its message.

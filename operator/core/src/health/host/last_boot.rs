@@ -1,14 +1,14 @@
 //! Tells the administrator of a boot that ended without a shutdown.
 
-use super::{Ending, LastBoot, Trouble};
-use crate::health::host::HostFacts;
+use super::facts::HostFacts;
+use crate::health::last_boot::{Ending, LastBoot, Trouble};
 use crate::reason::code::Code;
 use crate::situation::problem::{Problem, Subject};
 
 /// It stays in the status over a weekend, and is in the history afterwards.
 const LISTED_SECS: i64 = 3 * 86_400;
 
-pub(in crate::health) fn check(facts: &HostFacts<'_>) -> Option<Problem> {
+pub(super) fn check(facts: &HostFacts<'_>) -> Option<Problem> {
     let (boot, name) = (facts.last_boot?, facts.name());
     if facts.inspection.now_secs - boot.at_secs > LISTED_SECS {
         return None;
