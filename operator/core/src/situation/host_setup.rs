@@ -99,9 +99,16 @@ impl HostSetup {
     }
 }
 
-/// The address in `network` that has the host part of `address`, if a host can use it.
+/// The address in `network` that has the host part of `address`, if a host can use it. An IPv4 host
+/// part keeps its digits in an IPv6 network, so 10.60.0.22 becomes `::22`.
 pub(crate) fn with_host_part(network: IpNet, address: IpNet) -> Option<IpAddr> {
     let part = match address {
+        IpNet::V4(net) if network.addr().is_ipv6() => {
+            let octets = (net.addr() & net.hostmask()).octets().map(u128::from);
+            let groups =
+                octets.map(|octet| octet / 100 * 0x100 + octet / 10 % 10 * 0x10 + octet % 10);
+            groups.into_iter().fold(0, |part, group| part << 16 | group)
+        }
         IpNet::V4(net) => u128::from(net.addr().to_bits() & net.hostmask().to_bits()),
         IpNet::V6(net) => net.addr().to_bits() & net.hostmask().to_bits(),
     };
@@ -118,4 +125,23 @@ pub fn is_usable(network: IpNet, address: IpAddr) -> bool {
     let is_point_to_point = network.max_prefix_len() - network.prefix_len() < 2;
     network.contains(&address)
         && (is_point_to_point || ![network.network(), network.broadcast()].contains(&address))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_host_part_keeps_its_digits_in_ipv6() {
+        for (address, network, expected) in [
+            ("10.60.0.22/24", "fd00::/64", Some("fd00::22")),
+            ("10.60.1.254/16", "fd00::/64", Some("fd00::1:254")),
+            ("10.60.0.122/24", "fd00::/120", None),
+            ("10.60.0.22/24", "10.7.0.0/24", Some("10.7.0.22")),
+            ("fd60::2a/64", "fd00::/64", Some("fd00::2a")),
+        ] {
+            let found = with_host_part(network.parse().unwrap(), address.parse().unwrap());
+            assert_eq!(found.map(|ip| ip.to_string()).as_deref(), expected, "{address}");
+        }
+    }
 }
