@@ -8,6 +8,7 @@ use crate::conf::{Config, Node};
 use crate::health::last_boot::LastBoot;
 use crate::health::trials;
 use crate::ids::{LinkNumber, NodeId, NodeName};
+use crate::net::host_files::MissingCard;
 use crate::node::conf_file::ConfFile;
 use crate::node::ledger::Ledger;
 use crate::node::state::{HostState, InterfaceAddress};
@@ -126,6 +127,9 @@ impl<'a> HostFacts<'a> {
 pub struct Inspection {
     /// The interfaces that have an address, by name.
     pub interfaces: BTreeMap<String, Interface>,
+    /// The link addresses whose network cards are in /etc/network/interfaces, and not in the kernel.
+    #[doc(hidden)]
+    pub missing_cards: BTreeMap<IpAddr, MissingCard>,
     /// The MAC addresses of other machines that use one of the node's link addresses.
     pub duplicates: BTreeMap<IpAddr, String>,
     /// The IPv6 addresses that the kernel does not use, because it has found them on another machine.
@@ -199,6 +203,12 @@ pub struct Interface {
     pub bond: Option<Bond>,
     /// The cards of that bond that have no signal.
     pub failed_cards: BTreeSet<String>,
+    /// All interfaces below it, down to its cards.
+    pub below: BTreeSet<String>,
+    /// The interface that it is a VLAN of.
+    pub vlan_parent: Option<String>,
+    /// The bridge or bond that it is a port of.
+    pub master: Option<String>,
 }
 
 /// The way that the kernel chooses to an address.

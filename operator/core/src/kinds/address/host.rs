@@ -1,19 +1,23 @@
 //! What an edit of its addresses changes on a host, and when the host refuses it.
 
+mod mtu;
+
 use std::net::{IpAddr, SocketAddr};
 
 use ipnet::IpNet;
 
+pub use self::mtu::MtuRefusal;
 use crate::change::MovedName;
 use crate::ids::NodeName;
 use crate::kinds::trust::host::corrected_hosts;
 use crate::net::host_files::{
     Changes, EditRefusal, Files, HOSTS, INTERFACES, KernelStep, NetworkFiles, OWN_INTERFACES,
-    PENDING_INTERFACES, name_address,
+    OWN_INTERFACES_BESIDE, PENDING_INTERFACES, name_address,
 };
 
 /// The files that an edit reads.
-pub const PATHS: &[&str] = &[INTERFACES, OWN_INTERFACES, PENDING_INTERFACES, HOSTS];
+pub const PATHS: &[&str] =
+    &[INTERFACES, OWN_INTERFACES, OWN_INTERFACES_BESIDE, PENDING_INTERFACES, HOSTS];
 const STORAGES: &str = "/etc/pve/storage.cfg";
 const CLUSTER_FIREWALL: &str = "/etc/pve/firewall/cluster.fw";
 const HOST_FIREWALL: &str = "/etc/pve/local/host.fw";
@@ -34,7 +38,7 @@ pub const DEPENDENTS: &[&str] = &[
 pub struct Machine<'a> {
     /// Its host name.
     pub name: &'a str,
-    /// Those of [`PATHS`].
+    /// Those of [`PATHS`], and those that they source.
     pub files: &'a Files,
     /// The kernel's addresses.
     pub addresses: &'a [IpNet],
@@ -97,29 +101,21 @@ impl Machine<'_> {
     ) -> Result<Changes, EditRefusal> {
         let (mut files, name) = (self.network_files()?, nic.name);
         if let Some(master) = files.master_of(name) {
-            return Err(EditRefusal::IsPort(name.to_owned(), master));
+            return Err(EditRefusal::IsPort(name.to_owned(), master.to_owned()));
         }
         if files.is_dynamic(name, address.addr().is_ipv6()) {
             return Err(EditRefusal::Dynamic(name.to_owned()));
         }
-        let known = files.find(address.addr()).filter(|(_, interface)| interface == name);
-        let place = known.map_or_else(|| files.add(name, address), |(place, _)| place);
-        if place.is_own && !files.is_sourced_after(name) {
-            return Err(EditRefusal::NotSourced);
-        }
-        if let Some(old) = replaces {
-            if name_address(self.files, self.name) != Some(old) {
-                return Err(EditRefusal::NotInHosts(self.name.to_owned(), old));
+        let is_known = files.holders(address.addr()).any(|(interface, _)| interface == name);
+        match replaces {
+            Some(old) => {
+                if !is_known {
+                    files.add_to_own_file(name, address)?;
+                }
+                self.begin_move(&mut files, name, old, address.addr())?;
             }
-            if files.find(old).is_none_or(|(other, interface)| {
-                interface != name || !other.is_own && !place.is_own
-            }) {
-                return Err(EditRefusal::NotInFiles(old));
-            }
-            let mut moving =
-                Some(files.moving()).filter(|it| !it.is_empty()).unwrap_or_else(|| vec![old]);
-            moving.extend((!moving.contains(&address.addr())).then(|| address.addr()));
-            files.set_moving(&moving);
+            None if is_known => {}
+            None => files.add(name, address)?,
         }
         let mut steps = Vec::new();
         if let Some(bytes) = mtu {
@@ -130,7 +126,62 @@ impl Machine<'_> {
         }
         steps.extend(nic.up());
         steps.extend(self.running(address.addr()).is_err().then(|| adding(name, address)));
-        Ok(Changes { files: files.texts().into(), steps })
+        Ok(Changes { files: files.changed_files(self.files)?, steps })
+    }
+
+    fn begin_move(
+        &self,
+        files: &mut NetworkFiles,
+        interface: &str,
+        old: IpAddr,
+        new: IpAddr,
+    ) -> Result<(), EditRefusal> {
+        if name_address(self.files, self.name) != Some(old) {
+            return Err(EditRefusal::NotInHosts(self.name.to_owned(), old));
+        }
+        for address in [old, new] {
+            // A routed setup repeats the card's address on a bridge, where it would stay behind.
+            let mut holders: Vec<_> = files.holders(address).collect();
+            holders.sort_by_key(|(holder, _)| *holder != interface);
+            if let Some((holder, path)) = holders.get(1) {
+                let users = vec![format!("a second `address` line, that of {holder} in {path}")];
+                return Err(EditRefusal::InUse { what: address.to_string(), users });
+            }
+            if files.interface_of(address).as_deref() != Some(interface) {
+                return Err(EditRefusal::NotInFiles(address));
+            }
+        }
+        let mut moving = files.moving();
+        if moving.is_empty() {
+            moving.push(old);
+        }
+        if !moving.contains(&new) {
+            moving.push(new);
+        }
+        files.set_moving(&moving);
+        Ok(())
+    }
+
+    /// Makes all steps of a move on a copy, so that none is refused after the first. Returns the files
+    /// as they would be at the end.
+    pub fn try_move(
+        &self,
+        nic: Interface<'_>,
+        old: IpAddr,
+        new: IpNet,
+        gateway: Option<IpAddr>,
+    ) -> Result<Files, EditRefusal> {
+        let (mut files, addresses) = (self.files.clone(), &[self.addresses, &[new]].concat());
+        files.extend(self.add(nic, new, None, Some(old))?.files);
+        let mut former = NetworkFiles::read(&files).moving();
+        former.retain(|address| *address != new.addr());
+        let added = Machine { files: &files, addresses, ..*self };
+        let node =
+            self.name.parse().map_err(|_| EditRefusal::NotInHosts(self.name.to_owned(), old))?;
+        files.extend(added.switch(&node, &former, new.addr(), gateway)?.files);
+        files.extend(Machine { files: &files, addresses, ..*self }.remove(&former)?.files);
+        files.retain(|_, text| !text.is_empty());
+        Ok(files)
     }
 
     /// Points a node's name at an address. On that node, it also becomes the address in use.
@@ -154,7 +205,7 @@ impl Machine<'_> {
             return Err(EditRefusal::NotInHosts(self.name.to_owned(), to));
         }
         let (mut files, network) = (self.network_files()?, self.running(to)?);
-        let (place, interface) = files.find(to).ok_or(EditRefusal::NotInFiles(to))?;
+        let interface = files.interface_of(to).ok_or(EditRefusal::NotInFiles(to))?;
         let mut moving = files.moving();
         if !from.is_empty() && !moving.contains(&to) {
             return Err(EditRefusal::NotMoving(to));
@@ -167,18 +218,17 @@ impl Machine<'_> {
             if !network.contains(&address) {
                 return Err(EditRefusal::GatewayOutside(address, network));
             }
-            let old = files.gateways().find(|(_, old)| old.is_ipv4() == address.is_ipv4());
+            let old = files.set_gateway(to, address);
             let pairs = [(interface, address), old.ok_or(EditRefusal::NoGateway(address))?];
             changes
                 .steps
                 .push(pairs.map(|(interface, address)| KernelStep::Gateway { interface, address }));
-            files.set_gateway(place, address);
         }
-        changes.files.extend(files.texts());
+        changes.files.extend(files.changed_files(self.files)?);
         Ok(changes)
     }
 
-    /// Removes former management addresses. Their successor takes their place in the main file.
+    /// Removes former management addresses. Their successor takes their place in the administrator's file.
     pub fn remove(&self, addresses: &[IpAddr]) -> Result<Changes, EditRefusal> {
         let (mut files, mut steps) = (self.network_files()?, Vec::new());
         let moving = files.moving();
@@ -189,28 +239,22 @@ impl Machine<'_> {
             let new = self.running(
                 *moving.split_first().filter(is_former).ok_or(EditRefusal::NotMoving(old))?.0,
             )?;
-            let (place, interface) = files.find(old).ok_or(EditRefusal::NotInFiles(old))?;
-            let (successor, _) =
-                files.find(new.addr()).ok_or_else(|| EditRefusal::NotInFiles(new.addr()))?;
-            let (kept, dropped) =
-                if place.is_own { (successor, place) } else { (place, successor) };
-            if let Some(gateway) = files.gateway_at(place).or_else(|| files.gateway_at(successor)) {
-                if !new.contains(&gateway) {
-                    return Err(EditRefusal::GatewayOutside(gateway, new));
-                }
-                files.set_gateway(kept, gateway);
+            let interface = files.interface_of(old).ok_or(EditRefusal::NotInFiles(old))?;
+            files.replace_address(old, new).ok_or(EditRefusal::NotInFiles(new.addr()))?;
+            let Ok(old) = self.running(old) else { continue };
+            // A gateway outside the old network, such as fe80::1, does not depend on the address.
+            let is_lost = |gateway: &IpAddr| old.contains(gateway) && !new.contains(gateway);
+            let mut gateways = files.gateways().filter(|(holder, _)| *holder == interface);
+            if let Some((_, gateway)) = gateways.find(|(_, gateway)| is_lost(gateway)) {
+                return Err(EditRefusal::GatewayOutside(gateway, new));
             }
-            files.replace_address(kept, new);
-            files.remove(dropped);
-            steps.extend(self.running(old).ok().map(|old| {
-                let [add, remove] = adding(&interface, old);
-                [remove, add]
-            }));
+            let [add, remove] = adding(&interface, old);
+            steps.push([remove, add]);
         }
         let rest: Vec<_> =
             moving.into_iter().filter(|address| !addresses.contains(address)).collect();
         files.set_moving(if rest.len() > 1 { &rest } else { &[] });
-        Ok(Changes { files: files.texts().into(), steps })
+        Ok(Changes { files: files.changed_files(self.files)?, steps })
     }
 }
 

@@ -5,7 +5,7 @@ use std::net::IpAddr;
 
 use crate::ids::NodeName;
 use crate::net::host_files::{
-    Changes, EditRefusal, Files, HOSTNAME, HOSTS, KernelStep, name_address,
+    Changes, EditRefusal, Files, HOSTNAME, HOSTS, KernelStep, OldName, name_address, renamed_hosts,
 };
 use crate::pve::node_settings::NodeSetting;
 use crate::pve::references::{Reference, ReferenceKind};
@@ -110,9 +110,20 @@ fn renamed(line: &str, from: &str, to: &str) -> String {
     words.split_inclusive(is_separator).map(word).collect::<String>() + comment
 }
 
-/// The changes on the host `own`. Another node only edits /etc/hosts.
+/// The changes on a host that has yet to join. It gives up its old name, which a member may have too.
 #[must_use]
 pub fn changes(files: &Files, own: &str, from: &NodeName, to: &NodeName) -> Changes {
+    rename(files, own, from, to, OldName::Dropped)
+}
+
+/// The changes on the member `own`. The old name stays in /etc/hosts, because a storage may use it.
+/// Another node than the renamed one edits only that file.
+#[must_use]
+pub fn member_changes(files: &Files, own: &str, from: &NodeName, to: &NodeName) -> Changes {
+    rename(files, own, from, to, OldName::Alias)
+}
+
+fn rename(files: &Files, own: &str, from: &NodeName, to: &NodeName, old_name: OldName) -> Changes {
     let (from, to) = (from.as_str(), to.as_str());
     let edited = |(path, text): (&&'static str, &String)| {
         let has_name = |line: &str| {
@@ -123,8 +134,9 @@ pub fn changes(files: &Files, own: &str, from: &NodeName, to: &NodeName) -> Chan
         (*path, text.split_inclusive('\n').map(line).collect::<String>())
     };
     let concerned =
-        files.iter().filter(|(path, _)| **path == HOSTS || own == from && PATHS.contains(path));
+        files.iter().filter(|(path, _)| **path != HOSTS && own == from && PATHS.contains(path));
     let mut changes = Changes { files: concerned.map(edited).collect(), steps: Vec::new() };
+    changes.files.extend(renamed_hosts(files, own, from, to, old_name).map(|text| (HOSTS, text)));
     if own == from {
         let stored = files
             .get(HOSTNAME)
@@ -165,6 +177,28 @@ mod tests {
     }
 
     #[test]
+    fn a_member_keeps_its_old_name_as_an_alias_on_its_own_lines() {
+        let others = "10.0.0.1 n1.example.com n1\n192.0.2.9 n2.othersite.example\n";
+        for (line, expected) in [
+            (
+                "10.0.0.2\tn2.example.com n2 # n2",
+                "10.0.0.2\tb1.example.com b1 n2.example.com n2 # n2",
+            ),
+            ("10.0.0.2 n2.example.com", "10.0.0.2 b1.example.com n2.example.com"),
+            ("10.0.0.2 N2 nas\r", "10.0.0.2 b1 nas N2\r"),
+            ("10.0.0.2 n2 b1", "10.0.0.2 b1 n2"),
+            ("10.0.0.2 b1 n2", "10.0.0.2 b1 n2"),
+            ("10.0.0.2 n2.lan\n10.0.0.2 n2", "10.0.0.2 b1.lan n2.lan\n10.0.0.2 b1 n2"),
+            ("10.0.0.2 n2\n192.0.2.8 n2.far n2", "10.0.0.2 b1 n2\n192.0.2.8 n2.far n2"),
+            ("# 10.0.0.2 n2", "# 10.0.0.2 n2"),
+        ] {
+            let files = [(HOSTS, format!("{others}{line}\n"))].into();
+            let edited = member_changes(&files, "n1", &name("n2"), &name("b1")).files;
+            assert_eq!(edited[HOSTS], format!("{others}{expected}\n"));
+        }
+    }
+
+    #[test]
     fn the_new_name_must_resolve_to_the_host() {
         let [own, other, loopback]: [IpAddr; 3] =
             ["10.0.0.3", "10.0.0.9", "127.0.1.1"].map(|text| text.parse().unwrap());
@@ -177,7 +211,7 @@ mod tests {
             ("", None, &unresolved),
             ("", Some(loopback), &unresolved),
             ("10.0.0.3 n3.example.com # n3", None, &unresolved),
-            ("10.0.0.3 N3", None, &unresolved),
+            ("10.0.0.3 N3", None, &Ok(())),
             ("", Some(other), &foreign),
             ("10.0.0.9 b1\n10.0.0.3 n3", None, &foreign),
         ] {

@@ -1,5 +1,6 @@
 //! The files that hold a host's addresses and its name, and what an edit changes in them (ADR 28).
 
+mod hosts;
 mod interfaces;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -8,8 +9,10 @@ use std::net::IpAddr;
 use ipnet::IpNet;
 use serde::{Deserialize, Serialize};
 
-pub(crate) use interfaces::NetworkFiles;
-pub use interfaces::{INTERFACES, OWN_INTERFACES};
+pub(crate) use hosts::{OldName, name_address, renamed_hosts};
+pub use interfaces::{
+    INTERFACES, MissingCard, NetworkFiles, OWN_INTERFACES, OWN_INTERFACES_BESIDE,
+};
 
 use crate::ids::NodeName;
 
@@ -20,7 +23,7 @@ pub const HOSTNAME: &str = "/etc/hostname";
 /// Has the old and the new name while a rename is unfinished.
 pub const RENAMING: &str = "/var/lib/pvecm-agent/renaming";
 
-/// The contents of the files that exist, by path.
+/// The contents of the files that exist, by path. With [`INTERFACES`] come the files that it sources.
 pub type Files = BTreeMap<&'static str, String>;
 
 /// What a host that allows edits reports of its files.
@@ -39,7 +42,8 @@ pub struct Settings {
 }
 
 impl Settings {
-    pub const PATHS: &[&str] = &[INTERFACES, OWN_INTERFACES, HOSTS, RENAMING];
+    pub const PATHS: &[&str] =
+        &[INTERFACES, OWN_INTERFACES, OWN_INTERFACES_BESIDE, HOSTS, RENAMING];
 
     #[must_use]
     pub fn of(files: &Files, hostname: &str) -> Self {
@@ -50,7 +54,7 @@ impl Settings {
             mtus: network.mtus(),
             moving: network.moving(),
             is_renaming: renaming(files).is_some_and(|[_, to]| to.as_str() == hostname),
-            known_names: known_names(files),
+            known_names: hosts::known_names(files, hostname),
         }
     }
 
@@ -58,37 +62,6 @@ impl Settings {
     pub(crate) fn lists(&self, node: &NodeName, addresses: &[IpAddr]) -> bool {
         self.known_names.iter().any(|(name, ip)| name == node.as_str() && addresses.contains(ip))
     }
-}
-
-/// Each name in /etc/hosts with its address, if that can be the address of a node.
-fn hosts_entries(files: &Files) -> impl Iterator<Item = (&str, IpAddr)> {
-    let lines = files.get(HOSTS).into_iter().flat_map(|text| text.lines());
-    let entries = lines.filter_map(|line| {
-        let mut words = line.split('#').next()?.split_whitespace();
-        let address: IpAddr = words.next()?.parse().ok()?;
-        Some(words.map(move |name| (name, address)))
-    });
-    entries
-        .flatten()
-        .filter(|(_, ip)| !ip.is_loopback() && !ip.is_unspecified() && !ip.is_multicast())
-}
-
-/// The bounds are those of the host's status.
-fn known_names(files: &Files) -> BTreeSet<(String, IpAddr)> {
-    let mut known = BTreeSet::new();
-    for (name, address) in hosts_entries(files) {
-        let short = name.split('.').next().unwrap_or(name);
-        if (1..=63).contains(&short.len()) && known.len() < 256 {
-            known.insert((short.to_owned(), address));
-        }
-    }
-    known
-}
-
-/// The first address that /etc/hosts has for a name, apart from loopback. pmxcfs announces it.
-pub(crate) fn name_address(files: &Files, name: &str) -> Option<IpAddr> {
-    let entry = hosts_entries(files).find(|(known, _)| known.eq_ignore_ascii_case(name));
-    entry.map(|(_, address)| address)
 }
 
 /// The old and the new name of an unfinished rename.
@@ -137,10 +110,14 @@ pub enum EditRefusal {
     IsPort(String, String),
     #[error("{0} gets its address by DHCP; give it a static one in {INTERFACES}")]
     Dynamic(String),
-    #[error("{INTERFACES} must end with the line `source /etc/network/interfaces.d/*`; add it")]
+    #[error(
+        "a `source` line in {INTERFACES} would read the agent's file {OWN_INTERFACES_BESIDE} too early or \
+         twice; change its pattern so that it does not match that file"
+    )]
     NotSourced,
     #[error(
-        "{0} is not the only address of its stanza in {INTERFACES} or {OWN_INTERFACES}; correct the file"
+        "no stanza of its interface has the address {0}, in {INTERFACES} or in a file below /etc that it \
+         sources; add it there"
     )]
     NotInFiles(IpAddr),
     #[error("{INTERFACES} has no gateway that {0} could replace; add it there")]

@@ -1,3 +1,5 @@
+mod styles;
+
 use super::*;
 use crate::net::host_files::Settings;
 
@@ -89,7 +91,7 @@ fn a_move_ends_with_the_installers_file_for_the_new_network() {
         );
         assert_eq!(host.remove("10.60.0.3"), Err(EditRefusal::NotMoving(ip("10.60.0.3"))));
         host.remove("10.50.0.3").unwrap();
-        assert_eq!(host.files[INTERFACES], INSTALLED.replace("10.50.", "10.60."));
+        assert_eq!(host.files[INTERFACES], text.replace("10.50.", "10.60."));
         assert_eq!((host.files.len(), host.addresses), (2, vec![net("10.60.0.3/24")]));
     }
 }
@@ -110,15 +112,17 @@ fn a_move_that_is_taken_back_leaves_the_files_as_they_were() {
 fn files_that_the_edit_cannot_handle_are_refused() {
     let refusal =
         |from, to| Host::with(&INSTALLED.replace(from, to)).add("10.60.0.3/24").unwrap_err();
-    assert_eq!(refusal("source", "#source"), EditRefusal::NotSourced);
+    assert_eq!(refusal("interfaces.d/*", "*.pvecm"), EditRefusal::NotSourced);
     assert_eq!(
         refusal("vmbr0 inet static", "vmbr0 inet dhcp"),
         EditRefusal::Dynamic("vmbr0".into())
     );
     assert_eq!(
-        refusal("gateway 10.50.0.1", "address 10.9.0.1/24"),
+        refusal("address 10.50.0.3", "# address 10.50.0.3"),
         EditRefusal::NotInFiles(ip("10.50.0.3"))
     );
+    let routed = refusal("#uplink", "address 10.50.0.3/32").to_string();
+    assert!(routed.contains("that of eno2 in /etc/network/interfaces"), "{routed}");
     let mut host = Host::with(INSTALLED);
     let port = host.edit(|it| it.add(nic("eno1"), net("10.52.0.3/24"), None, None));
     assert_eq!(port, Err(EditRefusal::IsPort("eno1".into(), "vmbr0".into())));
