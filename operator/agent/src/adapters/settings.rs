@@ -10,7 +10,7 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 
 use http::Uri;
-use pvecm_core::net::host_files::KernelStep;
+use pvecm_core::net::host_files::{HOSTS, KernelStep};
 use pvecm_crds::bootstrap::{BOOTSTRAP_PATH, Bootstrap};
 
 use super::atomic_file::{read_optional, replace_file};
@@ -30,6 +30,8 @@ const NAMED: [&str; 6] =
     ["pvestatd", "pvescheduler", "spiceproxy", "pve-ha-lrm", "pve-ha-crm", "postfix"];
 /// Writes the address of the web interface to the console's greeting.
 const BANNER: &str = "/usr/bin/pvebanner";
+/// The first of the characters that stand for single bytes.
+const RAW_BYTES: u32 = 0x10_FE00;
 
 /// Implements [`HostSettings`] for the local machine.
 #[derive(Debug)]
@@ -41,19 +43,26 @@ impl HostSettings for RealSettings {
     }
 
     fn read_text(&self, path: &str) -> io::Result<Option<String>> {
-        read_optional(Path::new(path))?.map(String::from_utf8).transpose().map_err(io::Error::other)
+        let bytes = read_optional(Path::new(path))?;
+        if path == HOSTS {
+            return Ok(bytes.as_deref().map(decode));
+        }
+        bytes.map(String::from_utf8).transpose().map_err(io::Error::other)
+    }
+
+    fn list_directory(&self, path: &str) -> Vec<String> {
+        let entries = fs::read_dir(path).into_iter().flatten().flatten();
+        let readable = entries.filter(|entry| entry.path().is_file() || entry.path().is_dir());
+        readable.filter_map(|entry| entry.file_name().into_string().ok()).collect()
     }
 
     fn write_text(&self, path: &str, text: &str) -> io::Result<()> {
+        let bytes = if path == HOSTS { encode(text) } else { text.into() };
         let path = &fs::canonicalize(path).unwrap_or_else(|_| path.into());
         let (directory, known) = (path.parent().unwrap_or(path), fs::metadata(path));
         if !text.is_empty() {
             fs::create_dir_all(directory)?;
-            return replace_file(
-                path,
-                text.as_bytes(),
-                known.map_or(0o644, |it| it.permissions().mode()),
-            );
+            return replace_file(path, &bytes, known.map_or(0o644, |it| it.permissions().mode()));
         }
         known.map_or(Ok(()), |_| {
             fs::remove_file(path).and_then(|()| File::open(directory)?.sync_all())
@@ -133,6 +142,29 @@ impl HostSettings for RealSettings {
     }
 }
 
+/// The resolver accepts a comment in any encoding. A byte that is no UTF-8 becomes a character for
+/// private use, which [`encode`] turns back.
+fn decode(bytes: &[u8]) -> String {
+    let mut text = String::new();
+    for chunk in bytes.utf8_chunks() {
+        text.push_str(chunk.valid());
+        let invalid = chunk.invalid().iter();
+        text.extend(invalid.filter_map(|byte| char::from_u32(RAW_BYTES + u32::from(*byte))));
+    }
+    text
+}
+
+fn encode(text: &str) -> Vec<u8> {
+    let mut bytes = Vec::new();
+    for c in text.chars() {
+        match u32::from(c).checked_sub(RAW_BYTES).map(u8::try_from) {
+            Some(Ok(byte @ 0x80..)) => bytes.push(byte),
+            Some(_) | None => bytes.extend(c.encode_utf8(&mut [0; 4]).bytes()),
+        }
+    }
+    bytes
+}
+
 /// A lookup that finds nothing exits with an error, and has answered too.
 fn is_slow(lookup: Command) -> Result<bool, CommandError> {
     match run_within(lookup, Duration::from_secs(1)) {
@@ -168,7 +200,35 @@ pub fn stop_edit_timer() -> Result<(), HostError> {
 
 #[cfg(test)]
 mod tests {
+    use pvecm_core::net::host_files::INTERFACES;
+
     use super::*;
+
+    #[test]
+    fn sourced_files_are_read_to_any_depth() {
+        let directory = tempfile::Builder::new().prefix("network").tempdir().unwrap();
+        let root = directory.path().to_str().unwrap();
+        fs::create_dir(format!("{root}/deep")).unwrap();
+        for (name, bytes) in [
+            ("first", &b"source first\nsource-directory deep\n"[..]),
+            ("binary", b"\xff"),
+            ("deep/second", b"auto lo\n"),
+            ("deep/second.old", b"auto lo\n"),
+        ] {
+            fs::write(format!("{root}/{name}"), bytes).unwrap();
+        }
+        let main = [(INTERFACES, format!("source {root}/*\n"))].into();
+        let files = RealSettings.with_sourced_files(main);
+        let sourced: Vec<_> = files.keys().filter_map(|path| path.strip_prefix(root)).collect();
+        assert_eq!(sourced, ["/deep/second", "/first"]);
+    }
+
+    #[test]
+    fn a_comment_in_another_encoding_keeps_its_bytes() {
+        let bytes = b"10.0.0.1 n1 # B\xfcro, B\xc3\xbcro\n";
+        assert!(decode(bytes).starts_with("10.0.0.1 n1 # B"));
+        assert_eq!(encode(&decode(bytes)), bytes);
+    }
 
     #[test]
     fn a_lookup_that_cannot_start_does_not_count_as_fast() {

@@ -15,6 +15,9 @@ impl HostSettings for FakeHost {
     fn read_text(&self, _: &str) -> io::Result<Option<String>> {
         Ok(None)
     }
+    fn list_directory(&self, _: &str) -> Vec<String> {
+        Vec::new()
+    }
     fn write_text(&self, _: &str, _: &str) -> io::Result<()> {
         Err(io::ErrorKind::Unsupported.into())
     }

@@ -14,12 +14,14 @@ use std::time::Duration;
 
 use nix::sys::statvfs::{FsFlags, statvfs};
 use pvecm_core::health::host::{DiskSpace, Interface, Route, TrustFiles, UnitState};
+use pvecm_core::net::host_files::{INTERFACES, NetworkFiles};
 
 use super::command::{output_within, run_within};
 use super::netlink;
 use super::pmxcfs::RealPmxcfs;
 use super::services::{DAEMONS, has_failed, is_enabled, journalctl, name};
-use crate::ports::{Inspector, Source, Unit};
+use super::settings::RealSettings;
+use crate::ports::{HostSettings as _, Inspector, Source, Unit};
 
 const CEPH_TIMEOUT: Duration = Duration::from_secs(20);
 const DATABASE_DIRECTORY: &str = "/var/lib/pve-cluster";
@@ -41,7 +43,8 @@ pub(super) fn disk_space(directory: &Path) -> Option<DiskSpace> {
 
 impl Inspector for RealInspector {
     fn interface(&self, name: &str) -> Option<Interface> {
-        interfaces::read(Path::new("/sys/class/net"), name)
+        let files = RealSettings.read_files(&[INTERFACES]).unwrap_or_default();
+        interfaces::read(Path::new("/sys/class/net"), &NetworkFiles::read(&files), name)
     }
 
     fn rejected_addresses(&self) -> BTreeSet<IpAddr> {

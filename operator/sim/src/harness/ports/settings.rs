@@ -94,6 +94,10 @@ impl HostSettings for Port {
                 .or_else(|| host.settings.files.get(path).cloned()))
         })
     }
+    /// The only sourced file is the agent's own, which it reads by name.
+    fn list_directory(&self, _: &str) -> Vec<String> {
+        Vec::new()
+    }
     fn write_text(&self, path: &str, text: &str) -> io::Result<()> {
         self.edit_host(|world| {
             let host = &mut world.hosts[self.at];
