@@ -4,15 +4,19 @@
 //! the outcome. It restores the old state unless the verdict comes in time, and needs neither the agent
 //! nor the API server for that. A timer starts it while a record is open, and so does a boot.
 
+use std::collections::BTreeMap;
+
 use pvecm_core::change::{HostAction, HostEdit};
+use pvecm_core::conf::Config;
+use pvecm_core::ids::LinkNumber;
 use pvecm_core::net::host_files::{Changes, EditRefusal, KernelStep};
-use pvecm_core::node::address::{self, Interface, Machine};
+use pvecm_core::node::address::{self, Interface, Machine, MtuRefusal};
 use pvecm_core::node::rename;
 use pvecm_core::protocol::Attempt;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use crate::ports::{BootTime, FileOperation, Host, HostError};
+use crate::ports::{BootTime, DiskFile, FileOperation, Host, HostError};
 
 pub(crate) const REQUEST: &str = "/var/lib/pvecm-agent/host-edit.json";
 pub(crate) const RECORD: &str = "/var/lib/pvecm-agent/host-edit-record.json";
@@ -54,6 +58,8 @@ pub(crate) struct Record {
 enum EditError {
     #[error(transparent)]
     Refusal(#[from] EditRefusal),
+    #[error(transparent)]
+    Mtu(#[from] MtuRefusal),
     #[error(transparent)]
     Host(#[from] HostError),
 }
@@ -137,7 +143,7 @@ fn changes(
     let machine = Machine { name: &name, files: &files, addresses: &addresses };
     let mut of_check = Changes::default();
     let changes = match edit {
-        HostEdit::AddAddress { interface: name, address, mtu, replaces, .. } => {
+        HostEdit::AddAddress { interface: name, address, mtu, replaces, gateway, .. } => {
             // The name goes into a file and a path.
             let is_plain =
                 name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"_.-".contains(&byte));
@@ -146,15 +152,49 @@ fn changes(
                 found.ok_or_else(|| EditRefusal::NoInterface(name.escape_debug().to_string()))?;
             let nic = Interface { name, is_up: found.is_up, mtu: found.mtu };
             of_check.steps.extend(nic.up());
-            machine.add(nic, *address, *mtu, *replaces)?
+            // The files come first, because only they name a port's bridge of Open vSwitch.
+            let changes = machine.add(nic, *address, *mtu, *replaces)?;
+            if let Some(master) = found.master {
+                return Err(EditRefusal::IsPort(name.clone(), master).into());
+            }
+            if let Some(bytes) = mtu {
+                let inspect = |name: &str| host.inspector.interface(name);
+                machine.check_mtu(name, *bytes, &link_interfaces(host)?, inspect)?;
+            }
+            if let Some(old) = replaces {
+                machine.try_move(nic, *old, *address, *gateway)?;
+            }
+            changes
         }
         HostEdit::UseAddress { node, from, to, gateway } => {
             machine.switch(node, from, *to, *gateway)?
         }
         HostEdit::RemoveAddresses { addresses } => machine.remove(addresses)?,
+        HostEdit::Rename { from, to } if corosync_conf(host)?.is_some() => {
+            rename::member_changes(&files, &name, from, to)
+        }
         HostEdit::Rename { from, to } => rename::changes(&files, &name, from, to),
     };
     Ok(if *only_checks { of_check } else { changes })
+}
+
+fn corosync_conf(host: &Host) -> Result<Option<Vec<u8>>, HostError> {
+    host.disk.read(DiskFile::Conf).map_err(FileOperation::Read.of("/etc/corosync/corosync.conf"))
+}
+
+/// The interface of each of this host's links.
+fn link_interfaces(host: &Host) -> Result<BTreeMap<LinkNumber, String>, HostError> {
+    let config = corosync_conf(host)?.and_then(|bytes| Config::parse(&bytes).ok());
+    let (own, mut links) = (host.machine.addresses(), BTreeMap::new());
+    for (link, text) in config.into_iter().flat_map(|it| it.nodes).flat_map(|node| node.addresses) {
+        let listed = match text.parse() {
+            Ok(address) => [address].into(),
+            Err(_) => host.machine.resolve(&text).unwrap_or_default(),
+        };
+        let found = own.iter().find(|it| it.ip().is_some_and(|ip| listed.contains(&ip)));
+        links.extend(found.map(|address| (link, address.interface.clone())));
+    }
+    Ok(links)
 }
 
 fn apply(

@@ -220,8 +220,10 @@ impl Host {
     #[must_use]
     pub fn resolve(&self, name: &str) -> Option<IpAddr> {
         let text = std::str::from_utf8(self.disk.get(&DiskFile::Hosts)?).ok()?;
-        let listed =
-            text.lines().find_map(|line| line.strip_suffix(name)?.strip_suffix(' ')?.parse().ok());
+        let listed = text.lines().find_map(|line| {
+            let (address, names) = line.split_once(' ')?;
+            names.split(' ').any(|known| known == name).then(|| address.parse().ok())?
+        });
         listed.or_else(|| self.settings.dns.get(name).copied())
     }
 

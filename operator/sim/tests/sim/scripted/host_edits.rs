@@ -161,7 +161,7 @@ fn a_peer_that_loses_power_inside_its_edit_gets_the_new_name() {
         script.shared.with(|world| world.kill_agent(N2));
         script.until("the edit on n2", |world| world.hosts[N2].resolve("r3").is_some()).await;
         script.shared.with(|world| world.power_cut(N2));
-        script.until("its rollback", |world| world.hosts[N2].resolve("n3").is_some()).await;
+        script.until("its rollback", |world| world.hosts[N2].resolve("r3").is_none()).await;
         finish(script).await;
     });
 }
