@@ -8,7 +8,7 @@ use pvecm_core::conf::{Config, Node};
 use pvecm_core::health::PathTest;
 use pvecm_core::health::host::{Inspection, Route};
 use pvecm_core::ids::{LinkNumber, NodeId};
-use pvecm_core::net::host_files::{RENAMING, renaming};
+use pvecm_core::net::host_files::{INTERFACES, MissingCard, NetworkFiles, RENAMING, renaming};
 use pvecm_core::net::link_quality::{Limits, Measured};
 use pvecm_core::node::conf_file::ConfFile;
 use pvecm_core::node::inventory::Inventory;
@@ -49,6 +49,7 @@ pub fn inspect(host: &Host, state: &HostState) -> Reading {
     if link_addresses(state).any(|(_, ip)| ip.is_ipv6()) {
         found.rejected_addresses = host.inspector.rejected_addresses();
     }
+    found.missing_cards = missing_cards(host, state);
     found.routes = routes(host, state);
     let names = listed_addresses(state)
         .filter(|text| text.parse::<IpAddr>().is_err())
@@ -143,6 +144,14 @@ fn config(state: &HostState) -> Option<&Config> {
 fn listed_addresses(state: &HostState) -> impl Iterator<Item = &String> {
     let nodes = config(state).into_iter().flat_map(|it| &it.nodes);
     nodes.flat_map(|node: &Node| node.addresses.values())
+}
+
+/// Follows each listed address down through the files, also one that the kernel has not got.
+fn missing_cards(host: &Host, state: &HostState) -> BTreeMap<IpAddr, MissingCard> {
+    let files = NetworkFiles::read(&host.settings.read_files(&[INTERFACES]).unwrap_or_default());
+    let exists = |name: &str| host.inspector.interface(name).is_some();
+    let listed = listed_addresses(state).filter_map(|text| text.parse().ok());
+    listed.filter_map(|address| Some((address, files.missing_card(address, exists)?))).collect()
 }
 
 /// Asks for the routes to the neighbours only while a link is down.

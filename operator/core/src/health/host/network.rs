@@ -8,6 +8,7 @@ use ipnet::IpNet;
 use super::facts::{Bond, HostFacts, Interface, Route};
 use crate::conf::Node;
 use crate::ids::LinkNumber;
+use crate::net::host_files::MissingCard;
 use crate::node::state::InterfaceAddress;
 use crate::reason::code::Code;
 use crate::situation::host_health::PathTest;
@@ -33,7 +34,8 @@ pub(super) fn check(facts: &HostFacts<'_>) -> Vec<Problem> {
     let (mut found, mut cards) = (Vec::new(), BTreeMap::<&str, Vec<LinkNumber>>::new());
     for end in ends {
         let Some(address) = facts.interface_of(end.ip) else {
-            found.push(end.missing_address());
+            let cause = end.missing_card(Code::AddressMissing);
+            found.push(cause.unwrap_or_else(|| end.missing_address()));
             continue;
         };
         found.extend(end.duplicate().or_else(|| end.rejected(address)));
@@ -173,6 +175,20 @@ impl End<'_> {
         self.problem(Code::DuplicateAddress, headline)
     }
 
+    /// The cause of a missing address or carrier, if the cards below the address have other names.
+    fn missing_card(&self, code: Code) -> Option<Problem> {
+        let MissingCard { name: card, path } = self.facts.inspection.missing_cards.get(&self.ip)?;
+        let (name, link) = (&self.node.name, self.link);
+        let problem =
+            self.problem(code, format!("{name} has no card {card}, which link {link} needs"));
+        Some(problem.because("An upgrade or new hardware can rename a network card.").then(
+            format!(
+                "replace {card} in {path} with its present name from `ip -brief link`, and run \
+             `ifreload -a` on {name}"
+            ),
+        ))
+    }
+
     fn duplicate(&self) -> Option<Problem> {
         let mac = self.facts.inspection.duplicates.get(&self.ip)?;
         let problem = self.used_twice().because(format!("It has the MAC address {mac}."));
@@ -241,7 +257,10 @@ impl End<'_> {
     fn interface(&self, interface: &str, state: &Interface) -> Option<Problem> {
         let (name, link) = (&self.node.name, self.link);
         let down = format!("Link {link} of {name} is down");
-        if state.lacks_port {
+        let missing_card = self.missing_card(Code::BridgeWithoutPort);
+        if missing_card.is_some() && !state.has_carrier {
+            missing_card
+        } else if state.lacks_port {
             let problem =
                 self.problem(Code::BridgeWithoutPort, format!("{interface} on {name} has no port"));
             Some(problem.because(format!("{down}. An upgrade or new hardware can rename a network card.")).then(format!(

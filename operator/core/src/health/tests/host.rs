@@ -6,13 +6,19 @@ use crate::health::Code;
 use crate::health::host::{
     Bond, Certificate, HostFacts, Inspection, Interface, NodeCertificates, TrustFiles, findings,
 };
+use crate::net::host_files::{INTERFACES, MissingCard};
 use crate::node::conf_file::ConfFile;
 use crate::node::ledger::Ledger;
 use crate::node::state::{HostState, InterfaceAddress};
 use crate::plan::tests::world::World;
+use crate::situation::problem::Problem;
+
+fn codes(edit: impl FnOnce(&mut Inspection)) -> Vec<Code> {
+    problems("10.0.1.1/24", edit).iter().map(|problem| problem.code).collect()
+}
 
 /// The findings of n1, whose links use the interfaces `a` and `b`.
-fn codes(edit: impl FnOnce(&mut Inspection)) -> Vec<Code> {
+fn problems(address_of_b: &str, edit: impl FnOnce(&mut Inspection)) -> Vec<Problem> {
     let text = World::running(3, &[0, 1]).host(1).disk_file.clone().unwrap().text.unwrap();
     let address = |(interface, cidr): (&str, &str)| InterfaceAddress {
         interface: interface.into(),
@@ -21,7 +27,7 @@ fn codes(edit: impl FnOnce(&mut Inspection)) -> Vec<Code> {
     let state = HostState {
         hostname: "n1".into(),
         disk_conf: Some(ConfFile::from(text.into_bytes())),
-        addresses: [("a", "10.0.0.1/24"), ("b", "10.0.1.1/24")].map(address).into(),
+        addresses: [("a", "10.0.0.1/24"), ("b", address_of_b)].map(address).into(),
         authkey: Some(crate::ids::Fingerprint::of(b"key")),
         mounted: true,
         writable: true,
@@ -29,9 +35,7 @@ fn codes(edit: impl FnOnce(&mut Inspection)) -> Vec<Code> {
     };
     let mut inspection = Inspection::default();
     edit(&mut inspection);
-    let found =
-        findings(&HostFacts::new(&state, &inspection, &Ledger::default(), &BTreeMap::new()));
-    found.iter().map(|problem| problem.code).collect()
+    findings(&HostFacts::new(&state, &inspection, &Ledger::default(), &BTreeMap::new()))
 }
 
 fn on(cards: &[&str]) -> Interface {
@@ -51,6 +55,22 @@ fn links_on_one_card_are_a_risk_unless_a_bond_has_another() {
     };
     assert_eq!(with(&["eno1"]), [Code::SharedCard]);
     assert_eq!(with(&["eno1", "eno2"]), []);
+}
+
+#[test]
+fn a_renamed_card_is_the_cause_of_a_missing_carrier_or_address() {
+    for (address, code) in
+        [("10.0.1.1/24", Code::BridgeWithoutPort), ("10.9.0.1/24", Code::AddressMissing)]
+    {
+        let found = problems(address, |it| {
+            let card = MissingCard { name: "eno1".into(), path: INTERFACES };
+            it.missing_cards = [([10, 0, 1, 1].into(), card)].into();
+            it.interfaces =
+                [("b".into(), Interface { has_carrier: false, ..on(&["bond0"]) })].into();
+        });
+        assert_eq!(found.iter().map(|problem| problem.code).collect::<Vec<_>>(), [code]);
+        assert!(found[0].next.starts_with("replace eno1 in /etc/network/interfaces"), "{found:?}");
+    }
 }
 
 #[test]
