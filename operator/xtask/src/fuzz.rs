@@ -10,7 +10,8 @@ use crate::cargo;
 use crate::step::step;
 
 /// The fuzz targets. Each has its seeds in a directory of the same name.
-pub const TARGETS: [&str; 3] = ["corosync-conf", "datacenter-cfg", "property-string"];
+pub const TARGETS: [&str; 5] =
+    ["corosync-conf", "datacenter-cfg", "property-string", "interfaces", "hosts"];
 
 /// The flags that cargo-fuzz passes to a nightly compiler, without the sanitizers: edge counters, a
 /// PC table and comparison tracing.

@@ -5,9 +5,11 @@
 
 mod corosync_conf;
 mod datacenter_cfg;
+mod host_files;
 
 pub use corosync_conf::corosync_conf;
 pub use datacenter_cfg::{datacenter_cfg, property_string};
+pub use host_files::{hosts, interfaces};
 
 /// Whether all lines of `part` appear unchanged and in order in `whole`. The last line may gain a
 /// newline.

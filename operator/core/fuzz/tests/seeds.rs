@@ -35,3 +35,13 @@ fn datacenter_cfg_properties_hold_for_all_seed_prefixes() {
 fn property_string_properties_hold_for_all_seed_prefixes() {
     all_prefixes("property-string", pvecm_fuzz::property_string);
 }
+
+#[test]
+fn interfaces_properties_hold_for_all_seed_prefixes() {
+    all_prefixes("interfaces", pvecm_fuzz::interfaces);
+}
+
+#[test]
+fn hosts_properties_hold_for_all_seed_prefixes() {
+    all_prefixes("hosts", pvecm_fuzz::hosts);
+}
