@@ -1694,6 +1694,17 @@ spec:
                 maxItems: 32
                 type: array
                 x-kubernetes-list-type: set
+              acceptedUses:
+                description: |-
+                  Places that may keep a node's former management address or name, as a refused move or rename
+                  lists them. A file without a line number stands for all its lines. Each applies on all nodes.
+                items:
+                  maxLength: 256
+                  minLength: 1
+                  type: string
+                maxItems: 128
+                type: array
+                x-kubernetes-list-type: set
               clusterName:
                 description: |-
                   Name of the cluster in corosync.conf: 1 to 15 letters, digits and inner dashes. Defaults to
@@ -3424,6 +3435,96 @@ spec:
                   running stage is still finished or rolled back. The pause lasts across restarts, but an
                   agent that cannot read this object within 30 seconds of its start may restart corosync.
                 type: boolean
+              rehearsal:
+                description: |-
+                  Makes the agent try a move or a rename on copies of its files, and search for other users of the
+                  former values. It changes nothing. The result appears in `status.health.rehearsals`. `kubectl
+                  pvecm` sets it before it shows such a plan.
+                nullable: true
+                properties:
+                  intent:
+                    description: What is to change.
+                    properties:
+                      accepted:
+                        description: The cluster's `spec.acceptedUses`.
+                        items:
+                          maxLength: 256
+                          minLength: 1
+                          type: string
+                        maxItems: 128
+                        type: array
+                      gateway:
+                        description: The new default gateway.
+                        maxLength: 45
+                        minLength: 2
+                        nullable: true
+                        type: string
+                      moves:
+                        description: The management addresses, each with its prefix
+                          length.
+                        items:
+                          description: A node's present and future value.
+                          properties:
+                            from:
+                              description: The present value.
+                              maxLength: 63
+                              minLength: 1
+                              type: string
+                            node:
+                              description: The node's present name.
+                              maxLength: 63
+                              minLength: 1
+                              type: string
+                            to:
+                              description: The future value.
+                              maxLength: 63
+                              minLength: 1
+                              type: string
+                          required:
+                          - from
+                          - node
+                          - to
+                          type: object
+                        maxItems: 128
+                        type: array
+                      renames:
+                        description: The names.
+                        items:
+                          description: A node's present and future value.
+                          properties:
+                            from:
+                              description: The present value.
+                              maxLength: 63
+                              minLength: 1
+                              type: string
+                            node:
+                              description: The node's present name.
+                              maxLength: 63
+                              minLength: 1
+                              type: string
+                            to:
+                              description: The future value.
+                              maxLength: 63
+                              minLength: 1
+                              type: string
+                          required:
+                          - from
+                          - node
+                          - to
+                          type: object
+                        maxItems: 64
+                        type: array
+                    type: object
+                  request:
+                    description: The agent answers once for each value.
+                    format: int64
+                    maximum: 9007199254740991
+                    minimum: 1
+                    type: integer
+                required:
+                - intent
+                - request
+                type: object
               role:
                 default: Member
                 description: |-
@@ -3931,6 +4032,82 @@ spec:
                         type: array
                     required:
                     - delaySeconds
+                    type: object
+                  rehearsal:
+                    description: |-
+                      The addresses and names that the cluster's spec takes away from its nodes. The agent answers as
+                      for `spec.rehearsal`, and repeats that while the question stands.
+                    nullable: true
+                    properties:
+                      accepted:
+                        description: The cluster's `spec.acceptedUses`.
+                        items:
+                          maxLength: 256
+                          minLength: 1
+                          type: string
+                        maxItems: 128
+                        type: array
+                      gateway:
+                        description: The new default gateway.
+                        maxLength: 45
+                        minLength: 2
+                        nullable: true
+                        type: string
+                      moves:
+                        description: The management addresses, each with its prefix
+                          length.
+                        items:
+                          description: A node's present and future value.
+                          properties:
+                            from:
+                              description: The present value.
+                              maxLength: 63
+                              minLength: 1
+                              type: string
+                            node:
+                              description: The node's present name.
+                              maxLength: 63
+                              minLength: 1
+                              type: string
+                            to:
+                              description: The future value.
+                              maxLength: 63
+                              minLength: 1
+                              type: string
+                          required:
+                          - from
+                          - node
+                          - to
+                          type: object
+                        maxItems: 128
+                        type: array
+                      renames:
+                        description: The names.
+                        items:
+                          description: A node's present and future value.
+                          properties:
+                            from:
+                              description: The present value.
+                              maxLength: 63
+                              minLength: 1
+                              type: string
+                            node:
+                              description: The node's present name.
+                              maxLength: 63
+                              minLength: 1
+                              type: string
+                            to:
+                              description: The future value.
+                              maxLength: 63
+                              minLength: 1
+                              type: string
+                          required:
+                          - from
+                          - node
+                          - to
+                          type: object
+                        maxItems: 64
+                        type: array
                     type: object
                   removedAsDead:
                     description: |-
@@ -4798,6 +4975,137 @@ spec:
                       type: object
                     maxItems: 512
                     type: array
+                  rehearsals:
+                    description: What the agent has found before a move or a rename.
+                    nullable: true
+                    properties:
+                      answers:
+                        description: One answer for each open question.
+                        items:
+                          description: What the agent has found when it tried an intent
+                            on copies of its files, and searched for other users.
+                          properties:
+                            intent:
+                              description: The question.
+                              properties:
+                                accepted:
+                                  description: The cluster's `spec.acceptedUses`.
+                                  items:
+                                    maxLength: 256
+                                    minLength: 1
+                                    type: string
+                                  maxItems: 128
+                                  type: array
+                                gateway:
+                                  description: The new default gateway.
+                                  maxLength: 45
+                                  minLength: 2
+                                  nullable: true
+                                  type: string
+                                moves:
+                                  description: The management addresses, each with
+                                    its prefix length.
+                                  items:
+                                    description: A node's present and future value.
+                                    properties:
+                                      from:
+                                        description: The present value.
+                                        maxLength: 63
+                                        minLength: 1
+                                        type: string
+                                      node:
+                                        description: The node's present name.
+                                        maxLength: 63
+                                        minLength: 1
+                                        type: string
+                                      to:
+                                        description: The future value.
+                                        maxLength: 63
+                                        minLength: 1
+                                        type: string
+                                    required:
+                                    - from
+                                    - node
+                                    - to
+                                    type: object
+                                  maxItems: 128
+                                  type: array
+                                renames:
+                                  description: The names.
+                                  items:
+                                    description: A node's present and future value.
+                                    properties:
+                                      from:
+                                        description: The present value.
+                                        maxLength: 63
+                                        minLength: 1
+                                        type: string
+                                      node:
+                                        description: The node's present name.
+                                        maxLength: 63
+                                        minLength: 1
+                                        type: string
+                                      to:
+                                        description: The future value.
+                                        maxLength: 63
+                                        minLength: 1
+                                        type: string
+                                    required:
+                                    - from
+                                    - node
+                                    - to
+                                    type: object
+                                  maxItems: 64
+                                  type: array
+                              type: object
+                            refusals:
+                              description: Why the host would refuse its edits.
+                              items:
+                                maxLength: 1024
+                                type: string
+                              maxItems: 16
+                              type: array
+                            shutsOutFormerNetwork:
+                              description: After the move, the host's firewall no
+                                longer admits its former network.
+                              type: boolean
+                            uses:
+                              description: The first places that have a former address
+                                or name, and are not accepted.
+                              items:
+                                description: A place that has a former address or
+                                  name. The rest of the line never leaves the host.
+                                properties:
+                                  place:
+                                    description: A file and its line, or an entry
+                                      of the kernel such as `socket:ceph-osd`.
+                                    maxLength: 256
+                                    type: string
+                                  what:
+                                    description: The address, network or name.
+                                    maxLength: 256
+                                    type: string
+                                required:
+                                - place
+                                - what
+                                type: object
+                              maxItems: 64
+                              type: array
+                          required:
+                          - intent
+                          type: object
+                        maxItems: 2
+                        type: array
+                      request:
+                        description: The last value of `spec.rehearsal.request` that
+                          the agent has answered, or 0.
+                        format: int64
+                        maximum: 9007199254740991
+                        minimum: 0
+                        type: integer
+                    required:
+                    - request
+                    type: object
                   trials:
                     description: |-
                       How far the agent has come with trying SSH and port 8006 of the other nodes. Failures are among

@@ -175,6 +175,12 @@ pub struct PveClusterSpec {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 128))]
     pub accepted_problems: Vec<crate::problem::AcceptedProblem>,
+    /// Places that may keep a node's former management address or name, as a refused move or rename
+    /// lists them. A file without a line number stands for all its lines. Each applies on all nodes.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 128), inner(length(min = 1, max = 256)))]
+    #[x_kube(merge_strategy = ListMerge::Set)]
+    pub accepted_uses: Vec<String>,
     /// The history of /etc/pve on each host. It is on if unset.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub file_history: Option<FileHistory>,

@@ -21,6 +21,7 @@ mod name_conflict;
 mod observed;
 mod plan;
 mod qdevice;
+mod rehearsal;
 mod repair;
 mod temporary_votes;
 mod unreadable;

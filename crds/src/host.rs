@@ -11,6 +11,7 @@ mod health;
 mod history;
 mod link;
 mod qdevice;
+mod rehearsal;
 mod removal;
 mod settings;
 mod status;
@@ -34,6 +35,9 @@ pub use history::{
 pub use link::{DuplicateAddress, HostLinkFault, HostMeasured, LinkClass, MeasuredWay};
 pub use qdevice::{
     ConnectedNodes, HostCertificate, HostDevice, HostWitness, IssuedCertificate, ServedCluster,
+};
+pub use rehearsal::{
+    EditIntent, FoundUse, HostRehearsal, HostRehearsals, IntendedEdit, RehearsalRequest,
 };
 pub use removal::{NodeRootKey, NodeSetting, SettingKind};
 pub use settings::{HostSettings, InterfaceMtu, KnownName};
@@ -154,6 +158,11 @@ pub struct PveHostSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = crate::LARGEST))]
     pub test_notification: Option<i64>,
+    /// Makes the agent try a move or a rename on copies of its files, and search for other users of the
+    /// former values. It changes nothing. The result appears in `status.health.rehearsals`. `kubectl
+    /// pvecm` sets it before it shows such a plan.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rehearsal: Option<RehearsalRequest>,
 }
 
 /// The role of a machine.

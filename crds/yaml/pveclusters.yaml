@@ -86,6 +86,17 @@ spec:
                 maxItems: 32
                 type: array
                 x-kubernetes-list-type: set
+              acceptedUses:
+                description: |-
+                  Places that may keep a node's former management address or name, as a refused move or rename
+                  lists them. A file without a line number stands for all its lines. Each applies on all nodes.
+                items:
+                  maxLength: 256
+                  minLength: 1
+                  type: string
+                maxItems: 128
+                type: array
+                x-kubernetes-list-type: set
               clusterName:
                 description: |-
                   Name of the cluster in corosync.conf: 1 to 15 letters, digits and inner dashes. Defaults to

@@ -50,6 +50,7 @@ pub fn adopted(
         repairs: None,
         accepted_risks: Vec::new(),
         accepted_problems: Vec::new(),
+        accepted_uses: Vec::new(),
         cluster_name: Some(desired.name.to_string()).filter(|real| real != name),
         nodes: desired.nodes.iter().map(node).collect(),
         links: desired.links.iter().map(link).collect(),

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use kube::ResourceExt as _;
 use pvecm_core::ids::HostName;
+use pvecm_core::situation::Situation;
 use pvecm_core::situation::observed::ObservedCluster;
 use pvecm_core::situation::removed_nodes::was_dead;
 
@@ -51,6 +52,7 @@ impl<'a> Claims<'a> {
             notifications: notifications(cluster),
             maintenance: None,
             file_history: cluster.spec.file_history,
+            rehearsal: None,
         };
         let maintenance = cluster.maintenance().and_then(|it| {
             Some((cluster.spec.nodes.iter().find(|node| node.name == it.node)?.host(), it.task()?))
@@ -62,6 +64,13 @@ impl<'a> Claims<'a> {
             maintenance,
             observed,
         }
+    }
+
+    /// Adds the question that the hosts answer before a move or a rename.
+    #[must_use]
+    pub fn with_rehearsal(mut self, situation: Option<Situation<'_>>) -> Self {
+        self.common.rehearsal = situation.and_then(Situation::intent).as_ref().map(Into::into);
+        self
     }
 
     /// The claim that this host should have.
@@ -89,11 +98,13 @@ impl<'a> Claims<'a> {
             notifications,
             maintenance,
             file_history,
+            rehearsal,
         } = stored;
         let common = &self.common;
         (name, uid, limits, root_keys)
             == (&common.name, &common.uid, &common.limits, &common.root_keys)
             && *notifications == common.notifications
+            && *rehearsal == common.rehearsal
             && *file_history == common.file_history
             && *maintenance == self.task(host)
             && *removed_as_dead == self.was_dead(host)

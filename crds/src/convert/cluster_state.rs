@@ -94,10 +94,6 @@ impl ClusterObjects<'_> {
         let active = observed.file_in_force().map(|file| file.digest.to_string());
         let is_stored =
             |digest: &String| texts(self.changes.iter().copied()).contains_key(digest.as_str());
-        let hosts = self.hosts.iter().map(|host| host.object);
-        let claims = self.cluster.map(|cluster| Claims::new(cluster, hosts, &observed, None));
-        let record =
-            |host: &HostObject<'_>| (host.name.clone(), host_record(host, claims.as_ref()));
         let catalog = |host: &HostObject<'_>| (host.name.clone(), host_catalog(host.object));
         let named = self.hosts.iter().map(|host| (host.name, host.object));
         let health = |host: &HostObject<'_>| {
@@ -106,7 +102,6 @@ impl ClusterObjects<'_> {
         let mut state = ManagedCluster::default();
         self.namespace.clone_into(&mut state.namespace);
         state.cluster = self.cluster.map(|cluster| cluster_record(cluster, &self.other_clusters));
-        state.hosts = self.hosts.iter().map(record).collect();
         state.witnesses = witnesses;
         state.changes = self.changes.iter().map(|it| change_record(it, self.cluster)).collect();
         state.known_digest = active.filter(is_stored);
@@ -118,6 +113,13 @@ impl ClusterObjects<'_> {
         state.setup = state.desired().and_then(|spec| self.host_setup(spec)).unwrap_or_default();
         state.open = open;
         state.observed = observed;
+        let hosts = self.hosts.iter().map(|host| host.object);
+        let claims = self.cluster.map(|cluster| {
+            Claims::new(cluster, hosts, &state.observed, None).with_rehearsal(state.situation())
+        });
+        let record =
+            |host: &HostObject<'_>| (host.name.clone(), host_record(host, claims.as_ref()));
+        state.hosts = self.hosts.iter().map(record).collect();
         if let Some(cluster) = self.cluster {
             state.maintenance = maintenance(cluster, |node| self.current_host(&state, node));
         }

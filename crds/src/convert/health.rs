@@ -78,6 +78,8 @@ pub fn host_health(status: &PveHostStatus) -> health::HostHealth {
         .collect();
     let Some(reported) = &status.health else { return health };
     health.checks_itself = true;
+    health.rehearsals =
+        reported.rehearsals.as_ref().map(|it| it.answers.iter().map(Into::into).collect());
     health.findings = reported.findings.iter().map(Into::into).collect();
     let test = |it: &host::PathTest| {
         let bytes = |bytes: Option<i32>| u32::try_from(bytes?).ok();

@@ -48,6 +48,9 @@ pub struct HostHealth {
     /// the findings. Absent on a host without Proxmox VE's tools.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trials: Option<HostTrials>,
+    /// What the agent has found before a move or a rename.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rehearsals: Option<super::HostRehearsals>,
 }
 
 /// The request and the change after which the agent has last tried the other nodes.

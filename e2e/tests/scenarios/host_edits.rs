@@ -1,8 +1,10 @@
 //! Addresses and names of hosts whose only interface carries management, corosync and the agent's connection.
 
 mod interruptions;
+mod own_kernel;
 mod refusals;
 mod rename;
+mod uses;
 
 use std::time::{Duration, Instant};
 

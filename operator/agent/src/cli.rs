@@ -1,5 +1,6 @@
 //! The command line and the start-up of each subcommand.
 
+use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::sync::Arc;
@@ -7,6 +8,8 @@ use std::time::Duration;
 
 use anyhow::Context;
 use clap::{Parser, Subcommand};
+use pvecm_core::health::trials::Failure;
+use pvecm_core::ids::NodeName;
 use pvecm_crds::bootstrap::BOOTSTRAP_PATH;
 use pvecm_crds::host::PveHostStatus;
 use pvecm_telemetry::{Format, traces};
@@ -61,6 +64,9 @@ enum Command {
         #[arg(long, default_value = BOOTSTRAP_PATH)]
         bootstrap: PathBuf,
     },
+    /// Try port 8006 and root's login at another node. That node runs this during its move.
+    #[command(hide = true)]
+    Try { node: NodeName, address: IpAddr },
     /// Print what the agent sees of this host, as the status of its `PveHost`.
     Observe {
         /// Observe once and exit.
@@ -101,6 +107,7 @@ impl Cli {
             Command::Doctor { bootstrap } => {
                 return block_on(async { Ok(doctor::run(&bootstrap).await) });
             }
+            Command::Try { node, address } => block_on(async { try_node(node.as_str(), address) }),
             Command::Gate { bootstrap } => block_on(boot_check::run(&bootstrap)),
             Command::Run(run) => block_on(serve(run)),
         }
@@ -118,6 +125,15 @@ impl Command {
         let own = api::read_bootstrap(bootstrap).ok()?;
         Some(format!("{}/{}", own.namespace, own.host))
     }
+}
+
+fn try_node(node: &str, address: IpAddr) -> anyhow::Result<()> {
+    let trials = Host::real()?.trials;
+    let failed = |what: &str, it: Failure| {
+        anyhow::anyhow!("{what} of {address} fails from there: {}", it.error)
+    };
+    trials.shake_hands(node, address).map_err(|it| failed("port 8006", it))?;
+    trials.log_in(node, address, &[], true).map(drop).map_err(|it| failed("SSH", it))
 }
 
 async fn print_status() -> anyhow::Result<()> {

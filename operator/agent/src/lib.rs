@@ -39,6 +39,7 @@ mod operations;
 pub mod paths;
 pub mod ports;
 mod qnetd;
+mod rehearsal;
 mod repair;
 mod silence;
 pub mod stage;

@@ -18,6 +18,7 @@ pub(in crate::convert) fn host_setup(
 ) -> Result<HostSetup, InvalidSpec> {
     let mut setup = HostSetup {
         networks: spec.networks.iter().map(of_network).collect::<Result<_, _>>()?,
+        accepted_uses: spec.accepted_uses.clone(),
         ..HostSetup::default()
     };
     if let Some(wanted) = &spec.management {

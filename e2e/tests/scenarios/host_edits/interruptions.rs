@@ -58,7 +58,7 @@ pub fn hold(host: &Host<'_>, state: &str, edit: &str) -> Result<()> {
 
 /// Approves every change, and retries those that were rolled back, until the condition holds.
 pub fn drive(lab: &Lab, what: &str, is_done: impl Fn() -> bool) -> Result<()> {
-    wait_until(Duration::from_secs(180), what, || {
+    wait_until(Duration::from_mins(8), what, || {
         // Read first, so that a change at which `is_done` stops is never approved.
         let ready = condition(lab, "Ready");
         if is_done() {

@@ -35,7 +35,7 @@ fn a_mistake_is_refused_or_rolled_back_with_its_cause() -> Result<()> {
     n2.sh("cp /etc/network/interfaces /etc/network/interfaces.new")?;
     refused(&lab, LINK, "n2: /etc/network/interfaces.new has edits")?;
     n2.sh("rm /etc/network/interfaces.new; printf 'nfs: nas\\n\\tserver 10.49.0.200\\n' > /etc/pve/storage.cfg")?;
-    refused(&lab, MOVE, "`server 10.49.0.200` of `nfs: nas` in /etc/pve/storage.cfg")?;
+    refused(&lab, MOVE, "/etc/pve/storage.cfg:2 has 10.49.0.200")?;
     n2.sh("rm /etc/pve/storage.cfg")?;
 
     // The host itself decides, also while its PveHost still says that it allows edits.

@@ -202,8 +202,8 @@
 
 - name: new-name-in-commands
   do:
-  - run: host back mail1
-  knownFailure: {fault: D9, says: [mail1], cure: []}
+  - {run: host back mail1, says: [mail1 is no longer declared]}
+  - {run: hosts, says: [mail1 (n2)]}
 
 - name: maintenance
   short: true
@@ -222,7 +222,7 @@
 
 - name: network-move
   do:
-  - {run: network move 10.60.0.0/24 --gateway 10.60.0.254 --yes, exit: 1, says: [needs approval]}
+  - {run: network move 10.60.0.0/24 --gateway 10.60.0.254 --yes, exit: 1, says: [machines in 10.49.0.0/24, needs approval]}
   - approveUntil: AsWanted
   - {on: [n1, n2, n3, n4], sh: "! ip address | grep 10.49.0"}
 
@@ -232,7 +232,7 @@
   - run: maintenance each -- ssh root@{address} reboot
     reboots: [n1, n2, n3, n4]
 
-# A rule that covers both networks hides from the product that `local_network` covers only the old one.
+# The rule that covers both networks must not hide that `local_network` covers only the old one.
 - name: network-move-with-an-alias
   do:
   - on: [n1]
@@ -240,13 +240,16 @@
       cd /etc/pve/firewall; cp cluster.fw /root/cluster.fw
       printf 'IN ACCEPT -source 10.0.0.0/8 -p tcp -dport 9100\n\n[ALIASES]\nlocal_network 10.60.0.0/24\n' |
         cat /root/cluster.fw - > cluster.fw
+  - run: network move 10.49.0.0/24 --gateway 10.49.0.254 --dry-run
+    exit: 1
+    says: ["/etc/pve/firewall/cluster.fw:", has 10.60.0.0/24]
+  # If the administrator accepts the alias, the first node takes its step back.
+  - run: network move 10.49.0.0/24 --gateway 10.49.0.254 --accept-use /etc/pve/firewall/cluster.fw --yes
+    exit: 1
+    says: [fails after the edit]
+  - {on: [n1], sh: "cat /root/cluster.fw > /etc/pve/firewall/cluster.fw; grep -F '10.60.0.1\"' /etc/pve/.members"}
   - {run: network move 10.49.0.0/24 --gateway 10.49.0.254 --yes, exit: 1, says: [needs approval]}
   - approveUntil: AsWanted
-  knownFailure:
-    fault: D1
-    says: [SSH to n3 fails on n1, TLS to n3 fails on n1]
-    cure:
-    - {on: [n1], sh: cat /root/cluster.fw > /etc/pve/firewall/cluster.fw}
 
 - name: blocked-ports
   do:

@@ -28,6 +28,7 @@ mod recycled_connection;
 #[cfg(test)]
 mod removal_tests;
 mod resolver;
+mod search;
 mod services;
 mod settings;
 mod source_threads;

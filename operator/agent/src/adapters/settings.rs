@@ -11,12 +11,14 @@ use std::time::{Duration, Instant};
 
 use http::Uri;
 use pvecm_core::net::host_files::{HOSTS, KernelStep};
+use pvecm_core::net::uses::Table;
 use pvecm_crds::bootstrap::{BOOTSTRAP_PATH, Bootstrap};
 
 use super::atomic_file::{read_optional, replace_file};
 use super::command::{in_own_unit, run, run_within};
 use super::netlink;
 use super::pmxcfs::lock_file;
+use super::search;
 use super::services::{is_enabled, systemctl_on};
 use crate::ports::{CommandError, FileOperation, HostError, HostSettings};
 
@@ -130,6 +132,18 @@ impl HostSettings for RealSettings {
         let mut command = Command::new("getent");
         command.arg("hosts").arg(address.to_string());
         is_slow(command).map_err(|error| error.of(format!("getent hosts {address}")))
+    }
+
+    fn visit_files(&self, visit: &mut dyn FnMut(&str, &str)) -> io::Result<()> {
+        search::visit_files(&search::ROOTS, visit)
+    }
+
+    fn is_as_shipped(&self, path: &str) -> bool {
+        search::is_as_shipped(path)
+    }
+
+    fn kernel_table(&self, table: Table) -> io::Result<String> {
+        search::kernel_table(table)
     }
 
     fn api_server(&self) -> Option<SocketAddr> {

@@ -6,14 +6,16 @@ use std::net::{IpAddr, SocketAddr};
 use ipnet::IpNet;
 use pvecm_core::change::{HostAction, HostEdit};
 use pvecm_core::conf::Config;
-use pvecm_core::net::host_files::EditRefusal;
+use pvecm_core::net::host_files::{EditRefusal, Settings};
 use pvecm_core::net::link_quality::Limits;
-use pvecm_core::node::address::{DEPENDENTS, PATHS, check_dependents};
+use pvecm_core::node::address::{Interface, Machine, PATHS};
+use pvecm_core::situation::rehearsal::AddressMove;
 
 use super::trust::announce_address;
 use crate::ports::{DiskFile, Host, InterfaceAddress, NetworkPath, Reach};
 use crate::stage::error::{ActionError, StageError, not_started};
 use crate::stage::host_edit::{edit, state, within};
+use crate::stage::peer_trial::{still_reaches, working_peers};
 use crate::stage::task::Task;
 
 /// An interface negotiates its speed for a few seconds, and the other hosts begin a little later.
@@ -23,10 +25,60 @@ const QNETD_PORT: u16 = 5403;
 
 /// Runs an action that is no rename.
 pub async fn run(host: &Host, task: &Task<'_>, action: &HostAction) -> Result<(), ActionError> {
-    if state(host, task).map_err(not_started)?.is_none() {
-        check(host, &action.edit).map_err(not_started)?;
+    let is_new = state(host, task).map_err(not_started)?.is_none();
+    if is_new && let HostEdit::RemoveAddresses { addresses } = &action.edit {
+        check_not_linked(host, addresses).map_err(not_started)?;
     }
-    edit(host, task, action, verify(host, task, action)).await
+    let is_own_switch = matches!(&action.edit, HostEdit::UseAddress { node, .. }
+        if node.as_str() == host.machine.hostname());
+    let may_cut_off = is_own_switch || matches!(action.edit, HostEdit::RemoveAddresses { .. });
+    let peers = if is_new && may_cut_off { working_peers(host) } else { Vec::new() };
+    let checks = async {
+        verify(host, task, action).await?;
+        still_reaches(host, &peers).await
+    };
+    let result = edit(host, task, action, checks).await;
+    if is_own_switch && matches!(result, Err(ActionError::RolledBack(_))) {
+        announce_again(host, task).await.map_err(ActionError::Failed)?;
+    }
+    result
+}
+
+/// After a rollback of /etc/hosts, pmxcfs, the certificate and the firewall may still have the new address.
+async fn announce_again(host: &Host, task: &Task<'_>) -> Result<(), StageError> {
+    let name = host.machine.hostname();
+    let announced = host.node_files.node_addresses().remove(&name);
+    if announced.is_some_and(|it| !host.machine.resolve(&name).unwrap_or_default().contains(&it)) {
+        announce_address(host, task).await.map_err(ActionError::into_cause)?;
+        host.settings.refresh_daemons(false)?;
+    }
+    Ok(())
+}
+
+/// Makes the remaining steps of this host's move on copies of its files.
+pub fn refusals(
+    host: &Host,
+    AddressMove { from, to, .. }: &AddressMove,
+    gateway: Option<IpAddr>,
+) -> Result<Vec<StageError>, StageError> {
+    let Some(InterfaceAddress { interface, .. }) = own(host, from.addr()) else {
+        return Ok(Vec::new());
+    };
+    let (name, files) = (host.machine.hostname(), host.settings.read_files(PATHS)?);
+    let addresses: Vec<IpNet> =
+        host.machine.addresses().iter().filter_map(|it| it.cidr.parse().ok()).collect();
+    let machine = Machine { name: &name, files: &files, addresses: &addresses };
+    let in_use = Settings::of(&files, &name).name_address;
+    let of_files = if in_use.is_none_or(|address| address == from.addr()) {
+        // The interface has an address, so it is up. Its MTU stays.
+        let nic = Interface { name: &interface, is_up: true, mtu: 0 };
+        machine.try_move(nic, from.addr(), *to, gateway.filter(|it| to.contains(it))).err()
+    } else {
+        None
+    };
+    let of_network =
+        own(host, to.addr()).is_none().then(|| check_free(host, &interface, to.addr()));
+    Ok(of_files.map(Into::into).into_iter().chain(of_network.and_then(Result::err)).collect())
 }
 
 fn own(host: &Host, address: IpAddr) -> Option<InterfaceAddress> {
@@ -35,29 +87,6 @@ fn own(host: &Host, address: IpAddr) -> Option<InterfaceAddress> {
 
 fn config(host: &Host) -> Option<Config> {
     Config::parse(&host.disk.read(DiskFile::Conf).ok()??).ok()
-}
-
-/// Checks what else uses a management address, before the move begins and before that address goes.
-fn check(host: &Host, edit: &HostEdit) -> Result<(), StageError> {
-    let network = |address: IpAddr| own(host, address)?.cidr.parse::<IpNet>().ok();
-    let (former, new) = match edit {
-        HostEdit::AddAddress { address, replaces: Some(old), .. } => {
-            (std::slice::from_ref(old), Some(*address))
-        }
-        HostEdit::RemoveAddresses { addresses } => {
-            check_not_linked(host, addresses)?;
-            let named = host.machine.resolve(&host.machine.hostname()).unwrap_or_default();
-            (addresses.as_slice(), named.into_iter().find_map(network))
-        }
-        HostEdit::AddAddress { .. } | HostEdit::UseAddress { .. } | HostEdit::Rename { .. } => {
-            return Ok(());
-        }
-    };
-    let files = host.settings.read_files(&[DEPENDENTS, PATHS].concat())?;
-    let mut moves = former.iter().filter_map(|old| network(*old).zip(new));
-    Ok(moves.try_for_each(|(old, new)| {
-        check_dependents(&files, host.settings.api_server(), old, new)
-    })?)
 }
 
 /// corosync.conf may have a name for the address, which only this host can resolve.

@@ -6,7 +6,7 @@ use std::future::ready;
 use pvecm_core::change::HostAction;
 use pvecm_core::conf::Config;
 use pvecm_core::ids::NodeName;
-use pvecm_core::net::host_files::{EditRefusal, RENAMING, renaming};
+use pvecm_core::net::host_files::{EditRefusal, Files, RENAMING, renaming};
 use pvecm_core::node::rename::{
     CARRIED_OVER, DEPENDENTS, PATHS, changes, check_dependents, check_resolves, is_locked,
     obstacles,
@@ -56,36 +56,56 @@ fn check(host: &Host, from: &NodeName, to: &NodeName, only_checks: bool) -> Resu
     if !host.settings.allows_edits() {
         return Err(EditRefusal::NotAllowed.into());
     }
-    let refuse = |why| Err(StageError::NotRenamable(from.clone(), to.clone(), why));
+    if !only_checks && lists(host, from)? {
+        let why = "corosync.conf still has the old name";
+        return Err(StageError::NotRenamable(from.clone(), to.clone(), why));
+    }
     let inventory = read_inventory(host, from.as_str())?;
+    check_dependents(
+        &Files::new(),
+        from,
+        obstacles(&inventory.references, &inventory.node_settings),
+    )?;
+    refusals(host, from, to)?.into_iter().next().map_or(Ok(()), Err)
+}
+
+/// What prevents the rename, apart from what the planner reads in this host's inventory.
+pub fn refusals(
+    host: &Host,
+    from: &NodeName,
+    to: &NodeName,
+) -> Result<Vec<StageError>, StageError> {
+    let mut found = Vec::new();
     if host.node_files.node_directories()?.contains(to) {
-        return refuse("/etc/pve/nodes has a directory of that name; move it away");
+        let why = "/etc/pve/nodes has a directory of that name; move it away";
+        found.push(StageError::NotRenamable(from.clone(), to.clone(), why));
     }
     let own: Vec<_> =
         host.machine.addresses().into_iter().filter_map(|address| address.ip()).collect();
     let edited = changes(&host.settings.read_files(PATHS)?, from.as_str(), from, to).files;
-    check_resolves(&edited, to, &own, || host.machine.resolve(to.as_str()).unwrap_or_default())?;
+    let look_up = || host.machine.resolve(to.as_str()).unwrap_or_default();
+    found.extend(check_resolves(&edited, to, &own, look_up).err().map(Into::into));
     if lists(host, from)? {
-        if !only_checks {
-            return refuse("corosync.conf still has the old name");
-        }
         // corosync looks up the host's addresses if it finds no entry with the host name (facts/corosync.md 5.1).
         for address in own {
-            if host.settings.is_lookup_slow(address)? {
-                return Err(StageError::SlowLookup(address));
-            }
+            found.extend(
+                host.settings.is_lookup_slow(address)?.then_some(StageError::SlowLookup(address)),
+            );
         }
     }
-    let mut users = obstacles(&inventory.references, &inventory.node_settings);
-    for (id, kind) in inventory.guests.iter().flat_map(|id| [(id, "qemu-server"), (id, "lxc")]) {
+    let (guests, mut locked) = (read_inventory(host, from.as_str())?.guests, Vec::new());
+    for (id, kind) in guests.iter().flat_map(|id| [(id, "qemu-server"), (id, "lxc")]) {
         let config = host.guest_files.read_path(&format!("nodes/{from}/{kind}/{id}.conf"))?;
-        users.extend(
-            config
-                .filter(|it| is_locked(&String::from_utf8_lossy(it)))
-                .map(|_| format!("the locked guest {id}")),
-        );
+        if config.is_some_and(|it| is_locked(&String::from_utf8_lossy(&it))) {
+            locked.push(format!("the locked guest {id}"));
+        }
     }
-    Ok(check_dependents(&host.settings.read_files(DEPENDENTS)?, from, users)?)
+    found.extend(
+        check_dependents(&host.settings.read_files(DEPENDENTS)?, from, locked)
+            .err()
+            .map(Into::into),
+    );
+    Ok(found)
 }
 
 fn lists(host: &Host, name: &NodeName) -> Result<bool, StageError> {
@@ -113,7 +133,7 @@ async fn finish(host: &Host, task: &Task<'_>, from: &NodeName) -> Result<(), Sta
     let refreshed = host.settings.refresh_daemons(true);
     moved?;
     // Only a new certificate lets the other nodes reach this one, so that comes in any case.
-    trust::update(host, task, true).await.map_err(ActionError::into_cause)?;
+    trust::follow_own_change(host, task).await.map_err(ActionError::into_cause)?;
     // A daemon may have written to the old directory until its restart.
     host.node_files.take_directory(from)?;
     Ok(refreshed.and_then(|()| write(host, RENAMING, ""))?)

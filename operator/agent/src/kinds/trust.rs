@@ -5,7 +5,7 @@ use pvecm_core::node::trust::corrected_hosts;
 
 use super::refresh::keep;
 use crate::observe::observe;
-use crate::ports::{Arrival, DiskFile, FileOperation, Host, Rejected};
+use crate::ports::{Arrival, DiskFile, FileOperation, Host, Rejected, Source};
 use crate::stage::daemons::{restart_pmxcfs, write_in_time};
 use crate::stage::error::{ActionError, StageError, not_started};
 use crate::stage::task::Task;
@@ -41,7 +41,14 @@ pub fn correct_hosts(host: &Host, task: &Task<'_>, moves: &[MovedName]) -> Resul
 /// its certificate.
 pub async fn announce_address(host: &Host, task: &Task<'_>) -> Result<(), ActionError> {
     restart_pmxcfs(host, task).await.map_err(ActionError::RolledBack)?;
-    update(host, task, true).await
+    follow_own_change(host, task).await
+}
+
+/// Renews the keys and the certificate after a new address or name. A pve-ssl.pem from another authority
+/// stays, because the cluster cannot issue its like. The other nodes only compare its fingerprint.
+pub async fn follow_own_change(host: &Host, task: &Task<'_>) -> Result<(), ActionError> {
+    let files = host.ask(Source::Pmxcfs, |host| host.inspector.trust_files()).ok().flatten();
+    update(host, task, files.is_none_or(|files| files.foreign_issuer().is_none())).await
 }
 
 /// Runs `pvecm updatecerts`. A partial run needs no rollback and can be repeated.

@@ -29,9 +29,9 @@ impl MaintenanceWork {
             self.answer.is_none() || self.started.is_none_or(|at| at.elapsed() >= INTERVAL);
         let Some(task) = task.filter(|_| is_due && !self.job.is_running()) else { return };
         self.started = Some(Instant::now());
-        let host = env.host.clone();
+        let (host, is_paused) = (env.host.clone(), env.api.host().is_some_and(|it| it.spec.paused));
         self.job.start(&env.host, async move {
-            MaintenanceAnswer::new(task, obstacle(&host, task).as_deref())
+            MaintenanceAnswer::new(task, obstacle(&host, task, is_paused).as_deref())
         });
     }
 
@@ -44,7 +44,7 @@ impl MaintenanceWork {
     }
 }
 
-fn obstacle(host: &Host, task: MaintenanceTask) -> Option<String> {
+fn obstacle(host: &Host, task: MaintenanceTask, is_paused: bool) -> Option<String> {
     let name = host.machine.hostname();
     let tell_ha = |is_on| match host.ask(Source::Pmxcfs, |host| host.ha.files().evacuation()) {
         Ok(Some(now)) => set_ha_mode(host, &name, &now, is_on),
@@ -54,6 +54,9 @@ fn obstacle(host: &Host, task: MaintenanceTask) -> Option<String> {
         host.inspector.is_in_transition().then(|| format!("{name} is starting or shutting down"))
     };
     match task {
+        MaintenanceTask::Evacuate | MaintenanceTask::ReturnToHa if is_paused => {
+            Some(format!("{name} is paused, so its agent gives HA no command"))
+        }
         MaintenanceTask::Check => ceph(host, &name),
         MaintenanceTask::Evacuate => tell_ha(true).or_else(|| ceph(host, &name)),
         MaintenanceTask::Return => transition(),
@@ -94,6 +97,13 @@ mod tests {
 
     use super::*;
     use crate::testing::FakeHost;
+
+    #[test]
+    fn a_paused_host_gives_ha_no_command() {
+        for task in [MaintenanceTask::Evacuate, MaintenanceTask::ReturnToHa] {
+            assert!(obstacle(&FakeHost::fresh().host(), task, true).unwrap().contains("is paused"));
+        }
+    }
 
     #[test]
     fn ha_is_told_once_and_its_guests_are_awaited() {

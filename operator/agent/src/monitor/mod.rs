@@ -15,6 +15,7 @@ mod outages;
 mod path_probe;
 mod path_tests;
 mod poll;
+mod rehearsals;
 mod running_config;
 mod trials;
 mod twin;
@@ -49,6 +50,7 @@ use path_probe::PathProbe;
 use path_tests::PathTester;
 use poll::Poller;
 pub(crate) use poll::links_connected;
+use rehearsals::Rehearsals;
 use running_config::RunningConfig;
 use trials::TrialMonitor;
 use twin::TwinWatch;
@@ -73,6 +75,7 @@ pub(crate) struct Monitors {
     history: HistoryMonitor,
     trials: TrialMonitor,
     boot: BootMonitor,
+    rehearsals: Rehearsals,
 }
 
 impl Monitors {
@@ -134,6 +137,7 @@ impl Monitors {
                 self.tests.results(),
             );
             self.trials.update(env, &facts, &self.inspections);
+            self.rehearsals.update(env, in_stage);
             self.boot.update(env, &self.link_faults(env));
         }
     }
@@ -189,6 +193,7 @@ impl Monitors {
         health.outages = self.outages.report(env.host.clock.time());
         health.add_history(self.history.report());
         health.trials = self.trials.answer();
+        health.rehearsals = Some(self.rehearsals.report());
         health.maintenance = self.maintenance.answer();
         let written = |(id, at): (&u32, &i64)| GuestWritten {
             id: (*id).into(),
@@ -229,6 +234,7 @@ impl Monitors {
             () = self.maintenance.ended() => {}
             () = self.trials.ended() => {}
             () = self.boot.ended() => {}
+            () = self.rehearsals.ended() => {}
         }
     }
 

@@ -6,6 +6,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::{Mutex, PoisonError};
 
 use pvecm_core::net::host_files::{Files, KernelStep, NetworkFiles};
+use pvecm_core::net::uses::Table;
 
 use super::error::{FileOperation, HostError};
 
@@ -30,6 +31,12 @@ pub trait HostSettings: Send + Sync {
     fn refresh_daemons(&self, has_new_name: bool) -> Result<(), HostError>;
     /// Whether the reverse lookup of an address takes more than a second, with any result.
     fn is_lookup_slow(&self, address: IpAddr) -> Result<bool, HostError>;
+    /// Passes the path and the text of each configuration file on the host's own disk.
+    fn visit_files(&self, visit: &mut dyn FnMut(&str, &str)) -> io::Result<()>;
+    /// Whether a file is as its package has shipped it.
+    fn is_as_shipped(&self, path: &str) -> bool;
+    /// Prints a table of the kernel.
+    fn kernel_table(&self, table: Table) -> io::Result<String>;
     /// The address of the API server, if it is known.
     fn api_server(&self) -> Option<SocketAddr>;
 

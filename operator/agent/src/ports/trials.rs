@@ -18,6 +18,8 @@ pub trait Trials: Send + Sync {
     /// Logs in with Proxmox VE's command, and asks for the node's addresses in these networks. If the
     /// node `may_ban`, a login that has failed too often is not made, and fails as before.
     fn log_in(&self, node: &str, address: IpAddr, networks: &[IpNet], may_ban: bool) -> Outcome;
+    /// Logs in to a node, and has its agent try this host at the address `own`.
+    fn have_try_back(&self, node: &str, address: IpAddr, own: IpAddr) -> Result<(), Failure>;
     /// The number of the last write to config.db.
     fn database_version(&self) -> Option<u64>;
 

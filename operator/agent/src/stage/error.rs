@@ -232,6 +232,11 @@ pub enum StageError {
     /// No machine has the gateway's address.
     #[error("the gateway {0} does not answer on {1}; correct `spec.management.gateway`")]
     GatewaySilent(IpAddr, String),
+    /// SSH or port 8006 between this node and that one worked before an edit.
+    #[error(
+        "SSH or port 8006 between this node and {0} fails after the edit ({1}); allow both for the new addresses in the firewalls"
+    )]
+    PeerCutOff(String, String),
     /// The edit would cut the host off.
     #[error(
         "{what} at {at} does not answer after the edit ({source}); check that it runs, and that the gateway forwards to it"

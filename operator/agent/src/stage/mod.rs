@@ -8,4 +8,5 @@ pub mod error;
 pub(crate) mod host_edit;
 pub(crate) mod mtu_discovery;
 pub mod path_check;
+pub mod peer_trial;
 pub mod task;

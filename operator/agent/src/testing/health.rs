@@ -118,6 +118,9 @@ impl Trials for FakeHost {
         let is_refused = self.world().health.refusing_nodes.contains(node);
         if is_refused { Err(Failure::other("Connection closed")) } else { Ok(Vec::new()) }
     }
+    fn have_try_back(&self, node: &str, address: IpAddr, _: IpAddr) -> Result<(), Failure> {
+        self.log_in(node, address, &[], false).map(drop)
+    }
     fn database_version(&self) -> Option<u64> {
         self.world().health.database_version
     }

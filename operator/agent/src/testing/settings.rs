@@ -4,6 +4,7 @@ use std::io;
 use std::net::{IpAddr, SocketAddr};
 
 use pvecm_core::net::host_files::KernelStep;
+use pvecm_core::net::uses::Table;
 
 use super::{FakeHost, failure};
 use crate::ports::{HostError, HostSettings};
@@ -32,6 +33,15 @@ impl HostSettings for FakeHost {
     }
     fn is_lookup_slow(&self, _: IpAddr) -> Result<bool, HostError> {
         Ok(false)
+    }
+    fn visit_files(&self, _: &mut dyn FnMut(&str, &str)) -> io::Result<()> {
+        Ok(())
+    }
+    fn is_as_shipped(&self, _: &str) -> bool {
+        false
+    }
+    fn kernel_table(&self, _: Table) -> io::Result<String> {
+        Ok(String::new())
     }
     fn api_server(&self) -> Option<SocketAddr> {
         None

@@ -61,6 +61,27 @@ pub async fn get<K: Decode + Clone + Debug>(
     Ok(found.map(Decoded::complete).transpose()?)
 }
 
+/// The name of the `PveHost` that the user means. A renamed node keeps its `PveHost`, and is meant by
+/// either name.
+pub async fn host_name(client: &Client, namespace: &str, given: &str) -> anyhow::Result<String> {
+    let api: Api<Decoded<PveHost>> = Api::namespaced(client.clone(), namespace);
+    let hosts = list(&api, &ListParams::default()).await?;
+    Ok(named_host(&hosts, given).map_or_else(|| given.to_owned(), PveHost::name_any))
+}
+
+/// The `PveHost` with this name, or else the only one whose machine has it.
+pub fn named_host<'a>(hosts: &'a [PveHost], given: &str) -> Option<&'a PveHost> {
+    let mut machines = hosts.iter().filter(|host| node_name(host) == given);
+    let only = machines.next().filter(|_| machines.next().is_none());
+    hosts.iter().find(|host| host.name_any() == given).or(only)
+}
+
+/// The name that a host has as a node.
+pub fn node_name(host: &PveHost) -> String {
+    let reported = host.status.as_ref().and_then(|status| status.hostname.clone());
+    reported.unwrap_or_else(|| host.name_any())
+}
+
 /// The given name or, without one, the name of the only cluster in the namespace.
 pub async fn cluster_name(
     client: &Client,

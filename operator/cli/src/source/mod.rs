@@ -6,3 +6,4 @@ pub mod liveness;
 pub mod measure;
 pub mod plan;
 pub mod preview;
+mod rehearsal;

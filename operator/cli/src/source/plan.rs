@@ -53,6 +53,7 @@ pub fn of_spec(situation: Situation<'_>, maintenance: Maintenance) -> PlanOutput
     let mut situation = situation.with_spec(&resumed);
     situation.observed = &observed;
     let mut state = ManagedCluster::for_preview(situation);
+    let unsearched = skip_awaited_searches(&mut state, situation);
     state.maintenance = maintenance;
     let step = state.decide();
     let reason = step.reason().reason.to_owned();
@@ -69,7 +70,7 @@ pub fn of_spec(situation: Situation<'_>, maintenance: Maintenance) -> PlanOutput
         plan: None,
         outlook: None,
         waiting_for: pending,
-        not_known: secret.into_iter().collect(),
+        not_known: secret.into_iter().chain(unsearched).collect(),
         is_offline: false,
     };
     let Some(Effect::Create(plan)) = effect else { return answer };
@@ -88,6 +89,19 @@ pub fn of_spec(situation: Situation<'_>, maintenance: Maintenance) -> PlanOutput
         answer.waiting_for.insert(0, PAUSE.to_owned());
     }
     answer
+}
+
+/// The operator waits for the hosts that have not searched yet. A plan is shown without them, with the
+/// returned remark.
+fn skip_awaited_searches(state: &mut ManagedCluster, situation: Situation<'_>) -> Option<String> {
+    let answers = situation.rehearsals(&situation.intent()?);
+    let mut awaited = Vec::new();
+    for (host, _) in answers.into_iter().filter(|(_, answer)| answer.is_none()) {
+        state.health.get_mut(host)?.rehearsals = None;
+        awaited.push(host.as_str());
+    }
+    awaited.first()?;
+    Some(format!("what else uses the former addresses and names on {}", awaited.join(", ")))
 }
 
 /// Marks the plan as blocked if the operator is stalled. It knows more than the planner, such as

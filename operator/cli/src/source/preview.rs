@@ -1,4 +1,4 @@
-//! Plans a `PveCluster` from a file against the live hosts. Nothing is written.
+//! Plans a `PveCluster` from a file against the live hosts. Only a question to the hosts is written.
 
 use anyhow::{Context as _, bail, ensure};
 use kube::api::{Patch, PatchParams, PostParams};
@@ -6,7 +6,8 @@ use kube::{Api, Client, Resource as _, ResourceExt as _};
 use pvecm_crds::PveCluster;
 use serde_json::{Value, json};
 
-use super::{live, plan};
+use super::live::ClusterSnapshot;
+use super::{live, plan, rehearsal};
 use crate::connection::Connection;
 use crate::failure;
 use crate::field_owner::FIELD_MANAGER;
@@ -73,8 +74,19 @@ impl<'a> Target<'a> {
         live::get(&Api::namespaced(self.client.clone(), &self.namespace), &self.name()).await
     }
 
-    /// Reads the cluster and its hosts, and plans the file's spec.
+    /// Plans the file's spec. Before a move or a rename, the hosts first search for its obstacles.
     pub async fn preview(&self) -> anyhow::Result<Preview> {
+        let (preview, snapshot) = Box::pin(self.plan()).await?;
+        let has_asked = preview.live.is_some() && rehearsal::run(&self.client, &snapshot).await?;
+        if has_asked { self.preview_as_reported().await } else { Ok(preview) }
+    }
+
+    /// Plans the file's spec from what the hosts have reported so far.
+    pub async fn preview_as_reported(&self) -> anyhow::Result<Preview> {
+        Ok(Box::pin(self.plan()).await?.0)
+    }
+
+    async fn plan(&self) -> anyhow::Result<(Preview, ClusterSnapshot)> {
         let live = self.live().await?;
         if live.as_ref().is_some_and(|live| live.meta().deletion_timestamp.is_some()) {
             bail!("the PveCluster {} is being deleted; wait until it is gone", self.name());
@@ -101,7 +113,7 @@ impl<'a> Target<'a> {
                 "the QDevice stays, but is no longer managed; `{command}` removes it"
             ));
         }
-        Ok(Preview { live, edited, answer })
+        Ok((Preview { live, edited, answer }, snapshot))
     }
 
     /// The file replaces the whole spec. Only a pause by `kubectl pvecm pause` outlasts a file that

@@ -132,7 +132,8 @@ async fn delete(name: &str, seen: &Observation, access: &ApiClient) -> Result<()
 async fn claim(names: &[HostName], seen: &Observation, access: &ApiClient) -> Result<(), ApiError> {
     let Some(cluster) = &seen.cluster else { return Ok(()) };
     let hosts = seen.hosts.values().map(AsRef::as_ref);
-    let claims = Claims::new(cluster, hosts, &seen.state.observed, seen.state.known_digest.clone());
+    let claims = Claims::new(cluster, hosts, &seen.state.observed, seen.state.known_digest.clone())
+        .with_rehearsal(seen.state.situation());
     let desired = |name| Some((seen.hosts.get(name)?, claims.of(name)));
     let writes = names.iter().filter_map(desired).map(|(host, claim)| {
         let target = Target {

@@ -27,6 +27,7 @@ mod next;
 mod pending;
 mod projection;
 mod propose;
+mod rehearsal;
 mod report;
 mod stale_link;
 

@@ -4,6 +4,7 @@ use super::forecast::refuse_unreachable;
 use super::merge_review;
 use super::next::{Next, decide, decide_for_members, decide_with_repairs};
 use super::pending::Motive;
+use super::rehearsal;
 use super::report::{Report, State};
 use crate::change::{Plan, Proposed};
 use crate::kinds::common::plan::baseline::{away_nodes, host_list};
@@ -43,6 +44,7 @@ pub fn propose(situation: Situation<'_>) -> Proposal {
     let target = situation.target();
     let next = next(situation.with_spec(&target));
     let next = next.and_then(|next| reachable(next, situation, &target));
+    let next = rehearsal::review(next, situation);
     let obstacle = next.as_ref().err().cloned();
     let mut planned = report_next(next, &target, situation.observed);
     add_remarks(&mut planned, situation.with_spec(&target));

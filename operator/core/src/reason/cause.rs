@@ -52,6 +52,10 @@ pub enum Cause {
     TrialsRunning,
     /// A function that worked before the last change fails after it.
     TrialFailed,
+    /// The nodes are searching for other users of an address or a name.
+    SearchRunning,
+    /// A host has tried an edit on copies of its files, and would refuse it.
+    HostRefusesEdit,
 }
 
 impl Cause {
@@ -73,12 +77,14 @@ impl Cause {
             Self::EncryptionRequired => Blocker::VersionsDiffer,
             Self::TransportNotBuiltIn => Blocker::OldTransport,
             Self::StatusFromBackup | Self::TrialsRunning => Blocker::HostNotConnected,
-            // These stop a change after it was planned.
+            Self::SearchRunning => Blocker::ConfigUnknown,
+            // These concern a change that is planned already.
             Self::Released(_)
             | Self::EditUnwanted
             | Self::DatabaseMayBeNewest
             | Self::RepairNotNeeded
             | Self::TrialFailed
+            | Self::HostRefusesEdit
             | Self::NodeInMaintenance => Blocker::LaterChangeRefused,
         }
     }

@@ -34,6 +34,11 @@ impl Obstacle {
         self
     }
 
+    /// Adds another obstacle, so that the administrator learns of both at once.
+    pub(crate) fn along_with(self, other: Self) -> Self {
+        self.and(&other.message).cured_by(other.cures)
+    }
+
     /// Appends a clause to the message.
     pub(crate) fn and(mut self, clause: &str) -> Self {
         self.message.extend(["; ", clause]);

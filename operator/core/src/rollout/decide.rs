@@ -380,7 +380,11 @@ fn begin(state: &ManagedCluster, change: &OpenChange) -> NextStep {
         // it.
         Ok(_) => match state.proposal(situation) {
             blocked if matches!(blocked.planned.report.state, State::Blocked(_)) => {
-                reported(state, blocked)
+                // The hosts learn from their claims what to search for.
+                let awaits_search =
+                    blocked.obstacle.as_ref().is_some_and(|it| it.cause == Cause::SearchRunning);
+                let effect = preparation(state).filter(|_| awaits_search);
+                NextStep { effect, ..reported(state, blocked) }
             }
             _reachable => release(change, 1),
         },

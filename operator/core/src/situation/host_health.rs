@@ -9,6 +9,7 @@ use crate::pve::history::loss::LostWrite;
 use crate::reason::code::Code;
 use crate::situation::observed::HostView;
 use crate::situation::problem::Problem;
+use crate::situation::rehearsal::Rehearsal;
 
 /// One host's findings and tests. An older agent has only degraded links.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -33,6 +34,9 @@ pub struct HostHealth {
     /// The database, while it follows no quorate cluster.
     #[doc(hidden)]
     pub database: Option<IdleDatabase>,
+    /// The answers before a move or a rename. `None` for an agent that gives none.
+    #[doc(hidden)]
+    pub rehearsals: Option<Vec<Rehearsal>>,
 }
 
 impl HostHealth {

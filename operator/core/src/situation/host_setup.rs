@@ -16,6 +16,8 @@ pub struct HostSetup {
     pub management: Management,
     /// The nodes with a `previousName`, whether or not their rename has ended.
     pub renames: BTreeMap<HostName, Rename>,
+    /// The places that may keep a former address or name.
+    pub accepted_uses: Vec<String>,
     /// The reports of the hosts that allow edits.
     pub settings: BTreeMap<HostName, Settings>,
 }
@@ -60,6 +62,7 @@ impl HostSetup {
         networks: Vec::new(),
         management: Management { network: None, gateway: None, addresses: BTreeMap::new() },
         renames: BTreeMap::new(),
+        accepted_uses: Vec::new(),
         settings: BTreeMap::new(),
     };
 

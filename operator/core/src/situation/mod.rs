@@ -15,6 +15,8 @@ pub(crate) mod merge_losses;
 pub mod observed;
 pub(crate) mod problem;
 pub mod qdevice;
+#[doc(hidden)]
+pub mod rehearsal;
 pub mod removed_nodes;
 pub(crate) mod renames;
 pub mod separation;

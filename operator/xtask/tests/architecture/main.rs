@@ -48,6 +48,7 @@ const AGENT_LAYERS: &[&[&str]] = &[
     &["history"],
     &["stage"],
     &["kinds"],
+    &["rehearsal"],
     &["adapters", "api"],
     &["env", "telemetry"],
     &["exchange"],

@@ -25,28 +25,39 @@ pub(super) fn log_in(
     networks: &[IpNet],
     needs_tunnel: bool,
 ) -> Outcome {
+    let tunnel = needs_tunnel.then(|| Tunnel::to(node)).flatten();
+    let lists =
+        networks.iter().map(|network| format!("; ip -oneline address show to {network} up"));
+    let script = format!("hostname --short{}", lists.collect::<String>());
+    let (output, log) = run(node, address, known_hosts, tunnel.as_ref(), &script)?;
+    if log.contains(": open failed") {
+        return Err(Failure::other("sshd does not forward a socket, as a live migration needs"));
+    }
+    parse(&output, node, networks)
+}
+
+/// Runs a script on a node, and returns its output and the errors.
+pub(super) fn run(
+    node: &str,
+    address: IpAddr,
+    known_hosts: Option<&Path>,
+    tunnel: Option<&Tunnel>,
+    script: &str,
+) -> Result<(String, String), Failure> {
     let mut options = vec!["BatchMode=yes".to_owned(), format!("HostKeyAlias={node}")];
     if let Some(path) = known_hosts {
         options.push(format!("UserKnownHostsFile={}", path.display()));
         options.push("GlobalKnownHostsFile=none".to_owned());
     }
-    let tunnel = needs_tunnel.then(|| Tunnel::to(node)).flatten();
-    options.extend(tunnel.as_ref().map(Tunnel::option));
-    let lists =
-        networks.iter().map(|network| format!("; ip -oneline address show to {network} up"));
+    options.extend(tunnel.map(Tunnel::option));
     let mut command = Command::new(SSH);
     command.args(["-e", "none"]);
     command.args(options.iter().map(String::as_str).chain(OWN_OPTIONS).flat_map(|it| ["-o", it]));
-    command.arg(format!("root@{address}"));
-    command.arg(format!("hostname --short{}", lists.collect::<String>()));
-    let (output, log) = outputs_within(command, TIMEOUT).map_err(|error| match error {
+    command.arg(format!("root@{address}")).arg(script);
+    outputs_within(command, TIMEOUT).map_err(|error| match error {
         CommandError::Failed { stderr: Some(line), .. } => Failure::of_ssh(&line),
         other => Failure::other(other.to_string()),
-    })?;
-    if log.contains(": open failed") {
-        return Err(Failure::other("sshd does not forward a socket, as a live migration needs"));
-    }
-    parse(&output, node, networks)
+    })
 }
 
 /// Proxmox VE parses the output of its commands, so any other text breaks them. That text is not

@@ -12,6 +12,7 @@ use std::path::{Path, PathBuf};
 
 use ipnet::IpNet;
 use pvecm_core::health::trials::{Failure, Outcome, PROXY_PORT};
+use pvecm_core::ids::NodeName;
 use pvecm_core::pve::datacenter::{Document, Traffic, TransferType};
 
 use self::refusals::Refusals;
@@ -47,6 +48,10 @@ pub(super) struct RealTrials(pub RealPmxcfs);
 impl RealTrials {
     fn file_of(&self, node: &str, name: &str) -> PathBuf {
         self.0.root().join("nodes").join(node).join(name)
+    }
+
+    fn known_hosts(&self, node: &str) -> Option<PathBuf> {
+        Some(self.file_of(node, "ssh_known_hosts")).filter(|path| path.is_file())
     }
 
     /// A migration of the type `insecure` sends the guest's memory past SSH.
@@ -87,7 +92,7 @@ impl Trials for RealTrials {
     }
 
     fn log_in(&self, node: &str, address: IpAddr, networks: &[IpNet], may_ban: bool) -> Outcome {
-        let known_hosts = Some(self.file_of(node, "ssh_known_hosts")).filter(|path| path.is_file());
+        let known_hosts = self.known_hosts(node);
         let log_in =
             || login::log_in(node, address, known_hosts.as_deref(), networks, self.needs_tunnel());
         // fail2ban ignores the host's own addresses.
@@ -96,6 +101,13 @@ impl Trials for RealTrials {
         } else {
             log_in()
         }
+    }
+
+    fn have_try_back(&self, node: &str, address: IpAddr, own: IpAddr) -> Result<(), Failure> {
+        let name: NodeName =
+            self.0.hostname().parse().map_err(|_| Failure::other("the host name is invalid"))?;
+        let script = format!("pvecm-agent try {name} {own}");
+        login::run(node, address, self.known_hosts(node).as_deref(), None, &script).map(drop)
     }
 
     fn database_version(&self) -> Option<u64> {

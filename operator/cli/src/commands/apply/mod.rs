@@ -118,7 +118,7 @@ pub async fn apply_shown(
     }
     let consent = Consent::to(&shown.answer);
     // Changes that need no approval start as soon as the spec is written, so check them now.
-    let current = target.preview().await?;
+    let current = target.preview_as_reported().await?;
     let is_same = current.edited.spec == shown.edited.spec && consent.covers(&current.answer);
     let applied = if is_same { write::apply(target, &shown).await? } else { None };
     let Some(applied) = applied else { return Ok(None) };
@@ -131,7 +131,7 @@ pub async fn apply_shown(
 /// Writes a spec whose changes all wait for approval, without following them. `None` if the stored
 /// spec does not have the generation `base` any more, which is `None` for a new object.
 pub async fn store(target: &Target<'_>, base: Option<i64>) -> anyhow::Result<Option<PveCluster>> {
-    let preview = target.preview().await?;
+    let preview = target.preview_as_reported().await?;
     if preview.live.as_ref().and_then(|live| live.metadata.generation) != base {
         return Ok(None);
     }

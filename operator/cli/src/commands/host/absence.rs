@@ -13,7 +13,7 @@ use crate::connection::Connection;
 use crate::exit::Verdict;
 use crate::field_owner::{FIELD_MANAGER, owner};
 use crate::output::{Text, show};
-use crate::source::live::is_connected;
+use crate::source::live::{self, is_connected, node_name};
 
 /// The agent may update the host's status between the read and the write.
 const TRIES: u32 = 5;
@@ -40,7 +40,8 @@ pub async fn run(
     connection: &Connection,
 ) -> anyhow::Result<Verdict> {
     let (client, namespace) = connection.connect().await?;
-    set(&client, &namespace, name, statement, Timestamp::now()).await
+    let name = live::host_name(&client, &namespace, name).await?;
+    set(&client, &namespace, &name, statement, Timestamp::now()).await
 }
 
 /// Like [`run`], with an existing client.
@@ -113,7 +114,7 @@ fn absence(stated: &Statement, now: Timestamp) -> anyhow::Result<Value> {
 
 /// The new declaration, its effect, and the command that withdraws it.
 fn confirmation(host: &PveHost, kind: Option<AbsenceKind>) -> Text {
-    let (name, namespace) = (host.name_any(), host.namespace().unwrap_or_default());
+    let (name, namespace) = (node_name(host), host.namespace().unwrap_or_default());
     let mut text = Text::default();
     let (state, effect) = match (kind, host.spec.role) {
         (None, _) => {
@@ -136,7 +137,7 @@ fn confirmation(host: &PveHost, kind: Option<AbsenceKind>) -> Text {
         ),
     };
     text.line(format!("{name} is declared {state}"));
-    let undo = format!("`kubectl pvecm host back {name} -n {namespace}`");
+    let undo = format!("`kubectl pvecm host back {} -n {namespace}`", host.name_any());
     text.facts(&[("Effect", effect.to_owned()), ("Withdraw", undo)]);
     text
 }

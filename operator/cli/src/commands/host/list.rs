@@ -130,7 +130,10 @@ fn row(host: &PveHost, freshness: Freshness<'_>, now: Timestamp) -> [String; 14]
     let token = status.token_expiry.as_ref();
     [
         host.namespace().unwrap_or_default(),
-        host.name_any(),
+        match (live::node_name(host), host.name_any()) {
+            (node, object) if node.eq_ignore_ascii_case(&object) => object,
+            (node, object) => format!("{node} ({object})"),
+        },
         match host.spec.role {
             Role::Member => "Member".to_owned(),
             Role::Witness => "Witness".to_owned(),

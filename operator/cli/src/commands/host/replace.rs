@@ -30,7 +30,8 @@ pub async fn run(
     connection: &Connection,
 ) -> anyhow::Result<Verdict> {
     let (client, namespace) = connection.connect().await?;
-    step(&client, &namespace, name, because, Instant::now() + timeout).await
+    let name = live::host_name(&client, &namespace, name).await?;
+    step(&client, &namespace, &name, because, Instant::now() + timeout).await
 }
 
 async fn step(

@@ -1,6 +1,6 @@
 //! `kubectl pvecm network move` and `node address`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use anyhow::Context as _;
@@ -30,14 +30,35 @@ pub enum Command {
         #[arg(long, value_name = "IP")]
         gateway: Option<IpAddr>,
         #[command(flatten)]
+        uses: UseFlags,
+        #[command(flatten)]
         flags: EditFlags,
     },
 }
 
+/// The flag of the commands that take an address or a name away.
+#[derive(Debug, clap::Args)]
+pub struct UseFlags {
+    /// Go on although this place has the former address or name, such as /etc/motd or /etc/motd:3.
+    #[arg(long, value_name = "PLACE")]
+    accept_use: Vec<String>,
+}
+
+impl UseFlags {
+    /// Replaces the list, so that what was accepted for an earlier change does not count for this one.
+    pub(super) fn write(&self, spec: &mut Value) {
+        spec["acceptedUses"] = json!(BTreeSet::from_iter(&self.accept_use));
+        if let Some(spec) = spec.as_object_mut().filter(|_| self.accept_use.is_empty()) {
+            spec.remove("acceptedUses");
+        }
+    }
+}
+
 impl Command {
     pub async fn run(self, connection: &Connection) -> anyhow::Result<Verdict> {
-        let Self::Move { network, gateway, flags } = self;
+        let Self::Move { network, gateway, uses, flags } = self;
         Editor::edit(connection, &flags, |spec, snapshot| {
+            uses.write(spec);
             move_network(spec, &snapshot.observed(), network, gateway)
         })
         .await

@@ -173,12 +173,6 @@ async fn reported(
     }
 }
 
-/// The name that a host has as a node.
-pub fn node_name(host: &PveHost) -> String {
-    let reported = host.status.as_ref().and_then(|status| status.hostname.clone());
-    reported.unwrap_or_else(|| host.name_any())
-}
-
 /// Sets fields in the spec of a `PveHost`, unless another tool manages one of them.
 pub async fn set(editor: &Editor, name: &str, fields: &Value) -> anyhow::Result<()> {
     let api = Api::namespaced(editor.client.clone(), &editor.namespace);

@@ -12,13 +12,14 @@ use pvecm_crds::cluster::PveClusterSpec;
 use pvecm_crds::host::{AbsenceKind, Role};
 use serde_json::{Value, json};
 
-use super::addresses::move_node;
+use super::addresses::{UseFlags, move_node};
 use super::hosts::{self, EnrolFlags};
 use crate::commands::editor::{EditFlags, Editor};
 use crate::commands::host::absence::{self, Statement};
 use crate::connection::Connection;
 use crate::exit::Verdict;
 use crate::prompt;
+use crate::source::live::node_name;
 use crate::ssh::Destination;
 
 /// The `node` commands.
@@ -63,6 +64,8 @@ pub enum Command {
         /// Its new name.
         name: NodeName,
         #[command(flatten)]
+        uses: UseFlags,
+        #[command(flatten)]
         flags: EditFlags,
     },
     /// Give a node another management address in its network.
@@ -74,6 +77,8 @@ pub enum Command {
         /// Its new address.
         #[arg(value_name = "IP")]
         address: IpAddr,
+        #[command(flatten)]
+        uses: UseFlags,
         #[command(flatten)]
         flags: EditFlags,
     },
@@ -108,11 +113,16 @@ impl Command {
                 remove(&editor, node, standalone.then_some(share_storage), dead.as_deref(), flags)
                     .await
             }
-            Self::Rename { node, name, flags } => {
-                Editor::edit(connection, flags, |spec, _| rename(spec, node, name)).await
+            Self::Rename { node, name, uses, flags } => {
+                Editor::edit(connection, flags, |spec, _| {
+                    uses.write(spec);
+                    rename(spec, node, name)
+                })
+                .await
             }
-            Self::Address { node, address, flags } => {
+            Self::Address { node, address, uses, flags } => {
                 Editor::edit(connection, flags, |spec, snapshot| {
+                    uses.write(spec);
                     move_node(find(spec, node)?, &snapshot.observed(), *address)
                 })
                 .await
@@ -230,7 +240,7 @@ pub async fn keep_guests(editor: &Editor, host: &str, storages: &[String]) -> an
 
 /// A host's entry in `spec.nodes`.
 pub(super) fn entry(host: &PveHost) -> Value {
-    let name = hosts::node_name(host);
+    let name = node_name(host);
     if name.to_ascii_lowercase() == host.name_any() {
         json!({"name": name})
     } else {

@@ -2,7 +2,7 @@
 
 mod mtu;
 
-use std::net::{IpAddr, SocketAddr};
+use std::net::IpAddr;
 
 use ipnet::IpNet;
 
@@ -18,21 +18,6 @@ use crate::net::host_files::{
 /// The files that an edit reads.
 pub const PATHS: &[&str] =
     &[INTERFACES, OWN_INTERFACES, OWN_INTERFACES_BESIDE, PENDING_INTERFACES, HOSTS];
-const STORAGES: &str = "/etc/pve/storage.cfg";
-const CLUSTER_FIREWALL: &str = "/etc/pve/firewall/cluster.fw";
-const HOST_FIREWALL: &str = "/etc/pve/local/host.fw";
-/// The files that may depend on a management address, and that no change edits.
-pub const DEPENDENTS: &[&str] = &[
-    STORAGES,
-    "/etc/pve/ceph.conf",
-    "/etc/pve/sdn/zones.cfg",
-    "/etc/pve/sdn/controllers.cfg",
-    "/etc/pve/sdn/fabrics.cfg",
-    "/etc/default/pveproxy",
-    CLUSTER_FIREWALL,
-    HOST_FIREWALL,
-];
-
 /// The state of a host before an edit.
 #[derive(Debug, Clone, Copy)]
 pub struct Machine<'a> {
@@ -256,70 +241,6 @@ impl Machine<'_> {
         files.set_moving(if rest.len() > 1 { &rest } else { &[] });
         Ok(Changes { files: files.changed_files(self.files)?, steps })
     }
-}
-
-/// The addresses, networks and ranges in a line, each as its first and last address.
-fn ranges(line: &str) -> impl Iterator<Item = (IpAddr, IpAddr)> {
-    let words = line
-        .split('#')
-        .next()
-        .unwrap_or_default()
-        .split(|c: char| c.is_whitespace() || ",;=[]\"'".contains(c));
-    // Ceph writes `v2:10.0.0.1:3300/0`.
-    words.flat_map(|word| [word].into_iter().chain(word.split(':'))).filter_map(|word| {
-        let (first, last) = word.split_once('-').unwrap_or((word, word));
-        let network = word.parse().ok().map(|net: IpNet| (net.network(), net.broadcast()));
-        network.or_else(|| first.parse().ok().zip(last.parse().ok()))
-    })
-}
-
-fn covers(text: &str, address: IpAddr) -> bool {
-    text.lines().flat_map(ranges).any(|(first, last)| (first..=last).contains(&address))
-}
-
-/// Refuses a move of the management address that would break something which no change edits. `files`
-/// has [`DEPENDENTS`] and [`PATHS`].
-pub fn check_dependents(
-    files: &Files,
-    server: Option<SocketAddr>,
-    old: IpNet,
-    new: IpNet,
-) -> Result<(), EditRefusal> {
-    let is_left_behind =
-        |line: &str| ranges(line).any(|(first, _)| old.contains(&first) && !new.contains(&first));
-    let has_firewall = files
-        .get(CLUSTER_FIREWALL)
-        .is_some_and(|text| text.lines().any(|it| it.replace(' ', "") == "enable:1"));
-    let mut users = Vec::new();
-    for (path, text) in files.iter().filter(|(path, _)| DEPENDENTS.contains(path)) {
-        let is_firewall = [CLUSTER_FIREWALL, HOST_FIREWALL].contains(path);
-        let mut section = "";
-        for line in
-            text.lines().filter(|_| !is_firewall || has_firewall && !covers(text, new.addr()))
-        {
-            if !line.starts_with(char::is_whitespace) {
-                section = if line.contains(": ") { line } else { "" };
-            }
-            if covers(line, old.addr()) && !covers(line, new.addr())
-                || *path == STORAGES && is_left_behind(line)
-            {
-                let of = if section.is_empty() || section == line {
-                    String::new()
-                } else {
-                    format!(" of `{section}`")
-                };
-                users.push(format!("`{}`{of} in {path}", line.trim()));
-            }
-        }
-    }
-    let network = NetworkFiles::read(files);
-    let commands = network.commands().filter(|line| is_left_behind(line));
-    users.extend(commands.map(|line| format!("`{}` in {INTERFACES}", line.trim())));
-    users.extend(
-        server.filter(|it| it.ip() == old.addr()).map(|it| format!("the agents' API server, {it}")),
-    );
-    users.truncate(8);
-    if users.is_empty() { Ok(()) } else { Err(EditRefusal::InUse { what: old.to_string(), users }) }
 }
 
 #[cfg(test)]

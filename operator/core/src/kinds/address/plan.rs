@@ -14,6 +14,7 @@ use crate::kinds::common::plan::host_stage::{add_stage, allowing, on_all_members
 use crate::pve::datacenter::Traffic;
 use crate::reason::blocker::Blocker;
 use crate::reason::{Cause, Cure, Field, Obstacle};
+use crate::situation::desired::DesiredNode;
 use crate::situation::host_setup::{HostSetup, Network, is_usable, with_host_part};
 
 /// Each stage carries corosync.conf, and all must fit into one Kubernetes object.
@@ -186,7 +187,7 @@ fn add_all(context: PlanContext<'_>, all: &[Wanted<'_>], mtu: Option<u32>) -> Pl
     let (network, names) =
         (first.address.trunc(), host_list(due.iter().map(|(_, it)| it.member.node)));
     let each = due.iter().map(|(_, it)| {
-        format!("{} to {} of {}", it.address.addr(), it.interface, it.member.node.host)
+        format!("{} to {} of {}", it.address.addr(), it.interface, it.member.node.name)
     });
     let with_mtu = mtu.map(|bytes| format!(", with the MTU {bytes}")).unwrap_or_default();
     let mut builder = PlanBuilder::new(context)?;
@@ -298,6 +299,7 @@ fn switch(mut builder: PlanBuilder<'_>, moves: &[&Move<'_>]) -> Plan<Proposed> {
     let gateway = builder.context().situation.setup.management.gateway;
     let with_gateway = gateway.map(|ip| format!(" and the gateway {ip}")).unwrap_or_default();
     for Move { member: Member { node, .. }, to, former, .. } in moves {
+        let loss = lost_access(builder.context(), node, *to).unwrap_or_default();
         let edit = HostEdit::UseAddress {
             node: node.name.clone(),
             from: former.clone(),
@@ -305,9 +307,9 @@ fn switch(mut builder: PlanBuilder<'_>, moves: &[&Move<'_>]) -> Plan<Proposed> {
             gateway,
         };
         let summary = format!(
-            "Use {}{with_gateway} on {}: edit /etc/hosts, restart pve-cluster, and renew the certificate",
+            "Use {}{with_gateway} on {}: edit /etc/hosts, restart pve-cluster, and renew the certificate{loss}",
             to.addr(),
-            node.host
+            node.name
         );
         let edits = on_all_members(&builder, &edit);
         add_stage(&mut builder, summary, edits, false);
@@ -316,12 +318,23 @@ fn switch(mut builder: PlanBuilder<'_>, moves: &[&Move<'_>]) -> Plan<Proposed> {
     builder.finish(format!("Use the new management addresses{with_gateway} (on {names})"))
 }
 
+/// Proxmox VE's firewall admits the network of the node's management address by default.
+fn lost_access(context: PlanContext<'_>, node: &DesiredNode, to: IpNet) -> Option<String> {
+    let rehearsals = context.situation.health.get(&node.host)?.rehearsals.iter().flatten();
+    let mut moves =
+        rehearsals.filter(|it| it.shuts_out_former_network).flat_map(|it| &it.intent.moves);
+    let former = moves.find(|it| it.to == to)?.from.trunc();
+    Some(format!(
+        ". Its firewall then refuses SSH and the web interface to machines in {former}, unless they are in the IP set `management`"
+    ))
+}
+
 fn remove(mut builder: PlanBuilder<'_>, moves: &[&Move<'_>]) -> Plan<Proposed> {
     for Move { member: Member { node, .. }, former, .. } in moves {
         let summary = format!(
             "Remove {} from {}, which ends the connections that use it",
             listed(former),
-            node.host
+            node.name
         );
         add_stage(
             &mut builder,

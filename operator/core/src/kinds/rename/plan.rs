@@ -30,8 +30,8 @@ pub(crate) fn plan(
     let (member, OpenRename { from, to, progress, .. }) = (present(node, situation)?, rename);
     let mut stages = Stages { builder: PlanBuilder::new(context)?, rename };
     if progress != Progress::PeersLeft {
-        allowing(situation.setup, member)?;
         refuse_references(context, member, rename)?;
+        allowing(situation.setup, member)?;
         stages.check();
     }
     if of_member {

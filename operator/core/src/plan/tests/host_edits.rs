@@ -114,7 +114,7 @@ impl Case {
         Ok([first].into_iter().chain(later.changes).collect())
     }
 
-    fn situation(&self) -> Situation<'_> {
+    pub(crate) fn situation(&self) -> Situation<'_> {
         Situation { setup: &self.setup, ..self.world.situation() }
     }
 

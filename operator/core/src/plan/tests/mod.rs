@@ -23,6 +23,7 @@ mod properties;
 pub(crate) mod qdevice;
 pub(crate) mod quorum_options;
 pub(crate) mod recovery;
+mod rehearsal;
 pub(crate) mod rejoin;
 mod removal;
 pub(crate) mod repairs;

@@ -149,6 +149,18 @@ pages! { Cause, Released:
             interface.",
         act: "Wait a few seconds. A node that is still booting delays the trials by up to a minute."
     }
+    SearchRunning {
+        means: "The spec takes an address or a name away from a node. Each node now searches its files \
+            and its kernel for it, and tries the edit on copies of its files.",
+        prevents: "The change could stop halfway, or break something that still uses the old value.",
+        act: "Wait a few seconds."
+    }
+    HostRefusesEdit {
+        means: "A node has tried a move or a rename on copies of its files, and cannot make it.",
+        prevents: "The change would stop on that node, after other nodes have made theirs.",
+        act: "Do what the message says for each node. The nodes try again within two minutes, and at \
+            once when you repeat the command."
+    }
     TrialFailed {
         means: "SSH or port 8006 worked between two nodes before the last change, and fails after it.",
         prevents: "The change would count as done although migrations or the web interface fail.",

@@ -116,6 +116,9 @@ impl Trials for Port {
     fn log_in(&self, _: &str, _: IpAddr, _: &[IpNet], _: bool) -> Outcome {
         Err(Failure::other("sshd is not simulated"))
     }
+    fn have_try_back(&self, node: &str, address: IpAddr, _: IpAddr) -> Result<(), Failure> {
+        self.log_in(node, address, &[], false).map(drop)
+    }
     fn database_version(&self) -> Option<u64> {
         None
     }

@@ -7,6 +7,7 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use pvecm_agent::host_edit::step;
 use pvecm_agent::ports::{DiskFile, HostError, HostSettings};
 use pvecm_core::net::host_files::{HOSTNAME, HOSTS, KernelStep};
+use pvecm_core::net::uses::Table;
 
 use super::{Port, wait_ms};
 use crate::model::World;
@@ -130,6 +131,21 @@ impl HostSettings for Port {
     }
     fn is_lookup_slow(&self, _: IpAddr) -> Result<bool, HostError> {
         Ok(false)
+    }
+    fn visit_files(&self, visit: &mut dyn FnMut(&str, &str)) -> io::Result<()> {
+        let mut files = self.inspect(|world| world.hosts[self.at].settings.files.clone());
+        files.extend(self.read_text(HOSTS)?.map(|text| (HOSTS.to_owned(), text)));
+        files
+            .iter()
+            .filter(|(path, _)| path.starts_with("/etc/"))
+            .for_each(|(path, text)| visit(path, text));
+        Ok(())
+    }
+    fn is_as_shipped(&self, _: &str) -> bool {
+        false
+    }
+    fn kernel_table(&self, _: Table) -> io::Result<String> {
+        Ok(String::new())
     }
     fn api_server(&self) -> Option<SocketAddr> {
         Some(API_SERVER)

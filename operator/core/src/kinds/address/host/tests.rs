@@ -129,33 +129,3 @@ fn files_that_the_edit_cannot_handle_are_refused() {
     host.files.insert(PENDING_INTERFACES, INSTALLED.to_owned());
     assert_eq!(host.add("10.60.0.3/24"), Err(EditRefusal::PendingEdits));
 }
-
-#[test]
-fn what_depends_on_the_old_address_is_named() {
-    let check = |path, text: &str, new| {
-        let files = [(path, text.to_owned())].into();
-        check_dependents(&files, None, net("10.50.0.3/24"), net(new))
-            .err()
-            .map(|why| why.to_string())
-    };
-    let moved = |path, text: &str| check(path, text, "10.60.0.3/24");
-    let nas = "dir: local\n\tpath /var/lib/vz\n\nnfs: nas\n\tserver 10.50.0.200\n";
-    let named = "10.50.0.3/24 is used by `server 10.50.0.200` of `nfs: nas` in /etc/pve/storage.cfg; change that first";
-    assert_eq!(moved(STORAGES, nas).as_deref(), Some(named));
-    assert_eq!(check(STORAGES, nas, "10.50.0.33/24"), None);
-    let firewall = "[OPTIONS]\nenable: 1\n[IPSET management]\n10.50.0.1-10.50.0.9\n";
-    for (path, text) in [
-        ("/etc/pve/ceph.conf", "mon_host = [v2:10.50.0.3:3300/0]"),
-        ("/etc/pve/sdn/zones.cfg", "vxlan: z\n\tpeers 10.50.0.2,10.50.0.3\n"),
-        ("/etc/default/pveproxy", "ALLOW_FROM=\"10.50.0.0/24\""),
-        (CLUSTER_FIREWALL, firewall),
-        (INTERFACES, "iface vmbr0\n\tpost-up ip route add 10.9.0.0/16 via 10.50.0.7\n"),
-    ] {
-        assert!(moved(path, text).is_some_and(|why| why.contains(path)), "{path}");
-    }
-    assert_eq!(moved(CLUSTER_FIREWALL, &format!("{firewall}10.60.0.0/24\n")), None);
-    assert_eq!(moved(CLUSTER_FIREWALL, &firewall.replace(": 1", ": 0")), None);
-    assert_eq!(moved("/etc/pve/ceph.conf", "mon_host = 10.50.0.30 # 10.50.0.3"), None);
-    let server = "10.50.0.3:6443".parse().ok();
-    check_dependents(&Files::new(), server, net("10.50.0.3/24"), net("10.50.0.33/24")).unwrap_err();
-}

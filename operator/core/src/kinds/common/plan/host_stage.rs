@@ -9,6 +9,7 @@ use crate::ids::HostName;
 use crate::net::host_files::Settings;
 use crate::reason::{Cause, Cure, Obstacle};
 use crate::situation::host_setup::HostSetup;
+use crate::situation::problem::listed;
 
 /// pve-cluster may need 10 s to stop, and `pvecm updatecerts` 80 s.
 const RESTART_SECS: u32 = 120;
@@ -21,11 +22,16 @@ pub(crate) fn allowing<'a>(
     member: Member<'_>,
 ) -> Result<&'a Settings, Obstacle> {
     let host = &member.node.host;
-    setup.settings.get(host).ok_or_else(|| {
-        let cure = Cure::run_on([host], "pvecm-agent host-edits allow");
-        let message = format!("{host} does not allow edits of its addresses and name; {cure}");
-        Obstacle::new(Cause::EditsNotAllowed, message).cured_by([cure])
-    })
+    setup.settings.get(host).ok_or_else(|| edits_not_allowed(&[host]))
+}
+
+pub(crate) fn edits_not_allowed(hosts: &[&HostName]) -> Obstacle {
+    let cure = Cure::run_on(hosts.iter().copied(), "pvecm-agent host-edits allow");
+    let message = match hosts {
+        [host] => format!("{host} does not allow edits of its addresses and name; {cure}"),
+        _ => format!("{} do not allow edits of their addresses and names; {cure}", listed(hosts)),
+    };
+    Obstacle::new(Cause::EditsNotAllowed, message).cured_by([cure])
 }
 
 /// Adds a stage in which each of these hosts makes or checks its edit.

@@ -188,12 +188,6 @@ impl NetworkFiles {
         let mut stanzas = self.stanzas_of(interface);
         stanzas.any(|it| it.has_method(is_ipv6, "dhcp") || it.has_method(is_ipv6, "dhcp6"))
     }
-
-    /// The lines of the main file that run a command, such as `post-up ip route add`.
-    pub(crate) fn commands(&self) -> impl Iterator<Item = &String> {
-        let lines = ["up", "pre-up", "post-up"].into_iter().flat_map(|option| self.options(option));
-        lines.filter(|(_, line)| line.path == INTERFACES).map(|(_, line)| &line.text)
-    }
 }
 
 /// The text with a finished last line.

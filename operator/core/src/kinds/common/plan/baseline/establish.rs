@@ -194,7 +194,7 @@ fn leavers<'a>(
         match view(node, situation.observed).filter(|_| is_disconnected) {
             Some(view) if view.declared_dead().is_some() => Ok(Member { node, view }),
             Some(_) => {
-                let cure = Cure::plugin(format!("host dead {} --because REASON", node.host));
+                let cure = Cure::plugin(format!("host dead {} --because REASON", node.name));
                 let message = format!(
                     "{0} is to leave, but its agent is not connected, so it may still be running; \
                      start the agent, add the node to the spec again, or declare it dead \

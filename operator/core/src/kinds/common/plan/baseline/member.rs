@@ -83,5 +83,5 @@ pub fn sealing_key(host: &HostName, view: Option<&HostView>) -> Result<String, O
 
 /// Lists the hosts of these nodes for a message.
 pub fn host_list<'a>(nodes: impl Iterator<Item = &'a DesiredNode>) -> String {
-    nodes.map(|node| node.host.to_string()).collect::<Vec<_>>().join(", ")
+    nodes.map(|node| node.name.to_string()).collect::<Vec<_>>().join(", ")
 }
