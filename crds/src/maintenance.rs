@@ -10,6 +10,10 @@ use serde::{Deserialize, Serialize};
 pub const NODE_ANNOTATION: &str = "pvecm.io/maintenance";
 /// With the value `true`, HA first moves its guests off that node.
 pub const HA_ANNOTATION: &str = "pvecm.io/maintenance-ha";
+/// With the value `true`, the node gets the permission although Ceph objects.
+pub const IGNORE_CEPH_ANNOTATION: &str = "pvecm.io/maintenance-ignore-ceph";
+/// The start of an agent's answer if Ceph objects.
+pub const CEPH_OBJECTS: &str = "Ceph cannot do without";
 
 /// The permission for one node to go down. The annotation `pvecm.io/maintenance=NODE` requests it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]

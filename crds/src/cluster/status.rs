@@ -32,6 +32,11 @@ pub struct PveClusterStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = crate::LARGEST))]
     pub config_version: Option<i64>,
+    /// The link that carries corosync's traffic wherever it is connected. Absent with a single link,
+    /// and unless the link mode is passive.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 0, max = 7))]
+    pub preferred_link: Option<i32>,
     /// Identifies the authkey that all members share. Never contains the key itself.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub authkey: Option<Authkey>,

@@ -7,7 +7,9 @@ use pvecm_core::rollout::maintenance as core;
 use pvecm_core::rollout::maintenance::{Answer, Permission, PermissionState, Standing};
 
 use crate::cluster::{NodeStatus, PveClusterStatus};
-use crate::maintenance::{HA_ANNOTATION, Maintenance, MaintenanceState};
+use crate::maintenance::{
+    CEPH_OBJECTS, HA_ANNOTATION, IGNORE_CEPH_ANNOTATION, Maintenance, MaintenanceState,
+};
 use crate::{PveCluster, PveHost, limited};
 
 /// `host_of` finds the host of a node, if its report is current.
@@ -22,6 +24,13 @@ pub(super) fn maintenance<'a>(
         cluster.annotations().get(HA_ANNOTATION).is_some_and(|value| value == "true");
     maintenance.permission = stored.map(Permission::from);
     maintenance.answer = stored.and_then(|stored| answer(stored, host_of(&stored.node)?));
+    let ignores_ceph =
+        cluster.annotations().get(IGNORE_CEPH_ANNOTATION).is_some_and(|it| it == "true");
+    if ignores_ceph
+        && matches!(&maintenance.answer, Some(Answer::NotDone(why)) if why.starts_with(CEPH_OBJECTS))
+    {
+        maintenance.answer = Some(Answer::Done);
+    }
     maintenance
 }
 

@@ -61,7 +61,7 @@ fn the_cluster_moves_to_another_subnet_and_gets_a_second_link() -> Result<()> {
 
     expect(
         &lab,
-        "link add 10.52.0.0/24 --interface net2 --mtu 1400 --yes",
+        "link add 10.52.0.0/24 --interface net2 --mtu 1400 --yes --verbose",
         0,
         &["10.52.0.3 to net2 of n3", "Ready"],
     )?;

@@ -83,9 +83,15 @@ fn ceph_a_change_and_a_dead_node_each_keep_a_node_up() -> Result<()> {
     n1.write_file("/usr/bin/ceph", CEPH.as_bytes(), 0o755)?;
     n1.sh("cd /var/lib; mkdir -p ceph/osd/ceph-0 ceph/osd/ceph-7; touch ceph/osd/ceph-0/x \
         ceph/osd/ceph-7/x /root/degraded")?;
+    // The directory of OSD 3 is left over, and its service does not run.
+    n1.sh("mkdir /var/lib/ceph/osd/ceph-3; touch /var/lib/ceph/osd/ceph-3/x
+        systemd-run --unit=ceph-osd@0 sleep 1000; systemd-run --unit=ceph-osd@7 sleep 1000")?;
     refused(&lab, "begin n1", "unsafe to stop osd(s)")?;
-    ensure!(n1.sh("cat /root/asked; rm /root/degraded")? == "osd ok-to-stop 0 7\n");
     let run = |words: &str| plugin(&lab, &kubeconfig(&lab), &words.split(' ').collect::<Vec<_>>());
+    let forced = run("maintenance begin n1 --ignore-ceph")?;
+    ensure!(forced.success() && forced.stderr.contains("ceph osd set noout"), "{forced:?}");
+    ensure!(run("maintenance end")?.success());
+    ensure!(n1.sh("cat /root/asked; rm /root/degraded")? == "osd ok-to-stop 0 7\n");
     let both = std::thread::scope(|scope| {
         let second = scope.spawn(|| run("maintenance begin n2"));
         [run("maintenance begin n1").ok(), second.join().ok().and_then(Result::ok)]

@@ -11,6 +11,7 @@ use anyhow::{Context as _, Result};
 use pvecm_e2e::hosts::Layout;
 use pvecm_e2e::{Lab, Lifetime, Options};
 
+pub use self::site::ROUTER;
 use self::step::Step;
 
 /// Names the step to begin with. The lab then stays up, and the next run continues in it.

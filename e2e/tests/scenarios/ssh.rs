@@ -5,6 +5,7 @@ mod diagnosis;
 mod everyday;
 mod faults;
 mod first_run;
+mod mistakes;
 mod repairs;
 mod token_watch;
 pub mod workstation;

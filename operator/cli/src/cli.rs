@@ -6,9 +6,9 @@ use pvecm_crds::PveHost;
 use pvecm_crds::host::AbsenceKind;
 
 use crate::commands::conf::Conf;
-use crate::commands::host::{absence, enrol, list, replace, upgrade};
+use crate::commands::host::{absence, enrol, list, remove, replace, upgrade};
 use crate::commands::spec::SpecCommand;
-use crate::commands::{ClusterCommand, adopt, check, version};
+use crate::commands::{ClusterCommand, adopt, check, uninstall, version};
 use crate::connection::{Connection, online};
 use crate::exit::Verdict;
 use crate::output::{WIDTH, print_bytes};
@@ -61,6 +61,10 @@ enum Command {
     Check(check::Args),
     /// Show the versions of the plugin, the operator and the agents.
     Version(version::Args),
+    /// Stop managing the clusters of the namespace, and remove the agents over SSH.
+    ///
+    /// The clusters run on as they are. Each node's history of /etc/pve is deleted with its agent.
+    Uninstall(uninstall::Args),
 }
 
 #[derive(Debug, Subcommand)]
@@ -103,12 +107,14 @@ enum Host {
     },
     /// Withdraw the declaration of `host dead` or `host away`.
     Back(HostArg),
+    /// Forget a host that is in no cluster, and revoke its access. Its machine is not changed.
+    Remove(HostArg),
 }
 
 /// The argument that names a host.
 #[derive(Debug, ClapArgs)]
 struct HostArg {
-    /// The PveHost.
+    /// The node or its PveHost.
     #[arg(add = completion::hosts(), value_parser = object_name::parse::<PveHost>)]
     name: String,
 }
@@ -142,6 +148,7 @@ impl Args {
             Command::Completion => {
                 print_bytes(completion::SCRIPT.as_bytes()).map(|()| Verdict::Fine)
             }
+            Command::Uninstall(args) => online(uninstall::run(&args, connection)),
             Command::Version(args) => version::run(&args, connection),
         }
     }
@@ -157,6 +164,7 @@ impl Host {
             Self::Replace { host, because, timeout } => {
                 replace::run(&host.name, because, timeout.unsigned_abs(), connection).await
             }
+            Self::Remove(host) => remove::run(&host.name, connection).await,
             Self::Back(host) => absence::run(&host.name, None, connection).await,
         }
     }

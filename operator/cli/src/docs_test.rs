@@ -114,7 +114,7 @@ fn pages() -> Vec<(String, String)> {
 }
 
 /// The path and contents of the files with this extension below these paths.
-fn files(paths: &[&str], wanted: &str) -> Vec<(String, String)> {
+pub fn files(paths: &[&str], wanted: &str) -> Vec<(String, String)> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
     let mut paths = paths.iter().map(|path| root.join(path)).collect::<Vec<_>>();
     let mut pages = Vec::new();

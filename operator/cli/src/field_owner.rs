@@ -13,19 +13,23 @@ const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 /// A plain update does not count. It set the field once, perhaps only as a default.
 pub fn owner(object: &impl Resource, path: &[&str]) -> Option<String> {
     let meta = object.meta();
+    let file = meta.annotations.as_ref().and_then(|all| all.get(LAST_APPLIED));
+    let file = file.and_then(|text| serde_json::from_str::<Value>(text).ok());
+    // `kubectl pvecm apply` gives kubectl the defaults too. Its file shows what it really sets.
+    let is_harmless =
+        |manager: &str| manager == FIELD_MANAGER || manager == "kubectl" && file.is_some();
     let applies = meta.managed_fields.iter().flatten().find(|entry| {
         let fields = entry.fields_v1.as_ref().map(|fields| &fields.0);
         let step = |fields: &'_ Value, key: &str| fields.get(format!("f:{key}")).cloned();
         let owned =
             fields.and_then(|all| path.iter().try_fold(all.clone(), |at, key| step(&at, key)));
         entry.operation.as_deref() == Some("Apply")
-            && entry.manager.as_deref() != Some(FIELD_MANAGER)
+            && !entry.manager.as_deref().is_some_and(is_harmless)
             && owned.is_some()
     });
     if let Some(entry) = applies {
         return Some(format!("field manager `{}`", entry.manager.as_deref().unwrap_or_default()));
     }
-    let file: Value = serde_json::from_str(meta.annotations.as_ref()?.get(LAST_APPLIED)?).ok()?;
-    let kept = file.pointer(&format!("/{}", path.join("/"))).is_some_and(|kept| !kept.is_null());
+    let kept = file?.pointer(&format!("/{}", path.join("/"))).is_some_and(|kept| !kept.is_null());
     kept.then(|| "the file that was applied with `kubectl apply`".to_owned())
 }

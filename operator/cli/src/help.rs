@@ -44,6 +44,10 @@ const EXAMPLES: &[(&str, &str)] = &[
     ("Save the spec", "export prod > prod.yaml"),
     ("Undo the last edit", "undo"),
     ("Undo the edit that led to a change", "undo prod-7"),
+    ("Keep your edit of corosync.conf", "manual-edit keep"),
+    ("Go back to what the spec says", "manual-edit revert"),
+    ("Forget a removed node that is switched off", "host remove pve4"),
+    ("Stop managing, and remove the agents", "uninstall"),
     ("Try again after you have fixed the cause", "retry prod"),
     ("Check the installation", "check"),
     ("The same for a program", "check -o json"),
@@ -132,12 +136,15 @@ const EXAMPLES: &[(&str, &str)] = &[
 /// The commands by task, in the order of `--help`.
 const GROUPS: [(&str, &str); 7] = [
     ("Start", "adopt status create ui"),
-    ("Change the cluster", "node link network qdevice migration edit undo approve retry history"),
+    (
+        "Change the cluster",
+        "node link network qdevice migration edit manual-edit undo approve retry history",
+    ),
     ("Reboot and upgrade", "maintenance whatif pause resume"),
     ("Find and repair problems", "explain repair recover accept notify check report"),
     ("Hosts", "hosts host merge-check"),
     ("Files", "export plan apply import conf"),
-    ("Other", "completion version"),
+    ("Other", "completion version uninstall"),
 ];
 
 /// The subcommands of Proxmox VE's `pvecm`, each with its purpose and its equivalent.
@@ -151,8 +158,25 @@ const PVECM_WORDS: [(&str, &str, &str); 7] = [
     ("keygen", "replace the authkey, raise `totem.keyGeneration`", "edit"),
 ];
 
-/// The advice for a word of `pvecm`.
-pub fn equivalent(word: &str) -> Option<String> {
+/// Subcommands that a user may guess, each with the command that does it.
+const GUESSES: [(&str, &str, &str); 9] = [
+    ("link", "list", "status --links"),
+    ("link", "delete", "link remove LINK"),
+    ("node", "list", "status"),
+    ("node", "delete", "node remove NODE"),
+    ("host", "list", "hosts"),
+    ("host", "add", "host enrol --ssh HOST"),
+    ("host", "delete", "host remove HOST"),
+    ("qdevice", "setup", "qdevice add root@HOST"),
+    ("qdevice", "status", "status"),
+];
+
+/// The advice for an unknown subcommand in this command line: a likely guess, or a word of `pvecm`.
+pub fn equivalent(line: &[String], word: &str) -> Option<String> {
+    let is_typed = |parent: &str| line.iter().any(|typed| typed == parent);
+    if let Some((parent, _, words)) = GUESSES.iter().find(|it| it.1 == word && is_typed(it.0)) {
+        return Some(format!("there is no command `{parent} {word}`. Use: kubectl pvecm {words}"));
+    }
     let (_, purpose, words) = PVECM_WORDS.iter().find(|(known, ..)| *known == word)?;
     Some(format!(
         "`{word}` is a command of Proxmox VE's pvecm. To {purpose}: kubectl pvecm {words}"
@@ -230,7 +254,15 @@ mod tests {
     fn each_word_of_pvecm_has_an_equivalent_that_parses() {
         for (word, ..) in PVECM_WORDS {
             assert!(parse(&format!("pvecm {word}")).is_some(), "{word} is a command");
-            assert_eq!(parse(&call(&equivalent(word).unwrap()).unwrap()), None);
+            assert_eq!(parse(&call(&equivalent(&[], word).unwrap()).unwrap()), None);
+        }
+        for (parent, word, _) in GUESSES {
+            assert!(parse(&format!("pvecm {parent} {word}")).is_some(), "{word} is a command");
+            let advice = equivalent(&[parent.to_owned()], word).unwrap();
+            assert_eq!(
+                parse(&call(&advice.replace("LINK", "1").replace("HOST", "n1")).unwrap()),
+                None
+            );
         }
     }
 

@@ -4,6 +4,7 @@
 #![deny(clippy::print_stdout, clippy::print_stderr)]
 
 mod cli;
+mod command_line;
 mod commands;
 mod completion;
 mod connection;
@@ -18,6 +19,7 @@ mod fake;
 mod field_owner;
 mod help;
 mod input;
+mod interruption;
 mod object_name;
 mod output;
 mod prompt;
@@ -61,7 +63,7 @@ fn usage(error: clap::Error) -> anyhow::Result<Verdict> {
     let words: Vec<_> = words.collect();
     let error = parse(&words).err().unwrap_or(error);
     let unknown = error.get(ContextKind::InvalidSubcommand).map(ToString::to_string);
-    if let Some(advice) = unknown.and_then(|word| help::equivalent(&word)) {
+    if let Some(advice) = unknown.and_then(|word| help::equivalent(&words, &word)) {
         anyhow::bail!(advice);
     }
     if error.use_stderr()

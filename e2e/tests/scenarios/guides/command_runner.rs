@@ -36,8 +36,11 @@ const ELSEWHERE: [&str; 13] = [
 
 /// `ssh::everyday`, `ssh::repairs`, `host_edits`, `file_history` and `health` run these
 /// commands, with their own names. They need SSH, a fourth node, a broken cluster, ifupdown2 or a mail server.
-const NEED_MORE: [&str; 11] = [
+const NEED_MORE: [&str; 14] = [
     "pvecm accept ",
+    "pvecm manual-edit ",
+    "pvecm host remove ",
+    "pvecm uninstall",
     "pvecm-agent files ",
     "node address ",
     "node rename ",

@@ -39,7 +39,7 @@ fn lost_quorum_while_the_server_is_down(lab: &Lab) -> Result<()> {
     lab.control_plane()?.stop_api_server()?;
     n3.cut(Net0)?;
     start_after_reset(lab, &["n3"])?;
-    let phrases = ["n3 was reset by the HA watchdog at", "it lost quorum", "add a second link"];
+    let phrases = ["n3 was reset by the HA watchdog at", "it lost quorum Next: add a second link"];
     wait_for(lab, "n3", &format!("pvecm-agent doctor | grep '{}'", phrases[0]))?;
     lab.control_plane()?.start_api_server()?;
     wait_status(lab, &phrases)

@@ -26,7 +26,7 @@ fn a_mistake_is_refused_or_rolled_back_with_its_cause() -> Result<()> {
         &MOVE.replace(".254", ".250"),
         "the gateway 10.60.0.250 does not answer on vmbr0",
     )?;
-    refused(&lab, "network move 10.60.0.0/24 --yes", "set `spec.management.gateway`")?;
+    refused(&lab, "network move 10.60.0.0/24 --yes", "pass --gateway")?;
     n2.cut(Network::Net2)?;
     refused(&lab, LINK, "n2: net2 has no carrier")?;
     n2.heal(Network::Net2)?;

@@ -38,7 +38,7 @@ fn a_node_keeps_its_guests_under_a_new_name() -> Result<()> {
     )?;
     expect(&lab, "node rename n3 backup1 --yes", 1, &["reverse lookup of 10.52.0.3"])?;
     n3.sh("echo '10.52.0.3 storage' >> /etc/hosts")?;
-    expect(&lab, "retry three-nodes --yes", 0, &["Ready"])?;
+    expect(&lab, "node rename n3 backup1 --yes", 0, &["Ready"])?;
     ensure!(
         n3.sh(DIGESTS)? == guests && n3.sh("hostname; cat /etc/hostname")? == "backup1\nbackup1\n"
     );

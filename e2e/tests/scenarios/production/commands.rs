@@ -8,7 +8,8 @@ use pvecm_e2e::{binaries, command};
 use super::step::Step;
 
 /// The commands that change neither a cluster nor its spec. The one action of `ui` is `approve`.
-const CHANGE_NOTHING: [&str; 16] = [
+/// `uninstall` leaves no operator to ask, so `ssh::mistakes` runs it.
+const CHANGE_NOTHING: [&str; 17] = [
     "check",
     "completion",
     "conf",
@@ -23,6 +24,7 @@ const CHANGE_NOTHING: [&str; 16] = [
     "report",
     "status",
     "ui",
+    "uninstall",
     "version",
     "whatif",
 ];

@@ -10,7 +10,7 @@ use crate::ssh::workstation::{install_plugin, pvecm};
 use crate::support::{in_lab, journals};
 
 /// Makes the lab's control network a router between the two management networks.
-const ROUTER: &str =
+pub const ROUTER: &str =
     "ip address add 10.60.0.254/24 dev br-mgmt; echo 1 > /proc/sys/net/ipv4/ip_forward";
 
 /// The nodes change their addresses and host keys, so the workstation remembers none.

@@ -120,6 +120,20 @@
   - {run: accept SharedCard --node n4, says: [SharedCard is accepted for n4]}
   - {run: accept SharedCard --withdraw, says: [no longer accepted]}
 
+- name: manual-edit
+  do:
+  - on: [n1]
+    sh: &edit |
+      cd /etc/pve
+      awk '/config_version/ { sub(/[0-9]+/, $2 + 1) } /knet_link_priority/ { sub(/[0-9]+/, $2 + 2) } { print }' corosync.conf > corosync.conf.new
+      mv corosync.conf.new corosync.conf
+  - {on: [w1], until: kubectl-pvecm status | grep 'manual-edit keep'}
+  - run: manual-edit keep --yes
+  - {on: [n1], sh: *edit}
+  - {on: [w1], until: kubectl-pvecm status | grep 'manual-edit keep'}
+  - run: manual-edit revert --yes
+  - {on: [n4], sh: corosync-cmapctl -g totem.interface.1.knet_link_priority | grep '= 3$'}
+
 - name: retry
   do:
   - {on: [n2], sh: ip link set net1 mtu 1300}
@@ -291,6 +305,12 @@
   standalone: [n4]
   do:
   - run: node remove n4 --standalone --share-storage backup --yes
+
+- name: host-remove
+  members: [n1, n2, n3]
+  do:
+  - {run: host remove mail1, exit: 1, says: [node remove mail1]}
+  - run: host remove n4
 
 - name: qdevice-remove
   members: [n1, n2, n3]

@@ -9,7 +9,7 @@ use pvecm_e2e::{Lab, wait_until};
 
 use super::workstation::{allow_login, expect, hosts_with_chart};
 use crate::qdevice::kept_quorum;
-use crate::support::{CLUSTER, HOSTS, kubectl, now_ms};
+use crate::support::{CLUSTER, HOSTS, changes, kubectl, now_ms};
 
 const PACKAGE: &str = "--package pvecm-agent.deb";
 
@@ -22,7 +22,13 @@ fn each_task_is_one_command() -> Result<()> {
     let began = now_ms();
     run(&lab, "link add 10.51.0.0/24")?;
     run(&lab, &format!("node add root@n4 {PACKAGE}"))?;
-    expect(&lab, "undo --yes", 1, &["n4 has joined", "kubectl pvecm node remove n4"])?;
+    let join = changes(&lab)?.len();
+    expect(
+        &lab,
+        &format!("undo {join} --yes"),
+        1,
+        &["n4 has joined", "kubectl pvecm node remove n4"],
+    )?;
     run(
         &lab,
         &format!(
@@ -32,7 +38,7 @@ fn each_task_is_one_command() -> Result<()> {
     )?;
     is_undone(&lab, || run(&lab, "link move 1 10.52.0.0/24"))?;
     run(&lab, "node remove n4")?;
-    expect(&lab, "undo --yes", 1, &["n4 was removed"])?;
+    expect(&lab, "undo --dry-run", 0, &["undoing `kubectl pvecm node remove n4", "Join n4"])?;
     kept_quorum(&lab, &HOSTS, began)?;
     reboot_each(&lab)?;
     expect(
@@ -58,7 +64,7 @@ fn edits_are_undone_and_none_is_lost() -> Result<()> {
     ] {
         desk.sh(&format!("kubectl-pvecm {command} --dry-run -o yaml > edited.yaml"))?;
         let (of_command, of_file) = (
-            expect(&lab, &format!("{command} --dry-run"), 0, &[])?,
+            expect(&lab, &format!("{command} --dry-run --verbose"), 0, &[])?,
             expect(&lab, &format!("plan {CLUSTER} -f edited.yaml"), 0, &[])?,
         );
         ensure!(of_command.starts_with(of_file.trim_end()), "the plans differ");

@@ -137,7 +137,7 @@ fn a_member_that_is_reinstalled_and_enrolled_again_takes_its_old_place() -> Resu
     boot(&lab, "n3")?;
     give_access(&lab, "n3")?;
     lab.host("w1")?
-        .sh("kubectl-pvecm host enrol n3 --renew > n3.yaml; scp n3.yaml pvecm-agent.deb n3:")?;
+        .sh("kubectl-pvecm host enrol n3 --renew -o n3.yaml; scp n3.yaml pvecm-agent.deb n3:")?;
     lab.host("n3")?.sh("dpkg --install pvecm-agent.deb; pvecm-agent enrol n3.yaml")?;
     wait_for(&lab, "w1", "kubectl-pvecm status | grep 'n3 is in the nodelist but has no cluster'")?;
     expect(&lab, REPAIR, 0, &["its old disk must never boot again", "Healthy"])?;

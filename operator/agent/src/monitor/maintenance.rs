@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use pvecm_core::pve::ha::Evacuation;
-use pvecm_crds::maintenance::{MaintenanceAnswer, MaintenanceTask};
+use pvecm_crds::maintenance::{CEPH_OBJECTS, MaintenanceAnswer, MaintenanceTask};
 use tokio::time::Instant;
 
 use crate::env::Env;
@@ -73,7 +73,7 @@ fn ceph(host: &Host, name: &str) -> Option<String> {
             services.iter().filter_map(|it| it.strip_prefix(kind)?.strip_prefix('.')).collect();
         ids.first()?;
         let why = host.inspector.ceph_objection(kind, &ids)?;
-        Some(format!("Ceph cannot do without {kind} {} of {name}: {why}", ids.join(", ")))
+        Some(format!("{CEPH_OBJECTS} {kind} {} of {name}: {why}", ids.join(", ")))
     })
 }
 

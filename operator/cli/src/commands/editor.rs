@@ -6,7 +6,10 @@ use pvecm_crds::maintenance::NODE_ANNOTATION;
 use pvecm_crds::{PveCluster, yaml};
 use serde_json::{Value, json};
 
-use super::apply::{EDITED, Flags, LAST_APPLIED, apply_shown, describe, foreign_managers, store};
+use super::apply::{
+    EARLIER, EDITED, Flags, LAST_APPLIED, Manner, Style, apply_shown, describe, foreign_managers,
+    store,
+};
 use crate::connection::Connection;
 use crate::exit::Verdict;
 use crate::input::{Object, Validator};
@@ -31,7 +34,7 @@ pub struct EditFlags {
 }
 
 /// How a spec that a command has computed is applied.
-#[derive(Debug, clap::Args)]
+#[derive(Debug, Clone, clap::Args)]
 pub struct ApplyFlags {
     /// Show the plan, and change nothing.
     #[arg(long)]
@@ -39,8 +42,13 @@ pub struct ApplyFlags {
     /// With --dry-run: print the resulting PveCluster in place of the plan.
     #[arg(short, long, value_name = "FORMAT", value_parser = ["yaml"], requires = "dry_run")]
     output: Option<String>,
+    /// Show the stages of each change, and the edit of the spec.
+    #[arg(long)]
+    verbose: bool,
     #[command(flatten)]
     flags: Flags,
+    #[arg(skip)]
+    style: Style,
 }
 
 /// A cluster whose spec a command edits.
@@ -137,6 +145,11 @@ impl Editor {
 }
 
 impl ApplyFlags {
+    /// The same flags for an edit that no short command has computed.
+    pub fn styled(&self, style: Style) -> Self {
+        Self { style, ..self.clone() }
+    }
+
     /// Whether the command must not ask.
     pub const fn is_agreed(&self) -> bool {
         self.flags.yes
@@ -156,11 +169,13 @@ impl ApplyFlags {
         if shown.live.as_ref().and_then(|live| live.metadata.generation) != base {
             return Ok(None);
         }
+        let is_verbose = self.verbose || self.flags.diff || self.style == Style::File;
+        let manner = Manner { style: self.style, is_verbose };
         if self.dry_run {
-            output::show(&describe(&shown, self.flags.diff)?)?;
+            output::show(&describe(&shown, self.flags.diff, manner)?)?;
             return Ok(Some(Verdict::when(!shown.answer.stopped)));
         }
-        Box::pin(apply_shown(target, shown, &self.flags, &mut prompt::ask)).await
+        Box::pin(apply_shown(target, shown, &self.flags, manner, &mut prompt::ask)).await
     }
 }
 
@@ -168,7 +183,9 @@ impl ApplyFlags {
 pub fn exported(cluster: &PveCluster) -> anyhow::Result<Value> {
     let mut metadata = json!({"name": cluster.name_any(), "namespace": cluster.namespace()});
     let mut annotations = cluster.annotations().clone();
-    annotations.retain(|key, _| key != LAST_APPLIED && !key.starts_with(NODE_ANNOTATION));
+    annotations.retain(|key, _| {
+        ![LAST_APPLIED, EARLIER].contains(&key.as_str()) && !key.starts_with(NODE_ANNOTATION)
+    });
     for (key, map) in [("labels", cluster.labels()), ("annotations", &annotations)] {
         if !map.is_empty() {
             metadata[key] = json!(map);

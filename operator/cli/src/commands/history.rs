@@ -22,7 +22,7 @@ pub(super) const APPROVED_BY: &str = "pvecm.io/approved-by";
 /// The arguments of `history`.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// The PveCluster [default: the only one in the namespace], or a PveChange to show in full.
+    /// The PveCluster [default: the only one in the namespace], or the name or number of a change to show in full.
     #[arg(add = completion::clusters_and_changes())]
     cluster: Option<String>,
     /// List the changes of all clusters in every namespace.
@@ -70,10 +70,13 @@ async fn named_change(
         .await?
         .is_some();
     if is_cluster {
-        Ok(None)
-    } else {
-        live::get(&Api::namespaced(client.clone(), namespace), &name).await
+        return Ok(None);
     }
+    let name = match name.parse::<u64>() {
+        Ok(number) => format!("{}-{number}", live::cluster_name(client, namespace, None).await?),
+        Err(_) => name,
+    };
+    live::get(&Api::namespaced(client.clone(), namespace), &name).await
 }
 
 /// Who has approved a change: the login that the plugin has recorded, or else the program that did it.

@@ -250,13 +250,6 @@ impl Import {
     }
 }
 
-/// The spec that describes a corosync.conf on these hosts.
-pub fn spec_of(text: &str, hosts: &files::Facts) -> anyhow::Result<Value> {
-    let desired = files::members(text, hosts).and_then(|members| adopt_broken(&members).desired);
-    let desired = desired.context("no spec describes this corosync.conf")?;
-    Ok(serde_json::to_value(convert::adopted(desired.name.as_str(), &desired)?.0.spec)?)
-}
-
 /// Takes from the stored spec what no file on the hosts says.
 pub fn keep_settings(spec: &mut Value, stored: &Value) {
     for key in [

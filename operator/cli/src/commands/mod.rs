@@ -24,6 +24,7 @@ mod repair;
 mod report;
 pub mod spec;
 pub mod status;
+pub mod uninstall;
 pub mod version;
 pub mod whatif;
 

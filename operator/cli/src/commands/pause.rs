@@ -133,6 +133,10 @@ mod tests {
         };
         let silent = applied(json!({"rollout": {"maxRisk": "Outage"}}));
         assert_eq!(rollouts(silent, true).await.1, [json!({"paused": true})]);
+        let mut exported = applied(json!({"rollout": {}}));
+        exported["metadata"]["managedFields"] =
+            managed("kubectl", "Apply")["metadata"]["managedFields"].take();
+        assert_eq!(rollouts(exported, true).await.1, [json!({"paused": true})]);
         let names = applied(json!({"rollout": {"paused": false}}));
         assert_eq!(rollouts(names, true).await.1, Vec::<Value>::new());
     }

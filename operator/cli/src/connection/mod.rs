@@ -31,6 +31,10 @@ pub fn online<T>(work: impl Future<Output = anyhow::Result<T>>) -> anyhow::Resul
 impl Connection {
     /// Logs in, and returns a client and the namespace to work in.
     pub async fn connect(&self) -> anyhow::Result<(Client, String)> {
+        #[cfg(test)]
+        if let Some(client) = crate::fake::CLIENT.with_borrow(Clone::clone) {
+            return Ok((client, "pve".to_owned()));
+        }
         let kubeconfig::Selected { mut config, proxy_url } = kubeconfig::select(self)?;
         let namespace = config.default_namespace.clone();
         let proxy = proxy::choose(&config.cluster_url, proxy_url.as_deref(), |name| {

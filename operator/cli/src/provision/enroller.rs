@@ -16,6 +16,7 @@ use super::identity::{Identity, identify};
 use super::{Failures, HostError, Inventory, Package, progress};
 use crate::enrolment::{Enrolment, Request, Settings, enrol, lifetime_warning};
 use crate::exit::Verdict;
+use crate::interruption;
 use crate::source::live::{self, allows_edits, is_connected};
 use crate::ssh::{Installed, Session};
 
@@ -42,7 +43,7 @@ pub struct Checked {
     pub session: Session,
     pub name: HostName,
     needs_qnetd: bool,
-    /// A node gets corosync-qdevice together with the agent, if apt can download it.
+    /// A node gets corosync-qdevice at its first enrolment, if apt can download it.
     wants_qdevice: bool,
     /// The version to install.
     needs_agent: Option<String>,
@@ -105,6 +106,9 @@ impl Enroller<'_> {
 
     /// Carries out the steps. Returns the command's verdict if a host fails.
     pub async fn run(&self, hosts: Vec<Checked>) -> Option<Verdict> {
+        interruption::leaves(
+            "corosync is untouched. A package installation that has begun ends by itself; run the command again for the rest",
+        );
         let runs = hosts.into_iter().map(|mut host| async move {
             let result = Box::pin(self.run_one(&mut host)).await;
             (host.name, result)
@@ -142,7 +146,8 @@ impl Enroller<'_> {
         let needs_qnetd = is_witness && !session.facts.has_qnetd;
         let needs_enrolment = self.renew || !identity.is_connected;
         let needs_agent = if needs_enrolment { self.prepare(&mut session).await? } else { None };
-        let wants_qdevice = !is_witness && needs_agent.is_some() && session.facts.lacks_qdevice;
+        let wants_qdevice =
+            !is_witness && needs_enrolment && !self.renew && session.facts.lacks_qdevice;
         let has_consent = identity.is_connected && identity.object.is_some_and(allows_edits);
         let needs_consent = self.settings.allows_host_edits && !is_witness && !has_consent;
         let name = identity.name;

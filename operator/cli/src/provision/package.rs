@@ -23,6 +23,11 @@ pub struct PackageArg {
 pub struct Package(Option<Vec<u8>>);
 
 impl PackageArg {
+    /// Whether the flag is on the command line.
+    pub const fn is_given(&self) -> bool {
+        self.package.is_some()
+    }
+
     /// Reads the package. Only the default one may be missing.
     pub fn read(&self) -> anyhow::Result<Package> {
         let default = Path::new(DEFAULT_PATH).exists().then(|| Input::from(DEFAULT_PATH));

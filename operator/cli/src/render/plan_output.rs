@@ -31,6 +31,9 @@ pub struct PlanOutput {
     /// The edits and commands that `sentence` names.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub cures: Vec<Cure>,
+    /// Whether the obstacle can end without an edit, as when a node is switched on.
+    #[serde(skip)]
+    pub may_end: bool,
     /// The next change.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub plan: Option<PlanView>,
@@ -156,6 +159,7 @@ impl PlanOutput {
             sentence: message,
             stopped: true,
             cures: Vec::new(),
+            may_end: false,
             plan: None,
             outlook: None,
             waiting_for: Vec::new(),

@@ -82,6 +82,14 @@ pub fn node_name(host: &PveHost) -> String {
     reported.unwrap_or_else(|| host.name_any())
 }
 
+/// The advice for a namespace without clusters. Most users have yet to adopt theirs.
+pub fn no_cluster(namespace: &str) -> String {
+    format!(
+        "there is no PveCluster in the namespace {namespace}; adopt yours with `kubectl pvecm adopt \
+         root@HOST`, or {FIND_CLUSTERS}"
+    )
+}
+
 /// The given name or, without one, the name of the only cluster in the namespace.
 pub async fn cluster_name(
     client: &Client,
@@ -95,7 +103,7 @@ pub async fn cluster_name(
     let names: Vec<_> = clusters.iter().map(PveCluster::name_any).collect();
     match names.as_slice() {
         [only] => Ok(only.clone()),
-        [] => bail!("there is no PveCluster in the namespace {namespace}; {FIND_CLUSTERS}"),
+        [] => bail!("{}", no_cluster(namespace)),
         [first, second, others @ ..] => bail!(
             "the namespace {namespace} has {} PveClusters; name one: {first}, {second}{}",
             names.len(),

@@ -5,5 +5,6 @@ pub mod live;
 pub mod liveness;
 pub mod measure;
 pub mod plan;
+pub mod present;
 pub mod preview;
 mod rehearsal;

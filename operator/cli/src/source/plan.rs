@@ -7,10 +7,10 @@ use kube::ResourceExt as _;
 use pvecm_core::conf::Config;
 use pvecm_core::ids::Digest;
 use pvecm_core::plan::name_warnings;
-use pvecm_core::reason::Reason;
+use pvecm_core::reason::{Cure, Reason};
 use pvecm_core::rollout::approval::{need_of_change, need_of_plan};
 use pvecm_core::rollout::maintenance::Maintenance;
-use pvecm_core::rollout::{Effect, ManagedCluster, NextStep, OpenChange};
+use pvecm_core::rollout::{Effect, ManagedCluster, NextStep, OpenChange, StallReason, Status};
 use pvecm_core::situation::Situation;
 use pvecm_core::situation::desired::DesiredCluster;
 use pvecm_core::situation::observed::{HostView, ObservedCluster};
@@ -58,6 +58,7 @@ pub fn of_spec(situation: Situation<'_>, maintenance: Maintenance) -> PlanOutput
     let step = state.decide();
     let reason = step.reason().reason.to_owned();
     let NextStep { status, obstacle, pending, effect, .. } = step;
+    let may_pass = matches!(&status, Status::Stalled(StallReason::Refused(it)) if it.may_pass());
     let secret = external(desired).map(|(secret, address)| {
         format!("whether the Secret {secret} has the certificates for the QNetd at {address}")
     });
@@ -66,6 +67,10 @@ pub fn of_spec(situation: Situation<'_>, maintenance: Maintenance) -> PlanOutput
         reason,
         sentence: status.to_string(),
         stopped: status.is_blocked(),
+        may_end: obstacle.as_ref().is_some_and(|it| {
+            let needs_edit = it.cures.iter().any(|cure| !matches!(cure, Cure::Run { .. }));
+            (it.cause.blocker().is_temporary() || may_pass) && !needs_edit
+        }),
         cures: obstacle.map(|obstacle| obstacle.cures).unwrap_or_default(),
         plan: None,
         outlook: None,
@@ -162,6 +167,7 @@ fn of_change(change: &OpenChange, approve_with: String, situation: Situation<'_>
         },
         stopped: false,
         cures: Vec::new(),
+        may_end: false,
         plan: Some(PlanView { approve_with: waits.map(|_| approve_with), ..plan }),
         outlook: outlook.filter(|_| !is_outdated),
         waiting_for: remarks.map(str::to_owned).chain(names).collect(),

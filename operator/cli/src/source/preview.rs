@@ -29,8 +29,8 @@ pub struct Target<'a> {
 pub struct Preview {
     /// The object on the server; `None` if it would be created.
     pub live: Option<PveCluster>,
-    /// The object with the file's spec.
-    pub edited: PveCluster,
+    /// The object with the file's spec, and its hosts.
+    pub edited: ClusterSnapshot,
     /// The plan for `edited`.
     pub answer: PlanOutput,
 }
@@ -38,7 +38,15 @@ pub struct Preview {
 impl Preview {
     /// Whether the server already has this spec.
     pub fn keeps_spec(&self) -> bool {
-        self.live.as_ref().is_some_and(|live| live.spec == self.edited.spec)
+        self.live.as_ref().is_some_and(|live| live.spec == self.edited.cluster.spec)
+    }
+
+    /// The plan for the spec that the server has.
+    pub fn without_edit(&self) -> Option<PlanOutput> {
+        let ClusterSnapshot { hosts, witness, changes, .. } = &self.edited;
+        let (hosts, witness, changes) = (hosts.clone(), witness.clone(), changes.clone());
+        plan::of_cluster(&ClusterSnapshot { cluster: self.live.clone()?, hosts, witness, changes })
+            .ok()
     }
 }
 
@@ -76,17 +84,14 @@ impl<'a> Target<'a> {
 
     /// Plans the file's spec. Before a move or a rename, the hosts first search for its obstacles.
     pub async fn preview(&self) -> anyhow::Result<Preview> {
-        let (preview, snapshot) = Box::pin(self.plan()).await?;
-        let has_asked = preview.live.is_some() && rehearsal::run(&self.client, &snapshot).await?;
-        if has_asked { self.preview_as_reported().await } else { Ok(preview) }
+        let preview = Box::pin(self.preview_as_reported()).await?;
+        let has_asked =
+            preview.live.is_some() && rehearsal::run(&self.client, &preview.edited).await?;
+        if has_asked { Box::pin(self.preview_as_reported()).await } else { Ok(preview) }
     }
 
     /// Plans the file's spec from what the hosts have reported so far.
     pub async fn preview_as_reported(&self) -> anyhow::Result<Preview> {
-        Ok(Box::pin(self.plan()).await?.0)
-    }
-
-    async fn plan(&self) -> anyhow::Result<(Preview, ClusterSnapshot)> {
         let live = self.live().await?;
         if live.as_ref().is_some_and(|live| live.meta().deletion_timestamp.is_some()) {
             bail!("the PveCluster {} is being deleted; wait until it is gone", self.name());
@@ -113,7 +118,7 @@ impl<'a> Target<'a> {
                 "the QDevice stays, but is no longer managed; `{command}` removes it"
             ));
         }
-        Ok((Preview { live, edited, answer }, snapshot))
+        Ok(Preview { live, edited: snapshot, answer })
     }
 
     /// The file replaces the whole spec. Only a pause by `kubectl pvecm pause` outlasts a file that
@@ -204,7 +209,7 @@ mod tests {
         let same = preview(&objects, fake::cluster()).await;
         assert_eq!(same.answer.plan.unwrap().change.as_deref(), Some("prod-7"));
         let other = preview(&objects, edited_file()).await;
-        assert_eq!(other.edited.metadata.generation, Some(2));
+        assert_eq!(other.edited.cluster.metadata.generation, Some(2));
         assert!(other.answer.plan.is_none(), "{:?}", other.answer);
     }
 
@@ -233,10 +238,10 @@ mod tests {
         by_file["metadata"]["managedFields"][0]["manager"] = json!("kubectl");
         assert_eq!(in_file(&by_file), Some(json!(true)));
         let objects = [paused];
-        assert!(preview(&objects, edited_file()).await.edited.spec.rollout.paused);
+        assert!(preview(&objects, edited_file()).await.edited.cluster.spec.rollout.paused);
         let mut resuming = edited_file();
         resuming["spec"]["rollout"] = json!({"paused": false});
-        assert!(!preview(&objects, resuming).await.edited.spec.rollout.paused);
+        assert!(!preview(&objects, resuming).await.edited.cluster.spec.rollout.paused);
     }
 
     #[tokio::test]

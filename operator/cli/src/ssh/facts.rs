@@ -5,6 +5,7 @@ use std::net::IpAddr;
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
+use ipnet::IpNet;
 use pvecm_core::ids::HostName;
 use serde::Deserialize;
 use serde_json::Value;
@@ -46,6 +47,10 @@ pub struct Facts {
     pub conf: Option<String>,
     /// /etc/pve/.members, which pmxcfs generates.
     pub members: Value,
+    /// The IDs of the guests in its /etc/pve.
+    pub guests: Vec<String>,
+    /// Its addresses, apart from loopback and link-local ones.
+    pub addresses: Vec<IpNet>,
     /// Where the host is enrolled.
     pub enrolment: Option<Enrolled>,
 }
@@ -62,7 +67,16 @@ impl Facts {
     pub(super) fn of(reply: &Reply) -> Self {
         let hostname = reply.get("hostname").unwrap_or_default();
         let json = |key| reply.file(key).and_then(|text| serde_json::from_str(&text).ok());
+        let guests: Value = json("guests").unwrap_or_default();
+        let addresses = reply.get("addresses").unwrap_or_default();
         Self {
+            guests: guests["ids"]
+                .as_object()
+                .into_iter()
+                .flatten()
+                .map(|(id, _)| id.clone())
+                .collect(),
+            addresses: addresses.split(' ').filter_map(|text| text.parse().ok()).collect(),
             hostname: hostname.split('.').next().unwrap_or_default().to_owned(),
             machine_id: reply.get("machine-id"),
             architecture: reply.get("architecture"),

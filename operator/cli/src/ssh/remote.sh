@@ -45,6 +45,8 @@ facts() {
     reply qdevice "$(installed_version corosync-qdevice)"
     reply qnetd "$(installed_version corosync-qnetd)"
     reply conf "$(encoded /etc/pve/corosync.conf)"
+    reply guests "$(encoded /etc/pve/.vmlist)"
+    reply addresses "$(ip -oneline address show scope global 2>/dev/null | tr -s ' ' | cut -d' ' -f4 | xargs)"
     members=$(encoded /etc/pve/.members)
     reply members "$members"
     [ -n "$members" ] || reply own-conf "$(encoded /etc/corosync/corosync.conf)"
@@ -153,6 +155,12 @@ enrol() {
     output=$(head --bytes="$1" | pvecm-agent enrol --other-name - 2>&1) || fail "$output"
 }
 
+# apt must not remove corosync-qdevice later, as a package that only the agent has needed.
+purge_agent() {
+    [ -z "$(installed_version corosync-qdevice)" ] || apt-mark manual corosync-qdevice >/dev/null
+    output=$(apt-get purge --yes --quiet pvecm-agent </dev/null 2>&1) || fail "$output"
+}
+
 serve() {
     facts
     reply 'done'
@@ -163,6 +171,7 @@ serve() {
         install-agent) install_agent ;;
         install-qdevice) install_qdevice ;;
         install-qnetd) install_package corosync-qnetd ;;
+        purge-agent) purge_agent ;;
         enrol) enrol "$first" ;;
         allow-host-edits) output=$(pvecm-agent host-edits allow 2>&1) || fail "$output" ;;
         *) fail 'unknown request' ;;

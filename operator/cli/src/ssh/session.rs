@@ -105,6 +105,11 @@ impl Session {
         self.request("enrol the agent", &request, bootstrap.as_bytes()).await.map(drop)
     }
 
+    /// Removes the agent with its state.
+    pub async fn purge_agent(&mut self) -> Result<(), SshError> {
+        self.request("remove pvecm-agent", "purge-agent", &[]).await.map(drop)
+    }
+
     /// Lets changes edit the host's addresses and name.
     pub async fn allow_host_edits(&mut self) -> Result<(), SshError> {
         self.request("allow host edits", "allow-host-edits", &[]).await.map(drop)

@@ -42,6 +42,7 @@ const ARGUMENTS: &[(&str, &[&str])] = &[
     ("host back", &["n3"]),
     ("host dead", &["n3 --because fire"]),
     ("host enrol", &["n4", "--ssh n4"]),
+    ("host remove", &["n4"]),
     ("host replace", &["n3 --because fire --timeout 0s"]),
     ("hosts", &["", "-o wide", "-o json", "-o yaml"]),
     ("import", &["prod", "prod -o json", "prod --conf corosync.conf"]),

@@ -121,6 +121,20 @@ impl QuorumDevice {
 }
 
 impl Config {
+    /// The priority by which knet chooses a link. The default and 0 both count as 1.
+    pub(crate) fn link_priority(&self, link: LinkNumber) -> u8 {
+        self.link_options(link).priority.unwrap_or_default().max(1)
+    }
+
+    /// The link that carries the traffic in passive mode, if all of these are connected.
+    #[must_use]
+    pub fn preferred_link(&self, links: &BTreeSet<LinkNumber>) -> Option<LinkNumber> {
+        links
+            .iter()
+            .copied()
+            .max_by_key(|link| (self.link_priority(*link), std::cmp::Reverse(*link)))
+    }
+
     /// Reads a document, and fails at the first invalid or unsupported setting.
     pub fn read(document: &Document) -> Result<Self, ConfError> {
         Self::read_as(document)

@@ -12,7 +12,7 @@ use crate::change::{Action, Plan, Proposed, Stage};
 use crate::guard::prove;
 use crate::kinds::join::review::JoinReview;
 use crate::reason::Obstacle;
-use crate::reason::blocker::{Blocker, Class};
+use crate::reason::blocker::Blocker;
 use crate::situation::Situation;
 
 /// Bounds the loop. A cluster has at most 64 nodes, and each takes one change to leave or to join.
@@ -81,7 +81,7 @@ pub(super) fn refuse_unreachable(
         Motive::Spec => removes_a_voter(&plan.stages),
     };
     match follow(present, &plan.stages, &mut Vec::new()) {
-        Err(obstacle) if must_wait || !is_temporary(obstacle.cause.blocker()) => {
+        Err(obstacle) if must_wait || !obstacle.cause.blocker().is_temporary() => {
             let first = &plan.summary;
             Err(obstacle.and(&format!(
                 "no change starts until the whole spec can be applied (the first would be: {first})"
@@ -95,24 +95,4 @@ fn removes_a_voter(stages: &[Stage]) -> bool {
     let has = |action: &Action| stages.iter().any(|stage| stage.has_action(action));
     stages.iter().any(|stage| stage.removals().next().is_some())
         || has(&Action::StopDevice {}) && !has(&Action::StartDevice {})
-}
-
-/// Whether a reason for not planning (blocker) is transient, rather than a spec or host to correct.
-fn is_temporary(blocker: Blocker) -> bool {
-    blocker.class() == Class::Waiting
-        || matches!(
-            blocker,
-            Blocker::HostNotConnected
-                | Blocker::HostUnreadable
-                | Blocker::HostPaused
-                | Blocker::HostAway
-                | Blocker::GuestsUnknown
-                | Blocker::HaNotIdle
-                | Blocker::HaCannotDisarm
-                | Blocker::LinkNotConnected
-                | Blocker::LastLink
-                | Blocker::NotQuorate
-                | Blocker::ReadOnly
-                | Blocker::HostsDisagree
-        )
 }

@@ -34,7 +34,7 @@ pub(super) fn review(planned: Planned, situation: Situation<'_>) -> Planned {
     let locked = locked_hosts(situation, &intent);
     let own =
         planned.as_ref().err().filter(|it| it.cause != Cause::EditsNotAllowed || locked.is_none());
-    let found = [own.cloned(), locked, refusals(&answers), uses(&answers, &intent)];
+    let found = [own.cloned(), locked, refusals(&answers, own), uses(&answers, &intent)];
     if let Some(all) = found.into_iter().flatten().reduce(Obstacle::along_with) {
         return Err(all);
     }
@@ -65,7 +65,8 @@ fn locked_hosts(
     (!hosts.is_empty()).then(|| edits_not_allowed(&hosts))
 }
 
-fn refusals(answers: &Answers<'_>) -> Option<Obstacle> {
+/// All nodes need the same gateway, so that is said once, and only if the planner's obstacle lacks it.
+fn refusals(answers: &Answers<'_>, of_planner: Option<&Obstacle>) -> Option<Obstacle> {
     let mut nodes_by_text: BTreeMap<&String, Vec<&str>> = BTreeMap::new();
     for (node, answer) in answers {
         answer.refusals.iter().for_each(|text| nodes_by_text.entry(text).or_default().push(node));
@@ -73,7 +74,14 @@ fn refusals(answers: &Answers<'_>) -> Option<Obstacle> {
     let obstacle = |(text, nodes): (&String, Vec<&str>)| {
         Obstacle::new(Cause::HostRefusesEdit, format!("{}: {text}", listed(nodes)))
     };
-    nodes_by_text.into_iter().take(MOST_PLACES).map(obstacle).reduce(Obstacle::along_with)
+    let cure = Field::of_cluster("management.gateway").choose();
+    let (of_gateway, others): (Vec<_>, Vec<_>) = nodes_by_text
+        .into_iter()
+        .map(obstacle)
+        .partition(|it| it.message.contains(&cure.to_string()));
+    let is_said = of_planner.is_some_and(|it| it.cures.contains(&cure));
+    let gateway = of_gateway.into_iter().next().filter(|_| !is_said).map(|it| it.cured_by([cure]));
+    gateway.into_iter().chain(others).take(MOST_PLACES).reduce(Obstacle::along_with)
 }
 
 fn uses(answers: &Answers<'_>, intent: &Intent) -> Option<Obstacle> {

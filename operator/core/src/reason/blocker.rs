@@ -152,6 +152,27 @@ pub enum Class {
 }
 
 impl Blocker {
+    /// Whether it can end without an edit of the spec.
+    #[must_use]
+    pub fn is_temporary(self) -> bool {
+        self.class() == Class::Waiting
+            || matches!(
+                self,
+                Self::HostNotConnected
+                    | Self::HostUnreadable
+                    | Self::HostPaused
+                    | Self::HostAway
+                    | Self::GuestsUnknown
+                    | Self::HaNotIdle
+                    | Self::HaCannotDisarm
+                    | Self::LinkNotConnected
+                    | Self::LastLink
+                    | Self::NotQuorate
+                    | Self::ReadOnly
+                    | Self::HostsDisagree
+            )
+    }
+
     /// Returns who or what can clear this reason for not planning.
     #[must_use]
     pub const fn class(self) -> Class {

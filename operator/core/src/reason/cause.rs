@@ -60,7 +60,9 @@ pub enum Cause {
 
 impl Cause {
     /// The blocker that stands for this cause in the released results of the planner.
-    pub(crate) const fn blocker(self) -> Blocker {
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn blocker(self) -> Blocker {
         match self {
             Self::Released(Reason::Blocker(blocker)) => blocker,
             Self::EditsNotAllowed => Blocker::AgentTooOld,

@@ -55,7 +55,8 @@ pub struct Field {
 
 impl Field {
     /// A field below `spec` of the PveCluster.
-    pub(crate) fn of_cluster(path: impl fmt::Display) -> Self {
+    #[doc(hidden)]
+    pub fn of_cluster(path: impl fmt::Display) -> Self {
         Self { path: format!("spec.{path}"), host: None }
     }
 

@@ -137,7 +137,13 @@ fn next_change(state: &ManagedCluster, cluster: &ClusterRecord) -> NextStep {
 /// No change starts while a node may go down.
 fn held(state: &ManagedCluster, summary: &str) -> Option<NextStep> {
     let (node, name) = (state.maintained_node()?, &state.cluster.as_ref()?.name);
-    let end = Cure::plugin(format!("maintenance end --in {name} -n {}", state.namespace));
+    // A preview has no namespace.
+    let scope = if state.namespace.is_empty() {
+        String::new()
+    } else {
+        format!(" --in {name} -n {}", state.namespace)
+    };
+    let end = Cure::plugin(format!("maintenance end{scope}"));
     let message = format!(
         "no change starts during the maintenance of {node}; to end it, {end}; next change: {summary}"
     );

@@ -127,6 +127,9 @@ impl Inspector for RealInspector {
 
     /// Proxmox VE's `cmd-safety` sends the same command, but for one service at a time.
     fn ceph_objection(&self, kind: &str, ids: &[&str]) -> Option<String> {
+        // /var/lib/ceph keeps the directories of services that were removed long ago.
+        let ids: Vec<_> = ids.iter().filter(|id| is_active(&format!("ceph-{kind}@{id}"))).collect();
+        ids.first()?;
         let mut command = Command::new("ceph");
         command.args([kind, "ok-to-stop"]).args(ids);
         run_within(command, CEPH_TIMEOUT).err().map(|error| error.to_string())

@@ -1,8 +1,10 @@
 //! `kubectl pvecm apply`: shows the plan for a file, asks, applies it, and follows the rollout.
 
 mod consent;
+mod earlier;
 mod ownership;
 mod progress;
+mod short;
 mod write;
 
 use std::time::Duration;
@@ -12,6 +14,7 @@ use pvecm_crds::condition::reason;
 use pvecm_crds::{PveCluster, yaml};
 
 use self::consent::Consent;
+pub use self::earlier::{EARLIER, Earlier};
 pub use self::ownership::foreign_managers;
 pub use self::progress::progress;
 use self::progress::{Options, Rollout};
@@ -25,7 +28,7 @@ use crate::render::diff::unified;
 use crate::render::plan_text::render;
 use crate::source::liveness;
 use crate::source::preview::{Preview, Target};
-use crate::{completion, duration, object_name};
+use crate::{completion, duration, interruption, object_name};
 
 /// The annotation with the generation that a command wrote last. A file that lacks it is older.
 pub const EDITED: &str = "pvecm.io/edited-generation";
@@ -44,7 +47,7 @@ pub struct Args {
 }
 
 /// The flags of every command that applies a spec.
-#[derive(Debug, clap::Args)]
+#[derive(Debug, Clone, clap::Args)]
 pub struct Flags {
     /// Do not ask. Approves the changes that the plan shows, and no others.
     #[arg(short, long)]
@@ -61,10 +64,28 @@ pub struct Flags {
     timeout: Duration,
 }
 
-impl Flags {
-    const fn options(&self) -> Options {
-        Options { timeout: self.timeout, diff: self.diff, may_ask: !self.yes }
-    }
+/// What has made an edit. That decides how its plan is shown, and whether a blocked one is stored.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Style {
+    /// The user has written the spec.
+    File,
+    /// A short command has computed it.
+    #[default]
+    Command,
+    /// `undo` has restored it.
+    Undo,
+}
+
+/// How a plan is shown and applied.
+#[derive(Debug, Clone, Copy)]
+pub struct Manner {
+    pub style: Style,
+    /// The plan has its stages, and the edit of the spec.
+    pub is_verbose: bool,
+}
+
+impl Manner {
+    const OF_FILE: Self = Self { style: Style::File, is_verbose: true };
 }
 
 /// Applies a file. The exit code is 0 only if the cluster becomes Ready.
@@ -83,7 +104,7 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
 async fn apply(target: &Target<'_>, args: &Flags, ask: prompt::Ask<'_>) -> anyhow::Result<Verdict> {
     let shown = target.preview().await?;
     reverted(&shown, target.file).into_iter().for_each(output::note);
-    let verdict = Box::pin(apply_shown(target, shown, args, ask)).await?;
+    let verdict = Box::pin(apply_shown(target, shown, args, Manner::OF_FILE, ask)).await?;
     Ok(verdict.unwrap_or_else(|| {
         Verdict::refused(
             "not applied: the cluster changed after the plan was shown; run the command again",
@@ -96,11 +117,16 @@ pub async fn apply_shown(
     target: &Target<'_>,
     shown: Preview,
     args: &Flags,
+    manner: Manner,
     ask: prompt::Ask<'_>,
 ) -> anyhow::Result<Option<Verdict>> {
+    interruption::leaves("the spec was not changed");
     let outage = liveness::outage_if_known(&target.client, shown.live.as_ref()).await;
     liveness::warn(outage.as_deref(), true)?;
-    output::show(&describe(&shown, args.diff)?)?;
+    output::show(&describe(&shown, args.diff, manner)?)?;
+    if short::is_refused(&shown, manner.style) {
+        return Ok(Some(Verdict::refused("not applied: the spec is unchanged")));
+    }
     if let Some(why) = objection(&shown, args) {
         return Ok(Some(Verdict::refused(&format!("not applied: {why}"))));
     }
@@ -119,13 +145,23 @@ pub async fn apply_shown(
     let consent = Consent::to(&shown.answer);
     // Changes that need no approval start as soon as the spec is written, so check them now.
     let current = target.preview_as_reported().await?;
-    let is_same = current.edited.spec == shown.edited.spec && consent.covers(&current.answer);
-    let applied = if is_same { write::apply(target, &shown).await? } else { None };
+    let is_same =
+        current.edited.cluster.spec == shown.edited.cluster.spec && consent.covers(&current.answer);
+    let applied = if is_same {
+        write::apply(target, &shown, manner.style == Style::Undo).await?
+    } else {
+        None
+    };
     let Some(applied) = applied else { return Ok(None) };
-    output::say(format!("PveCluster {}/{} applied", target.namespace, target.name()))?;
-    Box::pin(Rollout { target, options: args.options(), applied, consent }.follow(ask))
-        .await
-        .map(Some)
+    let (name, namespace) = (target.name(), &target.namespace);
+    output::say(format!("PveCluster {namespace}/{name} applied"))?;
+    interruption::leaves(format!(
+        "the spec is stored, and the operator goes on with it. A change that needs approval waits. Follow it with \
+         `kubectl pvecm status {name} -n {namespace} --watch`, or take it back with `kubectl pvecm undo --in {name} -n {namespace}`"
+    ));
+    let (timeout, diff, may_ask) = (args.timeout, args.diff, !args.yes);
+    let options = Options { timeout, diff, is_verbose: manner.is_verbose, may_ask };
+    Box::pin(Rollout { target, options, applied, consent }.follow(ask)).await.map(Some)
 }
 
 /// Writes a spec whose changes all wait for approval, without following them. `None` if the stored
@@ -135,7 +171,7 @@ pub async fn store(target: &Target<'_>, base: Option<i64>) -> anyhow::Result<Opt
     if preview.live.as_ref().and_then(|live| live.metadata.generation) != base {
         return Ok(None);
     }
-    let applied = write::apply(target, &preview).await?;
+    let applied = write::apply(target, &preview, false).await?;
     if applied.is_some() {
         output::say(format!("PveCluster {}/{} applied", target.namespace, target.name()))?;
     }
@@ -148,17 +184,20 @@ pub async fn watch(
     applied: PveCluster,
     timeout: Duration,
 ) -> anyhow::Result<Verdict> {
-    let options = Options { timeout, diff: false, may_ask: false };
+    let options = Options { timeout, diff: false, is_verbose: true, may_ask: false };
     let rollout = Rollout { target, options, applied, consent: Consent::default() };
     Box::pin(rollout.follow(&mut prompt::ask)).await
 }
 
 /// The plan, followed by the edit of the spec. Some edits, such as `maxRisk`, plan no change.
-pub fn describe(preview: &Preview, diffs: bool) -> anyhow::Result<Text> {
+pub fn describe(preview: &Preview, diffs: bool, manner: Manner) -> anyhow::Result<Text> {
+    if manner.style != Style::File && (preview.answer.stopped || !manner.is_verbose) {
+        return Ok(short::describe(preview));
+    }
     let mut text = render(&preview.answer, diffs);
     if let Some(live) = preview.live.as_ref().filter(|_| !preview.keeps_spec()) {
         let old = yaml::write(&serde_json::to_value(&live.spec)?)?;
-        let new = yaml::write(&serde_json::to_value(&preview.edited.spec)?)?;
+        let new = yaml::write(&serde_json::to_value(&preview.edited.cluster.spec)?)?;
         text.blank();
         text.file(&unified(("spec (live)", &old), ("spec (new)", &new)));
     }

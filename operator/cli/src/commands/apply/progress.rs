@@ -6,6 +6,7 @@ use anyhow::Context as _;
 use kube::ResourceExt as _;
 use pvecm_core::change::Risk;
 use pvecm_core::reason::is_hold;
+use pvecm_crds::change::StageResult;
 use pvecm_crds::condition::kind;
 use pvecm_crds::{PveChange, PveCluster};
 use tokio::time::{Instant, sleep, timeout};
@@ -17,6 +18,7 @@ use crate::failure;
 use crate::output::{self, Text, Tone};
 use crate::prompt::{Ask, confirm};
 use crate::render::plan_text::render;
+use crate::render::short_plan;
 use crate::source::live::{self, ClusterSnapshot};
 use crate::source::plan;
 use crate::source::preview::Target;
@@ -28,11 +30,16 @@ const STALL_GRACE: Duration = Duration::from_secs(5);
 /// After the last change, links and the QDevice need some time to connect.
 const HEALTH_GRACE: Duration = Duration::from_secs(30);
 
+/// A long stage is named again, so that the command does not seem to hang.
+const REPEATED_AFTER: Duration = Duration::from_secs(30);
+
 /// How to follow a rollout.
 pub(super) struct Options {
     pub timeout: Duration,
     /// Show the diffs of a change that was not in the plan.
     pub diff: bool,
+    /// Show its stages.
+    pub is_verbose: bool,
     /// Offer to approve such a change.
     pub may_ask: bool,
 }
@@ -90,10 +97,27 @@ impl State {
         } else if !is(kind::RECONCILING) {
             stuck("not Ready", HEALTH_GRACE)
         } else if let Some(change) = snapshot.open() {
-            Self::Working(progress(change))
+            Self::Working(format!("{}{}", progress(change), awaited_hosts(snapshot, change)))
         } else {
             Self::Working(ready.message.clone())
         }
+    }
+}
+
+/// Names the hosts that a stage still waits for, once others have finished it.
+fn awaited_hosts(snapshot: &ClusterSnapshot, change: &PveChange) -> String {
+    let at = (change.spec.number, live::released(change));
+    let working = snapshot.hosts.values().filter_map(|host| {
+        let applied =
+            host.status.as_ref()?.applied.as_ref().filter(|it| (it.change, it.stage) == at)?;
+        Some((live::node_name(host), applied.result == StageResult::Confirmed))
+    });
+    let (done, awaited): (Vec<_>, Vec<_>) = working.partition(|(_, is_done)| *is_done);
+    let names: Vec<_> = awaited.into_iter().map(|(name, _)| name).collect();
+    if done.is_empty() || names.is_empty() {
+        String::new()
+    } else {
+        format!(" (waiting for {})", names.join(", "))
     }
 }
 
@@ -114,7 +138,7 @@ impl Rollout<'_> {
     pub async fn follow(mut self, ask: Ask<'_>) -> anyhow::Result<Verdict> {
         let mut started = Instant::now();
         let mut stuck_since = None;
-        let mut last_line = String::new();
+        let (mut last_line, mut said_at) = (String::new(), Instant::now());
         loop {
             // The API server may run in a guest of this cluster, and be down during an outage.
             let state = match self.read().await {
@@ -138,9 +162,9 @@ impl Rollout<'_> {
                 }
                 State::Working(line) => {
                     stuck_since = None;
-                    if line != last_line {
+                    if line != last_line || said_at.elapsed() >= REPEATED_AFTER {
                         output::say(format!("{:>4} s  {line}", started.elapsed().as_secs()))?;
-                        last_line = line;
+                        (last_line, said_at) = (line, Instant::now());
                     }
                 }
             }
@@ -189,7 +213,12 @@ impl Rollout<'_> {
             } else {
                 format!("{name} was not in the plan, or is a retry. The plan is now:")
             })?;
-            output::show(&render(&answer, self.options.diff))?;
+            let Options { diff, is_verbose, .. } = self.options;
+            output::show(&if is_verbose {
+                render(&answer, diff)
+            } else {
+                short_plan::render(&answer, &[])
+            })?;
             if !self.options.may_ask || confirm(ask, "Approve these changes?")? != Some(true) {
                 return Ok(unapproved(format!(
                     "{name} is not approved; review it and run `{command}`"

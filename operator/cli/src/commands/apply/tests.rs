@@ -68,8 +68,9 @@ async fn follow(shown: Value, actual: Value, reply: Option<&str>) -> usize {
     let (server, file, args) = (waiting(actual), file(fake::cluster()), args(reply.is_none()));
     let target = Target { client: fake::client(&server), namespace: "pve".into(), file: &file };
     let consent = Consent::to(&plan_of(shown).await);
-    let rollout =
-        Rollout { target: &target, options: args.options(), applied: file.value.clone(), consent };
+    let options =
+        Options { timeout: args.timeout, diff: false, is_verbose: true, may_ask: !args.yes };
+    let rollout = Rollout { target: &target, options, applied: file.value.clone(), consent };
     Box::pin(rollout.follow(&mut |_| Ok(Some(reply.unwrap().to_owned())))).await.unwrap();
     approvals(&server)
 }

@@ -6,6 +6,7 @@ use kube::{Resource as _, ResourceExt as _};
 use pvecm_crds::PveCluster;
 use serde_json::{Value, json};
 
+use super::earlier::{EARLIER, Earlier};
 use super::ownership::{self, MANAGER};
 use crate::source::preview::{Preview, Target};
 use crate::{failure, output};
@@ -21,14 +22,17 @@ const ATTEMPTS: usize = 10;
 pub(super) async fn apply(
     target: &Target<'_>,
     preview: &Preview,
+    is_undo: bool,
 ) -> anyhow::Result<Option<PveCluster>> {
+    let earlier =
+        preview.live.as_ref().and_then(|live| Earlier::after(live, &preview.edited, is_undo));
     let revision = |cluster: &PveCluster| (cluster.uid(), cluster.metadata.generation);
     for _ in 0..ATTEMPTS {
         let live = target.live().await?;
         if live.as_ref().map(revision) != preview.live.as_ref().map(revision) {
             return Ok(None);
         }
-        match attempt(target, live, &preview.edited).await {
+        match attempt(target, live, &preview.edited.cluster, earlier.as_deref()).await {
             Err(error) if is_conflict(&error) => {}
             result => return result.map(Some).context("cannot apply the PveCluster"),
         }
@@ -44,6 +48,7 @@ async fn attempt(
     target: &Target<'_>,
     live: Option<PveCluster>,
     expected: &PveCluster,
+    earlier: Option<&str>,
 ) -> anyhow::Result<PveCluster> {
     let (api, name) = (target.api(), target.name());
     let mut version = live.as_ref().and_then(PveCluster::resource_version);
@@ -52,7 +57,10 @@ async fn attempt(
         let patched = api.patch(&name, &PatchParams::default(), &Patch::Merge(patch)).await?;
         version = patched.resource_version();
     }
-    let manifest = manifest(target, live.as_ref());
+    let mut manifest = manifest(target, live.as_ref());
+    if let Some(earlier) = earlier {
+        manifest["metadata"]["annotations"][EARLIER] = earlier.into();
+    }
     let patch = Patch::Apply(with_precondition(manifest.clone(), version));
     let params = PatchParams::apply(MANAGER).force().validation_strict();
     let result = api.patch(&name, &params.clone().dry_run(), &patch).await?;
@@ -73,7 +81,7 @@ fn manifest(target: &Target<'_>, live: Option<&PveCluster>) -> Value {
     for section in ["labels", "annotations"] {
         for (key, value) in file["metadata"][section].as_object().into_iter().flatten() {
             let is_copied = live.is_some_and(|live| is_set_elsewhere(live, section, key, value));
-            if key != LAST_APPLIED && !is_copied {
+            if key != LAST_APPLIED && key != EARLIER && !is_copied {
                 metadata[section][key] = value.clone();
             }
         }

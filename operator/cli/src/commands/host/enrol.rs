@@ -16,13 +16,16 @@ use crate::ssh::Destination;
 #[derive(Debug, clap::Args)]
 pub struct Args {
     /// The host's name: the machine's host name in lower case.
-    #[arg(required_unless_present = "ssh", conflicts_with = "package")]
+    #[arg(required_unless_present = "ssh")]
     name: Option<String>,
+    /// Further hosts for an --ssh that another flag follows.
+    #[arg(hide = true, requires = "ssh")]
+    more: Vec<Destination>,
     /// Log in to these hosts as root, install the agent and enrol it. `localhost` is this machine,
     /// and needs no SSH server.
-    #[arg(long, value_name = "HOST", num_args = 1..)]
-    #[arg(conflicts_with_all = ["name", "one_line", "output"])]
-    ssh: Vec<Destination>,
+    #[arg(long, value_name = "HOST", num_args = 0..)]
+    #[arg(conflicts_with_all = ["one_line", "output"])]
+    ssh: Option<Vec<Destination>>,
     #[command(flatten)]
     package: PackageArg,
     /// Enrol a witness: a host that provides the `QDevice` vote and never becomes a member.
@@ -45,10 +48,16 @@ pub struct Args {
 
 /// Runs `host enrol`. With `--ssh`, the exit code is 1 if a host fails.
 pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
-    match &args.name {
-        Some(name) => print_file(name, args, connection).await.map(|()| Verdict::Fine),
-        None => over_ssh(args, connection).await,
-    }
+    let Some(after_flag) = &args.ssh else {
+        ensure!(!args.package.is_given(), "--package needs --ssh");
+        return print_file(args.name.as_deref().unwrap_or_default(), args, connection)
+            .await
+            .map(|()| Verdict::Fine);
+    };
+    let first: Option<Destination> = args.name.as_deref().map(str::parse).transpose()?;
+    let hosts = [after_flag.as_slice(), first.as_slice(), &args.more].concat();
+    ensure!(!hosts.is_empty(), "--ssh needs a host, as in `kubectl pvecm host enrol --ssh pve1`");
+    over_ssh(&hosts, args, connection).await
 }
 
 async fn print_file(name: &str, args: &Args, connection: &Connection) -> anyhow::Result<()> {
@@ -68,7 +77,11 @@ async fn print_file(name: &str, args: &Args, connection: &Connection) -> anyhow:
     Ok(())
 }
 
-async fn over_ssh(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
+async fn over_ssh(
+    given: &[Destination],
+    args: &Args,
+    connection: &Connection,
+) -> anyhow::Result<Verdict> {
     let package = &args.package.read()?;
     let settings = &args.settings.resolve(connection)?;
     let inventory = &Inventory::read(connection).await?;
@@ -82,7 +95,7 @@ async fn over_ssh(args: &Args, connection: &Connection) -> anyhow::Result<Verdic
     };
     enroller.check_settings().await?;
     let mut failures = Failures::default();
-    let sessions = failures.log_in(&args.ssh).await;
+    let sessions = failures.log_in(given).await;
     let hosts = enroller.check(sessions, &mut failures).await;
     if let Some(verdict) = failures.verdict("nothing was changed") {
         return Ok(verdict);

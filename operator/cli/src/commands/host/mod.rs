@@ -3,5 +3,6 @@
 pub mod absence;
 pub mod enrol;
 pub mod list;
+pub mod remove;
 pub mod replace;
 pub mod upgrade;

@@ -75,7 +75,8 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
     Ok(Verdict::Fine)
 }
 
-async fn log_in_to_all(hosts: &[PveHost], failures: &mut Failures) -> Vec<Session> {
+/// Logs in to each host that runs.
+pub async fn log_in_to_all(hosts: &[PveHost], failures: &mut Failures) -> Vec<Session> {
     let mut sessions = Vec::new();
     for host in hosts {
         let name = host.name_any();

@@ -20,6 +20,9 @@ pub struct Args {
     /// Put each node into the maintenance mode of HA, and wait until HA has moved its guests.
     #[arg(long)]
     ha: bool,
+    /// Go on although Ceph cannot do without a node.
+    #[arg(long)]
+    ignore_ceph: bool,
     /// Go on with a run that was interrupted, from the first node whose command has not succeeded.
     #[arg(long)]
     resume: bool,
@@ -34,7 +37,8 @@ pub struct Args {
 }
 
 pub async fn run(args: &Args, connection: &Connection) -> Answer {
-    let gate = Gate::open(connection, &args.flags).await?;
+    let gate =
+        Gate { ignores_ceph: args.ignore_ceph, ..Gate::open(connection, &args.flags).await? };
     let cluster = gate.cluster().await?;
     let stored = cluster.annotations().get(REMAINING);
     let nodes = match nodes_in_order(args, &cluster) {

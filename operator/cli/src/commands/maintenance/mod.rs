@@ -26,6 +26,9 @@ pub enum Command {
         /// Put the node into the maintenance mode of HA, and wait until HA has moved its guests.
         #[arg(long)]
         ha: bool,
+        /// Go on although Ceph cannot do without the node.
+        #[arg(long)]
+        ignore_ceph: bool,
         #[command(flatten)]
         flags: Flags,
     },
@@ -41,8 +44,9 @@ pub enum Command {
 impl Command {
     pub async fn run(self, connection: &Connection) -> anyhow::Result<Verdict> {
         let result = match self {
-            Self::Begin { node, ha, flags } => {
-                let gate = Gate::open(connection, &flags).await?;
+            Self::Begin { node, ha, ignore_ceph, flags } => {
+                let gate =
+                    Gate { ignores_ceph: ignore_ceph, ..Gate::open(connection, &flags).await? };
                 let result = gate.begin(&node, ha, Duration::ZERO).await?;
                 let next = format!("{node} may go down. Afterwards run `{}`", gate.end_command());
                 result.iter().try_for_each(|()| output::say(&next))?;

@@ -5,8 +5,12 @@ use std::time::Duration;
 use anyhow::{Context as _, bail};
 use kube::api::{Patch, PatchParams};
 use kube::{Api, ResourceExt as _};
+use pvecm_core::pve::references::ReferenceKind;
 use pvecm_crds::PveCluster;
-use pvecm_crds::maintenance::{HA_ANNOTATION, Maintenance, MaintenanceState, NODE_ANNOTATION};
+use pvecm_crds::maintenance::{
+    CEPH_OBJECTS, HA_ANNOTATION, IGNORE_CEPH_ANNOTATION, Maintenance, MaintenanceState,
+    NODE_ANNOTATION,
+};
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
@@ -15,7 +19,7 @@ use crate::commands::spec::nodes::host_of;
 use crate::connection::Connection;
 use crate::field_owner::FIELD_MANAGER;
 use crate::source::live;
-use crate::{completion, duration, object_name, output};
+use crate::{completion, duration, interruption, object_name, output};
 
 pub const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// The operator's status updates change the resource version too.
@@ -45,6 +49,8 @@ pub struct Flags {
 pub struct Gate {
     pub editor: Editor,
     pub timeout: Duration,
+    /// An objection of Ceph does not count.
+    pub ignores_ceph: bool,
 }
 
 impl Gate {
@@ -52,6 +58,7 @@ impl Gate {
         Ok(Self {
             editor: Editor::open(connection, flags.cluster_name.as_deref()).await?,
             timeout: flags.timeout,
+            ignores_ceph: false,
         })
     }
 
@@ -92,30 +99,61 @@ impl Gate {
     /// the request is then withdrawn.
     pub async fn begin(&self, node: &str, moves_ha_guests: bool, patience: Duration) -> Answer {
         host_of(&self.cluster().await?.spec, node)?;
-        let requested = self.annotate(|cluster| match (cluster.maintenance_request(), cluster.maintenance()) {
-            (Some(other), _) => Err(Refusal(format!("{other} is in maintenance; when that is \
-                over, run `{}`", self.end_command()))),
-            (None, Some(last)) if last.node != node && is_returning(last) => {
-                Err(Refusal(format!("{} is not back from its maintenance: {}", last.node, last.message)))
-            }
-            (None, _) => Ok(json!({NODE_ANNOTATION: node, HA_ANNOTATION: moves_ha_guests.then_some("true")})),
-        });
+        let requested =
+            self.annotate(|cluster| match (cluster.maintenance_request(), cluster.maintenance()) {
+                (Some(other), _) => Err(Refusal(format!(
+                    "{other} is in maintenance; when that is \
+                over, run `{}`",
+                    self.end_command()
+                ))),
+                (None, Some(last)) if last.node != node && is_returning(last) => Err(Refusal(
+                    format!("{} is not back from its maintenance: {}", last.node, last.message),
+                )),
+                (None, _) => Ok(
+                    json!({NODE_ANNOTATION: node, HA_ANNOTATION: moves_ha_guests.then_some("true"),
+                IGNORE_CEPH_ANNOTATION: self.ignores_ceph.then_some("true")}),
+                ),
+            });
         if let Err(why) = requested.await? {
             return Ok(Err(why));
         }
+        interruption::leaves(format!(
+            "{node} keeps its request to go down, and no change starts; end that with `{}`",
+            self.end_command()
+        ));
         let began = Instant::now();
         let decided = self.follow(|now| match now.filter(|it| it.node == node)? {
             it if it.state == MaintenanceState::Granted => Some(Ok(())),
             it => (it.state == MaintenanceState::Refused && began.elapsed() >= patience)
                 .then(|| Err(Refusal(it.message.clone()))),
         });
-        let Err(why) = decided.await? else { return Ok(Ok(())) };
+        let Err(why) = decided.await? else { return self.mention_noout(node).await.map(Ok) };
         self.withdraw(node).await?;
         // The next request must not find this answer.
         let is_answer = |it: &Maintenance| it.node == node && it.state == MaintenanceState::Refused;
         let _still_there =
             self.follow(|now| (!now.is_some_and(is_answer)).then_some(Ok(()))).await?;
-        Ok(Err(Refusal(format!("{node} must not go down: {why}"))))
+        let way_out = if why.0.starts_with(CEPH_OBJECTS) {
+            "; to go on anyway, pass --ignore-ceph"
+        } else {
+            ""
+        };
+        Ok(Err(Refusal(format!("{node} must not go down: {why}{way_out}"))))
+    }
+
+    async fn mention_noout(&self, node: &str) -> anyhow::Result<()> {
+        let snapshot = self.editor.snapshot().await?;
+        let observed = snapshot.observed();
+        let mut references =
+            observed.hosts.values().filter(|it| it.hostname == node).flat_map(|it| &it.references);
+        if references.any(|it| it.kind == ReferenceKind::CephService && it.name.starts_with("osd"))
+        {
+            output::note(format!(
+                "Ceph moves the data of {node} to other OSDs after ten minutes. To prevent that, run `ceph osd \
+                 set noout` now, and `ceph osd unset noout` afterwards."
+            ));
+        }
+        Ok(())
     }
 
     /// Gives the permission back, and waits until the node is healthy.
@@ -139,7 +177,7 @@ impl Gate {
         let own = |cluster: &PveCluster| cluster.maintenance_request() == Some(node);
         self.annotate(|it| {
             Ok(if own(it) {
-                json!({NODE_ANNOTATION: null, HA_ANNOTATION: null})
+                json!({NODE_ANNOTATION: null, HA_ANNOTATION: null, IGNORE_CEPH_ANNOTATION: null})
             } else {
                 json!({})
             })

@@ -6,11 +6,12 @@ use anyhow::Context as _;
 use pvecm_core::ids::Digest;
 use serde_json::Value;
 
-use crate::commands::import::{keep_settings, spec_of};
+use crate::commands::import::keep_settings;
 use crate::output::{self, Text};
 use crate::prompt;
 use crate::render::diff::unified;
 use crate::source::live::ClusterSnapshot;
+use crate::source::present::spec_of;
 
 /// Shows how the files differ. Returns a node that has the chosen one, and its digest.
 pub(super) fn choose(

@@ -36,7 +36,7 @@ use crate::render::plan_text::render;
 use crate::render::problems;
 use crate::source::live::{self, ClusterSnapshot};
 use crate::source::plan;
-use crate::{duration, prompt};
+use crate::{duration, interruption, prompt};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// A problem is listed after up to 15 s, and a repair is not repeated for 20 s.
@@ -90,6 +90,9 @@ struct Session<'a> {
 
 /// Runs `repair`. The exit code is 0 only if the cluster ends healthy, or is dissolved.
 pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
+    interruption::leaves(
+        "a repair that has started ends by itself; run the command again for the others",
+    );
     let editor = Editor::open(connection, args.cluster.name()).await?;
     let mut mandate = Mandate::default();
     if !args.standalone.is_empty() {

@@ -6,14 +6,15 @@ use std::net::IpAddr;
 use anyhow::Context as _;
 use ipnet::IpNet;
 use pvecm_core::conf::Config;
-use pvecm_core::pve::datacenter::{Traffic, TransferType};
-use pvecm_core::situation::observed::{HostView, ObservedCluster};
+use pvecm_core::pve::datacenter::{Traffic, Transfer};
+use pvecm_core::situation::observed::ObservedCluster;
 use serde_json::{Value, json};
 
 use super::links;
 use crate::commands::editor::{EditFlags, Editor};
 use crate::connection::Connection;
 use crate::exit::Verdict;
+use crate::source::present::{name_address, transfer};
 
 /// The `network` commands.
 #[derive(Debug, clap::Subcommand)]
@@ -65,12 +66,6 @@ impl Command {
     }
 }
 
-/// The address that a host's name resolves to.
-fn name_address(view: &HostView) -> Option<IpAddr> {
-    let mut resolved = view.fitness.name_addresses.iter().flatten().copied();
-    resolved.find(|ip| view.addresses.iter().any(|net| net.addr() == *ip))
-}
-
 fn config(observed: &ObservedCluster) -> anyhow::Result<Config> {
     let text = observed.file_in_force().and_then(|file| file.text.as_ref());
     Ok(Config::parse(
@@ -100,7 +95,7 @@ pub(super) fn move_network(
     let views = observed
         .hosts
         .values()
-        .filter_map(|view| Some((view.hostname.as_str(), name_address(view)?)));
+        .filter_map(|view| Some((view.hostname.as_str(), name_address(view)?.addr())));
     let now: BTreeMap<_, _> = views.collect();
     for node in config(observed)?.nodes {
         let (name, own) = (node.name.as_str(), now.get(node.name.as_str()).map(IpAddr::to_string));
@@ -118,13 +113,7 @@ pub(super) fn move_network(
             .network
             .is_some_and(|old| now.values().any(|ip| old.contains(ip)) && !old.contains(&network))
         {
-            spec[traffic.key()] = match line.kind {
-                TransferType::Secure => json!({"type": "Secure"}),
-                TransferType::Insecure => {
-                    json!({"type": "Insecure", "unencryptedTraffic": "Accepted"})
-                }
-            };
-            spec[traffic.key()]["network"] = network.to_string().into();
+            spec[traffic.key()] = transfer(Transfer { network: Some(network), ..line });
         }
     }
     Ok(())
@@ -138,9 +127,12 @@ pub(super) fn move_node(
 ) -> anyhow::Result<()> {
     let name = node["name"].as_str().unwrap_or_default().to_owned();
     let view = observed.hosts.values().find(|view| view.hostname == name);
-    let old = view.and_then(name_address).with_context(|| {
-        format!("{name} has not reported its address; run `kubectl pvecm status`")
-    })?;
+    let old = view
+        .and_then(name_address)
+        .with_context(|| {
+            format!("{name} has not reported its address; run `kubectl pvecm status`")
+        })?
+        .addr();
     node["managementAddress"] = address.to_string().into();
     for stated in node.get_mut("addresses").and_then(Value::as_array_mut).into_iter().flatten() {
         let text = stated["address"].as_str().unwrap_or_default();

@@ -12,6 +12,7 @@ use serde_json::json;
 
 use super::hosts::EnrolFlags;
 use super::{links, nodes};
+use crate::command_line;
 use crate::commands::editor::{ApplyFlags, checked};
 use crate::commands::import::use_settings_of_adopt;
 use crate::connection::Connection;
@@ -39,6 +40,18 @@ pub struct Args {
 
 pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
     let (name, enrolment) = (&args.name, args.enrol.read(connection)?);
+    let valid: String = name
+        .to_ascii_lowercase()
+        .replace(|c: char| !c.is_ascii_alphanumeric(), "-")
+        .chars()
+        .take(15)
+        .collect();
+    let valid = Some(valid.trim_matches('-')).filter(|it| !it.is_empty()).unwrap_or("prod");
+    ensure!(
+        valid == name,
+        "a cluster's name has up to 15 lower-case letters, digits and dashes; run `{}`",
+        command_line::typed().replacen(&command_line::quoted(name), valid, 1)
+    );
     let (client, namespace) = connection.connect().await?;
     let object = |spec| {
         checked(json!({

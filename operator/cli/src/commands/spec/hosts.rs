@@ -18,8 +18,8 @@ use crate::exit::Verdict;
 use crate::field_owner::{FIELD_MANAGER, owner};
 use crate::provision::{Checked, Enroller, Failures, Inventory, Package, PackageArg};
 use crate::source::live::{self, allows_edits};
-use crate::ssh::Destination;
-use crate::{output, prompt};
+use crate::ssh::{Destination, Facts};
+use crate::{command_line, output, prompt};
 
 /// How hosts without an agent are enrolled.
 #[derive(Debug, clap::Args)]
@@ -35,7 +35,11 @@ pub struct Enrolment {
     package: Package,
     settings: Settings,
     name: Option<String>,
+    check: Box<dyn Fn(&Facts) -> Vec<Hindrance>>,
 }
+
+/// Why a command cannot succeed with a machine, and the flag that it lacks for that.
+pub type Hindrance = (String, Option<&'static str>);
 
 impl EnrolFlags {
     /// Reads the files. A command does this first, so that a bad file stops it before it connects.
@@ -44,6 +48,7 @@ impl EnrolFlags {
             package: self.package.read()?,
             settings: self.settings.resolve(connection)?,
             name: None,
+            check: Box::new(|_| Vec::new()),
         })
     }
 }
@@ -52,6 +57,11 @@ impl Enrolment {
     /// Names the `PveHost` of a new machine after its future name.
     pub fn named(self, name: Option<&NodeName>) -> Self {
         Self { name: name.map(NodeName::to_string), ..self }
+    }
+
+    /// Checks each new machine before anything is installed on it.
+    pub fn checked_by(self, check: impl Fn(&Facts) -> Vec<Hindrance> + 'static) -> Self {
+        Self { check: Box::new(check), ..self }
     }
 
     /// Returns the `PveHost`s of these machines, or the command's verdict. A machine is enrolled over SSH,
@@ -67,12 +77,13 @@ impl Enrolment {
         let needs_consent = self.settings.allows_host_edits && role == Role::Member;
         let is_ready =
             |host: &PveHost| live::is_connected(host) && (!needs_consent || allows_edits(host));
-        let is_enrolled =
-            |name: &str| inventory.hosts.iter().any(|it| it.name_any() == name && is_ready(it));
+        let named = |given: &Destination| {
+            live::named_host(&inventory.hosts, given.bare_name()?).filter(|host| is_ready(host))
+        };
         let (enrolled, others): (Vec<_>, Vec<_>) =
-            given.iter().cloned().partition(|it| it.bare_name().is_some_and(is_enrolled));
+            given.iter().cloned().partition(|it| named(it).is_some());
         let mut names: Vec<String> =
-            enrolled.iter().filter_map(Destination::bare_name).map(str::to_owned).collect();
+            enrolled.iter().filter_map(named).map(PveHost::name_any).collect();
         if !others.is_empty() {
             match Box::pin(self.enrol(inventory, &others, role, flags)).await? {
                 Ok(more) => names.extend(more),
@@ -100,7 +111,7 @@ impl Enrolment {
         role: Role,
         flags: &ApplyFlags,
     ) -> anyhow::Result<Result<Vec<String>, Verdict>> {
-        let Self { package, settings, name } = self;
+        let Self { package, settings, name, check } = self;
         let enroller = Enroller {
             inventory,
             settings,
@@ -117,6 +128,11 @@ impl Enrolment {
         let mut sessions = failures.log_in(given).await;
         for (session, name) in sessions.iter_mut().zip(name) {
             session.facts.hostname.clone_from(name);
+        }
+        let hindrances: Vec<_> =
+            sessions.iter().flat_map(|session| check(&session.facts)).collect();
+        if !hindrances.is_empty() {
+            return Ok(Err(refuse(&hindrances)));
         }
         let hosts = enroller.check(sessions, &mut failures).await;
         if let Some(verdict) = failures.verdict("nothing was changed") {
@@ -149,6 +165,16 @@ impl Enrolment {
     }
 }
 
+/// Lists the obstacles of a command, and the command with the flags that it lacks.
+pub fn refuse(hindrances: &[Hindrance]) -> Verdict {
+    hindrances.iter().for_each(|(why, _)| output::note(why));
+    let flags: Vec<_> = hindrances.iter().filter_map(|(_, flag)| *flag).collect();
+    if !flags.is_empty() {
+        output::note(format!("Next:   {} {}", command_line::typed(), flags.join(" ")));
+    }
+    Verdict::refused("nothing was changed")
+}
+
 /// Reads a host. The first status of a new agent lacks facts that it reports moments later.
 async fn reported(
     inventory: &Inventory,
@@ -173,8 +199,32 @@ async fn reported(
     }
 }
 
-/// Sets fields in the spec of a `PveHost`, unless another tool manages one of them.
-pub async fn set(editor: &Editor, name: &str, fields: &Value) -> anyhow::Result<()> {
+/// Runs an edit of the spec that needs these fields of a `PveHost`. They get their old values back unless
+/// the edit is stored.
+pub async fn with_fields(
+    editor: &Editor,
+    name: &str,
+    fields: &Value,
+    edit: impl Future<Output = anyhow::Result<Verdict>>,
+) -> anyhow::Result<Verdict> {
+    let generation = async || {
+        anyhow::Ok(
+            live::cluster(&editor.client, &editor.namespace, &editor.name)
+                .await?
+                .metadata
+                .generation,
+        )
+    };
+    let (before, old) = (generation().await?, set(editor, name, fields).await?);
+    let result = Box::pin(edit).await;
+    if !matches!(result, Ok(Verdict::Fine)) && generation().await? == before {
+        set(editor, name, &old).await?;
+    }
+    result
+}
+
+/// Sets fields in the spec of a `PveHost`, unless another tool manages one of them. Returns their old values.
+pub async fn set(editor: &Editor, name: &str, fields: &Value) -> anyhow::Result<Value> {
     let api = Api::namespaced(editor.client.clone(), &editor.namespace);
     let host: PveHost =
         live::get(&api, name).await?.with_context(|| format!("there is no PveHost {name}"))?;
@@ -191,5 +241,7 @@ pub async fn set(editor: &Editor, name: &str, fields: &Value) -> anyhow::Result<
     let params =
         PatchParams { field_manager: Some(FIELD_MANAGER.to_owned()), ..PatchParams::default() };
     let patched = api.patch(name, &params, &Patch::Merge(json!({"spec": fields}))).await;
-    patched.map(drop).with_context(|| format!("cannot edit the PveHost {name}"))
+    patched.with_context(|| format!("cannot edit the PveHost {name}"))?;
+    let keys = fields.as_object().into_iter().flat_map(|all| all.keys());
+    Ok(keys.map(|key| (key.clone(), spec[key].clone())).collect())
 }

@@ -1,9 +1,9 @@
 //! `kubectl pvecm link add|move|remove|prefer`.
 
 use std::collections::BTreeSet;
+use std::net::IpAddr;
 
 use anyhow::{Context as _, ensure};
-use clap::value_parser;
 use ipnet::IpNet;
 use serde_json::{Value, json};
 
@@ -11,6 +11,7 @@ use super::interfaces::InterfaceFlags;
 use crate::commands::editor::{EditFlags, Editor};
 use crate::connection::Connection;
 use crate::exit::Verdict;
+use crate::output;
 
 /// corosync has links 0 to 7.
 const LAST: u8 = 7;
@@ -53,9 +54,50 @@ pub enum Command {
 /// The argument that names a link.
 #[derive(Debug, clap::Args)]
 pub struct LinkArg {
-    /// The link's number, as `status` shows it.
-    #[arg(value_name = "LINK", value_parser = value_parser!(u8).range(..=i64::from(LAST)))]
-    number: u8,
+    /// The link's number, as `status` shows it, or its network.
+    #[arg(id = "number", value_name = "LINK", value_parser = link)]
+    given: Link,
+}
+
+#[derive(Debug, Clone, Copy)]
+enum Link {
+    Number(u8),
+    Network(IpNet),
+}
+
+fn link(text: &str) -> Result<Link, &'static str> {
+    let number = text.parse().ok().filter(|number| *number <= LAST).map(Link::Number);
+    number
+        .or_else(|| network(text).ok().map(Link::Network))
+        .ok_or("expected a number from 0 to 7, or a network")
+}
+
+impl LinkArg {
+    fn number(&self, spec: &Value) -> anyhow::Result<u8> {
+        let numbers = numbers(spec);
+        let (found, given) = match self.given {
+            Link::Number(number) => (numbers.get(&number).copied(), number.to_string()),
+            Link::Network(network) => (link_in(spec, network), format!("in {network}")),
+        };
+        let all: Vec<_> = numbers.iter().map(u8::to_string).collect();
+        found.with_context(|| {
+            format!("the cluster has no link {given}; its links are {}", all.join(", "))
+        })
+    }
+}
+
+/// The link that has this network, or whose stated addresses are in it.
+fn link_in(spec: &Value, network: IpNet) -> Option<u8> {
+    let listed = list(spec).into_iter().find(|link| link["network"] == network.to_string());
+    let mut stated = spec["nodes"][0]["addresses"].as_array().into_iter().flatten();
+    let is_inside = |it: &&Value| {
+        it["address"]
+            .as_str()
+            .and_then(|text| text.parse().ok())
+            .is_some_and(|ip: IpAddr| network.contains(&ip))
+    };
+    let number = listed.and_then(|link| link["number"].as_u64());
+    number.or_else(|| stated.find(is_inside)?["link"].as_u64())?.try_into().ok()
 }
 
 /// The argument that names a network.
@@ -86,24 +128,15 @@ impl Command {
 
     pub(super) fn edit(&self, spec: &mut Value) -> anyhow::Result<()> {
         let numbers = numbers(spec);
-        if let Self::Move { link, .. } | Self::Remove { link, .. } | Self::Prefer { link, .. } =
-            self
-        {
-            let all: Vec<_> = numbers.iter().map(u8::to_string).collect();
-            ensure!(
-                numbers.contains(&link.number),
-                "the cluster has no link {}; its links are {}",
-                link.number,
-                all.join(", ")
-            );
-        }
         if let Self::Add { network, .. } | Self::Move { network, .. } = self {
             network.interface.edit(spec, &network.cidr.to_string());
         }
         match self {
             Self::Add { network: NetworkArg { cidr, .. }, .. } => {
                 // A second run follows the change of the first.
-                if !list(spec).iter().any(|link| link["network"] == cidr.to_string()) {
+                if let Some(number) = link_in(spec, *cidr) {
+                    output::note(format!("link {number} uses {cidr} already, so no link is added"));
+                } else {
                     let free = (0..=LAST).find(|number| !numbers.contains(number));
                     set_network(
                         spec,
@@ -114,22 +147,23 @@ impl Command {
                     );
                 }
             }
-            Self::Move { link, network, .. } => set_network(spec, link.number, network.cidr),
-            Self::Remove { link: LinkArg { number }, .. } => {
+            Self::Move { link, network, .. } => set_network(spec, link.number(spec)?, network.cidr),
+            Self::Remove { link, .. } => {
+                let number = link.number(spec)?;
                 ensure!(
                     numbers.len() > 1,
                     "link {number} is the only link; see `kubectl pvecm link move --help`"
                 );
-                remove(spec, *number);
+                remove(spec, number);
             }
-            Self::Prefer { link, .. } => prefer(spec, link.number),
+            Self::Prefer { link, .. } => prefer(spec, link.number(spec)?),
         }
         Ok(())
     }
 }
 
 /// The numbers of the links that the spec lists or that its nodes have addresses on.
-fn numbers(spec: &Value) -> BTreeSet<u8> {
+pub(super) fn numbers(spec: &Value) -> BTreeSet<u8> {
     let items = |value: &Value| value.as_array().cloned().unwrap_or_default();
     let listed = items(&spec["links"]).into_iter().map(|link| link["number"].as_u64());
     let addresses = items(&spec["nodes"]).into_iter().flat_map(|node| items(&node["addresses"]));

@@ -6,7 +6,10 @@ mod create;
 mod hosts;
 mod interfaces;
 pub mod links;
+mod manual_edit;
 pub mod nodes;
+#[cfg(test)]
+mod sequences;
 mod settings;
 #[cfg(test)]
 mod tests;
@@ -22,6 +25,7 @@ use super::editor::Editor;
 use super::pause;
 use crate::connection::Connection;
 use crate::exit::Verdict;
+use crate::interruption;
 
 /// The commands that edit the spec.
 #[derive(Debug, Subcommand)]
@@ -47,10 +51,13 @@ pub enum SpecCommand {
     Edit(Args),
     /// Print the spec as a file for `apply` or a repository.
     Export(ClusterArg),
-    /// Plan the way back to corosync.conf before the last edit of the spec.
+    /// Keep or revert an edit of corosync.conf that you have made by hand.
+    #[command(subcommand)]
+    ManualEdit(manual_edit::Command),
+    /// Take back the last edit of the spec, whether it has succeeded, waits or has failed.
     ///
-    /// Undoes changes of links, timing and logging, and a new QDevice. A setting that had no value
-    /// gets corosync's default. For anything else it prints the command that comes closest.
+    /// That also declines a change that waits for approval. Run it again to take back the edit before.
+    /// A setting that had no value gets corosync's default.
     Undo(undo::Args),
     /// Try a change again that has failed or was rolled back.
     Retry(Args),
@@ -62,7 +69,9 @@ impl SpecCommand {
     /// Runs the command. The exit code is that of `apply`.
     #[expect(clippy::cognitive_complexity, reason = "one arm for each command")]
     pub async fn run(self, connection: &Connection) -> anyhow::Result<Verdict> {
+        interruption::leaves("nothing was changed");
         match self {
+            Self::ManualEdit(command) => Box::pin(command.run(connection)).await,
             Self::Create(args) => Box::pin(create::run(&args, connection)).await,
             Self::Node(command) => Box::pin(command.run(connection)).await,
             Self::Link(command) => Box::pin(command.run(connection)).await,

@@ -13,14 +13,14 @@ use pvecm_crds::host::{AbsenceKind, Role};
 use serde_json::{Value, json};
 
 use super::addresses::{UseFlags, move_node};
-use super::hosts::{self, EnrolFlags};
+use super::hosts::{self, EnrolFlags, Hindrance};
 use crate::commands::editor::{EditFlags, Editor};
 use crate::commands::host::absence::{self, Statement};
 use crate::connection::Connection;
 use crate::exit::Verdict;
 use crate::prompt;
-use crate::source::live::node_name;
-use crate::ssh::Destination;
+use crate::source::live::{is_connected, node_name};
+use crate::ssh::{Destination, Facts};
 
 /// The `node` commands.
 #[derive(Debug, clap::Subcommand)]
@@ -99,9 +99,12 @@ impl Command {
                     Ok(editor) => editor,
                     Err(refusal) => return Ok(refusal),
                 };
+                let (spec, with_guests) = (editor.snapshot().await?.cluster.spec, *with_guests);
+                let enrolment =
+                    enrolment.checked_by(move |facts| hindrances(&spec, facts, with_guests));
                 let given = std::slice::from_ref(host);
                 match enrolment.hosts(given, Role::Member, &flags.apply, connection).await? {
-                    Ok(hosts) => add(&editor, &hosts[0], name.as_ref(), *with_guests, flags).await,
+                    Ok(hosts) => add(&editor, &hosts[0], name.as_ref(), with_guests, flags).await,
                     Err(verdict) => Ok(verdict),
                 }
             }
@@ -138,10 +141,51 @@ async fn add(
     with_guests: bool,
     flags: &EditFlags,
 ) -> anyhow::Result<Verdict> {
+    let edit = editor.apply(&flags.apply, |spec, _| with(spec, host, name));
     if with_guests {
-        hosts::set(editor, &host.name_any(), &json!({"importGuests": true})).await?;
+        hosts::with_fields(editor, &host.name_any(), &json!({"importGuests": true}), edit).await
+    } else {
+        edit.await
     }
-    editor.apply(&flags.apply, |spec, _| with(spec, host, name)).await
+}
+
+/// What keeps a machine from joining, as far as it shows without an agent.
+pub(super) fn hindrances(
+    spec: &PveClusterSpec,
+    facts: &Facts,
+    with_guests: bool,
+) -> Vec<Hindrance> {
+    // It is a member already, or is enrolled and reports the rest itself.
+    if facts.conf.is_some() || facts.enrolment.is_some() {
+        return Vec::new();
+    }
+    let (name, mut found) = (&facts.hostname, Vec::new());
+    if !facts.guests.is_empty() && !with_guests {
+        found.push((
+            format!("{name} has guests: {}", facts.guests.join(", ")),
+            Some("--with-guests"),
+        ));
+    }
+    if spec.nodes.iter().any(|node| node.name.eq_ignore_ascii_case(name)) {
+        found.push((
+            format!("the cluster already has a node {name}"),
+            Some("--name NAME --allow-host-edits"),
+        ));
+    }
+    for link in &spec.links {
+        let Some(network) = link.network.as_ref().and_then(|text| text.parse::<IpNet>().ok())
+        else {
+            continue;
+        };
+        let will_get_one =
+            spec.networks.iter().any(|it| Some(&it.network) == link.network.as_ref())
+                || spec.management.as_ref().is_some_and(|it| it.network == link.network);
+        if !will_get_one && !facts.addresses.iter().any(|own| network.contains(&own.addr())) {
+            let number = link.number;
+            found.push((format!("{name} has no address in {network}, the network of link {number}; configure one"), None));
+        }
+    }
+    found
 }
 
 /// A node's entry in the spec.
@@ -176,20 +220,36 @@ async fn remove(
     flags: &EditFlags,
 ) -> anyhow::Result<Verdict> {
     let host = leaving_host(editor, node).await?;
-    if let Some(share_storage) = standalone {
-        keep_guests(editor, &host, share_storage).await?;
+    let snapshot = editor.snapshot().await?;
+    let is_off = |host: &PveHost| {
+        !is_connected(host)
+            && host.spec.absence.as_ref().is_none_or(|it| it.kind != AbsenceKind::Dead)
+    };
+    let is_member = snapshot.cluster.reported().is_some_and(|status| {
+        status.nodes.iter().any(|it| it.name == node && it.node_id.is_some() && !it.online)
+    });
+    if dead.is_none()
+        && standalone.is_none()
+        && is_member
+        && snapshot.hosts.values().any(|it| it.name_any() == host && is_off(it))
+    {
+        let why =
+            format!("{node} is off, and must run for its removal. If it is gone for good, say so");
+        return Ok(hosts::refuse(&[(why, Some("--dead"))]));
     }
     if let Some(because) = dead
         && let Some(refusal) = declare_dead(editor, &host, because, flags).await?
     {
         return Ok(refusal);
     }
-    editor
-        .apply(&flags.apply, |spec, _| {
-            without(spec, node);
-            Ok(())
-        })
-        .await
+    let edit = editor.apply(&flags.apply, |spec, _| {
+        without(spec, node);
+        Ok(())
+    });
+    match standalone {
+        Some(storages) => hosts::with_fields(editor, &host, &living_alone(storages), edit).await,
+        None => edit.await,
+    }
 }
 
 async fn leaving_host(editor: &Editor, node: &str) -> anyhow::Result<String> {
@@ -231,11 +291,15 @@ pub fn host_of(spec: &PveClusterSpec, node: &str) -> anyhow::Result<String> {
 
 /// Makes a host keep its guests when it leaves its cluster.
 pub async fn keep_guests(editor: &Editor, host: &str, storages: &[String]) -> anyhow::Result<()> {
+    hosts::set(editor, host, &living_alone(storages)).await.map(drop)
+}
+
+fn living_alone(storages: &[String]) -> Value {
     let mut fields = json!({"afterRemoval": "LiveAlone"});
     if !storages.is_empty() {
         fields["sharedStorages"] = json!(storages);
     }
-    hosts::set(editor, host, &fields).await
+    fields
 }
 
 /// A host's entry in `spec.nodes`.

@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 use super::undo::Undo;
 use super::{SpecCommand, nodes};
 use crate::source::files::Facts;
+use crate::source::present::spec_of;
 
 #[derive(Parser)]
 struct Line {
@@ -161,4 +162,42 @@ fn a_wrong_code_or_node_and_a_critical_problem_are_not_accepted() {
         error("accept SshStopped --withdraw")
             .starts_with("SshStopped is not accepted for all nodes")
     );
+}
+
+#[test]
+fn a_link_can_be_named_by_its_network() {
+    let spec = after(by_addresses(), "link add 10.1.0.0/24").unwrap();
+    assert_eq!(
+        after(spec.clone(), "link prefer 10.1.0.0/24"),
+        after(spec.clone(), "link prefer 1")
+    );
+    assert_eq!(after(spec.clone(), "link add 10.0.0.0/24").unwrap(), spec);
+    assert!(after(spec, "link prefer 10.7.0.0/24").unwrap_err().contains("no link in 10.7.0.0/24"));
+}
+
+#[test]
+fn keeping_a_manual_edit_copies_only_what_the_spec_manages() {
+    let mut spec = by_addresses();
+    spec["totem"] = json!({"tokenMillis": 3000, "mtuBytes": 1400, "keyGeneration": 2});
+    let file = conf(
+        &["ring0_addr: 10.0.0.1\nring1_addr: 10.1.0.1"],
+        "token: 5000\ntoken_coefficient: 200",
+    );
+    super::manual_edit::keep(&mut spec, &spec_of(&file, &Facts::new()).unwrap());
+    assert_eq!(spec["totem"], json!({"tokenMillis": 5000, "keyGeneration": 2}));
+    assert_eq!(spec["nodes"][0]["addresses"][1], json!({"link": 1, "address": "10.1.0.1"}));
+}
+
+#[test]
+fn all_obstacles_of_a_new_node_are_found_before_its_agent_is_installed() {
+    let spec = serde_json::from_value(crate::fake::cluster()["spec"].take()).unwrap();
+    let facts = crate::ssh::Facts {
+        hostname: "n1".to_owned(),
+        guests: vec!["100".to_owned()],
+        addresses: vec!["10.0.0.4/24".parse().unwrap()],
+        ..Default::default()
+    };
+    let flags: Vec<_> =
+        nodes::hindrances(&spec, &facts, false).into_iter().map(|it| it.1).collect();
+    assert_eq!(flags, [Some("--with-guests"), Some("--name NAME --allow-host-edits"), None]);
 }

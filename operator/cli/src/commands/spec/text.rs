@@ -7,6 +7,7 @@ use std::process::Command;
 use anyhow::{Context as _, ensure};
 use pvecm_crds::yaml;
 
+use crate::commands::apply::Style;
 use crate::commands::cluster_arg::ClusterArg;
 use crate::commands::editor::{ApplyFlags, Editor, exported};
 use crate::connection::Connection;
@@ -48,7 +49,7 @@ pub async fn edit(args: &Args, connection: &Connection) -> anyhow::Result<Verdic
         let manifests = Manifests::read(&Input::File(path.to_path_buf()))?;
         let edited = &manifests.cluster(Some(&editor.name))?.json["spec"];
         editor
-            .apply(&args.apply, |spec, now| {
+            .apply(&args.apply.styled(Style::File), |spec, now| {
                 ensure!(
                     now.cluster.spec == before.spec,
                     "the spec has changed while the editor was open"

@@ -1,8 +1,9 @@
-//! `kubectl pvecm undo`: edits the spec so that it describes corosync.conf before an earlier edit.
+//! `kubectl pvecm undo`: goes back to the spec before the last edit. For an older edit, or one by another
+//! tool, it derives that spec from corosync.conf in the changes.
 
 use std::collections::BTreeSet;
 
-use anyhow::{Context as _, bail};
+use anyhow::{Context as _, bail, ensure};
 use kube::ResourceExt as _;
 use pvecm_core::conf::Config;
 use pvecm_crds::PveChange;
@@ -10,18 +11,19 @@ use pvecm_crds::change::{Action, Outcome};
 use serde_json::{Value, json};
 
 use super::{links, settings};
+use crate::commands::apply::{Earlier, Style};
 use crate::commands::editor::{EditFlags, Editor};
-use crate::commands::import::spec_of;
 use crate::connection::Connection;
 use crate::exit::Verdict;
 use crate::output;
 use crate::source::files;
 use crate::source::live::ClusterSnapshot;
+use crate::source::present::{default_of, find, spec_of};
 
 /// The arguments of `undo`.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// The name or number of a change of the edit to undo [default: the last that has succeeded].
+    /// The name or number of a change of the edit to undo [default: the last edit].
     change: Option<String>,
     #[command(flatten)]
     flags: EditFlags,
@@ -30,6 +32,18 @@ pub struct Args {
 pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
     let editor = Editor::open(connection, args.flags.cluster_name.as_deref()).await?;
     let snapshot = editor.snapshot().await?;
+    if let Some(last) = Earlier::of(&snapshot.cluster).last().filter(|_| args.change.is_none()) {
+        output::note(format!("undoing `{}`", last.command));
+        let restore = |spec: &mut Value, now: &ClusterSnapshot| {
+            ensure!(
+                Earlier::of(&now.cluster).last() == Some(last),
+                "the spec was edited meanwhile; run the command again"
+            );
+            last.restore(spec, now);
+            Ok(())
+        };
+        return editor.apply(&args.flags.apply.styled(Style::Undo), restore).await;
+    }
     let undo = match Undo::of(&snapshot, args.change.as_deref()) {
         Ok(undo) => undo,
         Err(why) => return Ok(Verdict::refused(&format!("cannot undo: {why:#}"))),
@@ -183,6 +197,12 @@ fn changes_of_edit<'a>(
     if let Some(open) = snapshot.open().filter(|it| crate::source::live::released(it) > 0) {
         bail!("{} is running; follow it with `kubectl pvecm status --watch`", open.name_any());
     }
+    let met = snapshot.cluster.reported().and_then(|status| status.met.as_ref());
+    ensure!(
+        given.is_some()
+            || met.is_some_and(|met| Some(met.generation) == snapshot.cluster.metadata.generation),
+        "the last edit has not ended, and the spec before it is not recorded; correct it with `kubectl pvecm edit`"
+    );
     let done = || snapshot.changes.iter().filter(|it| it.outcome() == Some(Outcome::Succeeded));
     let is_meant = |it: &&PveChange| {
         given.is_none_or(|given| it.name_any() == given || it.spec.number.to_string() == given)
@@ -193,38 +213,17 @@ fn changes_of_edit<'a>(
     Ok(done().filter(|it| it.spec.plan.generation == last.spec.plan.generation).collect())
 }
 
-/// The item of a list that has this value under this key, or null.
-fn find<'a>(list: &'a Value, key: &str, value: &Value) -> &'a Value {
-    list.as_array().into_iter().flatten().find(|it| it[key] == *value).unwrap_or(&Value::Null)
-}
-
 /// The earlier values of the fields that differ. An omitted field is not managed, so one that had no value
 /// gets corosync's default.
 fn earlier(before: &Value, after: &Value, link: u8) -> anyhow::Result<Vec<(String, Value)>> {
     let keys = [before, after].into_iter().filter_map(Value::as_object).flat_map(|it| it.keys());
     let keys: BTreeSet<&String> = keys.filter(|key| before[key] != after[key]).collect();
     let value = |key: &String| {
-        Ok(match key.as_str() {
-            _ if !before[key].is_null() => before[key].clone(),
-            "transport" => json!("Knet"),
-            "tokenMillis" => json!(3000),
-            "tokenCoefficientMillis" => json!(650),
-            "linkMode" => json!("Passive"),
-            "ipVersion" => json!("IPv6-4"),
-            "mtuBytes" => json!(0),
-            "crypto" => json!({"cipher": "None", "hash": "None"}),
-            "compression" => json!({"model": "None"}),
-            "debug" => json!("Disabled"),
-            "toSyslog" => json!(true),
-            "syslogPriority" => json!("Info"),
-            "priority" => json!(1),
-            "pongCount" => json!(2),
-            "pingPrecision" => json!(2048),
-            "port" => json!(5405 + u16::from(link)),
-            _ => bail!(
-                "`{key}` had no value, and corosync derived it from the token timeout; set one with `kubectl pvecm edit`"
-            ),
-        })
+        let known =
+            Some(before[key].clone()).filter(|it| !it.is_null()).or_else(|| default_of(key, link));
+        known.with_context(|| format!(
+            "`{key}` had no value, and corosync derived it from the token timeout; set one with `kubectl pvecm edit`"
+        ))
     };
     keys.into_iter().map(|key| Ok((key.clone(), value(key)?))).collect()
 }

@@ -6,6 +6,7 @@ use pvecm_core::reason::is_progress;
 use pvecm_crds::PveCluster;
 use pvecm_crds::cluster::{Drifted, LinkFault, NodeStatus, PveClusterStatus, QuorumStatus};
 use pvecm_crds::condition::kind;
+use pvecm_crds::host::LinkClass;
 use pvecm_crds::problem::Problem;
 
 use super::health::{self, Health, condition, offline_members};
@@ -116,6 +117,8 @@ fn progress(cluster: &PveCluster, status: &PveClusterStatus) -> Vec<(&'static st
         .iter()
         .filter(|_| !health::only_has_faults(cluster))
         .flat_map(|plan| &plan.waiting)
+        // `qdevice add` has said that. It is no work that is still to come.
+        .filter(|remark| !remark.starts_with("with an odd number of nodes"))
         .enumerate();
     facts.extend(later.map(|(index, step)| (if index == 0 { "Later" } else { "" }, step.clone())));
     facts.extend(status.maintenance.iter().map(|it| {
@@ -136,8 +139,18 @@ fn state(status: &PveClusterStatus) -> Vec<(&'static str, String)> {
         None if is_formed => "the version is unknown or differs between nodes".to_owned(),
         None => return facts,
     };
+    facts.extend(link_in_use(status).map(|link| ("Link", link)));
     facts.push(("Config", version));
     facts
+}
+
+fn link_in_use(status: &PveClusterStatus) -> Option<String> {
+    let (link, offline) = (status.preferred_link?, offline_members(status));
+    let is_down = |fault: &LinkFault| {
+        fault.number == link && fault.class == LinkClass::Broken && !offline.contains(&&*fault.to)
+    };
+    let exception = if status.links.iter().any(is_down) { ", except where it is down" } else { "" };
+    Some(format!("{link} is in use{exception}"))
 }
 
 /// The quorum votes and, if there is quorum, how many nodes may still fail.
@@ -198,6 +211,7 @@ fn add_details(text: &mut Text, status: &PveClusterStatus) {
         text.blank();
         text.styled(Tone::Heading, "Manual edits (drift)");
         text.table(["KEY", "SPEC", "/ETC/PVE", "DISK", "RUNNING", "HOSTS"], &rows);
+        text.indented("Keep them with `kubectl pvecm manual-edit keep`, or revert them with `kubectl pvecm manual-edit revert`.");
     }
 }
 
@@ -301,6 +315,8 @@ Manual edits (drift)
 KEY                     SPEC   /ETC/PVE   DISK   RUNNING   HOSTS
 totem.token             5000   5000       4000   5000      n1, n2
 quorum.expected_votes   -      -          -      9         n2
+  Keep them with `kubectl pvecm manual-edit keep`, or revert them with
+  `kubectl pvecm manual-edit revert`.
 ";
         assert_eq!(shown(cluster, None), expected);
     }
@@ -320,6 +336,15 @@ quorum.expected_votes   -      -          -      9         n2
         let mut edited = fake::with_dead_node();
         edited["status"]["met"]["generation"] = json!(0);
         assert!(shown(edited, None).contains("\nReason   the message\n"));
+    }
+
+    #[test]
+    fn the_link_in_use_is_shown() {
+        let mut cluster = fake::reported("AsWanted", "Quorate");
+        cluster["status"]["preferredLink"] = json!(1);
+        assert!(shown(cluster.clone(), None).contains("\nLink     1 is in use\n"));
+        cluster["status"]["links"] = json!([{"number": 1, "from": "n1", "to": "n3"}]);
+        assert!(shown(cluster, None).contains("1 is in use, except where it is down"));
     }
 
     #[test]

@@ -15,6 +15,7 @@ mod trials;
 use std::time::Duration;
 
 use kube::ResourceExt;
+use pvecm_core::conf::{Config, LinkMode};
 use pvecm_core::rollout::maintenance::Standing;
 use pvecm_core::rollout::{NextStep, Status};
 use pvecm_core::situation::observed::{HostView, KeyView};
@@ -207,6 +208,7 @@ fn status(
         conditions: conditions::conditions(cluster, &facts),
         cluster_name: Some(cluster_name(cluster)),
         config_version: common_version(seen),
+        preferred_link: config.and_then(preferred_link),
         authkey: authkey(seen),
         nodes_ready: Some(format!("{}/{}", ready.count(), cluster.spec.nodes.len())),
         nodes,
@@ -227,6 +229,12 @@ fn status(
     standing.is_undecided = problems.is_undecided;
     status.maintenance = seen.state.next_permission(&standing, now.as_second()).map(Into::into);
     status
+}
+
+fn preferred_link(config: &Config) -> Option<i32> {
+    let links = Some(config.links())
+        .filter(|all| all.len() > 1 && config.link_mode() == LinkMode::Passive)?;
+    Some(config.preferred_link(&links)?.get().into())
 }
 
 /// Returns the generation and configuration with which the cluster last matched its spec.

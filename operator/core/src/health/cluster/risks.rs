@@ -13,8 +13,8 @@ use crate::situation::watchdog::stall_millis;
 pub(super) fn check(cluster: &Cluster<'_>) -> Vec<Problem> {
     let config = cluster.config;
     let single = [
-        links(config),
-        votes(config),
+        links(cluster, config),
+        votes(cluster, config),
         expected_votes(config),
         timers(cluster),
         qnetd_on_member(cluster),
@@ -29,7 +29,7 @@ fn risk(code: Code, headline: impl Into<String>) -> Problem {
     Problem::new(code, Subject::default(), headline)
 }
 
-fn links(config: &Config) -> Option<Problem> {
+fn links(cluster: &Cluster<'_>, config: &Config) -> Option<Problem> {
     let (transport, links) = (config.transport(), config.links());
     if !transport.is_knet() {
         let problem = risk(
@@ -42,32 +42,34 @@ fn links(config: &Config) -> Option<Problem> {
     }
     let only = links.first().filter(|_| links.len() == 1 && config.nodes.len() > 1)?;
     let problem = risk(Code::SingleLink, format!("Link {only} is the only link"));
-    Some(
-        problem
-            .because("If its network fails, every node is isolated.")
-            .then("add a second link on another network"),
-    )
+    Some(problem.because("If its network fails, every node is isolated.").then(format!(
+        "add a second link on another network: {}",
+        cluster.plugin("link add NETWORK")
+    )))
 }
 
 fn total_votes(config: &Config) -> u32 {
     config.nodes.iter().map(Node::votes).fold(0, u32::saturating_add)
 }
 
-fn votes(config: &Config) -> Option<Problem> {
+fn votes(cluster: &Cluster<'_>, config: &Config) -> Option<Problem> {
     let (quorum, sum) = (&config.quorum, total_votes(config));
     if quorum.two_node {
         let problem = risk(Code::TwoNodeOption, "corosync.conf has `two_node: 1`")
             .because(
                 "A single node stays quorate, so guests may run twice if the nodes lose contact.",
             )
-            .then("add a QDevice or a third node, which also removes the option");
+            .then(format!(
+                "add a third node or a QDevice, which also removes the option: {}",
+                cluster.plugin("qdevice add HOST")
+            ));
         return Some(problem);
     }
     (quorum.device.is_none() && sum.is_multiple_of(2)).then(|| {
         let failure = if sum == 2 { "The loss of one node" } else { "A split into equal halves" };
         risk(Code::NoMargin, format!("The cluster has {sum} votes and no QDevice"))
             .because(format!("{failure} leaves no node with quorum."))
-            .then("add a QDevice")
+            .then(format!("add a QDevice: {}", cluster.plugin("qdevice add HOST")))
     })
 }
 

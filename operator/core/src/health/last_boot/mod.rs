@@ -23,6 +23,8 @@ const RESET_AFTER_EXPIRY_SECS: i64 = 10;
 const RESET_AFTER_WARNING_SECS: i64 = 20;
 /// What ended earlier than this before the end has not led to it.
 const RELEVANT_SECS: i64 = 120;
+/// A lossy link ends when it fails, and quorum is lost within this time.
+const LEADS_TO_SECS: i64 = 15;
 
 /// A state of the host that can lead to a reset. A later one in this list is nearer to the cause.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -231,7 +233,12 @@ impl Record {
             None if journal.last_secs.is_some() => (Ending::Abrupt, now_secs),
             None => (Ending::Unknown, now_secs),
         };
-        let outlived = journal.last_secs.unwrap_or(now_secs) - RELEVANT_SECS;
+        // What had ended before the lasting troubles began has not led to them.
+        let open = || self.spells.iter().filter(|it| it.until_secs.is_none());
+        let starved =
+            open().filter(|it| it.trouble.starves_watchdog()).map(|it| it.since_secs).min();
+        let end = journal.last_secs.unwrap_or(now_secs);
+        let outlived = starved.map_or(end - RELEVANT_SECS, |since| since - LEADS_TO_SECS);
         let is_relevant = |it: &&Spell| it.until_secs.is_none_or(|until| until > outlived);
         let spells = self.spells.iter().filter(is_relevant);
         let [time, date] = local(at_secs);
@@ -241,7 +248,8 @@ impl Record {
             format!("{began}  {}{day}", spell.trouble.describe(self.links))
         };
         let timeline = spells.clone().map(line).collect();
-        let cause = spells.map(|spell| spell.trouble.clone()).max();
+        let causes = spells.filter(|spell| starved.is_none() || spell.until_secs.is_none());
+        let cause = causes.map(|spell| spell.trouble.clone()).max();
         let at = format!("{time} on {date}");
         Self {
             before: Some(LastBoot { ending, at_secs, at, timeline, cause }),

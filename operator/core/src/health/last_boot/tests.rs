@@ -11,8 +11,8 @@ fn without_quorum(ha: HaState) -> Record {
     let mut before = HostState { corosync, ..HostState::default() };
     before.ha.state = ha;
     let mut record = Record::default();
-    record.note(&[Trouble::PmxcfsHangs].into(), &before, 10);
-    record.note(&BTreeSet::new(), &before, 20);
+    record.note(&[Trouble::CorosyncStopped].into(), &before, 970);
+    record.note(&BTreeSet::new(), &before, 980);
     record.note(&[Trouble::LinkLossy(link(0))].into(), &before, 1000);
     record.note(&[Trouble::LinkLossy(link(0)), Trouble::NoQuorum].into(), &before, 1018);
     Record { links: 1, ..record }

@@ -325,7 +325,7 @@ fn lost_access(context: PlanContext<'_>, node: &DesiredNode, to: IpNet) -> Optio
         rehearsals.filter(|it| it.shuts_out_former_network).flat_map(|it| &it.intent.moves);
     let former = moves.find(|it| it.to == to)?.from.trunc();
     Some(format!(
-        ". Its firewall then refuses SSH and the web interface to machines in {former}, unless they are in the IP set `management`"
+        "; machines in {former} lose SSH and the web interface of the node, unless they are in the firewall's IP set `management`"
     ))
 }
 

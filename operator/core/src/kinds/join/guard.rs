@@ -51,7 +51,7 @@ fn fault(
         |member: &&HostView| !storage::conflicts(own, &member.import.storages).is_empty();
     let has_ceph = view.references.iter().any(|it| it.kind == ReferenceKind::CephService);
     let faults = [
-        (!view.import.is_requested, "`spec.importGuests` of its PveHost is not set"),
+        (!view.import.is_requested, "its guests are not to be kept"),
         (
             *import != GuestImport::of(view.guests.clone(), own),
             "its guests or storages have changed",

@@ -128,8 +128,7 @@ fn reached_at(
         (Some(stated), _) => Obstacle::stop(
             Blocker::AddressNotOnHost,
             format!(
-                "the witness {witness} does not have the address {stated} from \
-                 `quorum.device.address`"
+                "the witness {witness} does not have the address {stated} that is given for it"
             ),
         ),
         (None, [only]) => Ok(*only),

@@ -3,7 +3,6 @@
 //! The agents cannot agree over a ring that fails, so each host acts alone. The first stage makes
 //! sure that none writes before all have checked the new paths.
 
-use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use super::members::{Files, Members};
@@ -105,16 +104,6 @@ fn can_reach_quorum(baseline: &Baseline<'_>) -> bool {
         && votes >= needed_by(nodes.len(), baseline.expected_votes(), config.quorum.two_node)
 }
 
-/// The priority by which knet chooses a link. The default and 0 both count as 1.
-fn priority(config: &Config, link: LinkNumber) -> u8 {
-    config.link_options(link).priority.unwrap_or_default().max(1)
-}
-
-/// The link that carries the traffic in passive mode, if all of these are connected.
-fn preferred(config: &Config, links: &BTreeSet<LinkNumber>) -> Option<LinkNumber> {
-    links.iter().copied().max_by_key(|link| (priority(config, *link), Reverse(*link)))
-}
-
 fn with_priority(document: &Document, link: LinkNumber, to: u8) -> Result<Document, EditError> {
     let options = LinkOptions { priority: Some(to), ..LinkOptions::default() };
     edit::set_link_options(document, link, &options)
@@ -184,11 +173,11 @@ impl Rescue {
             }
         }
         let config = Config::read(&document)?;
-        let failing = preferred(&config, &links).filter(|link| self.old.contains(link));
+        let failing = config.preferred_link(&links).filter(|link| self.old.contains(link));
         let free = self.new.iter().find(|link| desired.link_options(**link).priority.is_none());
         match failing.zip(free) {
             Some((old, new)) => {
-                with_priority(&document, *new, priority(&config, old).saturating_add(1))
+                with_priority(&document, *new, config.link_priority(old).saturating_add(1))
             }
             None => Ok(document),
         }
@@ -199,17 +188,17 @@ impl Rescue {
         config: &Config,
         baseline: &Baseline<'_>,
     ) -> Result<(), Obstacle> {
-        let Some(new) = preferred(config, &self.new) else { return Ok(()) };
+        let Some(new) = config.preferred_link(&self.new) else { return Ok(()) };
         let reported = baseline.up().flat_map(|(_, member)| &member.view.lossy_links);
         let lossy = reported.map(|(link, _)| *link).chain([new]).collect();
-        let old = preferred(config, &lossy).filter(|link| self.old.contains(link));
+        let old = config.preferred_link(&lossy).filter(|link| self.old.contains(link));
         let Some(old) = old.filter(|_| config.link_mode() == LinkMode::Passive) else {
             return Ok(());
         };
         let message = format!(
             "link {old} loses packets, and with priority {} it would keep carrying the traffic; \
              give link {new} a higher priority than link {old}",
-            priority(config, old)
+            config.link_priority(old)
         );
         Obstacle::stop(Blocker::LossyLinkPreferred, message)
     }
@@ -225,7 +214,7 @@ impl Rescue {
         }
         let (old, new) = (list(self.old.iter()), list(self.new.iter()));
         let each =
-            self.new.iter().map(|it| format!("link {it} (priority {})", priority(config, *it)));
+            self.new.iter().map(|it| format!("link {it} (priority {})", config.link_priority(*it)));
         let each = each.collect::<Vec<_>>().join(", ");
         [
             format!("Add {new} as a rescue link for the failing {old} (on {hosts})"),

@@ -122,7 +122,7 @@ pub enum EditRefusal {
     NotInFiles(IpAddr),
     #[error("{INTERFACES} has no gateway that {0} could replace; add it there")]
     NoGateway(IpAddr),
-    #[error("the gateway {0} is not in the network of {1}; correct `spec.management.gateway`")]
+    #[error("the gateway {0} is not in the network of {1}; set `spec.management.gateway`")]
     GatewayOutside(IpAddr, IpNet),
     #[error("/etc/hosts does not give {0} the address {1}; correct it")]
     NotInHosts(String, IpAddr),

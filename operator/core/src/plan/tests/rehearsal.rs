@@ -89,8 +89,6 @@ fn the_question_stays_the_same_during_a_move() {
 fn the_plan_says_who_loses_access() {
     let answer = |number, clean| Some(Rehearsal { shuts_out_former_network: number == 2, ..clean });
     let (_, mut stages) = proposal(&Case::moving(), answer);
-    stages.retain(|summary| {
-        summary.contains("refuses SSH and the web interface to machines in 10.0.0.0/24")
-    });
+    stages.retain(|summary| summary.contains("machines in 10.0.0.0/24 lose SSH"));
     assert!(matches!(&stages[..], [one] if one.contains("on n2")), "{stages:?}");
 }

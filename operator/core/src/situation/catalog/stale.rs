@@ -16,8 +16,9 @@ pub(super) fn backup_jobs(files: &Files) -> Vec<Job<'_>> {
     });
     let lines = (1..).zip(text(files, "vzdump.cron").lines());
     let cron = lines.filter_map(|(number, line): (u32, &str)| {
-        // A disabled job is a comment that Proxmox VE still shows.
-        let (_, arguments) = line.split_once(" vzdump")?;
+        // A disabled job has `#vzdump` as its command, and Proxmox VE still shows it.
+        let job = Some(line).filter(|line| !line.trim_start().starts_with('#'))?;
+        let (_, arguments) = job.split_once(" vzdump").or_else(|| job.split_once(" #vzdump"))?;
         let mut parts = arguments.split(" --");
         let guests = ("vmid", parts.next().unwrap_or_default());
         let options = parts.map(|part| part.split_once(' ').unwrap_or((part, "")));
@@ -75,5 +76,18 @@ pub(super) fn define_pruning_jobs(catalog: &mut Catalog, files: &Files) {
             restrict(&mut settings, get("node"));
             catalog.define("backup-job", &name, settings);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_comment_in_vzdump_cron_is_no_job() {
+        let text = "# cluster wide vzdump cron schedule\nPATH=/bin\n0 2 * * * root vzdump 100\n0 3 * * * root #vzdump 101\n";
+        let files = [("vzdump.cron".to_owned(), text.to_owned())].into();
+        let names: Vec<_> = backup_jobs(&files).into_iter().map(|(name, _)| name).collect();
+        assert_eq!(names, ["vzdump.cron:3", "vzdump.cron:4"]);
     }
 }

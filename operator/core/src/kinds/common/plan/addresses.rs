@@ -11,10 +11,11 @@ use ipnet::IpNet;
 
 use super::baseline::{Member, is_away_and_disconnected};
 use crate::conf::Config;
-use crate::ids::{LinkNumber, NodeName};
+use crate::ids::{LinkNumber, NodeId, NodeName};
 use crate::reason::blocker::Blocker;
 use crate::reason::{Field, Obstacle};
 use crate::situation::desired::DesiredCluster;
+use crate::situation::problem::listed;
 
 /// Returns the network of a link in the spec.
 pub fn network(desired: &DesiredCluster, link: LinkNumber) -> Option<&IpNet> {
@@ -60,6 +61,39 @@ pub fn wanted(
             ),
         ),
     }
+}
+
+/// Returns the addresses of these members on a link that is new to them, or the obstacles of all.
+pub fn wanted_by_all<'a>(
+    desired: &DesiredCluster,
+    members: impl Iterator<Item = (NodeId, Member<'a>)>,
+    link: LinkNumber,
+    owners: &mut Owners,
+) -> Result<BTreeMap<NodeId, String>, Obstacle> {
+    let (mut found, mut faults, mut lacking) = (BTreeMap::new(), Vec::new(), Vec::new());
+    for (id, member) in members {
+        let address = wanted(desired, member, link);
+        match address.and_then(|address| owners.take(member, &address).map(|()| address)) {
+            Ok(address) => _ = found.insert(id, address),
+            Err(fault)
+                if fault.cause == Blocker::AddressMissing.into()
+                    && fault.cures.is_empty()
+                    && network(desired, link).is_some() =>
+            {
+                lacking.push(&member.node.name);
+            }
+            Err(fault) => faults.push(fault),
+        }
+    }
+    let missing = network(desired, link).filter(|_| !lacking.is_empty()).map(|network| {
+        let (cure, verb) = (Field::of_cluster("networks").choose(), if lacking.len() == 1 { "has" } else { "have" });
+        let message = format!(
+            "{} {verb} no address in {network}, the network of link {link}; configure one, or {cure}",
+            listed(&lacking)
+        );
+        Obstacle::new(Blocker::AddressMissing, message).cured_by([cure])
+    });
+    missing.into_iter().chain(faults).reduce(Obstacle::along_with).map_or(Ok(found), Err)
 }
 
 /// Checks that an interface of the host has the address. Host names are left to corosync. For a

@@ -146,12 +146,7 @@ fn name_mismatch(host: &HostName, StrayName { name, here, own }: &StrayName) -> 
 
 /// Combines all obstacles into one, with the cause of the first.
 pub fn refuse(faults: &[Obstacle]) -> Result<(), Obstacle> {
-    let Some((first, others)) = faults.split_first() else { return Ok(()) };
-    let mut all = first.clone();
-    for other in others {
-        all = all.and(&other.message).cured_by(other.cures.clone());
-    }
-    Err(all)
+    faults.iter().cloned().reduce(Obstacle::along_with).map_or(Ok(()), Err)
 }
 
 /// Refuses to undo a manual separation. A join would replace the host's database.

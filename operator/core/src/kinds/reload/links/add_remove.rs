@@ -304,13 +304,7 @@ fn new_addresses(
     link: LinkNumber,
     owners: &mut Owners,
 ) -> Result<BTreeMap<NodeId, String>, Obstacle> {
-    let mut found = BTreeMap::new();
-    for (id, member) in baseline.members() {
-        let address = addresses::wanted(desired, *member, link)?;
-        owners.take(*member, &address)?;
-        found.insert(*id, address);
-    }
-    Ok(found)
+    addresses::wanted_by_all(desired, baseline.members().map(|(id, it)| (*id, *it)), link, owners)
 }
 
 /// Checks that the remaining links work before any is removed. An added link is verified in the

@@ -83,19 +83,16 @@ pub fn wanted(
     owners: &mut Owners,
 ) -> Result<Option<Move>, Obstacle> {
     let current = |id: &NodeId| baseline.config.node(*id)?.addresses.get(&link);
-    let mut addresses = BTreeMap::new();
-    for (id, member) in baseline.members() {
-        if !current(id).is_some_and(|now| satisfies_spec(desired, link, *member, now)) {
-            let new = addresses::wanted(desired, *member, link)?;
-            owners.take(*member, &new)?;
-            addresses.insert(*id, new);
-        }
-    }
+    let must_move = |(id, member): &(NodeId, Member<'_>)| {
+        !current(id).is_some_and(|now| satisfies_spec(desired, link, *member, now))
+    };
+    let moving = baseline.members().map(|(id, member)| (*id, *member)).filter(must_move);
+    let mut addresses = addresses::wanted_by_all(desired, moving, link, owners)?;
     let port = desired.link_options(link).port.filter(|port| *port != baseline.config.port(link));
     if addresses.is_empty() && port.is_none() {
         return Ok(None);
     }
-    let place = |(id, new)| format!("{new} on {}", baseline.nodes[id].0.node.host);
+    let place = |(id, new)| format!("{new} on {}", baseline.nodes[id].0.node.name);
     let places = match addresses::network(desired, link) {
         Some(network) if addresses.len() > 1 => vec![network.to_string()],
         Some(_) | None => addresses.iter().map(place).collect(),

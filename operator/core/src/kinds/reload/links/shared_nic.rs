@@ -11,7 +11,7 @@ use crate::conf::Config;
 use crate::ids::LinkNumber;
 use crate::kinds::common::plan::baseline;
 use crate::pve::datacenter::Traffic;
-use crate::situation::desired::DesiredCluster;
+use crate::situation::desired::{DesiredCluster, DesiredLink};
 use crate::situation::observed::{HostView, ObservedCluster};
 
 /// Other traffic on an interface.
@@ -32,16 +32,16 @@ impl fmt::Display for Load {
     }
 }
 
-/// Returns the warnings. They block nothing, because many clusters work with a single interface.
+/// Returns the warnings for the cluster as the spec wants it. They block nothing, because many clusters work with a single interface.
 pub fn remarks(desired: &DesiredCluster, observed: &ObservedCluster) -> Vec<String> {
     let views = desired.nodes.iter().filter_map(|node| baseline::view(node, observed));
-    let views: Vec<&HostView> = views.filter(|view| has_other_traffic(view)).collect();
+    let views: Vec<&HostView> = views.filter(|view| has_other_traffic(desired, view)).collect();
     let mut texts = views.iter().filter_map(|view| view.pmxcfs_file.as_ref()?.text.as_deref());
     let config = texts.find_map(|text| Config::parse(text).ok());
     let Some(config) = config else { return Vec::new() };
     let mut shared: BTreeMap<(LinkNumber, Load), BTreeSet<&str>> = BTreeMap::new();
     for view in views {
-        for found in shared_by(view, &config) {
+        for found in shared_by(desired, view, &config) {
             shared.entry(found).or_default().insert(&view.hostname);
         }
     }
@@ -56,18 +56,25 @@ pub fn remarks(desired: &DesiredCluster, observed: &ObservedCluster) -> Vec<Stri
 }
 
 /// Whether any interface of a host is known to carry guest or storage traffic.
-fn has_other_traffic(view: &HostView) -> bool {
-    !loads(view, &view.cards.values().flatten().collect()).is_empty()
+fn has_other_traffic(desired: &DesiredCluster, view: &HostView) -> bool {
+    !loads(desired, view, &view.cards.values().flatten().collect()).is_empty()
 }
 
 /// Returns the links of a host that share an interface, each with the other traffic.
-fn shared_by(view: &HostView, config: &Config) -> Vec<(LinkNumber, Load)> {
-    let node = config.nodes.iter().find(|node| node.name.as_str() == view.hostname);
-    let addresses = node.iter().flat_map(|node| &node.addresses);
+fn shared_by(
+    desired: &DesiredCluster,
+    view: &HostView,
+    config: &Config,
+) -> Vec<(LinkNumber, Load)> {
+    let listed = config.nodes.iter().find(|node| node.name.as_str() == view.hostname);
+    let stated = desired.nodes.iter().find(|node| node.name.as_str() == view.hostname);
     let mut found = Vec::new();
-    for (link, address) in addresses {
+    for DesiredLink { number: link, network, .. } in &desired.links {
+        let in_network = || Some(view.addresses_in(network.as_ref()?).next()?.to_string());
+        let address = stated.and_then(|node| node.addresses.get(link).cloned()).or_else(in_network);
+        let address = address.or_else(|| listed?.addresses.get(link).cloned());
         let has = |addresses: &BTreeSet<IpNet>| {
-            addresses.iter().any(|own| own.addr().to_string() == *address)
+            addresses.iter().any(|own| Some(own.addr().to_string()) == address)
         };
         let interface = view
             .cards
@@ -77,16 +84,17 @@ fn shared_by(view: &HostView, config: &Config) -> Vec<(LinkNumber, Load)> {
         let beside =
             view.cards.iter().filter(|(other, _)| Some(parent_interface(other)) == interface);
         let beside: BTreeSet<_> = beside.flat_map(|(_, addresses)| addresses).collect();
-        found.extend(loads(view, &beside).into_iter().map(|load| (*link, load)));
+        found.extend(loads(desired, view, &beside).into_iter().map(|load| (*link, load)));
     }
     found
 }
 
 /// Returns the other traffic on an interface with these addresses.
-fn loads(view: &HostView, addresses: &BTreeSet<&IpNet>) -> Vec<Load> {
+fn loads(desired: &DesiredCluster, view: &HostView, addresses: &BTreeSet<&IpNet>) -> Vec<Load> {
     let network = |traffic: Traffic| {
-        let line = view.datacenter.as_ref()?.line(traffic).ok()??;
-        let network = line.network?;
+        let now = view.datacenter.as_ref()?.line(traffic).ok()?;
+        let network =
+            desired.datacenter.get(&traffic).map_or(now, |wish| wish.line(now))?.network?;
         let is_here = addresses.iter().any(|own| network.contains(&own.addr()));
         is_here.then_some(Load::Guests(traffic, network))
     };
@@ -107,7 +115,7 @@ fn parent_interface(interface: &str) -> &str {
 mod tests {
     use super::*;
     use crate::plan::tests::world::World;
-    use crate::pve::datacenter::DatacenterView;
+    use crate::pve::datacenter::{DatacenterView, Transfer, TransferWish};
 
     /// Three nodes with these networks on these interfaces, and migration network 10.9.0.0/24.
     fn world(interfaces: &[(&str, &[&str])]) -> World {
@@ -128,6 +136,17 @@ mod tests {
 
     fn warnings(world: &World) -> Vec<String> {
         remarks(&world.desired, &world.observed)
+    }
+
+    #[test]
+    fn a_warning_describes_the_state_after_the_plan() {
+        let mut world =
+            world(&[("eth0", &["10.0.0"]), ("eth1", &["10.0.1"]), ("eth2", &["10.9.0"])]);
+        let line = Transfer { network: "10.0.1.0/24".parse().ok(), ..Transfer::default() };
+        world.desired.datacenter.insert(Traffic::Migration, TransferWish::Line(line));
+        assert!(warnings(&world)[0].starts_with("link 1 shares"));
+        world.desired.links.pop();
+        assert_eq!(warnings(&world), [""; 0]);
     }
 
     #[test]
