@@ -3064,6 +3064,15 @@ spec:
                 - sentence
                 type: object
                 x-kubernetes-map-type: atomic
+              preferredLink:
+                description: |-
+                  The link that carries corosync's traffic wherever it is connected. Absent with a single link,
+                  and unless the link mode is passive.
+                format: int32
+                maximum: 7
+                minimum: 0
+                nullable: true
+                type: integer
               problemHistory:
                 description: The last 100 problems that ended within 30 days, the
                   newest first. Risks are left out.

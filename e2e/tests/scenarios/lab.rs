@@ -15,6 +15,7 @@ use crate::support::kubectl;
 const SOON: Duration = Duration::from_secs(30);
 
 #[test]
+#[ignore = "runs with cargo xtask test --all"]
 fn hosts_boot_and_form_a_cluster_from_a_manual_configuration() -> Result<()> {
     let lab = up(&plain("boot", 3))?;
     let node = |n| format!("node {{\n name: n{n}\n nodeid: {n}\n ring0_addr: 10.50.0.{n}\n }}\n");

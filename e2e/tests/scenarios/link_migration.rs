@@ -17,6 +17,7 @@ const SOON: Duration = Duration::from_secs(90);
 const A_LOSS_WOULD_SHOW: Duration = Duration::from_secs(9);
 
 #[test]
+#[ignore = "runs with cargo xtask test --all"]
 fn moves_the_cluster_to_another_subnet() -> Result<()> {
     move_to_net2(&formed("subnet")?)
 }

@@ -85,7 +85,8 @@ fn ceph_a_change_and_a_dead_node_each_keep_a_node_up() -> Result<()> {
         ceph/osd/ceph-7/x /root/degraded")?;
     // The directory of OSD 3 is left over, and its service does not run.
     n1.sh("mkdir /var/lib/ceph/osd/ceph-3; touch /var/lib/ceph/osd/ceph-3/x
-        systemd-run --unit=ceph-osd@0 sleep 1000; systemd-run --unit=ceph-osd@7 sleep 1000")?;
+        systemd-run --unit=ceph-osd@0 sleep 1000; systemd-run --unit=ceph-osd@7 sleep 1000
+        echo '[global]' > /etc/pve/ceph.conf")?;
     refused(&lab, "begin n1", "unsafe to stop osd(s)")?;
     let run = |words: &str| plugin(&lab, &kubeconfig(&lab), &words.split(' ').collect::<Vec<_>>());
     let forced = run("maintenance begin n1 --ignore-ceph")?;

@@ -21,6 +21,7 @@ const SOON: Duration = Duration::from_secs(90);
 const CONFIRM: Duration = Duration::from_secs(10);
 
 #[test]
+#[ignore = "runs with cargo xtask test --all"]
 fn rolls_back_a_link_that_never_connects_without_the_api_server() -> Result<()> {
     let lab = formed("neverup")?;
     let (before, began) = (current_conf(&lab)?, now_ms());

@@ -23,10 +23,11 @@ const LABS_AT_ONCE: &str = "2";
 const LOADS_ALL_CORES: &str = "health::idle::";
 
 /// The other end-to-end tests that fill two cores. Each runs alone. Only `--all` has them.
-const RUN_ALONE: [&str; 4] = [
+const RUN_ALONE: [&str; 5] = [
     "sixteen_hosts::",
     "link_quality::a_sound_link_passes_under_cpu_load",
     "own_kernel::",
+    "health::last_boot::",
     "production::every_command_",
 ];
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 use std::{fs, thread};
 
-use anyhow::{Context as _, Result, anyhow, bail, ensure};
+use anyhow::{Context as _, Result, anyhow, ensure};
 use pvecm_e2e::operator::repository;
 use pvecm_e2e::{Lab, ha, judge, wait_until};
 use serde::Deserialize;
@@ -34,19 +34,6 @@ pub struct Step {
     /// The members that may lack quorum during the step.
     #[serde(default)]
     interrupts: Vec<String>,
-    known_failure: Option<KnownFailure>,
-}
-
-/// A fault of the product that is not fixed yet. Its step must fail, so a fix has to remove the
-/// entry.
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct KnownFailure {
-    fault: String,
-    /// Phrases of the step's error.
-    says: Vec<String>,
-    /// What the administrator does to make the cluster work again.
-    cure: Vec<Action>,
 }
 
 #[derive(Deserialize)]
@@ -104,11 +91,11 @@ impl Step {
             .with_context(|| format!("cannot parse {}", path.display()))
     }
 
-    /// The plugin's command lines. Those of a known failure do not count, because they do not work.
+    /// The plugin's command lines.
     pub fn command_lines(&self) -> Vec<&str> {
         let mut lines = Vec::new();
         for action in &self.actions {
-            if let (Action::Plugin { run, .. }, None) = (action, &self.known_failure) {
+            if let Action::Plugin { run, .. } = action {
                 lines.push(run.as_str());
             }
         }
@@ -117,29 +104,14 @@ impl Step {
 
     pub fn run(&self, lab: &Lab) -> Result<()> {
         let began = now_ms();
-        let result = self.act_and_judge(lab, &self.actions);
-        match (&self.known_failure, result) {
-            (None, result) => result?,
-            (Some(known), Ok(())) => bail!("{} no longer fails; remove its entry", known.fault),
-            (Some(known), Err(error)) => {
-                let (fault, error) = (&known.fault, format!("{error:#}"));
-                let is_expected = known.says.iter().all(|phrase| error.contains(phrase));
-                ensure!(is_expected, "{fault} should fail with {:?}: {error}", known.says);
-                println!("{fault} fails as expected: {error}");
-                self.act_and_judge(lab, &known.cure)?;
-            }
-        }
+        self.actions.iter().try_for_each(|action| action.run(lab))?;
+        judge(lab, &self.members.iter().map(String::as_str).collect::<Vec<_>>())?;
+        self.standalone.iter().try_for_each(|name| judge(lab, &[name]))?;
         let steady = self.members.iter().filter(|name| !self.interrupts.contains(name));
         kept_quorum(lab, &steady.map(String::as_str).collect::<Vec<_>>(), began)?;
         let expired = ha::expired_watchdogs(lab)?;
         ensure!(expired.is_empty(), "the watchdog would have reset {expired:?}");
         Ok(())
-    }
-
-    fn act_and_judge(&self, lab: &Lab, actions: &[Action]) -> Result<()> {
-        actions.iter().try_for_each(|action| action.run(lab))?;
-        judge(lab, &self.members.iter().map(String::as_str).collect::<Vec<_>>())?;
-        self.standalone.iter().try_for_each(|name| judge(lab, &[name]))
     }
 }
 

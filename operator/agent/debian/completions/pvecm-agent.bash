@@ -40,6 +40,9 @@ _pvecm__agent() {
             pvecm__agent,run)
                 cmd="pvecm__agent__subcmd__run"
                 ;;
+            pvecm__agent,try)
+                cmd="pvecm__agent__subcmd__try"
+                ;;
             pvecm__agent__subcmd__files,diff)
                 cmd="pvecm__agent__subcmd__files__subcmd__diff"
                 ;;
@@ -105,6 +108,9 @@ _pvecm__agent() {
                 ;;
             pvecm__agent__subcmd__help,run)
                 cmd="pvecm__agent__subcmd__help__subcmd__run"
+                ;;
+            pvecm__agent__subcmd__help,try)
+                cmd="pvecm__agent__subcmd__help__subcmd__try"
                 ;;
             pvecm__agent__subcmd__help__subcmd__files,diff)
                 cmd="pvecm__agent__subcmd__help__subcmd__files__subcmd__diff"
@@ -173,7 +179,7 @@ _pvecm__agent() {
 
     case "${cmd}" in
         pvecm__agent)
-            opts="-h -V --json --help --version run gate enrol host-edits files doctor observe help"
+            opts="-h -V --json --help --version run gate enrol host-edits files doctor try observe help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 1 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -479,7 +485,7 @@ _pvecm__agent() {
             return 0
             ;;
         pvecm__subcmd__agent__subcmd__help)
-            opts="run gate enrol host-edits files doctor observe help"
+            opts="run gate enrol host-edits files doctor try observe help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -744,6 +750,20 @@ _pvecm__agent() {
             COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
             return 0
             ;;
+        pvecm__subcmd__agent__subcmd__help__subcmd__try)
+            opts=""
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
         pvecm__subcmd__agent__subcmd__host__subcmd__edits)
             opts="-h --json --help allow deny step finish-rename help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
@@ -931,6 +951,20 @@ _pvecm__agent() {
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
                     ;;
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__subcmd__agent__subcmd__try)
+            opts="-h --json --help"
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
                 *)
                     COMPREPLY=()
                     ;;

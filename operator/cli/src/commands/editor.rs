@@ -165,9 +165,12 @@ impl ApplyFlags {
             output::print_bytes(yaml::write(&target.file.json)?.as_bytes())?;
             return Ok(Some(Verdict::Fine));
         }
-        let shown = target.preview().await?;
+        let mut shown = target.preview().await?;
         if shown.live.as_ref().and_then(|live| live.metadata.generation) != base {
             return Ok(None);
+        }
+        if self.style != Style::File && !shown.keeps_spec() {
+            shown.look_past_running_change();
         }
         let is_verbose = self.verbose || self.flags.diff || self.style == Style::File;
         let manner = Manner { style: self.style, is_verbose };

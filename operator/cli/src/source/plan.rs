@@ -6,7 +6,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::ResourceExt as _;
 use pvecm_core::conf::Config;
 use pvecm_core::ids::Digest;
-use pvecm_core::plan::name_warnings;
+use pvecm_core::plan::{later_obstacle, name_warnings};
 use pvecm_core::reason::{Cure, Reason};
 use pvecm_core::rollout::approval::{need_of_change, need_of_plan};
 use pvecm_core::rollout::maintenance::Maintenance;
@@ -40,6 +40,24 @@ pub fn of_cluster(snapshot: &ClusterSnapshot) -> anyhow::Result<PlanOutput> {
     Ok(match state.open.as_ref().zip(snapshot.open()) {
         Some((change, object)) => of_change(change, approve_command(object), situation),
         None => held_back(of_spec(situation, state.maintenance.clone()), &snapshot.cluster),
+    })
+}
+
+/// The plan with its lasting obstacle, if a running change comes first and hides that.
+pub fn blocked_after_change(snapshot: &ClusterSnapshot) -> Option<PlanOutput> {
+    let (desired, state) = (convert::desired(&snapshot.cluster).ok()?, snapshot.state().ok()?);
+    let running = state.open.as_ref().filter(|change| change.released > 0)?;
+    let mut situation = state.situation_of_hosts().with_spec(&desired);
+    let observed = with_secret(&desired, situation.observed);
+    situation.observed = &observed;
+    let obstacle = later_obstacle(situation, running.unfinished())?;
+    let answer = of_cluster(snapshot).ok().filter(|_| !obstacle.cause.blocker().is_temporary())?;
+    Some(PlanOutput {
+        reason: obstacle.cause.reason().to_owned(),
+        sentence: obstacle.message,
+        cures: obstacle.cures,
+        stopped: true,
+        ..answer
     })
 }
 

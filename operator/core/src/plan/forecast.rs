@@ -35,6 +35,12 @@ pub fn later_changes(situation: Situation<'_>, stages: &[Stage]) -> Forecast {
     Forecast { changes, blocked: end.as_ref().err().map(Report::from) }
 }
 
+/// What blocks one of the changes that follow these stages.
+#[must_use]
+pub fn later_obstacle(situation: Situation<'_>, stages: &[Stage]) -> Option<Obstacle> {
+    follow(situation, stages, &mut Vec::new()).err()
+}
+
 fn follow(
     present: Situation<'_>,
     stages: &[Stage],

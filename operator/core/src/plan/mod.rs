@@ -39,7 +39,7 @@ pub use crate::kinds::common::plan::name_resolution::name_warnings;
 pub use crate::reason::blocker::{Blocker, Class};
 pub use crate::situation::symptoms::Symptoms;
 pub use differing_keys::wishes;
-pub use forecast::{Forecast, later_changes};
+pub use forecast::{Forecast, later_changes, later_obstacle};
 pub(crate) use propose::repair_summary;
 pub use propose::{Planned, Proposal, propose};
 pub use report::{Report, State};

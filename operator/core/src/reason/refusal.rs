@@ -312,7 +312,8 @@ pub enum Refusal {
     /// A host that becomes standalone would share a storage without permission.
     #[error(
         "stage {stage} makes {host} standalone, but it shares the storage {storage}; if both sides \
-         may use it, add {storage} to `spec.sharedStorages` of PveHost {host}"
+         may use it, {}",
+        super::Field::of_host(host, "sharedStorages").add(vec![storage.clone()])
     )]
     StorageShared {
         /// The stage.

@@ -211,7 +211,8 @@ fn add_details(text: &mut Text, status: &PveClusterStatus) {
         text.blank();
         text.styled(Tone::Heading, "Manual edits (drift)");
         text.table(["KEY", "SPEC", "/ETC/PVE", "DISK", "RUNNING", "HOSTS"], &rows);
-        text.indented("Keep them with `kubectl pvecm manual-edit keep`, or revert them with `kubectl pvecm manual-edit revert`.");
+        text.indented("To keep them: `kubectl pvecm manual-edit keep`");
+        text.indented("To revert them: `kubectl pvecm manual-edit revert`");
     }
 }
 
@@ -315,8 +316,8 @@ Manual edits (drift)
 KEY                     SPEC   /ETC/PVE   DISK   RUNNING   HOSTS
 totem.token             5000   5000       4000   5000      n1, n2
 quorum.expected_votes   -      -          -      9         n2
-  Keep them with `kubectl pvecm manual-edit keep`, or revert them with
-  `kubectl pvecm manual-edit revert`.
+  To keep them: `kubectl pvecm manual-edit keep`
+  To revert them: `kubectl pvecm manual-edit revert`
 ";
         assert_eq!(shown(cluster, None), expected);
     }

@@ -26,7 +26,7 @@ fn refuses_a_join_that_skips_a_part_of_the_import() {
 #[test]
 fn refuses_an_import_whose_hosts_changed_while_it_waited_for_approval() {
     let cases: [(&str, Spoil); 5] = [
-        ("is not set", |world| world.host(3).import.is_requested = false),
+        ("are not to be kept", |world| world.host(3).import.is_requested = false),
         ("have changed", |world| _ = world.host(3).guests.insert(102)),
         ("have changed", |world| set_storages(world, 3, "")),
         ("guest IDs", |world| _ = world.host(2).guests.insert(100)),

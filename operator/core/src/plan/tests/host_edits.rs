@@ -247,7 +247,7 @@ fn a_rename_continues_from_every_state_in_between() {
         case.world.rewrite(|text| text.replace("name: n3", "name: b1"));
         if has_new_name {
             "b1".clone_into(&mut case.world.host(3).hostname);
-            assert_eq!(case.changes().unwrap_err(), "prod matches the spec on n1, n2, n3");
+            assert_eq!(case.changes().unwrap_err(), "prod matches the spec on n1, n2, b1");
             case.setup.settings.get_mut(&host(3)).unwrap().is_renaming = true;
         }
         assert_eq!(stages(&case), [2]);

@@ -153,7 +153,7 @@ pages! { Cause, Released:
         means: "The spec takes an address or a name away from a node. Each node now searches its files \
             and its kernel for it, and tries the edit on copies of its files.",
         prevents: "The change could stop halfway, or break something that still uses the old value.",
-        act: "Wait a few seconds."
+        act: "Wait a few seconds, until every node has answered."
     }
     HostRefusesEdit {
         means: "A node has tried a move or a rename on copies of its files, and cannot make it.",
