@@ -4,8 +4,8 @@
 use std::collections::BTreeSet;
 use std::io;
 
-use pvecm_core::net::uses::{self, CLUSTER_FIREWALL, Table};
 use pvecm_core::situation::rehearsal::{Intent, Rehearsal, Use};
+use pvecm_core::situation::uses::{self, CLUSTER_FIREWALL, Table};
 
 use crate::kinds::{address, rename};
 use crate::ports::{Content, Host};

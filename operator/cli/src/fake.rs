@@ -10,11 +10,6 @@ use serde_json::{Value, json};
 
 const GROUP: &str = "/apis/pvecm.io/v1alpha1/namespaces/pve";
 
-thread_local! {
-    /// The client with which the commands of this test connect.
-    pub static CLIENT: std::cell::RefCell<Option<Client>> = const { std::cell::RefCell::new(None) };
-}
-
 /// The paths that are lists, with the kind of each list.
 const LISTS: [(&str, &str); 3] = [
     ("/pvechanges", "PveChangeList"),

@@ -176,7 +176,7 @@ const HA: &[Case<Cluster>] = &[
     (Code::HaStopped, "HA is stopped on all nodes", |cluster| {
         for number in 1..=3 {
             cluster.report(number, |host| {
-                host.inspection.stopped_daemons.push("pve-ha-lrm".to_owned())
+                host.inspection.stopped_daemons.push("pve-ha-lrm".to_owned());
             });
         }
     }),

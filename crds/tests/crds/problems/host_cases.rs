@@ -36,7 +36,7 @@ fn a_predicted_failure_of_ssh_counts_only_if_the_login_fails_in_that_way() {
     host.trust().accepted_keys.clear();
     assert_eq!(host.problems(), []);
     host.fail(1, Function::Login, "ssh: connect to host 10.0.0.1 port 22: Connection refused");
-    assert_eq!(Vec::from_iter(host.problems().iter().map(|it| it.code)), [Code::SshStopped]);
+    assert_eq!(host.problems().iter().map(|it| it.code).collect::<Vec<_>>(), [Code::SshStopped]);
 }
 
 #[test]
@@ -299,7 +299,7 @@ const TRIALS: &[Case<Host>] = &[
         host.trials.get_or_insert_default().is_behind = Some("n2".to_owned());
     }),
     (Code::TransferAddress, "n1 has 10.0.0.1 and 10.0.1.1 in the migration network", |host| {
-        host.state.datacenter = Some(b"migration: secure,network=10.0.0.0/16\n".to_vec().into());
+        host.state.datacenter = Some(b"migration: secure,network=10.0.0.0/16\n".to_vec());
     }),
 ];
 

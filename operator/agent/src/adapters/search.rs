@@ -4,7 +4,7 @@ use std::io::{self, BufRead as _, BufReader, Read as _};
 use std::process::{Command, Stdio};
 use std::{fs, path::Path};
 
-use pvecm_core::net::uses::Table;
+use pvecm_core::situation::uses::Table;
 use walkdir::WalkDir;
 
 use super::command::{TIMEOUT, output_within, transient_unit};

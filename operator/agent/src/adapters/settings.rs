@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 
 use http::Uri;
 use pvecm_core::net::host_files::{HOSTS, KernelStep};
-use pvecm_core::net::uses::Table;
+use pvecm_core::situation::uses::Table;
 use pvecm_crds::bootstrap::{BOOTSTRAP_PATH, Bootstrap};
 
 use super::atomic_file::{read_optional, replace_file};

@@ -162,7 +162,7 @@ impl Inspections {
 
     /// Records the test as made. It needs all links, and Proxmox VE's tools as every trial does.
     fn are_arrivals_due(&mut self, env: &Env, basis: &Basis) -> bool {
-        let own = Vec::from_iter(link_addresses(&env.state).map(|(address, _)| address.clone()));
+        let own: Vec<_> = link_addresses(&env.state).map(|(address, _)| address.clone()).collect();
         if basis.links_down > 0 || !env.state.quorate() || !env.host.trials.can_try() {
             self.arrivals = None;
             self.current.stray_arrivals.clear();

@@ -229,7 +229,7 @@ fn readiness(env: &Env, facts: &HostFacts<'_>, inspections: &Inspections) -> Rea
         return Readiness::Settling;
     };
     let networks = transfer_networks(state);
-    let own = state.addresses.iter().filter_map(|address| address.ip());
+    let own = state.addresses.iter().filter_map(pvecm_core::node::state::InterfaceAddress::ip);
     let own: Vec<_> = own.filter(|ip| networks.iter().any(|it| it.contains(ip))).collect();
     let stopped = &facts.inspection.stopped_daemons;
     let inputs = format!("{files} {networks:?} {own:?} {} {stopped:?}", state.lacks_ssh);

@@ -6,7 +6,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::{Mutex, PoisonError};
 
 use pvecm_core::net::host_files::{Files, KernelStep, NetworkFiles};
-use pvecm_core::net::uses::Table;
+use pvecm_core::situation::uses::Table;
 
 use super::error::{FileOperation, HostError};
 

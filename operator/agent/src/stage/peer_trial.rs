@@ -5,7 +5,7 @@ use std::net::IpAddr;
 use std::thread;
 
 use pvecm_core::health::trials::Failure;
-use pvecm_core::net::uses::{CLUSTER_FIREWALL, has_firewall};
+use pvecm_core::situation::uses::{CLUSTER_FIREWALL, has_firewall};
 
 use super::error::StageError;
 use super::host_edit::within;

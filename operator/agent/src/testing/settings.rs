@@ -4,7 +4,7 @@ use std::io;
 use std::net::{IpAddr, SocketAddr};
 
 use pvecm_core::net::host_files::KernelStep;
-use pvecm_core::net::uses::Table;
+use pvecm_core::situation::uses::Table;
 
 use super::{FakeHost, failure};
 use crate::ports::{HostError, HostSettings};

@@ -28,11 +28,17 @@ pub fn online<T>(work: impl Future<Output = anyhow::Result<T>>) -> anyhow::Resul
     result
 }
 
+#[cfg(test)]
+thread_local! {
+    /// The client with which the commands of this test connect.
+    pub static TEST_CLIENT: std::cell::RefCell<Option<Client>> = const { std::cell::RefCell::new(None) };
+}
+
 impl Connection {
     /// Logs in, and returns a client and the namespace to work in.
     pub async fn connect(&self) -> anyhow::Result<(Client, String)> {
         #[cfg(test)]
-        if let Some(client) = crate::fake::CLIENT.with_borrow(Clone::clone) {
+        if let Some(client) = TEST_CLIENT.with_borrow(Clone::clone) {
             return Ok((client, "pve".to_owned()));
         }
         let kubeconfig::Selected { mut config, proxy_url } = kubeconfig::select(self)?;

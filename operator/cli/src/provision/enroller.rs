@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use anyhow::Context as _;
+use anyhow::{Context as _, ensure};
 use futures::future::join_all;
 use jiff::Timestamp;
 use kube::{Api, ResourceExt as _};
@@ -47,7 +47,7 @@ pub struct Checked {
     wants_qdevice: bool,
     /// The version to install.
     needs_agent: Option<String>,
-    needs_enrolment: bool,
+    pub needs_enrolment: bool,
     /// The `PveHost` belongs to the machine before its reinstallation.
     replaces: bool,
     needs_consent: bool,
@@ -73,6 +73,26 @@ impl Checked {
             self.needs_consent.then(|| "allow edits of its addresses and name".to_owned());
         let steps = [qnetd, agent, qdevice, Some(enrolment.to_owned()), consent];
         steps.into_iter().flatten().collect::<Vec<_>>().join(", ")
+    }
+
+    async fn install(&mut self) -> Result<(), HostError> {
+        let name = &self.name;
+        if self.needs_qnetd {
+            progress(name, "installing corosync-qnetd");
+            self.session.install_qnetd().await?;
+        }
+        if let Some(version) = &self.needs_agent {
+            progress(name, format!("installing pvecm-agent {version}"));
+            self.session.install_agent().await?;
+        }
+        if self.wants_qdevice {
+            progress(name, "installing corosync-qdevice");
+            if let Some(why) = self.session.try_install_qdevice().await? {
+                let note = "corosync-qdevice is not installed, and only a QDevice needs it";
+                progress(name, format!("{note}: {why}"));
+            }
+        }
+        Ok(())
     }
 }
 
@@ -194,29 +214,32 @@ impl Enroller<'_> {
     }
 
     async fn run_one(&self, host: &mut Checked) -> Result<(), HostError> {
+        host.install().await?;
         let name = &host.name;
-        if host.needs_qnetd {
-            progress(name, "installing corosync-qnetd");
-            host.session.install_qnetd().await?;
-        }
-        if let Some(version) = &host.needs_agent {
-            progress(name, format!("installing pvecm-agent {version}"));
-            host.session.install_agent().await?;
-        }
-        if host.wants_qdevice {
-            progress(name, "installing corosync-qdevice");
-            if let Some(why) = host.session.try_install_qdevice().await? {
-                let note = "corosync-qdevice is not installed, and only a QDevice needs it";
-                progress(name, format!("{note}: {why}"));
-            }
-        }
         if host.needs_consent {
             host.session.allow_host_edits().await?;
         }
         if host.needs_enrolment {
             self.enrol(name, &mut host.session, self.renew || host.replaces).await?;
         }
+        if host.needs_consent {
+            self.wait_for_consent(name).await?;
+        }
         progress(name, "connected");
+        Ok(())
+    }
+
+    /// The next command plans from the host's report, so that must have the consent.
+    async fn wait_for_consent(&self, name: &HostName) -> anyhow::Result<()> {
+        let api = Api::namespaced(self.inventory.client.clone(), &self.inventory.namespace);
+        let until = Instant::now() + HEARTBEAT_EXPIRES_WITHIN;
+        while !live::get::<PveHost>(&api, name.as_str()).await?.as_ref().is_some_and(allows_edits) {
+            ensure!(
+                Instant::now() < until,
+                "its agent does not report that it allows edits; run `pvecm-agent doctor` on {name}"
+            );
+            sleep(Duration::from_millis(500)).await;
+        }
         Ok(())
     }
 

@@ -92,8 +92,8 @@ impl<'a> Target<'a> {
     /// Plans the file's spec. Before a move or a rename, the hosts first search for its obstacles.
     pub async fn preview(&self) -> anyhow::Result<Preview> {
         let preview = Box::pin(self.preview_as_reported()).await?;
-        let has_asked =
-            preview.live.is_some() && rehearsal::run(&self.client, &preview.edited).await?;
+        let has_asked = preview.live.is_some()
+            && Box::pin(rehearsal::run(&self.client, &preview.edited)).await?;
         if has_asked { Box::pin(self.preview_as_reported()).await } else { Ok(preview) }
     }
 

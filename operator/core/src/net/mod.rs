@@ -3,5 +3,3 @@
 #[doc(hidden)]
 pub mod host_files;
 pub mod link_quality;
-#[doc(hidden)]
-pub mod uses;

@@ -55,7 +55,7 @@ fn locked_hosts(
 ) -> Option<Obstacle> {
     let names =
         intent.moves.iter().map(|it| &it.node).chain(intent.renames.iter().map(|it| &it.from));
-    let names: BTreeSet<&str> = names.map(|name| name.as_str()).collect();
+    let names: BTreeSet<&str> = names.map(crate::ids::NodeName::as_str).collect();
     let is_locked = |host: &&HostName| {
         let edits =
             observed.hosts.get(*host).is_some_and(|view| names.contains(view.hostname.as_str()));

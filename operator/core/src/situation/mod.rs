@@ -10,6 +10,7 @@ pub(crate) mod host_health;
 #[doc(hidden)]
 pub mod host_setup;
 mod input;
+mod intent;
 pub mod join_requirements;
 pub(crate) mod merge_losses;
 pub mod observed;
@@ -22,6 +23,8 @@ pub(crate) mod renames;
 pub mod separation;
 pub(crate) mod symptoms;
 mod target;
+#[doc(hidden)]
+pub mod uses;
 pub mod watchdog;
 
 pub use input::{NoSpec, Situation};

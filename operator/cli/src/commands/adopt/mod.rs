@@ -224,7 +224,7 @@ impl Spec {
         }
         let target = Target { client, namespace, file: &checked(object.clone())? };
         problems::create_missing_hosts(inventory, &target.file.value).await?;
-        match apply::store(&target, None).await? {
+        match Box::pin(apply::store(&target, None)).await? {
             None => Ok(Some(Verdict::refused(
                 "not applied: the cluster has changed; run the command again",
             ))),

@@ -2,6 +2,7 @@
 
 mod consent;
 mod earlier;
+mod manner;
 mod ownership;
 mod progress;
 mod short;
@@ -15,6 +16,7 @@ use pvecm_crds::{PveCluster, yaml};
 
 use self::consent::Consent;
 pub use self::earlier::{EARLIER, Earlier};
+pub use self::manner::{Manner, Style};
 pub use self::ownership::foreign_managers;
 pub use self::progress::progress;
 use self::progress::{Options, Rollout};
@@ -62,30 +64,6 @@ pub struct Flags {
     #[arg(long, default_value = "15m", value_name = "DURATION")]
     #[arg(value_parser = duration::parse_timeout)]
     timeout: Duration,
-}
-
-/// What has made an edit. That decides how its plan is shown, and whether a blocked one is stored.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum Style {
-    /// The user has written the spec.
-    File,
-    /// A short command has computed it.
-    #[default]
-    Command,
-    /// `undo` has restored it.
-    Undo,
-}
-
-/// How a plan is shown and applied.
-#[derive(Debug, Clone, Copy)]
-pub struct Manner {
-    pub style: Style,
-    /// The plan has its stages, and the edit of the spec.
-    pub is_verbose: bool,
-}
-
-impl Manner {
-    const OF_FILE: Self = Self { style: Style::File, is_verbose: true };
 }
 
 /// Applies a file. The exit code is 0 only if the cluster becomes Ready.

@@ -3,7 +3,7 @@
 use kube::ResourceExt as _;
 use pvecm_core::reason::Cure;
 
-use super::Style;
+use super::manner::Style;
 use crate::command_line;
 use crate::output::{Text, Tone};
 use crate::render::cures::{Advice, advice};

@@ -100,7 +100,8 @@ async fn over_ssh(
     if let Some(verdict) = failures.verdict("nothing was changed") {
         return Ok(verdict);
     }
-    let first = hosts.first().map(|host| host.name.clone()).filter(|_| !args.renew);
+    let new = hosts.iter().find(|host| host.needs_enrolment && !args.renew);
+    let first = new.map(|host| host.name.clone());
     if let Some(failure) = enroller.run(hosts).await {
         return Ok(failure);
     }

@@ -13,6 +13,7 @@ use crate::output;
 
 /// The arguments of `maintenance each`.
 #[derive(Debug, clap::Args)]
+#[expect(clippy::struct_excessive_bools, reason = "independent flags")]
 pub struct Args {
     /// These nodes, in this order [default: all].
     #[arg(long, value_name = "NODE,...", value_delimiter = ',', conflicts_with = "resume")]

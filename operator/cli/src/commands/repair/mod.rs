@@ -167,7 +167,9 @@ impl Session<'_> {
         let is_healthy = condition(cluster, kind::HEALTHY, "True").is_some();
         let stalled = condition(cluster, kind::STALLED, "True");
         if is_healthy && !self.has_acted {
-            return self.end(snapshot, stalled.is_none()).map(Some);
+            // The planner is blocked for a moment after a node has come back.
+            let is_certain = stalled.is_none() || self.active_at.elapsed() >= STAYS_HEALTHY;
+            return is_certain.then(|| self.end(snapshot, stalled.is_none())).transpose();
         }
         self.show_new(
             faults.iter().map(|it| format!("{}. {}", it.headline, it.evidence)).collect(),

@@ -80,7 +80,7 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
         json!({"nodes": hosts.iter().map(nodes::entry).collect::<Vec<_>>(), "links": links});
     use_settings_of_adopt(&mut spec);
     let file = &object(spec)?;
-    let verdict = args.apply.apply(&Target { client, namespace, file }, None).await?;
+    let verdict = Box::pin(args.apply.apply(&Target { client, namespace, file }, None)).await?;
     Ok(verdict.unwrap_or_else(|| {
         Verdict::refused("not applied: the hosts have changed; run the command again")
     }))

@@ -35,8 +35,10 @@ pub struct Enrolment {
     package: Package,
     settings: Settings,
     name: Option<String>,
-    check: Box<dyn Fn(&Facts) -> Vec<Hindrance>>,
+    check: Check,
 }
+
+type Check = Box<dyn Fn(&Facts) -> Vec<Hindrance>>;
 
 /// Why a command cannot succeed with a machine, and the flag that it lacks for that.
 pub type Hindrance = (String, Option<&'static str>);
@@ -77,13 +79,13 @@ impl Enrolment {
         let needs_consent = self.settings.allows_host_edits && role == Role::Member;
         let is_ready =
             |host: &PveHost| live::is_connected(host) && (!needs_consent || allows_edits(host));
-        let named = |given: &Destination| {
+        let ready_host = |given: &Destination| {
             live::named_host(&inventory.hosts, given.bare_name()?).filter(|host| is_ready(host))
         };
         let (enrolled, others): (Vec<_>, Vec<_>) =
-            given.iter().cloned().partition(|it| named(it).is_some());
+            given.iter().cloned().partition(|it| ready_host(it).is_some());
         let mut names: Vec<String> =
-            enrolled.iter().filter_map(named).map(PveHost::name_any).collect();
+            enrolled.iter().filter_map(ready_host).map(PveHost::name_any).collect();
         if !others.is_empty() {
             match Box::pin(self.enrol(inventory, &others, role, flags)).await? {
                 Ok(more) => names.extend(more),
@@ -92,7 +94,7 @@ impl Enrolment {
         }
         let mut hosts = Vec::new();
         for name in names {
-            let host = reported(inventory, &name, needs_consent).await?;
+            let host = reported(inventory, &name).await?;
             if host.spec.role != role {
                 bail!(
                     "{name} is enrolled as a {:?}, not as a {role:?}; name another host",
@@ -167,7 +169,9 @@ impl Enrolment {
 
 /// Lists the obstacles of a command, and the command with the flags that it lacks.
 pub fn refuse(hindrances: &[Hindrance]) -> Verdict {
-    hindrances.iter().for_each(|(why, _)| output::note(why));
+    for (why, _) in hindrances {
+        output::note(why);
+    }
     let flags: Vec<_> = hindrances.iter().filter_map(|(_, flag)| *flag).collect();
     if !flags.is_empty() {
         output::note(format!("Next:   {} {}", command_line::typed(), flags.join(" ")));
@@ -176,11 +180,7 @@ pub fn refuse(hindrances: &[Hindrance]) -> Verdict {
 }
 
 /// Reads a host. The first status of a new agent lacks facts that it reports moments later.
-async fn reported(
-    inventory: &Inventory,
-    name: &str,
-    needs_consent: bool,
-) -> anyhow::Result<PveHost> {
+async fn reported(inventory: &Inventory, name: &str) -> anyhow::Result<PveHost> {
     let api = Api::namespaced(inventory.client.clone(), &inventory.namespace);
     let deadline = Instant::now() + Duration::from_secs(10);
     loop {
@@ -190,8 +190,7 @@ async fn reported(
         let is_complete = host
             .status
             .as_ref()
-            .is_some_and(|it| it.name_addresses.is_some() && it.catalog.is_some())
-            && (!needs_consent || allows_edits(&host));
+            .is_some_and(|it| it.name_addresses.is_some() && it.catalog.is_some());
         if is_complete || host.spec.role == Role::Witness || Instant::now() >= deadline {
             return Ok(host);
         }

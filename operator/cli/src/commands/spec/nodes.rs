@@ -104,7 +104,9 @@ impl Command {
                     enrolment.checked_by(move |facts| hindrances(&spec, facts, with_guests));
                 let given = std::slice::from_ref(host);
                 match enrolment.hosts(given, Role::Member, &flags.apply, connection).await? {
-                    Ok(hosts) => add(&editor, &hosts[0], name.as_ref(), with_guests, flags).await,
+                    Ok(hosts) => {
+                        Box::pin(add(&editor, &hosts[0], name.as_ref(), with_guests, flags)).await
+                    }
                     Err(verdict) => Ok(verdict),
                 }
             }
@@ -113,8 +115,14 @@ impl Command {
                     Ok(editor) => editor,
                     Err(refusal) => return Ok(refusal),
                 };
-                remove(&editor, node, standalone.then_some(share_storage), dead.as_deref(), flags)
-                    .await
+                Box::pin(remove(
+                    &editor,
+                    node,
+                    standalone.then_some(share_storage),
+                    dead.as_deref(),
+                    flags,
+                ))
+                .await
             }
             Self::Rename { node, name, uses, flags } => {
                 Editor::edit(connection, flags, |spec, _| {
@@ -143,7 +151,8 @@ async fn add(
 ) -> anyhow::Result<Verdict> {
     let edit = editor.apply(&flags.apply, |spec, _| with(spec, host, name));
     if with_guests {
-        hosts::with_fields(editor, &host.name_any(), &json!({"importGuests": true}), edit).await
+        Box::pin(hosts::with_fields(editor, &host.name_any(), &json!({"importGuests": true}), edit))
+            .await
     } else {
         edit.await
     }
@@ -247,7 +256,9 @@ async fn remove(
         Ok(())
     });
     match standalone {
-        Some(storages) => hosts::with_fields(editor, &host, &living_alone(storages), edit).await,
+        Some(storages) => {
+            Box::pin(hosts::with_fields(editor, &host, &living_alone(storages), edit)).await
+        }
         None => edit.await,
     }
 }

@@ -17,9 +17,8 @@ use serde_json::{Value, json};
 use tower::ServiceExt as _;
 
 use super::SpecCommand;
-use crate::connection::Connection;
+use crate::connection::{Connection, TEST_CLIENT};
 use crate::exit::Verdict;
-use crate::fake;
 
 /// The hosts have addresses in 10.0.0.0/24 to 10.0.3.0/24, and allow no edits.
 const COMMANDS: [&str; 16] = [
@@ -113,7 +112,7 @@ impl Cluster {
             });
             let _tasks = keep_all_running(&shared);
             converge(&shared, &mut desired).await;
-            fake::CLIENT.set(Some(client(&shared)));
+            TEST_CLIENT.set(Some(client(&shared)));
             steps(Self(shared.clone())).await;
             assert_eq!(shared.with(|world| world.checks.broken.clone()), None, "seed {seed}");
         });

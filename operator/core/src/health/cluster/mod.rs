@@ -64,7 +64,9 @@ pub fn find_problems(
     }
     advice::fit(&cluster, &mut problems);
     if let Some(repair) = &scope.repair {
-        problems.iter_mut().for_each(|problem| offer(repair, problem));
+        for problem in &mut problems {
+            offer(repair, problem);
+        }
     }
     problems
 }

@@ -235,10 +235,9 @@ impl Record {
         };
         // What had ended before the lasting troubles began has not led to them.
         let open = || self.spells.iter().filter(|it| it.until_secs.is_none());
-        let starved =
-            open().filter(|it| it.trouble.starves_watchdog()).map(|it| it.since_secs).min();
+        let onset = open().filter(|it| it.trouble.starves_watchdog()).map(|it| it.since_secs).min();
         let end = journal.last_secs.unwrap_or(now_secs);
-        let outlived = starved.map_or(end - RELEVANT_SECS, |since| since - LEADS_TO_SECS);
+        let outlived = onset.map_or(end - RELEVANT_SECS, |since| since - LEADS_TO_SECS);
         let is_relevant = |it: &&Spell| it.until_secs.is_none_or(|until| until > outlived);
         let spells = self.spells.iter().filter(is_relevant);
         let [time, date] = local(at_secs);
@@ -248,7 +247,7 @@ impl Record {
             format!("{began}  {}{day}", spell.trouble.describe(self.links))
         };
         let timeline = spells.clone().map(line).collect();
-        let causes = spells.filter(|spell| starved.is_none() || spell.until_secs.is_none());
+        let causes = spells.filter(|spell| onset.is_none() || spell.until_secs.is_none());
         let cause = causes.map(|spell| spell.trouble.clone()).max();
         let at = format!("{time} on {date}");
         Self {

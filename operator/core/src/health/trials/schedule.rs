@@ -142,7 +142,7 @@ impl Schedule {
         let Some(entry) = self.entries.get_mut(trial).filter(|entry| entry.next.is_none()) else {
             return;
         };
-        let had_lasted = entry.failure.as_ref().is_some_and(|it| it.has_lasted);
+        let was_reported = entry.failure.as_ref().is_some_and(|it| it.has_lasted);
         let has_lasted = match outcome {
             Ok(addresses) => {
                 let next = (trial.function == Function::Proxy).then_some(now + PROXY_INTERVAL);
@@ -166,7 +166,7 @@ impl Schedule {
             }
         };
         // What breaks or heals one port often does the same to the other.
-        if trial.function == Function::Proxy && has_lasted != had_lasted {
+        if trial.function == Function::Proxy && has_lasted != was_reported {
             let is_login = |it: &Trial| it.node == trial.node && it.function == Function::Login;
             self.entries.iter_mut().filter(|(it, _)| is_login(it)).for_each(|(_, it)| it.owe());
         }

@@ -2,8 +2,9 @@
 
 mod hosts;
 mod interfaces;
+mod settings;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use ipnet::IpNet;
@@ -13,6 +14,7 @@ pub(crate) use hosts::{OldName, name_address, renamed_hosts};
 pub use interfaces::{
     INTERFACES, MissingCard, NetworkFiles, OWN_INTERFACES, OWN_INTERFACES_BESIDE,
 };
+pub use settings::Settings;
 
 use crate::ids::NodeName;
 
@@ -25,44 +27,6 @@ pub const RENAMING: &str = "/var/lib/pvecm-agent/renaming";
 
 /// The contents of the files that exist, by path. With [`INTERFACES`] come the files that it sources.
 pub type Files = BTreeMap<&'static str, String>;
-
-/// What a host that allows edits reports of its files.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Settings {
-    /// The address of its name in /etc/hosts.
-    pub name_address: Option<IpAddr>,
-    pub gateways: Vec<IpAddr>,
-    pub mtus: BTreeMap<String, u32>,
-    /// Its management addresses during a move. The one in use comes first.
-    pub moving: Vec<IpAddr>,
-    /// It has its new name, and has yet to move its files.
-    pub is_renaming: bool,
-    /// The names in /etc/hosts without their domains, each with its address.
-    pub known_names: BTreeSet<(String, IpAddr)>,
-}
-
-impl Settings {
-    pub const PATHS: &[&str] =
-        &[INTERFACES, OWN_INTERFACES, OWN_INTERFACES_BESIDE, HOSTS, RENAMING];
-
-    #[must_use]
-    pub fn of(files: &Files, hostname: &str) -> Self {
-        let network = NetworkFiles::read(files);
-        Self {
-            name_address: name_address(files, hostname),
-            gateways: network.gateways().map(|(_, gateway)| gateway).collect(),
-            mtus: network.mtus(),
-            moving: network.moving(),
-            is_renaming: renaming(files).is_some_and(|[_, to]| to.as_str() == hostname),
-            known_names: hosts::known_names(files, hostname),
-        }
-    }
-
-    /// Whether /etc/hosts gives a node one of these addresses.
-    pub(crate) fn lists(&self, node: &NodeName, addresses: &[IpAddr]) -> bool {
-        self.known_names.iter().any(|(name, ip)| name == node.as_str() && addresses.contains(ip))
-    }
-}
 
 /// The old and the new name of an unfinished rename.
 #[must_use]

@@ -7,7 +7,7 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use pvecm_agent::host_edit::step;
 use pvecm_agent::ports::{DiskFile, HostError, HostSettings};
 use pvecm_core::net::host_files::{HOSTNAME, HOSTS, KernelStep};
-use pvecm_core::net::uses::Table;
+use pvecm_core::situation::uses::Table;
 
 use super::{Port, wait_ms};
 use crate::model::World;

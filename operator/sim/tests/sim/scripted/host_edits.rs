@@ -122,13 +122,11 @@ fn a_name_from_dns_is_kept_until_the_new_one_resolves() {
             world.hosts[N3].disk.insert(DiskFile::Hosts, b"10.0.0.1 n1\n10.0.0.2 n2\n".to_vec());
             add_record(world, "n3");
         });
-        script
-            .until("the refusal", |world| world.outcomes().keys().any(|outcome| outcome != "open"))
-            .await;
-        pause(&script.shared, 5_000).await;
+        let is_refused =
+            |world: &mut World| world.ready_summary().contains("the name r3 would not resolve");
+        script.until("the refusal", is_refused).await;
         script.shared.with(|world| {
-            let summary = world.ready_summary();
-            assert!(summary.contains("the name r3 would not resolve"), "{summary}");
+            assert!(world.outcomes().is_empty(), "a change was planned in spite of the refusal");
             assert!(!lists_new_name(world) && world.hosts[N3].writable());
             add_record(world, "r3");
         });

@@ -1,39 +1,17 @@
 //! Edits the stanzas. Every line that an edit does not concern keeps its bytes.
 
 use std::net::IpAddr;
-use std::ops::Range;
 
 use ipnet::IpNet;
 
 use super::lines::{Line, is_gap, line_end, open_end};
 use super::own_file::is_own;
+use super::splice::Splice;
 use super::{NetworkFiles, Stanza, finished};
 use crate::net::host_files::{EditRefusal, Files};
 
 /// The options that describe the network of the `address` above them.
 const NETWORK_OPTIONS: [&str; 3] = ["netmask", "broadcast", "network"];
-
-/// New text for a part of a file.
-#[derive(Debug)]
-pub(super) struct Splice {
-    pub path: &'static str,
-    pub bytes: Range<usize>,
-    pub text: String,
-}
-
-impl Line {
-    fn replace(&self, text: String) -> Splice {
-        Splice { path: self.path, bytes: self.bytes.clone(), text }
-    }
-
-    fn set_value(&self, value: &impl ToString) -> Splice {
-        self.replace(self.with_word(1, &value.to_string()))
-    }
-
-    pub(super) fn remove(&self) -> Splice {
-        self.replace(String::new())
-    }
-}
 
 impl Stanza {
     fn network_options<'a>(&'a self, address: &'a Line) -> impl Iterator<Item = &'a Line> {
@@ -44,14 +22,6 @@ impl Stanza {
 }
 
 impl NetworkFiles {
-    pub(super) fn apply(&mut self, mut splices: Vec<Splice>) {
-        splices.sort_by_key(|splice| (splice.bytes.start, splice.bytes.end));
-        for Splice { path, bytes, text } in splices.into_iter().rev() {
-            self.texts.entry(path).or_default().replace_range(bytes, &text);
-        }
-        self.parse();
-    }
-
     /// The files that differ from `before`, which they were read from. An empty one is to be removed.
     pub(crate) fn changed_files(mut self, before: &Files) -> Result<Files, EditRefusal> {
         self.place_own_file()?;

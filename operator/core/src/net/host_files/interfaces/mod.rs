@@ -6,6 +6,7 @@ mod layers;
 mod lines;
 mod own_file;
 mod pattern;
+mod splice;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;

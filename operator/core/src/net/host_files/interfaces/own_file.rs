@@ -4,8 +4,8 @@ use std::net::IpAddr;
 
 use ipnet::IpNet;
 
-use super::edit::Splice;
 use super::lines::line_end;
+use super::splice::Splice;
 use super::{INTERFACES, NetworkFiles, Stanza, family};
 use crate::net::host_files::EditRefusal;
 

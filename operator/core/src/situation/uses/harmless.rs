@@ -1,6 +1,6 @@
 //! The places that a plan changes, that another check covers, or that nothing reads.
 
-use super::Table;
+use super::table::Table;
 use crate::net::host_files::{HOSTS, INTERFACES};
 use crate::situation::rehearsal::Intent;
 

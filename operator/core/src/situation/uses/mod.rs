@@ -3,6 +3,7 @@
 //! Every line counts as a use, unless `harmless` knows that the plan changes it or that nothing reads it.
 
 mod harmless;
+mod table;
 #[cfg(test)]
 mod tests;
 mod words;
@@ -10,28 +11,12 @@ mod words;
 use std::collections::BTreeSet;
 
 use self::harmless::Wanted;
+pub use self::table::Table;
 use self::words::{Range, has_name, ranges};
 use crate::situation::rehearsal::{AddressMove, Intent, Use};
 
 /// The rules of Proxmox VE's firewall for all nodes.
 pub const CLUSTER_FIREWALL: &str = "/etc/pve/firewall/cluster.fw";
-
-/// A table of the kernel, as a program prints it.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Table {
-    /// `ip -oneline route show table all`
-    Routes,
-    /// `ip rule`
-    Rules,
-    /// `iptables-save` and `nft list ruleset`
-    PacketFilter,
-    /// `ss -Hlntup`
-    Sockets,
-}
-
-impl Table {
-    pub const ALL: [Self; 4] = [Self::Routes, Self::Rules, Self::PacketFilter, Self::Sockets];
-}
 
 /// A line without its comment.
 struct Line<'a> {
@@ -81,7 +66,8 @@ pub fn in_kernel(intent: &Intent, table: Table, text: &str) -> BTreeSet<Use> {
             Wanted { networks: true, neighbours: table == Table::Routes, ..Wanted::ADDRESSES };
         Some(Line { place, section: "", text, wanted })
     };
-    unaccepted(intent, address_uses(intent, &Vec::from_iter(text.lines().filter_map(line))))
+    let lines: Vec<_> = text.lines().filter_map(line).collect();
+    unaccepted(intent, address_uses(intent, &lines))
 }
 
 fn unaccepted(intent: &Intent, mut found: BTreeSet<Use>) -> BTreeSet<Use> {
