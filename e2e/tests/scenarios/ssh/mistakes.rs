@@ -33,6 +33,7 @@ fn each_task_takes_at_most_two_runs() -> Result<()> {
     expect(&lab, "apply -f spec.yaml --yes", 0, &[])?;
     expect(&lab, "retry --yes", 0, &["Ready"])?;
     takes_two_runs(&lab, "network move 10.60.0.0/24")?;
+    lab.host("w1")?.sh(r"sed -i '/\sn[1-4]\b/s/^10.49/10.60/' /etc/hosts")?;
     ensure!(terminal(&lab, "kubectl pvecm node rename n2 mail")?.success());
 
     lab.host("n4")?.sh("rm /etc/pve/local/qemu-server/401.conf")?;
