@@ -45,6 +45,9 @@ pub struct ApplyFlags {
     /// Show the stages of each change, and the edit of the spec.
     #[arg(long)]
     verbose: bool,
+    /// Let this change and later ones disarm HA while they could make it reset a node.
+    #[arg(long)]
+    disarm_ha: bool,
     #[command(flatten)]
     flags: Flags,
     #[arg(skip)]
@@ -94,7 +97,11 @@ impl Editor {
     ) -> anyhow::Result<Verdict> {
         for _ in 0..ATTEMPTS {
             let snapshot = self.snapshot().await?;
-            let file = edited(&snapshot.cluster, |spec| edit(spec, &snapshot))?;
+            let file = edited(&snapshot.cluster, |spec| {
+                edit(spec, &snapshot)?;
+                flags.write(spec);
+                Ok(())
+            })?;
             if !flags.dry_run
                 && !flags.flags.force_conflicts
                 && let Some(refusal) = for_repository(&snapshot.cluster, &file)?
@@ -150,6 +157,13 @@ impl ApplyFlags {
         Self { style, ..self.clone() }
     }
 
+    /// Writes the flags that are settings of the spec.
+    pub fn write(&self, spec: &mut Value) {
+        if self.disarm_ha {
+            spec["rollout"]["highAvailability"] = json!("Disarm");
+        }
+    }
+
     /// Whether the command must not ask.
     pub const fn is_agreed(&self) -> bool {
         self.flags.yes
@@ -170,7 +184,7 @@ impl ApplyFlags {
             return Ok(None);
         }
         if self.style != Style::File && !shown.keeps_spec() {
-            shown.look_past_running_change();
+            shown.answer.stop_at_later_obstacle();
         }
         let is_verbose = self.verbose || self.flags.diff || self.style == Style::File;
         let manner = Manner { style: self.style, is_verbose };

@@ -20,6 +20,7 @@ enum Means {
     Command(String),
 }
 
+const ALL: &[&str] = &[""];
 const TAKE_AWAY: &[&str] = &["network move", "node address", "node rename"];
 
 /// `None` for an edit that only the spec has.
@@ -45,6 +46,7 @@ fn means(cure: &Cure) -> Option<Means> {
         ("networks", "") => Means::Flags(&["link add", "link move"], "--interface NAME".to_owned()),
         ("management.gateway", "") => Means::Flags(&["network move"], "--gateway IP".to_owned()),
         ("acceptedUses", "") => Means::Flags(TAKE_AWAY, each("--accept-use")),
+        ("rollout.highAvailability", "") => Means::Flags(ALL, "--disarm-ha".to_owned()),
         ("importGuests", "") => Means::Flags(&["node add"], "--with-guests".to_owned()),
         ("sharedStorages", "") => Means::Flags(&["node remove"], each("--share-storage")),
         ("quorum.device.address", "") => Means::Flags(&["qdevice add"], "--address IP".to_owned()),
@@ -134,6 +136,7 @@ mod tests {
             ("repairs.chosenConfig", "undo"),
             ("links[0].network", "undo"),
             ("migration.network", "undo"),
+            ("rollout.highAvailability", "node address n3 10.0.0.33"),
             ("nodes[n1]", "undo"),
             ("quorum.device", "undo"),
         ];

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use pvecm_core::change::{Action, Parent, Risk, Stage};
 use pvecm_core::ids::{Digest, Fingerprint, HostName};
 use pvecm_core::pve::datacenter::{DatacenterWrite, Traffic, Transfer};
-use pvecm_core::reason::{Cure, Reason};
+use pvecm_core::reason::{Cure, Obstacle, Reason};
 use pvecm_core::rollout::approval::{Interruption, Need};
 use pvecm_core::situation::observed::ObservedCluster;
 use serde::Serialize;
@@ -34,6 +34,9 @@ pub struct PlanOutput {
     /// Whether the obstacle can end without an edit, as when a node is switched on.
     #[serde(skip)]
     pub may_end: bool,
+    /// What will stall the cluster after the next change.
+    #[serde(skip)]
+    pub later_obstacle: Option<Obstacle>,
     /// The next change.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub plan: Option<PlanView>,
@@ -146,6 +149,14 @@ pub struct PlanSource<'a> {
 }
 
 impl PlanOutput {
+    /// Counts the plan as blocked if the cluster would stall after the next change.
+    pub fn stop_at_later_obstacle(&mut self) {
+        if let Some(Obstacle { cause, message, cures, .. }) = self.later_obstacle.take() {
+            cause.reason().clone_into(&mut self.reason);
+            (self.sentence, self.cures, self.stopped) = (message, cures, true);
+        }
+    }
+
     /// The output for a spec that is invalid regardless of the hosts.
     pub fn invalid(cluster: String, why: &impl ToString) -> Self {
         Self::blocked(cluster, Reason::InvalidSpec, why.to_string())
@@ -160,6 +171,7 @@ impl PlanOutput {
             stopped: true,
             cures: Vec::new(),
             may_end: false,
+            later_obstacle: None,
             plan: None,
             outlook: None,
             waiting_for: Vec::new(),

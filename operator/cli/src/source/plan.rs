@@ -43,24 +43,6 @@ pub fn of_cluster(snapshot: &ClusterSnapshot) -> anyhow::Result<PlanOutput> {
     })
 }
 
-/// The plan with its lasting obstacle, if a running change comes first and hides that.
-pub fn blocked_after_change(snapshot: &ClusterSnapshot) -> Option<PlanOutput> {
-    let (desired, state) = (convert::desired(&snapshot.cluster).ok()?, snapshot.state().ok()?);
-    let running = state.open.as_ref().filter(|change| change.released > 0)?;
-    let mut situation = state.situation_of_hosts().with_spec(&desired);
-    let observed = with_secret(&desired, situation.observed);
-    situation.observed = &observed;
-    let obstacle = later_obstacle(situation, running.unfinished())?;
-    let answer = of_cluster(snapshot).ok().filter(|_| !obstacle.cause.blocker().is_temporary())?;
-    Some(PlanOutput {
-        reason: obstacle.cause.reason().to_owned(),
-        sentence: obstacle.message,
-        cures: obstacle.cures,
-        stopped: true,
-        ..answer
-    })
-}
-
 /// The change that the operator would create for this spec, also during a pause. The plugin does
 /// not read Secrets, so a Secret in the spec is assumed to be usable.
 pub fn of_spec(situation: Situation<'_>, maintenance: Maintenance) -> PlanOutput {
@@ -85,6 +67,7 @@ pub fn of_spec(situation: Situation<'_>, maintenance: Maintenance) -> PlanOutput
         reason,
         sentence: status.to_string(),
         stopped: status.is_blocked(),
+        later_obstacle: None,
         may_end: obstacle.as_ref().is_some_and(|it| {
             let needs_edit = it.cures.iter().any(|cure| !matches!(cure, Cure::Run { .. }));
             (it.cause.blocker().is_temporary() || may_pass) && !needs_edit
@@ -107,6 +90,12 @@ pub fn of_spec(situation: Situation<'_>, maintenance: Maintenance) -> PlanOutput
     };
     answer.plan = Some(PlanView::of(&source, &observed));
     answer.outlook = RemainingWork::after(&plan.stages, situation);
+    // The planner has ruled out every lasting obstacle of a move or a rename, except armed HA.
+    let for_ha = situation.intent().and_then(|_| later_obstacle(situation, &plan.stages));
+    answer
+        .waiting_for
+        .extend(for_ha.iter().map(|it| format!("a later change will wait: {}", it.message)));
+    answer.later_obstacle = for_ha;
     if desired.rollout.paused {
         answer.reason = Reason::Paused.to_string();
         answer.waiting_for.insert(0, PAUSE.to_owned());
@@ -186,6 +175,7 @@ fn of_change(change: &OpenChange, approve_with: String, situation: Situation<'_>
         stopped: false,
         cures: Vec::new(),
         may_end: false,
+        later_obstacle: later_obstacle(situation, change.unfinished()).filter(|_| !is_new),
         plan: Some(PlanView { approve_with: waits.map(|_| approve_with), ..plan }),
         outlook: outlook.filter(|_| !is_outdated),
         waiting_for: remarks.map(str::to_owned).chain(names).collect(),

@@ -46,14 +46,9 @@ impl Preview {
         let ClusterSnapshot { hosts, witness, changes, .. } = &self.edited;
         let (hosts, witness, changes) = (hosts.clone(), witness.clone(), changes.clone());
         let unedited = ClusterSnapshot { cluster: self.live.clone()?, hosts, witness, changes };
-        plan::blocked_after_change(&unedited).or_else(|| plan::of_cluster(&unedited).ok())
-    }
-
-    /// Counts the plan as blocked if the cluster would stall once its running change has ended.
-    pub fn look_past_running_change(&mut self) {
-        if let Some(blocked) = plan::blocked_after_change(&self.edited) {
-            self.answer = blocked;
-        }
+        let mut answer = plan::of_cluster(&unedited).ok()?;
+        answer.stop_at_later_obstacle();
+        Some(answer)
     }
 }
 

@@ -11,8 +11,9 @@ use super::report::Report;
 use crate::change::{Action, Plan, Proposed, Stage};
 use crate::guard::prove;
 use crate::kinds::join::review::JoinReview;
-use crate::reason::Obstacle;
 use crate::reason::blocker::Blocker;
+use crate::reason::refusal::Refusal;
+use crate::reason::{Obstacle, Veto};
 use crate::situation::Situation;
 
 /// Bounds the loop. A cluster has at most 64 nodes, and each takes one change to leave or to join.
@@ -30,22 +31,35 @@ pub struct Forecast {
 /// Predicts the changes that follow these stages.
 #[must_use]
 pub fn later_changes(situation: Situation<'_>, stages: &[Stage]) -> Forecast {
-    let mut changes = Vec::new();
-    let end = follow(situation, stages, &mut changes);
-    Forecast { changes, blocked: end.as_ref().err().map(Report::from) }
+    let mut found = Found::default();
+    let end = follow(situation, stages, &mut found);
+    Forecast { changes: found.changes, blocked: end.as_ref().err().map(Report::from) }
 }
 
-/// What blocks one of the changes that follow these stages.
+/// What blocks one of the changes that follow these stages, and does not end by itself.
+///
+/// Armed HA counts only for a move or a rename, which should not rest halfway. Other work, such as
+/// the removal of a dead node, is of use even if the change after it has to wait.
 #[must_use]
 pub fn later_obstacle(situation: Situation<'_>, stages: &[Stage]) -> Option<Obstacle> {
-    follow(situation, stages, &mut Vec::new()).err()
+    let mut found = Found::default();
+    let end = follow(situation, stages, &mut found).err();
+    let minds_ha = situation.intent().is_some();
+    let lasts = |obstacle: &Obstacle| match obstacle.cause.blocker() {
+        Blocker::HaCannotDisarm => minds_ha,
+        blocker => !blocker.is_temporary(),
+    };
+    end.filter(lasts).or_else(|| found.armed_ha.filter(|_| minds_ha))
 }
 
-fn follow(
-    present: Situation<'_>,
-    stages: &[Stage],
-    changes: &mut Vec<Plan<Proposed>>,
-) -> Result<(), Obstacle> {
+#[derive(Default)]
+struct Found {
+    changes: Vec<Plan<Proposed>>,
+    /// The refusal of the first change that has to wait until HA is idle.
+    armed_ha: Option<Obstacle>,
+}
+
+fn follow(present: Situation<'_>, stages: &[Stage], found: &mut Found) -> Result<(), Obstacle> {
     let mut projection = Projection::of(present);
     projection.apply(stages);
     for _ in 0..MOST_CHANGES {
@@ -57,6 +71,9 @@ fn follow(
         }
         JoinReview(present).review(&mut next.plan, projected.observed)?;
         let veto = prove(next.plan.clone(), projected).err();
+        if let Some(veto @ Veto { refusal: Refusal::HaActive { .. }, .. }) = &veto {
+            found.armed_ha.get_or_insert_with(|| Obstacle::from(veto));
+        }
         if let Some(veto) = veto.filter(|veto| !veto.refusal.may_pass()) {
             let message = format!(
                 "the spec also needs the change \"{}\", which the guard {} refuses: {}",
@@ -68,7 +85,7 @@ fn follow(
             return Err(Obstacle::new(Blocker::LaterChangeRefused, message).cured_by(cures));
         }
         projection.apply(&next.plan.stages);
-        changes.push(next.plan);
+        found.changes.push(next.plan);
     }
     Ok(())
 }
@@ -86,7 +103,7 @@ pub(super) fn refuse_unreachable(
         Motive::ResumedRemoval => false,
         Motive::Spec => removes_a_voter(&plan.stages),
     };
-    match follow(present, &plan.stages, &mut Vec::new()) {
+    match follow(present, &plan.stages, &mut Found::default()) {
         Err(obstacle) if must_wait || !obstacle.cause.blocker().is_temporary() => {
             let first = &plan.summary;
             Err(obstacle.and(&format!(

@@ -79,6 +79,7 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
     let mut spec =
         json!({"nodes": hosts.iter().map(nodes::entry).collect::<Vec<_>>(), "links": links});
     use_settings_of_adopt(&mut spec);
+    args.apply.write(&mut spec);
     let file = &object(spec)?;
     let verdict = Box::pin(args.apply.apply(&Target { client, namespace, file }, None)).await?;
     Ok(verdict.unwrap_or_else(|| {

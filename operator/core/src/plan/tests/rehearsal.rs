@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use super::host_edits::{Case, ip};
 use super::world::host;
 use crate::health::HostHealth;
-use crate::plan::{Proposal, later_changes, propose};
+use crate::plan::{Proposal, later_changes, later_obstacle, propose};
+use crate::pve::ha::HaState;
 use crate::reason::{Cause, Field};
 use crate::situation::Situation;
 use crate::situation::rehearsal::{Rehearsal, Use};
@@ -91,4 +92,17 @@ fn the_plan_says_who_loses_access() {
     let (_, mut stages) = proposal(&Case::moving(), answer);
     stages.retain(|summary| summary.contains("machines in 10.0.0.0/24 lose SSH"));
     assert!(matches!(&stages[..], [one] if one.contains("on n2")), "{stages:?}");
+}
+
+#[test]
+fn armed_ha_is_an_obstacle_before_the_first_change_of_a_move() {
+    let mut case = Case::moving();
+    let obstacle = |case: &Case| {
+        let first = propose(case.situation()).planned.plan.unwrap();
+        later_obstacle(case.situation(), &first.stages)
+    };
+    assert_eq!(obstacle(&case), None);
+    case.world.host(2).ha = HaState::Active;
+    let disarm = Field::of_cluster("rollout.highAvailability").set("Disarm");
+    assert_eq!(obstacle(&case).unwrap().cures, [disarm]);
 }
