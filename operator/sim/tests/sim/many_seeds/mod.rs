@@ -29,8 +29,10 @@ fn a_seed_repeats_exactly() {
 #[test]
 fn no_change_fails_on_three_hosts_without_faults() {
     let options = Options { hosts: Some(3), rates: Some(Rates::default()), ..plain() };
-    for seed in 1_000..1_010 {
-        let report = run(seed, options);
+    // The other scenarios switch hosts off, which is a fault for a running change.
+    let scenarios = [Scenario::None, Scenario::Separation, Scenario::Dissolution];
+    for (seed, scenario) in (1_000..1_010).zip(scenarios.into_iter().cycle()) {
+        let report = run(seed, Options { scenario: Some(scenario), ..options });
         assert_eq!(report.broken, None, "seed {seed}");
         let failed =
             report.changes.keys().any(|outcome| outcome == "RolledBack" || outcome == "Failed");
