@@ -9,6 +9,15 @@ use serde::{Deserialize, Serialize};
 /// Where the agent looks for the file.
 pub const BOOTSTRAP_PATH: &str = "/etc/pvecm-agent/bootstrap.yaml";
 
+/// The name in the certificate of a server that runs on a node. Clients verify this name, because the
+/// node's address can change (ADR 32).
+#[doc(hidden)]
+pub const NODE_SERVER_NAME: &str = "pvecm-server";
+
+/// The file with which an agent keeps a replaced server from starting. It has the reason and the next step.
+#[doc(hidden)]
+pub const SERVER_RETIRED_PATH: &str = "/var/lib/pvecm-server/retired";
+
 /// The `ServiceAccount` of a host's agent.
 #[must_use]
 pub fn account_name(host: &HostName) -> String {
@@ -47,6 +56,15 @@ pub struct Bootstrap {
 #[must_use]
 pub const fn arm_after_seconds() -> u32 {
     300
+}
+
+impl Bootstrap {
+    /// Whether the server runs on a node, and so can move and be replaced.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn has_server_on_node(&self) -> bool {
+        self.tls_server_name.as_deref() == Some(NODE_SERVER_NAME)
+    }
 }
 
 impl fmt::Debug for Bootstrap {

@@ -1709,6 +1709,9 @@ spec:
                     required:
                     - request
                     type: object
+                  runsServer:
+                    description: The pvecm-server to which the agent reports runs on this host.
+                    type: boolean
                   trials:
                     description: |-
                       How far the agent has come with trying SSH and port 8006 of the other nodes. Failures are among

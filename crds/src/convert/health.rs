@@ -78,6 +78,7 @@ pub fn host_health(status: &PveHostStatus) -> health::HostHealth {
         .collect();
     let Some(reported) = &status.health else { return health };
     health.checks_itself = true;
+    health.runs_server = reported.runs_server;
     health.rehearsals =
         reported.rehearsals.as_ref().map(|it| it.answers.iter().map(Into::into).collect());
     health.findings = reported.findings.iter().map(Into::into).collect();

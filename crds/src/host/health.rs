@@ -51,6 +51,9 @@ pub struct HostHealth {
     /// What the agent has found before a move or a rename.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rehearsals: Option<super::HostRehearsals>,
+    /// The pvecm-server to which the agent reports runs on this host.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub runs_server: bool,
 }
 
 /// The request and the change after which the agent has last tried the other nodes.

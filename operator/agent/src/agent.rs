@@ -14,11 +14,13 @@ use anyhow::Context;
 use pvecm_core::change::Kind;
 use pvecm_core::ids::HostName;
 use pvecm_core::node::conf_file::ConfFile;
+use pvecm_core::node::succession::EnrolledServer;
 use pvecm_crds::host::PveHostStatus;
 use tokio::sync::{mpsc, watch};
 use tokio::time::Instant;
 
 use crate::api::ApiUpdate;
+use crate::api::cache::ApiCache;
 use crate::encryption::SealingKey;
 use crate::env::Env;
 use crate::execute::executor::{Executor, JobResult};
@@ -28,11 +30,12 @@ use crate::monitor::{Monitors, cluster_log, links_connected};
 use crate::notify::Notifications;
 use crate::observe::Observation;
 use crate::ports::Source;
-use crate::ports::{CorosyncEvent, Host, MetricsSink};
+use crate::ports::{CorosyncEvent, Host, LocalServer, MetricsSink};
 use crate::qnetd::Qnetd;
 use crate::repair::Repairs;
 use crate::status::build::applied;
 use crate::status::publisher::{Sources, StatusPublisher};
+use crate::succession::Succession;
 use crate::telemetry::metrics::MetricsExporter;
 use crate::watchdog::LoopHeartbeat;
 
@@ -86,6 +89,8 @@ pub struct Agent {
     publisher: StatusPublisher,
     /// `None` if metrics are disabled.
     metrics: Option<MetricsExporter>,
+    /// `None` in a simulation, which has one server.
+    succession: Option<Succession>,
     observed_at: Instant,
 }
 
@@ -115,6 +120,7 @@ impl Agent {
             qnetd: Qnetd::default(),
             publisher: StatusPublisher::default(),
             metrics: None,
+            succession: None,
             observed_at: Instant::now(),
         }
     }
@@ -129,6 +135,13 @@ impl Agent {
     #[must_use]
     pub fn with_metrics(self, sink: Arc<dyn MetricsSink>) -> Self {
         Self { metrics: Some(MetricsExporter::new(sink)), ..self }
+    }
+
+    /// Makes the agent notice a replacement of this server.
+    #[must_use]
+    pub fn with_server(mut self, server: EnrolledServer, local: Arc<dyn LocalServer>) -> Self {
+        self.env.identity.runs_server = local.id().as_ref() == Some(&server.id);
+        Self { succession: Some(Succession::new(server, local)), ..self }
     }
 
     /// Runs the loop. Returns only if the agent's state file (ledger) cannot be written.
@@ -197,7 +210,11 @@ impl Agent {
 
     /// Does the work that is due. The order is fixed.
     fn step(&mut self) -> anyhow::Result<()> {
-        let Self { env, ledger_file, executor, repairs, monitors, qnetd, .. } = self;
+        let Self { env, ledger_file, executor, repairs, monitors, qnetd, succession, .. } = self;
+        if succession.as_mut().is_some_and(|succession| succession.update(env)) {
+            env.api = ApiCache::default();
+            executor.select_again();
+        }
         env.api.store_pause(ledger_file)?;
         env.identity.refresh_packages(&*env.host.machine);
         if executor.advance(env, ledger_file)? {
@@ -335,11 +352,17 @@ impl Agent {
                 self.env.agents = members;
                 self.notifications.exchange.on_group_change();
                 self.monitors.on_group_change();
+                if let Some(succession) = &mut self.succession {
+                    succession.exchange.on_group_change();
+                }
                 self.executor.feed_state(&self.env, &mut self.ledger_file)?;
             }
             CorosyncEvent::Message { from, bytes } => {
                 self.notifications.receive(from, &bytes);
                 self.monitors.receive(from, &bytes);
+                if let Some(succession) = &mut self.succession {
+                    succession.exchange.receive(from, &bytes);
+                }
                 self.executor.receive(&self.env, &mut self.ledger_file, from, &bytes)?;
                 return Ok(false);
             }
@@ -348,6 +371,9 @@ impl Agent {
     }
 
     fn on_api(&mut self, update: ApiUpdate) {
+        if self.succession.as_ref().is_some_and(Succession::is_replaced) {
+            return;
+        }
         match &update {
             ApiUpdate::Host(host) => {
                 self.publisher.on_stored(host);

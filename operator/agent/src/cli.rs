@@ -15,6 +15,7 @@ use pvecm_crds::host::PveHostStatus;
 use pvecm_telemetry::{Format, traces};
 use tokio::sync::{mpsc, oneshot, watch};
 
+use crate::adapters::server::{self, InstalledServer};
 use crate::adapters::{FileStore, PublicFile, remove_unfinished, watch as watch_corosync};
 use crate::agent::{Agent, Inputs};
 use crate::api::AgentChannels;
@@ -153,6 +154,7 @@ fn identity(host: &Host, sealing_key: String) -> Identity {
         machine_id: host.machine.machine_id(),
         boot_id: host.clock.now().boot_id,
         sealing_key,
+        ..Identity::default()
     }
 }
 
@@ -186,8 +188,12 @@ async fn serve(run: Run) -> anyhow::Result<()> {
     watch_corosync(corosync_in);
     let (expiry_in, token_expiry) = watch::channel(None);
     let outlets = AgentChannels { wanted: wanted_in, status, token_expiry: Arc::new(expiry_in) };
-    let identity = identity(&host, key.public());
+    let identity = Identity {
+        has_server_on_node: bootstrap.has_server_on_node(),
+        ..identity(&host, key.public())
+    };
     let mut agent = Agent::new(host, bootstrap.host.clone(), identity, key, ledger_file)
+        .with_server(server::enrolled(&bootstrap), Arc::new(InstalledServer))
         .arming_after(Duration::from_secs(bootstrap.arm_after_seconds.into()));
     if let Some(file) = run.metrics_file.clone() {
         agent = agent.with_metrics(Arc::new(PublicFile(file)));

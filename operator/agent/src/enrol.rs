@@ -11,11 +11,15 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail, ensure};
+use pvecm_core::node::succession::EnrolledServer;
 use pvecm_crds::bootstrap::{BOOTSTRAP_PATH, Bootstrap};
 
 use crate::STATE_FOLDER;
+use crate::adapters::server::{self, InstalledServer};
 use crate::adapters::{hostname, replace_file, run_within};
 use crate::api::{self, ConnectivityError, ConnectivityInfo};
+use crate::ports::LocalServer as _;
+use crate::succession::replaced_by;
 
 /// Far larger than a bootstrap file. Input that is piped in by mistake may be endless.
 const LONGEST: u64 = 256 * 1024;
@@ -32,6 +36,9 @@ pub struct Enrol {
     /// names it with `hostRef`.
     #[arg(long)]
     other_name: bool,
+    /// The file's server replaces the present one for the whole cluster. For `kubectl pvecm adopt`.
+    #[arg(long, hide = true)]
+    replace_server: bool,
 }
 
 impl Enrol {
@@ -51,13 +58,27 @@ impl Enrol {
                 bootstrap.host
             )));
         }
+        let former = api::read_bootstrap(Path::new(BOOTSTRAP_PATH)).ok();
         install(Path::new(BOOTSTRAP_PATH), &bootstrap)?;
+        let recorded = record_server(&bootstrap, former.filter(|_| self.replace_server).as_ref());
         let Bootstrap { namespace, host, server, .. } = &bootstrap;
         println!(
             "installed {BOOTSTRAP_PATH}: this machine is PveHost {namespace}/{host} at {server}"
         );
-        start()
+        start().and(recorded)
     }
+}
+
+/// Records which server the new one replaces, and retires that server if it runs on this host.
+fn record_server(new: &Bootstrap, replaced: Option<&Bootstrap>) -> anyhow::Result<()> {
+    let (id, now) = (server::id_of(&new.certificate_authority), jiff::Timestamp::now().as_second());
+    let former = server::enrolled(replaced.unwrap_or(new));
+    let record = EnrolledServer::new(id, new.server.clone(), now, Some(former));
+    server::store_enrolled(&record).context("cannot record the server")?;
+    if InstalledServer.id().is_some_and(|local| record.replaced.contains(&local)) {
+        InstalledServer.retire(&replaced_by(&record))?;
+    }
+    Ok(())
 }
 
 /// Retries briefly, because the API server needs a moment to learn of a new ServiceAccount and its

@@ -48,6 +48,10 @@ pub struct Identity {
     pub boot_id: String,
     /// Public sealing key.
     pub sealing_key: String,
+    /// The agent's server runs on a node.
+    pub has_server_on_node: bool,
+    /// The agent's server runs on this host.
+    pub runs_server: bool,
 }
 
 impl Identity {

@@ -44,6 +44,7 @@ mod repair;
 mod silence;
 pub mod stage;
 mod status;
+mod succession;
 mod systemd;
 mod telemetry;
 #[cfg(test)]

@@ -1,7 +1,7 @@
 //! The network paths from this host to the other nodes of a configuration, and their interfaces.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::{IpAddr, ToSocketAddrs as _};
+use std::net::{IpAddr, SocketAddr, ToSocketAddrs as _};
 
 use ipnet::IpNet;
 use pvecm_core::conf::{Config, Node};
@@ -153,6 +153,19 @@ pub fn measured(
     let mut found = host.network.survey(&known, &[]).ways.into_iter().map(|way| Ok(way?.reach));
     let unmeasured = || Err(PathError::NotMeasured);
     ways.into_iter().map(|way| way.and_then(|_| found.next().unwrap_or_else(unmeasured))).collect()
+}
+
+/// Connects to one of a server's addresses. The error is that of the first. No address is no error.
+pub async fn any_answers(
+    host: &Host,
+    addresses: &[SocketAddr],
+) -> Result<(), (SocketAddr, HostError)> {
+    let mut result = Ok(());
+    for &at in addresses {
+        let Err(error) = host.network.answers(at).await else { return Ok(()) };
+        result = result.and(Err((at, error)));
+    }
+    result
 }
 
 fn network(nic: &InterfaceAddress) -> Option<IpNet> {

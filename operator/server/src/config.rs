@@ -1,9 +1,9 @@
 //! The server's settings, as stored in `config.yaml`.
 
 use std::collections::BTreeMap;
-use std::fmt;
-use std::net::IpAddr;
+use std::net::{IpAddr, Ipv4Addr, ToSocketAddrs as _};
 use std::num::NonZeroU16;
+use std::{fmt, fs};
 
 use rustls::pki_types::DnsName;
 use serde::Deserialize;
@@ -51,6 +51,13 @@ impl TryFrom<String> for Address {
     }
 }
 
+/// The address that this machine's name resolves to. On a node, that is the management address.
+fn management_address() -> Option<IpAddr> {
+    let name = fs::read_to_string("/proc/sys/kernel/hostname").ok()?;
+    let resolved = (name.trim(), 0).to_socket_addrs().ok()?;
+    resolved.map(|socket| socket.ip()).find(|ip| !ip.is_loopback())
+}
+
 impl fmt::Display for Address {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -64,8 +71,8 @@ impl fmt::Display for Address {
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Config {
-    /// The address that enrolment gives to agents.
-    pub address: Address,
+    /// The address that enrolment gives to agents. A server on a node has none, and follows that node's.
+    pub address: Option<Address>,
     /// The API server's port.
     #[serde(default = "default_port")]
     pub port: NonZeroU16,
@@ -93,7 +100,7 @@ impl Config {
     #[must_use]
     pub const fn new(address: Address) -> Self {
         Self {
-            address,
+            address: Some(address),
             port: DEFAULT_PORT,
             extra_addresses: Vec::new(),
             keep_backups: DEFAULT_BACKUPS,
@@ -108,13 +115,18 @@ impl Config {
 
     /// Returns a commented `config.yaml` with the default settings.
     #[must_use]
-    pub fn template(address: &Address) -> String {
+    pub fn template(address: Option<&Address>) -> String {
+        let address = match address {
+            Some(address) => format!("address: \"{address}\""),
+            None => "#address: pvecm.example.net".to_owned(),
+        };
         format!(
             "# Settings of pvecm-server. After editing, run: systemctl restart pvecm-server
 
 # The IP address or DNS name at which the hosts reach this machine. Enrolled hosts keep the
-# address and port that they were given.
-address: \"{address}\"
+# address and port that they were given. On a Proxmox VE node, leave the address out: the server
+# and the hosts then follow the node's management address.
+{address}
 #port: {DEFAULT_PORT}
 
 # More addresses or names for the certificate. It already has all addresses of this machine.
@@ -130,13 +142,21 @@ address: \"{address}\"
         )
     }
 
+    /// Returns the address at which other machines reach the server now. A node whose name does not
+    /// resolve has only its loopback address, and its server still starts.
+    #[must_use]
+    pub fn current_address(&self) -> Address {
+        let of_node = || Address::Ip(management_address().unwrap_or(Ipv4Addr::LOCALHOST.into()));
+        self.address.clone().unwrap_or_else(of_node)
+    }
+
     /// Returns the API server's URL for agents and administrators.
     #[must_use]
     pub fn url(&self) -> String {
-        match &self.address {
+        match self.current_address() {
             Address::Ip(IpAddr::V6(ip)) => format!("https://[{ip}]:{}", self.port),
-            Address::Ip(IpAddr::V4(_)) | Address::Dns(_) => {
-                format!("https://{}:{}", self.address, self.port)
+            address @ (Address::Ip(IpAddr::V4(_)) | Address::Dns(_)) => {
+                format!("https://{address}:{}", self.port)
             }
         }
     }
@@ -161,7 +181,7 @@ mod tests {
             ("pvecm.example.net", "https://pvecm.example.net:6443"),
         ] {
             let address = Address::try_from(address.to_owned()).unwrap();
-            let config = Config::parse(&Config::template(&address)).unwrap();
+            let config = Config::parse(&Config::template(Some(&address))).unwrap();
             assert_eq!(config.url(), url);
             assert_eq!(config, Config::new(address));
         }
@@ -169,7 +189,7 @@ mod tests {
 
     #[test]
     fn the_examples_in_the_template_are_valid() {
-        let template = Config::template(&Address::Dns("a".to_owned()));
+        let template = Config::template(None);
         let lines = template.lines().filter(|line| !line.starts_with("# ") || line.contains('['));
         let text = lines.map(|line| line.trim_start_matches('#')).collect::<Vec<_>>().join("\n");
         let config = Config::parse(&text).unwrap();
@@ -180,7 +200,6 @@ mod tests {
     #[test]
     fn invalid_settings_are_rejected_with_the_reason() {
         for (text, reason) in [
-            ("port: 1", "missing field `address`"),
             ("address: 127.0.0.1", "hosts cannot reach"),
             ("address: localhost", "hosts cannot reach"),
             ("address: https://a:6443", "without scheme and port"),

@@ -6,10 +6,24 @@ use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use serde_json::{Value, json};
 
-use crate::PVE_NAMESPACE;
+use crate::{Config, NODE_SERVER_NAME, PVE_NAMESPACE};
 
 /// The name of the cluster, the user and the context.
 pub const NAME: &str = "pvecm-server";
+
+/// The name that a client verifies in place of the server's address, if that address can change.
+#[must_use]
+pub fn tls_server_name(config: &Config) -> Option<&'static str> {
+    config.address.is_none().then_some(NODE_SERVER_NAME)
+}
+
+/// Prints a kubeconfig for an administrator of the server with these settings.
+pub fn to_yaml(mut kubeconfig: Value, config: &Config) -> Result<String, serde_yaml::Error> {
+    if let Some(name) = tls_server_name(config) {
+        kubeconfig["clusters"][0]["cluster"]["tls-server-name"] = name.into();
+    }
+    serde_yaml::to_string(&kubeconfig)
+}
 
 pub(crate) fn with_paths(url: &str, authority: &Path, certificate: &Path, key: &Path) -> Value {
     let cluster = json!({"server": url, "certificate-authority": authority});

@@ -19,5 +19,9 @@ pub use pki::{Identity, Pki, PkiError};
 /// The namespace of hosts and clusters, and the default of every kubeconfig.
 pub const PVE_NAMESPACE: &str = "pve";
 
+/// The name that the clients of a server on a node verify, because the node's address can change. The
+/// agents and the plugin recognise such a server by it.
+pub const NODE_SERVER_NAME: &str = "pvecm-server";
+
 /// The namespace of the operator's ServiceAccount and Lease.
 pub const OPERATOR_NAMESPACE: &str = "pvecm-system";

@@ -29,6 +29,7 @@ mod recycled_connection;
 mod removal_tests;
 mod resolver;
 mod search;
+pub mod server;
 mod services;
 mod settings;
 mod source_threads;

@@ -178,7 +178,7 @@ pub(super) fn systemctl_on(verb: &str, name: &str) -> Result<(), HostError> {
     systemctl_with(&[verb], name)
 }
 
-fn systemctl_with(arguments: &[&str], name: &str) -> Result<(), HostError> {
+pub(super) fn systemctl_with(arguments: &[&str], name: &str) -> Result<(), HostError> {
     let mut command = Command::new("systemctl");
     // With `--quiet`, the error would not say whether the job failed or was cancelled.
     command.arg("--no-ask-password").args(arguments).arg(name);

@@ -9,7 +9,6 @@ use std::path::Path;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use http::Uri;
 use pvecm_core::net::host_files::{HOSTS, KernelStep};
 use pvecm_core::situation::uses::Table;
 use pvecm_crds::bootstrap::{BOOTSTRAP_PATH, Bootstrap};
@@ -18,8 +17,8 @@ use super::atomic_file::{read_optional, replace_file};
 use super::command::{in_own_unit, run, run_within};
 use super::netlink;
 use super::pmxcfs::lock_file;
-use super::search;
 use super::services::{is_enabled, systemctl_on};
+use super::{search, server};
 use crate::ports::{CommandError, FileOperation, HostError, HostSettings};
 
 /// The host allows edits while this file exists.
@@ -146,13 +145,11 @@ impl HostSettings for RealSettings {
         search::kernel_table(table)
     }
 
-    fn api_server(&self) -> Option<SocketAddr> {
-        let bootstrap: Bootstrap = serde_yaml::from_slice(&fs::read(BOOTSTRAP_PATH).ok()?).ok()?;
-        let url: Uri = bootstrap.server.parse().ok()?;
-        (url.host()?.trim_matches(['[', ']']), url.port_u16().unwrap_or(443))
-            .to_socket_addrs()
-            .ok()?
-            .next()
+    fn api_server(&self) -> Vec<SocketAddr> {
+        let text = fs::read(BOOTSTRAP_PATH).unwrap_or_default();
+        let Ok(bootstrap) = serde_yaml::from_slice::<Bootstrap>(&text) else { return Vec::new() };
+        let endpoints = server::endpoints(&bootstrap);
+        endpoints.iter().filter_map(|endpoint| endpoint.to_socket_addrs().ok()?.next()).collect()
     }
 }
 

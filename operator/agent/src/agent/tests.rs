@@ -24,6 +24,7 @@ mod running_config;
 mod silent_sources;
 mod ssh_keys;
 mod status;
+mod succession;
 mod successor;
 mod trials;
 

@@ -9,6 +9,8 @@ use std::time::Duration;
 use std::{fs, io};
 
 use anyhow::{Context, ensure};
+use futures::future::{BoxFuture, select_ok};
+use futures::{FutureExt as _, TryFutureExt as _};
 use http::header::AUTHORIZATION;
 use http::{HeaderValue, Request, Uri};
 use hyper_rustls::{FixedServerNameResolver, HttpsConnector, HttpsConnectorBuilder};
@@ -22,12 +24,13 @@ use pvecm_crds::bootstrap::Bootstrap;
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::{ClientConfig, RootCertStore};
-use tower::{BoxError, ServiceBuilder};
+use tower::{BoxError, ServiceBuilder, ServiceExt as _, service_fn};
 
 use super::bootstrap_token::{TOKEN, usable_token};
 use super::call::CALL_TIMEOUT;
 use crate::STATE_FOLDER;
 use crate::adapters::replace_file;
+use crate::adapters::server::endpoints;
 
 /// The state file with the current CA.
 pub(super) const AUTHORITY: &str = "ca.crt";
@@ -35,6 +38,9 @@ pub(super) const AUTHORITY: &str = "ca.crt";
 /// The read timeout, which is longer than an idle watch lasts. Without it, a server that vanished
 /// is only noticed when TCP times out.
 const IO_TIMEOUT: Duration = Duration::from_secs(40);
+
+/// How long one address of the server is tried alone, before the next one is tried too.
+const HEAD_START: Duration = Duration::from_millis(500);
 
 /// Reads the bootstrap file.
 pub fn read_bootstrap(path: &Path) -> anyhow::Result<Bootstrap> {
@@ -102,7 +108,11 @@ fn assemble(
     token: impl Fn() -> io::Result<String> + Clone + Send + 'static,
 ) -> anyhow::Result<Client> {
     let base = BaseUriLayer::new(server(bootstrap)?);
-    let mut connector = TimeoutConnector::new(tls(authority, bootstrap.tls_server_name.clone())?);
+    let (tls, urls) = (tls(authority, bootstrap.tls_server_name.clone())?, urls(bootstrap)?);
+    // The race includes the handshake, because another machine may have a former address.
+    let mut connector = TimeoutConnector::new(service_fn(move |_: Uri| {
+        first_success(urls.iter().map(|url| tls.clone().oneshot(url.clone())))
+    }));
     connector.set_connect_timeout(Some(CALL_TIMEOUT));
     connector.set_read_timeout(Some(IO_TIMEOUT));
     connector.set_write_timeout(Some(IO_TIMEOUT));
@@ -115,6 +125,27 @@ fn assemble(
     let http = legacy::Builder::new(TokioExecutor::new()).build(connector);
     let service = ServiceBuilder::new().layer(base).filter(sign).service(http);
     Ok(Client::new(service, &bootstrap.namespace))
+}
+
+fn urls(bootstrap: &Bootstrap) -> anyhow::Result<Vec<Uri>> {
+    let mut urls = Vec::new();
+    for (host, port) in endpoints(bootstrap) {
+        let host = if host.contains(':') { format!("[{host}]") } else { host };
+        urls.push(format!("https://{host}:{port}").parse()?);
+    }
+    Ok(urls)
+}
+
+/// Starts the attempts one after the other, and returns the first success or the last error. There must
+/// be at least one.
+pub(super) fn first_success<'a, T: 'a, E: 'a>(
+    attempts: impl Iterator<Item = impl Future<Output = Result<T, E>> + Send + 'a>,
+) -> BoxFuture<'a, Result<T, E>> {
+    let mut staggered = Vec::new();
+    for (position, attempt) in (0..).zip(attempts) {
+        staggered.push(tokio::time::sleep(HEAD_START * position).then(|()| attempt).boxed());
+    }
+    select_ok(staggered).map_ok(|(success, _others)| success).boxed()
 }
 
 fn bearer(token: &str) -> anyhow::Result<HeaderValue> {

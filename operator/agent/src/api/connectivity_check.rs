@@ -19,7 +19,8 @@ use tokio::time::timeout;
 
 use super::bootstrap_token::claims;
 use super::call::in_time;
-use super::connect::{client_of, server};
+use super::connect::{client_of, first_success, server};
+use crate::adapters::server::endpoints;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -124,8 +125,8 @@ pub struct ConnectivityInfo {
 /// Tests the connection with exactly the token and CA in `bootstrap`.
 pub async fn reach(bootstrap: &Bootstrap) -> Result<ConnectivityInfo, ConnectivityError> {
     let file = |error: anyhow::Error| ConnectivityError::File(format!("{error:#}"));
-    let server = server(bootstrap).map_err(file)?;
-    connect(server.host(), server.port_u16()).await?;
+    server(bootstrap).map_err(file)?;
+    first_success(endpoints(bootstrap).into_iter().map(|(name, port)| connect(name, port))).await?;
     let client = client_of(bootstrap).map_err(file)?;
     let api: Api<Decoded<PveHost>> = Api::namespaced(client.clone(), &bootstrap.namespace);
     let found = in_time(api.get(bootstrap.host.as_str())).await;
@@ -134,10 +135,7 @@ pub async fn reach(bootstrap: &Bootstrap) -> Result<ConnectivityInfo, Connectivi
     Ok(ConnectivityInfo { host, lacks: lacks(&client, bootstrap).await })
 }
 
-async fn connect(host: Option<&str>, port: Option<u16>) -> Result<(), ConnectivityError> {
-    // URLs put IPv6 addresses in brackets.
-    let name = host.unwrap_or_default().trim_matches(['[', ']']).to_owned();
-    let port = port.unwrap_or(443);
+async fn connect(name: String, port: u16) -> Result<(), ConnectivityError> {
     let unreachable = |why: String| ConnectivityError::Silent { at: format!("{name}:{port}"), why };
     let unresolved = |why: String| ConnectivityError::Name { name: name.clone(), why };
     let resolved = timeout(CONNECT_TIMEOUT, tokio::net::lookup_host((name.as_str(), port))).await;
@@ -289,12 +287,12 @@ mod tests {
     async fn distinguishes_dns_errors_from_refused_connections() {
         let plain = reach(&bootstrap("http://127.0.0.1:1", "")).await.unwrap_err().to_string();
         assert!(plain.contains("not an https URL"), "{plain}");
-        let unknown = connect(Some("no such name"), None).await.unwrap_err().to_string();
+        let unknown = connect("no such name".to_owned(), 443).await.unwrap_err().to_string();
         assert!(unknown.contains("cannot resolve the API server's name no such name"), "{unknown}");
         let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         let port = listener.local_addr().unwrap().port();
         drop(listener);
-        let unreachable = connect(Some("127.0.0.1"), Some(port)).await.unwrap_err().to_string();
+        let unreachable = connect("127.0.0.1".to_owned(), port).await.unwrap_err().to_string();
         assert!(
             unreachable.contains(&format!("connect to the API server at 127.0.0.1:{port}")),
             "{unreachable}"

@@ -8,6 +8,7 @@ mod change_history;
 pub mod claim;
 mod connect;
 mod connectivity_check;
+mod node_server;
 mod older_crd;
 mod publish;
 mod serve;

@@ -20,6 +20,7 @@ fn to_d7d065f0(status: &mut PveHostStatus) {
     }
     if let Some(health) = &mut status.health {
         (health.lost_writes, health.database) = (Vec::new(), None);
+        (health.trials, health.rehearsals, health.runs_server) = (None, None, false);
     }
 }
 

@@ -25,7 +25,7 @@ pub struct AgentChannels {
 }
 
 /// Runs the API tasks, and restarts them when the CA changes, the API server was restored from a
-/// backup, or the host has lost an address. Returns only if no client can be built.
+/// backup or moves, or the host has lost an address. Returns only if no client can be built.
 pub async fn serve(
     bootstrap: Arc<Bootstrap>,
     path: PathBuf,
@@ -35,11 +35,9 @@ pub async fn serve(
         let client = client(&bootstrap, &path)?;
         let mut tasks = JoinSet::new();
         tasks.spawn(watch::watch_host(client.clone(), bootstrap.clone(), outlets.wanted.clone()));
-        tasks.spawn(watch::watch_changes(
-            client.clone(),
-            bootstrap.clone(),
-            outlets.wanted.clone(),
-        ));
+        if bootstrap.has_server_on_node() {
+            tasks.spawn(watch::watch_clusters(client.clone(), bootstrap.clone()));
+        }
         let (published_in, published) = latest::channel(false);
         tasks.spawn(publish::publish(
             client.clone(),
@@ -49,6 +47,7 @@ pub async fn serve(
         ));
         tokio::select! {
             () = publish::heartbeat(client.clone(), bootstrap.clone(), published) => {}
+            () = watch::watch_changes(client.clone(), bootstrap.clone(), outlets.wanted.clone()) => {}
             () = address_lost(outlets.status.clone()) => {}
             () = token::renew_periodically(&client, &bootstrap, &outlets.token_expiry) => {}
         }

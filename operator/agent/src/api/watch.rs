@@ -10,11 +10,12 @@ use kube::runtime::watcher::{self, DefaultBackoff, Event};
 use kube::{Api, Client, ResourceExt};
 use pvecm_crds::bootstrap::Bootstrap;
 use pvecm_crds::decode::{self, Decode, Decoded};
-use pvecm_crds::{PveChange, PveHost};
+use pvecm_crds::{PveChange, PveCluster, PveHost};
 use tokio::sync::mpsc::UnboundedSender;
 
 use super::cache::{ApiUpdate, Changes};
 use super::call::with_jitter;
+use super::node_server;
 
 /// A dead connection is noticed after this many seconds. kube's default is five minutes.
 const WATCH_SECONDS: u32 = 30;
@@ -57,6 +58,20 @@ pub(super) async fn watch_host(
             }
             Ok(Event::Init | Event::InitDone | Event::Delete(_)) => {}
             Err(error) => tracing::warn!(%error, "cannot watch this host's PveHost"),
+        }
+    }
+}
+
+/// Keeps the spec of this host's cluster on disk, for a server that replaces this one.
+pub(super) async fn watch_clusters(client: Client, bootstrap: Arc<Bootstrap>) {
+    let api: Api<Decoded<PveCluster>> = Api::namespaced(client, &bootstrap.namespace);
+    let config = watcher::Config::default().timeout(WATCH_SECONDS);
+    let events = watcher::watcher(api, config).backoff(CappedBackoff::default());
+    let mut clusters = std::pin::pin!(events.applied_objects());
+    while let Some(event) = clusters.next().await {
+        // The other watches log a lost connection.
+        if let Ok(Ok(cluster)) = event.map(Decoded::complete) {
+            node_server::keep_spec(&bootstrap.host, cluster);
         }
     }
 }
@@ -104,6 +119,7 @@ impl Watched {
     }
 }
 
+/// Returns when the server's addresses have changed, because that needs a new client.
 pub(super) async fn watch_changes(
     client: Client,
     bootstrap: Arc<Bootstrap>,
@@ -116,6 +132,7 @@ pub(super) async fn watch_changes(
     let mut watched = Watched::default();
     while let Some(event) = events.next().await {
         match event.map(|event| watched.take(event)) {
+            Ok(Some(changes)) if node_server::follow_moves(&bootstrap, &changes) => return,
             Ok(Some(changes)) => _ = updates.send(ApiUpdate::Changes(changes)),
             Ok(None) => {}
             Err(error) => tracing::warn!(%error, "cannot watch the changes"),

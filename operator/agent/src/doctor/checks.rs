@@ -3,6 +3,7 @@
 use jiff::SignedDuration;
 use pvecm_core::change::StageResult;
 use pvecm_core::node::conf_file::ConfFile;
+use pvecm_core::node::succession::REPLACEMENT_STEPS;
 use pvecm_crds::bootstrap::BOOTSTRAP_PATH;
 use pvecm_crds::host::Role;
 
@@ -10,6 +11,7 @@ use super::cluster;
 use super::facts::{BootstrapFile, Facts, PROGRAMS, Units};
 use super::line::Line;
 use crate::STATE_FOLDER;
+use crate::api::ConnectivityError;
 
 /// A token is renewed after a tenth of its lifetime, so this little time left means that renewals
 /// fail.
@@ -76,6 +78,9 @@ fn api_server(facts: &Facts) -> Vec<Line> {
         return Vec::new();
     };
     let reached = match reach {
+        Err(unreached @ ConnectivityError::Silent { .. }) if bootstrap.has_server_on_node() => {
+            return vec![Line::wrong("api server", format!("{unreached}. {REPLACEMENT_STEPS}"))];
+        }
         Err(unreached) => return vec![Line::wrong("api server", unreached.to_string())],
         Ok(reached) => reached,
     };

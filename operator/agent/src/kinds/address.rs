@@ -12,6 +12,7 @@ use pvecm_core::node::address::{Interface, Machine, PATHS};
 use pvecm_core::situation::rehearsal::AddressMove;
 
 use super::trust::announce_address;
+use crate::paths::any_answers;
 use crate::ports::{DiskFile, Host, InterfaceAddress, NetworkPath, Reach};
 use crate::stage::error::{ActionError, StageError, not_started};
 use crate::stage::host_edit::{edit, state, within};
@@ -193,12 +194,16 @@ fn reaches(
 /// Opens new connections, because an existing one says nothing about the new routes.
 async fn reaches_servers(host: &Host) -> Result<(), StageError> {
     let witness = config(host).and_then(|config| config.quorum.device?.host?.parse().ok());
-    let witness = witness.map(|ip| ("the witness", SocketAddr::new(ip, QNETD_PORT)));
-    for (what, at) in
-        host.settings.api_server().map(|at| ("the API server", at)).into_iter().chain(witness)
+    let witness = Vec::from_iter(witness.map(|ip| SocketAddr::new(ip, QNETD_PORT)));
+    for (what, addresses) in
+        [("the API server", &host.settings.api_server()), ("the witness", &witness)]
     {
         within(host, SERVER_MS, move || async move {
-            host.network.answers(at).await.map_err(|source| StageError::CutOff { what, at, source })
+            any_answers(host, addresses).await.map_err(|(at, source)| StageError::CutOff {
+                what,
+                at,
+                source,
+            })
         })
         .await?;
     }

@@ -10,6 +10,7 @@ use std::time::Duration;
 use pvecm_core::health::notify::{Bulletin, Journal, Message, Schedule, Settings, Situation};
 use pvecm_core::health::{Effect, Problem, Scope};
 use pvecm_core::ids::NodeId;
+use pvecm_core::node::succession::REPLACEMENT_STEPS;
 use pvecm_crds::host::{NotificationTest, PveHostStatus};
 use tokio::time::Instant;
 
@@ -19,6 +20,7 @@ use crate::exchange::{Exchange, Topic};
 use crate::job::Job;
 use crate::ledger_file::LedgerFile;
 use crate::monitor::Monitors;
+use crate::paths::any_answers;
 use crate::ports::{Notification, Source};
 use crate::status::{build, own_view};
 
@@ -205,10 +207,19 @@ impl Notifications {
         Message { severity, subject, body, entries }: Message,
         can_read_targets: bool,
     ) {
-        let (notifier, notification) =
-            (env.host.notifier.clone(), Notification { severity, subject, body, can_read_targets });
+        let mut notification = Notification { severity, subject, body, can_read_targets };
+        let (host, has_server_on_node) = (env.host.clone(), env.identity.has_server_on_node);
         self.job.start(&env.host, async move {
-            let sent = notifier.notify(&notification);
+            // The message advises commands that need the server.
+            if has_server_on_node
+                && severity.is_some()
+                && let Err((at, _)) = any_answers(&host, &host.settings.api_server()).await
+            {
+                notification.body.push_str(&format!(
+                    "\nThe server at {at} does not answer, so `kubectl pvecm` does not work. {REPLACEMENT_STEPS}.\n"
+                ));
+            }
+            let sent = host.notifier.notify(&notification);
             let result = sent.as_ref().map(ToString::to_string).map_err(ToString::to_string);
             tracing::info!(subject = notification.subject, ?result, "notification");
             sent.ok().map(|_| entries)

@@ -37,8 +37,8 @@ pub trait HostSettings: Send + Sync {
     fn is_as_shipped(&self, path: &str) -> bool;
     /// Prints a table of the kernel.
     fn kernel_table(&self, table: Table) -> io::Result<String>;
-    /// The address of the API server, if it is known.
-    fn api_server(&self) -> Option<SocketAddr>;
+    /// The addresses at which the API server may be, the most likely first.
+    fn api_server(&self) -> Vec<SocketAddr>;
 
     /// Reads those of these files that exist, and with /etc/network/interfaces those that it sources.
     fn read_files(&self, paths: &[&'static str]) -> Result<Files, HostError> {

@@ -191,6 +191,7 @@ impl StatusPublisher {
 fn health(Sources { env, monitors, findings, notification_test, .. }: &Sources<'_>) -> HostHealth {
     let mut health = monitors.health(env, findings);
     health.notification_test = notification_test.cloned();
+    health.runs_server = env.identity.runs_server;
     health
 }
 

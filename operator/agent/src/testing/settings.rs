@@ -43,7 +43,7 @@ impl HostSettings for FakeHost {
     fn kernel_table(&self, _: Table) -> io::Result<String> {
         Ok(String::new())
     }
-    fn api_server(&self) -> Option<SocketAddr> {
-        None
+    fn api_server(&self) -> Vec<SocketAddr> {
+        vec![([192, 0, 2, 1], 6443).into()]
     }
 }

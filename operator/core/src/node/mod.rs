@@ -18,6 +18,8 @@ pub mod root_keys;
 pub mod running_config;
 pub mod select;
 pub mod state;
+#[doc(hidden)]
+pub mod succession;
 pub mod verify;
 pub(crate) mod violation;
 

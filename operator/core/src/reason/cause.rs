@@ -56,6 +56,8 @@ pub enum Cause {
     SearchRunning,
     /// A host has tried an edit on copies of its files, and would refuse it.
     HostRefusesEdit,
+    /// The node that is to leave runs the server.
+    NodeRunsServer,
 }
 
 impl Cause {
@@ -70,6 +72,7 @@ impl Cause {
             Self::AddressInUse
             | Self::InterfaceInUse
             | Self::NameInUse
+            | Self::NodeRunsServer
             | Self::GuestWouldRunTwice => Blocker::StillReferenced,
             Self::RenameNeedsCluster => Blocker::NameMismatch,
             Self::ConfigChoiceNeeded | Self::MergeLosesGuests => Blocker::HostsDisagree,

@@ -37,6 +37,9 @@ pub struct HostHealth {
     /// The answers before a move or a rename. `None` for an agent that gives none.
     #[doc(hidden)]
     pub rehearsals: Option<Vec<Rehearsal>>,
+    /// The server that manages the cluster runs on this host.
+    #[doc(hidden)]
+    pub runs_server: bool,
 }
 
 impl HostHealth {

@@ -7,7 +7,7 @@ use rcgen::{
     KeyUsagePurpose,
 };
 
-use crate::Config;
+use crate::{Config, NODE_SERVER_NAME};
 
 pub const DAY: SignedDuration = SignedDuration::from_hours(24);
 const AUTHORITY_DAYS: i32 = 3650;
@@ -80,9 +80,10 @@ impl Leaf {
             Self::Admin => return Ok(administrator("root", now)),
             Self::ApiServer => {
                 let mut names = vec![loopback];
-                let usual = ["::1", "localhost", "kubernetes", "kubernetes.default.svc"];
+                let usual =
+                    ["::1", "localhost", "kubernetes", "kubernetes.default.svc", NODE_SERVER_NAME];
                 names.extend(usual.map(str::to_owned));
-                let addresses = std::iter::once(&config.address).chain(&config.extra_addresses);
+                let addresses = config.address.iter().chain(&config.extra_addresses);
                 names.extend(addresses.map(ToString::to_string));
                 (vec![ServerAuth], names)
             }

@@ -119,7 +119,8 @@ fn after_expiry() -> Timestamp {
 fn assert_renewal_keeps(identity: &Identity, pki: &Pki, config: &Config, now: Timestamp) {
     pki.issue(config, now).unwrap();
     assert!(!pki.needs_renewal(now));
-    let (served, address) = (pki.read("apiserver.crt").unwrap(), config.address.to_string());
+    let (served, address) =
+        (pki.read("apiserver.crt").unwrap(), config.current_address().to_string());
     assert!(agent_trusts(&identity.ca_certificate, &served, &address, now));
     assert_eq!(pki.identity().unwrap().service_account_key, identity.service_account_key);
 }

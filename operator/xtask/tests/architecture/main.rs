@@ -52,7 +52,7 @@ const AGENT_LAYERS: &[&[&str]] = &[
     &["adapters", "api"],
     &["env", "telemetry"],
     &["exchange"],
-    &["execute", "monitor", "qnetd", "repair"],
+    &["execute", "monitor", "qnetd", "repair", "succession"],
     &["status"],
     &["notify"],
     &["agent", "boot_check", "doctor", "edit_commands", "enrol", "file_commands"],
@@ -60,7 +60,7 @@ const AGENT_LAYERS: &[&[&str]] = &[
 ];
 
 /// The agent's components. They use no other one, and reach the host only through the ports.
-const COMPONENTS: &[&str] = &["execute", "monitor", "qnetd", "repair"];
+const COMPONENTS: &[&str] = &["execute", "monitor", "qnetd", "repair", "succession"];
 const USE_ADAPTERS: &[&str] =
     &["api", "boot_check", "cli", "doctor", "edit_commands", "enrol", "file_commands"];
 

@@ -26,7 +26,7 @@ use crate::kinds::common::plan::{quorum_options, vote_steps};
 use crate::kinds::{authkey, ha, qdevice};
 use crate::pve::references::Reference;
 use crate::reason::blocker::Blocker;
-use crate::reason::{Cure, Obstacle};
+use crate::reason::{Cause, Cure, Obstacle};
 use crate::situation::Situation;
 use crate::situation::desired::{DesiredCluster, Removal};
 use crate::situation::observed::HostView;
@@ -57,6 +57,7 @@ pub fn next<'a>(baseline: &Baseline<'a>) -> Option<(NodeId, Member<'a>)> {
 pub fn plan(context: PlanContext<'_>) -> Result<Option<Plan<Proposed>>, Obstacle> {
     let PlanContext { situation: Situation { desired, observed, .. }, baseline } = context;
     let Some((id, Member { node, view })) = next(baseline) else { return Ok(None) };
+    refuse_server(context)?;
     refuse(context)?;
     if context.situation.lacks_inventory(view) {
         return Err(guests_unknown(&node.host, view));
@@ -121,6 +122,23 @@ pub fn plan(context: PlanContext<'_>) -> Result<Option<Plan<Proposed>>, Obstacle
     qdevice::plan::restore(&mut builder)?;
     let plan = builder.finish(summary(host, desired, is_dead, alone.as_ref()));
     ha::plan::with_ha_stages(plan, desired, baseline).map(Some)
+}
+
+/// Refuses to remove the member that runs the server. A cluster that is dissolved needs none afterwards.
+fn refuse_server(PlanContext { situation, baseline }: PlanContext<'_>) -> Result<(), Obstacle> {
+    for (_, Member { node, view }) in baseline.leaving() {
+        let runs_server = situation.health.get(&node.host).is_some_and(|health| health.runs_server);
+        if runs_server && view.connected && !view.is_empty() && !situation.desired.dissolves {
+            let adopt = Cure::plugin("adopt");
+            let message = format!(
+                "{} runs the server, which has to move first; install the package pvecm-server on a \
+                 node that stays, and {adopt} there",
+                node.name
+            );
+            return Err(Obstacle::new(Cause::NodeRunsServer, message).cured_by([adopt]));
+        }
+    }
+    Ok(())
 }
 
 /// The plan's summary. A node that leaves to run standalone has `shared_storages`.

@@ -6,11 +6,14 @@ use super::world::{World, host, id};
 use crate::change::{Action, ConfText, Plan, Risk, Tombstone};
 use crate::conf::{Document, edit};
 use crate::guard::{Refusal, guard};
+use crate::health::HostHealth;
 use crate::ids::Digest;
-use crate::plan::{Blocker, State, plan};
+use crate::plan::{Blocker, State, plan, propose};
 use crate::pve::ha::HaState;
 use crate::pve::inventory::InventoryState;
 use crate::pve::references::{Reference, ReferenceKind};
+use crate::reason::Cause;
+use crate::situation::Situation;
 use crate::situation::desired::Removal;
 use crate::situation::observed::{Absence, Claim, FileView};
 use crate::situation::removed_nodes::is_listed;
@@ -534,4 +537,16 @@ fn an_invalid_file_as_the_only_trace_blocks_creation_and_dissolution() {
         let planned = plan(&world.desired, &world.observed);
         assert_eq!(planned.report.state, State::Blocked(Blocker::ConfigNotUnderstood));
     }
+}
+
+#[test]
+fn the_node_with_the_server_stays_even_if_another_would_leave_first() {
+    let world = shrinking(5, 3);
+    let cause = |server| {
+        let health =
+            &[(host(server), HostHealth { runs_server: true, ..HostHealth::default() })].into();
+        let situation = Situation { health, ..Situation::new(&world.desired, &world.observed) };
+        propose(situation).obstacle.map(|obstacle| obstacle.cause)
+    };
+    assert_eq!([cause(1), cause(4)], [None, Some(Cause::NodeRunsServer)]);
 }

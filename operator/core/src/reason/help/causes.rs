@@ -161,6 +161,13 @@ pages! { Cause, Released:
         act: "Do what the message says for each node. The nodes try again within two minutes, and at \
             once when you repeat the command."
     }
+    NodeRunsServer {
+        means: "The node that is to leave the cluster runs pvecm-server.",
+        prevents: "The cluster would lose its server when that machine is switched off or \
+            reinstalled.",
+        act: "Install the package pvecm-server on a node that stays, and run `kubectl pvecm \
+            adopt` there. Then remove the node from there."
+    }
     TrialFailed {
         means: "SSH or port 8006 worked between two nodes before the last change, and fails after it.",
         prevents: "The change would count as done although migrations or the web interface fail.",

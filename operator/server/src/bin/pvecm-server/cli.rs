@@ -11,7 +11,7 @@ use anyhow::{Result, ensure};
 use clap::builder::NonEmptyStringValueParser;
 use clap::{Parser, Subcommand};
 use jiff::Timestamp;
-use pvecm_server::Component;
+use pvecm_server::{Component, kubeconfig};
 
 use crate::{backup, init, installation, manifests, restore, services, status};
 
@@ -98,9 +98,10 @@ impl Cli {
 }
 
 fn print_kubeconfig(user: &str) -> Result<()> {
-    let url = installation::config()?.url();
-    let config = installation::pki().portable_kubeconfig(&url, user, Timestamp::now())?;
-    Ok(io::stdout().write_all(serde_yaml::to_string(&config)?.as_bytes())?)
+    let config = installation::config()?;
+    let portable =
+        installation::pki().portable_kubeconfig(&config.url(), user, Timestamp::now())?;
+    Ok(io::stdout().write_all(kubeconfig::to_yaml(portable, &config)?.as_bytes())?)
 }
 
 fn renew() -> Result<()> {

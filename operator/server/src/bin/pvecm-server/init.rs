@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-use anyhow::{Context as _, Result};
+use anyhow::{Context as _, Result, ensure};
 use jiff::Timestamp;
 use pvecm_server::files::PRIVATE;
 use pvecm_server::{Address, Config, kubeconfig};
@@ -11,22 +11,21 @@ use serde_json::Value;
 
 use crate::installation::{self, ADMIN_KUBECONFIG, CONFIG, SETTINGS, STATE};
 use crate::network::{self, LocalAddress};
+use crate::services;
 
 const ROOT_KUBE_DIRECTORY: &str = "/root/.kube";
 const ROOT_KUBECONFIG: &str = "/root/.kube/config";
 
-/// pmxcfs has this file only on a member of a cluster.
-const CLUSTER_CONFIG: &str = "/etc/pve/corosync.conf";
-
-const MEMBER_WARNING: &str = "\
-Warning: this machine is a member of a Proxmox VE cluster. The server would fail or be fenced
-together with this node, just when you need it to recover the cluster, and it could not replace
-this node. Install it on a machine outside the cluster, such as the QDevice witness.";
+/// Only a Proxmox VE host has this directory. /etc/pve itself may hang.
+const NODE_DATABASE: &str = "/var/lib/pve-cluster";
+/// On a node, the server leaves the other cores and the memory to corosync and the guests.
+const NODE_LIMITS: [&str; 4] =
+    ["--runtime", "system-pvecm.slice", "CPUQuota=100%", "MemoryMax=1536M"];
 
 /// Creates what is missing. `starting` means that no service runs, so all certificates are renewed.
 pub fn run(starting: bool) -> Result<()> {
-    if Path::new(CLUSTER_CONFIG).exists() {
-        eprintln!("{MEMBER_WARNING}");
+    if let Some(reason) = installation::retirement() {
+        eprintln!("Warning: {reason}");
     }
     installation::create_directory(SETTINGS, 0o755)?;
     installation::create_directory(STATE, 0o755)?;
@@ -35,25 +34,41 @@ pub fn run(starting: bool) -> Result<()> {
         create_config(&addresses)?;
     }
     let mut config = installation::config()?;
+    ensure!(
+        config.address.is_some() || is_node(),
+        "{CONFIG} has no `address`, and this machine is no Proxmox VE node; add the line `address: ADDRESS`"
+    );
+    if starting && config.address.is_none() {
+        services::systemctl("set-property", &NODE_LIMITS)?;
+    }
     let pki = installation::pki();
     if starting || !pki.exists() {
         config.extra_addresses.extend(addresses.iter().map(|address| Address::Ip(address.ip)));
         pki.issue(&config, Timestamp::now())?;
     }
-    let admin = serde_yaml::to_string(&pki.local_kubeconfig(&config.url()))?;
+    // A command on a node has to go on while the node's address changes.
+    let url = if config.address.is_some() { config.url() } else { config.local_url() };
+    let admin = kubeconfig::to_yaml(pki.local_kubeconfig(&url), &config)?;
     installation::write(ADMIN_KUBECONFIG, admin.as_bytes(), PRIVATE)?;
     // The server must start even if root's home directory is read-only.
-    if let Err(error) = configure_root(&admin, &config.url()) {
+    if let Err(error) = configure_root(&admin, &url, kubeconfig::tls_server_name(&config)) {
         eprintln!("{error:#}. To use this server, run: export KUBECONFIG={ADMIN_KUBECONFIG}");
     }
     Ok(())
 }
 
+fn is_node() -> bool {
+    Path::new(NODE_DATABASE).exists()
+}
+
 fn create_config(addresses: &[LocalAddress]) -> Result<()> {
+    if is_node() {
+        return installation::write(CONFIG, Config::template(None).as_bytes(), 0o644);
+    }
     let address = addresses.first().with_context(|| {
         format!("this machine has no network address; write `address: ADDRESS` into {CONFIG}")
     })?;
-    let text = Config::template(&Address::Ip(address.ip));
+    let text = Config::template(Some(&Address::Ip(address.ip)));
     installation::write(CONFIG, text.as_bytes(), 0o644)?;
     eprintln!("Hosts will reach this server at {}. To change that, edit {CONFIG}.", address.ip);
     if address.dynamic {
@@ -64,7 +79,7 @@ fn create_config(addresses: &[LocalAddress]) -> Result<()> {
 
 /// Creates root's kubeconfig. In an existing one, only the URL of this server's own entry is
 /// updated.
-fn configure_root(admin: &str, url: &str) -> Result<()> {
+fn configure_root(admin: &str, url: &str, tls_name: Option<&str>) -> Result<()> {
     if fs::symlink_metadata(ROOT_KUBECONFIG).is_err() {
         installation::create_directory(ROOT_KUBE_DIRECTORY, 0o700)?;
         return installation::write(ROOT_KUBECONFIG, admin.as_bytes(), PRIVATE);
@@ -74,7 +89,8 @@ fn configure_root(admin: &str, url: &str) -> Result<()> {
         .with_context(|| format!("{ROOT_KUBECONFIG} exists already and was left unchanged"))?;
     if known != url {
         let mut kubectl = installation::kubectl(ROOT_KUBECONFIG);
-        kubectl.args(["config", "set", &format!("clusters.{}.server", kubeconfig::NAME), url]);
+        kubectl.args(["config", "set-cluster", kubeconfig::NAME, "--server", url]);
+        kubectl.args(tls_name.map(|name| format!("--tls-server-name={name}")));
         installation::output(&mut kubectl, "")
             .with_context(|| format!("cannot update {ROOT_KUBECONFIG}"))?;
     }

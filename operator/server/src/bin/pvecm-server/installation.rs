@@ -17,6 +17,8 @@ pub const PKI: &str = "/var/lib/pvecm-server/pki";
 pub const ETCD_DATA: &str = "/var/lib/pvecm-server/etcd";
 /// Exists while etcd holds only a part of a backup. No service starts by itself then.
 pub const RESTORING: &str = "/var/lib/pvecm-server/restoring";
+/// The agent writes this file when another server has taken over. No service starts then.
+pub const RETIRED: &str = "/var/lib/pvecm-server/retired";
 
 pub const BACKUPS: &str = "/var/backups/pvecm-server";
 pub const BINARIES: &str = "/usr/lib/pvecm-server/bin";
@@ -32,6 +34,11 @@ pub fn config_text() -> Result<String> {
 
 pub fn config() -> Result<Config> {
     Config::parse(&config_text()?).with_context(|| format!("{CONFIG} is invalid"))
+}
+
+/// Why the server no longer runs, and the next step.
+pub fn retirement() -> Option<String> {
+    fs::read_to_string(RETIRED).ok().map(|text| text.trim().to_owned())
 }
 
 /// Fails during a restore, and after an interrupted one.

@@ -10,6 +10,7 @@ mod network;
 mod restore;
 mod services;
 mod status;
+mod tuning;
 
 use std::process::ExitCode;
 

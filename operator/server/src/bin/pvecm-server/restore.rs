@@ -12,7 +12,7 @@ use jiff::Timestamp;
 use pvecm_server::{Address, Component, Config};
 
 use crate::archive::{Archive, Entry};
-use crate::installation::{self, CONFIG, ETCD_DATA, PKI, RESTORING, SETTINGS, STATE};
+use crate::installation::{self, CONFIG, ETCD_DATA, PKI, RESTORING, RETIRED, SETTINGS, STATE};
 use crate::{backup, network, services, status};
 
 /// Holds the files that the last restore has replaced.
@@ -52,7 +52,7 @@ fn describe(archive: &Archive, config: &Config) -> Result<()> {
         archive.count("pveclusters"),
         archive.count("pvehosts"),
     );
-    if let Address::Ip(ip) = config.address
+    if let Some(Address::Ip(ip)) = config.address
         && !network::addresses()?.iter().any(|address| address.ip == ip)
     {
         eprintln!("Warning: the hosts connect to {ip}, which is not an address of this machine.");
@@ -91,6 +91,7 @@ fn replace(archive: &Archive, config: &Config) -> Result<()> {
     let pki = installation::pki();
     pki.import(&archive.identity)?;
     pki.issue(config, Timestamp::now())?;
+    installation::remove(RETIRED)?;
     installation::write(ALLOW_ETCD, b"", 0o644)?;
     services::systemctl("start", &[services::unit(Component::Etcd)])?;
     installation::remove(ALLOW_ETCD)?;

@@ -10,6 +10,7 @@ use anyhow::{Context as _, Result};
 use pvecm_server::Component;
 
 use crate::installation::{self, BINARIES, ETCD_DATA, output};
+use crate::tuning;
 
 /// Starts, stops and restarts all other units.
 pub const SERVER: &str = "pvecm-server.service";
@@ -44,7 +45,9 @@ pub fn exec(component: Component) -> Result<Infallible> {
     let arguments =
         pvecm_server::arguments(component, &config, Path::new(&credentials), Path::new(ETCD_DATA));
     let binary = Path::new(BINARIES).join(component.binary());
-    let error = Command::new(&binary).args(arguments).exec();
+    let mut command = Command::new(&binary);
+    command.env("GOGC", env::var_os("GOGC").unwrap_or_else(|| tuning::GOGC.into()));
+    let error = command.args(tuning::arguments(component)).args(arguments).exec();
     Err(error).with_context(|| format!("cannot start {}", binary.display()))
 }
 

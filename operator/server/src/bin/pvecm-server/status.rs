@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, ensure};
 use jiff::Timestamp;
-use pvecm_server::{Component, Config, OPERATOR_NAMESPACE};
+use pvecm_server::{Component, Config, OPERATOR_NAMESPACE, kubeconfig};
 use serde_json::Value;
 
 use crate::installation::{self, ADMIN_KUBECONFIG, BACKUPS, CONFIG};
@@ -16,6 +16,10 @@ use crate::{backup, services};
 
 /// Prints one line per check, as soon as all pass or `patience` has run out.
 pub fn run(patience: Duration) -> Result<ExitCode> {
+    if let Some(reason) = installation::retirement() {
+        println!("FAILED  {reason}");
+        return Ok(ExitCode::FAILURE);
+    }
     let config = installation::config()?;
     installation::ensure_data_is_complete()?;
     let end = Instant::now() + patience;
@@ -71,6 +75,9 @@ fn etcd() -> Result<String> {
 
 fn get(url: &str, path: &str) -> Result<String> {
     let mut kubectl = installation::kubectl(ADMIN_KUBECONFIG);
+    // `--server` makes kubectl forget the name in the kubeconfig.
+    let name = kubeconfig::tls_server_name(&installation::config()?);
+    kubectl.args(name.map(|name| format!("--tls-server-name={name}")));
     kubectl.args(["--server", url, "--request-timeout=5s", "get", "--raw", path]);
     installation::output(&mut kubectl, "")
 }

@@ -147,7 +147,7 @@ impl HostSettings for Port {
     fn kernel_table(&self, _: Table) -> io::Result<String> {
         Ok(String::new())
     }
-    fn api_server(&self) -> Option<SocketAddr> {
-        Some(API_SERVER)
+    fn api_server(&self) -> Vec<SocketAddr> {
+        vec![API_SERVER]
     }
 }

@@ -1,0 +1,46 @@
+//! A host that returns after its server was replaced.
+
+use std::sync::Mutex;
+
+use super::*;
+use crate::exchange::Topic as _;
+use crate::ports::HostError;
+
+/// A stand-in for the server `old`, with the reasons for which it was retired.
+#[derive(Default)]
+struct OldServer(Mutex<Vec<String>>);
+
+impl LocalServer for OldServer {
+    fn id(&self) -> Option<String> {
+        Some("old".to_owned())
+    }
+    fn retire(&self, reason: &str) -> Result<(), HostError> {
+        self.0.lock().unwrap().push(reason.to_owned());
+        Ok(())
+    }
+}
+
+fn server(id: &str, former: Option<EnrolledServer>) -> EnrolledServer {
+    EnrolledServer::new(id.to_owned(), format!("https://{id}"), 0, former)
+}
+
+/// Returns whether an agent of the server `own` still obeys it, and why it has retired the local one.
+fn after_hearing(own: &str, peer: &EnrolledServer) -> (bool, Vec<String>) {
+    let local = Arc::new(OldServer::default());
+    let mut agent = member(TEXT).1.with_server(server(own, None), local.clone());
+    agent.on_corosync(CorosyncEvent::Message { from: node(2), bytes: peer.encode() }).unwrap();
+    for _ in 0..2 {
+        step(&mut agent);
+        published_before(&mut agent, Vec::new());
+    }
+    (agent.env.api.host().is_some(), local.0.lock().unwrap().clone())
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_agent_ignores_a_replaced_server_and_stops_it_only_on_its_own_host() {
+    let replacing = |id| server("new", Some(server(id, None)));
+    let reason = "this server was replaced by the one at https://new".to_owned();
+    assert_eq!(after_hearing("old", &replacing("old")), (false, vec![reason]));
+    assert_eq!(after_hearing("remote", &replacing("remote")), (false, vec![]));
+    assert_eq!(after_hearing("old", &replacing("remote")), (true, vec![]));
+}
