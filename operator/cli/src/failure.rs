@@ -3,6 +3,7 @@
 //! The `Display` of several kube errors contains a debug dump, so they are never printed directly.
 
 use std::error::Error;
+use std::fs;
 use std::iter::successors;
 use std::path::Path;
 use std::time::Duration;
@@ -11,6 +12,7 @@ use kube::client::AuthError;
 use kube::config::{KubeconfigError, LoadDataError};
 use kube::core::Status;
 use kube::runtime::watcher;
+use pvecm_crds::bootstrap::SERVER_RETIRED_PATH;
 
 /// It exists on a machine with pvecm-server.
 pub const SERVER_SETTINGS: &str = "/etc/pvecm-server";
@@ -23,7 +25,7 @@ const MAX_FOREIGN_CHARS: usize = 80;
 pub enum RequestError {
     /// The connection could not be opened, or it broke.
     #[error("cannot reach the API server at {route}: {cause}; {advice}")]
-    Unreachable { route: String, cause: String, advice: &'static str },
+    Unreachable { route: String, cause: String, advice: String },
     /// The response did not arrive in time.
     #[error(
         "the API server at {route} did not answer within {}s; check it, or raise --request-timeout",
@@ -47,6 +49,9 @@ impl RequestError {
             .and_then(tls_advice)
             .unwrap_or((None, network_advice(Path::new(SERVER_SETTINGS).exists())));
         let cause = summary.unwrap_or(cause);
+        let retirement =
+            fs::read_to_string(SERVER_RETIRED_PATH).ok().filter(|_| route.contains("//127.0.0.1:"));
+        let advice = retirement.as_deref().unwrap_or(advice).trim().to_owned();
         Self::Unreachable { route: route.to_owned(), cause: cause.to_owned(), advice }
     }
 }

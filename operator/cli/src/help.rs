@@ -16,7 +16,7 @@ Exit codes:
 /// Each example's purpose and its arguments to `kubectl pvecm`. It appears in the `--help` of the
 /// command that the arguments start with.
 const EXAMPLES: &[(&str, &str)] = &[
-    ("Adopt the cluster of the node pve1", "adopt root@pve1"),
+    ("On a node, adopt its cluster", "adopt"),
     ("The same with the Helm chart", "adopt root@pve1 -n pve --package pvecm-agent.deb"),
     ("Create a cluster of three hosts", "create prod root@pve1 root@pve2 root@pve3"),
     ("Let a new host join", "node add root@pve4"),

@@ -20,6 +20,7 @@ mod field_owner;
 mod help;
 mod input;
 mod interruption;
+mod node_server;
 mod object_name;
 mod output;
 mod prompt;

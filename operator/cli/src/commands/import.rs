@@ -165,11 +165,9 @@ impl Import {
         self.object.as_ref()
     }
 
-    /// Gives the spec the settings of [`use_settings_of_adopt`].
-    pub fn use_settings_of_adopt(&mut self) {
-        if let Some(object) = &mut self.object {
-            use_settings_of_adopt(&mut object["spec"]);
-        }
+    /// The spec of [`Self::object`].
+    pub fn spec_mut(&mut self) -> Option<&mut Value> {
+        self.object.as_mut()?.get_mut("spec")
     }
 
     /// The findings, for a terminal.

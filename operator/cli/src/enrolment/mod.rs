@@ -24,7 +24,7 @@ use k8s_openapi::api::rbac::v1::{Role, RoleBinding};
 use kube::api::{DeleteParams, Patch, PatchParams, PostParams};
 use kube::{Api, Client, Resource, ResourceExt as _};
 use pvecm_core::ids::HostName;
-use pvecm_crds::bootstrap::{Bootstrap, account_name};
+use pvecm_crds::bootstrap::{Bootstrap, NODE_SERVER_NAME, account_name};
 use pvecm_crds::decode::Decoded;
 use pvecm_crds::host::{AbsenceKind, PveHost, Role as HostRole};
 use serde::Serialize;
@@ -195,7 +195,7 @@ where
 }
 
 /// Applies an object of this name and kind; `rest` is everything but its type and name.
-async fn apply<K>(
+pub async fn apply<K>(
     client: &Client,
     namespace: &str,
     name: &str,
@@ -222,6 +222,11 @@ fn account_object(owner: &Value) -> Value {
 /// RBAC rules for exactly the host's own objects, plus reading the `PveChange`s of its namespace.
 fn role_object(owner: &Value, request: &Request, account: &str) -> Value {
     let own = [request.host.as_str()];
+    let mut watched = vec!["pvechanges"];
+    // The agents keep the spec for the server that replaces one on a node.
+    if request.settings.tls_server_name.as_deref() == Some(NODE_SERVER_NAME) {
+        watched.push("pveclusters");
+    }
     json!({
         "metadata": {"ownerReferences": owner},
         "rules": [
@@ -229,7 +234,7 @@ fn role_object(owner: &Value, request: &Request, account: &str) -> Value {
              "verbs": ["get", "list", "watch"]},
             {"apiGroups": ["pvecm.io"], "resources": ["pvehosts/status"], "resourceNames": own,
              "verbs": ["get", "patch"]},
-            {"apiGroups": ["pvecm.io"], "resources": ["pvechanges"],
+            {"apiGroups": ["pvecm.io"], "resources": watched,
              "verbs": ["get", "list", "watch"]},
             {"apiGroups": ["coordination.k8s.io"], "resources": ["leases"], "resourceNames": own,
              "verbs": ["get", "create", "patch"]},
@@ -284,6 +289,7 @@ mod tests {
     fn request(renew: bool) -> Request {
         let settings = Settings {
             allows_host_edits: false,
+            is_server_here: false,
             namespace: "pve".to_owned(),
             heartbeat_secs: 30,
             arm_after_secs: 300,

@@ -2,10 +2,12 @@
 
 use anyhow::Context as _;
 use http::Uri;
+use pvecm_crds::bootstrap::NODE_SERVER_NAME;
 
 use super::authority::Authority;
 use crate::connection::Connection;
 use crate::input::Input;
+use crate::node_server;
 
 /// The flags that go into the bootstrap file.
 #[derive(Debug, clap::Args)]
@@ -53,6 +55,8 @@ pub struct Settings {
     pub authority: Authority,
     /// The host is to allow edits of its addresses and name.
     pub allows_host_edits: bool,
+    /// The server runs on this machine, which is a node.
+    pub is_server_here: bool,
 }
 
 impl SettingsArgs {
@@ -64,10 +68,16 @@ impl SettingsArgs {
         };
         let given = self.certificate_authority.as_ref().map(read).transpose()?;
         let config = connection.config()?;
+        let local_port = node_server::local_port(&config);
         let authority =
             given.unwrap_or_else(|| Authority::Kubeconfig(config.root_cert.unwrap_or_default()));
-        let known_as = config.tls_server_name.filter(|_| self.server.is_none());
-        let server = self.server.clone().unwrap_or_else(|| config.cluster_url.to_string());
+        let known_as =
+            config.tls_server_name.filter(|name| self.server.is_none() || name == NODE_SERVER_NAME);
+        let server = match (&self.server, local_port) {
+            (Some(given), _) => given.clone(),
+            (None, Some(port)) => node_server::url_for_hosts(port)?,
+            (None, None) => config.cluster_url.to_string(),
+        };
         Ok(Settings {
             namespace: config.default_namespace,
             heartbeat_secs: self.heartbeat,
@@ -76,6 +86,7 @@ impl SettingsArgs {
             tls_server_name: self.tls_server_name.clone().or(known_as),
             authority,
             allows_host_edits: self.allow_host_edits,
+            is_server_here: local_port.is_some(),
         })
     }
 }

@@ -12,16 +12,20 @@ use pvecm_crds::PveHost;
 use pvecm_crds::host::Role;
 use tokio::time::{Instant, sleep};
 
+use super::firewall::{self, Rule};
 use super::identity::{Identity, identify};
 use super::{Failures, HostError, Inventory, Package, progress};
 use crate::enrolment::{Enrolment, Request, Settings, enrol, lifetime_warning};
 use crate::exit::Verdict;
 use crate::interruption;
 use crate::source::live::{self, allows_edits, is_connected};
-use crate::ssh::{Installed, Session};
+use crate::ssh::{Installed, Reach, Session};
 
 /// Three heartbeats of the default period, and the time in which the operator notices.
 const HEARTBEAT_EXPIRES_WITHIN: Duration = Duration::from_secs(110);
+
+/// Proxmox VE's firewall reads its files every ten seconds.
+const FIREWALL_FOLLOWS_WITHIN: Duration = Duration::from_secs(30);
 
 /// Enrols machines with the same settings.
 pub struct Enroller<'a> {
@@ -32,7 +36,8 @@ pub struct Enroller<'a> {
     pub witness: bool,
     /// Replace the tokens, also those of connected hosts.
     pub renew: bool,
-    /// A machine without a cluster may take the `PveHost` of a silent one with its name.
+    /// A machine without a cluster may take the `PveHost` of a silent one with its name, and this server
+    /// may replace one on a node.
     pub replaces: bool,
 }
 
@@ -51,12 +56,22 @@ pub struct Checked {
     /// The `PveHost` belongs to the machine before its reinstallation.
     replaces: bool,
     needs_consent: bool,
+    /// The server that this one replaces.
+    pub former_server: Option<String>,
+    /// The rule without which the firewall of the server's node blocks the host.
+    rule: Option<Rule>,
+}
+
+/// The firewall rules that these hosts need.
+pub fn missing_rules(hosts: &[Checked]) -> Vec<Rule> {
+    let rules: BTreeSet<Rule> = hosts.iter().filter_map(|host| host.rule).collect();
+    rules.into_iter().collect()
 }
 
 impl Checked {
     /// Whether anything is to be done on the host.
     pub const fn has_steps(&self) -> bool {
-        self.needs_qnetd || self.needs_enrolment || self.needs_consent
+        self.needs_qnetd || self.needs_enrolment || self.needs_consent || self.rule.is_some()
     }
 
     /// The steps, for the user to confirm.
@@ -129,6 +144,9 @@ impl Enroller<'_> {
         interruption::leaves(
             "corosync is untouched. A package installation that has begun ends by itself; run the command again for the rest",
         );
+        if let Err(error) = firewall::add(&missing_rules(&hosts)) {
+            return Some(Verdict::refused(&format!("nothing was changed: {error:#}")));
+        }
         let runs = hosts.into_iter().map(|mut host| async move {
             let result = Box::pin(self.run_one(&mut host)).await;
             (host.name, result)
@@ -140,21 +158,31 @@ impl Enroller<'_> {
         failures.verdict("corosync is untouched; fix the cause and run the command again")
     }
 
-    async fn check_one(&self, mut session: Session) -> Result<Checked, HostError> {
+    /// Also returns whether the machine takes the `PveHost` of its former installation.
+    async fn identify(&self, session: &Session) -> Result<(Identity<'_>, bool), HostError> {
         let Inventory { hosts, namespace, .. } = self.inventory;
-        let (identity, replaces) =
-            match identify(&session.facts, hosts, &self.settings.server, namespace) {
-                Err(HostError::NameTaken(name))
-                    if self.replaces && session.facts.conf.is_none() =>
-                {
-                    let object = hosts.iter().find(|host| host.name_any() == name.as_str());
-                    if object.is_some_and(is_connected) && self.stays_connected(&name).await? {
-                        return Err(HostError::NameTaken(name));
-                    }
-                    (Identity { name, object, is_connected: false }, true)
+        match identify(&session.facts, hosts, &self.settings.server, namespace) {
+            Err(HostError::NameTaken(name)) if self.replaces && session.facts.conf.is_none() => {
+                let object = hosts.iter().find(|host| host.name_any() == name.as_str());
+                if object.is_some_and(is_connected) && self.stays_connected(&name).await? {
+                    return Err(HostError::NameTaken(name));
                 }
-                identity => (identity?, false),
-            };
+                Ok((Identity { name, object, is_connected: false, former_server: None }, true))
+            }
+            // A member tells the others that their server is replaced, so only `adopt` may begin that.
+            Ok(Identity { former_server: Some(server), object: None, .. })
+                if !self.replaces
+                    && session.facts.conf.is_some()
+                    && server != self.settings.server =>
+            {
+                Err(HostError::EnrolledElsewhere { server, namespace: namespace.clone() })
+            }
+            identity => Ok((identity?, false)),
+        }
+    }
+
+    async fn check_one(&self, mut session: Session) -> Result<Checked, HostError> {
+        let (identity, replaces) = self.identify(&session).await?;
         let role = identity.object.map(|host| host.spec.role);
         if self.witness && role == Some(Role::Member) {
             return Err(HostError::NotWitness(identity.name));
@@ -165,6 +193,9 @@ impl Enroller<'_> {
         let is_witness = self.witness || role == Some(Role::Witness);
         let needs_qnetd = is_witness && !session.facts.has_qnetd;
         let needs_enrolment = self.renew || !identity.is_connected;
+        // An open connection outlasts the rule that has admitted it.
+        let is_tested = needs_enrolment || self.settings.is_server_here;
+        let rule = if is_tested { self.check_reach(&mut session).await? } else { None };
         let needs_agent = if needs_enrolment { self.prepare(&mut session).await? } else { None };
         let wants_qdevice =
             !is_witness && needs_enrolment && !self.renew && session.facts.lacks_qdevice;
@@ -180,6 +211,8 @@ impl Enroller<'_> {
             needs_enrolment,
             replaces,
             needs_consent,
+            former_server: identity.former_server,
+            rule,
         })
     }
 
@@ -197,12 +230,36 @@ impl Enroller<'_> {
         Ok(false)
     }
 
+    /// Fails if the host cannot reach the server, unless the returned firewall rule can change that.
+    async fn check_reach(&self, session: &mut Session) -> Result<Option<Rule>, HostError> {
+        let (host, port) = self.settings.endpoint()?;
+        let Reach::Failed { source } = session.reaches(&host, port).await? else { return Ok(None) };
+        if self.settings.is_server_here
+            && let (Some(source), Ok(server)) = (source, host.parse())
+        {
+            let rule = Rule::for_host(&session.facts.addresses, source, server, port);
+            if rule.is_missing() {
+                firewall::ensure_writable()?;
+                return Ok(Some(rule));
+            }
+        }
+        Err(HostError::ApiUnreachable(self.settings.server.clone()))
+    }
+
+    async fn wait_for_firewall(&self, session: &mut Session) -> Result<(), HostError> {
+        let ((host, port), until) =
+            (self.settings.endpoint()?, Instant::now() + FIREWALL_FOLLOWS_WITHIN);
+        while session.reaches(&host, port).await? != Reach::Connected {
+            if Instant::now() >= until {
+                return Err(HostError::ApiUnreachable(self.settings.server.clone()));
+            }
+            sleep(Duration::from_millis(500)).await;
+        }
+        Ok(())
+    }
+
     /// Checks what an enrolment needs. Returns the agent's version if it has to be installed.
     async fn prepare(&self, session: &mut Session) -> Result<Option<String>, HostError> {
-        let (host, port) = self.settings.endpoint()?;
-        if !session.reaches(&host, port).await? {
-            return Err(HostError::ApiUnreachable(self.settings.server.clone()));
-        }
         if session.facts.agent_version.is_some() && !self.package.exists() {
             return Ok(None);
         }
@@ -215,12 +272,15 @@ impl Enroller<'_> {
 
     async fn run_one(&self, host: &mut Checked) -> Result<(), HostError> {
         host.install().await?;
-        let name = &host.name;
+        if host.rule.is_some() {
+            self.wait_for_firewall(&mut host.session).await?;
+        }
+        let name = &host.name.clone();
         if host.needs_consent {
             host.session.allow_host_edits().await?;
         }
         if host.needs_enrolment {
-            self.enrol(name, &mut host.session, self.renew || host.replaces).await?;
+            self.enrol(host).await?;
         }
         if host.needs_consent {
             self.wait_for_consent(name).await?;
@@ -243,19 +303,15 @@ impl Enroller<'_> {
         Ok(())
     }
 
-    async fn enrol(
-        &self,
-        name: &HostName,
-        session: &mut Session,
-        renew: bool,
-    ) -> Result<(), HostError> {
+    async fn enrol(&self, host: &mut Checked) -> Result<(), HostError> {
+        let (name, renew) = (&host.name, self.renew || host.replaces);
         progress(name, "enrolling");
         let restart = self.inventory.before_restart(name.as_str()).await?;
         let Self { settings, witness, .. } = *self;
         let request = Request { host: name.clone(), witness, renew, settings: settings.clone() };
         let Enrolment { bootstrap, expiry } = enrol(&self.inventory.client, &request).await?;
         let file = pvecm_crds::yaml::write(&bootstrap).map_err(anyhow::Error::new)?;
-        session.enrol(&file).await?;
+        host.session.enrol(&file, host.former_server.is_some()).await?;
         for warning in lifetime_warning(name, expiry, Timestamp::now()) {
             progress(name, warning);
         }

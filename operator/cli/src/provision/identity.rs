@@ -18,6 +18,8 @@ pub struct Identity<'a> {
     pub object: Option<&'a PveHost>,
     /// The machine's agent runs and is connected as this object.
     pub is_connected: bool,
+    /// The server on a node that the machine reports to, and that this one would replace.
+    pub former_server: Option<String>,
 }
 
 /// The `PveHost` that the machine's agent has reported to.
@@ -34,13 +36,21 @@ pub fn identify<'a>(
     server: &str,
     namespace: &str,
 ) -> Result<Identity<'a>, HostError> {
+    let mut former_server = None;
     if let Some(enrolled) = &facts.enrolment {
         let own = enrolled_as(facts, hosts).filter(|_| enrolled.namespace == namespace);
         if let Some(host) = own {
             let is_connected = facts.agent_runs && is_connected(host);
-            return Ok(Identity { name: enrolled.host.clone(), object: own, is_connected });
+            return Ok(Identity {
+                name: enrolled.host.clone(),
+                object: own,
+                is_connected,
+                former_server,
+            });
         }
-        if enrolled.server != server || enrolled.namespace != namespace {
+        if enrolled.has_server_on_node() && enrolled.namespace == namespace {
+            former_server = Some(enrolled.server.clone());
+        } else if enrolled.server != server || enrolled.namespace != namespace {
             let (server, namespace) = (enrolled.server.clone(), enrolled.namespace.clone());
             return Err(HostError::EnrolledElsewhere { server, namespace });
         }
@@ -54,7 +64,7 @@ pub fn identify<'a>(
     if object.is_some_and(is_other) {
         return Err(HostError::NameTaken(name));
     }
-    Ok(Identity { name, object, is_connected: false })
+    Ok(Identity { name, object, is_connected: false, former_server })
 }
 
 /// The /etc/machine-id that a host's agent last reported.
@@ -122,6 +132,20 @@ mod tests {
         assert!(matches!(taken, Err(HostError::NameTaken(_))), "{taken:?}");
         let dead = host("n1", "other", &json!({"absence": {"kind": "Dead", "because": "fire"}}));
         assert_eq!(outcome(&machine(None), &[dead]).unwrap(), ("n1".to_owned(), false));
+    }
+
+    #[test]
+    fn a_server_on_a_node_can_be_replaced_within_the_namespace() {
+        let enrolment = json!({"server": "https://old", "tlsServerName": "pvecm-server", "namespace": "pve", "host": "n1"});
+        let facts =
+            Facts { enrolment: serde_json::from_value(enrolment).unwrap(), ..machine(None) };
+        let former = |hosts, namespace| {
+            identify(&facts, hosts, SERVER, namespace).map(|it| it.former_server)
+        };
+        assert_eq!(former(&[], "pve").unwrap().as_deref(), Some("https://old"));
+        assert!(former(&[], "lab").is_err());
+        let own = [host("n1", "own", &json!({}))];
+        assert_eq!(identify(&facts, &own, SERVER, "pve").unwrap().former_server, None);
     }
 
     #[test]

@@ -5,6 +5,7 @@
 
 mod enroller;
 mod error;
+pub mod firewall;
 pub mod identity;
 mod package;
 
@@ -20,7 +21,7 @@ use pvecm_crds::PveHost;
 use pvecm_crds::decode::Decoded;
 use tokio::time::{Instant, sleep};
 
-pub use self::enroller::{Checked, Enroller};
+pub use self::enroller::{Checked, Enroller, missing_rules};
 pub use self::error::HostError;
 pub use self::package::{Package, PackageArg};
 use crate::connection::Connection;

@@ -7,6 +7,7 @@ use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use ipnet::IpNet;
 use pvecm_core::ids::HostName;
+use pvecm_crds::bootstrap::NODE_SERVER_NAME;
 use serde::Deserialize;
 use serde_json::Value;
 
@@ -53,14 +54,41 @@ pub struct Facts {
     pub addresses: Vec<IpNet>,
     /// Where the host is enrolled.
     pub enrolment: Option<Enrolled>,
+    /// The last spec that was met, as the agent of a server on a node keeps it.
+    pub last_spec: Option<Value>,
 }
 
 /// The keys of a bootstrap file that name its `PveHost`.
 #[derive(Debug, Clone, Deserialize)]
+#[serde(rename_all = "camelCase")]
 pub struct Enrolled {
     pub server: String,
+    tls_server_name: Option<String>,
     pub namespace: String,
     pub host: HostName,
+}
+
+impl Enrolled {
+    /// Whether its server runs on a node, so that another server may replace it.
+    pub fn has_server_on_node(&self) -> bool {
+        self.tls_server_name.as_deref() == Some(NODE_SERVER_NAME)
+    }
+}
+
+/// The result of a host's attempt to connect.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Reach {
+    Connected,
+    /// `source` is the host's address on the route, if it has a route.
+    Failed {
+        source: Option<IpAddr>,
+    },
+}
+
+/// The two files that the nodes need for an external QNetd, in Base64.
+pub struct QnetdCertificates {
+    pub authority: String,
+    pub bundle: String,
 }
 
 impl Facts {
@@ -85,6 +113,7 @@ impl Facts {
             has_qnetd: reply.get("qnetd").is_some(),
             lacks_qdevice: reply.get("corosync").is_some() && reply.get("qdevice").is_none(),
             conf: reply.file("conf").or_else(|| reply.file("own-conf")),
+            last_spec: json("last-spec"),
             members: json("members").unwrap_or_default(),
             enrolment: reply.file("enrolment").and_then(|text| pvecm_crds::yaml::read(&text).ok()),
         }

@@ -12,7 +12,7 @@ use std::fmt;
 use std::str::FromStr;
 
 pub use self::error::SshError;
-pub use self::facts::{Facts, Installed, Upload};
+pub use self::facts::{Enrolled, Facts, Installed, QnetdCertificates, Reach, Upload};
 pub use self::session::Session;
 
 /// A host as `ssh` takes it: `HOST`, `USER@HOST` or an `ssh://` URL. The default user is root.
@@ -48,6 +48,11 @@ impl Destination {
     /// The name, if the user gave nothing else.
     pub fn bare_name(&self) -> Option<&str> {
         self.text.strip_prefix("root@").filter(|_| self.is_bare)
+    }
+
+    /// The name or address, if the user is root and the port is the usual one.
+    fn host(&self) -> Option<&str> {
+        self.text.strip_prefix("root@")
     }
 
     fn is_local(&self) -> bool {

@@ -43,22 +43,25 @@ facts() {
     reply agent-state "$(systemctl is-active pvecm-agent 2>/dev/null)"
     reply corosync "$(installed_version corosync)"
     reply qdevice "$(installed_version corosync-qdevice)"
-    reply qnetd "$(installed_version corosync-qnetd)"
+    reply qnetd "$(if command -v dpkg >/dev/null; then installed_version corosync-qnetd; else command -v corosync-qnetd; fi)"
     reply conf "$(encoded /etc/pve/corosync.conf)"
     reply guests "$(encoded /etc/pve/.vmlist)"
     reply addresses "$(ip -oneline address show scope global 2>/dev/null | tr -s ' ' | cut -d' ' -f4 | xargs)"
     members=$(encoded /etc/pve/.members)
     reply members "$members"
     [ -n "$members" ] || reply own-conf "$(encoded /etc/corosync/corosync.conf)"
+    reply last-spec "$(encoded /var/lib/pvecm-agent/cluster.json)"
     # The token stays on the host.
-    reply enrolment "$(grep -sE '^(server|namespace|host):' /etc/pvecm-agent/bootstrap.yaml |
+    reply enrolment "$(grep -sE '^(server|tlsServerName|namespace|host):' /etc/pvecm-agent/bootstrap.yaml |
         base64 --wrap=0)"
 }
 
-# Tests a TCP connection to host $1, port $2.
+# Tests a TCP connection to host $1, port $2. If it fails, names the address that it came from.
 reach() {
     if timeout 5 bash -c "exec 3<>/dev/tcp/\$1/\$2" bash "$1" "$2" 2>/dev/null; then
         reply reached yes
+    else
+        reply source "$(ip -oneline route get "$1" 2>/dev/null | sed -n 's/.* src \([^ ]*\).*/\1/p')"
     fi
 }
 
@@ -150,15 +153,39 @@ install_qdevice() {
 }
 
 # Passes a bootstrap file of $1 bytes from standard input to the agent. The plugin has already
-# matched the PveHost to this machine.
+# matched the PveHost to this machine. If $2 is set, the file's server replaces the present one.
 enrol() {
-    output=$(head --bytes="$1" | pvecm-agent enrol --other-name - 2>&1) || fail "$output"
+    output=$(head --bytes="$1" | pvecm-agent enrol --other-name ${2:+--replace-server} - 2>&1) || fail "$output"
 }
 
 # apt must not remove corosync-qdevice later, as a package that only the agent has needed.
 purge_agent() {
     [ -z "$(installed_version corosync-qdevice)" ] || apt-mark manual corosync-qdevice >/dev/null
     output=$(apt-get purge --yes --quiet pvecm-agent </dev/null 2>&1) || fail "$output"
+}
+
+quietly() {
+    output=$("$@" </dev/null 2>&1) || fail "$1: $output"
+}
+
+# Starts corosync-qnetd, and creates a key and a certificate for the cluster $1. The key does not stay here.
+qnetd_certificates() {
+    store=/etc/corosync/qnetd/nssdb
+    if [ ! -e "$store/qnetd-cacert.crt" ]; then
+        quietly corosync-qnetd-certutil -i -G
+        quietly chgrp -R coroqnetd "$store"
+    fi
+    quietly systemctl enable --now corosync-qnetd
+    directory=$(mktemp -d -t pvecm-qdevice.XXXXXX)
+    head --bytes=64 /dev/urandom >"$directory/noise"
+    quietly certutil -N -d "$directory" --empty-password
+    quietly certutil -A -d "$directory" -n 'QNet CA' -t CT,c,c -i "$store/qnetd-cacert.crt"
+    quietly certutil -R -d "$directory" -s "CN=$1" -z "$directory/noise" -o "$directory/request"
+    quietly corosync-qnetd-certutil -s -c "$directory/request" -n "$1"
+    quietly certutil -A -d "$directory" -n 'Cluster Cert' -t u,u,u -i "$store/cluster-$1.crt"
+    quietly pk12util -d "$directory" -n 'Cluster Cert' -W '' -o "$directory/bundle"
+    reply authority "$(encoded "$store/qnetd-cacert.crt")"
+    reply bundle "$(encoded "$directory/bundle")"
 }
 
 serve() {
@@ -172,7 +199,9 @@ serve() {
         install-qdevice) install_qdevice ;;
         install-qnetd) install_package corosync-qnetd ;;
         purge-agent) purge_agent ;;
-        enrol) enrol "$first" ;;
+        enrol) enrol "$first" "$second" ;;
+        qnetd-clients) reply clients "$(corosync-qnetd-tool -l -c "$first" 2>/dev/null | grep 'Node ID' | xargs)" ;;
+        qnetd-certificates) qnetd_certificates "$first" ;;
         allow-host-edits) output=$(pvecm-agent host-edits allow 2>&1) || fail "$output" ;;
         *) fail 'unknown request' ;;
         esac

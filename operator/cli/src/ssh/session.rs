@@ -1,18 +1,20 @@
 //! One login to a host, and the requests that `remote.sh` serves.
 
 use std::io;
+use std::path::Path;
 use std::process::Stdio;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use pvecm_core::ids::{ClusterName, NodeName};
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader, Take};
 use tokio::process::{Child, ChildStderr, ChildStdin, ChildStdout, Command};
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
 use super::facts::Reply;
-use super::{Destination, Facts, SshError, Upload};
+use super::{Destination, Facts, QnetdCertificates, Reach, SshError, Upload};
 use crate::output;
 
 const SCRIPT: &str = include_str!("remote.sh");
@@ -50,7 +52,12 @@ impl Session {
     /// Logs in. `ssh` may ask for a password or about a host key on the terminal, so there is no
     /// timeout, and callers open one session at a time.
     pub async fn open(destination: &Destination) -> Result<Self, SshError> {
-        let mut session = Self::spawn(destination).map_err(SshError::Spawn)?;
+        Self::open_as(destination, destination).await
+    }
+
+    /// Logs in at `destination`, which has the host key of `name`.
+    async fn open_as(destination: &Destination, name: &Destination) -> Result<Self, SshError> {
+        let mut session = Self::spawn(destination, name).map_err(SshError::Spawn)?;
         let reply = session.exchange("inspect the host", &[SCRIPT.as_bytes()]).await?;
         session.is_logging_in.store(false, Ordering::Relaxed);
         if reply.get("uid").as_deref() != Some("0") {
@@ -67,15 +74,16 @@ impl Session {
         address: Option<Destination>,
     ) -> Result<Self, SshError> {
         match (Self::open(name).await, address) {
-            (Err(SshError::UnknownName(_)), Some(address)) => Self::open(&address).await,
+            (Err(SshError::UnknownName(_)), Some(address)) => Self::open_as(&address, name).await,
             (result, _) => result,
         }
     }
 
     /// Whether the host can open a TCP connection to this address.
-    pub async fn reaches(&mut self, host: &str, port: u16) -> Result<bool, SshError> {
+    pub async fn reaches(&mut self, host: &str, port: u16) -> Result<Reach, SshError> {
         let reply = self.request("test the network", &format!("reach {host} {port}"), &[]).await?;
-        Ok(reply.get("reached").is_some())
+        let source = reply.get("source").and_then(|text| text.parse().ok());
+        Ok(if reply.get("reached").is_some() { Reach::Connected } else { Reach::Failed { source } })
     }
 
     /// Copies a package to a temporary directory.
@@ -94,14 +102,37 @@ impl Session {
         self.request("install corosync-qnetd", "install-qnetd", &[]).await.map(drop)
     }
 
+    /// Whether a cluster of this name is connected to the host's corosync-qnetd.
+    pub async fn qnetd_serves(&mut self, cluster: &ClusterName) -> Result<bool, SshError> {
+        let reply =
+            self.request("ask corosync-qnetd", &format!("qnetd-clients {cluster}"), &[]).await?;
+        Ok(reply.get("clients").is_some())
+    }
+
+    /// Starts corosync-qnetd, and has it certify a new key for this cluster.
+    pub async fn qnetd_certificates(
+        &mut self,
+        cluster: &ClusterName,
+    ) -> Result<QnetdCertificates, SshError> {
+        let action = "create the QDevice's certificate";
+        let reply = self.request(action, &format!("qnetd-certificates {cluster}"), &[]).await?;
+        let file = |key| {
+            reply
+                .get(key)
+                .ok_or_else(|| SshError::Command { action, cause: format!("the {key} is empty") })
+        };
+        Ok(QnetdCertificates { authority: file("authority")?, bundle: file("bundle")? })
+    }
+
     /// Tries to install corosync-qdevice from the host's repositories. Returns why that failed.
     pub async fn try_install_qdevice(&mut self) -> Result<Option<String>, SshError> {
         Ok(self.request("install corosync-qdevice", "install-qdevice", &[]).await?.get("failed"))
     }
 
     /// Passes a bootstrap file to `pvecm-agent enrol`, which restarts the agent.
-    pub async fn enrol(&mut self, bootstrap: &str) -> Result<(), SshError> {
-        let request = format!("enrol {}", bootstrap.len());
+    pub async fn enrol(&mut self, bootstrap: &str, replaces_server: bool) -> Result<(), SshError> {
+        let request =
+            format!("enrol {} {}", bootstrap.len(), if replaces_server { "replace" } else { "" });
         self.request("enrol the agent", &request, bootstrap.as_bytes()).await.map(drop)
     }
 
@@ -115,13 +146,14 @@ impl Session {
         self.request("allow host edits", "allow-host-edits", &[]).await.map(drop)
     }
 
-    fn spawn(destination: &Destination) -> io::Result<Self> {
+    fn spawn(destination: &Destination, name: &Destination) -> io::Result<Self> {
         let mut command = Command::new(if destination.is_local() { "sh" } else { "ssh" });
         if destination.is_local() {
             // Ctrl-C must not interrupt dpkg.
             command.process_group(0);
         } else {
             command.args(OPTIONS.iter().flat_map(|&option| ["-o", option]));
+            command.args(name.host().map(cluster_trust).unwrap_or_default());
             command.args(["--", &destination.to_string(), "sh"]);
         }
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
@@ -185,6 +217,19 @@ impl Session {
         }
         Err(io::ErrorKind::UnexpectedEof.into())
     }
+}
+
+/// On a node, makes `ssh` accept the host key that Proxmox VE has on record for another node. Before
+/// version 8.2, all those keys are in the system's file.
+fn cluster_trust(node: &str) -> Vec<String> {
+    let directory = format!("/etc/pve/nodes/{node}");
+    if node.parse::<NodeName>().is_err() || !Path::new(&directory).exists() {
+        return Vec::new();
+    }
+    vec![
+        format!("-oHostKeyAlias={node}"),
+        format!("-oGlobalKnownHostsFile={directory}/ssh_known_hosts /etc/ssh/ssh_known_hosts"),
+    ]
 }
 
 /// Returns the error output. During the login it is also shown, because ssh may wait for the touch of a key.

@@ -1,11 +1,12 @@
 //! `kubectl pvecm adopt`: enrols the nodes of a cluster that it can reach over SSH, then imports and applies
 //! its spec. It changes nothing about corosync, and approves no change.
 
+mod former;
 mod nodes;
 mod problems;
 mod spec_file;
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::ensure;
@@ -16,18 +17,19 @@ use pvecm_crds::PveCluster;
 use pvecm_crds::decode::Decoded;
 use tokio::time::{Instant, sleep};
 
+use self::former::FormerSpec;
 use self::nodes::Cluster;
 use self::spec_file::SpecFileError;
 use super::apply;
 use super::editor::checked;
-use super::import::Import;
+use super::import::{Import, use_settings_of_adopt};
 use crate::connection::Connection;
 use crate::enrolment::SettingsArgs;
 use crate::exit::Verdict;
 use crate::input::Object;
 use crate::output::{self, Text};
 use crate::prompt;
-use crate::provision::{Checked, Enroller, Failures, Inventory, PackageArg};
+use crate::provision::{Checked, Enroller, Failures, Inventory, PackageArg, missing_rules};
 use crate::render::problems::faults;
 use crate::source::live;
 use crate::source::preview::Target;
@@ -41,8 +43,8 @@ const READY_TIMEOUT: Duration = Duration::from_secs(120);
 #[derive(Debug, clap::Args)]
 pub struct Args {
     /// A node of the cluster, as `ssh` takes it. Name more nodes if they cannot be reached by their
-    /// host name or their management address.
-    #[arg(required = true, value_name = "HOST")]
+    /// host name or their management address [default: this machine].
+    #[arg(value_name = "HOST")]
     hosts: Vec<Destination>,
     #[command(flatten)]
     package: PackageArg,
@@ -59,13 +61,17 @@ pub struct Args {
 /// The step that follows the enrolment.
 enum Spec {
     /// Import the cluster under this name.
-    New { name: String, file: PathBuf },
+    New { name: String, file: PathBuf, former: Option<FormerSpec> },
     /// A `PveCluster` already has these hosts. It may have been edited, so it is kept.
     Existing(Box<PveCluster>),
 }
 
 /// Runs `adopt`. The exit code is 0 only if the cluster becomes Ready.
 pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
+    ensure!(
+        !args.hosts.is_empty() || Path::new("/var/lib/pve-cluster").exists(),
+        "this machine is no Proxmox VE node; name one, as in `kubectl pvecm adopt root@pve1`"
+    );
     let package = &args.package.read()?;
     let settings = &args.settings.resolve(connection)?;
     let inventory = &Inventory::read(connection).await?;
@@ -78,7 +84,7 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
     let refusal = failures.verdict("nothing was changed");
     let (Some((name, hosts)), None) = (checked, refusal) else { return Ok(Verdict::Findings) };
     let names: Vec<_> = hosts.iter().map(|host| host.name.clone()).collect();
-    let spec = Spec::choose(args, inventory, name, &names).await?;
+    let spec = Spec::choose(args, inventory, name, &hosts).await?;
     output::show(&describe(&enroller, &hosts, &spec))?;
     let has_steps = matches!(spec, Spec::New { .. }) || hosts.iter().any(Checked::has_steps);
     if has_steps
@@ -89,6 +95,9 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
     }
     if let Some(failure) = enroller.run(hosts).await {
         return Ok(failure);
+    }
+    if let Spec::New { former: Some(former), .. } = &spec {
+        Box::pin(former.take_over_witness(&enroller)).await;
     }
     let name = match &spec {
         Spec::New { name, .. } => name.clone(),
@@ -110,7 +119,9 @@ async fn check_nodes(
     enroller: &Enroller<'_>,
     failures: &mut Failures,
 ) -> Option<(String, Vec<Checked>)> {
-    let given = failures.log_in(&args.hosts).await;
+    let this_machine = [Destination::local()];
+    let given =
+        failures.log_in(if args.hosts.is_empty() { &this_machine } else { &args.hosts }).await;
     // A node that was reinstalled, or whose file is damaged, cannot describe its cluster.
     let usable = given.iter().find(|session| Cluster::of(&session.facts).is_ok());
     let first = &usable.or(given.first())?.facts;
@@ -130,17 +141,36 @@ fn describe(enroller: &Enroller<'_>, hosts: &[Checked], spec: &Spec) -> Text {
     text.blank();
     let namespace = &enroller.inventory.namespace;
     let mut facts = vec![("API server", enroller.settings.server.clone())];
+    if let Some(former) = hosts.iter().find_map(|host| host.former_server.as_ref()) {
+        facts.push(("Replaces", format!("the server at {former}, which stops for good")));
+    }
+    facts.extend(missing_rules(hosts).into_iter().map(|rule| ("Firewall", rule.step())));
     match spec {
-        Spec::New { name, file } => facts.extend([
-            (
+        Spec::New { name, file, former } => {
+            let file = file.display();
+            facts.push((
                 "Spec",
                 format!(
-                    "write {}, and create PveCluster {namespace}/{name} with approval: Manual",
-                    file.display()
+                    "write {file}, and create PveCluster {namespace}/{name} with approval: Manual"
                 ),
-            ),
-            ("Notifications", "are switched on, and go to the targets of Proxmox VE".to_owned()),
-        ]),
+            ));
+            if let Some(former) = former {
+                facts.push((
+                    "Settings",
+                    "stay as they were, such as notifications and accepted risks".to_owned(),
+                ));
+                facts.extend(
+                    former
+                        .managed_witness()
+                        .map(|login| ("Witness", format!("enrol it as {login}"))),
+                );
+            } else {
+                facts.push((
+                    "Notifications",
+                    "are switched on, and go to the targets of Proxmox VE".to_owned(),
+                ));
+            }
+        }
         Spec::Existing(cluster) => {
             facts.push((
                 "Spec",
@@ -159,14 +189,14 @@ impl Spec {
         args: &Args,
         inventory: &Inventory,
         name: String,
-        hosts: &[HostName],
+        hosts: &[Checked],
     ) -> anyhow::Result<Self> {
         let Inventory { client, namespace, .. } = inventory;
         let api = Api::<Decoded<PveCluster>>::namespaced(client.clone(), namespace);
         let clusters = live::list(&api, &ListParams::default()).await?;
         let has_hosts = |cluster: &&PveCluster| {
             let nodes = &cluster.spec.nodes;
-            hosts.iter().any(|host| nodes.iter().any(|node| node.host() == host.as_str()))
+            hosts.iter().any(|host| nodes.iter().any(|node| node.host() == host.name.as_str()))
         };
         if let Some(cluster) = clusters.iter().find(has_hosts) {
             return Ok(Self::Existing(Box::new(cluster.clone())));
@@ -177,7 +207,8 @@ impl Spec {
         );
         let file = args.output.clone().unwrap_or_else(|| format!("{name}.yaml").into());
         spec_file::check(&file, &name)?;
-        Ok(Self::New { name, file })
+        let former = FormerSpec::newest(hosts.iter().map(|host| &host.session.facts), &name);
+        Ok(Self::New { name, file, former })
     }
 
     /// `None` if the cluster is managed and has problems.
@@ -187,8 +218,8 @@ impl Spec {
         hosts: &[HostName],
     ) -> anyhow::Result<Option<Verdict>> {
         let (client, namespace) = (inventory.client.clone(), inventory.namespace.clone());
-        let (name, file) = match self {
-            Self::New { name, file } => (name, file),
+        let (name, file, former) = match self {
+            Self::New { name, file, former } => (name, file, former),
             Self::Existing(cluster)
                 if cluster.reported().is_some_and(|it| !faults(it).is_empty()) =>
             {
@@ -206,7 +237,10 @@ impl Spec {
         if is_broken {
             import = Import::live(&client, &namespace, &name, hosts, true).await?;
         }
-        import.use_settings_of_adopt();
+        if let Some(spec) = import.spec_mut() {
+            use_settings_of_adopt(spec);
+            former.inspect(|former| former.restore(spec));
+        }
         output::show(&import.findings())?;
         let Some(object) = import.object() else {
             return Ok(Some(Verdict::refused(

@@ -6,8 +6,8 @@ use anyhow::Context as _;
 use kube::Api;
 use kube::api::PostParams;
 use pvecm_crds::condition::kind;
-use pvecm_crds::{PveCluster, PveHost};
-use serde_json::json;
+use pvecm_crds::host::Role;
+use pvecm_crds::{PveCluster, PveHost, PveHostSpec};
 use tokio::time::{Instant, sleep};
 
 use crate::exit::Verdict;
@@ -19,15 +19,18 @@ use crate::source::live;
 /// A problem is listed once it has lasted, which takes up to 15 s.
 const LISTED_WITHIN: Duration = Duration::from_secs(20);
 
-/// Gives each node that could not be enrolled a `PveHost`, so that it can be declared away or dead.
+/// Gives each node and witness that could not be enrolled a `PveHost`, so that it can be declared away or dead.
 pub(super) async fn create_missing_hosts(
     inventory: &Inventory,
     cluster: &PveCluster,
 ) -> anyhow::Result<()> {
     let api: Api<PveHost> = Api::namespaced(inventory.client.clone(), &inventory.namespace);
-    for name in cluster.spec.nodes.iter().map(pvecm_crds::cluster::Node::host) {
+    let nodes = cluster.spec.nodes.iter().map(|node| (node.host(), Role::Member));
+    for (name, role) in
+        nodes.chain(cluster.spec.witness().map(|name| (name.to_owned(), Role::Witness)))
+    {
         if api.get_metadata_opt(&name).await.context("cannot read the PveHosts")?.is_none() {
-            let host = PveHost::new(&name, serde_json::from_value(json!({}))?);
+            let host = PveHost::new(&name, PveHostSpec { role, ..PveHostSpec::default() });
             api.create(&PostParams::default(), &host)
                 .await
                 .with_context(|| format!("cannot create the PveHost {name}"))?;

@@ -9,7 +9,8 @@ use crate::connection::Connection;
 use crate::enrolment::{Enrolment, Form, Request, SettingsArgs, enrol, expiry_notes, hand_over};
 use crate::exit::Verdict;
 use crate::output::note;
-use crate::provision::{Enroller, Failures, Inventory, PackageArg};
+use crate::prompt;
+use crate::provision::{Enroller, Failures, Inventory, PackageArg, missing_rules};
 use crate::ssh::Destination;
 
 /// The arguments of `host enrol`.
@@ -99,6 +100,18 @@ async fn over_ssh(
     let hosts = enroller.check(sessions, &mut failures).await;
     if let Some(verdict) = failures.verdict("nothing was changed") {
         return Ok(verdict);
+    }
+    for rule in missing_rules(&hosts) {
+        let step = rule.step();
+        if prompt::confirm(
+            &mut prompt::ask,
+            &format!("The firewall blocks the server. May the command {step}?"),
+        )? != Some(true)
+        {
+            return Ok(Verdict::refused(&format!(
+                "nothing was changed: the firewall blocks the server; {step}"
+            )));
+        }
     }
     let new = hosts.iter().find(|host| host.needs_enrolment && !args.renew);
     let first = new.map(|host| host.name.clone());

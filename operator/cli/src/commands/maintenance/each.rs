@@ -5,17 +5,18 @@ use pvecm_crds::PveCluster;
 use pvecm_crds::maintenance::MaintenanceState;
 use serde_json::json;
 
-use super::permission::{Answer, Flags, Gate, Refusal};
-use super::turn::{REMAINING, Turn};
+use super::own_node;
+use super::permission::{Answer, Flags, Gate, REMAINING, Refusal};
+use super::turn::Turn;
 use crate::commands::spec::nodes::host_of;
 use crate::connection::Connection;
-use crate::output;
+use crate::{node_server, output};
 
 /// The arguments of `maintenance each`.
 #[derive(Debug, clap::Args)]
 #[expect(clippy::struct_excessive_bools, reason = "independent flags")]
 pub struct Args {
-    /// These nodes, in this order [default: all].
+    /// These nodes, in this order. The node that this command runs on is always last [default: all].
     #[arg(long, value_name = "NODE,...", value_delimiter = ',', conflicts_with = "resume")]
     nodes: Vec<String>,
     /// Put each node into the maintenance mode of HA, and wait until HA has moved its guests.
@@ -46,10 +47,14 @@ pub async fn run(args: &Args, connection: &Connection) -> Answer {
         Ok(nodes) => nodes,
         Err(why) => return Ok(Err(why)),
     };
-    let mut turns = Vec::new();
+    let (is_server_here, mut turns) =
+        (node_server::local_port(&connection.config()?).is_some(), Vec::new());
     for node in &nodes {
-        turns.push(Turn::prepare(&gate, node, host_of(&cluster.spec, node)?, &args.command).await?);
+        let host = host_of(&cluster.spec, node)?;
+        turns.push(Turn::prepare(&gate, node, host, &args.command, is_server_here).await?);
     }
+    turns.sort_by_key(|turn| turn.is_own);
+    let nodes: Vec<String> = turns.iter().map(|turn| turn.node.to_owned()).collect();
     let claimed = gate.annotate(|now| match now.annotations().get(REMAINING) {
         Some(left) if !args.resume && !args.restart => Err(Refusal(format!(
             "another run has not ended (remaining: {left}); if it was interrupted, add --resume or --restart"
@@ -81,6 +86,9 @@ pub async fn run(args: &Args, connection: &Connection) -> Answer {
                 "{why}. When that is fixed, run the command again with --resume."
             ))));
         }
+    }
+    if turns.iter().any(|turn| turn.is_own) {
+        own_node::forget()?;
     }
     output::say("all nodes are done and healthy")?;
     gate.annotate(|_| Ok(json!({REMAINING: null}))).await

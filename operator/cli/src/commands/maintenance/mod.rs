@@ -1,6 +1,7 @@
 //! `kubectl pvecm maintenance begin|end|each`: the permission for one node to go down.
 
 mod each;
+mod own_node;
 mod permission;
 mod turn;
 
@@ -39,6 +40,9 @@ pub enum Command {
     /// Waits until each node is healthy again, and stops at the first that is not or whose command
     /// fails. Exit code 255, which ssh gives when its host reboots, counts as success if the node boots.
     Each(each::Args),
+    /// End a run of `each` that has rebooted this node. For the server's unit.
+    #[command(hide = true)]
+    AfterBoot(Flags),
 }
 
 impl Command {
@@ -59,6 +63,7 @@ impl Command {
                     cluster.maintenance_request().or_else(|| Some(&cluster.maintenance()?.node));
                 gate.end(node.context("no node is in maintenance")?).await?
             }
+            Self::AfterBoot(flags) => own_node::finish(connection, flags).await?,
             Self::Each(args) => each::run(&args, connection).await?,
         };
         Ok(result.map_or_else(|why| Verdict::refused(&why.0), |()| Verdict::Fine))

@@ -21,6 +21,8 @@ use crate::field_owner::FIELD_MANAGER;
 use crate::source::live;
 use crate::{completion, duration, interruption, object_name, output};
 
+/// The annotation with the nodes whose command has not succeeded yet. It exists until the run has ended.
+pub const REMAINING: &str = "pvecm.io/maintenance-remaining";
 pub const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// The operator's status updates change the resource version too.
 const ATTEMPTS: usize = 10;
@@ -39,7 +41,7 @@ pub struct Flags {
     /// The PveCluster [default: the only one in the namespace].
     #[arg(long = "in", value_name = "CLUSTER")]
     #[arg(add = completion::clusters(), value_parser = object_name::parse::<PveCluster>)]
-    cluster_name: Option<String>,
+    pub cluster_name: Option<String>,
     /// How long to wait for each step of a node.
     #[arg(long, default_value = "15m", value_name = "DURATION", value_parser = duration::parse_timeout)]
     timeout: Duration,
@@ -159,6 +161,11 @@ impl Gate {
     /// Gives the permission back, and waits until the node is healthy.
     pub async fn end(&self, node: &str) -> Answer {
         self.withdraw(node).await?;
+        self.wait_for_return(node).await
+    }
+
+    /// Waits until a node that has given the permission back is healthy.
+    pub async fn wait_for_return(&self, node: &str) -> Answer {
         let ended =
             self.follow(|now| now.is_none_or(|it| it.node != node).then_some(Ok(()))).await?;
         ended

@@ -7,12 +7,11 @@ use serde_json::json;
 use tokio::process::Command;
 use tokio::time::{Instant, sleep};
 
-use super::permission::{Answer, Gate, POLL_INTERVAL, Refusal};
+use super::own_node;
+use super::permission::{Answer, Gate, POLL_INTERVAL, REMAINING, Refusal};
 use crate::output;
 use crate::source::live;
 
-/// The annotation with the nodes whose command has not succeeded yet. It exists until the run has ended.
-pub const REMAINING: &str = "pvecm.io/maintenance-remaining";
 /// ssh exits with this code if its connection ends, and also if it gets none.
 const SSH_ERROR: i32 = 255;
 const ADDRESS: &str = "{address}";
@@ -22,9 +21,11 @@ const SHELL_VARIABLE: &str = "${address}";
 /// The maintenance of one node.
 pub struct Turn<'a> {
     gate: &'a Gate,
-    node: &'a str,
+    pub node: &'a str,
     host: String,
     command: Vec<String>,
+    /// This process and the server run on the node.
+    pub is_own: bool,
 }
 
 impl<'a> Turn<'a> {
@@ -34,8 +35,11 @@ impl<'a> Turn<'a> {
         node: &'a str,
         host: String,
         template: &[String],
+        is_server_here: bool,
     ) -> anyhow::Result<Self> {
-        let mut turn = Self { gate, node, host, command: Vec::new() };
+        let mut turn = Self { gate, node, host, command: Vec::new(), is_own: false };
+        turn.is_own =
+            is_server_here && turn.boot_id().await?.as_deref().is_some_and(own_node::is_this_boot);
         for word in template {
             let mut parts: Vec<_> =
                 word.split(SHELL_VARIABLE).map(|part| part.replace("{}", node)).collect();
@@ -64,17 +68,28 @@ impl<'a> Turn<'a> {
             return Ok(Err(why));
         }
         self.wait_for(async || {
-            gate.annotate(|_| Ok(json!({REMAINING: later.join(",")}))).await.ok()
+            gate.annotate(|_| Ok(json!({REMAINING: later.join(",")}))).await.ok()?.ok()?;
+            gate.withdraw(node).await.ok()
         })
         .await;
-        gate.end(node).await
+        gate.wait_for_return(node).await
     }
 
     async fn run_command(&self) -> Answer {
         let Self { gate, node, command, .. } = self;
-        let boot_id = self.read_host().await?.and_then(|host| host.status?.boot_id);
+        let boot_id = self.boot_id().await?;
+        if self.is_own {
+            own_node::remember(gate, node)?;
+        }
         output::say(format!("{node}: running {}", command.join(" ")))?;
-        match Command::new(&command[0]).args(&command[1..]).status().await {
+        let result = Command::new(&command[0]).args(&command[1..]).status().await;
+        // A shutdown ends the command with a signal.
+        let may_reboot =
+            result.as_ref().is_ok_and(|status| matches!(status.code(), None | Some(0 | SSH_ERROR)));
+        if self.is_own && !may_reboot {
+            own_node::forget()?;
+        }
+        match result {
             Ok(status) if status.success() => Ok(Ok(())),
             Ok(status) if status.code() == Some(SSH_ERROR) => {
                 Ok(self.expect_boot(boot_id.as_deref()).await)
@@ -126,6 +141,10 @@ impl<'a> Turn<'a> {
         let answer = status.health?.maintenance?;
         let keeps_running = Some(answer.task) == returning.task() && answer.obstacle.is_none();
         keeps_running.then_some(false)
+    }
+
+    async fn boot_id(&self) -> anyhow::Result<Option<String>> {
+        Ok(self.read_host().await?.and_then(|host| host.status?.boot_id))
     }
 
     async fn address(&self) -> anyhow::Result<String> {

@@ -11,10 +11,12 @@ use pvecm_core::situation::observed::ObservedCluster;
 use serde_json::{Value, json};
 
 use super::links;
-use crate::commands::editor::{EditFlags, Editor};
+use crate::commands::editor::{ApplyFlags, EditFlags, Editor};
 use crate::connection::Connection;
 use crate::exit::Verdict;
+use crate::provision::firewall::{self, Rule};
 use crate::source::present::{name_address, transfer};
+use crate::{output, prompt};
 
 /// The `network` commands.
 #[derive(Debug, clap::Subcommand)]
@@ -58,12 +60,50 @@ impl UseFlags {
 impl Command {
     pub async fn run(self, connection: &Connection) -> anyhow::Result<Verdict> {
         let Self::Move { network, gateway, uses, flags } = self;
-        Editor::edit(connection, &flags, |spec, snapshot| {
+        let editor = Editor::open(connection, flags.cluster_name.as_deref()).await?;
+        let before = editor.snapshot().await?;
+        let rules = match admit_network(&before.observed(), network, &flags.apply)? {
+            Ok(added) => added,
+            Err(refusal) => return Ok(refusal),
+        };
+        let result = Box::pin(editor.apply(&flags.apply, |spec, snapshot| {
             uses.write(spec);
             move_network(spec, &snapshot.observed(), network, gateway)
-        })
-        .await
+        }))
+        .await;
+        if !rules.is_empty() {
+            // A move that was refused or declined changes nothing.
+            let management = editor.snapshot().await?.cluster.spec.management;
+            if management.and_then(|it| it.network) != Some(network.to_string()) {
+                firewall::remove(&rules)?;
+            }
+        }
+        result
     }
+}
+
+/// On a node, repeats the server's firewall rules for the new network. Without them, the search for the
+/// former addresses stops the move. Returns the rules that it has added.
+fn admit_network(
+    observed: &ObservedCluster,
+    network: IpNet,
+    flags: &ApplyFlags,
+) -> anyhow::Result<Result<Vec<Rule>, Verdict>> {
+    let addresses: Vec<_> =
+        observed.hosts.values().filter_map(name_address).map(|net| net.addr()).collect();
+    let rules = firewall::rules_for_move(&addresses, network);
+    for rule in &rules {
+        output::note(format!("firewall: {}", rule.step()));
+    }
+    if rules.is_empty() || flags.dry_run {
+        return Ok(Ok(Vec::new()));
+    }
+    if !flags.is_agreed()
+        && let Some(refusal) = prompt::require_consent("Do this first? No address is changed yet.")?
+    {
+        return Ok(Err(refusal));
+    }
+    firewall::add(&rules).map(|()| Ok(rules))
 }
 
 fn config(observed: &ObservedCluster) -> anyhow::Result<Config> {

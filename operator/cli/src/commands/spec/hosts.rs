@@ -16,9 +16,11 @@ use crate::connection::Connection;
 use crate::enrolment::{Settings, SettingsArgs};
 use crate::exit::Verdict;
 use crate::field_owner::{FIELD_MANAGER, owner};
-use crate::provision::{Checked, Enroller, Failures, Inventory, Package, PackageArg};
+use crate::provision::{
+    Checked, Enroller, Failures, Inventory, Package, PackageArg, missing_rules,
+};
 use crate::source::live::{self, allows_edits};
-use crate::ssh::{Destination, Facts};
+use crate::ssh::{Destination, Facts, Session};
 use crate::{command_line, output, prompt};
 
 /// How hosts without an agent are enrolled.
@@ -36,6 +38,7 @@ pub struct Enrolment {
     settings: Settings,
     name: Option<String>,
     check: Check,
+    session: Option<Session>,
 }
 
 type Check = Box<dyn Fn(&Facts) -> Vec<Hindrance>>;
@@ -50,6 +53,7 @@ impl EnrolFlags {
             package: self.package.read()?,
             settings: self.settings.resolve(connection)?,
             name: None,
+            session: None,
             check: Box::new(|_| Vec::new()),
         })
     }
@@ -61,6 +65,11 @@ impl Enrolment {
         Self { name: name.map(NodeName::to_string), ..self }
     }
 
+    /// Uses a login that is open already, so that `ssh` does not ask for the password again.
+    pub fn logged_in(self, session: Option<Session>) -> Self {
+        Self { session, ..self }
+    }
+
     /// Checks each new machine before anything is installed on it.
     pub fn checked_by(self, check: impl Fn(&Facts) -> Vec<Hindrance> + 'static) -> Self {
         Self { check: Box::new(check), ..self }
@@ -69,7 +78,7 @@ impl Enrolment {
     /// Returns the `PveHost`s of these machines, or the command's verdict. A machine is enrolled over SSH,
     /// unless it is given by the name of a connected `PveHost`.
     pub async fn hosts(
-        &self,
+        self,
         given: &[Destination],
         role: Role,
         flags: &ApplyFlags,
@@ -107,13 +116,13 @@ impl Enrolment {
     }
 
     async fn enrol(
-        &self,
+        self,
         inventory: &Inventory,
         given: &[Destination],
         role: Role,
         flags: &ApplyFlags,
     ) -> anyhow::Result<Result<Vec<String>, Verdict>> {
-        let Self { package, settings, name, check } = self;
+        let Self { ref package, ref settings, ref name, check, session } = self;
         let enroller = Enroller {
             inventory,
             settings,
@@ -127,7 +136,10 @@ impl Enrolment {
         }
         enroller.check_settings().await?;
         let mut failures = Failures::default();
-        let mut sessions = failures.log_in(given).await;
+        let mut sessions = match session {
+            Some(session) => vec![session],
+            None => failures.log_in(given).await,
+        };
         for (session, name) in sessions.iter_mut().zip(name) {
             session.facts.hostname.clone_from(name);
         }
@@ -143,6 +155,9 @@ impl Enrolment {
         let new: Vec<&Checked> = hosts.iter().filter(|host| host.has_steps()).collect();
         for host in &new {
             output::note(format!("{}: {}", host.name, host.steps()));
+        }
+        for rule in missing_rules(&hosts) {
+            output::note(format!("firewall: {}", rule.step()));
         }
         if let Some(Checked { session, .. }) = new.first() {
             if flags.dry_run {

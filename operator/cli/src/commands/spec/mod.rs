@@ -3,11 +3,13 @@
 mod accept;
 mod addresses;
 mod create;
+mod external_qnetd;
 mod hosts;
 mod interfaces;
 pub mod links;
 mod manual_edit;
 pub mod nodes;
+mod qdevice;
 #[cfg(test)]
 mod sequences;
 mod settings;
@@ -43,7 +45,7 @@ pub enum SpecCommand {
     Network(addresses::Command),
     /// Add or remove the QDevice.
     #[command(subcommand)]
-    Qdevice(settings::Qdevice),
+    Qdevice(qdevice::Command),
     /// Set the network for guest migration.
     #[command(subcommand)]
     Migration(settings::Migration),

@@ -10,7 +10,7 @@ use pvecm_crds::PveChange;
 use pvecm_crds::change::{Action, Outcome};
 use serde_json::{Value, json};
 
-use super::{links, settings};
+use super::{links, qdevice};
 use crate::commands::apply::{Earlier, Style};
 use crate::commands::editor::{EditFlags, Editor};
 use crate::connection::Connection;
@@ -129,7 +129,7 @@ impl Undo {
     /// Sets what the edit has changed to its earlier value, and keeps everything else.
     pub(super) fn edit(&self, spec: &mut Value) -> anyhow::Result<()> {
         if self.removes_device {
-            settings::set_device(spec, &json!({"type": "None"}));
+            qdevice::set_device(spec, &json!({"type": "None"}));
         }
         for section in ["totem", "logging"] {
             for (key, value) in earlier(&self.before[section], &self.after[section], 0)? {

@@ -1,0 +1,89 @@
+//! Lets `maintenance each` survive the reboot of the node that it runs on.
+//!
+//! That node's turn is the last, so the administrator's command never has to run unattended. After the
+//! boot, a unit of the server only gives the permission back, and ends the run.
+
+use std::fs::{self, File};
+use std::io::Write as _;
+
+use anyhow::Context as _;
+use kube::ResourceExt as _;
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+
+use super::permission::{Answer, Flags, Gate, REMAINING};
+use crate::connection::Connection;
+use crate::output;
+
+const RECORD: &str = "/var/lib/pvecm-server/maintenance.json";
+
+/// A run whose last turn has begun.
+#[derive(Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct LastTurn {
+    namespace: String,
+    cluster: String,
+    node: String,
+    boot_id: String,
+}
+
+fn boot_id() -> String {
+    fs::read_to_string("/proc/sys/kernel/random/boot_id").unwrap_or_default().trim().to_owned()
+}
+
+/// Whether an agent with this boot ID runs on this machine. Another cluster may have a node of its name.
+pub fn is_this_boot(reported: &str) -> bool {
+    reported == boot_id()
+}
+
+/// Call before the command for this node runs.
+pub fn remember(gate: &Gate, node: &str) -> anyhow::Result<()> {
+    let (namespace, cluster) = (gate.editor.namespace.clone(), gate.editor.name.clone());
+    let bytes = serde_json::to_vec(&LastTurn {
+        namespace,
+        cluster,
+        node: node.to_owned(),
+        boot_id: boot_id(),
+    })?;
+    let written =
+        File::create(RECORD).and_then(|mut file| file.write_all(&bytes).and(file.sync_all()));
+    written.with_context(|| format!("cannot write {RECORD}"))?;
+    output::say(format!(
+        "This command runs on {node}. If {node} reboots, the server ends the maintenance by itself afterwards."
+    ))
+}
+
+/// Call when the run has ended, or when its command has failed.
+pub fn forget() -> anyhow::Result<()> {
+    fs::remove_file(RECORD).with_context(|| format!("cannot remove {RECORD}"))
+}
+
+/// Ends the run that a reboot has interrupted.
+pub async fn finish(connection: &Connection, mut flags: Flags) -> Answer {
+    let bytes = fs::read(RECORD).with_context(|| format!("cannot read {RECORD}"))?;
+    let turn: LastTurn =
+        serde_json::from_slice(&bytes).with_context(|| format!("cannot parse {RECORD}"))?;
+    // The command has only restarted the server, for example by an upgrade.
+    if is_this_boot(&turn.boot_id) {
+        return Ok(Ok(()));
+    }
+    flags.cluster_name = Some(turn.cluster);
+    let gate =
+        Gate::open(&Connection { namespace: Some(turn.namespace), ..connection.clone() }, &flags)
+            .await?;
+    let cluster = gate.cluster().await?;
+    // Anything else belongs to a later run.
+    if cluster
+        .annotations()
+        .get(REMAINING)
+        .is_some_and(|left| left.is_empty() || *left == turn.node)
+    {
+        gate.withdraw(&turn.node).await?;
+        gate.annotate(|_| Ok(json!({REMAINING: null}))).await??;
+        output::say(format!(
+            "{} has rebooted; its maintenance ends when it is healthy",
+            turn.node
+        ))?;
+    }
+    forget().map(Ok)
+}

@@ -1,0 +1,120 @@
+//! Sets up corosync-qnetd over SSH on a witness without an agent, and stores the cluster's certificate.
+
+use std::net::IpAddr;
+
+use anyhow::{Context as _, ensure};
+use k8s_openapi::api::core::v1::{Secret, ServiceAccount};
+use k8s_openapi::api::rbac::v1::{Role, RoleBinding};
+use kube::api::ListParams;
+use kube::{Api, Client, ResourceExt as _};
+use pvecm_core::conf::Config;
+use pvecm_core::ids::{ClusterName, Digest};
+use serde_json::{Value, json};
+
+use crate::commands::editor::{ApplyFlags, Editor};
+use crate::enrolment::apply;
+use crate::exit::Verdict;
+use crate::provision::progress;
+use crate::source::live::ClusterSnapshot;
+use crate::source::liveness;
+use crate::ssh::{QnetdCertificates, Session};
+use crate::{interruption, prompt};
+
+/// Returns the spec's entry for the QDevice, or the command's verdict.
+pub(super) async fn set_up(
+    editor: &Editor,
+    snapshot: &ClusterSnapshot,
+    session: &mut Session,
+    address: IpAddr,
+    flags: &ApplyFlags,
+) -> anyhow::Result<Result<Value, Verdict>> {
+    let (host, cluster) =
+        (session.facts.hostname.clone(), snapshot.cluster.effective_name().parse()?);
+    if let Some(obstacle) = obstacle(snapshot, session, &cluster, address).await? {
+        return Ok(Err(Verdict::refused(&format!("nothing was changed: {obstacle}"))));
+    }
+    let operators = operator_accounts(&editor.client).await?;
+    let install = if session.facts.has_qnetd { "" } else { "install corosync-qnetd, " };
+    progress(&host, format!("{install}create a certificate for {cluster}, install no agent"));
+    if flags.dry_run {
+        return Ok(Err(Verdict::refused(
+            "a plan needs that certificate; leave out --dry-run, and the command asks before each step",
+        )));
+    }
+    if !flags.is_agreed()
+        && let Some(refusal) = prompt::require_consent("Do this? corosync is not changed yet.")?
+    {
+        return Ok(Err(refusal));
+    }
+    interruption::leaves("corosync is untouched; run the command again for the rest");
+    if !session.facts.has_qnetd {
+        progress(&host, "installing corosync-qnetd");
+        session.install_qnetd().await.context(host.clone())?;
+    }
+    let certificates = session.qnetd_certificates(&cluster).await.context(host)?;
+    // Each QNetd has a Secret of its own, so that a declined plan and `undo` find the former one unchanged.
+    let authority = Digest::of(certificates.authority.as_bytes()).to_string();
+    let name = format!("qnetd-{}-{}", editor.name, &authority[..8]);
+    store(editor, &name, &certificates, &operators).await?;
+    Ok(Ok(json!({"type": "External", "address": address, "certificatesSecretRef": {"name": name}})))
+}
+
+async fn obstacle(
+    snapshot: &ClusterSnapshot,
+    session: &mut Session,
+    cluster: &ClusterName,
+    address: IpAddr,
+) -> anyhow::Result<Option<String>> {
+    let (host, observed) = (session.facts.hostname.clone(), snapshot.observed());
+    if observed.hosts.values().flat_map(|view| &view.addresses).any(|own| own.addr() == address) {
+        return Ok(Some(format!("{host} is a node of the cluster; name a machine outside it")));
+    }
+    if !session.facts.has_qnetd && session.facts.architecture.is_none() {
+        return Ok(Some(format!(
+            "{host} has no apt; install corosync-qnetd there, and repeat the command"
+        )));
+    }
+    let config = observed.file_in_force().and_then(|file| Config::parse(file.text.as_ref()?).ok());
+    let in_use: Option<IpAddr> = config.and_then(|config| config.quorum.device?.host?.parse().ok());
+    let is_in_use = in_use == Some(address)
+        || session.facts.addresses.iter().any(|own| Some(own.addr()) == in_use);
+    // QNetd would take two clusters of one name for the halves of one.
+    let has_namesake = !is_in_use && session.qnetd_serves(cluster).await?;
+    Ok(has_namesake.then(|| {
+        format!("{host} is the witness of another cluster called {cluster}; name another machine")
+    }))
+}
+
+/// The accounts of the running operators, as subjects of a `RoleBinding`.
+async fn operator_accounts(client: &Client) -> anyhow::Result<Vec<Value>> {
+    let of_operator = ListParams::default().labels("app.kubernetes.io/name=pvecm-operator");
+    let (leases, _now) = liveness::leaders(client).await?;
+    let mut subjects = Vec::new();
+    for namespace in leases.iter().filter_map(kube::ResourceExt::namespace) {
+        let accounts = Api::<ServiceAccount>::namespaced(client.clone(), &namespace);
+        for account in
+            accounts.list(&of_operator).await.context("cannot find the operator's account")?
+        {
+            subjects.push(json!({"kind": "ServiceAccount", "name": account.name_any(), "namespace": namespace}));
+        }
+    }
+    ensure!(!subjects.is_empty(), "cannot find the operator's account; run `kubectl pvecm check`");
+    Ok(subjects)
+}
+
+/// Writes the Secret, and lets the operator read it. A node that joins later needs it too.
+async fn store(
+    Editor { client, namespace, .. }: &Editor,
+    name: &str,
+    QnetdCertificates { authority, bundle }: &QnetdCertificates,
+    operators: &[Value],
+) -> anyhow::Result<()> {
+    let data = json!({"qnetd-cacert.crt": authority, "qdevice-net-node.p12": bundle});
+    apply::<Secret>(client, namespace, name, json!({"data": data})).await?;
+    let rule = json!({"apiGroups": [""], "resources": ["secrets"], "resourceNames": [name], "verbs": ["get"]});
+    apply::<Role>(client, namespace, name, json!({"rules": [rule]})).await?;
+    let role = json!({"apiGroup": "rbac.authorization.k8s.io", "kind": "Role", "name": name});
+    apply::<RoleBinding>(client, namespace, name, json!({"roleRef": role, "subjects": operators}))
+        .await
+        .map(drop)
+}

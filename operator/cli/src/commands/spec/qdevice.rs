@@ -1,0 +1,220 @@
+//! `kubectl pvecm qdevice add|remove`.
+
+use std::net::IpAddr;
+
+use ipnet::IpNet;
+use kube::ResourceExt as _;
+use pvecm_crds::PveCluster;
+use pvecm_crds::host::Role;
+use serde_json::{Value, json};
+
+use super::external_qnetd;
+use super::hosts::{EnrolFlags, Hindrance, refuse};
+use crate::commands::editor::{EditFlags, Editor};
+use crate::connection::Connection;
+use crate::exit::Verdict;
+use crate::provision::{Failures, Inventory};
+use crate::source::live::{self, own_addresses};
+use crate::source::present::name_address;
+use crate::ssh::{Destination, Facts, Session};
+use crate::{output, prompt};
+
+/// The `qdevice` commands.
+#[derive(Debug, clap::Subcommand)]
+pub enum Command {
+    /// Make a machine outside the cluster its witness. Installs corosync-qnetd and the agent there.
+    ///
+    /// The witness votes while the cluster has an even number of nodes. A machine that is not amd64, such
+    /// as a Raspberry Pi, gets no agent.
+    Add(Box<Add>),
+    /// Remove the QDevice from the cluster.
+    Remove(EditFlags),
+}
+
+/// The arguments of `qdevice add`.
+#[derive(Debug, clap::Args)]
+pub struct Add {
+    /// The machine, as `ssh` takes it, or the name of an enrolled witness. `localhost` is this one.
+    host: Destination,
+    /// The address at which the nodes reach it, if it has several.
+    #[arg(long, value_name = "IP")]
+    address: Option<IpAddr>,
+    /// Set up only corosync-qnetd there, for example because the machine is too old for the agent.
+    #[arg(long)]
+    without_agent: bool,
+    #[command(flatten)]
+    enrol: EnrolFlags,
+    #[command(flatten)]
+    flags: EditFlags,
+}
+
+impl Command {
+    pub async fn run(self, connection: &Connection) -> anyhow::Result<Verdict> {
+        let (flags, device) = match &self {
+            Self::Add(add) => match Box::pin(add.set_up_witness(connection)).await? {
+                Ok(device) => (&add.flags, device),
+                Err(verdict) => return Ok(verdict),
+            },
+            Self::Remove(flags) => (flags, json!({"type": "None"})),
+        };
+        Editor::edit(connection, flags, |spec, _| {
+            set_device(spec, &device);
+            Ok(())
+        })
+        .await
+    }
+}
+
+impl Add {
+    /// Returns the spec's entry for the QDevice, or the command's verdict.
+    async fn set_up_witness(
+        &self,
+        connection: &Connection,
+    ) -> anyhow::Result<Result<Value, Verdict>> {
+        let Self { host, address, flags, .. } = self;
+        let enrolment = self.enrol.read(connection)?;
+        let editor = Editor::open(connection, flags.cluster_name.as_deref()).await?;
+        let snapshot = editor.snapshot().await?;
+        if let Some(refusal) = warn_of_odd_nodes(&snapshot.cluster, flags)? {
+            return Ok(Err(refusal));
+        }
+        let networks: Vec<IpNet> =
+            snapshot.observed().hosts.values().filter_map(name_address).collect();
+        let mut session = match self.log_in(connection).await? {
+            Ok(session) => session,
+            Err(verdict) => return Ok(Err(verdict)),
+        };
+        if let Some(session) = &mut session {
+            let address =
+                match address.map_or_else(|| address_for_nodes(&session.facts, &networks), Ok) {
+                    Ok(address) => address,
+                    Err(hindrance) => return Ok(Err(refuse(&[hindrance]))),
+                };
+            if self.without_agent || !can_run_agent(&session.facts) {
+                return external_qnetd::set_up(&editor, &snapshot, session, address, &flags.apply)
+                    .await;
+            }
+        }
+        let given = std::slice::from_ref(host);
+        let witness = match enrolment
+            .logged_in(session)
+            .hosts(given, Role::Witness, &flags.apply, connection)
+            .await?
+        {
+            Ok(mut hosts) => hosts.remove(0),
+            Err(verdict) => return Ok(Err(verdict)),
+        };
+        let mut device = json!({"type": "Managed", "hostRef": {"name": witness.name_any()}});
+        let own: Vec<IpAddr> = own_addresses(&witness).filter_map(|it| it.parse().ok()).collect();
+        if let Some(address) =
+            address.or_else(|| beside_nodes(&own, &networks).filter(|_| own.len() > 1))
+        {
+            device["address"] = address.to_string().into();
+        }
+        Ok(Ok(device))
+    }
+
+    /// A host that is connected needs no login.
+    async fn log_in(
+        &self,
+        connection: &Connection,
+    ) -> anyhow::Result<Result<Option<Session>, Verdict>> {
+        let inventory = Inventory::read(connection).await?;
+        let enrolled =
+            self.host.bare_name().and_then(|name| live::named_host(&inventory.hosts, name));
+        if !self.without_agent && enrolled.is_some_and(live::is_connected) {
+            return Ok(Ok(None));
+        }
+        let mut failures = Failures::default();
+        let session = failures.log_in(std::slice::from_ref(&self.host)).await.pop();
+        Ok(failures.verdict("nothing was changed").map_or(Ok(session), Err))
+    }
+}
+
+/// The agent is built only for amd64.
+fn can_run_agent(facts: &Facts) -> bool {
+    facts.agent_version.is_some() || facts.architecture.as_deref() == Some("amd64")
+}
+
+fn address_for_nodes(facts: &Facts, networks: &[IpNet]) -> Result<IpAddr, Hindrance> {
+    let all: Vec<_> = facts.addresses.iter().map(IpNet::addr).collect();
+    if let [only] = all[..] {
+        return Ok(only);
+    }
+    beside_nodes(&all, networks).ok_or_else(|| {
+        let list: Vec<_> = all.iter().map(IpAddr::to_string).collect();
+        let why = format!(
+            "{} has the addresses {}; name the one for the nodes",
+            facts.hostname,
+            list.join(", ")
+        );
+        (why, Some("--address IP"))
+    })
+}
+
+/// The only one of a witness's addresses that is in the nodes' management network.
+fn beside_nodes(addresses: &[IpAddr], networks: &[IpNet]) -> Option<IpAddr> {
+    let mut inside =
+        addresses.iter().filter(|ip| networks.iter().any(|network| network.contains(*ip)));
+    inside.next().copied().filter(|_| inside.next().is_none())
+}
+
+/// Returns the command's verdict if the user does not want a witness that cannot vote yet.
+fn warn_of_odd_nodes(cluster: &PveCluster, flags: &EditFlags) -> anyhow::Result<Option<Verdict>> {
+    let (count, spec) = (cluster.spec.nodes.len(), json!(cluster.spec));
+    let algorithm = &spec["quorum"]["device"]["algorithm"];
+    if count.is_multiple_of(2) || algorithm.as_str().is_some_and(|it| it != "Auto") {
+        return Ok(None);
+    }
+    output::note(format!(
+        "{count} nodes need no witness. It votes only while the cluster has an even number of nodes."
+    ));
+    if flags.apply.is_agreed() || flags.apply.dry_run {
+        Ok(None)
+    } else {
+        prompt::require_consent("Set it up for later?")
+    }
+}
+
+/// Replaces the QDevice. A new witness keeps the settings of the old one.
+pub(super) fn set_device(spec: &mut Value, device: &Value) {
+    let old = std::mem::replace(&mut spec["quorum"]["device"], device.clone());
+    for key in
+        ["algorithm", "certificateGeneration"].into_iter().filter(|_| device["type"] != "None")
+    {
+        if let Some(value) = old.get(key) {
+            spec["quorum"]["device"][key] = value.clone();
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_machine_gets_the_agent_only_if_there_is_one_for_it() {
+        let runs = |architecture: Option<&str>| {
+            can_run_agent(&Facts {
+                architecture: architecture.map(str::to_owned),
+                ..Facts::default()
+            })
+        };
+        assert_eq!([Some("amd64"), Some("arm64"), None].map(runs), [true, false, false]);
+    }
+
+    #[test]
+    fn the_address_is_the_only_one_or_the_one_beside_the_nodes() {
+        let chosen = |addresses: &str| {
+            let addresses = addresses.split(' ').map(|text| text.parse().unwrap()).collect();
+            let address = address_for_nodes(
+                &Facts { addresses, ..Facts::default() },
+                &["10.0.0.1/24".parse().unwrap()],
+            );
+            address.map(|ip| ip.to_string()).map_err(|(_, flag)| flag)
+        };
+        assert_eq!(chosen("10.9.0.9/24").unwrap(), "10.9.0.9");
+        assert_eq!(chosen("10.9.0.9/24 10.0.0.9/24").unwrap(), "10.0.0.9");
+        assert_eq!(chosen("10.9.0.9/24 10.8.0.9/24"), Err(Some("--address IP")));
+    }
+}
