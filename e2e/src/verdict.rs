@@ -28,15 +28,16 @@ pub(crate) fn check_ready_clusters(lab: &Lab) -> Result<()> {
     Ok(())
 }
 
-/// Asks the lab's API server, and a standalone server on a witness. One that is stopped, or has no
+/// Asks the lab's API server, and a standalone server on any host. One that is stopped, or has no
 /// CRDs, calls no cluster Ready.
 fn ready_clusters(lab: &Lab) -> Result<Vec<Value>> {
     let mut answers = Vec::new();
     if let Ok(control_plane) = lab.control_plane() {
         answers.push(control_plane.kubectl(&LIST_CLUSTERS));
     }
-    for witness in lab.hosts().iter().filter(|host| host.is_witness()) {
-        answers.push(witness.exec(&[&["kubectl"][..], &LIST_CLUSTERS].concat()));
+    let has_own = lab.control_plane().is_ok();
+    for host in lab.hosts().iter().filter(|host| host.is_witness() || !has_own) {
+        answers.push(host.exec(&[&["kubectl"][..], &LIST_CLUSTERS].concat()));
     }
     let mut ready = Vec::new();
     for answer in answers.into_iter().flatten().filter(crate::command::Output::success) {

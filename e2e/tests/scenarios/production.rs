@@ -1,5 +1,6 @@
 //! Every command that changes or repairs a cluster, one after the other, in a lab that looks like
-//! production. The judge follows each step. `production/steps.yaml` has the steps.
+//! production. The judge follows each step. `production/steps.yaml` has the steps. The short form
+//! uses the chart and a workstation. The long form runs the server and the commands on n1.
 
 mod commands;
 mod site;
@@ -9,7 +10,7 @@ use std::time::Instant;
 
 use anyhow::{Context as _, Result};
 use pvecm_e2e::hosts::Layout;
-use pvecm_e2e::{Lab, Lifetime, Options};
+use pvecm_e2e::{Lab, Level, Lifetime, Options};
 
 pub use self::site::ROUTER;
 use self::step::Step;
@@ -27,7 +28,8 @@ fn everyday_commands_leave_a_working_cluster() -> Result<()> {
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
 fn every_command_leaves_a_working_cluster() -> Result<()> {
-    run(site::options("prod", &[("n3", Layout::Bond), ("n4", Layout::Vlans)]), &Step::all()?)
+    let options = site::options("prod", &[("n3", Layout::Bond), ("n4", Layout::Vlans)]);
+    run(Options { level: Level::Hosts, ..options }, &Step::all()?)
 }
 
 fn run(options: Options, steps: &[Step]) -> Result<()> {

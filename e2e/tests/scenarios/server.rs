@@ -4,7 +4,9 @@
 mod access;
 mod backup;
 mod certificates;
+mod on_node;
 mod package;
+mod replacement;
 mod upgrade;
 
 use std::fs;

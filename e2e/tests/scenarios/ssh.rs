@@ -4,7 +4,7 @@ mod agents;
 mod diagnosis;
 mod everyday;
 mod faults;
-mod first_run;
+pub mod first_run;
 mod mistakes;
 mod repairs;
 mod token_watch;

@@ -76,7 +76,12 @@ pub fn now_ms() -> u64 {
 
 /// Runs kubectl and expects it to succeed.
 pub fn kubectl(lab: &Lab, arguments: &[&str]) -> Result<String> {
-    let output = lab.control_plane()?.kubectl(arguments)?;
+    let output = match lab.control_plane() {
+        Ok(control_plane) => control_plane.kubectl(arguments)?,
+        Err(_the_server_is_on_a_node) => {
+            lab.host("n1")?.exec(&[&["kubectl"], arguments].concat())?
+        }
+    };
     ensure!(output.success(), "kubectl {}: {}", arguments.join(" "), output.stderr.trim());
     Ok(output.stdout)
 }

@@ -26,7 +26,7 @@ const ELSEWHERE: [&str; 13] = [
     " --reason ",
     "pmxcfs -l",
     "pvecm-server",
-    "pvecm adopt ",
+    "pvecm adopt",
     "--ssh ",
     "pvecm host upgrade",
     "pvecm ui",

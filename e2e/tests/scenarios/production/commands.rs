@@ -8,8 +8,7 @@ use pvecm_e2e::{binaries, command};
 use super::step::Step;
 
 /// The commands that change neither a cluster nor its spec. The one action of `ui` is `approve`.
-/// `uninstall` leaves no operator to ask, so `ssh::mistakes` runs it.
-const CHANGE_NOTHING: [&str; 17] = [
+const CHANGE_NOTHING: [&str; 16] = [
     "check",
     "completion",
     "conf",
@@ -24,7 +23,6 @@ const CHANGE_NOTHING: [&str; 17] = [
     "report",
     "status",
     "ui",
-    "uninstall",
     "version",
     "whatif",
 ];

@@ -10,7 +10,7 @@ use serde::Deserialize;
 
 use super::site;
 use crate::qdevice::kept_quorum;
-use crate::ssh::workstation::{expect, pvecm};
+use crate::ssh::workstation::{expect_on, pvecm_on};
 use crate::support::{condition, judge, kubectl, now_ms, wait_for};
 
 /// The time for everything that one command starts.
@@ -39,7 +39,7 @@ pub struct Step {
 #[derive(Deserialize)]
 #[serde(untagged, deny_unknown_fields, rename_all_fields = "camelCase")]
 enum Action {
-    /// Runs the plugin on the workstation.
+    /// Runs the plugin on the desk. Other actions call that host `desk`.
     Plugin {
         run: String,
         #[serde(default)]
@@ -74,6 +74,11 @@ enum Action {
     Boot {
         boot: String,
     },
+    /// Runs the plugin until it has rebooted the desk, which is the last of these hosts.
+    Start {
+        start: String,
+        reboots: Vec<String>,
+    },
     Reinstall {
         reinstall: String,
     },
@@ -95,7 +100,7 @@ impl Step {
     pub fn command_lines(&self) -> Vec<&str> {
         let mut lines = Vec::new();
         for action in &self.actions {
-            if let Action::Plugin { run, .. } = action {
+            if let Action::Plugin { run, .. } | Action::Start { start: run, .. } = action {
                 lines.push(run.as_str());
             }
         }
@@ -117,26 +122,34 @@ impl Step {
 
 impl Action {
     fn run(&self, lab: &Lab) -> Result<()> {
+        let host = |name: &str| if name == "desk" { site::desk(lab) } else { lab.host(name) };
         match self {
             Self::Plugin { run, exit, says, reboots } => {
                 let says: Vec<&str> = says.iter().map(String::as_str).collect();
-                with_reboots(lab, reboots, || expect(lab, run, *exit, &says).map(drop))
+                with_reboots(lab, reboots, || {
+                    expect_on(&site::desk(lab)?, run, *exit, &says).map(drop)
+                })
             }
             Self::Approve { approve_until } => approve_all(lab, approve_until),
             Self::Kubectl { kubectl: line } => {
                 kubectl(lab, &line.split(' ').collect::<Vec<_>>()).map(drop)
             }
-            Self::Script { on, sh } => {
-                on.iter().try_for_each(|name| lab.host(name)?.sh(sh).map(drop))
+            Self::Script { on, sh } => on.iter().try_for_each(|name| host(name)?.sh(sh).map(drop)),
+            Self::Wait { on, until } => {
+                on.iter().try_for_each(|name| wait_for(lab, host(name)?.name(), until))
             }
-            Self::Wait { on, until } => on.iter().try_for_each(|name| wait_for(lab, name, until)),
             Self::RememberGuests { remember_guests_of: names } => names
                 .iter()
                 .try_for_each(|name| judge::remember_guests(lab.state(), &lab.host(name)?)),
             Self::Crash { crash } => crash.iter().try_for_each(|name| lab.host(name)?.crash()),
             Self::Boot { boot } => lab.host(boot)?.boot(),
+            Self::Start { start, reboots } => {
+                host("desk")?.sh(&format!("systemd-run --uid=root kubectl-pvecm {start}"))?;
+                boot_after_shutdown(lab, reboots, || false)
+            }
             Self::Reinstall { reinstall } => {
-                lab.reinstall(reinstall)?;
+                lab.wipe(reinstall)?;
+                lab.host(reinstall)?.boot()?;
                 site::set_up_node(lab, &lab.host(reinstall)?)
             }
         }
@@ -151,22 +164,26 @@ fn with_reboots(
 ) -> Result<()> {
     thread::scope(|scope| {
         let running = scope.spawn(command);
-        let mut rebooted = Vec::new();
-        for name in names {
-            let host = lab.host(name)?;
-            wait_until(DEADLINE, &format!("the reboot of {name}"), || {
-                let is_over = running.is_finished() || matches!(host.is_on(), Ok(false));
-                is_over.then_some(()).ok_or_else(|| "it is on".to_owned())
-            })?;
-            if !host.is_on()? {
-                host.boot()?;
-                rebooted.push(name.clone());
-            }
-        }
-        running.join().map_err(|_| anyhow!("the command panicked"))??;
-        ensure!(rebooted == names, "only {rebooted:?} have rebooted");
-        Ok(())
+        let rebooted = boot_after_shutdown(lab, names, || running.is_finished());
+        running.join().map_err(|_| anyhow!("the command panicked"))?.and(rebooted)
     })
+}
+
+fn boot_after_shutdown(
+    lab: &Lab,
+    names: &[String],
+    has_command_ended: impl Fn() -> bool,
+) -> Result<()> {
+    for name in names {
+        let host = lab.host(name)?;
+        wait_until(DEADLINE, &format!("the reboot of {name}"), || {
+            let is_over = has_command_ended() || matches!(host.is_on(), Ok(false));
+            is_over.then_some(()).ok_or_else(|| "it is on".to_owned())
+        })?;
+        ensure!(!host.is_on()?, "{name} has not rebooted");
+        host.boot()?;
+    }
+    Ok(())
 }
 
 fn approve_all(lab: &Lab, goal: &str) -> Result<()> {
@@ -177,7 +194,9 @@ fn approve_all(lab: &Lab, goal: &str) -> Result<()> {
         }
         if reason == "WaitingForApproval" {
             // The change may be replaced meanwhile. The next round then approves the new one.
-            pvecm(lab, "approve --yes").map_err(|error| format!("{error:#}"))?;
+            site::desk(lab)
+                .and_then(|desk| pvecm_on(&desk, "approve --yes"))
+                .map_err(|error| format!("{error:#}"))?;
         }
         Err(format!("{reason}: {message}"))
     })

@@ -31,7 +31,7 @@
       END
   - {on: [n1, n2, n3, n4], until: iptables-save | grep PVEFW-HOST-IN}
   - rememberGuestsOf: [n1]
-  - run: create three-nodes root@n1 root@n2 root@n3 --package pvecm-agent.deb --yes
+  - run: create three-nodes root@n1 root@n2 root@n3 --allow-host-edits --package pvecm-agent.deb --yes
 
 - name: guests
   short: true
@@ -51,23 +51,36 @@
   - {on: [n2, n3], until: grep 300 /etc/pve/ha/resources.cfg}
   - rememberGuestsOf: [n1, n2, n3]
 
+# It leaves a cluster that has nothing but its own SSH trust.
+- name: uninstall
+  members: [n1, n2, n3]
+  do:
+  - run: uninstall --yes
+  - {on: [n1, n2, n3], sh: rm .ssh/authorized_keys2}
+  - on: [desk]
+    sh: |
+      apt-get purge --yes pvecm-server; mv .ssh/config ssh-config
+      grep -v pvecm-server /etc/pve/firewall/cluster.fw > cluster.fw; cat cluster.fw > /etc/pve/firewall/cluster.fw
+  - {on: [desk], until: "! iptables-save | grep 6443"}
+
 - name: adopt
   members: [n1, n2, n3]
   do:
-  - kubectl: delete pvecluster three-nodes
-  - run: adopt root@n1 --package pvecm-agent.deb --output adopted.yaml --yes
+  - {on: [desk], sh: apt install ./pvecm-server_*.deb}
+  - {run: adopt --allow-host-edits --heartbeat 5 --yes, says: [-dport 6443, "three-nodes: Ready"]}
+  - {on: [desk], sh: mv ssh-config .ssh/config}
 
 - name: apply
   short: true
   members: [n1, n2, n3]
   do:
   - run: export > spec.yaml
-  - on: [w1]
+  - on: [desk]
     sh: |
       sed -i '/highAvailability:/d; /confirmTimeoutSeconds:/d' spec.yaml
       sed -i 's/^  rollout:/&\n    highAvailability: Disarm\n    confirmTimeoutSeconds: 40/' spec.yaml
   # A host with its own kernel answers late while it starts a process, so its links are slow.
-  - {on: [w1], sh: "sed -i 's/^    number: 0/&\\n    limits: {roundTripMillis: 100}/' spec.yaml"}
+  - {on: [desk], sh: "sed -i 's/^    number: 0/&\\n    limits: {roundTripMillis: 100}/' spec.yaml"}
   - run: apply -f spec.yaml --yes
 
 - name: node-add
@@ -76,13 +89,14 @@
   do:
   - {on: [n4], sh: "echo 'name: own' > /etc/pve/local/qemu-server/401.conf"}
   - rememberGuestsOf: [n4]
+  - run: host enrol --ssh root@n4 --allow-host-edits --heartbeat 5 --package pvecm-agent.deb
   - kubectl: wait pvehost/n4 --for=jsonpath={.status.guests[0]}=401 --timeout=90s
   - run: node add root@n4 --with-guests --package pvecm-agent.deb --yes
 
 - name: qdevice-add
   short: true
   do:
-  - run: qdevice add localhost --address 10.49.0.101 --package pvecm-agent.deb --yes
+  - run: qdevice add root@w1 --address 10.49.0.101 --package pvecm-agent.deb --yes
   - {on: [n3], until: "corosync-quorumtool -s | grep 'Total votes: *5'"}
 
 - name: link-add
@@ -90,7 +104,7 @@
   do:
   - run: link add 10.51.0.0/24 --interface net1 --yes
   - run: export > spec.yaml
-  - {on: [w1], sh: "sed -i 's/^    number: 1/&\\n    limits: {roundTripMillis: 100}/' spec.yaml"}
+  - {on: [desk], sh: "sed -i 's/^    number: 1/&\\n    limits: {roundTripMillis: 100}/' spec.yaml"}
   - run: apply -f spec.yaml --yes
 
 - name: link-prefer
@@ -127,10 +141,10 @@
       cd /etc/pve
       awk '/config_version/ { sub(/[0-9]+/, $2 + 1) } /knet_link_priority/ { sub(/[0-9]+/, $2 + 2) } { print }' corosync.conf > corosync.conf.new
       mv corosync.conf.new corosync.conf
-  - {on: [w1], until: kubectl-pvecm status | grep 'manual-edit keep'}
+  - {on: [desk], until: kubectl-pvecm status | grep 'manual-edit keep'}
   - run: manual-edit keep --yes
   - {on: [n1], sh: *edit}
-  - {on: [w1], until: kubectl-pvecm status | grep 'manual-edit keep'}
+  - {on: [desk], until: kubectl-pvecm status | grep 'manual-edit keep'}
   - run: manual-edit revert --yes
   - {on: [n4], sh: corosync-cmapctl -g totem.interface.1.knet_link_priority | grep '= 3$'}
 
@@ -158,7 +172,7 @@
 - name: edit
   interrupts: [n1, n2, n3, n4]
   do:
-  - on: [w1]
+  - on: [desk]
     sh: |
       cat > /usr/local/bin/editor <<'END'
       #!/bin/sh
@@ -176,7 +190,7 @@
       systemctl stop pve-cluster
       head -c 8192 /dev/zero | tr '\0' '\377' > /var/lib/pve-cluster/config.db
       systemctl start pve-cluster || true
-  - {on: [w1], until: kubectl-pvecm status | grep 'on n2 is damaged'}
+  - {on: [desk], until: kubectl-pvecm status | grep 'on n2 is damaged'}
   - {run: repair --yes, says: [Back up the damaged database of n2, Healthy]}
 
 - name: restore-a-guest
@@ -197,7 +211,7 @@
       for n in $(seq 2000); do echo "$n" > /etc/pve/local/lrm_status.tmp.1; done
       rm /etc/pve/local/lrm_status.tmp.1
   - {on: [n1], sh: "echo 'name: lost' > /etc/pve/local/qemu-server/777.conf"}
-  - {on: [w1], until: kubectl-pvecm status | grep 'runs in local mode'}
+  - {on: [desk], until: kubectl-pvecm status | grep 'runs in local mode'}
   - {run: repair --yes, says: [restore guest 777, Healthy]}
   - {on: [n4], sh: "systemctl enable --now pve-ha-crm pve-ha-lrm; grep lost /etc/pve/nodes/n1/qemu-server/777.conf"}
   - {on: [n1], sh: rm /etc/pve/local/qemu-server/777.conf}
@@ -205,7 +219,7 @@
 - name: repair-keys
   do:
   - {on: [n1], sh: rm /etc/ssh/ssh_host_*; ssh-keygen -A; systemctl restart ssh}
-  - {on: [w1], until: kubectl-pvecm status | grep 'host key'}
+  - {on: [desk], until: kubectl-pvecm status | grep 'host key'}
   - {run: repair --yes, says: [Healthy]}
 
 - name: node-rename
@@ -243,8 +257,9 @@
 - name: maintenance-each
   interrupts: [n1, n2, n3, n4]
   do:
-  - run: maintenance each -- ssh root@{address} reboot
-    reboots: [n1, n2, n3, n4]
+  - start: maintenance each -- ssh root@{address} reboot
+    reboots: [n2, n3, n4, n1]
+  - {on: [desk], until: "kubectl get pvecluster -o yaml > now.yaml && ! grep -E 'pvecm.io/maintenance|^ *maintenance:' now.yaml"}
 
 # The rule that covers both networks must not hide that `local_network` covers only the old one.
 - name: network-move-with-an-alias
@@ -275,7 +290,7 @@
 
 - name: host-upgrade
   do:
-  - on: [w1]
+  - on: [desk]
     sh: |
       dpkg-deb --raw-extract pvecm-agent.deb newer
       sed -i 's/^Version: .*/&+1/' newer/DEBIAN/control
@@ -332,7 +347,7 @@
   interrupts: [n3]
   do:
   - reinstall: n3
-  - kubectl: wait pvehost/n3 --for=condition=Connected --timeout=3m
+  - run: host enrol --ssh root@10.49.0.3 --heartbeat 5
   - run: host replace n3
   - approveUntil: AsWanted
 
@@ -343,6 +358,7 @@
   do:
   - crash: [n1, n2, n3]
   - boot: n1
+  - {on: [desk], sh: pvecm-server status --wait 120}
   - kubectl: wait pvehost/n2 pvehost/n3 --for=condition=Connected=False --timeout=3m
   - kubectl: wait pvehost/n1 --for=condition=Connected --timeout=3m
   - run: recover three-nodes --survivors n1 --dead mail1,n3 --because fire --yes-they-are-off mail1,n3

@@ -68,7 +68,7 @@ fn backups(server: &Host<'_>) -> Result<usize> {
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
-fn leaves_other_software_alone_and_warns_on_a_member() -> Result<()> {
+fn leaves_other_software_alone() -> Result<()> {
     let site = Site::up("server-beside", 1, Level::Hosts)?;
     let (server, member) = (site.server()?, site.lab.host("n1")?);
     server.sh("apt-get install --yes /usr/share/pvecm-server/pvecm-agent.deb")?;
@@ -82,7 +82,6 @@ fn leaves_other_software_alone_and_warns_on_a_member() -> Result<()> {
     member.sh(&format!("{MAKE_KUBECTL}; dpkg -i other.deb"))?;
     let output = server::install(&member)?;
     println!("{output}");
-    ensure!(output.contains("member of a Proxmox VE cluster. The server would fail"), "no warning");
     ensure!(member.sh("cat .kube/config")? == kubeconfig, "the kubeconfig was changed");
     ensure!(member.sh("kubectl")? == "other\n", "kubectl was replaced");
     let export = "export KUBECONFIG=/etc/pvecm-server/admin.kubeconfig";

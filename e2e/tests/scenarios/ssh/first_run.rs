@@ -1,4 +1,4 @@
-//! The README's three commands, verbatim, on a bare Debian host.
+//! The manual's commands for a separate machine, verbatim, on a bare Debian host.
 
 use std::fs;
 use std::time::Instant;
@@ -6,7 +6,7 @@ use std::time::Instant;
 use anyhow::{Context, Result, ensure};
 use pvecm_e2e::network::Network;
 use pvecm_e2e::operator::repository;
-use pvecm_e2e::{Lab, Level, Options, Release, command, server};
+use pvecm_e2e::{Host, Lab, Level, Options, Release, command, server};
 use serde_json::{Value, json};
 
 use super::workstation::{allow_login, expect, unmanaged_cluster};
@@ -21,13 +21,13 @@ const LOSE_PACKAGES: &str = "rm /srv/mirror/*.deb; apt-cache show corosync-qdevi
 const LOSE_MIRROR: &str = "rm -r /srv/mirror /var/lib/apt/lists/*";
 
 #[test]
-fn three_commands_and_a_link_move_work_offline_on_debian_13() -> Result<()> {
+fn two_commands_and_a_link_move_work_offline_on_debian_13() -> Result<()> {
     works_offline("three", Release::Debian13, LOSE_PACKAGES)
 }
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
-fn three_commands_and_a_link_move_work_offline_on_debian_12() -> Result<()> {
+fn two_commands_and_a_link_move_work_offline_on_debian_12() -> Result<()> {
     if is_skipped_on(Release::Debian12)? {
         return Ok(());
     }
@@ -123,19 +123,10 @@ fn lab_of(name: &str, hosts: u8, debian: Option<Release>) -> Result<Lab> {
 fn adopt(lab: &Lab) -> Result<String> {
     let desk = lab.host("w1")?;
     desk.write_file("/root/.ssh/config", b"Host pve1\n  HostName n1\n", 0o600)?;
-    server::upload(&desk)?;
-    let (before, began, start) = (footprint(lab, &HOSTS)?, now_ms(), Instant::now());
-    let lines = commands_of("README.md")?;
-    ensure!(lines == commands_of("operator/docs/install.md")?, "the manual has other commands");
-    let (mut all, mut output) = (String::new(), String::new());
-    for line in lines {
-        let terminal = ["script", "--quiet", "--return", "--command", &line, "/dev/null"];
-        let answer: &[u8] = if line.contains(" adopt ") { b"y\n" } else { b"" };
-        output = command::run_with_input(desk.command(&terminal)?.env("NO_COLOR", "1"), answer)?;
-        println!("$ {line}\n{output}after {:.1} s\n", start.elapsed().as_secs_f64());
-        all.push_str(&output);
-    }
-    ensure!(output.contains(&format!("{CLUSTER}: Ready")), "{output}");
+    let (before, began) = (footprint(lab, &HOSTS)?, now_ms());
+    let all = types(&desk, &commands_of("operator/docs/install.md", "## On a separate machine")?)?;
+    ensure!(all.matches("exit code 0").count() == 2, "a command has failed");
+    expect(lab, "status", 0, &[&format!("{CLUSTER}: Ready")])?;
     expect(lab, "check", 0, &["Operator ok", "Versions ok", "Hosts ok 3 of 3 connected"])?;
     let changes = desk.run(&["kubectl", "get", "pvechanges", "-o", "name"])?;
     ensure!(changes.is_empty(), "a change was made: {changes}");
@@ -144,10 +135,29 @@ fn adopt(lab: &Lab) -> Result<String> {
     Ok(all)
 }
 
-fn commands_of(page: &str) -> Result<Vec<String>> {
+/// Runs the installation's commands in a terminal, and returns their output with their exit codes. The
+/// only answer that it gives is one yes.
+pub fn types(host: &Host<'_>, lines: &[String]) -> Result<String> {
+    server::upload(host)?;
+    let (mut all, start) = (String::new(), Instant::now());
+    for line in lines {
+        let script = format!("{line}; echo exit code $?");
+        let terminal = ["timeout", "300", "script", "--quiet", "--command", &script, "/dev/null"];
+        let answer: &[u8] = if line.contains(" adopt") { b"y\n" } else { b"" };
+        let output =
+            command::run_with_input(host.command(&terminal)?.env("NO_COLOR", "1"), answer)?;
+        println!("$ {line}\n{output}after {:.1} s\n", start.elapsed().as_secs_f64());
+        all.push_str(&output);
+    }
+    Ok(all)
+}
+
+/// The two commands in the first block below a heading.
+pub fn commands_of(page: &str, heading: &str) -> Result<Vec<String>> {
     let page = fs::read_to_string(repository().join(page))?;
-    let block = page.split("```").find_map(|block| block.strip_prefix("sh\n"));
+    let (_, section) = page.split_once(heading).context("the page lacks the heading")?;
+    let block = section.split("```").find_map(|block| block.strip_prefix("sh\n"));
     let lines: Vec<_> = block.context("no commands")?.lines().map(str::to_owned).collect();
-    ensure!(lines.len() == 3, "expected three commands: {lines:?}");
+    ensure!(lines.len() == 2, "expected two commands: {lines:?}");
     Ok(lines)
 }

@@ -70,15 +70,25 @@ pub fn learn_host_key(desk: &Host<'_>, host: &Host<'_>) -> Result<()> {
 
 /// Runs the plugin without a terminal. `stdout` of the result has both streams, in their order.
 pub fn pvecm(lab: &Lab, arguments: &str) -> Result<Output> {
+    pvecm_on(&lab.host("w1")?, arguments)
+}
+
+/// Like [`pvecm`], on another host.
+pub fn pvecm_on(host: &Host<'_>, arguments: &str) -> Result<Output> {
     let line = format!("kubectl-pvecm {arguments} 2>&1");
-    let output = lab.host("w1")?.exec(&["setsid", "--wait", "sh", "-c", &line])?;
+    let output = host.exec(&["setsid", "--wait", "sh", "-c", &line])?;
     println!("$ kubectl pvecm {arguments}\n{}", output.stdout);
     Ok(output)
 }
 
 /// Runs the plugin, and checks its exit code and that it prints these phrases in this order.
 pub fn expect(lab: &Lab, arguments: &str, code: i32, phrases: &[&str]) -> Result<String> {
-    let output = pvecm(lab, arguments)?;
+    expect_on(&lab.host("w1")?, arguments, code, phrases)
+}
+
+/// Like [`expect`], on another host.
+pub fn expect_on(host: &Host<'_>, arguments: &str, code: i32, phrases: &[&str]) -> Result<String> {
+    let output = pvecm_on(host, arguments)?;
     let words = output.stdout.split_whitespace().collect::<Vec<_>>().join(" ");
     let rest = phrases.iter().try_fold(&*words, |rest, it| Some(rest.split_once(it)?.1));
     ensure!(output.code == code && rest.is_some(), "expected {code} and {phrases:?}: {output:?}");

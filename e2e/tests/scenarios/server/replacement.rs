@@ -1,0 +1,101 @@
+//! The server's node fails, and another node takes over.
+
+use anyhow::{Result, ensure};
+use pvecm_e2e::{Host, Lab, Options};
+
+use super::on_node::{FOUR, adopted, allow_login, install_and_adopt};
+use super::refuses;
+use crate::ssh::workstation::expect_on;
+use crate::support::{CLUSTER, HOSTS, judge, wait_for};
+
+const SETTINGS: &str = "kubectl get pvecluster -o jsonpath='{..spec.notifications}{..acceptedRisks}{..acceptedProblems}{..spec.quorum}'";
+const READY: &str = "kubectl pvecm status | grep ': Ready'";
+
+#[test]
+fn a_survivor_without_quorum_replaces_the_server_and_recovers() -> Result<()> {
+    let lab = adopted(Options::scenario("replace"), &HOSTS)?;
+    let (n1, n3) = (lab.host("n1")?, lab.host("n3")?);
+    // A stand-in for a mail server.
+    n3.write_file("/usr/sbin/sendmail", b"#!/bin/sh\ncat >> /var/mail/sent\n", 0o755)?;
+    let delay = r#"{"spec": {"notifications": {"delaySeconds": 77}}}"#;
+    n1.sh(&format!("kubectl patch pvecluster {CLUSTER} --type merge --patch '{delay}'"))?;
+    expect_on(&n1, "accept SingleLink", 0, &[])?;
+    wait_for(&lab, "n3", "grep SingleLink /var/lib/pvecm-agent/cluster.json")?;
+    let settings = n1.sh(SETTINGS)?;
+    ensure!(settings.contains("77") && settings.contains("SingleLink"), "{settings}");
+
+    n1.crash()?;
+    lab.host("n2")?.crash()?;
+    wait_for(&lab, "n3", "grep 'kubectl pvecm adopt' /var/mail/sent")?;
+    println!("{}", n3.sh("cat /var/mail/sent")?);
+    refuses(&n3, "pvecm-agent doctor", "kubectl pvecm adopt")?;
+    ensure!(install_and_adopt(&n3)?.contains("the server at https://10.49.0.1:6443"), "not named");
+    let nodes = "--survivors n3 --dead n1,n2 --because fire --yes-they-are-off n1,n2";
+    expect_on(&n3, &format!("recover {CLUSTER} {nodes}"), 0, &[])?;
+    wait_for(&lab, "n3", "! grep 'name: n1' /etc/pve/corosync.conf && mkdir /etc/pve/writable")?;
+    judge(&lab, &["n3"])?;
+    ensure!(n3.sh(SETTINGS)? == settings, "the settings differ from {settings}");
+    expect_on(&n3, "notify test", 0, &[])?;
+
+    n1.boot()?;
+    says_that_it_was_replaced(&lab, &n1, "the cluster has removed n1")
+}
+
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn an_old_server_returns_with_an_approved_change_and_runs_nothing() -> Result<()> {
+    let lab =
+        adopted(Options { hosts: 4, witnesses: 1, ..Options::scenario("old-server") }, &FOUR)?;
+    let (n1, n2, n3) = (lab.host("n1")?, lab.host("n2")?, lab.host("n3")?);
+    for node in [&n1, &n2, &n3] {
+        allow_login(node, &lab.host("w1")?)?;
+    }
+    expect_on(&n1, "qdevice add root@w1 --yes", 0, &["Ready"])?;
+    let (settings, conf) = (n1.sh(SETTINGS)?, n1.sh("cat /etc/pve/corosync.conf")?);
+    approve_without_start(&lab, &n1)?;
+    n1.crash()?;
+    wait_for(&lab, "n2", "grep '\"n1\".*online\": 0' /etc/pve/.members")?;
+    install_and_adopt(&n2)?;
+    ensure!(n2.sh(SETTINGS)? == settings, "the settings differ from {settings}");
+
+    n1.boot()?;
+    says_that_it_was_replaced(&lab, &n1, "https://10.49.0.2:6443")?;
+    wait_for(&lab, "n2", "kubectl pvecm status | grep 'host enrol --ssh n1'")?;
+    expect_on(&n2, "host enrol --ssh n1", 0, &["n1: connected"])?;
+    wait_for(&lab, "n2", READY)?;
+
+    // A server that still runs is replaced in the same way.
+    install_and_adopt(&n3)?;
+    says_that_it_was_replaced(&lab, &n2, "https://10.49.0.3:6443")?;
+    wait_for(&lab, "n3", READY)?;
+    for host in lab.hosts() {
+        host.sh("grep -x 'server: https://10.49.0.3:6443' /etc/pvecm-agent/bootstrap.yaml")?;
+        let is_same = host.is_witness() || host.sh("cat /etc/corosync/corosync.conf")? == conf;
+        ensure!(is_same, "the change has run on {}", host.name());
+    }
+    expect_on(&n3, "node remove n2 --yes", 0, &["Ready"]).map(drop)
+}
+
+fn approve_without_start(lab: &Lab, node: &Host<'_>) -> Result<()> {
+    let token = r#"{"spec": {"totem": {"tokenMillis": 4000}}}"#;
+    node.sh(&format!("kubectl patch pvecluster {CLUSTER} --type merge --patch '{token}'"))?;
+    wait_for(lab, node.name(), "kubectl get pvecluster | grep WaitingForApproval")?;
+    node.sh("systemctl stop pvecm-server-operator")?;
+    expect_on(node, "approve --yes", 0, &[])?;
+    let state = node.sh(&format!(
+        "kubectl get pvechange {CLUSTER}-2 -o jsonpath={{.spec.approved}}{{.status.releasedStage}}"
+    ))?;
+    ensure!(["true", "true0"].contains(&state.as_str()), "{state}");
+    Ok(())
+}
+
+fn says_that_it_was_replaced(lab: &Lab, node: &Host<'_>, detail: &str) -> Result<()> {
+    let is_stopped = "! pidof kube-apiserver pvecm-operator etcd";
+    wait_for(
+        lab,
+        node.name(),
+        &format!("pvecm-server status | grep 'was replaced' && {is_stopped}"),
+    )?;
+    node.sh(&format!("systemctl restart pvecm-server; {is_stopped}"))?;
+    refuses(node, "kubectl pvecm status", detail)
+}
