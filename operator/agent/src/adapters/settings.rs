@@ -53,7 +53,11 @@ impl HostSettings for RealSettings {
 
     fn list_directory(&self, path: &str) -> Vec<String> {
         let entries = fs::read_dir(path).into_iter().flatten().flatten();
-        let readable = entries.filter(|entry| entry.path().is_file() || entry.path().is_dir());
+        // The entry's own type needs no access to a mount point such as /etc/pve, which may hang.
+        let readable = entries.filter(|entry| {
+            entry.file_type().is_ok_and(|kind| kind.is_dir())
+                || fs::metadata(entry.path()).is_ok_and(|file| file.is_file() || file.is_dir())
+        });
         readable.filter_map(|entry| entry.file_name().into_string().ok()).collect()
     }
 

@@ -41,11 +41,14 @@ impl Pattern {
     /// The matching paths. `list` returns the names in a directory.
     pub fn expand(&self, list: &impl Fn(&str) -> Vec<String>) -> Vec<String> {
         let mut paths = vec![String::new()];
-        for pattern in &self.names {
+        for (depth, pattern) in (1..).zip(&self.names) {
+            // The agent expands the lines at every poll, and /etc has hundreds of entries.
+            let is_fixed = depth < self.names.len() && !pattern.contains(['*', '?', '[']);
             let mut deeper = Vec::new();
             for directory in paths {
-                let names = list(&format!("{directory}/")).into_iter();
-                let matching = names.filter(|name| matches_name(pattern, name));
+                let names =
+                    if is_fixed { vec![pattern.clone()] } else { list(&format!("{directory}/")) };
+                let matching = names.into_iter().filter(|name| matches_name(pattern, name));
                 deeper.extend(matching.map(|name| format!("{directory}/{name}")));
             }
             paths = deeper;
@@ -98,6 +101,17 @@ fn match_start(pattern: &[char], c: char) -> Option<usize> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_the_directory_of_a_wildcard_is_listed() {
+        let names = ["etc", "network", "interfaces.d", "*"].map(String::from).into();
+        let pattern = Pattern { names, is_directory: false, is_portable: true };
+        let paths = pattern.expand(&|directory| {
+            assert_eq!(directory, "/etc/network/interfaces.d/");
+            vec!["sdn".to_owned()]
+        });
+        assert_eq!(paths, ["/etc/network/interfaces.d/sdn"]);
+    }
 
     #[test]
     fn wildcards_match_as_in_a_shell() {
