@@ -4,8 +4,8 @@ use super::table::Table;
 use crate::net::host_files::{HOSTS, INTERFACES};
 use crate::situation::rehearsal::Intent;
 
-/// The ends of the names of backups and of lists of keys, which have names only as labels.
-const UNREAD: [&str; 11] = [
+/// The ends of the names of backups, and of keys and certificates, which have names only as labels.
+const UNREAD: [&str; 14] = [
     "~",
     "-",
     ".bak",
@@ -15,11 +15,15 @@ const UNREAD: [&str; 11] = [
     ".dpkg-old",
     ".dpkg-dist",
     ".ucf-dist",
+    ".crt",
+    ".key",
+    ".pem",
     ".pub",
     "known_hosts",
 ];
-/// The plan changes these, or Proxmox VE writes them anew. Each is a file or a directory.
-const MAINTAINED: [&str; 7] = [
+/// The plan changes these, or a program writes them anew. Each is a file or a directory.
+const MAINTAINED: [&str; 8] = [
+    "/etc/.etckeeper",
     "/etc/corosync/",
     "/etc/pve/corosync.conf",
     "/etc/pve/ha/",
@@ -76,11 +80,9 @@ fn is_among(paths: &[&str], path: &str) -> bool {
     paths.iter().any(|known| *known == path || known.ends_with('/') && path.starts_with(known))
 }
 
-pub(super) fn is_ignored(path: &str, text: &str) -> bool {
-    let is_hidden = path.contains("/.");
-    let is_key = text.contains("-----BEGIN ");
-    is_hidden
-        || is_key
+pub(super) fn is_ignored(path: &str) -> bool {
+    // FUSE gives this name to a replaced file that is still open.
+    path.contains("/.fuse_hidden")
         || is_among(&MAINTAINED, path)
         || UNREAD.iter().any(|end| path.ends_with(end))
 }

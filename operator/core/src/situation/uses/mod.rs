@@ -30,11 +30,16 @@ struct Line<'a> {
 /// The uses in a file that are not accepted.
 #[must_use]
 pub fn in_file(intent: &Intent, path: &str, text: &str) -> BTreeSet<Use> {
-    if harmless::is_ignored(path, text) {
+    if harmless::is_ignored(path) {
         return BTreeSet::new();
     }
-    let (mut section, mut lines) = ("", Vec::new());
+    let (mut section, mut lines, mut is_in_key) = ("", Vec::new(), false);
     for (number, line) in (1_u32..).zip(text.lines()) {
+        // Base64 can have a short name by chance.
+        is_in_key = (is_in_key || line.contains("-----BEGIN ")) && !line.contains("-----END ");
+        if is_in_key {
+            continue;
+        }
         let line = without_comment(line);
         if line.starts_with('[') || !line.starts_with(char::is_whitespace) && line.contains(": ") {
             section = line;

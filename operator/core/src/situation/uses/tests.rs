@@ -172,3 +172,14 @@ fn the_default_firewall_shuts_out_the_former_network() {
     assert!(!shuts_out("", &to_other_subnet().moves[0]));
     assert!(!shuts_out(on, &moving("10.50.0.3/24", "10.50.0.33/24").moves[0]));
 }
+
+#[test]
+fn hidden_files_and_the_lines_around_a_key_are_searched() {
+    let text =
+        "-----BEGIN CERTIFICATE-----\nab+n3+cd\n-----END CERTIFICATE-----\nat n3 10.50.0.3\n";
+    for intent in [to_other_subnet(), renaming("n3")] {
+        assert_eq!(places(in_file(&intent, "/etc/vpn.conf", text)), ["/etc/vpn.conf:4"]);
+        assert!(is_used(&intent, "/etc/exporter/.env", "HOST=n3\nLISTEN=10.50.0.3\n"));
+        assert!(!is_used(&intent, "/etc/ssl/node.crt", text));
+    }
+}
