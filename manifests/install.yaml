@@ -3045,6 +3045,11 @@ spec:
                 minimum: 0
                 nullable: true
                 type: integer
+              pageUrl:
+                description: The address of the web page, from the operator's `--page-url`. Notifications link to it.
+                maxLength: 512
+                nullable: true
+                type: string
               plan:
                 description: The next planned change, and what it waits for.
                 nullable: true
@@ -3951,6 +3956,11 @@ spec:
                         maximum: 86400
                         minimum: 0
                         type: integer
+                      pageUrl:
+                        description: The cluster's `status.pageUrl`.
+                        maxLength: 512
+                        nullable: true
+                        type: string
                       problems:
                         description: The problems that only the operator can see,
                           and a change that waits for approval.

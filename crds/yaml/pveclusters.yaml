@@ -1364,6 +1364,11 @@ spec:
                 minimum: 0.0
                 nullable: true
                 type: integer
+              pageUrl:
+                description: The address of the web page, from the operator's `--page-url`. Notifications link to it.
+                maxLength: 512
+                nullable: true
+                type: string
               plan:
                 description: The next planned change, and what it waits for.
                 nullable: true

@@ -621,6 +621,11 @@ spec:
                         maximum: 86400.0
                         minimum: 0.0
                         type: integer
+                      pageUrl:
+                        description: The cluster's `status.pageUrl`.
+                        maxLength: 512
+                        nullable: true
+                        type: string
                       problems:
                         description: The problems that only the operator can see, and a change that waits for approval.
                         items:

@@ -81,6 +81,10 @@ pub struct PveClusterStatus {
     /// The permission for one node to go down, which the annotation `pvecm.io/maintenance=NODE` requests.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub maintenance: Option<crate::maintenance::Maintenance>,
+    /// The address of the web page, from the operator's `--page-url`. Notifications link to it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 512))]
+    pub page_url: Option<String>,
 }
 
 /// A spec and a corosync.conf that matched each other.

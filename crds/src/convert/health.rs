@@ -182,6 +182,7 @@ pub(super) fn notifications(cluster: &PveCluster) -> Option<HostNotifications> {
     let mut notifications =
         HostNotifications { delay_seconds, accepted, ..HostNotifications::default() };
     let Some(status) = &cluster.status else { return Some(notifications) };
+    notifications.page_url.clone_from(&status.page_url);
     let is_expected =
         |state| matches!(state, MaintenanceState::Granted | MaintenanceState::Returning);
     let is_too_long = status.problems.iter().any(|it| it.code == Code::MaintenanceTooLong.name());

@@ -171,6 +171,10 @@ pub struct HostNotifications {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 128))]
     pub accepted: Vec<AcceptedProblem>,
+    /// The cluster's `status.pageUrl`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 512))]
+    pub page_url: Option<String>,
 }
 
 /// When a guest's configuration was written.

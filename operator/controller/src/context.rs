@@ -1,7 +1,7 @@
 //! The state that all reconciles share: clients, caches and metrics.
 
 use std::collections::HashMap;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use jiff::Timestamp;
@@ -54,6 +54,8 @@ pub struct Context {
     pub recorder: EventRecorder,
     /// The wall clock.
     pub time: TimeOfDay,
+    /// The address of the web page, if there is one.
+    pub page_url: OnceLock<String>,
 }
 
 /// A source of wall-clock time.
@@ -92,6 +94,7 @@ impl Context {
             stages: Mutex::default(),
             recorder: EventRecorder::new(client, reporter),
             time,
+            page_url: OnceLock::new(),
         })
     }
 

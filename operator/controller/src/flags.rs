@@ -40,6 +40,10 @@ pub struct Flags {
     #[arg(long, env = "POD_NAMESPACE", value_name = "NAME")]
     pub lease_namespace: Option<String>,
 
+    /// Address of the web page that notifications link to. Default: no link.
+    #[arg(long, value_name = "URL", value_parser = page_url)]
+    pub page_url: Option<String>,
+
     /// Name of this process in the lease. Default: a random name.
     #[arg(long, env = "POD_NAME", value_name = "NAME")]
     pub identity: Option<String>,
@@ -52,6 +56,15 @@ pub struct Flags {
     /// traces.
     #[arg(long, env = "OTEL_EXPORTER_OTLP_ENDPOINT", value_name = "URL")]
     pub otlp_endpoint: Option<String>,
+}
+
+/// The API server would refuse every status with a longer address.
+fn page_url(text: &str) -> Result<String, &'static str> {
+    if text.starts_with("https://") && text.len() <= 512 {
+        Ok(text.to_owned())
+    } else {
+        Err("expected an address of at most 512 characters that begins with https://")
+    }
 }
 
 /// How log lines are written.

@@ -60,6 +60,9 @@ pub async fn run(flags: Flags) -> anyhow::Result<()> {
         beats,
         clusters,
     );
+    if let Some(url) = &flags.page_url {
+        context.page_url.get_or_init(|| url.clone());
+    }
     let serving = http::Serving {
         metrics: context.metrics.clone(),
         leadership: leadership.clone(),

@@ -204,9 +204,13 @@ impl Notifications {
     fn send(
         &mut self,
         env: &Env,
-        Message { severity, subject, body, entries }: Message,
+        Message { severity, subject, mut body, entries }: Message,
         can_read_targets: bool,
     ) {
+        let settings = env.api.cluster().and_then(|claim| claim.notifications.as_ref());
+        if let Some(url) = settings.and_then(|settings| settings.page_url.as_ref()) {
+            body.push_str(&format!("Or open the web page: {url}\n"));
+        }
         let mut notification = Notification { severity, subject, body, can_read_targets };
         let (host, has_server_on_node) = (env.host.clone(), env.identity.has_server_on_node);
         self.job.start(&env.host, async move {

@@ -223,6 +223,7 @@ fn status(
         }),
         problems: problems.listed,
         problem_history: problems.history,
+        page_url: context.page_url.get().cloned(),
         maintenance: None,
     };
     let mut standing = Standing::from(&status);
