@@ -8,6 +8,7 @@ mod command_line;
 mod commands;
 mod completion;
 mod connection;
+mod dialogue;
 #[cfg(test)]
 mod docs_test;
 mod duration;

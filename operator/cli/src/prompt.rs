@@ -5,14 +5,14 @@ use std::io::{IsTerminal as _, stdin};
 use anyhow::Context as _;
 
 use crate::exit::Verdict;
-use crate::output;
+use crate::{dialogue, output};
 
 /// Asks a question and returns the reply; `None` if there is no terminal.
 pub type Ask<'a> = &'a mut dyn FnMut(&str) -> anyhow::Result<Option<String>>;
 
 /// Whether questions can be asked.
 pub fn has_terminal() -> bool {
-    stdin().is_terminal()
+    stdin().is_terminal() || dialogue::is_with_page()
 }
 
 /// The user's login on this machine, also under sudo.
@@ -27,7 +27,7 @@ pub fn ask(question: &str) -> anyhow::Result<Option<String>> {
     if !has_terminal() {
         return Ok(None);
     }
-    output::prompt(format!("{question}: "))?;
+    output::prompt(question)?;
     let mut line = String::new();
     stdin().read_line(&mut line).context("cannot read the reply")?;
     Ok(Some(line.trim().to_owned()))

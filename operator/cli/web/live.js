@@ -5,14 +5,18 @@
  * The result of one read on the server. It has either `outage` or `title`.
  * @typedef {object} Update
  * @property {string} [outage] Why the content could not be read.
+ * @property {boolean} [denied] The login may have ended.
  * @property {string} [title] The title of the page.
  * @property {string} [html] The content of `main`, if it has changed.
  */
 
 /** The server sends an event after every read, so a longer silence is an outage. */
 const SILENCE_MS = 15_000;
-const NO_SERVER =
-  "kubectl pvecm ui does not answer. If you have restarted it, open the new address that it printed.";
+const RECONNECT_MS = 2000;
+const IS_SERVICE = document.getElementById("logout") !== null;
+const NO_SERVER = IS_SERVICE
+  ? "The server does not answer."
+  : "kubectl pvecm ui does not answer. If you have restarted it, open the new address that it printed.";
 
 const main = element("main");
 const outage = element("outage");
@@ -49,7 +53,21 @@ function connect() {
   lastEvent = Date.now();
   stream = new EventSource(`events/${location.pathname.split("/").pop()}${location.search}`);
   stream.onmessage = (event) => receive(JSON.parse(event.data));
-  stream.onerror = () => showOutage(NO_SERVER);
+  stream.onerror = onStreamError;
+}
+
+/** After a response with an error status, the browser does not reconnect by itself. */
+function onStreamError() {
+  showOutage(NO_SERVER);
+  if (!IS_SERVICE || stream?.readyState !== EventSource.CLOSED) return;
+  void leaveIfLoggedOut();
+  setTimeout(connect, RECONNECT_MS);
+}
+
+/** A login that has ended must not leave its data on the screen. */
+async function leaveIfLoggedOut() {
+  const response = await fetch("/", { method: "HEAD", redirect: "manual" }).catch(() => undefined);
+  if (response?.status === 401) location.reload();
 }
 
 /** @param {Update} update */
@@ -57,6 +75,7 @@ function receive(update) {
   lastEvent = Date.now();
   if (update.outage !== undefined) {
     showOutage(update.outage);
+    if (update.denied) void leaveIfLoggedOut();
     return;
   }
   if (update.html !== undefined) {

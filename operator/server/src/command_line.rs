@@ -39,6 +39,7 @@ pub fn arguments(
             format!("--lease-namespace={OPERATOR_NAMESPACE}"),
         ],
     };
+    arguments.extend(page_argument(component, config));
     arguments.extend(config.extra_arguments.get(&component).into_iter().flatten().cloned());
     arguments
 }
@@ -97,4 +98,14 @@ fn api_server_arguments(config: &Config, file: impl Fn(&str, &str) -> String) ->
     ];
     arguments.extend(fixed.map(str::to_owned));
     arguments
+}
+
+/// The links that log a browser in to the web page are bootstrap tokens.
+fn page_argument(component: Component, config: &Config) -> Option<String> {
+    let url = config.page_url()?;
+    match component {
+        Component::ApiServer => Some("--enable-bootstrap-token-auth".to_owned()),
+        Component::Operator => Some(format!("--page-url={url}")),
+        Component::Etcd | Component::ControllerManager => None,
+    }
 }

@@ -8,7 +8,7 @@ use std::{fmt, fs};
 use rustls::pki_types::DnsName;
 use serde::Deserialize;
 
-use crate::Component;
+use crate::{Component, PageSettings};
 
 const DEFAULT_PORT: NonZeroU16 = NonZeroU16::new(6443).expect("it is not zero");
 const DEFAULT_BACKUPS: NonZeroU16 = NonZeroU16::new(14).expect("it is not zero");
@@ -25,6 +25,9 @@ pub enum ConfigError {
     /// An address only works on this machine.
     #[error("hosts cannot reach this machine at `{0}`; use its address in their network")]
     Local(String),
+    /// The page cannot listen on this port.
+    #[error("the page cannot use port {0}; set `page.port` to a free port above 1023")]
+    PagePort(u16),
 }
 
 /// An IP address or DNS name at which other machines can reach the server.
@@ -85,6 +88,9 @@ pub struct Config {
     /// Flags that follow the built-in ones.
     #[serde(default)]
     pub extra_arguments: BTreeMap<Component, Vec<String>>,
+    /// The web page.
+    #[serde(default)]
+    pub page: PageSettings,
 }
 
 const fn default_port() -> NonZeroU16 {
@@ -105,12 +111,18 @@ impl Config {
             extra_addresses: Vec::new(),
             keep_backups: DEFAULT_BACKUPS,
             extra_arguments: BTreeMap::new(),
+            page: PageSettings::OFF,
         }
     }
 
     /// Parses the content of `config.yaml`.
     pub fn parse(text: &str) -> Result<Self, ConfigError> {
-        Ok(serde_yaml::from_str(text)?)
+        let config: Self = serde_yaml::from_str(text)?;
+        let PageSettings { enabled, port, .. } = config.page;
+        if enabled && (port < 1024 || port == config.port.get()) {
+            return Err(ConfigError::PagePort(port));
+        }
+        Ok(config)
     }
 
     /// Returns a commented `config.yaml` with the default settings.
@@ -134,6 +146,10 @@ impl Config {
 
 # The number of backups that are kept in /var/backups/pvecm-server.
 #keepBackups: {DEFAULT_BACKUPS}
+
+# The web page. `pvecm-server login` prints a link that logs you in.
+page:
+  enabled: true
 
 # More flags for etcd, apiserver, controller-manager or operator.
 #extraArguments:
@@ -161,6 +177,20 @@ impl Config {
         }
     }
 
+    /// Returns the name or address at which browsers reach the web page.
+    #[must_use]
+    pub fn page_host(&self) -> String {
+        self.page.name().map_or_else(|| self.current_address().to_string(), str::to_owned)
+    }
+
+    /// Returns the URL of the web page, if it is switched on.
+    #[must_use]
+    pub fn page_url(&self) -> Option<String> {
+        let host = self.page_host();
+        let host = if host.contains(':') { format!("[{host}]") } else { host };
+        self.page.enabled.then(|| format!("https://{host}:{}/", self.page.port))
+    }
+
     /// Returns the API server's URL for the server's own services, which must not depend on the
     /// network.
     #[must_use]
@@ -183,7 +213,8 @@ mod tests {
             let address = Address::try_from(address.to_owned()).unwrap();
             let config = Config::parse(&Config::template(Some(&address))).unwrap();
             assert_eq!(config.url(), url);
-            assert_eq!(config, Config::new(address));
+            assert_eq!(config.page_url(), Some(url.replace("6443", "8016/")));
+            assert_eq!(Config { page: PageSettings::OFF, ..config }, Config::new(address));
         }
     }
 

@@ -9,11 +9,13 @@ mod config;
 pub mod etcd;
 pub mod files;
 pub mod kubeconfig;
+mod page_settings;
 mod pki;
 
 pub use command_line::arguments;
 pub use component::Component;
 pub use config::{Address, Config, ConfigError};
+pub use page_settings::PageSettings;
 pub use pki::{Identity, Pki, PkiError};
 
 /// The namespace of hosts and clusters, and the default of every kubeconfig.

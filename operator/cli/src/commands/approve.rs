@@ -76,7 +76,7 @@ pub(super) async fn approve(
 /// Approves a change, and prints the result.
 async fn report(client: &Client, namespace: &str, change: &PveChange) -> anyhow::Result<Verdict> {
     let (name, summary) = (change.name_any(), &change.spec.plan.summary);
-    match approve_change(client, namespace, change).await? {
+    match approve_change(client, namespace, change, &prompt::login()).await? {
         Approval::Granted => say(format!("{name} approved: {summary}"))?,
         Approval::AlreadyGranted => say(format!("{name} is already approved: {summary}"))?,
         Approval::Ended(outcome) => {
@@ -102,6 +102,7 @@ pub async fn approve_change(
     client: &Client,
     namespace: &str,
     change: &PveChange,
+    approver: &str,
 ) -> anyhow::Result<Approval> {
     if let Some(outcome) = change.outcome() {
         return Ok(Approval::Ended(outcome));
@@ -109,7 +110,7 @@ pub async fn approve_change(
     if change.spec.approved {
         return Ok(Approval::AlreadyGranted);
     }
-    grant(client, namespace, change).await?;
+    grant_as(client, namespace, change, approver).await?;
     Ok(Approval::Granted)
 }
 
@@ -119,21 +120,30 @@ pub(super) async fn grant(
     namespace: &str,
     change: &PveChange,
 ) -> anyhow::Result<()> {
+    grant_as(client, namespace, change, &prompt::login()).await
+}
+
+async fn grant_as(
+    client: &Client,
+    namespace: &str,
+    change: &PveChange,
+    approver: &str,
+) -> anyhow::Result<()> {
     let name = change.name_any();
     let api: Api<PveChange> = Api::namespaced(client.clone(), namespace);
     // The operator owns the field only because it created the object, so the apply is forced.
     let forced = PatchParams::apply(FIELD_MANAGER).force();
-    api.patch(&name, &forced, &Patch::Apply(&approval(change)))
+    api.patch(&name, &forced, &Patch::Apply(&approval(change, approver)))
         .await
         .with_context(|| format!("cannot approve {name}"))?;
     Ok(())
 }
 
 /// The UID ties the approval to this plan, and not to a later change of the same name.
-fn approval(change: &PveChange) -> Value {
+fn approval(change: &PveChange, approver: &str) -> Value {
     json!({
         "apiVersion": PveChange::api_version(&()), "kind": PveChange::kind(&()),
-        "metadata": {"name": change.name_any(), "uid": change.uid(), "annotations": {APPROVED_BY: prompt::login()}},
+        "metadata": {"name": change.name_any(), "uid": change.uid(), "annotations": {APPROVED_BY: approver}},
         "spec": {"approved": true},
     })
 }

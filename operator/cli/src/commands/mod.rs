@@ -4,7 +4,7 @@
 //! `pvecm-core`, as they do in the operator.
 
 pub mod adopt;
-mod apply;
+pub mod apply;
 pub mod approve;
 pub mod check;
 mod cluster_arg;

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use crate::dialogue::{self, Token};
 use crate::duration;
 use crate::input::Input;
 
@@ -30,4 +31,7 @@ pub struct Connection {
     /// How long to wait for each response, such as 5s or 2m. 0 means no limit [default: 70s].
     #[arg(long, global = true, value_name = "DURATION", value_parser = duration::parse_timeout)]
     pub request_timeout: Option<Duration>,
+    /// The token of a user of the web page. It replaces the kubeconfig's credentials.
+    #[arg(skip = dialogue::token())]
+    pub bearer: Option<Token>,
 }

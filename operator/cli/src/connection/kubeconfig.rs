@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result, bail, ensure};
 use kube::Config;
-use kube::config::Kubeconfig;
+use kube::config::{AuthInfo, Kubeconfig};
 
 use super::flags::Connection;
 use crate::failure::SERVER_SETTINGS;
@@ -100,6 +100,9 @@ fn apply_flags(flags: &Connection, config: &mut Config) -> Result<()> {
         config.default_namespace.clone_from(namespace);
     }
     let user = &mut config.auth_info;
+    if let Some(token) = &flags.bearer {
+        *user = AuthInfo { token: Some(token.0.clone().into()), ..AuthInfo::default() };
+    }
     user.impersonate = flags.as_user.clone().or(user.impersonate.take());
     user.impersonate_uid = flags.as_uid.clone().or(user.impersonate_uid.take());
     if !flags.as_group.is_empty() {

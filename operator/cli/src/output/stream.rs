@@ -9,6 +9,7 @@ use std::io::{self, ErrorKind, IsTerminal as _, Write};
 use anyhow::{Context as _, Result};
 
 use super::{Text, escape};
+use crate::dialogue::{QUESTION_MARK, is_with_page};
 
 /// Prints text. It has colours only on a terminal, and only if `NO_COLOR` is not set.
 pub fn show(text: &Text) -> Result<()> {
@@ -27,9 +28,15 @@ pub fn say(line: impl Display) -> Result<()> {
     show(&text)
 }
 
-/// Prints a question without a newline.
+/// Prints a question. On a terminal, the reply follows in the same line.
 pub fn prompt(question: impl Display) -> Result<()> {
-    print_bytes(escape::line(&question.to_string()).as_bytes())
+    let question = escape::line(&question.to_string());
+    let line = if is_with_page() {
+        format!("{QUESTION_MARK}{question}\n")
+    } else {
+        format!("{question}: ")
+    };
+    print_bytes(line.as_bytes())
 }
 
 /// Prints the contents of a file. A pipe or a file gets the exact bytes, because they may become

@@ -136,7 +136,9 @@ impl Text {
     }
 
     fn push_wrapped(&mut self, line: &str, first_indent: &str, indent: &str) {
-        let options = wrapping(WIDTH).initial_indent(first_indent).subsequent_indent(indent);
+        // A browser wraps lines at its own width.
+        let width = if crate::dialogue::is_with_page() { u16::MAX.into() } else { WIDTH };
+        let options = wrapping(width).initial_indent(first_indent).subsequent_indent(indent);
         self.0.push_str(textwrap::fill(line, options).trim_end());
         self.0.push('\n');
     }

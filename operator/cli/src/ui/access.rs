@@ -100,7 +100,10 @@ impl Access {
             let token = request.uri().query().and_then(|query| query.strip_prefix("token="));
             (Admission::SignIn, token.is_some_and(|token| is_same(token, &self.token)))
         } else {
-            (Admission::Serve, sessions(headers).any(|session| is_same(session, &self.session)))
+            (
+                Admission::Serve,
+                cookies(headers, COOKIE).any(|session| is_same(session, &self.session)),
+            )
         };
         is_known.then_some(admission).ok_or(Refusal::NoToken)
     }
@@ -114,11 +117,16 @@ impl Access {
 
 /// The middleware that every request passes.
 pub async fn guard(State(access): State<Arc<Access>>, request: Request, next: Next) -> Response {
-    let mut response = match access.admit(&request) {
+    let response = match access.admit(&request) {
         Ok(Admission::Serve) => next.run(request).await,
         Ok(Admission::SignIn) => access.sign_in(),
         Err(refusal) => (StatusCode::FORBIDDEN, refusal.to_string()).into_response(),
     };
+    with_security_headers(response)
+}
+
+/// Forbids foreign scripts, frames and caching.
+pub fn with_security_headers(mut response: Response) -> Response {
     for (name, value) in RESPONSE_HEADERS {
         response.headers_mut().insert(name, HeaderValue::from_static(value));
     }
@@ -130,12 +138,12 @@ fn loopback_host(headers: &HeaderMap) -> Option<Authority> {
     (LOOPBACK_NAMES.contains(&host.host()) && !host.as_str().contains('@')).then_some(host)
 }
 
-/// The values of all cookies with our name. Another local server can add one.
-fn sessions(headers: &HeaderMap) -> impl Iterator<Item = &str> {
+/// The values of all cookies with this name. Another local server can add one.
+pub fn cookies<'a>(headers: &'a HeaderMap, name: &'a str) -> impl Iterator<Item = &'a str> {
     let cookies = headers.get_all(header::COOKIE).into_iter();
     let cookies = cookies.flat_map(|line| line.as_bytes().split(|byte| *byte == b';'));
     let cookies = cookies.filter_map(|cookie| str::from_utf8(cookie).ok());
-    cookies.filter_map(|cookie| cookie.trim().strip_prefix(COOKIE)?.strip_prefix('='))
+    cookies.filter_map(move |cookie| cookie.trim().strip_prefix(name)?.strip_prefix('='))
 }
 
 fn is_same(given: &str, secret: &str) -> bool {

@@ -47,11 +47,16 @@ impl From<anyhow::Error> for NotApproved {
 }
 
 /// Approves the change with this UID, and no other.
-pub async fn approve(client: &Client, cluster: &ClusterId, uid: &str) -> Result<(), NotApproved> {
+pub async fn approve(
+    client: &Client,
+    cluster: &ClusterId,
+    uid: &str,
+    approver: &str,
+) -> Result<(), NotApproved> {
     let changes = live::changes(client, &cluster.namespace, &cluster.name).await?;
     let shown = changes.iter().find(|change| change.metadata.uid.as_deref() == Some(uid));
     let change = shown.ok_or(NotApproved::Gone)?;
-    match approve_change(client, &cluster.namespace, change).await? {
+    match approve_change(client, &cluster.namespace, change, approver).await? {
         Approval::Granted | Approval::AlreadyGranted => Ok(()),
         Approval::Ended(outcome) => Err(NotApproved::Ended { name: change.name_any(), outcome }),
     }

@@ -2,23 +2,32 @@
 //!
 //! A request passes [`access`], and [`routes`] turns its address into a [`page::Page`]. [`source`]
 //! reads what that page needs, and [`view`] renders it from the functions that the text commands
-//! use. [`updates`] repeats both for every open browser tab. The only write is in [`approval`].
+//! use. [`updates`] repeats both for every open browser tab. All writes begin in [`forms`].
+//!
+//! [`service`] serves the same pages for pvecm-server, each with the token of its [`visitor`]. There, an
+//! [`action`] is a button, whose command [`mod@run`] starts.
 //!
 //! [`manual`] serves the manual. The style sheet and the script are in `operator/cli/web`.
 
 mod access;
+mod action;
 mod approval;
+mod forms;
 mod manual;
 mod mesh;
 mod page;
 mod routes;
+mod run;
+mod service;
 mod source;
 mod state;
 mod topology;
 mod updates;
 mod view;
+mod visitor;
 
 use std::net::Ipv4Addr;
+use std::path::PathBuf;
 
 use anyhow::Context as _;
 use pvecm_crds::PveCluster;
@@ -44,10 +53,16 @@ pub struct Args {
     /// The port on 127.0.0.1 [default: a free one].
     #[arg(long)]
     port: Option<u16>,
+    /// Serve HTTPS with logins on all addresses, with the certificate in this directory. For pvecm-server.
+    #[arg(long, hide = true, requires = "port", conflicts_with_all = ["cluster", "conf"])]
+    service: Option<PathBuf>,
 }
 
 /// Prints the address of the page, and serves it until the process is interrupted.
 pub fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
+    if let (Some(directory), Some(port)) = (&args.service, args.port) {
+        return online(service::run(directory, port, connection));
+    }
     online(async {
         let (source, start) = match &args.conf {
             Some(file) => Source::file(file)?,

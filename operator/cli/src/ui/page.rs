@@ -7,6 +7,8 @@ use kube::ResourceExt as _;
 use pvecm_core::whatif::Asked;
 use pvecm_crds::{PveChange, PveCluster};
 
+use super::action::Action;
+
 /// An address names no page.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum BadAddress {
@@ -81,6 +83,12 @@ pub enum View {
     Change { uid: String },
     /// The prediction for these failures.
     WhatIf(Asked),
+    /// The list of actions.
+    Actions,
+    /// The form of one action.
+    Action(Action),
+    /// The command that an action has started.
+    Run { id: u64 },
 }
 
 impl View {
@@ -94,6 +102,9 @@ impl View {
             Self::Changes => "changes",
             Self::Change { .. } => "change",
             Self::WhatIf(_) => "whatif",
+            Self::Actions => "actions",
+            Self::Action(_) => "action",
+            Self::Run { .. } => "run",
         }
     }
 }
@@ -110,15 +121,25 @@ impl Page {
         };
         let view = match name {
             "status" => {
-                let link = all("link").pop().map(|link| link.parse()).transpose();
+                let link = parameter(query, "link").map(|link| link.parse()).transpose();
                 View::Status { link: link.map_err(|_| BadAddress::Parameter("link"))? }
             }
             "changes" => View::Changes,
-            "change" => View::Change { uid: all("uid").pop().ok_or(BadAddress::Parameter("uid"))? },
+            "change" => {
+                View::Change { uid: parameter(query, "uid").ok_or(BadAddress::Parameter("uid"))? }
+            }
             "whatif" => View::WhatIf(Asked { lose: all("lose"), cut: all("cut"), partition: None }),
+            "actions" => View::Actions,
+            "action" => View::Action(
+                Action::parse(|key| parameter(query, key)).ok_or(BadAddress::Parameter("do"))?,
+            ),
+            "run" => {
+                let id = parameter(query, "id").and_then(|id| id.parse().ok());
+                View::Run { id: id.ok_or(BadAddress::Parameter("id"))? }
+            }
             _ => return Err(BadAddress::NoPage),
         };
-        Ok(Self { cluster: all("cluster").pop().map(|id| id.parse()).transpose()?, view })
+        Ok(Self { cluster: parameter(query, "cluster").map(|id| id.parse()).transpose()?, view })
     }
 
     /// The relative address.
@@ -129,7 +150,9 @@ impl Page {
             View::Status { link } => {
                 query.extend_pairs(link.map(|link| ("link", link.to_string())))
             }
-            View::Changes => &mut query,
+            View::Changes | View::Actions => &mut query,
+            View::Action(action) => query.extend_pairs(action.parameters()),
+            View::Run { id } => query.append_pair("id", &id.to_string()),
             View::Change { uid } => query.append_pair("uid", uid),
             View::WhatIf(Asked { lose, cut, .. }) => query
                 .extend_pairs(lose.iter().map(|node| ("lose", node)))
@@ -143,6 +166,13 @@ impl Page {
     pub fn with(&self, view: View) -> Self {
         Self { cluster: self.cluster.clone(), view }
     }
+}
+
+/// The last value of a key in a query or a form.
+pub fn parameter(query: &str, key: &str) -> Option<String> {
+    let (_, value) =
+        form_urlencoded::parse(query.as_bytes()).filter(|(name, _)| name == key).last()?;
+    Some(value.into_owned())
 }
 
 #[cfg(test)]

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use axum::Router;
-use axum::extract::{Path, RawQuery, State};
+use axum::extract::{Extension, Path, RawQuery};
 use axum::middleware::from_fn_with_state;
 use axum::response::{Html, IntoResponse, Redirect, Response, Sse};
 use axum::routing::get;
@@ -12,10 +12,10 @@ use http::StatusCode;
 use http::header::CONTENT_TYPE;
 
 use super::access::{Access, guard};
-use super::approval::{NotApproved, approve};
+use super::forms::{self, Refusal};
 use super::manual::{File, Manual};
-use super::page::{BadAddress, Page, View};
-use super::source::Source;
+use super::page::{BadAddress, ClusterId, Page, View};
+use super::source::{Content, Source};
 use super::{updates, view};
 use crate::failure::describe;
 
@@ -28,15 +28,24 @@ const ASSETS: [(&str, &str, &str); 3] = [
 
 /// All routes, behind the access check.
 pub fn router(source: Source, access: Access) -> Router {
-    let prefix = access.prefix();
+    pages(access.prefix())
+        .merge(assets(access.prefix()))
+        .layer(Extension(Arc::new(source)))
+        .layer(from_fn_with_state(Arc::new(access), guard))
+}
+
+/// The routes with data. A layer must give each request its [`Source`].
+pub fn pages(prefix: &str) -> Router {
     Router::new()
         .route(&format!("{prefix}/{{page}}"), get(show).post(submit))
         .route(&format!("{prefix}/events/{{page}}"), get(events))
-        .route(&format!("{prefix}/assets/{{name}}"), get(asset))
         .route(&format!("{prefix}/manual/{{*path}}"), get(manual))
         .fallback(async || BadAddress::NoPage)
-        .with_state(Arc::new(source))
-        .layer(from_fn_with_state(Arc::new(access), guard))
+}
+
+/// The route of the static files.
+pub fn assets(prefix: &str) -> Router {
+    Router::new().route(&format!("{prefix}/assets/{{name}}"), get(asset))
 }
 
 impl IntoResponse for BadAddress {
@@ -46,7 +55,7 @@ impl IntoResponse for BadAddress {
 }
 
 async fn show(
-    State(source): State<Arc<Source>>,
+    Extension(source): Extension<Arc<Source>>,
     Path(name): Path<String>,
     RawQuery(query): RawQuery,
 ) -> Result<Response, BadAddress> {
@@ -55,18 +64,15 @@ async fn show(
 }
 
 async fn submit(
-    State(source): State<Arc<Source>>,
+    Extension(source): Extension<Arc<Source>>,
     Path(name): Path<String>,
     RawQuery(query): RawQuery,
+    form: String,
 ) -> Result<Response, BadAddress> {
-    let page = Page::parse(&name, &query.unwrap_or_default())?;
-    let (Source::ApiServer { client, .. }, Some(cluster), View::Change { uid }) =
-        (&*source, &page.cluster, &page.view)
-    else {
-        return Err(BadAddress::NoPage);
-    };
-    Ok(match approve(client, cluster, uid).await {
-        Ok(()) => Redirect::to(&page.href()).into_response(),
+    let page = Page::parse(&name, &format!("{}&{form}", query.unwrap_or_default()))?;
+    Ok(match forms::submit(&source, &page, &form).await {
+        Ok(next) => Redirect::to(&next.href()).into_response(),
+        Err(Refusal::Address(bad)) => return Err(bad),
         Err(refusal) => {
             (refusal.status(), document(&source, &page, Some(&refusal)).await).into_response()
         }
@@ -74,7 +80,7 @@ async fn submit(
 }
 
 async fn events(
-    State(source): State<Arc<Source>>,
+    Extension(source): Extension<Arc<Source>>,
     Path(name): Path<String>,
     RawQuery(query): RawQuery,
 ) -> Result<Response, BadAddress> {
@@ -97,10 +103,15 @@ async fn manual(Path(path): Path<String>) -> Result<Response, BadAddress> {
 
 /// The complete HTML of a page. If its content cannot be read, it has only the error, and the
 /// live updates fill it in later.
-async fn document(source: &Source, page: &Page, refusal: Option<&NotApproved>) -> Response {
+async fn document(source: &Source, page: &Page, refusal: Option<&Refusal>) -> Response {
     let began = Instant::now();
     let content = source.read(page).await;
     let read = began.elapsed();
+    if let (Some(_), Ok(Content::Clusters { clusters, .. })) = (source.visitor(), &content)
+        && let [only] = clusters.as_slice()
+    {
+        return Redirect::to(&ClusterId::of(only).page(View::STATUS).href()).into_response();
+    }
     let body = content.as_ref().map(|content| view::body(page, content));
     let (status, html) = match &body {
         Ok(body) => (StatusCode::OK, view::document(source, body, refusal, None)),

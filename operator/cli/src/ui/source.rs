@@ -9,6 +9,8 @@ use kube::core::Status;
 use pvecm_crds::PveCluster;
 
 use super::page::{ClusterId, Page, View};
+use super::run::Transcript;
+use super::visitor::Visitor;
 use crate::connection::Connection;
 use crate::failure::describe;
 use crate::input::Input;
@@ -16,13 +18,15 @@ use crate::source::live::{self, ClusterSnapshot};
 use crate::source::liveness;
 
 /// With the usual 70 s, the page would take too long to name an API server that hangs.
-const REQUEST_TIMEOUT: Duration = Duration::from_secs(8);
+pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// Where the pages get their content.
 pub enum Source {
     ApiServer {
         client: Client,
-        host: String,
+        label: String,
+        /// Only the service has one.
+        visitor: Option<Visitor>,
         /// The namespace of the overview. `None` stands for all.
         namespace: Option<String>,
     },
@@ -44,12 +48,30 @@ pub enum Content {
     },
     Cluster {
         snapshot: Box<ClusterSnapshot>,
+        user: User,
         operator: Operator,
     },
     File {
         name: String,
         text: String,
     },
+}
+
+/// What a page offers its user.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Powers {
+    Read,
+    /// The page of `kubectl pvecm ui`.
+    Approve,
+    Act,
+}
+
+/// The part of a cluster's page that depends on who looks at it.
+#[derive(Debug)]
+pub struct User {
+    pub powers: Powers,
+    /// Their last command.
+    pub run: Option<Transcript>,
 }
 
 /// Whether an operator keeps the statuses current.
@@ -105,14 +127,39 @@ impl Source {
             None => Page::HOME,
         };
         let url = connection.config()?.cluster_url;
-        let host = url.host().unwrap_or_default().to_owned();
-        Ok((Self::ApiServer { client, host, namespace }, start))
+        let label = format!("API server {}", url.host().unwrap_or_default());
+        Ok((Self::ApiServer { client, label, visitor: None, namespace }, start))
     }
 
-    /// The API server or the file, for the header of every page.
+    /// The source for one request to the service.
+    pub fn of_visitor(client: Client, visitor: Visitor) -> Self {
+        let label =
+            format!("{}{}", visitor.name(), if visitor.may_act { "" } else { " (read-only)" });
+        Self::ApiServer { client, label, visitor: Some(visitor), namespace: None }
+    }
+
+    /// The user of the service.
+    pub const fn visitor(&self) -> Option<&Visitor> {
+        match self {
+            Self::ApiServer { visitor, .. } => visitor.as_ref(),
+            Self::File { .. } => None,
+        }
+    }
+
+    fn user(&self, cluster: &ClusterId) -> User {
+        match self.visitor() {
+            Some(visitor) if visitor.may_act => {
+                User { powers: Powers::Act, run: visitor.last_run(cluster) }
+            }
+            Some(_) => User { powers: Powers::Read, run: None },
+            None => User { powers: Powers::Approve, run: None },
+        }
+    }
+
+    /// The API server, the login or the file, for the header of every page.
     pub fn label(&self) -> String {
         match self {
-            Self::ApiServer { host, .. } => format!("API server {host}"),
+            Self::ApiServer { label, .. } => label.clone(),
             Self::File { .. } => "Local file".to_owned(),
         }
     }
@@ -135,7 +182,7 @@ impl Source {
             (Self::ApiServer { client, .. }, Some(id)) => {
                 let snapshot = Box::new(live::snapshot(client, &id.namespace, &id.name).await?);
                 let operator = Operator::check(client, Some(&snapshot.cluster)).await;
-                Content::Cluster { snapshot, operator }
+                Content::Cluster { snapshot, user: self.user(id), operator }
             }
         })
     }
@@ -145,4 +192,9 @@ impl Source {
 pub fn forbidden(error: &anyhow::Error) -> Option<&Status> {
     let Some(kube::Error::Api(status)) = error.downcast_ref() else { return None };
     (status.code == StatusCode::FORBIDDEN.as_u16()).then_some(status)
+}
+
+/// Whether the API server has refused a token, or a request with it.
+pub fn is_denied(error: &anyhow::Error) -> bool {
+    matches!(error.downcast_ref(), Some(kube::Error::Api(status)) if [401, 403].contains(&status.code))
 }

@@ -13,7 +13,7 @@ use futures::Stream;
 use serde_json::{Value, json};
 
 use super::page::Page;
-use super::source::Source;
+use super::source::{Source, is_denied};
 use super::view;
 use crate::failure::describe;
 
@@ -48,6 +48,9 @@ impl Subscription {
     async fn update(&mut self) -> Value {
         let body = match self.source.read(&self.page).await {
             Ok(content) => view::body(&self.page, &content),
+            Err(error) if self.source.visitor().is_some() && is_denied(&error) => {
+                return json!({"outage": "The server does not accept this login.", "denied": true});
+            }
             Err(error) => return json!({"outage": describe(&error)}),
         };
         let html = body.html.into_string();

@@ -15,6 +15,7 @@ use jiff::Timestamp;
 use rcgen::{Issuer, KeyPair, PublicKeyData as _};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use sha2::{Digest as _, Sha256};
 use x509_cert::Certificate;
 use x509_cert::der::{DecodePem as _, Encode as _};
 use x509_cert::time::Time;
@@ -26,6 +27,9 @@ use profile::{Authority, DAY, Leaf};
 const RENEW_LEAF_DAYS: i32 = 90;
 /// More than the lifetime of a leaf, so that no kubeconfig outlives the CA that it contains.
 const RENEW_AUTHORITY_DAYS: i32 = 730;
+
+/// Only a start renews the certificate of the page. The other certificates cause one every 275 days.
+const RENEW_PAGE_DAYS: i32 = 300;
 
 const TOKEN_KEY: &str = "service-accounts.key";
 const TOKEN_PUBLIC_KEY: &str = "service-accounts.pub";
@@ -135,6 +139,30 @@ impl Pki {
         let user = "system:kube-controller-manager";
         let manager = self.portable_kubeconfig(&config.local_url(), user, now)?;
         self.write(MANAGER_KUBECONFIG, &manager.to_string())
+    }
+
+    /// Creates `page.crt` for this name or address, unless it has one that lasts. A browser warns again
+    /// about every new certificate. It is self-signed, because the page could pose as the API server
+    /// with one of the CA.
+    pub fn issue_for_page(&self, host: &str, now: Timestamp) -> Result<(), PkiError> {
+        let _lock = self.lock()?;
+        let is_for_host = self.read("page.host").is_ok_and(|known| known == host);
+        let has_key = self.path("page.key").exists();
+        if is_for_host && has_key && !self.is_due("page", RENEW_PAGE_DAYS, now) {
+            return Ok(());
+        }
+        let certificate = profile::page(host, now)?.self_signed(&self.key_or_new("page.key")?)?;
+        self.write("page.crt", &certificate.pem())?;
+        self.write("page.host", host)
+    }
+
+    /// The SHA-256 fingerprint of `page.crt`, as browsers show it.
+    pub fn page_fingerprint(&self) -> Result<String, PkiError> {
+        let damaged = |_| PkiError::Damaged(self.path("page.crt"));
+        let certificate = Certificate::from_pem(self.read("page.crt")?).map_err(damaged)?;
+        let digest = Sha256::digest(certificate.to_der().map_err(damaged)?);
+        let bytes: Vec<_> = digest.iter().map(|byte| format!("{byte:02X}")).collect();
+        Ok(bytes.join(":"))
     }
 
     /// Whether a certificate expires soon, is not valid yet, or cannot be read.

@@ -12,6 +12,8 @@ use crate::{Config, NODE_SERVER_NAME};
 pub const DAY: SignedDuration = SignedDuration::from_hours(24);
 const AUTHORITY_DAYS: i32 = 3650;
 const LEAF_DAYS: i32 = 365;
+/// Apple's systems refuse a server's certificate that lasts more than 825 days.
+const PAGE_DAYS: i32 = 820;
 
 /// A certificate authority. etcd has its own, so that no client of the API server can read etcd.
 #[derive(Debug, Clone, Copy)]
@@ -102,6 +104,14 @@ pub fn administrator(user: &str, now: Timestamp) -> CertificateParams {
     let mut params = leaf(user, vec![ExtendedKeyUsagePurpose::ClientAuth], now);
     params.distinguished_name.push(DnType::OrganizationName, "system:masters");
     params
+}
+
+/// The web page at this name or address.
+pub fn page(host: &str, now: Timestamp) -> Result<CertificateParams, rcgen::Error> {
+    let mut params = base("pvecm-server page", now, PAGE_DAYS);
+    params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth];
+    params.subject_alt_names = CertificateParams::new([host.to_owned()])?.subject_alt_names;
+    Ok(params)
 }
 
 fn leaf(name: &str, purposes: Vec<ExtendedKeyUsagePurpose>, now: Timestamp) -> CertificateParams {

@@ -164,3 +164,20 @@ fn the_keys_in_the_backup_of_a_release_outlive_its_certificate() {
         assert_renewal_keeps(&identity, &pki, &config, after_expiry());
     }
 }
+
+#[test]
+fn the_certificate_of_the_page_lasts_and_no_agent_trusts_it() {
+    let (_directory, pki) = issued();
+    let issue = |host, now| {
+        pki.issue_for_page(host, now).unwrap();
+        pki.page_fingerprint().unwrap()
+    };
+    let first = issue("a.example", day(0));
+    let [authority, own] = ["ca.crt", "page.crt"].map(|name| pki.read(name).unwrap());
+    assert!(agent_trusts(&own, &own, "a.example", day(1)));
+    assert!(!agent_trusts(&authority, &own, "a.example", day(1)));
+    assert_eq!(issue("a.example", day(500)), first);
+    let renewed = issue("a.example", day(530));
+    assert_ne!(renewed, first);
+    assert_ne!(issue("b.example", day(530)), renewed);
+}

@@ -2,6 +2,7 @@
 //! its spec. It changes nothing about corosync, and approves no change.
 
 mod former;
+mod login_link;
 mod nodes;
 mod problems;
 mod spec_file;
@@ -103,14 +104,15 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
         Spec::New { name, .. } => name.clone(),
         Spec::Existing(cluster) => cluster.name_any(),
     };
-    match Box::pin(spec.apply(inventory, &names)).await? {
+    let verdict = match Box::pin(spec.apply(inventory, &names)).await? {
         Some(Verdict::Fine) => {
             let next = format!("kubectl pvecm status {name} -n {}", inventory.namespace);
             output::say(format!("Next: `{next}` shows its risks")).map(|()| Verdict::Fine)
         }
         Some(verdict) => Ok(verdict),
         None => problems::show(inventory, &name).await,
-    }
+    };
+    verdict.inspect(|_| login_link::print(connection))
 }
 
 /// Returns the name for the `PveCluster`, and the nodes that pass the checks.

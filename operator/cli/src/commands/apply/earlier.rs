@@ -65,6 +65,11 @@ impl Earlier {
         self.steps.last()
     }
 
+    /// The number of edits since the spec had this generation.
+    pub fn count_after(&self, generation: i64) -> usize {
+        self.steps.iter().filter(|step| step.generation > generation).count()
+    }
+
     /// The annotation for the edited cluster of a snapshot.
     pub(super) fn after(
         live: &PveCluster,

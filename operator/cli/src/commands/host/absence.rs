@@ -22,6 +22,10 @@ const TRIES: u32 = 5;
 pub const POWER_OFF: &str = "power the machine off first, then wait about two minutes for its \
                              last heartbeat to expire";
 
+/// What it means that a member is declared away.
+pub const AWAY_EFFECT: &str = "It stays a member. Once no other node can reach it, changes to links, timing, \
+             logging and datacenter.cfg proceed without it. All other changes wait for it.";
+
 /// A declaration that a host is powered off.
 #[derive(Debug, Clone)]
 pub struct Statement {
@@ -130,11 +134,7 @@ fn confirmation(host: &PveHost, kind: Option<AbsenceKind>) -> Text {
              rotated. Both changes wait for `kubectl pvecm approve` unless `rollout.maxRisk` \
              allows them.",
         ),
-        (Some(AbsenceKind::Away), Role::Member) => (
-            "away",
-            "It stays a member. Once no other node can reach it, changes to links, timing, \
-             logging and datacenter.cfg proceed without it. All other changes wait for it.",
-        ),
+        (Some(AbsenceKind::Away), Role::Member) => ("away", AWAY_EFFECT),
     };
     text.line(format!("{name} is declared {state}"));
     let undo = format!("`kubectl pvecm host back {} -n {namespace}`", host.name_any());

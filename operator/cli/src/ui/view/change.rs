@@ -10,6 +10,7 @@ use pvecm_core::rollout::approval::Interruption;
 use pvecm_crds::change::{HostProgress, Outcome, Risk, StageResult};
 use pvecm_crds::{PveChange, convert};
 
+use super::buttons::Buttons;
 use super::changes;
 use super::widgets::{ago, bullets, card, icon, notice, prose};
 use crate::failure::describe;
@@ -17,7 +18,7 @@ use crate::output::escape;
 use crate::render::plan_output::{PlanOutput, StageView};
 use crate::source::live::{ClusterSnapshot, released};
 use crate::source::plan;
-use crate::ui::page::ClusterId;
+use crate::ui::source::Powers;
 use crate::ui::state::{State, Tone};
 
 /// The diffs of a change with more stages than this start collapsed.
@@ -27,7 +28,7 @@ const UNREADABLE: &str = "The plan cannot be read";
 const CONFIRMED: State = State::new(Tone::Good, "Confirmed");
 
 /// Shows the change with this UID.
-pub fn view(id: &ClusterId, snapshot: &ClusterSnapshot, uid: &str) -> Markup {
+pub fn view(buttons: Buttons<'_>, snapshot: &ClusterSnapshot, uid: &str) -> Markup {
     let shown = snapshot.changes.iter().find(|one| one.metadata.uid.as_deref() == Some(uid));
     let newer = snapshot.open().filter(|open| open.metadata.uid.as_deref() != Some(uid));
     html! {
@@ -36,20 +37,20 @@ pub fn view(id: &ClusterId, snapshot: &ClusterSnapshot, uid: &str) -> Markup {
                 (icon(Tone::Busy))
                 p {
                     strong { "Another change is now open" }
-                    a href=(id.change_page(newer).href()) { (newer.name_any()) } ": "
+                    a href=(buttons.id.change_page(newer).href()) { (newer.name_any()) } ": "
                     (prose(&newer.spec.plan.summary))
                 }
             }
         }
         @if let Some(change) = shown {
-            (existing(id, snapshot, change))
+            (existing(buttons, snapshot, change))
         } @else {
             (notice(Tone::Unknown, "This change no longer exists", "It was deleted or replaced."))
         }
     }
 }
 
-fn existing(id: &ClusterId, snapshot: &ClusterSnapshot, change: &PveChange) -> Markup {
+fn existing(buttons: Buttons<'_>, snapshot: &ClusterSnapshot, change: &PveChange) -> Markup {
     let (parent, stages) = match convert::plan_stages(&change.spec.plan) {
         Ok(plan) => plan,
         Err(error) => return notice(Tone::Bad, UNREADABLE, &error.to_string()),
@@ -71,7 +72,7 @@ fn existing(id: &ClusterId, snapshot: &ClusterSnapshot, change: &PveChange) -> M
                 section.card #summary {
                     (summary(change, &Interruption::of(&stages)))
                     @match &plan {
-                        Some(Ok(plan)) => (start(id, change, plan)),
+                        Some(Ok(plan)) => (start(buttons, change, plan)),
                         Some(Err(error)) => (notice(Tone::Bad, UNREADABLE, &describe(error))),
                         None => {},
                     }
@@ -112,12 +113,12 @@ fn summary(change: &PveChange, interruption: &Interruption) -> Markup {
 }
 
 /// The Approve button, if `plan` says that the change waits for it.
-fn start(id: &ClusterId, change: &PveChange, plan: &PlanOutput) -> Markup {
+fn start(buttons: Buttons<'_>, change: &PveChange, plan: &PlanOutput) -> Markup {
     let why = plan.plan.as_ref().and_then(|plan| plan.waits.as_ref());
     html! {
         @if plan.stopped { (notice(Tone::Warning, "Blocked", &plan.sentence)) }
-        @if let Some(why) = why {
-            form #approve method="post" action=(id.change_page(change).href()) autocomplete="off" {
+        @if let Some(why) = why.filter(|_| buttons.powers != Powers::Read) {
+            form #approve method="post" action=(buttons.id.change_page(change).href()) autocomplete="off" {
                 p { "This change needs approval, because " (prose(why)) "." }
                 @if change.spec.plan.risk != Risk::Live {
                     label { input type="checkbox" required; "I accept the impact above" }
@@ -225,7 +226,7 @@ fn diff(diff: &str, is_open: bool) -> Markup {
         @if !diff.is_empty() {
             details open[is_open] {
                 summary { "Diff (" (count("added")) " added, " (count("removed")) " removed)" }
-                pre.lines { @for (class, line) in &lines { span.(class) { (line) "\n" } } }
+                pre.lines tabindex="0" { @for (class, line) in &lines { span.(class) { (line) "\n" } } }
             }
         }
     }

@@ -4,31 +4,36 @@ use kube::ResourceExt as _;
 use maud::{Markup, html};
 use pvecm_crds::cluster::{Drifted, LinkFault, PveClusterStatus};
 
+use super::buttons::Buttons;
 use super::votes::Votes;
 use super::widgets::{bullets, card, plain, prose, table};
-use super::{changes, diagram, matrix, problems};
+use super::{changes, decisions, diagram, matrix, problems};
 use crate::commands::status::health::offline_members;
 use crate::commands::status::screen::{margin, qdevice};
 use crate::source::live::ClusterSnapshot;
+use crate::ui::action::Kind;
 use crate::ui::mesh::Mesh;
 use crate::ui::page::ClusterId;
 use crate::ui::state::{State, Tone};
 use crate::ui::topology::Topology;
 
 /// `link` selects the matrix of a large cluster.
-pub fn view(id: &ClusterId, snapshot: &ClusterSnapshot, link: Option<i32>) -> Markup {
-    let cluster = &snapshot.cluster;
-    let Some(status) = cluster.reported() else { return problems::attention(cluster) };
+pub fn view(buttons: Buttons<'_>, snapshot: &ClusterSnapshot, link: Option<i32>) -> Markup {
+    let (id, cluster) = (buttons.id, &snapshot.cluster);
+    let is_change_on_top = buttons.are_shown() && decisions::waiting_change(snapshot).is_some();
+    let Some(status) = cluster.reported() else { return problems::attention(buttons, cluster) };
     let mesh = Mesh::of(snapshot);
     let topology = Topology::of_cluster(cluster, &mesh);
     html! {
-        (problems::faults(status))
+        (problems::faults(buttons, status))
+        @if buttons.are_shown() { (decisions::view(buttons, snapshot, status)) }
+        (problems::reboots(buttons, status))
         div.columns {
             div.side {
                 (card("quorum", "Quorum", &quorum(status)))
-                (open_change(id, snapshot))
-                (problems::attention(cluster))
-                (problems::risks(status))
+                @if !is_change_on_top { (open_change(id, snapshot)) }
+                (problems::attention(buttons, cluster))
+                (problems::risks(buttons, status))
             }
             div.wide {
                 (card("topology", "Nodes and links", &diagram::view(&topology, None)))
@@ -36,7 +41,7 @@ pub fn view(id: &ClusterId, snapshot: &ClusterSnapshot, link: Option<i32>) -> Ma
                     @let paths = matrix::view(id, &mesh, &topology.links, link);
                     (card("paths", "Paths", &html! { (paths) (link_faults(status)) }))
                 }
-                (drift(&status.drift))
+                (drift(buttons, &status.drift))
                 (problems::history(status))
                 (card("details", "Node details", &nodes(&topology, Some(status))))
             }
@@ -92,7 +97,7 @@ fn link_faults(status: &PveClusterStatus) -> Markup {
     }
 }
 
-fn drift(drift: &[Drifted]) -> Markup {
+fn drift(buttons: Buttons<'_>, drift: &[Drifted]) -> Markup {
     if drift.is_empty() {
         return html! {};
     }
@@ -108,7 +113,13 @@ fn drift(drift: &[Drifted]) -> Markup {
         }
     };
     let header = ["Key", "Spec", "/etc/pve", "Disk", "Running", "Hosts"];
-    card("drift", "Manual edits (drift)", &table(&header, &rows))
+    let content = html! {
+        (table(&header, &rows))
+        @if buttons.are_shown() {
+            p.buttons { (buttons.one(Kind::KeepEdit)) (buttons.one(Kind::RevertEdit)) }
+        }
+    };
+    card("drift", "Manual edits (drift)", &content)
 }
 
 /// The table of the nodes with their addresses. A file has no `status`.

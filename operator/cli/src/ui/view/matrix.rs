@@ -72,7 +72,7 @@ fn matrix(mesh: &Mesh<'_>, link: i32) -> Markup {
     let is_dense = mesh.members.len() > MAX_NODES_FOR_FIGURES;
     let names: Vec<_> = mesh.members.iter().map(|member| plain(&member.node.name)).collect();
     html! {
-        div.scroll {
+        div.scroll tabindex="0" {
             table.matrix.dense[is_dense] id={ "matrix-" (link) } {
                 caption { "Link " (link) span.hint { " from row to column" } }
                 thead {

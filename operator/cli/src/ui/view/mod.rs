@@ -1,13 +1,20 @@
 //! The HTML of the pages. maud escapes every value. Only the manual is rendered elsewhere.
 
+mod actions;
+mod buttons;
 mod change;
 mod changes;
 mod cluster;
+mod decisions;
 mod diagram;
+pub mod entrance;
 mod file;
 mod matrix;
 mod overview;
 mod problems;
+#[cfg(test)]
+mod tests;
+mod transcript;
 mod votes;
 mod whatif;
 mod widgets;
@@ -15,11 +22,12 @@ mod widgets;
 use maud::{DOCTYPE, Markup, html};
 use pvecm_core::whatif::Asked;
 
-use self::widgets::{badge, icon, notice, plain, prose};
-use super::approval::NotApproved;
+use self::buttons::Buttons;
+use self::widgets::{badge, head, icon, notice, plain, prose};
+use super::forms::Refusal;
 use super::manual::{CONTENTS, Manual};
 use super::page::{ClusterId, Page, View};
-use super::source::{Content, Operator, Source};
+use super::source::{Content, Operator, Powers, Source, User};
 use super::state::Tone;
 use crate::source::live::ClusterSnapshot;
 
@@ -45,7 +53,7 @@ pub fn body(page: &Page, content: &Content) -> Body {
             let list = overview::view(clusters, namespace.as_deref(), operator);
             Body { title: "Clusters".to_owned(), html: maintained_by(operator, &list) }
         }
-        Content::Cluster { snapshot, operator } => of_cluster(page, snapshot, operator),
+        Content::Cluster { snapshot, operator, user } => of_cluster(page, snapshot, operator, user),
         Content::File { name, text } => {
             let html = html! {
                 header.heading { h1 { (plain(name)) } }
@@ -61,16 +69,30 @@ pub fn body(page: &Page, content: &Content) -> Body {
     }
 }
 
-fn of_cluster(page: &Page, snapshot: &ClusterSnapshot, operator: &Operator) -> Body {
+fn of_cluster(page: &Page, snapshot: &ClusterSnapshot, operator: &Operator, user: &User) -> Body {
     let id = ClusterId::of(&snapshot.cluster);
     let (tone, verdict) = overview::verdict(&snapshot.cluster, operator);
+    let buttons = Buttons { id: &id, powers: user.powers };
     let content = match &page.view {
-        View::Status { link } => cluster::view(&id, snapshot, *link),
+        View::Status { link } => cluster::view(buttons, snapshot, *link),
         View::Changes => changes::view(&id, &snapshot.changes),
-        View::Change { uid } => change::view(&id, snapshot, uid),
+        View::Change { uid } => change::view(buttons, snapshot, uid),
         View::WhatIf(asked) => whatif::of_cluster(page, snapshot, asked),
+        View::Actions | View::Action(_) | View::Run { .. } if user.powers != Powers::Act => {
+            notice(Tone::Plain, "No actions", "They need a login from `pvecm-server login`.")
+        }
+        View::Actions => actions::list(buttons),
+        View::Action(action) => actions::form(buttons, snapshot, action),
+        View::Run { id } => {
+            transcript::view(buttons, user.run.as_ref().filter(|run| run.id == *id))
+        }
     };
     let what_if = View::WhatIf(Asked::default());
+    let mut views =
+        vec![("Status", View::STATUS), ("Changes", View::Changes), ("What if", what_if)];
+    views.extend(buttons.are_shown().then_some(("Actions", View::Actions)));
+    let elsewhere =
+        user.run.as_ref().filter(|run| run.is_open() && page.view != View::Run { id: run.id });
     let html = html! {
         header.heading {
             nav.crumbs aria-label="Breadcrumb" {
@@ -79,7 +101,8 @@ fn of_cluster(page: &Page, snapshot: &ClusterSnapshot, operator: &Operator) -> B
             h1 { (id.name) }
             span #verdict role="status" { (badge(tone, &verdict)) }
         }
-        (tabs(page, &[("Status", View::STATUS), ("Changes", View::Changes), ("What if", what_if)]))
+        (tabs(page, &views))
+        @if let Some(run) = elsewhere { (transcript::reminder(buttons, run)) }
         (content)
     };
     Body { title: format!("{}: {verdict}", id.name), html: maintained_by(operator, &html) }
@@ -88,6 +111,7 @@ fn of_cluster(page: &Page, snapshot: &ClusterSnapshot, operator: &Operator) -> B
 fn tabs(page: &Page, tabs: &[(&str, View)]) -> Markup {
     let current = match page.view {
         View::Change { .. } => View::Changes.name(),
+        View::Actions | View::Action(_) | View::Run { .. } => View::Actions.name(),
         View::Status { .. } | View::Changes | View::WhatIf(_) => page.view.name(),
     };
     html! {
@@ -117,7 +141,7 @@ fn maintained_by(operator: &Operator, content: &Markup) -> Markup {
 pub fn document(
     source: &Source,
     body: &Body,
-    refusal: Option<&NotApproved>,
+    refusal: Option<&Refusal>,
     outage: Option<&str>,
 ) -> Markup {
     html! {
@@ -134,6 +158,10 @@ pub fn document(
                     (navigation(""))
                     span.source { (source.label()) }
                     span #live {}
+                    @if source.visitor().is_some() {
+                        form #logout method="post" action="logout" { button { "Log out" } }
+                        form id=(buttons::FORM) method="post" hidden {}
+                    }
                 }
                 div #outage hidden[outage.is_none()] {
                     (icon(Tone::Warning))
@@ -144,7 +172,7 @@ pub fn document(
                 }
                 @if let Some(refusal) = refusal {
                     div #refusal role="alert" {
-                        (notice(Tone::Bad, "Not approved", &refusal.to_string()))
+                        (notice(Tone::Bad, refusal.heading(), &refusal.to_string()))
                     }
                 }
                 main #main tabindex="-1" { (body.html) }
@@ -165,17 +193,6 @@ pub fn manual(path: &str, content: &Markup) -> Markup {
                 main { article.manual { (content) } }
             }
         }
-    }
-}
-
-/// `root` leads from the current page to the directory of the pages.
-fn head(title: &str, root: &str) -> Markup {
-    html! {
-        meta charset="utf-8";
-        meta name="viewport" content="width=device-width, initial-scale=1";
-        title { (title) }
-        link rel="icon" href={ (root) "assets/icon.svg" };
-        link rel="stylesheet" href={ (root) "assets/style.css" };
     }
 }
 

@@ -4,8 +4,10 @@ use maud::{Markup, html};
 use pvecm_core::reason::is_progress;
 use pvecm_crds::PveCluster;
 use pvecm_crds::cluster::PveClusterStatus;
+use pvecm_crds::condition::reason::WAITING_FOR_APPROVAL;
 use pvecm_crds::problem::{Problem, Severity};
 
+use super::buttons::Buttons;
 use super::widgets::{bullets, card, icon, notice, plain, prose, table};
 use crate::commands::explain::{Matter, explain_during};
 use crate::commands::status::health::{Health, Level};
@@ -14,19 +16,20 @@ use crate::ui::page::ClusterId;
 use crate::ui::state::{State, Tone};
 
 /// What does not work. It stands above everything else.
-pub fn faults(status: &PveClusterStatus) -> Markup {
+pub fn faults(buttons: Buttons<'_>, status: &PveClusterStatus) -> Markup {
+    list(buttons, "faults", "Problems", &words::faults(status))
+}
+
+pub fn reboots(buttons: Buttons<'_>, status: &PveClusterStatus) -> Markup {
     let reboots: Vec<_> = status.problems.iter().filter(|it| it.is_event()).collect();
-    html! {
-        (list("faults", "Problems", &words::faults(status)))
-        (list("reboots", "Unplanned reboots", &reboots))
-    }
+    list(buttons, "reboots", "Unplanned reboots", &reboots)
 }
 
-pub fn risks(status: &PveClusterStatus) -> Markup {
-    list("risks", "Risks", &words::risks(&status.problems))
+pub fn risks(buttons: Buttons<'_>, status: &PveClusterStatus) -> Markup {
+    list(buttons, "risks", "Risks", &words::risks(&status.problems))
 }
 
-fn list(id: &str, heading: &str, problems: &[&Problem]) -> Markup {
+fn list(buttons: Buttons<'_>, id: &str, heading: &str, problems: &[&Problem]) -> Markup {
     let now = words::now();
     let tone = |problem: &Problem| match problem.severity {
         Severity::Critical => Tone::Bad,
@@ -37,12 +40,32 @@ fn list(id: &str, heading: &str, problems: &[&Problem]) -> Markup {
         @for problem in problems {
             article.problem {
                 h3 { (icon(tone(problem))) span { (prose(&problem.headline)) (words::since(problem, &now)) } }
-                @for line in problem.evidence.lines() { p { (prose(line)) } }
-                p.next { strong { "Next step " } (prose(&problem.next)) }
+                @if problem.is_event() {
+                    (timeline(problem))
+                } @else {
+                    @for line in problem.evidence.lines() { p { (prose(line)) } }
+                }
+                p.next { strong { "Next step " } (buttons.next_step(problem)) }
+                (buttons.alternatives(problem))
             }
         }
     };
     html! { @if !problems.is_empty() { (card(id, heading, &content)) } }
+}
+
+/// The events that led to a reboot. Each begins with its time and two spaces, unlike a remark.
+fn timeline(reboot: &Problem) -> Markup {
+    let lines = || reboot.evidence.lines();
+    let events: Vec<_> = lines().filter_map(|line| line.split_once("  ")).collect();
+    html! {
+        @if !events.is_empty() {
+            ol.events {
+                @for (time, event) in events { li { b { (plain(time)) } " " (prose(event)) } }
+                li { (prose(&reboot.headline)) }
+            }
+        }
+        @for remark in lines().filter(|line| !line.contains("  ")) { p { (prose(remark)) } }
+    }
 }
 
 pub fn history(status: &PveClusterStatus) -> Markup {
@@ -53,15 +76,22 @@ pub fn history(status: &PveClusterStatus) -> Markup {
             tr { @for cell in words::history_row(problem, &now) { td { (plain(&cell)) } } }
         }
     };
-    let content = table(&words::HISTORY_HEADER, &rows);
+    let content = html! {
+        (table(&words::HISTORY_HEADER, &rows))
+        @for reboot in listed.iter().filter(|problem| problem.is_event()) {
+            details { summary { "Why " (prose(&reboot.headline)) } (timeline(reboot)) }
+        }
+    };
     html! { @if !listed.is_empty() { (card("history", "Problems of the last 30 days", &content)) } }
 }
 
 /// What `explain` says beyond the problems.
-pub fn attention(cluster: &PveCluster) -> Markup {
+pub fn attention(buttons: Buttons<'_>, cluster: &PveCluster) -> Markup {
     let explanation = explain_during(cluster, None);
     // A change that runs normally has a section of its own.
-    let matters = || explanation.own_matters().filter(|matter| !is_progress(&matter.reason));
+    let has_section =
+        |reason: &str| is_progress(reason) || buttons.are_shown() && reason == WAITING_FOR_APPROVAL;
+    let matters = || explanation.own_matters().filter(|matter| !has_section(&matter.reason));
     let has_more = matters().next().is_some()
         || explanation.stale.is_some()
         || !explanation.absences.is_empty()
@@ -75,8 +105,10 @@ pub fn attention(cluster: &PveCluster) -> Markup {
         } @else if explanation.is_fine() {
             p { (State::new(Tone::Good, "Nothing. The cluster matches its spec.").inline()) }
         }
-        @for matter in matters() { (condition(cluster, matter)) }
-        (bullets(&explanation.absences))
+        @for matter in matters() { (condition(buttons, cluster, matter)) }
+        @if !explanation.absences.is_empty() {
+            ul.bullets { @for absence in &explanation.absences { li { (buttons.advice(absence)) } } }
+        }
         @if !explanation.waiting_for.is_empty() {
             h3 { "Pending" }
             (bullets(&explanation.waiting_for))
@@ -85,7 +117,7 @@ pub fn attention(cluster: &PveCluster) -> Markup {
     card("problems", "Needs attention", &content)
 }
 
-fn condition(cluster: &PveCluster, matter: &Matter) -> Markup {
+fn condition(buttons: Buttons<'_>, cluster: &PveCluster, matter: &Matter) -> Markup {
     let Matter { reason, sentence, page, .. } = matter;
     let tone = match Health::of(cluster).level {
         Level::Critical => Tone::Bad,
@@ -96,9 +128,9 @@ fn condition(cluster: &PveCluster, matter: &Matter) -> Markup {
     html! {
         article.problem id={ "problem/" (reason) } {
             h3 { (icon(tone)) (plain(reason)) }
-            p { (prose(sentence)) }
+            p { (buttons.advice(sentence)) }
             @if let Some(page) = page {
-                p.next { strong { "Next step " } (prose(&page.act.replace("CLUSTER", &arguments))) }
+                p.next { strong { "Next step " } (buttons.advice(&page.act.replace("CLUSTER", &arguments))) }
                 details {
                     summary { "Explanation" }
                     p { (prose(page.means)) }

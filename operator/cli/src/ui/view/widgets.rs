@@ -83,7 +83,7 @@ pub fn card(id: &str, heading: &str, content: &Markup) -> Markup {
 /// A table that scrolls sideways in a narrow window.
 pub fn table(header: &[&str], rows: &Markup) -> Markup {
     html! {
-        div.scroll {
+        div.scroll tabindex="0" {
             table.list {
                 thead { tr { @for column in header { th scope="col" { (column) } } } }
                 tbody { (rows) }
@@ -99,13 +99,20 @@ pub fn plain(text: &str) -> String {
 
 /// Like [`plain`], with the parts between backticks as code.
 pub fn prose(text: &str) -> Markup {
+    prose_with(text, |_| None)
+}
+
+/// Like [`prose`], but `replace` may give something else for a piece of code.
+pub fn prose_with(text: &str, replace: impl Fn(&str) -> Option<Markup>) -> Markup {
     let text = plain(text);
     if text.matches('`').count() % 2 == 1 {
         return html! { (text) };
     }
     html! {
         @for (part, is_code) in text.split('`').zip([false, true].into_iter().cycle()) {
-            @if is_code { code { (part) } } @else { (part) }
+            @if !is_code { (part) }
+            @else if let Some(other) = replace(part) { (other) }
+            @else { code { (part) } }
         }
     }
 }
@@ -127,5 +134,16 @@ pub fn ago(time: Option<&Time>) -> Markup {
                 (age(Timestamp::now().as_second() - time.as_second())) " ago"
             }
         }
+    }
+}
+
+/// `root` leads from the current page to the directory of the pages.
+pub fn head(title: &str, root: &str) -> Markup {
+    html! {
+        meta charset="utf-8";
+        meta name="viewport" content="width=device-width, initial-scale=1";
+        title { (title) }
+        link rel="icon" href={ (root) "assets/icon.svg" };
+        link rel="stylesheet" href={ (root) "assets/style.css" };
     }
 }

@@ -13,7 +13,7 @@ use clap::{Parser, Subcommand};
 use jiff::Timestamp;
 use pvecm_server::{Component, kubeconfig};
 
-use crate::{backup, init, installation, manifests, restore, services, status};
+use crate::{backup, init, installation, logins, manifests, page, restore, services, status};
 
 /// Manage the Kubernetes API server and the operator on this machine.
 ///
@@ -53,6 +53,15 @@ enum Command {
         #[arg(long, default_value = "admin", value_parser = NonEmptyStringValueParser::new())]
         user: String,
     },
+    /// Print a link that logs one browser in to the web page.
+    Login(logins::Args),
+    /// List the logins of the web page.
+    Logins,
+    /// End logins of the web page at once.
+    Revoke {
+        /// The ID of one login, or a name for all of its logins.
+        login: String,
+    },
     /// Save the objects, keys and settings in one file, and print its path.
     Backup {
         /// A new file. Default: one in /var/backups/pvecm-server, where the oldest are deleted.
@@ -73,6 +82,9 @@ enum Command {
     /// Run a component. For the units.
     #[command(hide = true)]
     Run { component: Component },
+    /// Serve the web page. For the units.
+    #[command(hide = true)]
+    Page,
     /// Apply the operator's CRDs, roles and policies, and request its token. For the units.
     #[command(hide = true)]
     Apply,
@@ -82,11 +94,18 @@ impl Cli {
     pub fn run(self) -> Result<ExitCode> {
         // /proc/self belongs to the effective user.
         let is_root = fs::metadata("/proc/self")?.uid() == 0;
-        ensure!(is_root || matches!(self.command, Command::Run { .. }), "run this command as root");
+        ensure!(
+            is_root || matches!(self.command, Command::Run { .. } | Command::Page),
+            "run this command as root"
+        );
         match self.command {
             Command::Init { starting } => init::run(starting)?,
             Command::Status { wait } => return status::run(Duration::from_secs(wait.into())),
             Command::Kubeconfig { user } => print_kubeconfig(&user)?,
+            Command::Login(args) => logins::create(&args)?,
+            Command::Logins => logins::list()?,
+            Command::Revoke { login } => logins::revoke(&login)?,
+            Command::Page => match page::exec()? {},
             Command::Backup { file } => println!("{}", backup::run(file)?.display()),
             Command::Restore { file, yes } => return restore::run(&file, yes),
             Command::Renew => renew()?,

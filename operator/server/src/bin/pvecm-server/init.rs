@@ -46,6 +46,9 @@ pub fn run(starting: bool) -> Result<()> {
         config.extra_addresses.extend(addresses.iter().map(|address| Address::Ip(address.ip)));
         pki.issue(&config, Timestamp::now())?;
     }
+    if starting {
+        crate::page::prepare(&config)?;
+    }
     // A command on a node has to go on while the node's address changes.
     let url = if config.address.is_some() { config.url() } else { config.local_url() };
     let admin = kubeconfig::to_yaml(pki.local_kubeconfig(&url), &config)?;

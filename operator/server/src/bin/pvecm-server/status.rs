@@ -1,6 +1,7 @@
 //! `status`: checks each part of the server.
 
 use std::io::{self, Write as _};
+use std::net::{Ipv4Addr, TcpStream};
 use std::path::Path;
 use std::process::ExitCode;
 use std::thread::sleep;
@@ -12,7 +13,7 @@ use pvecm_server::{Component, Config, OPERATOR_NAMESPACE, kubeconfig};
 use serde_json::Value;
 
 use crate::installation::{self, ADMIN_KUBECONFIG, BACKUPS, CONFIG};
-use crate::{backup, services};
+use crate::{backup, page, services};
 
 /// Prints one line per check, as soon as all pass or `patience` has run out.
 pub fn run(patience: Duration) -> Result<ExitCode> {
@@ -38,13 +39,14 @@ pub fn run(patience: Duration) -> Result<ExitCode> {
     Ok(ExitCode::from(u8::from(results.iter().any(|(_, result)| result.is_err()))))
 }
 
-fn check(config: &Config) -> [(&'static str, Result<String>); 6] {
+fn check(config: &Config) -> [(&'static str, Result<String>); 7] {
     let running = |component| ensure_active(services::unit(component));
     [
         ("etcd", running(Component::Etcd).and_then(|()| etcd())),
         ("API server", running(Component::ApiServer).and_then(|()| api_server(config))),
         ("controller manager", running(Component::ControllerManager).map(|()| "running".into())),
         ("operator", running(Component::Operator).and_then(|()| operator(config))),
+        ("web page", web_page(config)),
         ("certificates", certificates()),
         ("backups", backups()),
     ]
@@ -108,6 +110,15 @@ fn is_held(lease: &Value, now: Timestamp) -> bool {
     let duration = spec["leaseDurationSeconds"].as_i64().unwrap_or(0);
     spec["holderIdentity"].as_str().is_some_and(|holder| !holder.is_empty())
         && renewed.is_some_and(|renewed| now.duration_since(renewed).as_secs() < duration)
+}
+
+fn web_page(config: &Config) -> Result<String> {
+    let Some(url) = config.page_url() else { return Ok("switched off".to_owned()) };
+    page::check_certificate(config)?;
+    ensure_active(page::UNIT)?;
+    TcpStream::connect((Ipv4Addr::LOCALHOST, config.page.port))
+        .with_context(|| format!("{url} does not answer; see `journalctl -u {}`", page::UNIT))?;
+    Ok(format!("{url} (log in with `pvecm-server login`)"))
 }
 
 fn certificates() -> Result<String> {

@@ -1,0 +1,62 @@
+//! What waits for the user on the first screen: a change, a node in maintenance, a manual edit.
+
+use kube::ResourceExt as _;
+use maud::{Markup, html};
+use pvecm_crds::PveChange;
+use pvecm_crds::cluster::PveClusterStatus;
+use pvecm_crds::condition::reason;
+
+use super::buttons::{Buttons, has_waiting_repair};
+use super::changes;
+use super::widgets::{card, plain, prose};
+use crate::commands::apply::Earlier;
+use crate::source::live::ClusterSnapshot;
+use crate::ui::action::Kind;
+
+/// The change that waits for approval, unless a problem has the button for it.
+pub fn waiting_change(snapshot: &ClusterSnapshot) -> Option<&PveChange> {
+    let status = snapshot.cluster.reported()?;
+    let waits = status.conditions.iter().any(|one| one.reason == reason::WAITING_FOR_APPROVAL);
+    let is_offered = status.problems.iter().any(has_waiting_repair);
+    snapshot.open().filter(|change| waits && !is_offered && !change.spec.approved)
+}
+
+pub fn view(buttons: Buttons<'_>, snapshot: &ClusterSnapshot, status: &PveClusterStatus) -> Markup {
+    html! {
+        @if let Some(change) = waiting_change(snapshot) {
+            (card("waiting", "A change waits for your approval", &html! {
+                p.lead { (prose(&change.spec.plan.summary)) }
+                p.hint { (change.name_any()) " · " (changes::risk(change.spec.plan.risk).inline()) }
+                p.buttons {
+                    a.button.act.first href=(buttons.id.change_page(change).href()) { "Approve" }
+                    (decline(buttons, snapshot, status))
+                }
+            }))
+        }
+        @if let Some(node) = snapshot.cluster.maintenance_request() {
+            (card("maintenance", &format!("{} is in maintenance", plain(node)), &html! {
+                p { "No change starts, and no other node gets the permission to go down." }
+                p.buttons { (buttons.one(Kind::EndMaintenance)) }
+            }))
+        }
+    }
+}
+
+/// `undo` declines a change only if that comes from the last edit. Otherwise it would take back an
+/// edit that has nothing to do with the change.
+fn decline(buttons: Buttons<'_>, snapshot: &ClusterSnapshot, status: &PveClusterStatus) -> Markup {
+    let hint = |text| html! { span.hint { (text) } };
+    let earlier = Earlier::of(&snapshot.cluster);
+    let met = status.met.as_ref().map(|met| met.generation);
+    if snapshot.state().is_ok_and(|state| state.has_open_repair()) {
+        hint(
+            "A repair is proposed for as long as its fault exists. It starts only if you approve it.",
+        )
+    } else if met.is_some_and(|met| earlier.count_after(met) == 1) {
+        buttons.one(Kind::Decline)
+    } else if status.drift.is_empty() {
+        hint("To decline it, take back the edit of the spec that asks for it.")
+    } else {
+        buttons.labelled("Decline, and keep the manual edit", Kind::KeepEdit.into())
+    }
+}

@@ -1,0 +1,102 @@
+//! The buttons of the service. The tests of `kubectl pvecm ui` cover the rest of the pages.
+
+use std::collections::BTreeMap;
+
+use pvecm_core::ids::Digest;
+use serde_json::{Value, json};
+
+use super::*;
+use crate::fake;
+use crate::ui::action::{Action, Kind};
+use crate::ui::run::Phase;
+
+const HOSTILE: &str = "\"><img src=x>";
+
+fn render(cluster: &Value, view: View, user: &User) -> String {
+    let snapshot = ClusterSnapshot {
+        cluster: serde_json::from_value(cluster.clone()).unwrap(),
+        hosts: BTreeMap::new(),
+        witness: None,
+        changes: vec![serde_json::from_value(fake::change(7, "Live")).unwrap()],
+    };
+    let page = ClusterId::of(&snapshot.cluster).page(view);
+    of_cluster(&page, &snapshot, &Operator::Running, user).html.into_string()
+}
+
+fn status(cluster: &Value, powers: Powers) -> String {
+    render(cluster, View::STATUS, &User { powers, run: None })
+}
+
+fn with_problem(code: &str, next: &str) -> Value {
+    let mut cluster = fake::with_dead_node();
+    cluster["status"]["problems"] = json!([
+        {"code": code, "severity": "Warning", "node": "n3", "headline": "Broken", "next": next}
+    ]);
+    cluster
+}
+
+#[test]
+fn a_button_replaces_its_command_only_for_a_user_who_may_act() {
+    for (code, command, button) in [
+        ("DatabaseDamaged", "kubectl pvecm approve prod-7 -n pve", "do=Repair"),
+        ("GuestChangesLost", "pvecm-agent files restore 100", "do=Restore"),
+        ("SingleLink", "kubectl pvecm link add NETWORK -n pve", "do=AddLink"),
+        ("SshStopped", "kubectl pvecm retry prod", "do=Retry"),
+    ] {
+        let cluster = with_problem(code, &format!("run `{command}`"));
+        let html = status(&cluster, Powers::Act);
+        assert!(html.contains(button) && !html.contains(command), "{html}");
+        for powers in [Powers::Read, Powers::Approve] {
+            let html = status(&cluster, powers);
+            assert!(html.contains(command) && !html.contains("do="), "{html}");
+        }
+    }
+}
+
+#[test]
+fn decline_is_offered_only_for_a_change_that_comes_from_the_last_edit() {
+    let mut cluster = fake::reported("WaitingForApproval", "Quorate");
+    let typed: pvecm_crds::PveCluster = serde_json::from_value(cluster.clone()).unwrap();
+    let mut spec = json!(typed.spec);
+    spec["rollout"].as_object_mut().map(|rollout| rollout.remove("paused"));
+    let digest = Digest::of(spec.to_string().as_bytes()).to_string();
+    let steps =
+        [3, 5].map(|at| json!({"command": "", "generation": at, "before": {}, "wayBack": {}}));
+    cluster["metadata"]["annotations"][crate::commands::apply::EARLIER] =
+        json!({"digest": digest, "steps": steps}).to_string().into();
+    for (met, is_offered) in [(2, false), (3, true), (4, true), (5, false)] {
+        cluster["status"]["met"] = json!({"generation": met, "configDigest": digest});
+        let html = status(&cluster, Powers::Act);
+        assert!(html.contains(">Approve<") && !html.contains("pvecm approve"), "{html}");
+        assert_eq!(html.contains("do=Decline"), is_offered, "{met}");
+    }
+}
+
+#[test]
+fn a_reboot_has_its_timeline_also_in_the_history() {
+    for list in ["problems", "problemHistory"] {
+        let mut cluster = fake::with_dead_node();
+        cluster["status"][list] = json!([{"code": "NodeReset", "severity": "Risk",
+            "headline": "n1 was reset", "evidence": "14:01:02  it lost quorum\nA remark."}]);
+        let html = status(&cluster, Powers::Read);
+        let expected =
+            "<li><b>14:01:02</b> it lost quorum</li><li>n1 was reset</li></ol><p>A remark.";
+        assert!(html.contains(expected), "{html}");
+    }
+}
+
+#[test]
+fn text_from_hosts_and_addresses_stays_text() {
+    let mut cluster =
+        with_problem(HOSTILE, &format!("`kubectl pvecm host back {HOSTILE}` {HOSTILE}"));
+    cluster["status"]["problems"][0]["node"] = HOSTILE.into();
+    let lines = vec![HOSTILE.to_owned(), format!("Cause   `{HOSTILE}`")];
+    let phase = Phase::Asking(format!("{HOSTILE} [1: {HOSTILE}]"));
+    let run = crate::ui::run::Transcript { id: 1, cluster: String::new(), title: "", lines, phase };
+    let user = User { powers: Powers::Act, run: Some(run) };
+    let accept = Action::from(Kind::Accept).with("code", HOSTILE).with("node", HOSTILE);
+    for view in [View::STATUS, View::Run { id: 1 }, View::Action(accept)] {
+        let html = render(&cluster, view, &user);
+        assert!(html.contains("&lt;img") && !html.contains("<img"), "{html}");
+    }
+}

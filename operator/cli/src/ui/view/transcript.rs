@@ -1,0 +1,86 @@
+//! The page of a running command: its plan, its question and its progress.
+
+use maud::{Markup, html};
+
+use super::buttons::Buttons;
+use super::widgets::{icon, notice, plain, prose};
+use crate::ui::page::View;
+use crate::ui::run::{Phase, Transcript, split_question};
+use crate::ui::state::{State, Tone};
+
+/// The facts with these labels only name a command or a flag for what the page offers itself.
+const FOR_TERMINALS: [&str; 3] = ["Approve", "Help", "Stages"];
+
+pub fn view(buttons: Buttons<'_>, run: Option<&Transcript>) -> Markup {
+    let Some(run) = run else {
+        let why = "You have started another one, or the server has restarted. Its changes are under Changes.";
+        return notice(Tone::Unknown, "This action is no longer followed", why);
+    };
+    let address = buttons.id.page(View::Run { id: run.id }).href();
+    html! {
+        section.card #run {
+            h2 { (run.title) " " span #phase role="status" { (state(&run.phase).badge()) } }
+            div.transcript role="log" { @for text in &run.lines { (line(buttons, text)) } }
+            @match &run.phase {
+                // With its own ID, a new question does not inherit the focus of the last one.
+                Phase::Asking(question) => {
+                    form.question id={ "question-" (run.lines.len()) } method="post" action=(address) {
+                        @let (text, replies) = split_question(question);
+                        input type="hidden" name="after" value=(run.lines.len());
+                        p.lead { (prose(text)) }
+                        p.buttons {
+                            @for reply in replies {
+                                button.button.act.first[reply == "Yes"] name="reply" value=(reply) { (plain(reply)) }
+                            }
+                        }
+                    }
+                },
+                Phase::Working => {
+                    form #stop .buttons method="post" action=(address) {
+                        button.button { "Stop" }
+                        span.hint { "A change that has started goes on. You can also leave this page." }
+                    }
+                },
+                Phase::Succeeded | Phase::Unfinished => {
+                    a #back .button href=(buttons.id.page(View::STATUS).href()) { "Back to the cluster" }
+                },
+            }
+        }
+    }
+}
+
+/// Leads from the other pages back to a command that has not ended.
+pub fn reminder(buttons: Buttons<'_>, run: &Transcript) -> Markup {
+    html! {
+        div #reminder .notice.busy {
+            (icon(Tone::Busy))
+            p {
+                a href=(buttons.id.page(View::Run { id: run.id }).href()) { (run.title) } ": "
+                (state(&run.phase).label)
+            }
+        }
+    }
+}
+
+const fn state(phase: &Phase) -> State {
+    match phase {
+        Phase::Working => State::new(Tone::Busy, "Running"),
+        Phase::Asking(_) => State::new(Tone::Warning, "Waiting for your answer"),
+        Phase::Succeeded => State::new(Tone::Good, "Done"),
+        Phase::Unfinished => State::new(Tone::Warning, "Not completed"),
+    }
+}
+
+fn line(buttons: Buttons<'_>, text: &str) -> Markup {
+    let is_label = |label: &str| label.starts_with(char::is_alphanumeric) && label.len() < 12;
+    let fact = text.trim_start().split_once("  ").filter(|(label, _)| is_label(label));
+    html! {
+        @match fact {
+            Some((label, _)) if FOR_TERMINALS.contains(&label) => {},
+            Some((label, value)) => { p.fact { span { (plain(label)) } span { (buttons.advice(value)) } } },
+            // This line quotes a command of the past.
+            None if text.starts_with("undoing") => { p { (prose(text)) } },
+            None => { p.continued[text.starts_with("        ")] { (buttons.advice(text)) } },
+        }
+    }
+}

@@ -1,0 +1,57 @@
+//! Prepares and starts the service of the web page, which is a mode of the plugin.
+
+use std::convert::Infallible;
+use std::env;
+use std::os::unix::fs::symlink;
+use std::os::unix::process::CommandExt as _;
+use std::path::Path;
+use std::process::Command;
+
+use anyhow::{Context as _, Result, ensure};
+use jiff::Timestamp;
+use pvecm_server::Config;
+use pvecm_server::files::PRIVATE;
+
+use crate::installation::{self, CONFIG};
+
+pub const UNIT: &str = "pvecm-server-page.service";
+/// The files that the unit loads. It does not start without this directory.
+const DIRECTORY: &str = "/var/lib/pvecm-server/page";
+const PLUGIN: &str = "/usr/bin/kubectl-pvecm";
+
+/// The administrator's files are only linked, so a wrong one cannot stop the other services.
+pub fn prepare(config: &Config) -> Result<()> {
+    installation::remove(DIRECTORY)?;
+    if !config.page.enabled {
+        return Ok(());
+    }
+    let (directory, pki) = (Path::new(DIRECTORY), installation::pki());
+    installation::create_directory(DIRECTORY, 0o700)?;
+    pki.issue_for_page(&config.page_host(), Timestamp::now())?;
+    let (certificate, key) = (pki.path("page.crt"), pki.path("page.key"));
+    let [certificate, key] = config.page.own_files().unwrap_or([&certificate, &key]);
+    for (name, target) in [("tls.crt", certificate), ("tls.key", key)] {
+        symlink(target, directory.join(name))
+            .with_context(|| format!("cannot create {DIRECTORY}/{name}"))?;
+    }
+    let anonymous = pki.token_kubeconfig(&config.local_url(), "")?;
+    installation::write(directory.join("kubeconfig"), anonymous.to_string().as_bytes(), PRIVATE)
+}
+
+/// Names a missing file of the administrator, which systemd's own error does not.
+pub fn check_certificate(config: &Config) -> Result<()> {
+    for file in config.page.own_files().into_iter().flatten() {
+        ensure!(file.is_file(), "{} is missing; correct `page.tls` in {CONFIG}", file.display());
+    }
+    Ok(())
+}
+
+/// Replaces this process with the service.
+pub fn exec() -> Result<Infallible> {
+    let credentials = env::var_os("CREDENTIALS_DIRECTORY")
+        .with_context(|| format!("only {UNIT} can run this command"))?;
+    let port = installation::config()?.page.port.to_string();
+    let error =
+        Command::new(PLUGIN).args(["ui", "--port", &port, "--service"]).arg(credentials).exec();
+    Err(error).with_context(|| format!("cannot start {PLUGIN}"))
+}
