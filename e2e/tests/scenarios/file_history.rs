@@ -1,7 +1,7 @@
 //! The history of /etc/pve: mistakes are undone, and a merge of databases loses no guest. These scenarios
 //! also run with the real pmxcfs, through `PVECM_PMXCFS`.
 
-mod merges;
+pub mod merges;
 
 use std::time::Duration;
 

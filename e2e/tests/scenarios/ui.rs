@@ -3,6 +3,7 @@
 mod browser;
 mod problems;
 mod screenshots;
+mod service;
 
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::net::{TcpListener, TcpStream};

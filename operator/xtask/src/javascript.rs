@@ -10,8 +10,14 @@ use crate::{cargo, packages};
 
 const DIRECTORY: &str = "operator/cli/web";
 
-/// Installs the tools if they are missing or outdated, and runs them.
+/// Runs the tools.
 pub fn check() -> Result<()> {
+    install()?;
+    step("JavaScript", || npm(&["run", "check"]))
+}
+
+/// Installs the tools if they are missing or outdated. The scenarios use axe-core from there.
+pub fn install() -> Result<()> {
     if Command::new("npm").arg("--version").output().is_err() {
         packages::install(&["nodejs", "npm"])?;
     }
@@ -22,7 +28,7 @@ pub fn check() -> Result<()> {
         step("installing the JavaScript tools", || npm(&["ci"]))?;
         fs::write(installed, lock)?;
     }
-    step("JavaScript", || npm(&["run", "check"]))
+    Ok(())
 }
 
 fn npm(arguments: &[&str]) -> Result<()> {

@@ -53,6 +53,7 @@ pub fn run(all: bool, use_cluster: bool, release: bool, only: &[String]) -> Resu
     let cluster = use_cluster.then(kubeconfig).transpose()?;
     packages::ensure()?;
     packages::install(packages::FOR_BROWSER_TESTS)?;
+    crate::javascript::install()?;
     if only.is_empty() {
         packages::install(&["lintian"])?;
         check::quick_lints()?;

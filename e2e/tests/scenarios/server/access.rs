@@ -8,7 +8,7 @@ use pvecm_e2e::{Host, Level};
 
 use super::{BOOTSTRAP, PKI, Site, refuses};
 
-const SERVICES: [&str; 4] = ["etcd", "apiserver", "controller-manager", "operator"];
+const SERVICES: [&str; 5] = ["etcd", "apiserver", "controller-manager", "operator", "page"];
 const IDLE_PERIOD: Duration = Duration::from_secs(60);
 const MOST_MEBIBYTES: u64 = 600;
 
@@ -48,9 +48,10 @@ fn etcd_needs_its_own_certificate(server: &Host<'_>) -> Result<()> {
         }
     }
     let listening = server.sh("ss --no-header --listening --tcp --numeric --processes")?;
-    let is_open = |line: &&str| !line.contains("127.0.0.1:") && !line.contains(":6443 ");
+    let is_open =
+        |line: &&str| !["127.0.0.1:", ":6443 ", ":8016 "].iter().any(|known| line.contains(known));
     let is_ours = |line: &&str| ["etcd", "kube", "pvecm"].iter().any(|name| line.contains(name));
-    ensure!(listening.lines().filter(is_ours).count() == 4, "{listening}");
+    ensure!(listening.lines().filter(is_ours).count() == 5, "{listening}");
     ensure!(!listening.lines().filter(is_ours).any(|line| is_open(&line)), "{listening}");
     Ok(())
 }

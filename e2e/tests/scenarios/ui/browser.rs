@@ -112,7 +112,7 @@ impl Browser {
 
     /// The value of a JavaScript expression in the page.
     pub fn evaluate(&mut self, expression: &str) -> Result<Value> {
-        let params = json!({"expression": expression, "returnByValue": true});
+        let params = json!({"expression": expression, "returnByValue": true, "awaitPromise": true});
         let mut result = self.call("Runtime.evaluate", &params)?;
         ensure!(result["exceptionDetails"].is_null(), "{}", result["result"]["description"]);
         Ok(result["result"]["value"].take())
@@ -137,6 +137,7 @@ impl Browser {
     pub fn click(&mut self, selector: &str) -> Result<()> {
         let centre = format!(
             "{{ if (document.querySelector('#live')?.innerText === '') throw 'not live yet';\
+             if (document.readyState !== 'complete') throw 'not loaded yet';\
              const one = document.querySelector({}); one.scrollIntoView({{block: 'nearest'}});\
              const box = one.getBoundingClientRect();\
              [box.x + box.width / 2, box.y + box.height / 2] }}",
@@ -151,6 +152,22 @@ impl Browser {
             self.call("Input.dispatchMouseEvent", &event)?;
         }
         Ok(())
+    }
+
+    /// Clicks a field, and types into it.
+    pub fn fill(&mut self, selector: &str, text: &str) -> Result<()> {
+        self.click(selector)?;
+        self.call("Input.insertText", &json!({"text": text})).map(drop)
+    }
+
+    pub fn accept_certificate_warnings(&mut self) -> Result<()> {
+        self.call("Security.setIgnoreCertificateErrors", &json!({"ignore": true})).map(drop)
+    }
+
+    /// The value of the page's only cookie.
+    pub fn cookie(&mut self) -> Result<String> {
+        let jar = self.call("Network.getCookies", &json!({}))?;
+        Ok(jar["cookies"][0]["value"].as_str().context("there is no cookie")?.to_owned())
     }
 
     /// Presses Tab until this element has the focus.
