@@ -7,6 +7,10 @@ use anyhow::Context as _;
 use kube::Config;
 use pvecm_crds::bootstrap::NODE_SERVER_NAME;
 
+use crate::failure::SERVER_SETTINGS;
+
+const DEFAULT_PAGE_PORT: u64 = 8016;
+
 /// The port of the kubeconfig's server, if that runs on this node.
 pub fn local_port(config: &Config) -> Option<u16> {
     let is_local = config.tls_server_name.as_deref() == Some(NODE_SERVER_NAME)
@@ -15,7 +19,7 @@ pub fn local_port(config: &Config) -> Option<u16> {
 }
 
 /// The name that this machine has as a node.
-pub fn own_name() -> String {
+fn own_name() -> String {
     let name = fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
     name.trim().split('.').next().unwrap_or_default().to_owned()
 }
@@ -29,4 +33,12 @@ pub fn url_for_hosts(port: u16) -> anyhow::Result<String> {
         format!("the name {name} resolves to no address; correct /etc/hosts, or pass --server https://ADDRESS:{port}")
     })?;
     Ok(format!("https://{}", SocketAddr::new(address, port)))
+}
+
+/// The port of the web page, if this machine's server serves it.
+pub fn page_port() -> Option<u16> {
+    let text = fs::read_to_string(format!("{SERVER_SETTINGS}/config.yaml")).ok()?;
+    let page = serde_yaml::from_str::<serde_json::Value>(&text).ok()?.get("page")?.clone();
+    let port = page["port"].as_u64().unwrap_or(DEFAULT_PAGE_PORT);
+    port.try_into().ok().filter(|_| page["enabled"] == true)
 }

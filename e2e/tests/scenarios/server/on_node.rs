@@ -28,6 +28,7 @@ pub fn adopted(options: Options, nodes: &[&str]) -> Result<Lab> {
     ensure!(output.matches("exit code 0").count() == 2, "a command has failed");
     let (question, answer) = output.split_once("Adopt this cluster?").unwrap_or_default();
     ensure!(question.contains("-source 10.49.0.0/24 -p tcp -dport 6443"), "the rule was not shown");
+    lab.host("n2")?.sh("timeout 5 bash -c ': < /dev/tcp/n1/8016'")?;
     ensure!(answer.contains(&format!("{CLUSTER}: Ready")), "the cluster is not Ready");
     ensure!(footprint(&lab, nodes)? == before, "a file of corosync has changed");
     undisturbed(&lab, nodes, began)?;

@@ -17,9 +17,9 @@ use super::identity::{Identity, identify};
 use super::{Failures, HostError, Inventory, Package, progress};
 use crate::enrolment::{Enrolment, Request, Settings, enrol, lifetime_warning};
 use crate::exit::Verdict;
-use crate::interruption;
 use crate::source::live::{self, allows_edits, is_connected};
 use crate::ssh::{Installed, Reach, Session};
+use crate::{interruption, node_server};
 
 /// Three heartbeats of the default period, and the time in which the operator notices.
 const HEARTBEAT_EXPIRES_WITHIN: Duration = Duration::from_secs(110);
@@ -62,9 +62,15 @@ pub struct Checked {
     rule: Option<Rule>,
 }
 
-/// The firewall rules that these hosts need.
+/// The firewall rules that these hosts need. The nodes' own network also gets the web page.
 pub fn missing_rules(hosts: &[Checked]) -> Vec<Rule> {
-    let rules: BTreeSet<Rule> = hosts.iter().filter_map(|host| host.rule).collect();
+    let mut rules = BTreeSet::new();
+    for rule in hosts.iter().filter_map(|host| host.rule) {
+        let is_network = rule.source.prefix_len() < rule.source.max_prefix_len();
+        let for_page = node_server::page_port().map(|port| Rule { port, ..rule });
+        rules.insert(rule);
+        rules.extend(for_page.filter(|for_page| is_network && for_page.is_missing()));
+    }
     rules.into_iter().collect()
 }
 

@@ -10,7 +10,6 @@ use pvecm_e2e::{Lab, Level, Options, server};
 use serde_json::json;
 
 use crate::adoption::{form, plain};
-use crate::ssh::workstation::learn_host_key;
 use crate::support::{CLUSTER, HOSTS};
 use crate::ui::browser::Browser;
 
@@ -32,15 +31,12 @@ pub struct Site {
 impl Site {
     pub fn up(name: &str) -> Result<Self> {
         let lab = Lab::up(Options { level: Level::Hosts, ..Options::scenario(name) }, &mut |_| ())?;
+        // The browser reaches only the management network, and the page is at the address of n1's name.
+        lab.on_every_host(|host| host.sh("sed -i s/^10.50/10.49/ /etc/hosts").map(drop))?;
         form(&lab, &HOSTS, &plain(3, |n| format!("10.50.0.{n}"), ""))?;
         let node = lab.host("n1")?;
-        let key = node.sh("cat /root/.ssh/id_rsa.pub")?;
-        for host in lab.hosts() {
-            host.write_file("/root/.ssh/authorized_keys2", key.as_bytes(), 0o600)?;
-            learn_host_key(&node, &host)?;
-        }
         println!("{}", server::install(&node)?);
-        let adoption = node.sh("kubectl pvecm adopt root@n1 --yes 2>&1")?;
+        let adoption = node.sh("kubectl pvecm adopt --yes 2>&1")?;
         println!("{adoption}");
         let first_link = adoption.lines().last().unwrap_or_default().to_owned();
         let (url, _) = first_link.split_once("login?link=").context("adopt ends without a link")?;

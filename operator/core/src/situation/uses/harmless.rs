@@ -80,9 +80,13 @@ fn is_among(paths: &[&str], path: &str) -> bool {
     paths.iter().any(|known| *known == path || known.ends_with('/') && path.starts_with(known))
 }
 
-pub(super) fn is_ignored(path: &str) -> bool {
+pub(super) fn is_ignored(path: &str, text: &str) -> bool {
+    // The agent follows a server on a node by itself (ADR 32).
+    let follows_server = path == "/etc/pvecm-agent/bootstrap.yaml"
+        && text.lines().any(|line| line == "tlsServerName: pvecm-server");
     // FUSE gives this name to a replaced file that is still open.
     path.contains("/.fuse_hidden")
+        || follows_server
         || is_among(&MAINTAINED, path)
         || UNREAD.iter().any(|end| path.ends_with(end))
 }

@@ -30,7 +30,7 @@ struct Line<'a> {
 /// The uses in a file that are not accepted.
 #[must_use]
 pub fn in_file(intent: &Intent, path: &str, text: &str) -> BTreeSet<Use> {
-    if harmless::is_ignored(path) {
+    if harmless::is_ignored(path, text) {
         return BTreeSet::new();
     }
     let (mut section, mut lines, mut is_in_key) = ("", Vec::new(), false);

@@ -183,3 +183,10 @@ fn hidden_files_and_the_lines_around_a_key_are_searched() {
         assert!(!is_used(&intent, "/etc/ssl/node.crt", text));
     }
 }
+
+#[test]
+fn the_address_of_the_server_is_a_use_unless_the_agent_follows_it() {
+    let (path, fixed) = ("/etc/pvecm-agent/bootstrap.yaml", "server: https://10.50.0.3:6443\n");
+    assert!(is_used(&to_other_subnet(), path, fixed));
+    assert!(!is_used(&to_other_subnet(), path, &format!("{fixed}tlsServerName: pvecm-server\n")));
+}
