@@ -61,6 +61,9 @@ const USUAL: Fault =
 #[test]
 fn two_unrelated_faults_are_two_problems_and_a_hanging_pmxcfs_is_not_ready() -> Result<()> {
     let lab = three_nodes("health")?;
+    // Every installation has this line. Following it must not wait for /etc/pve.
+    lab.host("n2")?.sh("echo 'source /etc/network/interfaces.d/*' >> /etc/network/interfaces
+        pvecm-agent host-edits allow")?;
     check_all(&lab, faults::BRIEF)?;
     let history = say(&lab, &["status", CLUSTER, "--history"])?;
     ensure!(history.contains("/etc/pve on n2 does not answer"), "{history}");
@@ -164,12 +167,13 @@ fn the_kernel_names_a_route_of_a_vpn_and_a_duplicate_ipv6_address() -> Result<()
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
-fn a_pulled_cable_of_a_bond_on_an_own_kernel_is_named() -> Result<()> {
+fn the_cards_below_a_bond_and_open_vswitch_on_an_own_kernel_are_named() -> Result<()> {
     let own_kernel = vec![("n2".to_owned(), Layout::Bond)];
     let lab = Lab::up(Options { own_kernel, ..Options::scenario("health-bond") }, &mut |_| ())?;
     lab.host("n2")?.sh(faults::kernel::MAKE_BOND)?;
+    lab.host("n2")?.sh(faults::kernel::MAKE_SWITCH)?;
     form(&lab, two_links())?;
-    check_all(&lab, faults::kernel::BOND)
+    check_all(&lab, faults::kernel::CARDS)
 }
 
 #[test]

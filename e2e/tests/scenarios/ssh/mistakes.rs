@@ -2,13 +2,15 @@
 
 use anyhow::{Context as _, Result, ensure};
 use pvecm_e2e::hosts::interfaces;
-use pvecm_e2e::{Lab, command};
+use pvecm_e2e::{Lab, command, ha};
 
 use super::workstation::{allow_login, expect, hosts_with_chart};
 use crate::health::crash;
 use crate::support::{HOSTS, get, in_lab, judge, kubectl, wait_for};
 
 const PACKAGE: &str = "--package pvecm-agent.deb";
+/// Proxmox VE's default rules, and access for the workstation.
+const FIREWALL: &str = r"printf '[OPTIONS]\nenable: 1\n\n[IPSET management]\n10.49.0.101\n' > /etc/pve/firewall/cluster.fw";
 /// What the administrator knows of the site.
 const PLACEHOLDERS: [(&str, &str); 2] =
     [("--interface NAME", "--interface net1"), ("--gateway IP", "--gateway 10.60.0.254")];
@@ -19,6 +21,7 @@ fn each_task_takes_at_most_two_runs() -> Result<()> {
     let lab = site()?;
     expect(&lab, "status", 2, &["kubectl pvecm adopt root@HOST"])?;
     takes_two_runs(&lab, &format!("create Three-Nodes root@n1 root@n2 root@n3 {PACKAGE}"))?;
+    ha::add_guest(&lab.host("n1")?, 100)?;
     lab.host("n4")?.sh("echo 'name: own' > /etc/pve/local/qemu-server/401.conf")?;
     let first = terminal(&lab, &format!("kubectl pvecm node add root@n4 {PACKAGE}"))?;
     lab.host("n4")?.sh("! dpkg --status pvecm-agent")?;
@@ -27,6 +30,7 @@ fn each_task_takes_at_most_two_runs() -> Result<()> {
     takes_two_runs(&lab, "link add 10.51.0.0/24")?;
     ensure!(terminal(&lab, "kubectl pvecm link prefer 10.51.0.0/24")?.success());
     expect(&lab, "status", 0, &["Link 1 is in use"])?;
+    expect(&lab, &format!("host enrol --ssh --allow-host-edits n1 {PACKAGE}"), 0, &["n1"])?;
     expect(&lab, "history 2", 0, &["three-nodes-2"])?;
     ctrl_c_says_what_goes_on(&lab)?;
     expect(&lab, "export > spec.yaml", 0, &[])?;
@@ -48,7 +52,7 @@ fn each_task_takes_at_most_two_runs() -> Result<()> {
     judge(&lab, &HOSTS)
 }
 
-/// Four new installations, and a workstation that finds them by name.
+/// Four new installations with HA and the firewall, and a workstation that finds them by name.
 fn site() -> Result<Lab> {
     let lab = hosts_with_chart("two-runs", 4)?;
     command::run(in_lab(&lab, "sh").args(["-ec", crate::production::ROUTER]))?;
@@ -58,6 +62,8 @@ fn site() -> Result<Lab> {
             return Ok(());
         }
         interfaces::install(host)?;
+        ha::install_on(host)?;
+        host.sh(FIREWALL)?;
         host.sh(": > /etc/resolv.conf; grep @w1 .ssh/authorized_keys > .ssh/authorized_keys2")
             .map(drop)
     })?;

@@ -113,6 +113,19 @@ fn a_reinstalled_node_takes_its_old_place() -> Result<()> {
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
+fn adopt_waits_for_the_heartbeat_of_a_node_that_was_just_reinstalled() -> Result<()> {
+    let lab = cluster("hasty", 3)?;
+    expect(&lab, ADOPT, 0, &["Ready"])?;
+    lose_n3(&lab)?;
+    lab.wipe("n3")?;
+    boot(&lab, "n3")?;
+    give_access(&lab, "n3")?;
+    expect(&lab, ADOPT, 1, &["waiting until the heartbeat of its old machine has expired"])?;
+    expect(&lab, REPAIR, 0, &["its old disk must never boot again", "Healthy"]).map(drop)
+}
+
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
 fn a_missing_brace_is_restored_on_nodes_whose_corosync_refuses_to_start() -> Result<()> {
     let lab = cluster("brace", 3)?;
     lab.host("n1")?.sh(DROP_BRACE)?;

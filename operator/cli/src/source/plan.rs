@@ -5,14 +5,16 @@ use std::net::IpAddr;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::ResourceExt as _;
 use pvecm_core::conf::Config;
+use pvecm_core::guard::Refusal;
 use pvecm_core::ids::Digest;
 use pvecm_core::plan::{later_obstacle, name_warnings};
-use pvecm_core::reason::{Cure, Reason};
+use pvecm_core::pve::ha::HaState;
+use pvecm_core::reason::{Cure, Obstacle, Reason, Veto};
 use pvecm_core::rollout::approval::{need_of_change, need_of_plan};
 use pvecm_core::rollout::maintenance::Maintenance;
 use pvecm_core::rollout::{Effect, ManagedCluster, NextStep, OpenChange, StallReason, Status};
 use pvecm_core::situation::Situation;
-use pvecm_core::situation::desired::DesiredCluster;
+use pvecm_core::situation::desired::{DesiredCluster, HighAvailability};
 use pvecm_core::situation::observed::{HostView, ObservedCluster};
 use pvecm_core::situation::qdevice::{Authority, DesiredDevice, DeviceWish, SecretView, Voter};
 use pvecm_crds::condition::kind;
@@ -79,6 +81,14 @@ pub fn of_spec(situation: Situation<'_>, maintenance: Maintenance) -> PlanOutput
         not_known: secret.into_iter().chain(unsearched).collect(),
         is_offline: false,
     };
+    if answer.stopped
+        && !answer.may_end
+        && let Some(of_ha) = armed_ha(situation)
+        && !of_ha.cures.iter().any(|cure| answer.cures.contains(cure))
+    {
+        answer.sentence.extend(["; ", &of_ha.message]);
+        answer.cures.extend(of_ha.cures);
+    }
     let Some(Effect::Create(plan)) = effect else { return answer };
     let source = PlanSource {
         summary: &plan.summary,
@@ -101,6 +111,21 @@ pub fn of_spec(situation: Situation<'_>, maintenance: Maintenance) -> PlanOutput
         answer.waiting_for.insert(0, PAUSE.to_owned());
     }
     answer
+}
+
+/// A new address or name restarts pve-cluster, which the guards refuse while HA is armed. They need a
+/// plan for that, so any other obstacle would hide this one.
+fn armed_ha(situation: Situation<'_>) -> Option<Obstacle> {
+    let (intent, desired) = (situation.intent()?, situation.desired);
+    let is_in_use =
+        |address| situation.setup.settings.values().any(|host| host.name_address == Some(address));
+    let restarts =
+        !intent.renames.is_empty() || intent.moves.iter().any(|step| !is_in_use(step.to.addr()));
+    if !restarts || desired.rollout.high_availability == HighAvailability::Disarm {
+        return None;
+    }
+    let (host, _) = situation.observed.hosts.iter().find(|(_, view)| view.ha == HaState::Active)?;
+    Some(Obstacle::from(&Veto::from(Refusal::HaActive { host: host.clone() })))
 }
 
 /// The operator waits for the hosts that have not searched yet. A plan is shown without them, with the

@@ -9,6 +9,7 @@ mod isolation;
 mod json_keys;
 mod login;
 mod maintenance;
+mod mistakes;
 mod plugin;
 mod proxy;
 mod repair;

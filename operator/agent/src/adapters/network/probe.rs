@@ -327,3 +327,36 @@ fn ipv6(address: IpAddr) -> [u8; 16] {
         IpAddr::V6(address) => address.octets(),
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use pvecm_core::net::link_quality::Limits;
+
+    use super::super::Meter;
+    use super::*;
+    use crate::ports::{NetworkPath, Reach};
+
+    #[test]
+    #[ignore = "needs root; runs with cargo xtask test --all"]
+    fn replies_that_overflow_the_own_socket_are_no_loss() {
+        let address = IpAddr::from([127, 0, 0, 1]);
+        let path = NetworkPath { nic: "lo", from: address, address, limits: Limits::default() };
+        let mut meter = Meter::start(&path).unwrap();
+        meter.probes.truncate(1);
+        meter.probes[0].1.socket.set_recv_buffer_size(4096).unwrap();
+        let deadline = Instant::now() + Duration::from_secs(60);
+        while meter.receive() {
+            assert!(Instant::now() < deadline, "the measurement does not end");
+            // A slow host reads its replies late.
+            for _ in 0..50 {
+                meter.send();
+                std::thread::sleep(Duration::from_millis(1));
+            }
+        }
+        assert!(meter.probes[0].1.overflows() > 0);
+        let Reach::Ping(measured) = meter.report().reach else { panic!("loopback is silent") };
+        assert_eq!(measured.lost(), 0, "{measured:?}");
+    }
+}

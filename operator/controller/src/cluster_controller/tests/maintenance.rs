@@ -60,3 +60,17 @@ async fn a_permission_that_is_held_for_long_is_a_problem_and_silences_nothing() 
         assert!(problem.next.contains("`kubectl pvecm maintenance end --in prod -n pve`"));
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn the_history_lacks_the_absence_of_the_node_in_maintenance_and_has_that_of_another() {
+    let server = held("Granted", 1).await;
+    let offline = |node| json!({"code": "NodeOffline", "severity": "Warning", "node": node, "headline": "offline"});
+    edit(&server, "pveclusters/prod", |cluster| {
+        cluster["status"]["problems"] = json!([offline("n2"), offline("n3")]);
+    });
+    reconcile(ClusterKey::new("pve", "prod"), operator(&server, false)).await;
+    let cluster: PveCluster = object(&server, "pveclusters/prod").unwrap();
+    let history = cluster.status.unwrap().problem_history;
+    let nodes: Vec<_> = history.iter().map(|problem| problem.node.as_deref()).collect();
+    assert_eq!(nodes, [Some("n2")]);
+}
