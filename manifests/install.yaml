@@ -3046,7 +3046,8 @@ spec:
                 nullable: true
                 type: integer
               pageUrl:
-                description: The address of the web page, from the operator's `--page-url`. Notifications link to it.
+                description: The address of the web page, from the operator's `--page-url`.
+                  Notifications link to it.
                 maxLength: 512
                 nullable: true
                 type: string

@@ -54,7 +54,7 @@ fn an_old_server_returns_with_an_approved_change_and_runs_nothing() -> Result<()
     let (settings, conf) = (n1.sh(SETTINGS)?, n1.sh("cat /etc/pve/corosync.conf")?);
     approve_without_start(&lab, &n1)?;
     n1.crash()?;
-    wait_for(&lab, "n2", "grep '\"n1\".*online\": 0' /etc/pve/.members")?;
+    wait_for(&lab, "n2", "corosync-quorumtool -s | grep '^Nodes: *3$'")?;
     install_and_adopt(&n2)?;
     ensure!(n2.sh(SETTINGS)? == settings, "the settings differ from {settings}");
 

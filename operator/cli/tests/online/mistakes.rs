@@ -18,10 +18,8 @@ fn a_witness_for_three_nodes_is_questioned_before_anything_is_installed() {
 
 #[test]
 fn a_network_that_has_a_link_gets_no_second_one() {
-    let mut objects = one_cluster();
-    objects[0]["spec"]["links"] = json!([{"number": 0, "network": "10.9.0.0/24"}]);
-    let plugin = Plugin::new(&Server::with(objects).url());
-    let output = plugin.run("link add 10.9.0.0/24 --dry-run -o yaml");
-    assert!(output.stderr.contains("link 0 uses 10.9.0.0/24 already"), "{output:?}");
-    assert_eq!(output.success().matches("10.9.0.0/24").count(), 1);
+    let plugin = Plugin::new(&Server::with(one_cluster()).url());
+    let output = plugin.run("link add 10.0.0.0/24 --dry-run -o yaml");
+    assert!(output.stderr.contains("link 0 uses 10.0.0.0/24 already"), "{output:?}");
+    assert_eq!(output.success().matches(" number: ").count(), 2);
 }

@@ -17,7 +17,6 @@ const DAMAGE: &str = "systemctl stop pve-cluster; head -c 8192 /dev/zero | tr '\
 const REPAIR: &str = "#faults [formaction*=Repair]";
 
 #[test]
-#[ignore = "runs with cargo xtask test --all"]
 fn a_database_is_repaired_and_a_link_is_added_and_undone_in_the_browser() -> Result<()> {
     let mut site = Site::up("page")?;
     let sendmail = b"#!/bin/sh\ncat >> /var/mail/root\n";
