@@ -41,9 +41,12 @@ pub(crate) fn edited(
     observed: &ObservedCluster,
     text: &ConfText,
 ) -> Edited {
+    let needed_no_change = observed.obeyed_generation.is_some_and(|last| last < desired.generation);
     let before = match (&observed.left, met(desired, observed)) {
         // The common case: the file is unchanged since the last change.
         (Some(left), _) if left.digest == text.digest => return Edited::default(),
+        // The spec has taken over a manual edit, so the file of the last change no longer counts.
+        (Some(_), Some(met)) if needed_no_change && met != text.digest => BTreeMap::new(),
         (Some(left), _) => wishes(desired, observed, left),
         // The cluster was adopted, and the operator has not changed it since.
         (None, Some(met)) if met != text.digest => BTreeMap::new(),

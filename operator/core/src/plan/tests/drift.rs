@@ -189,6 +189,20 @@ fn report_mode_keeps_manual_edits_in_an_adopted_cluster() {
 }
 
 #[test]
+fn a_second_manual_edit_is_recognised_after_the_first_was_kept() {
+    let mut world = managed();
+    world.desired.rollout.drift = Drift::Report;
+    world.rewrite(|text| text.replace("token_coefficient: 125", "token_coefficient: 300"));
+    world.desired.totem.token_coefficient_millis = Some(300);
+    (world.desired.generation, world.observed.obeyed_generation) = (2, Some(1));
+    assert_eq!(plan(&world.desired, &world.observed).report.state, State::Settled);
+    let digest = world.observed.file_in_force().unwrap().digest;
+    world.observed.met = Some(LastSynced { generation: 2, digest });
+    world.rewrite(|text| text.replace("token_coefficient: 300", "token_coefficient: 400"));
+    assert_eq!(plan(&world.desired, &world.observed).report.state, State::Reported);
+}
+
+#[test]
 fn report_mode_still_applies_a_spec_change() {
     let mut world = managed();
     world.desired.rollout.drift = Drift::Report;
