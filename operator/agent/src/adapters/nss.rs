@@ -65,18 +65,19 @@ fn read(directory: &Path, name: &str) -> Option<String> {
 
 /// Builds a `certutil` command for a database.
 pub fn certutil(directory: &Path) -> Command {
-    tool("certutil", directory, "-f")
+    tool("certutil", directory, "-f", 10)
 }
 
 /// Builds a `pk12util` command, which imports a key and its certificate into a database.
 pub fn pk12util(directory: &Path) -> Command {
-    tool("pk12util", directory, "-k")
+    // Opening a bundle takes seconds of CPU time, and much longer on a busy host.
+    tool("pk12util", directory, "-k", 40)
 }
 
 /// Adds a timeout, so that a hung tool cannot block the caller.
-fn tool(name: &str, directory: &Path, password: &str) -> Command {
+fn tool(name: &str, directory: &Path, password: &str, seconds: u8) -> Command {
     let mut command = Command::new("timeout");
-    command.args(["10", name, "-d"]).arg(directory);
+    command.args([&seconds.to_string(), name, "-d"]).arg(directory);
     command.arg(password).arg(directory.join(PASSWORD));
     command
 }
