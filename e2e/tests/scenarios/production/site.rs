@@ -14,7 +14,8 @@ pub const ROUTER: &str =
     "ip address add 10.60.0.254/24 dev br-mgmt; echo 1 > /proc/sys/net/ipv4/ip_forward";
 
 /// The nodes change their addresses and host keys, so the workstation remembers none.
-const SSH_CONFIG: &str = "StrictHostKeyChecking no\nUserKnownHostsFile /dev/null\nLogLevel ERROR\n";
+const SSH_CONFIG: &str =
+    "StrictHostKeyChecking accept-new\nUserKnownHostsFile /dev/null\nLogLevel ERROR\n";
 
 pub fn options(name: &str, own_kernel: &[(&str, Layout)]) -> Options {
     let own_kernel = own_kernel.iter().map(|(host, layout)| ((*host).to_owned(), *layout));

@@ -45,7 +45,7 @@ impl Kind {
             Self::Repair => "Repair",
             Self::Restore => "Restore",
             Self::Retry => "Retry",
-            Self::Accept => "Accept",
+            Self::Accept => "Accept and hide",
             Self::Away => "Declare away",
             Self::Back => "Declare back",
             Self::BeginMaintenance => "Begin maintenance",

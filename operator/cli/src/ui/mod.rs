@@ -53,15 +53,17 @@ pub struct Args {
     /// The port on 127.0.0.1 [default: a free one].
     #[arg(long)]
     port: Option<u16>,
-    /// Serve HTTPS with logins on all addresses, with the certificate in this directory. For pvecm-server.
+    /// Serve HTTPS with logins on all addresses, with the certificate from systemd. For pvecm-server.
     #[arg(long, hide = true, requires = "port", conflicts_with_all = ["cluster", "conf"])]
-    service: Option<PathBuf>,
+    service: bool,
 }
 
 /// Prints the address of the page, and serves it until the process is interrupted.
 pub fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
-    if let (Some(directory), Some(port)) = (&args.service, args.port) {
-        return online(service::run(directory, port, connection));
+    if let (true, Some(port)) = (args.service, args.port) {
+        let credentials = std::env::var_os("CREDENTIALS_DIRECTORY")
+            .context("only pvecm-server-page.service can use --service")?;
+        return online(service::run(&PathBuf::from(credentials), port, connection));
     }
     online(async {
         let (source, start) = match &args.conf {

@@ -1,7 +1,6 @@
 //! Prepares and starts the service of the web page, which is a mode of the plugin.
 
 use std::convert::Infallible;
-use std::env;
 use std::os::unix::fs::symlink;
 use std::os::unix::process::CommandExt as _;
 use std::path::Path;
@@ -48,10 +47,7 @@ pub fn check_certificate(config: &Config) -> Result<()> {
 
 /// Replaces this process with the service.
 pub fn exec() -> Result<Infallible> {
-    let credentials = env::var_os("CREDENTIALS_DIRECTORY")
-        .with_context(|| format!("only {UNIT} can run this command"))?;
     let port = installation::config()?.page.port.to_string();
-    let error =
-        Command::new(PLUGIN).args(["ui", "--port", &port, "--service"]).arg(credentials).exec();
+    let error = Command::new(PLUGIN).args(["ui", "--port", &port, "--service"]).exec();
     Err(error).with_context(|| format!("cannot start {PLUGIN}"))
 }
