@@ -45,6 +45,7 @@ complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand gate" -l bootstr
 complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand gate" -l json -d 'Write the log as JSON'
 complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand gate" -s h -l help -d 'Print help'
 complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand enrol" -l other-name -d 'Accept a file for a `PveHost` that has another name than this machine. A `PveCluster` then names it with `hostRef`'
+complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand enrol" -l replace-server -d 'The file\'s server replaces the present one for the whole cluster. For `kubectl pvecm adopt`'
 complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand enrol" -l json -d 'Write the log as JSON'
 complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand enrol" -s h -l help -d 'Print help'
 complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand host-edits; and not __fish_seen_subcommand_from allow deny step finish-rename help" -l json -d 'Write the log as JSON'

@@ -61,7 +61,7 @@ fn restore(site: &mut Site) -> Result<()> {
 /// Leaves a change that waits: the command ends before the paused operator has planned it.
 fn request_link(site: &mut Site) -> Result<()> {
     site.server(
-        "kubectl pvecm pause; kubectl pvecm link add 10.51.0.0/24 --yes; kubectl pvecm resume",
+        "kubectl pvecm pause; ! kubectl pvecm link add 10.51.0.0/24 --yes; kubectl pvecm resume",
     )?;
     site.browser.sees("#waiting", "link 1", SOON)
 }

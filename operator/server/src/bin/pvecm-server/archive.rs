@@ -164,7 +164,7 @@ mod tests {
     fn unusable_content_is_rejected_with_the_reason() {
         for (pointer, value, reason) in [
             ("/format", json!(2), "it has format 2"),
-            ("/config", json!("port: 1"), "its settings are invalid"),
+            ("/config", json!("port: 0"), "its settings are invalid"),
             ("/identity/caKey", json!(""), "its keys are damaged"),
             ("/entries", json!([]), "it has no objects"),
             ("", json!({"kind": "List"}), "it is not a backup"),
