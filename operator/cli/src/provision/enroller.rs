@@ -201,7 +201,7 @@ impl Enroller<'_> {
         let needs_enrolment = self.renew || !identity.is_connected;
         // An open connection outlasts the rule that has admitted it.
         let is_tested = needs_enrolment || self.settings.is_server_here;
-        let rule = if is_tested { self.check_reach(&mut session).await? } else { None };
+        let missing_rule = if is_tested { self.check_reach(&mut session).await? } else { None };
         let needs_agent = if needs_enrolment { self.prepare(&mut session).await? } else { None };
         let wants_qdevice =
             !is_witness && needs_enrolment && !self.renew && session.facts.lacks_qdevice;
@@ -218,7 +218,7 @@ impl Enroller<'_> {
             replaces,
             needs_consent,
             former_server: identity.former_server,
-            rule,
+            rule: missing_rule,
         })
     }
 

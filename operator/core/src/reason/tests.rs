@@ -60,6 +60,7 @@ fn every_blocker_and_guard_is_triggered_by_a_test() {
         include_str!("../plan/tests/host_edits.rs"),
         include_str!("../plan/tests/qdevice.rs"),
         include_str!("../plan/tests/rehearsal.rs"),
+        include_str!("../plan/tests/removal.rs"),
         include_str!("../plan/tests/repairs.rs"),
         include_str!("../../../controller/src/cluster_controller/tests/trials.rs"),
     ]

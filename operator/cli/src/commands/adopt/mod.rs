@@ -59,6 +59,20 @@ pub struct Args {
     settings: SettingsArgs,
 }
 
+impl Args {
+    /// The named hosts, or else this node.
+    fn destinations(&self) -> anyhow::Result<Vec<Destination>> {
+        if !self.hosts.is_empty() {
+            return Ok(self.hosts.clone());
+        }
+        ensure!(
+            Path::new("/var/lib/pve-cluster").exists(),
+            "this machine is no Proxmox VE node; name one, as in `kubectl pvecm adopt root@pve1`"
+        );
+        Ok(vec![Destination::local()])
+    }
+}
+
 /// The step that follows the enrolment.
 enum Spec {
     /// Import the cluster under this name.
@@ -69,10 +83,7 @@ enum Spec {
 
 /// Runs `adopt`. The exit code is 0 only if the cluster becomes Ready.
 pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
-    ensure!(
-        !args.hosts.is_empty() || Path::new("/var/lib/pve-cluster").exists(),
-        "this machine is no Proxmox VE node; name one, as in `kubectl pvecm adopt root@pve1`"
-    );
+    let given = args.destinations()?;
     let package = &args.package.read()?;
     let settings = &args.settings.resolve(connection)?;
     let inventory = &Inventory::read(connection).await?;
@@ -81,7 +92,7 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
     inventory.create_namespace().await?;
     enroller.check_settings().await?;
     let mut failures = Failures::default();
-    let checked = check_nodes(args, &enroller, &mut failures).await;
+    let checked = check_nodes(&given, &enroller, &mut failures).await;
     let refusal = failures.verdict("nothing was changed");
     let (Some((name, hosts)), None) = (checked, refusal) else { return Ok(Verdict::Findings) };
     let names: Vec<_> = hosts.iter().map(|host| host.name.clone()).collect();
@@ -97,33 +108,42 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
     if let Some(failure) = enroller.run(hosts).await {
         return Ok(failure);
     }
+    let verdict = Box::pin(take_over(&enroller, spec, &names)).await?;
+    login_link::print(connection);
+    Ok(verdict)
+}
+
+/// Applies the spec once the nodes are enrolled, and prints the result.
+async fn take_over(
+    enroller: &Enroller<'_>,
+    spec: Spec,
+    names: &[HostName],
+) -> anyhow::Result<Verdict> {
+    let inventory = enroller.inventory;
     if let Spec::New { former: Some(former), .. } = &spec {
-        Box::pin(former.take_over_witness(&enroller)).await;
+        Box::pin(former.take_over_witness(enroller)).await;
     }
     let name = match &spec {
         Spec::New { name, .. } => name.clone(),
         Spec::Existing(cluster) => cluster.name_any(),
     };
-    let verdict = match Box::pin(spec.apply(inventory, &names)).await? {
+    match Box::pin(spec.apply(inventory, names)).await? {
         Some(Verdict::Fine) => {
             let next = format!("kubectl pvecm status {name} -n {}", inventory.namespace);
             output::say(format!("Next: `{next}` shows its risks")).map(|()| Verdict::Fine)
         }
         Some(verdict) => Ok(verdict),
         None => problems::show(inventory, &name).await,
-    };
-    verdict.inspect(|_| login_link::print(connection))
+    }
 }
 
 /// Returns the name for the `PveCluster`, and the nodes that pass the checks.
 async fn check_nodes(
-    args: &Args,
+    given: &[Destination],
     enroller: &Enroller<'_>,
     failures: &mut Failures,
 ) -> Option<(String, Vec<Checked>)> {
-    let this_machine = [Destination::local()];
-    let given =
-        failures.log_in(if args.hosts.is_empty() { &this_machine } else { &args.hosts }).await;
+    let given = failures.log_in(given).await;
     // A node that was reinstalled, or whose file is damaged, cannot describe its cluster.
     let usable = given.iter().find(|session| Cluster::of(&session.facts).is_ok());
     let first = &usable.or(given.first())?.facts;

@@ -111,8 +111,8 @@ async fn store(
 ) -> anyhow::Result<()> {
     let data = json!({"qnetd-cacert.crt": authority, "qdevice-net-node.p12": bundle});
     apply::<Secret>(client, namespace, name, json!({"data": data})).await?;
-    let rule = json!({"apiGroups": [""], "resources": ["secrets"], "resourceNames": [name], "verbs": ["get"]});
-    apply::<Role>(client, namespace, name, json!({"rules": [rule]})).await?;
+    let permission = json!({"apiGroups": [""], "resources": ["secrets"], "resourceNames": [name], "verbs": ["get"]});
+    apply::<Role>(client, namespace, name, json!({"rules": [permission]})).await?;
     let role = json!({"apiGroup": "rbac.authorization.k8s.io", "kind": "Role", "name": name});
     apply::<RoleBinding>(client, namespace, name, json!({"roleRef": role, "subjects": operators}))
         .await

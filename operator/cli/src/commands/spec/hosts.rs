@@ -152,14 +152,8 @@ impl Enrolment {
         if let Some(verdict) = failures.verdict("nothing was changed") {
             return Ok(Err(verdict));
         }
-        let new: Vec<&Checked> = hosts.iter().filter(|host| host.has_steps()).collect();
-        for host in &new {
-            output::note(format!("{}: {}", host.name, host.steps()));
-        }
-        for rule in missing_rules(&hosts) {
-            output::note(format!("firewall: {}", rule.step()));
-        }
-        if let Some(Checked { session, .. }) = new.first() {
+        print_steps(&hosts);
+        if let Some(Checked { session, .. }) = hosts.iter().find(|host| host.has_steps()) {
             if flags.dry_run {
                 let flags = if role == Role::Witness { "--witness --ssh" } else { "--ssh" };
                 let next = format!(
@@ -179,6 +173,15 @@ impl Enrolment {
         }
         let names = hosts.iter().map(|host| host.name.to_string()).collect();
         Ok(enroller.run(hosts).await.map_or(Ok(names), Err))
+    }
+}
+
+fn print_steps(hosts: &[Checked]) {
+    for host in hosts.iter().filter(|host| host.has_steps()) {
+        output::note(format!("{}: {}", host.name, host.steps()));
+    }
+    for rule in missing_rules(hosts) {
+        output::note(format!("firewall: {}", rule.step()));
     }
 }
 
