@@ -283,10 +283,10 @@
 - name: blocked-ports
   do:
   - {on: [n1], sh: "iptables -I INPUT -p tcp -m multiport --dports 22,8006 -j DROP"}
-  - {run: check, exit: 1, says: [of n1 does not answer]}
+  - {run: check, says: [Health warning, of n1 does not answer]}
   - {run: status --check, exit: 1, says: [PVECM WARNING]}
   - {on: [n1], sh: "iptables -D INPUT -p tcp -m multiport --dports 22,8006 -j DROP"}
-  - {run: check}
+  - {run: check, says: [Health ok]}
 
 - name: host-upgrade
   do:
