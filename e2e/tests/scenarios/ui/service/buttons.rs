@@ -5,7 +5,7 @@ use pvecm_e2e::network::Network::{Net0, Net1};
 
 use super::site::{SOON, Site};
 use crate::file_history::merges::diverge_with_forced_quorum;
-use crate::health::boot;
+use crate::health::{boot, crash};
 use crate::support::{CLUSTER, wait_for};
 
 const SUBMIT: &str = "#action button";
@@ -106,7 +106,7 @@ fn manual_edits(site: &mut Site) -> Result<()> {
 
 fn absence(site: &mut Site) -> Result<()> {
     const REASON: &str = "<img src=x> fan";
-    site.lab.host("n3")?.power_off()?;
+    crash(&site.lab, "n3")?;
     site.browser.sees("#faults", "Declare away", SOON)?;
     site.browser.click("#faults [href*=Away]")?;
     site.browser.fill("[name=because]", REASON)?;
