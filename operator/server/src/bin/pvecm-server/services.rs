@@ -46,8 +46,10 @@ pub fn exec(component: Component) -> Result<Infallible> {
         pvecm_server::arguments(component, &config, Path::new(&credentials), Path::new(ETCD_DATA));
     let binary = Path::new(BINARIES).join(component.binary());
     let mut command = Command::new(&binary);
-    command.env("GOGC", env::var_os("GOGC").unwrap_or_else(|| tuning::GOGC.into()));
-    let error = command.args(tuning::arguments(component)).args(arguments).exec();
+    for (name, default) in tuning::environment(&config) {
+        command.env(name, env::var_os(name).unwrap_or_else(|| default.into()));
+    }
+    let error = command.args(tuning::arguments(component, &config)).args(arguments).exec();
     Err(error).with_context(|| format!("cannot start {}", binary.display()))
 }
 
