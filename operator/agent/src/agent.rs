@@ -167,9 +167,7 @@ impl Agent {
                     self.on_timer()?
                 }
                 Some(result) = self.executor.next_result() => self.on_job(result)?,
-                Some(event) = inputs.corosync.recv() => {
-                    self.on_events(event, &mut inputs.corosync).await? || !self.executor.is_busy()
-                }
+                Some(event) = inputs.corosync.recv() => self.on_events(event, &mut inputs.corosync).await?,
                 Some(update) = inputs.wanted.recv() => {
                     self.on_api(update);
                     false
@@ -303,11 +301,16 @@ impl Agent {
         u32::try_from(factor).unwrap_or(u32::MAX).clamp(1, 4)
     }
 
+    /// Whether the pause between two observations has passed. A small cluster has none.
+    fn is_observation_due(&self) -> bool {
+        self.observed_at.elapsed() >= BUSY * (self.slowdown() - 1)
+    }
+
     /// Handles a timer tick. Returns whether an observation is needed.
     fn on_timer(&mut self) -> Result<bool, LedgerError> {
         self.executor.tick(&mut self.ledger_file)?;
         if self.executor.is_busy() {
-            return Ok(self.observed_at.elapsed() >= BUSY * (self.slowdown() - 1));
+            return Ok(self.is_observation_due());
         }
         Ok(self.monitors.needs_observation(&self.env) || self.repairs.needs_observation())
     }
@@ -334,12 +337,17 @@ impl Agent {
         event: CorosyncEvent,
         more: &mut mpsc::UnboundedReceiver<CorosyncEvent>,
     ) -> Result<bool, LedgerError> {
+        let was_busy = self.executor.is_busy();
         let mut has_changed = self.on_corosync(event)?;
         tokio::time::sleep(if has_changed { SETTLE * self.slowdown() } else { ROUND }).await;
         while let Ok(event) = more.try_recv() {
             has_changed |= self.on_corosync(event)?;
         }
-        Ok(has_changed)
+        if has_changed || self.executor.is_busy() {
+            return Ok(has_changed);
+        }
+        // Every agent sends messages after a stage. Between two stages, the timer's poll is enough.
+        Ok(was_busy || self.is_observation_due() && !self.env.api.has_running_change())
     }
 
     /// Handles an event. Returns whether corosync's state may have changed, which is never so for

@@ -3,6 +3,7 @@
 mod advice;
 mod authkeys;
 mod begin;
+mod between_stages;
 mod cluster_log;
 mod exit_reason;
 mod expected_votes;

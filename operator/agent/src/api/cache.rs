@@ -116,10 +116,16 @@ impl ApiCache {
 
     /// Whether the hosts of this host's cluster have begun a change that has not ended.
     pub fn has_running_change(&self) -> bool {
-        self.changes.values().any(|change| {
-            self.cluster().is_some_and(|cluster| cluster.uid == change.spec.cluster_ref.uid)
-                && change.outcome().is_none()
-                && change.status.as_ref().is_some_and(|status| status.released_stage > 0)
+        self.unreleased_stages().is_some()
+    }
+
+    /// How many stages of the running change are not released yet. `None` if no change runs.
+    pub fn unreleased_stages(&self) -> Option<usize> {
+        let uid = &self.cluster()?.uid;
+        let own = self.changes.values().filter(|change| change.spec.cluster_ref.uid == *uid);
+        own.filter(|change| change.outcome().is_none()).find_map(|change| {
+            let released = usize::try_from(change.status.as_ref()?.released_stage).ok()?;
+            (released > 0).then(|| change.spec.plan.stages.len().saturating_sub(released))
         })
     }
 

@@ -89,6 +89,7 @@ pub(super) struct Inspections {
     arrivals: Option<(Vec<InterfaceAddress>, i64, Instant)>,
     first_started: Option<Instant>,
     has_booted: bool,
+    suspended_at: Option<Instant>,
 }
 
 impl Inspections {
@@ -111,6 +112,7 @@ impl Inspections {
             std::mem::take(self);
         let arrivals = arrivals.filter(|_| current.stray_arrivals.is_empty());
         *self = Self { duplicates_at, arrivals, first_started, has_booted, ..Self::default() };
+        self.suspended_at = Some(Instant::now());
     }
 
     /// Collects a result, and starts the next inspection if it is due.
@@ -132,7 +134,10 @@ impl Inspections {
             .started
             .as_ref()
             .is_none_or(|(known, at)| *known != basis || at.elapsed() >= interval);
-        if is_due && !self.job.is_running() {
+        // The next stage would discard the result. A change that stalls must not hide a problem.
+        let expects_stage = env.api.unreleased_stages().is_some_and(|count| count > 0)
+            && self.suspended_at.is_some_and(|at| at.elapsed() < INTERVAL);
+        if is_due && !expects_stage && !self.job.is_running() {
             self.start(env, basis);
         }
     }

@@ -48,6 +48,28 @@ pub(crate) struct Notifications {
     failed_at: Option<Instant>,
     started: Instant,
     test: TestMessage,
+    diagnosis: Option<Diagnosis>,
+}
+
+/// The problems, with the facts in which they were found. Most turns of the agent's loop bring no new
+/// fact, and the checks would be their largest cost.
+#[derive(Debug)]
+struct Diagnosis {
+    settings: Settings,
+    status: PveHostStatus,
+    relayed: Vec<Problem>,
+    problems: Vec<Problem>,
+}
+
+impl Diagnosis {
+    fn new(env: &Env, settings: &Settings, status: PveHostStatus, relayed: Vec<Problem>) -> Self {
+        let mut scope = Scope::default();
+        (scope.namespace, scope.cluster) =
+            (Some(settings.namespace.clone()), Some(settings.cluster.clone()));
+        scope.relayed = relayed;
+        let problems = own_view::problems(&env.name, &env.state, status.clone(), &scope);
+        Self { settings: settings.clone(), status, relayed: scope.relayed, problems }
+    }
 }
 
 impl Notifications {
@@ -62,6 +84,7 @@ impl Notifications {
             failed_at: None,
             started: Instant::now(),
             test: TestMessage::default(),
+            diagnosis: None,
         }
     }
 
@@ -170,19 +193,20 @@ impl Notifications {
     ) -> Option<Message> {
         // A host that has left its cluster has nothing to report about it.
         let (settings, config) = self.settings.as_ref().zip(env.state.disk_conf.as_ref())?;
-        let mut scope = Scope::default();
-        (scope.namespace, scope.cluster) =
-            (Some(settings.namespace.clone()), Some(settings.cluster.clone()));
         let of_operator = env.api.cluster().and_then(|claim| claim.notifications.as_ref());
-        scope.relayed = of_operator.iter().flat_map(|it| &it.problems).map(Problem::from).collect();
-        scope.relayed.extend(self.exchange.heard().values().flat_map(|peer| peer.findings.clone()));
+        let mut relayed: Vec<_> =
+            of_operator.iter().flat_map(|it| &it.problems).map(Problem::from).collect();
+        relayed.extend(self.exchange.heard().values().flat_map(|peer| peer.findings.clone()));
         let status = PveHostStatus {
             link_faults: monitors.link_faults(env),
             device: build::qdevice(&env.state, &*env.host.machine),
             health: Some(monitors.health(env, findings)),
             ..build::status(&env.state, &env.identity, None)
         };
-        let problems = own_view::problems(&env.name, &env.state, status, &scope);
+        self.diagnosis
+            .take_if(|it| it.settings != *settings || it.status != status || it.relayed != relayed);
+        let Diagnosis { problems, .. } =
+            self.diagnosis.get_or_insert_with(|| Diagnosis::new(env, settings, status, relayed));
         let nodes = config.config().iter().flat_map(|config| &config.nodes).collect::<Vec<_>>();
         let peers = nodes
             .iter()
@@ -191,7 +215,7 @@ impl Notifications {
         let situation = Situation {
             settings,
             node: &env.state.hostname,
-            problems: &problems,
+            problems,
             lacks_quorum: env.state.corosync.is_some() && !env.state.quorate(),
             is_changing: in_stage || env.api.has_running_change(),
             heard: &peers.chain([env.state.hostname.clone()]).collect(),
