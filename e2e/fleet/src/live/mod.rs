@@ -87,6 +87,7 @@ fn run_all(args: &Args, lab: &Lab, results: &mut Results) -> Result<()> {
     let mut written = Vec::new();
     run_steps(&hosts, "operator", steps, operator, |step| {
         let applied = operator::apply(lab, &step.after)?;
+        eprintln!("operator, {}: {:.1?} for the trials", step.operation, applied.trials);
         written.push(applied.configs);
         Ok(applied.took)
     })?;

@@ -8,6 +8,7 @@ use anyhow::{Context as _, Result, bail};
 use futures::TryStreamExt as _;
 use kube::api::{ListParams, Patch, PatchParams, WatchEvent, WatchParams};
 use kube::{Api, Client, ResourceExt as _};
+use pvecm_core::reason::Cause;
 use pvecm_crds::change::Outcome;
 use pvecm_crds::condition::kind;
 use pvecm_crds::{PveChange, PveCluster};
@@ -30,6 +31,8 @@ const TIMEOUT_SECS: u32 = 290;
 #[derive(Debug)]
 pub struct Applied {
     pub took: Duration,
+    /// The part of `took` in which the change had ended, and `Ready` waited only for the trials.
+    pub trials: Duration,
     /// The corosync.conf of each stage that took effect, in order.
     pub configs: Vec<Conf>,
 }
@@ -57,13 +60,13 @@ pub fn apply(lab: &Lab, layout: &Layout) -> Result<Applied> {
         let began = Instant::now();
         let edit = Patch::Apply(object(layout));
         let edited = clusters.patch(CLUSTER, &PatchParams::apply("bench"), &edit).await?;
-        wait_ready(&clusters, edited).await?;
+        let trials = wait_ready(&clusters, edited).await?;
         let took = began.elapsed();
         let mut configs = Vec::new();
         for change in changes(&client).await?.iter().filter(|it| Some(it.spec.number) > earlier) {
             configs.extend(applied_configs(change)?);
         }
-        Ok(Applied { took, configs })
+        Ok(Applied { took, trials, configs })
     })
 }
 
@@ -81,7 +84,9 @@ fn object(layout: &Layout) -> Value {
     })
 }
 
-async fn wait_ready(clusters: &Api<PveCluster>, mut cluster: PveCluster) -> Result<()> {
+/// Returns how long `Ready` has waited for the trials.
+async fn wait_ready(clusters: &Api<PveCluster>, mut cluster: PveCluster) -> Result<Duration> {
+    let mut trials_began: Option<Instant> = None;
     let version = cluster.resource_version().context("the PveCluster has no resourceVersion")?;
     let options = WatchParams::default().timeout(TIMEOUT_SECS);
     let mut events = pin!(clusters.watch(&options, &version).await?);
@@ -89,10 +94,16 @@ async fn wait_ready(clusters: &Api<PveCluster>, mut cluster: PveCluster) -> Resu
         let WatchEvent::Modified(modified) = event else { continue };
         cluster = modified;
         let mut conditions = cluster.status.iter().flat_map(|status| &status.conditions);
-        let ready = conditions.find(|it| it.type_ == kind::READY && it.status == "True");
-        if ready.is_some_and(|ready| ready.observed_generation == cluster.metadata.generation) {
-            return Ok(());
+        let ready = conditions.find(|it| it.type_ == kind::READY);
+        let Some(ready) = ready.filter(|it| it.observed_generation == cluster.metadata.generation)
+        else {
+            continue;
+        };
+        if ready.status == "True" {
+            return Ok(trials_began.map(|began| began.elapsed()).unwrap_or_default());
         }
+        let is_trying = ready.reason == Cause::TrialsRunning.reason();
+        trials_began = is_trying.then(|| trials_began.unwrap_or_else(Instant::now));
     }
     let plan = cluster.status.and_then(|status| status.plan).map(|plan| plan.sentence);
     bail!("the cluster is not ready after {TIMEOUT_SECS} s: {}", plan.unwrap_or_default())
@@ -133,5 +144,7 @@ pub fn agent_memory(lab: &Lab) -> Result<Memory> {
 /// Removes the operator and the agents, so that they neither help nor slow down the scripts.
 pub fn uninstall(lab: &Lab, hosts: &Hosts<'_>) -> Result<()> {
     lab.operator()?.kill()?;
+    // The PveCluster would still say Ready, and the lab would judge the scripts' cluster by that.
+    lab.control_plane()?.stop_api_server()?;
     in_parallel(&hosts.all, |host| host.run(&["dpkg", "--purge", "pvecm-agent"]).map(drop))
 }
