@@ -24,8 +24,14 @@ fn with_features(features: &str, hosts: usize) -> Options {
 
 /// Runs seeds until every event has happened. None of them may break an invariant.
 fn assert_events(options: Options, events: &[&str]) {
+    assert_rare_events(&[], options, events);
+}
+
+/// Like [`assert_events`], but begins with the seeds that are known to have the events. If a change of
+/// the product alters those seeds, the test only takes longer.
+fn assert_rare_events(known: &[u64], options: Options, events: &[&str]) {
     let mut missing: BTreeSet<&str> = events.iter().copied().collect();
-    for seed in 0..MAX_SEEDS {
+    for seed in known.iter().copied().chain(0..MAX_SEEDS) {
         let report = run(seed, options);
         assert_eq!(report.broken, None, "seed {seed} with {options:?}");
         missing.retain(|event| !report.counts.contains_key(event));
@@ -45,7 +51,7 @@ fn ha_is_disarmed_and_armed_and_recovers_the_guests_of_a_dead_node() {
 #[test]
 fn the_watchdog_fences_a_host_that_is_cut_off() {
     let rates = Rates::named("hosts").ok();
-    assert_events(Options { rates, ..with_features("ha", 3) }, &["host fenced"]);
+    assert_rare_events(&[11], Options { rates, ..with_features("ha", 3) }, &["host fenced"]);
 }
 
 #[test]
@@ -57,7 +63,7 @@ fn the_qdevice_votes_and_its_witness_fails() {
 #[test]
 fn the_witness_rejects_a_node_that_was_removed_as_dead() {
     let options = Options { scenario: Some(Scenario::Recovery), ..with_features("qdevice", 2) };
-    assert_events(options, &["QDevice certificate revoked"]);
+    assert_rare_events(&[14], options, &["QDevice certificate revoked"]);
 }
 
 #[test]
@@ -68,14 +74,18 @@ fn a_node_with_guests_is_removed_manually() {
 
 #[test]
 fn a_host_with_guests_is_to_join() {
-    assert_events(with_features("guests", 3), &["standalone guest", "guest cleared from a joiner"]);
+    assert_rare_events(
+        &[10],
+        with_features("guests", 3),
+        &["standalone guest", "guest cleared from a joiner"],
+    );
 }
 
 #[test]
 fn a_host_joins_with_its_guests_under_faults() {
     let options = Options { rates: Rates::named("hosts").ok(), ..with_features("imports", 3) };
     let events = ["guest imported", "fault while files are staged", "import rolled back"];
-    assert_events(options, &events);
+    assert_rare_events(&[4, 6], options, &events);
 }
 
 #[test]
@@ -97,7 +107,7 @@ fn a_node_name_is_mistyped() {
 #[test]
 fn bad_manual_edits_are_repaired() {
     let events = ["address edited in place", "locked out by its authkey", "rejected file kept"];
-    assert_events(with_features("edits", 3), &events);
+    assert_rare_events(&[3, 25], with_features("edits", 3), &events);
 }
 
 #[test]
@@ -109,7 +119,7 @@ fn a_rescue_link_replaces_links_that_have_failed() {
         "stalled corosync restarted",
         "stuck pmxcfs restarted",
     ];
-    assert_events(with_features("rescue", 3), &events);
+    assert_rare_events(&[29, 30], with_features("rescue", 3), &events);
 }
 
 #[test]
@@ -155,7 +165,7 @@ fn each_fault_that_needs_a_repair_is_repaired() {
         "power cut during a repair",
         "converged after a repair",
     ];
-    assert_events(with_features("repairs", 3), &events);
+    assert_rare_events(&[7, 8, 9, 19, 25], with_features("repairs", 3), &events);
 }
 
 #[test]
@@ -166,12 +176,12 @@ fn hosts_get_addresses_and_names() {
         "wrong gateway survived",
         "power cut inside a host edit",
     ];
-    assert_events(with_features("host-edits", 3), &events);
+    assert_rare_events(&[1, 5], with_features("host-edits", 3), &events);
 }
 
 #[test]
 fn hosts_get_addresses_and_names_with_ha() {
     let events =
         ["node renamed", "management network moved", "HA disarmed", "converged after a host edit"];
-    assert_events(with_features("host-edits,ha", 3), &events);
+    assert_rare_events(&[8], with_features("host-edits,ha", 3), &events);
 }

@@ -3,6 +3,7 @@
 mod features;
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use pvecm_sim::run::{Options, Report, run};
 use pvecm_sim::workload::absence::Scenario;
@@ -10,7 +11,7 @@ use pvecm_sim::workload::faults::Rates;
 use pvecm_sim::workload::features::Features;
 
 /// The number of seeds in a normal test run. `cargo xtask sim` runs more.
-const SEEDS: u64 = 60;
+const SEEDS: u64 = 20;
 
 /// Options without optional features.
 fn plain() -> Options {
@@ -42,9 +43,21 @@ fn no_change_fails_on_three_hosts_without_faults() {
 
 #[test]
 fn no_seed_violates_an_invariant() {
+    check_seeds(&(0..SEEDS));
+}
+
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn no_further_seed_violates_an_invariant() {
+    check_seeds(&(SEEDS..3 * SEEDS));
+}
+
+fn check_seeds(seeds: &Range<u64>) {
     let threads = std::thread::available_parallelism().map_or(1, std::num::NonZero::get) as u64;
     let reports: Vec<(u64, Report)> = std::thread::scope(|scope| {
-        let share = |first: u64| (first..SEEDS).step_by(usize::try_from(threads).unwrap_or(1));
+        let share = |first: u64| {
+            (seeds.start + first..seeds.end).step_by(usize::try_from(threads).unwrap_or(1))
+        };
         let started: Vec<_> = (0..threads)
             .map(|first| {
                 scope.spawn(move || {
@@ -87,13 +100,12 @@ fn every_scenario_triggers_its_main_event() {
             log: true,
             ..plain()
         };
-        let mut happened = 0;
-        for seed in 2_000..2_006 {
+        let has_happened = (2_000..2_006).any(|seed| {
             let report = run(seed, options);
             assert_eq!(report.broken, None, "{scenario:?}, seed {seed}");
-            happened += usize::from(report.log.iter().any(|line| line.contains(event)));
-        }
-        assert!(happened > 0, "{scenario:?}: no seed logged `{event}`");
+            report.log.iter().any(|line| line.contains(event))
+        });
+        assert!(has_happened, "{scenario:?}: no seed logged `{event}`");
     }
 }
 
