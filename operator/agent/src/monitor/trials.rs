@@ -116,7 +116,8 @@ impl TrialMonitor {
         let own = Announcement { readiness: readiness.clone(), may_ban, database_version };
         self.exchange.tell(env, own);
         self.follow_nodes(env, facts, &readiness);
-        if is_ready && !self.job.is_running() && !env.api.has_running_change() {
+        let must_wait = env.api.has_running_change() || self.awaits_peers(env);
+        if is_ready && !self.job.is_running() && !must_wait {
             self.start(env, now);
         }
         let is_member = env.config().is_some_and(|config| config.nodes.len() > 1);
@@ -129,6 +130,19 @@ impl TrialMonitor {
     fn peers<'a>(&'a self, env: &'a Env) -> impl Iterator<Item = (&'a str, &'a Announcement)> {
         let heard = self.exchange.heard().iter();
         heard.filter_map(|(id, it)| Some((env.config()?.node(*id)?.name.as_str(), it)))
+    }
+
+    fn are_peers_settled(&self, env: &Env) -> bool {
+        self.peers(env).all(|(_, peer)| peer.readiness != Readiness::Settling)
+    }
+
+    /// Whether a change has just ended, and another node is not ready yet. Each node of a new cluster
+    /// that adds its keys would make all earlier trials due again.
+    fn awaits_peers(&self, env: &Env) -> bool {
+        let Some((((_, change), since), answer)) = self.asked.zip(self.answer) else {
+            return false;
+        };
+        change != answer.change && since.elapsed() < PATIENCE && !self.are_peers_settled(env)
     }
 
     fn compare_databases(&mut self, env: &Env, is_ready: bool) {
@@ -193,8 +207,7 @@ impl TrialMonitor {
         let failures = self.schedule.failures().into_keys();
         let of_peers = failures.filter(|trial| trial.node != env.state.hostname);
         let failing: BTreeSet<_> = of_peers.map(|trial| (trial.node, trial.function)).collect();
-        let are_settled = *own != Readiness::Settling
-            && self.peers(env).all(|(_, peer)| peer.readiness != Readiness::Settling);
+        let are_settled = *own != Readiness::Settling && self.are_peers_settled(env);
         let is_complete = self.schedule.is_settled() && self.versions.is_settled();
         let is_quiet = is_complete && are_settled && !env.api.has_running_change();
         let Some(answer) = &mut self.answer else { return };

@@ -82,3 +82,17 @@ async fn a_write_that_does_not_arrive_is_a_problem_until_it_does() {
     fake.world().health.database_version = Some(8);
     assert_eq!(codes(&after(&mut agent, 5).await), []);
 }
+
+#[tokio::test(start_paused = true)]
+async fn after_a_change_the_trials_wait_a_minute_for_a_node_that_is_not_ready() {
+    let (fake, mut agent) = tried().await;
+    fake.world().health.refusing_nodes.insert("n2".to_owned());
+    announce(&mut agent, "other files", 7);
+    agent.env.agents.insert(node(3));
+    let settling = json!({"trials": {"readiness": "settling", "mayBan": false}});
+    agent.monitors.receive(node(3), settling.to_string().as_bytes());
+    end_a_change(&mut agent);
+    assert_eq!(codes(&after(&mut agent, 30).await), []);
+    let health = after(&mut agent, 35).await;
+    assert_eq!((codes(&health), health.trials.unwrap().change), (vec![Code::LoginFails], 3));
+}
