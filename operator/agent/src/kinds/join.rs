@@ -72,7 +72,10 @@ pub async fn join(host: &Host, task: &Task<'_>) -> Result<(), StageError> {
     if check_applied(config, &observed).is_ok() {
         return Ok(());
     }
+    // After an interruption, pmxcfs may be fetching the cluster's database right now.
+    let is_set_aside = host.disk.has_database_backup(task.pending.attempt)?;
     match task.pending.stage.guest_import() {
+        _ if is_set_aside => {}
         Some((_, planned)) => {
             database::stage_before_joining(host, task.pending.attempt, planned).await?;
         }
@@ -84,7 +87,7 @@ pub async fn join(host: &Host, task: &Task<'_>) -> Result<(), StageError> {
     // knet needs two seconds to connect, and pmxcfs up to two to stop. A standalone pmxcfs ignores corosync.
     host.services.start(Unit::Corosync).await?;
     // A database that contains corosync.conf was synced from the cluster before a crash.
-    if observed.pmxcfs_conf.is_none() {
+    if !is_set_aside && observed.pmxcfs_conf.is_none() {
         host.services.stop(Unit::PveCluster).await?;
         end_local_pmxcfs(host).await?;
         host.disk.set_database_aside(task.pending.attempt)?;

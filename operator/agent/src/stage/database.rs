@@ -68,16 +68,12 @@ pub(crate) async fn check_before_joining(host: &Host, attempt: Attempt) -> Resul
     if is_clustered { Ok(()) } else { refuse_guests(host, &guests).await }
 }
 
-/// Stages the guests of a host that joins with them. If an interrupted join has set its own
-/// database aside already, they are staged, and the current database is another one.
+/// Stages the guests of a host that joins with them.
 pub(crate) async fn stage_before_joining(
     host: &Host,
     attempt: Attempt,
     planned: &GuestImport,
 ) -> Result<(), StageError> {
-    if host.disk.has_database_backup(attempt)? {
-        return check_before_joining(host, attempt).await;
-    }
     let stage = |host: &Host| {
         keep_keys(host, attempt)?;
         Ok(guest_import::stage(host, planned)?)

@@ -145,6 +145,18 @@ fn an_interrupted_join_resumes_with_a_copy_of_the_clusters_guests() {
     run_join(&fake).unwrap();
 }
 
+/// systemd may still be starting pmxcfs for the agent that was killed, so /etc/pve is not mounted yet.
+#[test]
+fn a_join_that_resumes_does_not_replace_the_database_again() {
+    let (fake, path) = (joiner(), "of the cluster".to_owned());
+    fake.world().inject(Fault::CorosyncExits);
+    run_join(&fake).unwrap_err();
+    fake.world().clear(Fault::CorosyncExits);
+    fake.world().other_files.insert(path.clone(), "text".into());
+    run_join(&fake).unwrap();
+    assert!(fake.world().other_files.contains_key(&path));
+}
+
 #[test]
 fn an_unreadable_guest_list_is_reported_and_stops_joins_and_removals() {
     let (leaver, joiner) = (member(), joiner());
