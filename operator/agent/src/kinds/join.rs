@@ -74,12 +74,8 @@ pub async fn join(host: &Host, task: &Task<'_>) -> Result<(), StageError> {
     }
     // After an interruption, pmxcfs may be fetching the cluster's database right now.
     let is_set_aside = host.disk.has_database_backup(task.pending.attempt)?;
-    match task.pending.stage.guest_import() {
-        _ if is_set_aside => {}
-        Some((_, planned)) => {
-            database::stage_before_joining(host, task.pending.attempt, planned).await?;
-        }
-        None => database::check_before_joining(host, task.pending.attempt).await?,
+    if !is_set_aside {
+        protect_guests(host, task).await?;
     }
     if observed.disk_conf.as_deref() != Some(config.text.as_bytes()) {
         conf_file::install(host, config.text.as_bytes())?;
@@ -95,6 +91,17 @@ pub async fn join(host: &Host, task: &Task<'_>) -> Result<(), StageError> {
     wait_for_quorum(host, task).await?;
     host.services.start(Unit::PveCluster).await?;
     wait(host, task, |observed| check_applied(config, observed)).await
+}
+
+/// Stages this host's guests for their import. Without an import, checks that it has none.
+async fn protect_guests(host: &Host, task: &Task<'_>) -> Result<(), StageError> {
+    match task.pending.stage.guest_import() {
+        Some((_, planned)) => {
+            database::stage_before_joining(host, task.pending.attempt, planned).await?;
+        }
+        None => database::check_before_joining(host, task.pending.attempt).await?,
+    }
+    Ok(())
 }
 
 /// Returns whether the rollback must wait, because the members need this host's vote. The wait may
