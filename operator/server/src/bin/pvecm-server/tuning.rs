@@ -49,7 +49,7 @@ pub fn arguments(component: Component, config: &Config) -> Vec<String> {
         ],
         // A single member has nobody to send heartbeats to, but wakes up for each.
         Component::Etcd => vec!["--heartbeat-interval=200".to_owned()],
-        // The renewals of its Lease are most of an idle server's requests. As with the defaults,
+        // The renewals of its Lease are half of an idle server's requests. As with the defaults,
         // a renewal may be eight seconds late.
         Component::Operator if config.address.is_none() => {
             vec!["--lease-retry-period=5".to_owned(), "--lease-renew-deadline=13".to_owned()]
