@@ -27,6 +27,19 @@ const CONFIRM_SECONDS: u32 = 300;
 const BACKUP: &str = "/root/backup.json.gz";
 const DATA: &str = "/root/data.tar.gz";
 
+/// The APIs that the released servers had, and that the present one turns off.
+const APIS_FOR_PODS: [&str; 9] = [
+    "v1.autoscaling",
+    "v2.autoscaling",
+    "v1.batch",
+    "v1.certificates.k8s.io",
+    "v1.flowcontrol.apiserver.k8s.io",
+    "v1.node.k8s.io",
+    "v1.policy",
+    "v1.scheduling.k8s.io",
+    "v1.storage.k8s.io",
+];
+
 /// A cluster of three nodes that the previous server and agents have formed.
 fn previous_site(name: &str) -> Result<Site> {
     let previous = Previous::find()?;
@@ -138,9 +151,8 @@ fn has_content_of_backup(server: &Host<'_>) -> Result<()> {
     let (kept, mut compared) = (entries(&present)?, 0);
     for entry in entries(&stored)? {
         let key = entry["key"].as_str().context("an entry has no key")?;
-        // The API server deletes its predecessor's expired lease at some time after its start.
-        let expires = key.starts_with("/registry/leases/kube-system/apiserver-");
-        ensure!(expires || kept.iter().any(|own| own["key"] == key), "etcd lost {key}");
+        let is_kept = kept.iter().any(|own| own["key"] == key);
+        ensure!(is_kept || is_deleted_by_the_api_server(key), "etcd lost {key}");
         let Some(path) = key.strip_prefix("/registry/pvecm.io/") else { continue };
         let value = BASE64_STANDARD.decode(entry["value"].as_str().unwrap_or_default())?;
         let object: Value = serde_json::from_slice(&value)?;
@@ -155,6 +167,14 @@ fn has_content_of_backup(server: &Host<'_>) -> Result<()> {
     }
     ensure!(compared > 0, "the backup has none of the operator's objects");
     Ok(())
+}
+
+/// After its start, the API server deletes its predecessor's lease, and its own registration of each
+/// API that it no longer serves. The objects of those APIs must stay in etcd.
+fn is_deleted_by_the_api_server(key: &str) -> bool {
+    let api = key.strip_prefix("/registry/apiregistration.k8s.io/apiservices/");
+    key.starts_with("/registry/leases/kube-system/apiserver-")
+        || api.is_some_and(|api| APIS_FOR_PODS.contains(&api))
 }
 
 fn restore_on_a_new_machine(lab: &Lab, backup: &[u8]) -> Result<()> {
