@@ -121,8 +121,12 @@ impl Lineage {
         let has_grown = !group.peers.is_subset(&self.group.peers);
         let may_have_merged = is_gap || has_grown || self.is_synchronising || old.file != new.file;
         let merge = (may_have_merged && old.tip != new.tip).then(|| self.merge(old, new, &group));
+        // A host that could write and is now alone has no copy left to wait for. Its first writes
+        // apart are the ones that prove the other side's loss.
+        let is_cut_off = self.group.is_writable && group.peers.is_empty();
+        let awaits_copy = self.is_synchronising && !is_cut_off;
         // A group that could not write can only have got its new rows from the new member.
-        if !self.is_synchronising && (!has_grown || self.group.is_writable) {
+        if !awaits_copy && (!has_grown || self.group.is_writable) {
             let writers = if has_grown { self.group.members() } else { group.members() };
             self.attribute(old, new, writers);
         }

@@ -95,6 +95,36 @@ fn the_winner_proves_a_loss_that_leaves_no_trace_in_its_database() {
 }
 
 #[test]
+fn a_winner_that_is_cut_off_just_after_a_pause_in_its_polls_proves_the_loss() {
+    let [mut n1, _, mut n3] = cluster();
+    n3.now_ms += SYNCHRONISED_AFTER_MS;
+    n3.poll(&[1, 2], true);
+    n1.write(GUEST);
+    n1.stay(&[2]);
+    n3.write_status(20);
+    n3.stay(&[]);
+    meet(&mut n1, &mut n3);
+    assert_eq!(n1.fork(&[&n3]), Some(10));
+}
+
+#[test]
+fn a_host_that_is_left_alone_with_a_new_copy_does_not_claim_its_writes() {
+    let [mut n1, mut n2, mut n3] = cluster();
+    n1.write(GUEST);
+    n2.database = n1.database.clone();
+    n1.stay(&[2]);
+    n2.delete(GUEST);
+    n3.reboot();
+    n3.poll(&[2], false);
+    n3.database = n2.database.clone();
+    n3.write_status(20);
+    n3.stay(&[]);
+    meet(&mut n1, &mut n3);
+    assert!(!n1.merges.is_empty(), "the guest is a suspect");
+    assert_eq!(n1.fork(&[&n3]), None);
+}
+
+#[test]
 fn a_reverted_file_proves_the_loss_without_any_peer() {
     let [mut n1, _, mut n3] = cluster();
     n1.write("storage.cfg");
