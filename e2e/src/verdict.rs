@@ -7,6 +7,8 @@ use crate::hosts::Host;
 use crate::judge;
 use crate::lab::Lab;
 
+/// The kubectl in a host's PATH may belong to other software.
+const SERVER_KUBECTL: &str = "/usr/lib/pvecm-server/bin/kubectl";
 const LIST_CLUSTERS: [&str; 5] =
     ["get", "pveclusters", "--all-namespaces", "--output=json", "--request-timeout=20s"];
 
@@ -37,7 +39,7 @@ fn ready_clusters(lab: &Lab) -> Result<Vec<Value>> {
     }
     let has_own = lab.control_plane().is_ok();
     for host in lab.hosts().iter().filter(|host| host.is_witness() || !has_own) {
-        answers.push(host.exec(&[&["kubectl"][..], &LIST_CLUSTERS].concat()));
+        answers.push(host.exec(&[&[SERVER_KUBECTL][..], &LIST_CLUSTERS].concat()));
     }
     let mut ready = Vec::new();
     for answer in answers.into_iter().flatten().filter(crate::command::Output::success) {
