@@ -43,6 +43,13 @@ pub enum ApiError {
 }
 
 impl ApiError {
+    /// Whether a conditional write failed because the object has changed since it was read.
+    #[must_use]
+    pub fn is_conflict(&self) -> bool {
+        let Self::Refused(error) = self else { return false };
+        matches!(error.as_ref(), kube::Error::Api(status) if status.is_conflict())
+    }
+
     /// Whether an admission policy denied the write because the API server has not loaded the
     /// policy's parameters yet. That lasts up to 30 s after the API server starts (Kubernetes issue
     /// 124237), and only the message distinguishes it from other denials.

@@ -16,7 +16,7 @@ use pvecm_core::rollout::{Effect, Ending, Handoff, Registration, given_up};
 use pvecm_core::situation::observed::HostView;
 use pvecm_crds::change::{HostProgress, PveChangeStatus, SealedFor, StageResult};
 use pvecm_crds::convert::{Claims, ConvertError};
-use pvecm_crds::host::ServedCluster;
+use pvecm_crds::host::{HostCluster, ServedCluster};
 use pvecm_crds::reference::ClusterRef;
 use pvecm_crds::{
     CHANGE_FINALIZER, CLUSTER_FINALIZER, CLUSTER_LABEL, PveChange, PveChangeSpec, PveCluster,
@@ -135,17 +135,32 @@ async fn claim(names: &[HostName], seen: &Observation, access: &ApiClient) -> Re
     let claims = Claims::new(cluster, hosts, &seen.state.observed, seen.state.known_digest.clone())
         .with_rehearsal(seen.state.situation());
     let desired = |name| Some((seen.hosts.get(name)?, claims.of(name)));
-    let writes = names.iter().filter_map(desired).map(|(host, claim)| {
-        let target = Target {
-            namespace: &seen.key.namespace,
-            name: host.metadata.name.as_deref().unwrap_or_default(),
-            version: host.metadata.resource_version.as_deref(),
-            manager: MANAGER,
-        };
-        let status = json!({"cluster": claim});
-        async move { access.apply_status::<PveHost>(target, &status).await }
-    });
+    let desired = names.iter().filter_map(desired);
+    let writes = desired.map(|(host, claim)| write_claim(host, claim, &seen.key.namespace, access));
     futures::future::try_join_all(writes).await.map(drop)
+}
+
+/// Writes one claim. A report of the agent also fails the conditional write, and agents report often
+/// after a change. The write is therefore repeated if the host still has the claim that was read.
+async fn write_claim(
+    host: &PveHost,
+    claim: HostCluster,
+    namespace: &str,
+    access: &ApiClient,
+) -> Result<(), ApiError> {
+    let stored_claim = |host: &PveHost| host.status.as_ref()?.cluster.clone();
+    let is_update = stored_claim(host).is_some_and(|stored| stored.uid == claim.uid);
+    let (name, status) = (&host.name_any(), json!({"cluster": claim}));
+    let version = host.metadata.resource_version.as_deref();
+    let target = Target { namespace, name, version, manager: MANAGER };
+    let conflict = match access.apply_status::<PveHost>(target, &status).await {
+        Err(error) if is_update && error.is_conflict() => error,
+        result => return result,
+    };
+    let current = access.get::<PveHost>(namespace, name).await?;
+    let current = current.filter(|it| stored_claim(it) == stored_claim(host)).ok_or(conflict)?;
+    let version = current.metadata.resource_version.as_deref();
+    access.apply_status::<PveHost>(Target { version, ..target }, &status).await
 }
 
 /// Clears `status.cluster` on the hosts that are unchanged since they were read.

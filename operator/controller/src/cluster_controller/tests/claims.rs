@@ -155,3 +155,38 @@ async fn the_claim_relays_a_rollback_until_the_host_has_finished_the_stage() {
     report("n2", 40, "RolledBack");
     assert!(pass(&server).await.contains(&claim), "the claim is outdated");
 }
+
+/// Writes the claim of n1, which `change` edits after the reconcile has read it.
+async fn claim_overtaken_by(server: &Shared, change: impl FnOnce(&mut Value)) -> bool {
+    let context = context(server, Leadership::always());
+    let seen = read(&ClusterKey::new("pve", "prod"), ReadFrom::Live, &context).await.unwrap();
+    edit(server, "pvehosts/n1", |host| {
+        host["metadata"]["resourceVersion"] = json!("100");
+        change(host);
+    });
+    apply(Effect::Claim(vec!["n1".parse().unwrap()]), &seen, &context.access).await.is_ok()
+}
+
+/// Each change ends with an update of the claims, just when the agents report most often.
+#[tokio::test]
+async fn a_report_of_the_agent_does_not_fail_the_update_of_a_claim() {
+    let server = world();
+    pass(&server).await;
+    edit(&server, "pvehosts/n1", |host| host["status"]["rootKeyDigest"] = json!("a".repeat(64)));
+    let report = |host: &mut Value| host["status"]["pmxcfs"]["writable"] = json!(false);
+    assert!(claim_overtaken_by(&server, report).await);
+    let host: PveHost = object(&server, "pvehosts/n1").unwrap();
+    assert_eq!(host.status.unwrap().cluster.unwrap().root_keys.len(), 1);
+}
+
+#[tokio::test]
+async fn a_first_claim_or_a_claim_that_changed_is_not_written_after_a_conflict() {
+    assert!(!claim_overtaken_by(&world(), of_another).await);
+
+    let server = world();
+    pass(&server).await;
+    let take = |host: &mut Value| host["status"]["cluster"]["name"] = json!("other");
+    assert!(!claim_overtaken_by(&server, take).await);
+    let host: PveHost = object(&server, "pvehosts/n1").unwrap();
+    assert_eq!(host.status.unwrap().cluster.unwrap().name, "other");
+}
