@@ -165,7 +165,7 @@ fn each_fault_that_needs_a_repair_is_repaired() {
         "power cut during a repair",
         "converged after a repair",
     ];
-    assert_rare_events(&[7, 8, 9, 19, 25], with_features("repairs", 3), &events);
+    assert_rare_events(&[7, 8, 9, 19, 25, 44], with_features("repairs", 3), &events);
 }
 
 #[test]
