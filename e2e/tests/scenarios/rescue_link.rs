@@ -227,7 +227,8 @@ fn approve_and_check(lab: &Lab, fault: Fault, family: &Family) -> Result<()> {
     apply(lab, &with_links(&json!([{"number": 1, "network": family.networks[1]}])))?;
     if fault == Fault::Cut {
         // The cut network also has the management addresses, so the trials need it back.
-        everywhere_soon(lab, SOON, "link 0 to go", "! corosync-cmapctl | grep -q ring0_addr")?;
+        let is_removed = "keys=$(corosync-cmapctl) && ! echo \"$keys\" | grep -q ring0_addr";
+        everywhere_soon(lab, SOON, "link 0 to be removed", is_removed)?;
         HOSTS.iter().try_for_each(|host| lab.host(host)?.heal(Network::Net0))?;
     }
     wait_ready(lab, SOON)?;
