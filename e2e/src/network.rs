@@ -85,10 +85,13 @@ pub fn create_bridges(supervisor: &Supervisor) -> Result<()> {
 
 /// Creates a host's network namespace with its four NICs.
 pub fn create_nics(supervisor: &Supervisor, host: &str, number: u8) -> Result<()> {
+    // The switch's ports have no link-local address. A cut would remove it, and a browser in the lab
+    // aborts its requests whenever an address changes.
     let cable = |network| {
         format!(
             "link add {host}-{network} type veth peer name {network} netns {host}\n\
-             link set {host}-{network} master br-{network}\nlink set {host}-{network} up\n"
+             link set {host}-{network} master br-{network} addrgenmode none\n\
+             link set {host}-{network} up\n"
         )
     };
     let nic = |network: Network| {

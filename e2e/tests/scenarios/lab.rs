@@ -8,9 +8,9 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use pvecm_e2e::network::Network;
-use pvecm_e2e::{Host, Lab, Level, Lifetime, Options, binaries, wait_until};
+use pvecm_e2e::{Host, Lab, Level, Lifetime, Options, binaries, command, wait_until};
 
-use crate::support::kubectl;
+use crate::support::{in_lab, kubectl};
 
 const SOON: Duration = Duration::from_secs(30);
 
@@ -128,6 +128,18 @@ fn two_labs_side_by_side_reach_only_their_own_hosts() -> Result<()> {
     ensure!(!seen.success(), "n1 of one lab has the disk of n1 of the other");
     Lab::down(&large.options().name)?;
     small.host("n1")?.run(&["true"]).map(|_| ())
+}
+
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn a_cut_cable_changes_no_address_of_the_labs_clients() -> Result<()> {
+    let lab = up(&plain("cable", 1))?;
+    let addresses = || command::run(in_lab(&lab, "ip").args(["-oneline", "address"]));
+    let before = addresses()?;
+    lab.host("n1")?.cut(Network::Net0)?;
+    let after = addresses()?;
+    ensure!(before.lines().count() == after.lines().count(), "before:\n{before}after:\n{after}");
+    Ok(())
 }
 
 #[test]
