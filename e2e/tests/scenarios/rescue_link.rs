@@ -225,11 +225,14 @@ fn approve_and_check(lab: &Lab, fault: Fault, family: &Family) -> Result<()> {
 
     // The cluster is not `Ready` while a link is down.
     apply(lab, &with_links(&json!([{"number": 1, "network": family.networks[1]}])))?;
-    if fault == Fault::Cut {
-        // The cut network also has the management addresses, so the trials need it back.
-        let is_removed = "keys=$(corosync-cmapctl) && ! echo \"$keys\" | grep -q ring0_addr";
-        everywhere_soon(lab, SOON, "link 0 to be removed", is_removed)?;
-        HOSTS.iter().try_for_each(|host| lab.host(host)?.heal(Network::Net0))?;
+    let is_removed = "keys=$(corosync-cmapctl) && ! echo \"$keys\" | grep -q ring0_addr";
+    everywhere_soon(lab, SOON, "link 0 to be removed", is_removed)?;
+    // The faulty network also has the management addresses, so the trials need it back.
+    match fault {
+        Fault::Cut => HOSTS.iter().try_for_each(|host| lab.host(host)?.heal(Network::Net0))?,
+        Fault::Lossy => {
+            everywhere(lab, &format!("{} -I INPUT -i net0 -j ACCEPT", family.iptables))?
+        }
     }
     wait_ready(lab, SOON)?;
 
