@@ -41,7 +41,8 @@ pub fn planted(number: u32) -> bool {
 
 /// Runs the simulation once per mutation. Fails if one is not detected.
 pub fn run() -> Result<ExitCode> {
-    let [program, model] = step("building the simulation with mutations", build)?;
+    let program = step("building the simulation with mutations", || build("pvecm-sim"))?;
+    let model = step("building the model checker with mutations", || build("pvecm-model"))?;
     ensure!(check_model(&model, 0)?.is_none(), "the model fails without a mutation");
     let mut undetected = Vec::new();
     for (number, bug) in numbered() {
@@ -108,14 +109,14 @@ pub fn check() -> Result<()> {
     step("compiling the mutations", || compile(&["check", "--workspace", "--test=sim"]))
 }
 
-fn build() -> Result<[PathBuf; 2]> {
-    compile(&["build", "--profile", "sim", "--package", "pvecm-sim", "--package", "pvecm-model"])?;
-    // A build of the real sources overwrites the same paths, so copy the binaries.
-    let copy = |name: &str| {
-        let program = target().join("planted").join(name);
-        fs::copy(target().join("sim").join(name), &program).map(|_| program)
-    };
-    Ok([copy("pvecm-sim")?, copy("pvecm-model")?])
+/// Builds one program with the mutations. In a common build, the model checker's features of serde
+/// would keep the simulation from reusing the dependencies that `cargo xtask sim` has compiled.
+fn build(package: &str) -> Result<PathBuf> {
+    compile(&["build", "--profile", "sim", "--package", package])?;
+    // A build of the real sources overwrites the same path, so copy the binary.
+    let program = target().join("planted").join(package);
+    fs::copy(target().join("sim").join(package), &program)?;
+    Ok(program)
 }
 
 /// Runs cargo on a copy of the sources that contains all mutations.
