@@ -3,6 +3,7 @@
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
+use pvecm_e2e::Host;
 use pvecm_e2e::lab::Lab;
 use pvecm_e2e::wait::wait_until;
 
@@ -41,17 +42,30 @@ fn a_corosync_that_hangs_is_reported_until_it_answers() -> Result<()> {
 fn freeze(lab: &Lab, unit: &str, source: &str) -> Result<()> {
     let (n3, began) = (lab.host("n3")?, Instant::now());
     n3.sh(&format!("systemctl kill --signal=SIGSTOP {unit}"))?;
+    // Like the LRM's status, this write hangs while it holds the kernel's lock of the directory.
+    n3.sh("systemd-run --quiet touch /etc/pve/nodes/n3/blocked")?;
     wait_host(lab, "n3 to report the hang", |ready| ready["reason"] == "DoesNotAnswer")?;
     let reported = began.elapsed();
-    let doctor = n3.sh("timeout --signal=KILL 20 pvecm-agent doctor || echo exit code $?")?;
+    let doctor = run_in_a_pipe(&n3, "doctor")?;
     let doctor_took = began.elapsed().saturating_sub(reported);
     println!("{unit}: reported after {reported:.1?}, doctor took {doctor_took:.1?}\n{doctor}");
     ensure!(doctor.trim_end().ends_with("exit code 1"), "doctor hangs");
     let names_it = |line: &str| line.contains(source) && line.contains("does not answer");
     ensure!(doctor.lines().any(names_it), "doctor does not name {source}");
+    let observed = run_in_a_pipe(&n3, "observe --once")?;
+    ensure!(observed.trim_end().ends_with("exit code 1"), "observe hangs: {observed}");
     ensure!(reported <= REPORTED_WITHIN, "the hang was reported too late");
     let named = format!("{source} has not answered since 2");
     wait_host(lab, "n3 to name the source", |ready| ready["message"].to_string().contains(&named))
+}
+
+/// Returns the output and the exit code of a command of the agent. The output goes through a file,
+/// because a process that cannot be killed would keep the test's own pipe open.
+fn run_in_a_pipe(host: &Host<'_>, command: &str) -> Result<String> {
+    host.sh(&format!(
+        "timeout --signal=KILL 20 bash -o pipefail -c 'pvecm-agent {command} 2>&1 | cat' \
+         >/root/output 2>&1 || echo exit code $? >>/root/output; cat /root/output"
+    ))
 }
 
 /// Waits for a state of n3's `Ready` condition.

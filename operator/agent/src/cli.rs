@@ -19,6 +19,7 @@ use crate::adapters::server::{self, InstalledServer};
 use crate::adapters::{FileStore, PublicFile, remove_unfinished, watch as watch_corosync};
 use crate::agent::{Agent, Inputs};
 use crate::api::AgentChannels;
+use crate::detached::{self, Answer};
 use crate::encryption::SealingKey;
 use crate::enrol::Enrol;
 use crate::identity::{Identity, Installed};
@@ -101,12 +102,13 @@ impl Cli {
         let format = if self.json { Format::Json } else { Format::Text };
         pvecm_telemetry::start(format, command.host(), std::io::stderr);
         match command {
-            Command::Observe { once: _ } => block_on(print_status()),
+            Command::Observe { once: _ } => return Ok(detached::run(1, || block_on(observe()))),
             Command::Enrol(enrol) => block_on(enrol.run()),
             Command::HostEdits(command) => block_on(command.run()),
             Command::Files(command) => command.run(),
             Command::Doctor { bootstrap } => {
-                return block_on(async { Ok(doctor::run(&bootstrap).await) });
+                let examine = || block_on(doctor::run(&bootstrap));
+                return Ok(detached::run(doctor::COULD_NOT_RUN, examine));
             }
             Command::Try { node, address } => block_on(async { try_node(node.as_str(), address) }),
             Command::Gate { bootstrap } => block_on(boot_check::run(&bootstrap)),
@@ -137,15 +139,14 @@ fn try_node(node: &str, address: IpAddr) -> anyhow::Result<()> {
     trials.log_in(node, address, &[], true).map(drop).map_err(|it| failed("SSH", it))
 }
 
-async fn print_status() -> anyhow::Result<()> {
+async fn observe() -> anyhow::Result<Answer> {
     let host = Host::real()?;
     let Observation { state, silent } = doctor::observe_once(&host).await;
     if let Some(source) = silent.first() {
-        return Err(NoAnswer(*source)).context("run `pvecm-agent doctor` for the next step");
+        anyhow::bail!("{}; run `pvecm-agent doctor` for the next step", NoAnswer(*source));
     }
     let identity = Identity { boot_id: host.clock.now().boot_id, ..identity(&host, String::new()) };
-    print!("{}", serde_yaml::to_string(&status(&state, &identity, None))?);
-    Ok(())
+    Ok(Answer { stdout: serde_yaml::to_string(&status(&state, &identity, None))?, exit_code: 0 })
 }
 
 fn identity(host: &Host, sealing_key: String) -> Identity {

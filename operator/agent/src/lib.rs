@@ -14,6 +14,7 @@ pub mod boot_check;
 mod catalog;
 pub mod certificate;
 pub mod cli;
+mod detached;
 pub mod doctor;
 mod edit_commands;
 pub mod encryption;

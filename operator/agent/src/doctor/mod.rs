@@ -11,33 +11,22 @@ mod line;
 mod tests;
 
 use std::path::Path;
-use std::process::ExitCode;
 
 use anyhow::ensure;
 
+use crate::detached::Answer;
 pub(crate) use facts::observe_once;
 pub use facts::{BootstrapFile, Facts, StoredState, Units};
 pub use line::{Grade, Line};
 
-/// Checks this host and prints the results. Exits with 0 if all is well, 1 if a check failed, and 2
-/// if the checks could not run.
-pub async fn run(bootstrap: &Path) -> ExitCode {
-    let looked = async {
-        ensure!(nix::unistd::geteuid().is_root(), "`pvecm-agent doctor` must run as root");
-        Facts::gather(bootstrap).await
-    };
-    match looked.await {
-        Err(error) => {
-            eprintln!("error: {error:#}");
-            ExitCode::from(2)
-        }
-        Ok(facts) => {
-            let lines = checks::all(&facts);
-            for line in &lines {
-                println!("{line}");
-            }
-            let is_wrong = lines.iter().any(|line| line.grade == Grade::Wrong);
-            ExitCode::from(u8::from(is_wrong))
-        }
-    }
+/// The exit code if the checks could not run.
+pub(crate) const COULD_NOT_RUN: u8 = 2;
+
+/// Checks this host. The exit code is 0 if all is well, and 1 if a check failed.
+pub(crate) async fn run(bootstrap: &Path) -> anyhow::Result<Answer> {
+    ensure!(nix::unistd::geteuid().is_root(), "`pvecm-agent doctor` must run as root");
+    let lines = checks::all(&Facts::gather(bootstrap).await?);
+    let is_wrong = lines.iter().any(|line| line.grade == Grade::Wrong);
+    let stdout = lines.iter().map(|line| line.to_string() + "\n").collect();
+    Ok(Answer { stdout, exit_code: is_wrong.into() })
 }

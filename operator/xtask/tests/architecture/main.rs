@@ -26,7 +26,7 @@ const SHIPPED: &[&str] = &[
 
 /// The agent's modules by layer, from the bottom up. A module may use its own layer and those below.
 const AGENT_LAYERS: &[&[&str]] = &[
-    &["certificate", "memory", "systemd", "watchdog"],
+    &["certificate", "detached", "memory", "systemd", "watchdog"],
     &["ports"],
     &[
         "backoff",
