@@ -45,6 +45,7 @@ mod qdevice;
 mod repairs;
 mod rescue;
 mod separating;
+mod writing;
 
 fn text(version: u64) -> String {
     format!("totem {{\n  config_version: {version}\n  version: 2\n}}\n")

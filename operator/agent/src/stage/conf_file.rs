@@ -8,6 +8,7 @@ use pvecm_core::conf::Document;
 use pvecm_core::ids::ConfigVersion;
 use pvecm_core::node::boot_check::Idle;
 use pvecm_core::node::failure::{CheckFailure, ManagedFile};
+use pvecm_core::node::precheck::links_are_connected;
 use pvecm_core::node::removal::check_removed_nodes_stopped;
 use pvecm_core::node::verify::{must_stay, which};
 use pvecm_core::protocol::WhichConfig;
@@ -26,9 +27,16 @@ pub async fn write(
     let lock = lock(host, kept, timeout_ms).await?;
     // Check again. Taking the lock can take seconds, especially while a booting host joins the
     // ring.
-    check_removed_nodes_stopped(stage, host.corosync.view().as_ref())?;
-    let is_parent = |found: Option<&[u8]>| Ok(which(stage, parent, found) == WhichConfig::Parent);
-    let found = replace_under_lock(host, lock, &stage.config.text, is_parent).await?;
+    let corosync = host.corosync.view();
+    check_removed_nodes_stopped(stage, corosync.as_ref())?;
+    let may_replace = |found: Option<&[u8]>| {
+        let is_parent = which(stage, parent, found) == WhichConfig::Parent;
+        if is_parent {
+            links_are_connected(stage, corosync.as_ref())?;
+        }
+        Ok(is_parent)
+    };
+    let found = replace_under_lock(host, lock, &stage.config.text, may_replace).await?;
     match which(stage, parent, found.as_deref()) {
         WhichConfig::New => Ok(()),
         WhichConfig::Parent => Err(CheckFailure::UnchangedByWrite(ManagedFile::ClusterConf).into()),
