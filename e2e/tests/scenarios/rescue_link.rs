@@ -231,7 +231,7 @@ fn approve_and_check(lab: &Lab, fault: Fault, family: &Family) -> Result<()> {
     match fault {
         Fault::Cut => HOSTS.iter().try_for_each(|host| lab.host(host)?.heal(Network::Net0))?,
         Fault::Lossy => {
-            everywhere(lab, &format!("{} -I INPUT -i net0 -j ACCEPT", family.iptables))?
+            everywhere(lab, &format!("{} -I INPUT -i net0 -j ACCEPT", family.iptables))?;
         }
     }
     wait_ready(lab, SOON)?;
