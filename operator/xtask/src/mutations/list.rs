@@ -273,7 +273,7 @@ pub const BUGS: &[Bug] = &[
     },
     Bug {
         name: "a restarted agent does not answer late peers",
-        finder: Sim("--features none --hosts 3 --tale none --faults all --from 450"),
+        finder: Sim("--features none --hosts 3 --tale none --faults all --from 1250"),
         edits: &[(AGENT_EXECUTOR, "ledger_file.ledger().ended.clone()", "None")],
     },
     Bug {
@@ -564,7 +564,7 @@ pub const BUGS: &[Bug] = &[
     },
     Bug {
         name: "a rescue link is rolled back although a quorate ring needs it",
-        finder: Sim("--features rescue --hosts 4 --tale none --faults none"),
+        finder: Sim("--features rescue --hosts 4 --tale none --faults none --from 120"),
         edits: &[(
             NODE_RESCUE,
             "connects(&nodes(stage)) || corosync.quorate && (serves_members || is_needed)",
