@@ -60,6 +60,9 @@ pub async fn reunite(host: &Host, task: &Task<'_>) -> Result<(), ActionError> {
         if !may_replace(stage, old.as_deref()) {
             return Err(not_started(CheckFailure::UnknownLocalFile));
         }
+        if has_regained_quorum(host, stage) {
+            return Err(not_started(StageError::QuorumHasReturned));
+        }
         exit_reason(host).map_err(not_started)?;
         keep(host, task, Rejected::LocalConf, old.as_deref())?;
         back_up_database(host, task).await.map_err(not_started)?;
@@ -81,6 +84,15 @@ pub async fn reunite(host: &Host, task: &Task<'_>) -> Result<(), ActionError> {
             result => return result.map_err(ActionError::Failed),
         }
     }
+}
+
+/// Whether quorum has returned by itself since the check, as when a node has finished booting. A ring
+/// with a member that runs the new file does not count, because the restart has begun there.
+fn has_regained_quorum(host: &Host, stage: &Stage) -> bool {
+    let Some(corosync) = observe_known(host).state.corosync else { return false };
+    let new = stage.config.version.to_string();
+    let version = |node| corosync.values.get(&format!("runtime.members.{node}.config_version"));
+    corosync.quorate && corosync.members.iter().all(|node| version(node) != Some(&new))
 }
 
 /// pmxcfs keeps only one of the nodes' databases when they meet.

@@ -181,6 +181,9 @@ pub enum StageError {
         "/etc/pve does not work although pve-cluster was started; see `journalctl -u pve-cluster`"
     )]
     PmxcfsDoesNotWork,
+    /// A repair for a cluster without quorum is no longer needed on this host.
+    #[error("corosync was not restarted, because this host has quorum again")]
+    QuorumHasReturned,
     /// The pmxcfs of a member takes no writes.
     #[error("a write to /etc/pve does not end, so pve-cluster may hang on another node")]
     WriteBlocks,

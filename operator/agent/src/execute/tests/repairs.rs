@@ -1,5 +1,6 @@
 //! Restoring the running configuration, and rejoining the cluster.
 
+use pvecm_core::change::RepairAction;
 use pvecm_core::ids::Digest;
 use pvecm_core::node::boot_check::Held;
 
@@ -127,4 +128,23 @@ fn a_blocked_separating_or_renumbered_host_does_not_rejoin() {
         assert!(matches!(rejoin(&fake), Err(ActionError::NotStarted(_))));
         assert_eq!(on_disk(&fake), BROKEN);
     }
+}
+
+#[test]
+fn a_host_that_has_quorum_again_restarts_only_to_follow_another_member() {
+    let fake = FakeHost::member(&text(1));
+    fake.world().others.insert(NodeId::try_from(2).unwrap());
+    let reunite_beside = |version: &str| {
+        fake.world().cmap.insert("runtime.members.2.config_version".to_owned(), version.to_owned());
+        run(&fake, conf(3), Action::Repair(RepairAction::Reunite {}))
+    };
+    let ended = reunite_beside("1");
+    assert!(
+        matches!(ended, Err(ActionError::NotStarted(StageError::QuorumHasReturned))),
+        "{ended:?}"
+    );
+    assert_eq!(on_disk(&fake), text(1));
+
+    reunite_beside("3").unwrap();
+    assert_eq!(on_disk(&fake), text(3));
 }
