@@ -72,7 +72,8 @@ fn the_bond_fails_over(host: &Host<'_>) -> Result<()> {
 
 fn only_the_right_vlan_reaches_a_network(host: &Host<'_>) -> Result<()> {
     host.sh("ip -details link show net1 | grep '802.1Q id 21'")?;
-    host.sh("ip address add 10.51.0.3/24 dev net2")?;
+    // By default, Linux would also answer for this address on net1, where the replies arrive.
+    host.sh("sysctl net.ipv4.conf.all.arp_ignore=1; ip address add 10.51.0.3/24 dev net2")?;
     assert_unreachable(host, "10.51.0.1")?;
     host.sh("ip address flush dev net2; ip address add 10.51.0.3/24 dev net1")?;
     wait_reaches(host, "10.51.0.1")?;
