@@ -16,8 +16,8 @@ use pvecm_e2e::network::Network;
 use serde_json::json;
 
 use crate::support::{
-    apply, assert_undisturbed, changes, current_conf, formed, now_ms, wait_connected, wait_ready,
-    with_links,
+    apply, assert_undisturbed, changes, current_conf, for_own_kernels, formed, now_ms,
+    wait_connected, wait_ready, with_links,
 };
 
 const SOON: Duration = Duration::from_secs(90);
@@ -81,8 +81,13 @@ const DUMMY: Kind = Kind {
             for j in 1 2 3; do [ $j = $i ] || ip route add $p$j via 10.51.0.$j; done",
     ..VIRTUAL
 };
-const VLAN: Kind =
-    Kind { name: "a VLAN", setup: "ip link add link net1 name test0 up type vlan id 7", ..VIRTUAL };
+/// The host's switch drops unknown VLANs, so the port is told to tag the one that it has.
+const VLAN: Kind = Kind {
+    name: "a VLAN",
+    setup: "bridge -n switch vlan add dev to-net1 vid 21
+            ip link add link net1 name test0 up type vlan id 21",
+    ..VIRTUAL
+};
 const BOND: Kind = Kind {
     name: "a bond on a bridge",
     setup: "ip link add test0 up type bridge; ip link add bond7 type bond mode active-backup
@@ -131,7 +136,7 @@ fn on_own_kernels(lab_name: &str, kind: &Kind) -> Result<()> {
     // The layout is never installed, so the hosts keep the interfaces of a container.
     let own_kernel = ["n1", "n2", "n3"].map(|name| (name.to_owned(), Layout::Bond)).to_vec();
     let lab = Lab::up(Options { own_kernel, ..Options::scenario(lab_name) }, &mut |_| ())?;
-    apply(&lab, &with_links(&json!([{"number": 0, "network": "10.50.0.0/24"}])))?;
+    apply(&lab, &for_own_kernels(with_links(&json!([{"number": 0, "network": "10.50.0.0/24"}]))))?;
     wait_ready(&lab, 2 * SOON)?;
     add_and_move_on(&lab, [kind])
 }

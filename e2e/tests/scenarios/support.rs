@@ -111,7 +111,11 @@ pub fn two_links() -> Value {
 }
 
 /// Allows each link 100 ms, because a host with its own kernel answers late while it starts a process.
+/// Such a host also needs the product's default timeout, where the other scenarios shorten it.
 pub fn for_own_kernels(mut spec: Value) -> Value {
+    if let Some(rollout) = spec["spec"]["rollout"].as_object_mut() {
+        rollout.remove("confirmTimeoutSeconds");
+    }
     for link in spec["spec"]["links"].as_array_mut().into_iter().flatten() {
         link["limits"] = json!({"roundTripMillis": 100});
     }

@@ -23,11 +23,12 @@ const LABS_AT_ONCE: &str = "2";
 const LOADS_ALL_CORES: &str = "health::idle::";
 
 /// The other end-to-end tests that fill two cores. Each runs alone. Only `--all` has them.
-const RUN_ALONE: [&str; 6] = [
+const RUN_ALONE: [&str; 7] = [
     "server::on_node::restarts_on_loaded_cores",
     "sixteen_hosts::",
     "link_quality::a_sound_link_passes_under_cpu_load",
     "own_kernel::",
+    "networks::a_link_is_added_and_moved_on_a_",
     "health::last_boot::",
     "production::every_command_",
 ];
