@@ -54,6 +54,8 @@ fn freeze(lab: &Lab, unit: &str, source: &str) -> Result<()> {
     ensure!(doctor.lines().any(names_it), "doctor does not name {source}");
     let observed = run_in_a_pipe(&n3, "observe --once")?;
     ensure!(observed.trim_end().ends_with("exit code 1"), "observe hangs: {observed}");
+    let stored = run_in_a_pipe(&n3, "files log corosync.conf")?;
+    ensure!(!stored.contains("exit code"), "the history cannot be read: {stored}");
     ensure!(reported <= REPORTED_WITHIN, "the hang was reported too late");
     let named = format!("{source} has not answered since 2");
     wait_host(lab, "n3 to name the source", |ready| ready["message"].to_string().contains(&named))
