@@ -5,14 +5,14 @@ use pvecm_core::change::Stage;
 use pvecm_core::conf::Config;
 use pvecm_core::node::failure::{CheckFailure, ManagedFile};
 use pvecm_core::node::rescue::nodes;
-use pvecm_core::node::reunion::{is_reunited, may_replace};
+use pvecm_core::node::reunion::{has_regained_quorum, is_reunited, may_replace};
 use pvecm_core::node::verify::check_contents;
 
 use super::refresh::keep;
-use crate::observe::{observe, observe_known};
+use crate::observe::{Observation, observe, observe_known};
 use crate::operations::stop_corosync;
 use crate::paths::asks;
-use crate::ports::{DiskFile, FileOperation, Host, Rejected, Unit};
+use crate::ports::{DiskFile, FileOperation, Host, Rejected, Source, Unit};
 use crate::stage::conf_file;
 use crate::stage::conf_file::{check_disk_writable, exit_reason};
 use crate::stage::error::{ActionError, StageError, not_started};
@@ -60,7 +60,8 @@ pub async fn reunite(host: &Host, task: &Task<'_>) -> Result<(), ActionError> {
         if !may_replace(stage, old.as_deref()) {
             return Err(not_started(CheckFailure::UnknownLocalFile));
         }
-        if has_regained_quorum(host, stage) {
+        let Observation { state, silent } = observe_known(host);
+        if has_regained_quorum(stage, &state, silent.contains(&Source::Corosync)) {
             return Err(not_started(StageError::QuorumHasReturned));
         }
         exit_reason(host).map_err(not_started)?;
@@ -84,15 +85,6 @@ pub async fn reunite(host: &Host, task: &Task<'_>) -> Result<(), ActionError> {
             result => return result.map_err(ActionError::Failed),
         }
     }
-}
-
-/// Whether quorum has returned by itself since the check, as when a node has finished booting. A ring
-/// with a member that runs the new file does not count, because the restart has begun there.
-fn has_regained_quorum(host: &Host, stage: &Stage) -> bool {
-    let Some(corosync) = observe_known(host).state.corosync else { return false };
-    let new = stage.config.version.to_string();
-    let version = |node| corosync.values.get(&format!("runtime.members.{node}.config_version"));
-    corosync.quorate && corosync.members.iter().all(|node| version(node) != Some(&new))
 }
 
 /// pmxcfs keeps only one of the nodes' databases when they meet.

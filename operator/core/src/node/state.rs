@@ -210,10 +210,13 @@ impl CorosyncView {
     /// reload.
     #[must_use]
     pub fn others_run(&self, version: ConfigVersion) -> bool {
-        let version = version.to_string();
-        let runs = |node| self.values.get(&format!("runtime.members.{node}.config_version"));
         let mut others = self.members.iter().filter(|node| Some(**node) != self.local);
-        others.all(|node| runs(node) == Some(&version))
+        others.all(|node| self.member_runs(*node, version))
+    }
+
+    pub(crate) fn member_runs(&self, node: NodeId, version: ConfigVersion) -> bool {
+        let announced = self.values.get(&format!("runtime.members.{node}.config_version"));
+        announced == Some(&version.to_string())
     }
 }
 

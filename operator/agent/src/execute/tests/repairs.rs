@@ -3,6 +3,8 @@
 use pvecm_core::change::RepairAction;
 use pvecm_core::ids::Digest;
 use pvecm_core::node::boot_check::Held;
+use pvecm_core::node::reunion::has_regained_quorum;
+use pvecm_core::node::state::HostState;
 
 use super::*;
 use crate::ports::{InterfaceAddress, Rejected};
@@ -147,4 +149,14 @@ fn a_host_that_has_quorum_again_restarts_only_to_follow_another_member() {
 
     reunite_beside("3").unwrap();
     assert_eq!(on_disk(&fake), text(3));
+}
+
+#[test]
+fn a_writable_etc_pve_stands_for_quorum_only_while_corosync_is_silent() {
+    let has_quorum = |writable, is_silent| {
+        let state = HostState { writable, ..HostState::default() };
+        has_regained_quorum(&stage(Course::Local), &state, is_silent)
+    };
+    assert!(has_quorum(true, true));
+    assert!(!has_quorum(false, true) && !has_quorum(true, false));
 }
