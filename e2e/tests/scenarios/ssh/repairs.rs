@@ -54,16 +54,33 @@ fn three_renumbered_nodes_are_followed() -> Result<()> {
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
 fn one_renumbered_node_is_followed_without_a_loss_of_quorum() -> Result<()> {
-    let lab = cluster("renumber1", 3)?;
+    follow_n3(&cluster("renumber1", 3)?, |lab| expect(lab, REPAIR, 0, &["Healthy"]))
+}
+
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn a_node_that_alone_lists_its_new_address_is_followed() -> Result<()> {
+    follow_n3(&cluster("renumber-edit", 3)?, |lab| {
+        lab.host("n3")?.sh(
+            "sed -i 's/10.50.0.3$/10.50.0.33/; s/config_version: /&1/' /etc/corosync/corosync.conf
+             systemctl restart corosync",
+        )?;
+        wait_for(lab, "w1", "kubectl-pvecm status | grep 'link 0, but lacks that address'")?;
+        expect(lab, &format!("{REPAIR} --network 10.50.0.0/24"), 0, &["Give n3", "Healthy"])
+    })
+}
+
+/// Gives n3 another address, adopts the cluster, and repairs it.
+fn follow_n3(lab: &Lab, repair: fn(&Lab) -> Result<String>) -> Result<()> {
     lab.host("n3")?.sh("ip addr flush dev net0; ip addr add 10.50.0.33/24 dev net0")?;
     lab.host("w1")?.sh("sed -i 's/^10.50.0.3 /10.50.0.33 /' /etc/hosts")?;
-    reboot(&lab, "n3")?;
-    adopt(&lab, &HOSTS, &["n3 is listed as 10.50.0.3 on link 0"])?;
+    reboot(lab, "n3")?;
+    adopt(lab, &HOSTS, &["n3 is listed as 10.50.0.3 on link 0"])?;
     let began = now_ms();
-    expect(&lab, REPAIR, 0, &["Healthy"])?;
-    kept_quorum(&lab, &["n1", "n2"], began)?;
+    repair(lab)?;
+    kept_quorum(lab, &["n1", "n2"], began)?;
     lab.host("n1")?.sh("grep 10.50.0.33 /etc/hosts && grep 10.50.0.33 /etc/pve/corosync.conf")?;
-    survives_reboots(&lab)
+    survives_reboots(lab)
 }
 
 #[test]

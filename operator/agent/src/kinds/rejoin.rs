@@ -1,6 +1,7 @@
 //! Brings this host back into its cluster, with the cluster's corosync.conf and authkey.
 
-use pvecm_core::node::rejoin::{has_rejoined, may_rejoin};
+use pvecm_core::node::rejoin::{has_rejoined, may_rejoin, only_lacks_address};
+use pvecm_core::node::verify::runs;
 use zeroize::Zeroizing;
 
 use super::refresh::keep;
@@ -13,7 +14,8 @@ use crate::stage::error::{ActionError, StageError, not_started};
 use crate::stage::task::{Task, wait};
 
 /// Installs the stage's configuration, and with `has_key` the authkey that was sent to this host.
-/// Restarts corosync and waits for quorum.
+/// Restarts corosync and waits for quorum. A renumbered host does not wait, because it needs a
+/// rescue link next.
 ///
 /// Without quorum, the host gets its own authkey back. It keeps the cluster's corosync.conf, with
 /// which it joins by itself once the other cause is gone.
@@ -23,7 +25,10 @@ pub async fn rejoin(host: &Host, task: &Task<'_>, has_key: bool) -> Result<(), A
     if has_rejoined(config, &observed).is_ok() {
         return Ok(());
     }
-    may_rejoin(config, &observed).map_err(not_started)?;
+    let is_renumbered = !has_key && only_lacks_address(config, &observed);
+    if !is_renumbered {
+        may_rejoin(config, &observed).map_err(not_started)?;
+    }
     // A new file would lift the boot check's block on a node that was removed.
     exit_reason(host).map_err(not_started)?;
     let old_key = host.disk.read(DiskFile::Authkey).map_err(not_started)?.map(Zeroizing::new);
@@ -33,8 +38,14 @@ pub async fn rejoin(host: &Host, task: &Task<'_>, has_key: bool) -> Result<(), A
     let old_file = observed.disk_conf.as_deref().filter(|file| *file != config.text.as_bytes());
     keep(host, task, Rejected::LocalConf, old_file)?;
     keep(host, task, Rejected::Authkey, old_key.filter(|_| new_key.is_some()))?;
-    let restarted = restart_with(host, task, new_key.as_deref().map(Vec::as_slice)).await;
-    let Err(cause) = restarted else { return Ok(()) };
+    let restarted = async {
+        restart_with(host, task, new_key.as_deref().map(Vec::as_slice)).await?;
+        if is_renumbered {
+            return wait(host, task, |observed| runs(observed, config.version)).await;
+        }
+        wait(host, task, |observed| has_rejoined(config, observed)).await
+    };
+    let Err(cause) = restarted.await else { return Ok(()) };
     let rollback = if new_key.is_some() { restore_key(host, old_key).await } else { Ok(()) };
     Err(ActionError::after(cause, "restoring this host's own authkey", rollback))
 }
@@ -47,8 +58,7 @@ async fn restart_with(host: &Host, task: &Task<'_>, key: Option<&[u8]>) -> Resul
     }
     conf_file::install(host, config.text.as_bytes())?;
     stop_corosync(host).await;
-    host.services.start(Unit::Corosync).await?;
-    wait(host, task, |observed| has_rejoined(config, observed)).await
+    Ok(host.services.start(Unit::Corosync).await?)
 }
 
 async fn restore_key(host: &Host, key: Option<&[u8]>) -> Result<(), StageError> {

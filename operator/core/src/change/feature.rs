@@ -43,6 +43,8 @@ pub enum Feature {
     HostEdits,
     /// The history of /etc/pve, and the restore of lost writes.
     FileHistory,
+    /// Giving the cluster's corosync.conf to a member that lacks the address listed there.
+    RenumberedRejoin,
 }
 
 impl Feature {
@@ -59,6 +61,7 @@ impl Feature {
         Self::Repairs,
         Self::HostEdits,
         Self::FileHistory,
+        Self::RenumberedRejoin,
     ];
 
     const OF_COROSYNC: &[Self] = &[
@@ -88,6 +91,7 @@ impl Feature {
             Self::Repairs => "Repairs",
             Self::HostEdits => "HostEdits",
             Self::FileHistory => "FileHistory",
+            Self::RenumberedRejoin => "RenumberedRejoin",
         }
     }
 

@@ -11,6 +11,8 @@ use super::{
 };
 use crate::ids::HostName;
 use crate::net::link_quality::LinkClass;
+use crate::plan::tests::rejoin::{renumbered, with_disk};
+use crate::plan::tests::restore::ADDRESS;
 use crate::plan::tests::world::{World, host, id, link};
 use crate::situation::Situation;
 
@@ -95,6 +97,15 @@ fn an_earlier_link_fault_does_not_make_a_dead_node_cut_off() {
         world.host(3).link_faults.insert((link(1), id(other)));
     }
     assert_eq!(headlines(&world, &Reports::new()), ["Link 1 of n3 is down"]);
+}
+
+#[test]
+fn a_new_address_that_only_the_nodes_own_file_lists_is_no_firewall_fault() {
+    let answers = report(3, |it| it.tests = [((link(0), id(1)), PathTest::Answers)].into());
+    let mut world = renumbered(with_disk(ADDRESS));
+    world.host(3).link_faults.insert((link(0), id(1)));
+    let expected = "n3 is listed as 10.0.0.3 on link 0, but lacks that address";
+    assert_eq!(headlines(&world, &answers), [expected]);
 }
 
 #[test]

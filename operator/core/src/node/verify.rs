@@ -94,7 +94,7 @@ pub fn check_contents(
 }
 
 /// Checks that this host's corosync runs this version.
-pub(crate) fn runs(observed: &HostState, version: ConfigVersion) -> Result<(), CheckFailure> {
+pub fn runs(observed: &HostState, version: ConfigVersion) -> Result<(), CheckFailure> {
     match observed.running_version() {
         Some(running) if running == version => Ok(()),
         Some(running) => Err(CheckFailure::RunsOtherVersion { running, expected: version }),

@@ -7,6 +7,7 @@ use std::net::IpAddr;
 use ipnet::IpNet;
 
 use super::view::{Cluster, Member};
+use crate::conf::Config;
 use crate::health::host::missing_address;
 use crate::ids::LinkNumber;
 use crate::net::link_quality::{KEEPS_GOING_DOWN, Large, LinkClass, Passage};
@@ -296,17 +297,28 @@ pub(super) fn prefixes(cluster: &Cluster<'_>) -> Vec<Problem> {
     found
 }
 
-/// The listed addresses that a host lacks, if its agent is too old to report that itself.
+/// The listed addresses that a host lacks, if its agent does not report that itself. The agent may be
+/// too old, or compare the interfaces with a local file that lists other addresses.
 pub(super) fn missing_addresses(cluster: &Cluster<'_>) -> Vec<Problem> {
     let mut found = Vec::new();
     for (member, view) in cluster.running() {
-        if member.health.is_some_and(|it| it.checks_itself) || view.addresses.is_empty() {
+        if view.addresses.is_empty() {
             continue;
         }
+        let checks_itself = member.health.is_some_and(|it| it.checks_itself);
         let listed = member.node.addresses.iter();
+        let listed = listed.filter(|(link, _)| !checks_itself || matches_own_file(member, **link));
         let listed = listed.filter_map(|(link, text)| Some((*link, text.parse::<IpAddr>().ok()?)));
         let lacking = listed.filter(|(link, _)| network_of(member, *link).is_none());
         found.extend(lacking.map(|(link, ip)| missing_address(member.name(), link, ip, None)));
     }
     found
+}
+
+/// Whether a node without quorum has the address that its own corosync.conf lists on this link.
+fn matches_own_file(member: Member<'_>, link: LinkNumber) -> bool {
+    let Some(view) = member.view.filter(|view| !view.quorate) else { return false };
+    let own = view.disk_file.as_ref().and_then(|file| Config::parse(file.text.as_deref()?).ok());
+    let node = own.as_ref().and_then(|own| own.node(member.node.id));
+    node.is_some_and(|node| network_of(Member { node, ..member }, link).is_some())
 }

@@ -1,7 +1,6 @@
 //! The guard of a rejoin.
 
-use std::net::IpAddr;
-
+use super::addresses;
 use crate::change::{Action, Risk};
 use crate::conf::Node;
 use crate::ids::HostName;
@@ -26,6 +25,9 @@ pub(crate) fn check_rejoin(case: &GuardInput<'_>) -> Result<(), Refusal> {
     }
     let (node, view) = listed(case, parent, host)?;
     check_locked_out(case, parent, host, node, view)?;
+    let only_gets_the_file = generation.is_none() && addresses::is_renumbered_alone(view, node);
+    let lacks_address = !addresses::has_all(view, node) && !only_gets_the_file;
+    first_fault(host, &[(lacks_address, "lacks an address that corosync.conf lists for it")])?;
     match (before, generation) {
         ([], None) => Ok(()),
         ([seal], Some(_)) => check_sealed_for(case, parent, seal, host, view),
@@ -45,8 +47,6 @@ fn check_locked_out(
     let was_removed = case.situation.observed.tombstones().any(|gone| gone.node_id == node.id);
     let mut members = case.situation.observed.hosts.values().filter(|other| runs(other, parent));
     let is_missed = members.any(|member| !member.members.contains(&node.id));
-    let has = |ip: IpAddr| view.addresses.iter().any(|net| net.addr() == ip);
-    let has_addresses = node.addresses.values().all(|it| it.parse().ok().is_none_or(has));
     first_fault(
         host,
         &[
@@ -54,7 +54,6 @@ fn check_locked_out(
             (view.idle.is_some(), "must not start corosync before its boot check has passed"),
             (view.quorate || view.pmxcfs_writable, "is not locked out"),
             (!is_missed, "is not missing from a quorate cluster that runs this corosync.conf"),
-            (!has_addresses, "lacks an address that corosync.conf lists for it"),
         ],
     )
 }

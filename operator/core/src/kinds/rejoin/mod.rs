@@ -1,5 +1,6 @@
 //! Brings back a member that its own corosync.conf or authkey locks out (ADR 22).
 
+mod addresses;
 pub(crate) mod guard;
 pub mod host;
 pub(crate) mod plan;

@@ -1,8 +1,7 @@
 //! Brings back a member that its own corosync.conf or authkey locks out, while the others have
 //! quorum (ADR 0022). Nothing changes on the others.
 
-use std::net::IpAddr;
-
+use super::addresses;
 use crate::change::feature::Feature;
 use crate::change::{Action, ConfText, Parent, Plan, Proposed, Risk, Stage, StageResult};
 use crate::conf::{Config, Node};
@@ -39,7 +38,7 @@ pub(crate) fn plan(situation: Situation<'_>) -> Option<Plan<Proposed>> {
         if was_removed || !quorate.admits(listed, member.view) {
             return None;
         }
-        quorate.plan(desired, *member)
+        quorate.plan(desired, *member, listed)
     })
 }
 
@@ -76,7 +75,6 @@ impl<'a> Quorate<'a> {
         // cluster's.
         let version = |view: &HostView| view.pmxcfs_file.as_ref().and_then(|file| file.version);
         let is_ahead = version(view) > version(self.first.view).max(Some(self.conf.version));
-        let has = |ip: IpAddr| view.addresses.iter().any(|net| net.addr() == ip);
         let is_in_stage = view.applied.as_ref().is_some_and(|applied| {
             matches!(applied.result, StageResult::Prepared | StageResult::Acting)
         });
@@ -88,7 +86,17 @@ impl<'a> Quorate<'a> {
             && !view.pmxcfs_writable
             && view.fitness.supports(Feature::MemberRejoin)
             && !self.first.view.members.contains(&listed.id)
-            && listed.addresses.values().all(|address| address.parse().ok().is_none_or(has))
+            && (addresses::has_all(view, listed) || self.prepares_rescue(listed, view))
+    }
+
+    /// Whether the cluster's file is all that a renumbered host lacks for a rescue link. If /etc/pve
+    /// has another file, an administrator may be moving all nodes to it.
+    fn prepares_rescue(&self, listed: &Node, view: &HostView) -> bool {
+        let in_cluster = self.first.view.pmxcfs_file.as_ref();
+        addresses::is_renumbered_alone(view, listed)
+            && in_cluster.is_some_and(|file| file.digest == self.conf.digest)
+            && view.authkey.map(|key| key.fingerprint) == self.authkey.map(|key| key.fingerprint)
+            && view.fitness.supports(Feature::RenumberedRejoin)
     }
 
     /// Whether the host's own file, or the one that its daemon started with, keeps it out. A file
@@ -101,7 +109,12 @@ impl<'a> Quorate<'a> {
         read(view.disk_file.as_ref()).is_none_or(|own| own.version >= self.conf.version)
     }
 
-    fn plan(&self, desired: &DesiredCluster, member: Member<'_>) -> Option<Plan<Proposed>> {
+    fn plan(
+        &self,
+        desired: &DesiredCluster,
+        member: Member<'_>,
+        listed: &Node,
+    ) -> Option<Plan<Proposed>> {
         let (host, view) = (&member.node.host, member.view);
         let own = view.authkey.map(|key| key.fingerprint);
         let needed_key = self.authkey.filter(|key| Some(key.fingerprint) != own);
@@ -127,7 +140,11 @@ impl<'a> Quorate<'a> {
         let stage = local(desired, summary, &self.conf, [host], &rejoin);
         stages.push(Stage { risk: Risk::NodeRestart, ..stage });
         let ConfText { version, digest, .. } = self.conf;
-        let summary = format!("Bring back {host}, which is locked out by its {what}");
+        let summary = if addresses::has_all(view, listed) {
+            format!("Bring back {host}, which is locked out by its {what}")
+        } else {
+            format!("Give {host} the cluster's {what}, before all nodes learn its new address")
+        };
         Some(Plan::proposed(Some(Parent { version, digest }), desired.generation, summary, stages))
     }
 }

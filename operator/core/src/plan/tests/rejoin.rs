@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use super::goldens::{proven, settles};
 use super::restore::{ADDRESS, BRACE, bumped, cluster, edited, file, refusal};
 use super::world::{World, host, id};
+use crate::change::feature::Feature;
 use crate::change::{Action, Risk, Tombstone};
 use crate::ids::{ConfigVersion, Fingerprint};
 use crate::plan::{State, plan, projection};
@@ -24,7 +25,7 @@ pub(super) fn apart(mut world: World) -> World {
 }
 
 /// n3 was restarted after an edit of its disk.
-fn with_disk(edit: fn(&str) -> Option<String>) -> World {
+pub(crate) fn with_disk(edit: fn(&str) -> Option<String>) -> World {
     let mut world = apart(cluster());
     let view = world.host(3);
     let text = view.disk_file.take().unwrap().text.unwrap();
@@ -119,6 +120,34 @@ fn nothing_is_planned_unless_the_host_is_this_member_and_can_return() {
             assert!(is_blocked(&world), "case {number}");
         }
     }
+}
+
+pub(crate) fn renumbered(mut world: World) -> World {
+    world.host(3).addresses.retain(|net| net.addr().to_string() != "10.0.0.3");
+    world.host(3).addresses.insert("10.0.0.33/24".parse().unwrap());
+    world
+}
+
+#[test]
+fn a_member_that_alone_lists_its_new_address_gets_the_clusters_file() {
+    let plan = proven(&renumbered(with_disk(ADDRESS)));
+    assert!(plan.stages[0].rejoins() && plan.summary.starts_with("Give n3"), "{plan:?}");
+
+    let mut old_agent = renumbered(with_disk(ADDRESS));
+    old_agent.host(3).fitness.features.remove(&Feature::RenumberedRejoin);
+    assert!(is_blocked(&old_agent));
+    let mut edited_for_all = renumbered(apart(edited(ADDRESS)));
+    edited_for_all.host(3).running_version = Some(ConfigVersion(8));
+    assert!(is_blocked(&edited_for_all));
+}
+
+#[test]
+fn a_renumbered_member_never_gets_the_authkey() {
+    let mut world = with_disk(ADDRESS);
+    world.host(3).authkey = None;
+    let (plan, world) = (proven(&world), renumbered(world));
+    assert!(is_blocked(&world));
+    assert!(refusal(&world, &plan, |_, _| ()).to_string().contains("lacks an address"));
 }
 
 fn edit_own_etc_pve(world: &mut World, edit: fn(&str) -> String) {

@@ -1,5 +1,6 @@
-//! A rescue link on two nodes with a QDevice and HA.
+//! Repairs that need a rescue link.
 
+use pvecm_agent::ports::DiskFile;
 use pvecm_sim::model::World;
 use pvecm_sim::run::pause;
 use pvecm_sim::workload::spec_edits::LinkSpec;
@@ -38,5 +39,29 @@ fn the_last_node_gets_its_qdevice_vote_back_after_a_rescue_restarts_corosync() {
             assert_eq!(world.counts.get("host fenced"), None, "{:?}", world.checks.broken);
             assert!(world.hosts[1].writable());
         });
+    });
+}
+
+/// A manual edit leaves this state, and so does a repair that the other nodes refuse.
+#[test]
+fn the_cluster_follows_a_node_that_alone_lists_its_new_address() {
+    Script::play("repairs", 3, async |script| {
+        script.edit(|world, desired| {
+            desired.options.repairs = true;
+            world.disturb("a fault that needs a repair", 2);
+            world.power_off(2);
+            let n3 = &mut world.hosts[2];
+            let mut text = String::from_utf8(n3.disk[&DiskFile::Conf].clone()).unwrap();
+            for (network, address) in &mut n3.addresses {
+                let new = format!("10.0.{network}.103");
+                text = text.replace(address.as_str(), &new);
+                *address = new;
+            }
+            let text = text.replace("config_version: ", "config_version: 1");
+            n3.disk.insert(DiskFile::Conf, text.into_bytes());
+            world.power_on(2);
+        });
+        script.until("quorum on n3", |world| world.hosts[2].writable()).await;
+        script.converge().await;
     });
 }
