@@ -125,6 +125,11 @@ impl Lineage {
         // apart are the ones that prove the other side's loss.
         let is_cut_off = self.group.is_writable && group.peers.is_empty();
         let awaits_copy = self.is_synchronising && !is_cut_off;
+        // The span of mere status writes is not stored, so a power cut leaves only the group that made them.
+        let has_lost_group = is_gap && is_cut_off && !self.group.peers.is_empty();
+        if has_lost_group && !self.is_synchronising {
+            self.attribute(old, new, self.group.members());
+        }
         // A group that could not write can only have got its new rows from the new member.
         if !awaits_copy && (!has_grown || self.group.is_writable) {
             let writers = if has_grown { self.group.members() } else { group.members() };

@@ -95,6 +95,23 @@ fn the_winner_proves_a_loss_that_leaves_no_trace_in_its_database() {
 }
 
 #[test]
+fn winners_that_lose_power_after_each_wrote_only_its_status_prove_the_loss() {
+    let [mut n1, mut n2, mut n3] = cluster();
+    n1.stay(&[2]);
+    n2.stay(&[1]);
+    n3.write(GUEST);
+    n3.stay(&[]);
+    n1.write_status(5);
+    n2.database = n1.database.clone();
+    n2.write_status(5);
+    n1.database = n2.database.clone();
+    [&mut n1, &mut n2, &mut n3].into_iter().for_each(Host::reboot);
+    meet(&mut n1, &mut n3);
+    assert_eq!(n3.fork(&[&n1]), Some(10));
+    assert_eq!(n1.fork(&[&n3]), None);
+}
+
+#[test]
 fn a_winner_that_is_cut_off_just_after_a_pause_in_its_polls_proves_the_loss() {
     let [mut n1, _, mut n3] = cluster();
     n3.now_ms += SYNCHRONISED_AFTER_MS;
