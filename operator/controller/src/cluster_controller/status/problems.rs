@@ -94,13 +94,13 @@ impl Problems {
         let mut found = found.unwrap_or_default();
         found.retain(|it| is_sure || it.code != Code::AgentSilent);
         onsets.update(
-            found.iter().filter(|it| !stored.contains_key(&it.key())).map(health::Problem::key),
+            found.iter().filter(|it| !stored.contains_key(&it.key())).map(onset_key),
             now.monotonic,
         );
         let mut pending = Vec::new();
         for problem in &found {
             let (before, age) =
-                (stored.remove(&problem.key()), onsets.age(&problem.key(), now.monotonic));
+                (stored.remove(&problem.key()), onsets.age(&onset_key(problem), now.monotonic));
             let left = problem.delay(is_changing).saturating_sub(age);
             if before.is_some() || left.is_zero() {
                 let mut listed = Problem::from(problem);
@@ -131,6 +131,16 @@ impl Problems {
         problems.history = with_ended(history, &ended, now.time);
         problems
     }
+}
+
+/// A node stays off while a declaration of its absence begins or expires. If each of those restarted
+/// the delay, a long change could hide the node.
+fn onset_key(problem: &health::Problem) -> String {
+    let mut undeclared = problem.clone();
+    if undeclared.code == Code::NodeAway {
+        undeclared.code = Code::NodeOffline;
+    }
+    undeclared.key()
 }
 
 /// A node in maintenance is expected to be down, so that is no entry for the history.
