@@ -1,8 +1,9 @@
 //! The guard of a rejoin.
 
-use super::addresses;
+use std::net::IpAddr;
+
 use crate::change::{Action, Risk};
-use crate::conf::Node;
+use crate::conf::{Config, Node};
 use crate::ids::HostName;
 use crate::kinds::common::guard::input::{GuardInput, ParsedConfig, Step};
 use crate::kinds::common::guard::repairs::{check_common, first_fault, listed, only_action};
@@ -25,14 +26,32 @@ pub(crate) fn check_rejoin(case: &GuardInput<'_>) -> Result<(), Refusal> {
     }
     let (node, view) = listed(case, parent, host)?;
     check_locked_out(case, parent, host, node, view)?;
-    let only_gets_the_file = generation.is_none() && addresses::is_renumbered_alone(view, node);
-    let lacks_address = !addresses::has_all(view, node) && !only_gets_the_file;
-    first_fault(host, &[(lacks_address, "lacks an address that corosync.conf lists for it")])?;
+    check_addresses(host, node, view, generation.is_some())?;
     match (before, generation) {
         ([], None) => Ok(()),
         ([seal], Some(_)) => check_sealed_for(case, parent, seal, host, view),
         _other => Err(Refusal::ActionMisplaced { stage: last.number, host: host.clone() }),
     }
+}
+
+/// A host that lacks a listed address may only get the file, and only in place of one that gives it
+/// another of its addresses.
+fn check_addresses(
+    host: &HostName,
+    node: &Node,
+    view: &HostView,
+    gets_authkey: bool,
+) -> Result<(), Refusal> {
+    let has = |ip: IpAddr| view.addresses.iter().any(|net| net.addr() == ip);
+    let may_have = |address: &String| address.parse().ok().is_none_or(has);
+    let on_disk =
+        view.disk_file.as_ref().and_then(|file| Config::parse(file.text.as_deref()?).ok());
+    let own_entry = on_disk.as_ref().and_then(|config| config.node(node.id));
+    let mut running = view.drift.iter().filter_map(|drift| drift.running.as_ref()?.parse().ok());
+    let is_renumbered =
+        own_entry.is_some_and(|own| own.addresses.values().all(may_have)) || running.any(has);
+    let is_allowed = node.addresses.values().all(may_have) || is_renumbered && !gets_authkey;
+    first_fault(host, &[(!is_allowed, "lacks an address that corosync.conf lists for it")])
 }
 
 fn check_locked_out(
