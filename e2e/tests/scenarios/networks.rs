@@ -81,7 +81,7 @@ const DUMMY: Kind = Kind {
             for j in 1 2 3; do [ $j = $i ] || ip route add $p$j via 10.51.0.$j; done",
     ..VIRTUAL
 };
-/// The host's switch drops unknown VLANs, so the port is told to tag the one that it has.
+/// The host's switch drops unknown VLANs. This makes its port tag VLAN 21, which is net1.
 const VLAN: Kind = Kind {
     name: "a VLAN",
     setup: "bridge -n switch vlan add dev to-net1 vid 21

@@ -125,7 +125,7 @@ impl Lineage {
         // apart are the ones that prove the other side's loss.
         let is_cut_off = self.group.is_writable && group.peers.is_empty();
         let awaits_copy = self.is_synchronising && !is_cut_off;
-        // The span of mere status writes is not stored, so a power cut leaves only the group that made them.
+        // Writes to status files alone store no span. After a power cut, the stored group names their writers.
         let has_lost_group = is_gap && is_cut_off && !self.group.peers.is_empty();
         if has_lost_group && !self.is_synchronising {
             self.attribute(old, new, self.group.members());
