@@ -1,6 +1,6 @@
 //! Brings this host back into its cluster, with the cluster's corosync.conf and authkey.
 
-use pvecm_core::node::rejoin::{has_rejoined, may_rejoin, only_lacks_address};
+use pvecm_core::node::rejoin::{has_rejoined, may_rejoin, only_lacks_address, stays_alone};
 use pvecm_core::node::verify::runs;
 use zeroize::Zeroizing;
 
@@ -25,7 +25,8 @@ pub async fn rejoin(host: &Host, task: &Task<'_>, has_key: bool) -> Result<(), A
     if has_rejoined(config, &observed).is_ok() {
         return Ok(());
     }
-    let is_renumbered = !has_key && only_lacks_address(config, &observed);
+    let may_stay_alone = stays_alone(&task.pending.stage) && !has_key;
+    let is_renumbered = may_stay_alone && only_lacks_address(config, &observed);
     if !is_renumbered {
         may_rejoin(config, &observed).map_err(not_started)?;
     }

@@ -1,6 +1,6 @@
 //! Restoring the running configuration, and rejoining the cluster.
 
-use pvecm_core::change::RepairAction;
+use pvecm_core::change::{Probe, RepairAction};
 use pvecm_core::ids::Digest;
 use pvecm_core::node::boot_check::Held;
 use pvecm_core::node::reunion::has_regained_quorum;
@@ -12,7 +12,16 @@ use crate::ports::{InterfaceAddress, Rejected};
 const BROKEN: &str = "totem {\n  config_version: 2\n";
 
 fn run(fake: &FakeHost, config: ConfText, action: Action) -> Result<(), ActionError> {
-    let stage = Stage { config, back: None, ..stage(Course::Local) };
+    run_with(fake, config, Vec::new(), action)
+}
+
+fn run_with(
+    fake: &FakeHost,
+    config: ConfText,
+    probes: Vec<Probe>,
+    action: Action,
+) -> Result<(), ActionError> {
+    let stage = Stage { config, probes, back: None, ..stage(Course::Local) };
     let pending = Pending { parent: Some(text(1)), ..pending(fake, stage, Some(parent())) };
     with_task(fake, &pending, |task| block_on(run_actions(&fake.host(), task, &[action])).map(drop))
 }
@@ -130,6 +139,22 @@ fn a_blocked_separating_or_renumbered_host_does_not_rejoin() {
         assert!(matches!(rejoin(&fake), Err(ActionError::NotStarted(_))));
         assert_eq!(on_disk(&fake), BROKEN);
     }
+}
+
+#[test]
+fn a_host_without_its_address_takes_the_file_only_if_the_stage_leaves_it_alone() {
+    let fake = locked_out();
+    fake.world().nics.clear();
+    fake.world().votes = Some(Votes { expected: 3, total: 1, needed: 2 });
+    let rejoin_with = |probes| {
+        let config = ConfText::new(ConfigVersion(1), CLUSTER.to_owned());
+        run_with(&fake, config, probes, Action::RejoinCluster { generation: None })
+    };
+    assert!(matches!(rejoin_with(Vec::new()), Err(ActionError::NotStarted(_))));
+    assert_eq!(on_disk(&fake), BROKEN);
+
+    rejoin_with(vec![Probe::Membership { nodes: vec![NodeId::try_from(1).unwrap()] }]).unwrap();
+    assert_eq!(on_disk(&fake), CLUSTER);
 }
 
 #[test]

@@ -2,6 +2,7 @@
 
 use std::net::IpAddr;
 
+use super::host::stays_alone;
 use crate::change::{Action, Risk};
 use crate::conf::{Config, Node};
 use crate::ids::HostName;
@@ -26,21 +27,22 @@ pub(crate) fn check_rejoin(case: &GuardInput<'_>) -> Result<(), Refusal> {
     }
     let (node, view) = listed(case, parent, host)?;
     check_locked_out(case, parent, host, node, view)?;
-    check_addresses(host, node, view, generation.is_some())?;
+    let is_alone = stays_alone(last.stage);
+    check_addresses(host, node, view, is_alone)?;
     match (before, generation) {
         ([], None) => Ok(()),
-        ([seal], Some(_)) => check_sealed_for(case, parent, seal, host, view),
+        ([seal], Some(_)) if !is_alone => check_sealed_for(case, parent, seal, host, view),
         _other => Err(Refusal::ActionMisplaced { stage: last.number, host: host.clone() }),
     }
 }
 
-/// A host that lacks a listed address may only get the file, and only in place of one that gives it
-/// another of its addresses.
+/// A host that lacks a listed address may get the file only in place of one that gives it another of
+/// its addresses. Only the stage of such a host may end without quorum.
 fn check_addresses(
     host: &HostName,
     node: &Node,
     view: &HostView,
-    gets_authkey: bool,
+    is_alone: bool,
 ) -> Result<(), Refusal> {
     let has = |ip: IpAddr| view.addresses.iter().any(|net| net.addr() == ip);
     let may_have = |address: &String| address.parse().ok().is_none_or(has);
@@ -50,7 +52,10 @@ fn check_addresses(
     let mut running = view.drift.iter().filter_map(|drift| drift.running.as_ref()?.parse().ok());
     let is_renumbered =
         own_entry.is_some_and(|own| own.addresses.values().all(may_have)) || running.any(has);
-    let is_allowed = node.addresses.values().all(may_have) || is_renumbered && !gets_authkey;
+    if node.addresses.values().all(may_have) {
+        return first_fault(host, &[(is_alone, "has all its addresses, so it must regain quorum")]);
+    }
+    let is_allowed = is_renumbered && is_alone;
     first_fault(host, &[(!is_allowed, "lacks an address that corosync.conf lists for it")])
 }
 

@@ -2,8 +2,9 @@
 
 use std::net::IpAddr;
 
-use crate::change::ConfText;
+use crate::change::{ConfText, Stage};
 use crate::conf::{Config, Node};
+use crate::kinds::rescue::host::nodes;
 use crate::node::failure::CheckFailure;
 use crate::node::state::HostState;
 
@@ -12,6 +13,12 @@ use crate::node::state::HostState;
 pub fn may_rejoin(config: &ConfText, state: &HostState) -> Result<(), CheckFailure> {
     let own = locked_out_node(config, state)?;
     if has_addresses(&own, state) { Ok(()) } else { Err(CheckFailure::NotListedAsItself) }
+}
+
+/// Whether the stage expects its host to run alone afterwards, because a rescue link must follow.
+#[must_use]
+pub fn stays_alone(stage: &Stage) -> bool {
+    nodes(stage).len() == 1
 }
 
 /// Whether [`may_rejoin`] fails only because this host lacks a listed address. corosync then finds

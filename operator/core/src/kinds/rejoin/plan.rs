@@ -3,7 +3,7 @@
 
 use super::addresses;
 use crate::change::feature::Feature;
-use crate::change::{Action, ConfText, Parent, Plan, Proposed, Risk, Stage, StageResult};
+use crate::change::{Action, ConfText, Parent, Plan, Probe, Proposed, Risk, Stage, StageResult};
 use crate::conf::{Config, Node};
 use crate::kinds::common::plan::baseline::{Member, present};
 use crate::kinds::common::plan::repair_stage::local;
@@ -138,12 +138,15 @@ impl<'a> Quorate<'a> {
         let rejoin = Action::RejoinCluster { generation: needed_key.map(|key| key.generation) };
         let summary = format!("Install the cluster's {what} on {host}, and restart corosync");
         let stage = local(desired, summary, &self.conf, [host], &rejoin);
-        stages.push(Stage { risk: Risk::NodeRestart, ..stage });
+        let is_renumbered = !addresses::has_all(view, listed);
+        let stays_alone = is_renumbered.then(|| Probe::Membership { nodes: vec![listed.id] });
+        let probes = stays_alone.into_iter().collect();
+        stages.push(Stage { risk: Risk::NodeRestart, probes, ..stage });
         let ConfText { version, digest, .. } = self.conf;
-        let summary = if addresses::has_all(view, listed) {
-            format!("Bring back {host}, which is locked out by its {what}")
-        } else {
+        let summary = if is_renumbered {
             format!("Give {host} the cluster's {what}, before all nodes learn its new address")
+        } else {
+            format!("Bring back {host}, which is locked out by its {what}")
         };
         Some(Plan::proposed(Some(Parent { version, digest }), desired.generation, summary, stages))
     }

@@ -6,9 +6,10 @@ use super::goldens::{proven, settles};
 use super::restore::{ADDRESS, BRACE, bumped, cluster, edited, file, refusal};
 use super::world::{World, host, id};
 use crate::change::feature::Feature;
-use crate::change::{Action, Risk, Tombstone};
+use crate::change::{Action, Probe, Risk, Stage, Tombstone};
 use crate::ids::{ConfigVersion, Fingerprint};
 use crate::plan::{State, plan, projection};
+use crate::reason::refusal::Refusal;
 use crate::rollout::approval::{Need, need_of_stages};
 use crate::situation::desired::{Drift, MaxRisk};
 
@@ -148,6 +149,23 @@ fn a_renumbered_member_never_gets_the_authkey() {
     let (plan, world) = (proven(&world), renumbered(world));
     assert!(is_blocked(&world));
     assert!(refusal(&world, &plan, |_, _| ()).to_string().contains("lacks an address"));
+    let refused = refusal(&world, &plan, |_, stages| leave_alone(&mut stages[1]));
+    assert!(matches!(refused, Refusal::ActionMisplaced { .. }), "{refused}");
+}
+
+fn leave_alone(stage: &mut Stage) {
+    stage.probes.push(Probe::Membership { nodes: vec![id(3)] });
+}
+
+#[test]
+fn only_the_stage_of_a_renumbered_member_ends_without_quorum() {
+    let world = with_disk(ADDRESS);
+    let refused = refusal(&world, &proven(&world), |_, stages| leave_alone(&mut stages[0]));
+    assert!(refused.to_string().contains("must regain quorum"), "{refused}");
+
+    let world = renumbered(world);
+    let refused = refusal(&world, &proven(&world), |_, stages| stages[0].probes.clear());
+    assert!(refused.to_string().contains("lacks an address"), "{refused}");
 }
 
 fn edit_own_etc_pve(world: &mut World, edit: fn(&str) -> String) {
