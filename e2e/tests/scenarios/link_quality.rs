@@ -96,16 +96,25 @@ fn a_sound_link_passes_under_cpu_load_and_no_process_measures_it() -> Result<()>
         let stat = "cut -d' ' -f11 /proc/$(systemctl show -P MainPID pvecm-agent)/stat";
         lab.hosts().iter().map(|host| host.sh(stat)).collect::<Result<Vec<_>>>()
     };
+    let measure = || {
+        let printed = ask(&lab, &["status", CLUSTER, "--links", "--measure"])?;
+        ensure!(printed.matches(" ms ").count() == 3 * 6, "not measured:\n{printed}");
+        ensure!(!printed.contains("Lossy") && !printed.contains("limit"), "unfit:\n{printed}");
+        Ok(())
+    };
+    (0..20).try_for_each(|_| measure())?;
+
+    // The same request also starts the trials, which run ssh. A host without pvecm runs no trials.
+    everywhere(&lab, "mv /usr/bin/pvecm /usr/bin/pvecm.hidden")?;
     let mut without_children = 0;
     for _ in 0..20 {
         let before = children()?;
-        let printed = ask(&lab, &["status", CLUSTER, "--links", "--measure"])?;
+        measure()?;
         without_children += usize::from(children()? == before);
-        ensure!(printed.matches(" ms ").count() == 3 * 6, "not measured:\n{printed}");
-        ensure!(!printed.contains("Lossy") && !printed.contains("limit"), "unfit:\n{printed}");
     }
+    everywhere(&lab, "mv /usr/bin/pvecm.hidden /usr/bin/pvecm")?;
     // An agent also runs programs for other reasons, such as `sshd -T`.
-    println!("refused in 0 of 20 tries; no agent started a process in {without_children}");
+    println!("no agent started a process in {without_children} of 20 measurements");
     ensure!(without_children >= 10, "the agents start processes to measure");
     Ok(())
 }
