@@ -28,9 +28,6 @@ pub enum Cause {
     /// An approved quorum recovery ended on this host without its new nodelist. The ring had no
     /// quorum before the recovery either (ADR 0011).
     RecoveryEnded(usize),
-    /// A network came back, this host joined others that had no quorum, and its corosync exited at
-    /// once because of its old `config_version`. The others had quorum only for that moment.
-    JoinedOutdated(usize),
 }
 
 /// The last time of each cause.
@@ -90,14 +87,6 @@ impl World {
         })
     }
 
-    /// Whether a network that came back has brought this host into its ring, in which no member has
-    /// quorum so far.
-    pub(crate) fn is_reconnected_without_quorum(&self, at: usize) -> bool {
-        let ring = self.ring_of(at);
-        !ring.iter().any(|member| self.hosts[*member].quorate())
-            && self.has_path_changed(&[at].into(), &ring)
-    }
-
     /// Whether a fault explains that a link between two hosts is not connected.
     pub(crate) fn explains_missing_link(&self, a: usize, b: usize) -> bool {
         self.is_recent(Cause::Daemon(a))
@@ -119,7 +108,6 @@ impl World {
         let is_lost = |other: &usize| {
             !ring.contains(other)
                 && (self.is_recent(Cause::Daemon(*other))
-                    || self.is_recent(Cause::JoinedOutdated(*other))
                     || [at, *other].iter().any(|host| self.is_recent(Cause::MissedReload(*host)))
                     || self.has_path_changed(&ring, &self.ring_of(*other)))
         };
@@ -144,10 +132,7 @@ impl World {
         self.recent_causes().any(|cause| match cause {
             Cause::Daemon(at) => at == witness,
             Cause::Path(_, node, other) => other == witness && ring.contains(&node),
-            Cause::Reload(_)
-            | Cause::MissedReload(_)
-            | Cause::RecoveryEnded(_)
-            | Cause::JoinedOutdated(_) => false,
+            Cause::Reload(_) | Cause::MissedReload(_) | Cause::RecoveryEnded(_) => false,
         })
     }
 

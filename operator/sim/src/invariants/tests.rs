@@ -1,6 +1,5 @@
 //! Scripted runs. They show what the invariants excuse, and cover what random seeds rarely reach.
 
-use pvecm_agent::ports::DiskFile;
 use serde_json::json;
 
 use crate::model::{Shared, World, runtime};
@@ -71,30 +70,6 @@ fn a_fault_that_takes_the_missing_vote_excuses_the_loss() {
     assert_eq!(violation(&[(30_000, POWER_OFF_N3), (5_000, STOP_N2)]), None);
     assert_eq!(violation(&[(30_000, STOP_N2), (30_000, POWER_OFF_N3)]), None);
     assert_eq!(violation(&[(30_000, |world| cut_off(world, 2, 0..4))]), None);
-}
-
-/// Leaves n1 alone, with a higher `config_version` than n2 has on its disk.
-fn leave_n1_ahead(world: &mut World) {
-    (0..3).for_each(|at| world.kill_corosync(at));
-    let file = world.hosts[0].disk.get(&DiskFile::Conf).unwrap();
-    let newer = String::from_utf8_lossy(file).replace("config_version: ", "config_version: 9");
-    world.hosts[0].disk.insert(DiskFile::Conf, newer.into_bytes());
-    world.start_corosync(0).unwrap();
-}
-
-#[test]
-fn an_outdated_node_excuses_a_moment_of_quorum_only_if_a_network_brought_it_back() {
-    let start_n2: Step = |world| world.start_corosync(1).unwrap();
-    let cut_off_n2: Step = |world| cut_off(world, 1, 0..4);
-    let reconnect: Step = |world| {
-        world.network.reconnect_all();
-        world.settle();
-    };
-    let ahead: (u64, Step) = (30_000, leave_n1_ahead);
-    assert_eq!(violation(&[ahead, (0, cut_off_n2), (0, start_n2), (30_000, reconnect)]), None);
-
-    let found = violation(&[ahead, (30_000, start_n2)]);
-    assert!(found.is_some_and(|why| why.starts_with("n1 lost quorum")));
 }
 
 #[test]

@@ -8,7 +8,6 @@ use pvecm_core::ids::NodeId;
 use pvecm_core::node::boot_check::Idle;
 
 use super::{World, device_votes};
-use crate::invariants::causes::Cause;
 
 /// A membership change in progress.
 #[derive(Debug, Clone)]
@@ -179,14 +178,10 @@ impl World {
             let first = !std::mem::replace(&mut daemon.joined, true);
             let (at, own, ring) = (*at, daemon.version(), daemon.ring);
             if first && own != 0 && own < highest {
-                let is_explained = self.is_reconnected_without_quorum(at);
                 self.later(200, move |world| {
                     if world.hosts[at].daemon.as_ref().is_some_and(|d| d.ring == ring) {
                         let exit_reason = Idle::Outrun { theirs: highest, mine: own };
                         world.hosts[at].exit_reason = Some(exit_reason);
-                        if is_explained {
-                            world.record_cause(Cause::JoinedOutdated(at));
-                        }
                         world.end_corosync(at);
                     }
                 });
