@@ -15,8 +15,8 @@ pub fn may_replace(stage: &Stage, bytes: Option<&[u8]>) -> bool {
 
 /// Whether quorum has returned by itself since the check, as when a node has finished booting. A ring
 /// with a member that runs the new file does not count, because the restart has begun there. If
-/// corosync does not answer, a writable /etc/pve is the evidence of quorum. A host on which neither
-/// answers has stalled, so it loses nothing by the restart.
+/// corosync does not answer, a writable /etc/pve is the evidence of quorum. If neither answers,
+/// quorum is unknown, and the approved restart goes ahead.
 #[must_use]
 pub fn has_regained_quorum(stage: &Stage, observed: &HostState, corosync_is_silent: bool) -> bool {
     let Some(corosync) = &observed.corosync else { return corosync_is_silent && observed.writable };
