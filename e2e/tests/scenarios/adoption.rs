@@ -299,8 +299,8 @@ pub fn adopted(lab: &Lab) -> Result<Value> {
     let before = footprint(lab, &names(lab))?;
     let began = now_ms();
     let (possible, text) = import(lab)?;
+    ensure!(possible, "the import was refused:\n{text}");
     println!("{text}");
-    ensure!(possible, "the import was refused");
     ensure!(footprint(lab, &names(lab))? == before, "the import itself wrote something");
     let object: Value = pvecm_crds::yaml::read(&text).context("no object is printed")?;
     apply(lab, &object)?;
