@@ -20,7 +20,7 @@ pub struct Count {
     pub not_started: u64,
     /// Tests marked `#[ignore]`, which belong to `cargo xtask test --all`.
     pub ignored: u64,
-    /// The messages of failed scenarios.
+    /// The messages of failed scenarios, and the names of all failed tests.
     failures: Vec<String>,
 }
 
@@ -52,15 +52,18 @@ impl Count {
         let mut child = cargo.stdout(Stdio::piped()).spawn().context("cannot start cargo")?;
         let output = child.stdout.take().context("cargo's standard output is not piped")?;
         let errors = child.stderr.take().map(|errors| thread::spawn(|| forward(errors, stderr())));
+        let mut lines = Vec::new();
         for line in BufReader::new(output).lines() {
             let line = line.context("cannot read cargo's output")?;
             self.read(&line);
             writeln!(stdout(), "{line}")?;
+            lines.push(line);
         }
         let done = child.wait().context("cannot wait for cargo")?;
         let failures = errors.and_then(|errors| errors.join().ok()).unwrap_or_default();
         if !done.success() {
             self.failures.extend(failures);
+            self.failures.extend(failed_tests(&lines).map(|name| format!("failed: {name}")));
         }
         ensure!(done.success(), "{cargo:?} failed");
         Ok(())
@@ -93,6 +96,12 @@ impl Count {
             }
         }
     }
+}
+
+/// The names that a test runner lists under `failures:`. A scenario's error does not name it.
+fn failed_tests(lines: &[String]) -> impl Iterator<Item = &str> {
+    let lists = lines.split(|line| line == "failures:").skip(1);
+    lists.flat_map(|list| list.iter().map_while(|line| line.strip_prefix("    ")))
 }
 
 /// Forwards the tests' standard error and returns the failure messages. They are repeated with the
@@ -141,6 +150,15 @@ mod tests {
         run("echo 'Error: sample 1' >&2; exit 101").unwrap_err();
         run("echo 'Error: sample 2' >&2").unwrap();
         assert_eq!(count.to_string(), "Error: sample 1\n0 passed, 0 failed");
+    }
+
+    #[test]
+    fn the_totals_name_the_failed_tests() {
+        let output = r"    x\nfailures:\n\n    y\nfailures:\n    sample::a\n    sample::b\n\n";
+        let mut count = Count::default();
+        let script = format!("printf '{output}'; exit 101");
+        count.add(Command::new("sh").args(["-c", &script])).unwrap_err();
+        assert_eq!(count.to_string(), "failed: sample::a\nfailed: sample::b\n0 passed, 0 failed");
     }
 
     #[test]
