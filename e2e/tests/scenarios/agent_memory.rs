@@ -163,7 +163,9 @@ impl Peak {
             if !read("cgroup").contains(self.unit) {
                 continue;
             }
-            if read("comm") == "pvecm-agent\n" {
+            // Until a child starts its program, it has the agent's memory and the name of a thread.
+            let program = fs::read_link(process.path().join("exe")).unwrap_or_default();
+            if program.ends_with("pvecm-agent") {
                 self.agent_kib = self.agent_kib.max(kibibytes(&read("status"), "VmHWM:"));
             } else {
                 children.push(kibibytes(&read("smaps_rollup"), "Pss:"));
