@@ -239,22 +239,16 @@ pub fn import(lab: &Lab) -> Result<(bool, String)> {
     Ok((output.success(), output.stdout))
 }
 
-/// Waits until `import` succeeds and prints `phrase`, and returns its PveCluster. An agent's findings
-/// follow its other reports by some seconds, so they may still be from before the cluster formed.
-fn imported(lab: &Lab, phrase: &str) -> Result<Value> {
+/// Waits until `import` succeeds and prints `phrase`. Applies the spec, and checks that this
+/// changes nothing on these nodes.
+pub fn adopt_nodes(lab: &Lab, nodes: &[&str], phrase: &str) -> Result<Value> {
     let text = wait_until(SOON, &format!("an import with `{phrase}`"), || match import(lab) {
         Ok((true, text)) if text.contains(phrase) => Ok(text),
         other => Err(format!("{other:?}")),
     })?;
     println!("{text}");
-    pvecm_crds::yaml::read(&text).context("no object is printed")
-}
-
-/// Applies the spec of an import that prints `phrase`, and checks that this changes nothing on these
-/// nodes.
-pub fn adopt_nodes(lab: &Lab, nodes: &[&str], phrase: &str) -> Result<Value> {
-    let object = imported(lab, phrase)?;
     let before = footprint(lab, nodes)?;
+    let object: Value = pvecm_crds::yaml::read(&text).context("no object is printed")?;
     apply(lab, &object)?;
     wait_ready(lab, SOON)?;
     ensure!(changes(lab)?.is_empty(), "a change was made: {:?}", changes(lab)?);
@@ -304,8 +298,11 @@ pub fn each_survives_a_restart(
 pub fn adopted(lab: &Lab) -> Result<Value> {
     let before = footprint(lab, &names(lab))?;
     let began = now_ms();
-    let object = imported(lab, "applying it unedited changes nothing")?;
+    let (possible, text) = import(lab)?;
+    ensure!(possible, "the import was refused:\n{text}");
+    println!("{text}");
     ensure!(footprint(lab, &names(lab))? == before, "the import itself wrote something");
+    let object: Value = pvecm_crds::yaml::read(&text).context("no object is printed")?;
     apply(lab, &object)?;
     wait_ready(lab, SOON)?;
     // A single check could miss a change after Ready. The hosts' recorders log every
