@@ -189,6 +189,9 @@ const PMXCFS: &[Case<Host>] = &[
     (Code::PmxcfsOutdated, "/etc/pve on n1 is outdated", |host| {
         host.inspection.has_left_group = true;
     }),
+    (Code::PmxcfsOutdated, "after a failed write", |host| {
+        (host.inspection.has_left_group, host.pmxcfs_hangs) = (true, true);
+    }),
     (Code::DiskFull, "config.db on n1 is full", |host| {
         host.set_free_mib(16);
         host.inspection.has_left_group = true;

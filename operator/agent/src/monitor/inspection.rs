@@ -16,6 +16,7 @@ use crate::inspect::{
     Reading, duplicates, inspect, link_addresses, refusal, stray_arrivals, unloaded_file,
 };
 use crate::job::Job;
+use crate::ports::Source;
 
 const INTERVAL: Duration = Duration::from_secs(10);
 /// A result that has just changed is checked more often, so that a restart is not taken for a stop.
@@ -42,6 +43,7 @@ struct Basis {
     running: Option<ConfigVersion>,
     file: Option<(Digest, Option<Fingerprint>)>,
     flags: [bool; 3],
+    is_pmxcfs_silent: bool,
     addresses: Vec<InterfaceAddress>,
     links_down: usize,
     /// `spec.measure`, and whether the host is still setting up its keys.
@@ -55,6 +57,7 @@ impl Basis {
             running: state.running_version(),
             file: state.disk_conf.as_ref().map(|file| (file.digest(), state.authkey)),
             flags: [state.mounted, state.writable, state.quorate()],
+            is_pmxcfs_silent: env.silence.is_silent(Source::Pmxcfs),
             addresses: state.addresses.clone(),
             request: (env.api.host().map_or(0, |it| it.spec.measure), ledger.unshared.is_some()),
             links_down: state
@@ -120,6 +123,9 @@ impl Inspections {
         if let Some(reading) = self.job.collect() {
             self.accept(reading, &env.state);
         }
+        // The cause of a hang must be known by the time that the hang is reported.
+        self.current.has_left_group |=
+            self.outside_since.is_some() && env.silence.has_lasted(Source::Pmxcfs);
         let basis = Basis::of(env, ledger);
         self.are_inputs_old |=
             self.started.as_ref().is_some_and(|(it, _)| it.request != basis.request);

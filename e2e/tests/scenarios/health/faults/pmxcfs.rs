@@ -1,4 +1,4 @@
-//! Faults of pmxcfs and its disk. They also run with the real pmxcfs, through `PVECM_PMXCFS`.
+//! Faults of pmxcfs and its disk.
 
 use crate::health::Step::{self, Next, Sh};
 use crate::health::{Fault, USUAL};

@@ -51,6 +51,27 @@ async fn an_agent_that_starts_during_a_hang_does_not_report_an_empty_host() {
     assert_eq!(condition(&mut agent, kind::READY).unwrap().reason, "DoesNotAnswer");
 }
 
+#[tokio::test(start_paused = true)]
+async fn a_pmxcfs_that_hangs_outside_its_group_is_only_reported_as_outdated() {
+    for (has_left_group, expected) in [(true, "PmxcfsOutdated"), (false, "PmxcfsHangs")] {
+        let (fake, mut agent) = member(TEXT);
+        let mut codes = Vec::new();
+        for second in 0..100 {
+            // By now the host has settled, so inspections are rare.
+            if second == 60 {
+                fake.world().health.has_left_group = has_left_group;
+                fake.world().inject(Fault::Hangs(Source::Pmxcfs));
+            }
+            tokio::time::advance(Duration::from_secs(1)).await;
+            step(&mut agent);
+            let findings = published(&mut agent).health.into_iter().flat_map(|it| it.findings);
+            codes.extend(findings.map(|it| it.code).filter(|code| code.starts_with("Pmxcfs")));
+        }
+        codes.dedup();
+        assert_eq!(codes, [expected]);
+    }
+}
+
 /// Releases the first of these stages, in a change with this number.
 fn release(agent: &mut Agent, number: u64, stages: &[Value]) {
     let claim = json!({"cluster": {"name": "prod", "uid": "1"}});

@@ -29,7 +29,11 @@ fn read_only_disk(facts: &HostFacts<'_>) -> Option<Problem> {
 
 fn daemon(facts: &HostFacts<'_>) -> Option<Problem> {
     let name = facts.name();
-    if facts.pmxcfs_hangs {
+    let is_outdated = facts.inspection.has_left_group && facts.state.quorate();
+    // A pmxcfs that leaves its group after a failed write stays writable, and the next write hangs.
+    // That hang is only a symptom.
+    let has_given_up = is_outdated && facts.state.writable;
+    if facts.pmxcfs_hangs && !has_given_up {
         let problem =
             facts.problem(Code::PmxcfsHangs, format!("/etc/pve on {name} does not answer"));
         let evidence =
@@ -46,7 +50,7 @@ fn daemon(facts: &HostFacts<'_>) -> Option<Problem> {
                         When it joins them again, pmxcfs drops the changes of one side.";
         return Some(problem.because(evidence).then_run(&format!("pkill -x pmxcfs; {START}")));
     }
-    (facts.inspection.has_left_group && facts.state.quorate()).then(|| {
+    is_outdated.then(|| {
         let problem = facts.problem(Code::PmxcfsOutdated, format!("/etc/pve on {name} is outdated"));
         let evidence = "Its pmxcfs no longer follows the cluster. It does that after a failed write, \
                         as when the disk of config.db was full.";

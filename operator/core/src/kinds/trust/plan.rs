@@ -20,8 +20,12 @@ const MANAGEMENT_BRIDGE: &str = "vmbr0";
 /// Names come first, because a certificate contains its node's address.
 pub(crate) fn plan(situation: Situation<'_>, symptoms: &Symptoms) -> Option<Plan<Proposed>> {
     let Situation { desired, observed, .. } = situation;
-    // The writes would wait for a pmxcfs that hangs.
-    if symptoms.problems.iter().any(|it| it.code == Code::PmxcfsHangs) {
+    // The writes would wait for a pmxcfs that hangs or has left its group.
+    if symptoms
+        .problems
+        .iter()
+        .any(|it| matches!(it.code, Code::PmxcfsHangs | Code::PmxcfsOutdated))
+    {
         return None;
     }
     let mut members = available(&desired.nodes, situation);

@@ -69,10 +69,14 @@ fn a_damaged_database_is_replaced_only_if_all_other_copies_are_there() {
 
 #[test]
 fn keys_wait_for_a_pmxcfs_that_hangs() {
-    let mut both = symptoms(Code::HostKeyChanged, &["n1"]);
-    assert!(next(&cluster(), &both).unwrap().starts_with("Exchange the present SSH keys of n1"));
-    both.problems.extend(symptoms(Code::PmxcfsHangs, &["n2"]).problems);
-    assert!(next(&cluster(), &both).unwrap().starts_with("Restart pve-cluster on n2"));
+    for code in [Code::PmxcfsHangs, Code::PmxcfsOutdated] {
+        let mut both = symptoms(Code::HostKeyChanged, &["n1"]);
+        assert!(
+            next(&cluster(), &both).unwrap().starts_with("Exchange the present SSH keys of n1")
+        );
+        both.problems.extend(symptoms(code, &["n2"]).problems);
+        assert!(next(&cluster(), &both).unwrap().starts_with("Restart pve-cluster on n2"));
+    }
 }
 
 #[test]
