@@ -33,14 +33,34 @@ pub fn observe(host: &Host) -> HostState {
 /// Observes the host without waiting for a source that hangs.
 #[must_use]
 pub fn observe_in_time(host: &Host, earlier: &HostState) -> Observation {
+    ask_sources(host, earlier, read_cluster_files)
+}
+
+/// Observes the host, but asks /etc/pve only whether it is mounted and writable. A write that
+/// hangs locks its directory, and a process that looks into that directory can no longer exit.
+pub(crate) fn observe_without_files(host: &Host) -> HostState {
+    ask_sources(host, &HostState::default(), read_mount).state
+}
+
+fn ask_sources(
+    host: &Host,
+    earlier: &HostState,
+    read_pmxcfs: fn(&Host, Option<CorosyncView>) -> HostState,
+) -> Observation {
     let view = host.ask(Source::Corosync, |host| host.corosync.view());
     let mut silent: BTreeSet<_> = view.as_ref().err().map(|it| it.0).into_iter().collect();
     let corosync = view.unwrap_or_else(|_| earlier.corosync.clone());
     let known = corosync.clone();
-    let files = host.ask(Source::Pmxcfs, |host| read_cluster_files(host, known));
+    let files = host.ask(Source::Pmxcfs, move |host| read_pmxcfs(host, known));
     silent.extend(files.as_ref().err().map(|it| it.0));
     let files = files.unwrap_or_else(|_| HostState { corosync, ..earlier.clone() });
     Observation { state: with_local_facts(host, files), silent }
+}
+
+fn read_mount(host: &Host, corosync: Option<CorosyncView>) -> HostState {
+    let mounted = host.pmxcfs.mounted();
+    let writable = mounted && host.pmxcfs.writable();
+    HostState { corosync, mounted, writable, ..HostState::default() }
 }
 
 /// Reads everything that comes from /etc/pve.

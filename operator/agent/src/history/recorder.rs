@@ -9,7 +9,7 @@ use super::settings::{Bounds, bounds};
 use super::store::{Cause, Store};
 use super::surroundings::{Announcement, Surroundings};
 use super::transaction::{Known, Observed, check_space};
-use crate::observe::observe_known;
+use crate::observe::observe_without_files;
 use crate::ports::{Host, Snapshot, Source};
 
 const CONF: &str = "corosync.conf";
@@ -33,7 +33,7 @@ impl Recorder {
     pub fn record_now(host: &Host, cause: Cause) -> Result<(), HistoryError> {
         const ATTEMPTS: usize = 5;
         let (mut recorder, surroundings) =
-            (Self::default(), Surroundings::of(&observe_known(host).state));
+            (Self::default(), Surroundings::of(&observe_without_files(host)));
         for _ in 0..ATTEMPTS {
             if recorder.record(host, &surroundings, cause)? {
                 return Ok(());
