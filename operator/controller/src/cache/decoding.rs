@@ -5,6 +5,8 @@ use std::collections::BTreeMap;
 use kube::ResourceExt as _;
 use kube::api::WatchEvent;
 use pvecm_crds::decode::{self, Decoded, Unreadable};
+use serde::Deserialize;
+use serde_json::value::RawValue;
 
 use super::prune::{Pruned, Watched};
 
@@ -20,17 +22,22 @@ pub struct Decoder {
 impl Decoder {
     /// Decodes one item of a list.
     pub fn item<K: Watched>(&mut self, json: &str) -> serde_json::Result<K> {
-        let fast = serde_json::from_str(json).map(|Pruned(object)| object);
-        let object = fast.or_else(|_| serde_json::from_str(json).map(Decoded::or_partial))?;
+        let object = decode_object(json)?;
         self.log(&object);
         Ok(object)
     }
 
     /// Decodes one line of a watch.
     pub fn event<K: Watched>(&mut self, json: &str) -> serde_json::Result<WatchEvent<K>> {
-        let fast = serde_json::from_str(json).map(|event| map(event, |Pruned(object)| object));
-        let tolerant = |_| serde_json::from_str(json).map(|event| map(event, Decoded::or_partial));
-        let event: WatchEvent<K> = fast.or_else(tolerant)?;
+        let Envelope { kind, object } = serde_json::from_str(json)?;
+        let object = object.get();
+        let event = match kind {
+            EventKind::Added => WatchEvent::Added(decode_object(object)?),
+            EventKind::Modified => WatchEvent::Modified(decode_object(object)?),
+            EventKind::Deleted => WatchEvent::Deleted(decode_object(object)?),
+            EventKind::Bookmark => WatchEvent::Bookmark(serde_json::from_str(object)?),
+            EventKind::Error => WatchEvent::Error(serde_json::from_str(object)?),
+        };
         match &event {
             WatchEvent::Added(object) | WatchEvent::Modified(object) => self.log(object),
             WatchEvent::Deleted(object) => self.forget(object),
@@ -54,12 +61,27 @@ impl Decoder {
     }
 }
 
-fn map<T, K>(event: WatchEvent<T>, convert: impl Fn(T) -> K) -> WatchEvent<K> {
-    match event {
-        WatchEvent::Added(object) => WatchEvent::Added(convert(object)),
-        WatchEvent::Modified(object) => WatchEvent::Modified(convert(object)),
-        WatchEvent::Deleted(object) => WatchEvent::Deleted(convert(object)),
-        WatchEvent::Bookmark(bookmark) => WatchEvent::Bookmark(bookmark),
-        WatchEvent::Error(status) => WatchEvent::Error(status),
-    }
+fn decode_object<K: Watched>(json: &str) -> serde_json::Result<K> {
+    let fast = serde_json::from_str(json).map(|Pruned(object)| object);
+    fast.or_else(|_| serde_json::from_str(json).map(Decoded::or_partial))
+}
+
+/// A line of a watch, with its object still as text. Decoding a `WatchEvent<K>` directly would make
+/// serde compile the decoder of each type a second time.
+#[derive(Deserialize)]
+struct Envelope<'line> {
+    #[serde(rename = "type")]
+    kind: EventKind,
+    #[serde(borrow)]
+    object: &'line RawValue,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "UPPERCASE")]
+enum EventKind {
+    Added,
+    Modified,
+    Deleted,
+    Bookmark,
+    Error,
 }
