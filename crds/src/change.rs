@@ -37,7 +37,6 @@ use crate::reference::ClusterRef;
     status = "PveChangeStatus",
     derive = "PartialEq",
     doc = "One change of a Proxmox VE cluster, planned by the operator, carried out by the hosts.",
-    cel,
     // The rule's message omits the change number. The API server assumes that `string(...)` can
     // have any length, which would put the rule far above its cost limit.
     validation = Rule::new("self.metadata.name.startsWith(self.spec.clusterRef.name + '-')")
@@ -60,6 +59,7 @@ use crate::reference::ClusterRef;
         priority = 1
     )
 )]
+#[cfg_attr(feature = "cel", kube(cel))]
 #[serde(rename_all = "camelCase")]
 pub struct PveChangeSpec {
     /// The cluster that is changed.

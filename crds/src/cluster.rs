@@ -56,7 +56,6 @@ pub use crate::transfer_type::TransferType;
     status = "PveClusterStatus",
     derive = "PartialEq",
     doc = "A Proxmox VE cluster.",
-    cel,
     validation = rules::name_stays(),
     validation = rules::own_name_fits(),
     printcolumn(
@@ -90,6 +89,7 @@ pub use crate::transfer_type::TransferType;
         priority = 1
     )
 )]
+#[cfg_attr(feature = "cel", kube(cel))]
 #[serde(rename_all = "camelCase")]
 #[x_kube(
     validation = rules::node_ids_differ(),

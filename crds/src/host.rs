@@ -63,7 +63,6 @@ pub use crate::node_reference::{Reference, ReferenceKind};
     status = "PveHostStatus",
     derive = "PartialEq",
     doc = "One machine: a member of a Proxmox VE cluster or a witness.",
-    cel,
     printcolumn(
         name = "Connected",
         type_ = "string",
@@ -105,6 +104,7 @@ pub use crate::node_reference::{Reference, ReferenceKind};
         priority = 1
     )
 )]
+#[cfg_attr(feature = "cel", kube(cel))]
 #[serde(rename_all = "camelCase")]
 pub struct PveHostSpec {
     /// `Member`: the machine is or will be a cluster node. `Witness`: it runs corosync-qnetd for a
