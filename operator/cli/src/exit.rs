@@ -20,15 +20,19 @@ pub enum Verdict {
 /// The states of the monitoring plugin convention, with their exit codes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum MonitoringState {
+    /// The cluster works.
     Ok = 0,
+    /// The cluster needs attention.
     Warning = 1,
+    /// The cluster has failed.
     Critical = 2,
+    /// The state could not be read.
     Unknown = 3,
 }
 
 impl MonitoringState {
     /// The word that monitoring systems expect in the output.
-    pub const fn label(self) -> &'static str {
+    pub(crate) const fn label(self) -> &'static str {
         match self {
             Self::Ok => "OK",
             Self::Warning => "WARNING",

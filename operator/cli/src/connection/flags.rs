@@ -1,6 +1,9 @@
 //! The connection flags, which every command accepts.
 
+use std::fmt;
 use std::time::Duration;
+
+use kube::Client;
 
 use crate::dialogue::{self, Token};
 use crate::duration;
@@ -34,4 +37,17 @@ pub struct Connection {
     /// The token of a user of the web page. It replaces the kubeconfig's credentials.
     #[arg(skip = dialogue::token())]
     pub bearer: Option<Token>,
+    /// Replaces all of the above.
+    #[arg(skip)]
+    pub client: Option<GivenClient>,
+}
+
+/// A client that the calling program has connected.
+#[derive(Clone)]
+pub struct GivenClient(pub Client);
+
+impl fmt::Debug for GivenClient {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("GivenClient").finish_non_exhaustive()
+    }
 }

@@ -11,7 +11,7 @@ use std::time::Duration;
 use anyhow::Context as _;
 use kube::{Client, Config};
 
-pub use self::flags::Connection;
+pub use self::flags::{Connection, GivenClient};
 use self::login::Login;
 
 /// The API server itself ends a request after one minute.
@@ -28,18 +28,11 @@ pub fn online<T>(work: impl Future<Output = anyhow::Result<T>>) -> anyhow::Resul
     result
 }
 
-#[cfg(test)]
-thread_local! {
-    /// The client with which the commands of this test connect.
-    pub static TEST_CLIENT: std::cell::RefCell<Option<Client>> = const { std::cell::RefCell::new(None) };
-}
-
 impl Connection {
     /// Logs in, and returns a client and the namespace to work in.
     pub async fn connect(&self) -> anyhow::Result<(Client, String)> {
-        #[cfg(test)]
-        if let Some(client) = TEST_CLIENT.with_borrow(Clone::clone) {
-            return Ok((client, "pve".to_owned()));
+        if let Some(GivenClient(client)) = &self.client {
+            return Ok((client.clone(), client.default_namespace().to_owned()));
         }
         let kubeconfig::Selected { mut config, proxy_url } = kubeconfig::select(self)?;
         let namespace = config.default_namespace.clone();

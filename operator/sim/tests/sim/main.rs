@@ -1,5 +1,6 @@
 //! Runs seeds of both simulations. `cargo xtask check` skips `many_seeds`.
 
+mod commands;
 mod few_seeds;
 mod many_seeds;
 mod protocol_sim;

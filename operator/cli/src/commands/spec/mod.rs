@@ -10,8 +10,6 @@ pub mod links;
 mod manual_edit;
 pub mod nodes;
 mod qdevice;
-#[cfg(test)]
-mod sequences;
 mod settings;
 #[cfg(test)]
 mod tests;

@@ -8,9 +8,8 @@ use std::process::{Child, Command, Output, Stdio};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
+use pvecm_e2e::binaries;
 use tempfile::TempDir;
-
-const PROGRAM: &str = env!("CARGO_BIN_EXE_pmxcfs-standin");
 
 /// A set of namespaces whose PID 1 waits for its standard input to close.
 #[derive(Debug)]
@@ -140,7 +139,8 @@ impl Host {
     pub fn program(&self) -> String {
         let database = self.dir.join("db/config.db");
         format!(
-            "{PROGRAM} --mount /run/pve --pid-file /run/pve.pid --database {}",
+            "{} --mount /run/pve --pid-file /run/pve.pid --database {}",
+            binaries::find("pmxcfs-standin").unwrap().display(),
             database.display()
         )
     }

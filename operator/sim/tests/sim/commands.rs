@@ -1,12 +1,14 @@
-//! Runs the short commands against the simulation: with typos, repetitions, interruptions and `undo`.
+//! Runs the plugin's short commands against the simulation: with typos, repetitions, interruptions and `undo`.
+
+#![expect(clippy::unwrap_used, reason = "a failure in a helper should fail the test")]
 
 use std::convert::Infallible;
 use std::time::Duration;
 
-use clap::Parser;
 use http::{Method, Request, Response};
 use kube::Client;
 use kube::client::Body;
+use kubectl_pvecm::{Verdict, edit_spec};
 use pvecm_sim::model::api::{Caller, Kind, Write, service};
 use pvecm_sim::model::{Shared, World, runtime};
 use pvecm_sim::run::{converge, keep_all_running, pause};
@@ -15,10 +17,6 @@ use pvecm_sim::trace::Trace;
 use pvecm_sim::workload::faults::Rates;
 use serde_json::{Value, json};
 use tower::ServiceExt as _;
-
-use super::SpecCommand;
-use crate::connection::{Connection, TEST_CLIENT};
-use crate::exit::Verdict;
 
 /// The hosts have addresses in 10.0.0.0/24 to 10.0.3.0/24, and allow no edits.
 const COMMANDS: [&str; 16] = [
@@ -41,14 +39,6 @@ const COMMANDS: [&str; 16] = [
 ];
 const SEEDS: u64 = 12;
 const STEPS: usize = 10;
-
-#[derive(Parser)]
-struct Line {
-    #[command(subcommand)]
-    command: SpecCommand,
-    #[command(flatten)]
-    connection: Connection,
-}
 
 #[derive(Clone)]
 struct Plugin;
@@ -112,7 +102,6 @@ impl Cluster {
             });
             let _tasks = keep_all_running(&shared);
             converge(&shared, &mut desired).await;
-            TEST_CLIENT.set(Some(client(&shared)));
             steps(Self(shared.clone())).await;
             assert_eq!(shared.with(|world| world.checks.broken.clone()), None, "seed {seed}");
         });
@@ -120,10 +109,9 @@ impl Cluster {
 
     /// `None` if the command has failed, or was interrupted after this time.
     async fn run_for(&self, line: &str, millis: u64) -> Option<Verdict> {
-        let Line { command, connection } =
-            Line::parse_from(format!("pvecm {line} --yes").split(' '));
-        let running =
-            tokio::time::timeout(Duration::from_millis(millis), Box::pin(command.run(&connection)));
+        let words: Vec<&str> = line.split(' ').chain(["--yes"]).collect();
+        let command = Box::pin(edit_spec(&words, client(&self.0)));
+        let running = tokio::time::timeout(Duration::from_millis(millis), command);
         running.await.ok()?.ok()
     }
 

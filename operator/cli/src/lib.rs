@@ -1,0 +1,82 @@
+//! `kubectl-pvecm`, the kubectl plugin. It writes objects as the field manager `pvecm`.
+
+// The print macros panic on a closed pipe and escape nothing. Use `output`.
+#![deny(clippy::print_stdout, clippy::print_stderr)]
+
+mod cli;
+mod command_line;
+mod commands;
+mod completion;
+mod connection;
+mod dialogue;
+#[cfg(test)]
+mod docs_test;
+mod duration;
+mod embedded;
+mod enrolment;
+mod exit;
+mod failure;
+#[cfg(test)]
+mod fake;
+mod field_owner;
+mod help;
+mod input;
+mod interruption;
+mod node_server;
+mod object_name;
+mod output;
+mod prompt;
+mod provision;
+mod render;
+mod source;
+mod ssh;
+mod ui;
+
+use std::ffi::OsString;
+use std::process::ExitCode;
+
+use clap::error::ContextKind;
+use clap::{CommandFactory as _, FromArgMatches as _};
+
+pub use crate::embedded::edit_spec;
+pub use crate::exit::{MonitoringState, Verdict};
+
+/// Runs the command that the program's arguments name.
+#[must_use]
+pub fn main() -> ExitCode {
+    exit::code(run())
+}
+
+fn run() -> anyhow::Result<Verdict> {
+    if let Some(words) = completion::request() {
+        output::print_bytes(completion::candidates(cli::Args::command(), words)?.as_bytes())?;
+        return Ok(Verdict::Fine);
+    }
+    match parse(std::env::args_os()) {
+        Ok(args) => args.run(),
+        Err(error) => usage(error),
+    }
+}
+
+fn parse(words: impl IntoIterator<Item: Into<OsString> + Clone>) -> Result<cli::Args, clap::Error> {
+    cli::Args::from_arg_matches(&help::grouped(cli::Args::command()).try_get_matches_from(words)?)
+}
+
+/// Prints a usage error, or the help or version that clap also returns as an error.
+fn usage(error: clap::Error) -> anyhow::Result<Verdict> {
+    // clap quotes a wrong argument verbatim, so the message comes from the escaped arguments.
+    let words = std::env::args_os().map(|word| output::escape::line(&word.to_string_lossy()));
+    let words: Vec<_> = words.collect();
+    let error = parse(&words).err().unwrap_or(error);
+    let unknown = error.get(ContextKind::InvalidSubcommand).map(ToString::to_string);
+    if let Some(advice) = unknown.and_then(|word| help::equivalent(&words, &word)) {
+        anyhow::bail!(advice);
+    }
+    if error.use_stderr()
+        && ["status", "--check"].iter().all(|word| words.iter().any(|w| w == word))
+    {
+        let message = error.to_string();
+        return commands::status::check::usage_error(message.lines().next().unwrap_or_default());
+    }
+    error.exit()
+}
