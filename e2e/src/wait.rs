@@ -9,6 +9,8 @@ const POLL: Duration = Duration::from_millis(50);
 /// The pause as a multiple of a check's duration. A check may run kubectl, which competes for CPU
 /// with the processes being waited for.
 const PAUSE_FACTOR: u32 = 3;
+/// The maximum pause. A check that takes seconds was blocked, and did not compute for that long.
+const LONGEST_PAUSE: Duration = Duration::from_secs(1);
 
 /// Calls `check` until it returns `Ok(value)`. After `deadline`, fails with a message that includes
 /// the last check's error.
@@ -25,9 +27,13 @@ pub fn wait_until<T>(
             Err(seen) if Instant::now() >= end => {
                 bail!("waited {:.1} s for {what}; last seen: {seen}", deadline.as_secs_f64())
             }
-            Err(_) => std::thread::sleep(POLL.max(began.elapsed() * PAUSE_FACTOR)),
+            Err(_) => std::thread::sleep(pause_after(began.elapsed())),
         }
     }
+}
+
+fn pause_after(check: Duration) -> Duration {
+    (check * PAUSE_FACTOR).clamp(POLL, LONGEST_PAUSE)
 }
 
 #[cfg(test)]
@@ -39,6 +45,12 @@ mod tests {
         let began = Instant::now();
         assert_eq!(wait_until(Duration::from_secs(5), "one", || Ok(1)).unwrap(), 1);
         assert!(began.elapsed() < Duration::from_secs(1));
+    }
+
+    #[test]
+    fn the_pause_grows_with_the_check_but_not_with_one_that_was_blocked() {
+        let pauses = [1, 100, 6_000].map(|millis| pause_after(Duration::from_millis(millis)));
+        assert_eq!(pauses.map(|pause| pause.as_millis()), [50, 300, 1_000]);
     }
 
     #[test]
