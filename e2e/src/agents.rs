@@ -26,6 +26,15 @@ pub fn install(
     host: &Host<'_>,
 ) -> Result<()> {
     put(host, &binaries::package()?)?;
+    connect(supervisor, control_plane, host)
+}
+
+/// Enrols and starts the agent that a host has installed.
+pub fn connect(
+    supervisor: &Supervisor,
+    control_plane: &ControlPlane<'_>,
+    host: &Host<'_>,
+) -> Result<()> {
     start(host, &enrol(supervisor, control_plane, host, &[])?)
 }
 

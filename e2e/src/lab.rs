@@ -10,18 +10,17 @@ use anyhow::{Context, Result, anyhow, bail, ensure};
 use pvecm_lab_tools::debian;
 
 pub use self::options::{Level, Lifetime, Options};
-use crate::agents;
 use crate::controlplane::ControlPlane;
 use crate::etcd::Etcd;
 use crate::hosts::disk::Layers;
 use crate::hosts::overlay::Overlay;
 use crate::hosts::root::Programs;
 use crate::hosts::{Host, Machine, hosts_file};
-use crate::network;
 use crate::operator::Operator;
 use crate::previous_release::Previous;
 use crate::state::{self, StateDir};
 use crate::supervisor::{Life, Supervisor};
+use crate::{agents, binaries, network};
 
 /// The maximum number of hosts: a cluster of sixteen, and one that joins it. With many more,
 /// corosync misses its timeouts on two cores.
@@ -167,9 +166,27 @@ impl Lab {
     fn bring_up(&self, disk: &Disk, progress: &mut dyn FnMut(&str)) -> Result<()> {
         fs::write(self.state.join("lab.json"), serde_json::to_vec_pretty(&self.options)?)?;
         network::create_bridges(&self.supervisor)?;
+        progress("powering on the hosts");
+        self.power_on_hosts(disk)?;
+        if self.options.level >= Level::Bare {
+            progress("starting the Kubernetes control plane");
+        }
+        thread::scope(|scope| {
+            let hosts = scope.spawn(|| self.prepare_hosts(disk));
+            self.start_kubernetes()?;
+            hosts.join().map_err(|_| anyhow!("the preparation of the hosts panicked"))?
+        })?;
+        if self.options.level == Level::Full {
+            progress("enrolling the hosts");
+            let control_plane = self.control_plane()?;
+            self.on_every_host(|host| agents::connect(&self.supervisor, &control_plane, host))?;
+        }
+        self.hosts().iter().try_for_each(Host::sync)
+    }
+
+    fn power_on_hosts(&self, disk: &Disk) -> Result<()> {
         let Disk { layers, programs, overlay } = disk;
         layers.write(&hosts_file(&self.machines), programs.as_ref(), overlay.as_ref())?;
-        progress("powering on the hosts");
         for host in self.hosts() {
             host.create(layers)?;
             host.power_on()?;
@@ -178,27 +195,37 @@ impl Lab {
         for host in self.hosts().iter().filter(|host| host.has_own_kernel()) {
             host.wait_until_booted()?;
         }
-        if self.options.level >= Level::Bare {
-            progress("starting the Kubernetes control plane");
-            self.control_plane()?.start()?;
-        }
+        Ok(())
+    }
+
+    /// Does everything on the hosts that needs no API server.
+    fn prepare_hosts(&self, disk: &Disk) -> Result<()> {
         for host in self.hosts() {
             host.wait_until_booted()?;
-            if programs.is_some() {
+            if disk.programs.is_some() {
                 host.check_first_boot()?;
             }
         }
+        if self.options.level < Level::Full {
+            return Ok(());
+        }
+        if self.options.witnesses > 0 {
+            self.install_qdevice_packages()?;
+        }
+        self.on_every_host(|host| agents::put(host, &binaries::package()?))
+    }
+
+    /// Starts the control plane and the operator, as far as the lab's level has them.
+    fn start_kubernetes(&self) -> Result<()> {
+        if self.options.level >= Level::Bare {
+            self.control_plane()?.start()?;
+        }
         if self.options.level == Level::Full {
-            progress("installing the operator and enrolling the hosts");
             let operator = self.operator()?;
             operator.install()?;
             operator.start()?;
-            if self.options.witnesses > 0 {
-                self.install_qdevice_packages()?;
-            }
-            self.install_agents()?;
         }
-        self.hosts().iter().try_for_each(Host::sync)
+        Ok(())
     }
 
     /// Installs corosync-qdevice on the nodes and corosync-qnetd on the witnesses. Neither Proxmox
