@@ -6,7 +6,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use pvecm_compat::{FIRST, SECOND};
+use pvecm_compat::{FIRST, SECOND, THIRD};
 use pvecm_e2e::chart::{self, RELEASE};
 use pvecm_e2e::lab::{Lab, Level, Options};
 use pvecm_e2e::previous_release::{Previous, released_chart};
@@ -67,6 +67,14 @@ fn the_agent_reports_under_the_crds_of_the_first_release() -> Result<()> {
 fn the_agent_reports_under_the_crds_of_the_second_release() -> Result<()> {
     let status = status_under_crds_of(SECOND, "second-crds")?;
     ensure!(status["features"].is_array(), "the agent reports no features: {status}");
+    Ok(())
+}
+
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn the_agent_reports_under_the_crds_of_the_third_release() -> Result<()> {
+    let status = status_under_crds_of(THIRD, "third-crds")?;
+    ensure!(status["settings"].is_object(), "the agent reports no settings: {status}");
     Ok(())
 }
 
@@ -152,8 +160,7 @@ pub fn install(lab: &Lab, host: &str, package: &Path) -> Result<()> {
     runs(lab, host, package)
 }
 
-/// Waits until the agent's process is the binary of this package. Both agents may report the same
-/// version.
+/// Waits until the agent's process is the binary of this package.
 fn runs(lab: &Lab, host: &str, package: &Path) -> Result<()> {
     const PACKAGED: &str =
         r#"dpkg-deb --fsys-tarfile "$0" | tar -xO ./usr/bin/pvecm-agent | sha256sum"#;

@@ -9,9 +9,8 @@ use anyhow::{Result, ensure};
 use crate::command;
 
 /// The commit that this tree stays compatible with. It is built unchanged, so its agent reports the
-/// version that the planner compares on real hosts. That may be this tree's version too: tell the
-/// agents apart by their binaries.
-pub const COMMIT: &str = "d7d065f0e9988c62bd4006b9de47ba43a3969b27";
+/// version that the planner compares on real hosts. This tree has a higher version.
+pub const COMMIT: &str = "071cf263185e6ff5a0b944f09ac739941f7bc296";
 
 /// Extracts the commit's files, with the present time so that cargo reuses no crate of another
 /// previous version.

@@ -1,18 +1,23 @@
 use std::collections::BTreeSet;
+use std::fs;
+use std::path::PathBuf;
 
+use pvecm_compat::{HISTORY_RELEASES, stored, stored_path};
 use pvecm_core::health::host::DiskSpace;
 use pvecm_core::ids::NodeId;
 use pvecm_core::pve::history::HistoryReport;
 use pvecm_core::pve::history::loss::Conflict;
+use pvecm_crds::cases::lost;
+use serde_json::{Value, json};
 
 use super::HistoryError;
 use super::recorder::Recorder;
 use super::restore::{dismiss, restore_guests};
 use super::settings;
-use super::store::Store;
+use super::store::{Cause, Kind, Store};
 use super::surroundings::{Announcement, Surroundings};
 use crate::observe::observe;
-use crate::ports::{Content, FileHistory as _};
+use crate::ports::{Content, DiskFile, FileHistory as _};
 use crate::testing::{Database, FakeHost};
 
 const CONF: &str = "totem {\ncluster_name: c\nconfig_version: 1\nversion: 2\n}\n\
@@ -96,11 +101,45 @@ impl Node {
         settings::write(&self.fake.host(), serde_json::from_str(settings).unwrap()).unwrap();
     }
 
+    fn path(&self) -> PathBuf {
+        self.fake.world().history.directory.as_ref().unwrap().path().join("history.db")
+    }
+
     fn bytes(&self) -> Vec<u8> {
-        std::fs::read(
-            self.fake.world().history.directory.as_ref().unwrap().path().join("history.db"),
-        )
-        .unwrap()
+        fs::read(self.path()).unwrap()
+    }
+
+    /// A node after the events that the stored histories record: a merge that drops four writes, the
+    /// restore of one, and a deletion by n2 that may have been another merge.
+    fn after_recorded_events() -> Self {
+        let mut node = Self::new();
+        node.fake.write_path("nodes/n1", &Content::Directory).unwrap();
+        node.write(GUEST, "old");
+        let own = |node: &Self| {
+            for path in [GUEST, "nodes/n1/lxc/101.conf", "nodes/n1/lxc/102.conf", "jobs.cfg"] {
+                node.write(path, "own");
+            }
+        };
+        let report = node.lose(own, &[(GUEST, "theirs"), ("nodes/n2/lxc/101.conf", "theirs")]);
+        let restored = BTreeSet::from([report.lost[2].id.clone()]);
+        restore_guests(&node.fake.host(), &restored, &BTreeSet::new()).unwrap();
+        node.set_peer(false);
+        node.write("vzdump.cron", "own");
+        node.poll();
+        let now = node.fake.host().clock.time().as_second();
+        let mut database = node.fake.world().history.database.clone().unwrap();
+        database.write("vzdump.cron", Content::Absent, 2, now);
+        node.fake.world().history.database = Some(database);
+        node.set_peer(true);
+        node
+    }
+
+    /// A node whose agent starts with the history that a release has recorded.
+    fn upgraded_from(release: &str) -> Self {
+        let mut node = Self::after_recorded_events();
+        fs::copy(stored_path(release, "history.db"), node.path()).unwrap();
+        node.recorder = Recorder::default();
+        node
     }
 }
 
@@ -296,4 +335,69 @@ fn a_store_of_a_later_release_is_left_alone() {
     node.write(GUEST, "own");
     assert!(node.poll().failure.unwrap().contains("has format 2"));
     assert!(node.bytes() == before);
+}
+
+#[test]
+fn the_history_of_a_release_keeps_its_versions_and_its_state() {
+    for release in HISTORY_RELEASES {
+        let node = Node::upgraded_from(release);
+        let released = rusqlite::Connection::open(node.path()).unwrap();
+        let state: String =
+            released.query_row("SELECT json FROM state", [], |row| row.get(0)).unwrap();
+        let (state, store) = (serde_json::from_str::<Value>(&state).unwrap(), node.store());
+        assert_eq!(lost(&state, &json!(store.state().unwrap())), [""; 0]);
+
+        let kinds = |path| -> Vec<_> {
+            store.versions(path).unwrap().iter().map(|it| (it.cause, it.kind)).collect()
+        };
+        assert_eq!(kinds("storage.cfg"), [(Cause::First, Kind::File)]);
+        assert_eq!(kinds("nodes/n1"), [(Cause::Write, Kind::Directory)]);
+        assert_eq!(
+            kinds("nodes/n1/lxc/102.conf"),
+            [
+                (Cause::Write, Kind::File),
+                (Cause::Merge, Kind::Deleted),
+                (Cause::Restore, Kind::File)
+            ]
+        );
+        let mut writes = Vec::new();
+        for version in store.versions(GUEST).unwrap() {
+            writes.push((store.content(Some(&version)).unwrap(), version.writing.node.unwrap()));
+        }
+        let expected = [("old", "n1"), ("own", "n1"), ("theirs", "n2")];
+        assert_eq!(writes, expected.map(|(text, node)| (file(text), node.to_owned())));
+    }
+}
+
+#[test]
+fn a_lost_write_that_a_release_found_is_reported_and_restored() {
+    for release in HISTORY_RELEASES {
+        let mut node = Node::upgraded_from(release);
+        let report = node.poll();
+        let expected = [
+            ("guest 100".to_owned(), Some(Conflict::BothChanged)),
+            ("guest 101".to_owned(), Some(Conflict::IdInUse)),
+            ("/etc/pve/jobs.cfg".to_owned(), None),
+        ];
+        assert_eq!(found(&report), expected);
+        // Agents of both versions must give a lost write the same ID, or they cannot settle it.
+        assert_eq!(ids(&report), ids(&Node::after_recorded_events().poll()));
+
+        let overwritten = BTreeSet::from([report.lost[0].id.clone()]);
+        restore_guests(&node.fake.host(), &BTreeSet::new(), &overwritten).unwrap();
+        assert_eq!(node.read(GUEST), file("own"));
+        assert_eq!(found(&node.poll()), expected[1..]);
+    }
+}
+
+/// Unreadable settings count as the defaults, under which a longer history would be pruned.
+#[test]
+fn the_settings_that_a_release_stored_stay_in_effect() {
+    for release in HISTORY_RELEASES {
+        let host = FakeHost::member(CONF).host();
+        let released = stored(release, "history.json");
+        host.disk.replace(DiskFile::HistorySettings, released.as_bytes()).unwrap();
+        let bounds = settings::bounds(&host).unwrap();
+        assert_eq!((bounds.max_age_secs, bounds.max_size_mib), (90 * 86_400, 512));
+    }
 }

@@ -287,3 +287,31 @@ fn add_start_values(
     let started = Started { boot_id, ticks, values: state.started.clone() };
     ledger_file.change(|ledger| ledger.started = Some(started))
 }
+
+#[cfg(test)]
+mod tests {
+    use pvecm_compat::{HISTORY_RELEASES, stored};
+    use pvecm_core::node::succession::EnrolledServer;
+    use pvecm_crds::cases::lost;
+
+    use crate::exchange::Topic;
+    use crate::history::surroundings;
+
+    /// Each line has the bytes of one message.
+    fn assert_round_trips<T: Topic>(release: &str) {
+        for line in stored(release, &format!("announcements/{}.jsonl", T::KEY)).lines() {
+            let written = T::decode(line.as_bytes()).unwrap().encode();
+            let released = serde_json::from_str(line).unwrap();
+            assert_eq!(lost(&released, &serde_json::from_slice(&written).unwrap()), [""; 0]);
+        }
+    }
+
+    #[test]
+    fn the_announcements_of_released_agents_round_trip() {
+        for release in HISTORY_RELEASES {
+            assert_round_trips::<surroundings::Announcement>(release);
+            assert_round_trips::<super::trials::Announcement>(release);
+            assert_round_trips::<EnrolledServer>(release);
+        }
+    }
+}

@@ -1,15 +1,19 @@
 //! The files that released agents leave on a host, and the messages that they send to other agents.
 
 use std::fs;
+use std::net::IpAddr;
 use std::sync::Arc;
 
-use pvecm_agent::adapters::{FileStore, StartBlock};
+use pvecm_agent::adapters::{FileStore, StartBlock, server};
 use pvecm_agent::api::read_bootstrap;
 use pvecm_agent::encryption::SealingKey;
 use pvecm_agent::ledger_file::LedgerFile;
 use pvecm_agent::ports::BlockRecord as _;
-use pvecm_compat::{HOST_EDIT_RELEASES, RELEASES, stored, stored_path};
+use pvecm_compat::{HISTORY_RELEASES, HOST_EDIT_RELEASES, RELEASES, stored, stored_path};
+use pvecm_core::change::HostEdit;
+use pvecm_core::health::last_boot::{Ending, Record};
 use pvecm_core::net::host_files::{RENAMING, renaming};
+use pvecm_core::node::succession::{EnrolledServer, follow_edit};
 use pvecm_core::protocol::Message;
 use pvecm_core::situation::catalog::Catalog;
 use pvecm_crds::yaml;
@@ -104,5 +108,40 @@ fn a_rename_that_a_released_agent_began_is_found() {
 fn the_staged_catalog_round_trips() {
     for release in HOST_EDIT_RELEASES {
         read_whole::<Catalog>(&json(release, "catalog.json"));
+    }
+}
+
+/// Each line has the bytes of `boot.json` at the end of one boot.
+#[test]
+fn the_boot_record_of_every_ending_round_trips() {
+    use Ending::{Abrupt, MaybeWatchdog, Shutdown, Unknown, Watchdog};
+    for release in HISTORY_RELEASES {
+        let mut endings = Vec::new();
+        for line in stored(release, "boots.jsonl").lines() {
+            let record: Record = read_whole(&serde_json::from_str(line).unwrap());
+            endings.extend(record.before.map(|boot| boot.ending));
+        }
+        assert_eq!(endings, [Watchdog, MaybeWatchdog, Shutdown, Abrupt, Unknown]);
+    }
+}
+
+/// An agent ignores a record with another ID than that of its server. It would then forget which
+/// servers were replaced.
+#[test]
+fn the_record_of_the_server_round_trips_and_keeps_its_id() {
+    for release in HISTORY_RELEASES {
+        let enrolled: EnrolledServer = read_whole(&json(release, "server.json"));
+        let bootstrap = read_bootstrap(&stored_path(release, "bootstrap.yaml")).unwrap();
+        assert_eq!(enrolled.id, server::id_of(&bootstrap.certificate_authority));
+    }
+}
+
+#[test]
+fn a_move_of_the_server_that_a_released_agent_noted_is_followed_to_its_end() {
+    let [former, new] = ["10.0.0.1", "10.0.6.1"].map(|text| text.parse::<IpAddr>().unwrap());
+    for release in HISTORY_RELEASES {
+        let mut addresses = read_whole(&json(release, "server-addresses.json"));
+        follow_edit(&mut addresses, &HostEdit::RemoveAddresses { addresses: vec![former] });
+        assert_eq!(addresses, [new, former]);
     }
 }

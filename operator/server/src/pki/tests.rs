@@ -3,7 +3,7 @@ use std::process::Command;
 use std::sync::Arc;
 
 use flate2::read::GzDecoder;
-use pvecm_compat::{SERVER_RELEASES, stored_path};
+use pvecm_compat::{HISTORY_RELEASES, SERVER_RELEASES, stored_path};
 use rustls::RootCertStore;
 use rustls::client::WebPkiServerVerifier;
 use rustls::client::danger::ServerCertVerifier as _;
@@ -142,7 +142,8 @@ fn the_keys_in_the_directory_of_a_release_outlive_its_certificates() {
         let files = fs::read_dir(pki.directory()).unwrap().map(|entry| entry.unwrap().path());
         let keys = files.filter(|path| path.extension().is_some_and(|it| it == "key"));
         let keys: Vec<_> = keys.map(|path| (fs::read(&path).unwrap(), path)).collect();
-        assert_eq!(keys.len(), 7);
+        let has_page_key = HISTORY_RELEASES.contains(&release);
+        assert_eq!(keys.len(), 7 + usize::from(has_page_key));
         assert_renewal_keeps(&pki.identity().unwrap(), &pki, &config, after_expiry());
         for (key, path) in keys {
             assert_eq!(fs::read(&path).unwrap(), key, "{} was replaced", path.display());

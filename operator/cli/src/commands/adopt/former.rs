@@ -79,6 +79,9 @@ impl FormerSpec {
 
 #[cfg(test)]
 mod tests {
+    use pvecm_compat::{HISTORY_RELEASES, stored};
+    use pvecm_crds::cases::lost;
+
     use super::*;
     use crate::commands::import::use_settings_of_adopt;
 
@@ -109,5 +112,18 @@ mod tests {
         assert_eq!(spec["nodes"][1]["name"], "n2");
         assert_eq!(spec["rollout"]["confirmTimeoutSeconds"], 40);
         assert_eq!(spec["rollout"]["approval"], "Manual");
+    }
+
+    #[test]
+    fn the_spec_that_a_released_agent_kept_is_read_whole_and_restored() {
+        for release in HISTORY_RELEASES {
+            let kept: Value = serde_json::from_str(&stored(release, "cluster.json")).unwrap();
+            let nodes = [Facts { last_spec: Some(kept.clone()), ..node("prod", 1, "SingleLink") }];
+            let former = FormerSpec::newest(nodes.iter(), "prod").unwrap();
+            assert_eq!(lost(&kept, &json!(former.0)), [""; 0]);
+            let mut spec = json!({"nodes": [{"name": "n1"}]});
+            former.restore(&mut spec);
+            assert_eq!(spec["notifications"]["delaySeconds"], 120);
+        }
     }
 }

@@ -212,3 +212,30 @@ fn host_of(node: &Value) -> String {
     let named = node["hostRef"]["name"].as_str().or_else(|| node["name"].as_str());
     named.unwrap_or_default().to_ascii_lowercase()
 }
+
+#[cfg(test)]
+mod tests {
+    use pvecm_compat::{HISTORY_RELEASES, stored};
+    use pvecm_crds::cases::lost;
+
+    use super::*;
+
+    /// The steps count only while the spec has their digest, so its serialisation must not change.
+    #[test]
+    fn the_edit_of_a_released_plugin_can_be_undone() {
+        for release in HISTORY_RELEASES {
+            let cluster: PveCluster =
+                serde_json::from_str(&stored(release, "edited-cluster.json")).unwrap();
+            let released = serde_json::from_str(&cluster.annotations()[EARLIER]).unwrap();
+            let earlier = Earlier::of(&cluster);
+            assert_eq!(lost(&released, &json!(earlier)), [""; 0]);
+
+            let mut spec = json!(cluster.spec);
+            assert_eq!(spec["links"][1]["priority"], 30);
+            let (hosts, changes) = ([].into(), Vec::new());
+            let snapshot = ClusterSnapshot { cluster, hosts, witness: None, changes };
+            earlier.last().unwrap().restore(&mut spec, &snapshot);
+            assert_eq!(spec["links"][1]["priority"], 10);
+        }
+    }
+}

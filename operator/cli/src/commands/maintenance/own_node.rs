@@ -87,3 +87,21 @@ pub async fn finish(connection: &Connection, mut flags: Flags) -> Answer {
     }
     forget().map(Ok)
 }
+
+#[cfg(test)]
+mod tests {
+    use pvecm_compat::{HISTORY_RELEASES, stored};
+    use pvecm_crds::cases::lost;
+
+    use super::*;
+
+    /// The command of the last turn may upgrade the server before it reboots the node.
+    #[test]
+    fn the_last_turn_of_a_released_plugin_round_trips() {
+        for release in HISTORY_RELEASES {
+            let released = stored(release, "maintenance.json");
+            let turn: LastTurn = serde_json::from_str(&released).unwrap();
+            assert_eq!(lost(&serde_json::from_str(&released).unwrap(), &json!(turn)), [""; 0]);
+        }
+    }
+}

@@ -184,6 +184,9 @@ fn random_word(length: usize) -> Result<String> {
 
 #[cfg(test)]
 mod tests {
+    use pvecm_compat::{HISTORY_RELEASES, stored};
+    use serde_json::json;
+
     use super::*;
 
     #[test]
@@ -204,5 +207,39 @@ mod tests {
         for name in ["", "Anna", "root@pam", "a..b", "-a", "a b", &"a".repeat(33)] {
             assert!(user_name(name).is_err(), "{name}");
         }
+    }
+
+    #[test]
+    fn the_logins_of_a_release_are_listed_and_revoked_whole() {
+        for release in HISTORY_RELEASES {
+            let list: Value = serde_json::from_str(&stored(release, "server/logins.json")).unwrap();
+            let mut objects = list["items"].as_array().unwrap().clone();
+            let mut listed = Vec::new();
+            for Stored { login, has_unused_link } in parse(&list) {
+                let is_account = |object: &&Value| {
+                    object["kind"] == "ServiceAccount"
+                        && object["metadata"]["name"] == login.account()
+                };
+                let record = &objects.iter().find(is_account).unwrap()["metadata"]["annotations"];
+                let record: Value = serde_json::from_str(record[KEY].as_str().unwrap()).unwrap();
+                for (field, value) in record.as_object().unwrap() {
+                    assert_eq!(&json!(login)[field], value, "{field}");
+                }
+                objects.retain(|object| !is_deleted_with(&login, object));
+                listed.push((login.name, login.read_only, has_unused_link));
+            }
+            listed.sort();
+            assert_eq!(
+                listed,
+                [("anna".to_owned(), false, false), ("bert".to_owned(), true, true)]
+            );
+            assert!(objects.is_empty(), "`revoke` leaves {objects:?}");
+        }
+    }
+
+    /// Whether the selector and the kinds of [`delete`] match an object.
+    fn is_deleted_with(login: &Login, object: &Value) -> bool {
+        let plural = format!("{}s", object["kind"].as_str().unwrap().to_lowercase());
+        KINDS.split(',').any(|kind| kind == plural) && object["metadata"]["labels"][KEY] == login.id
     }
 }
