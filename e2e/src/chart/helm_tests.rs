@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 
 use crate::chart::{self, objects};
 use crate::command;
+use crate::previous_release::Previous;
 
 /// Values that enable every optional feature.
 const ALL: [&str; 7] = [
@@ -28,6 +29,22 @@ fn generated_manifests_match_the_chart() -> Result<()> {
         let written = fs::read_to_string(&path).unwrap_or_default();
         ensure!(written == text, "{} is stale: cargo xtask crds", path.display());
     }
+    Ok(())
+}
+
+/// With an equal version, apt would not upgrade a package, and Kubernetes would keep the old image.
+#[test]
+fn the_chart_has_the_workspace_version_which_is_above_the_previous_release() -> Result<()> {
+    let image_tag = |chart: &Path| -> Result<String> {
+        let objects = chart::objects_of(chart, &[])?;
+        let image = pod(&objects)?["containers"][0]["image"].as_str().context("no image")?;
+        Ok(image.rsplit_once(':').context("the image has no tag")?.1.to_owned())
+    };
+    let (previous, present) = (image_tag(&Previous::chart())?, image_tag(&chart::folder())?);
+    ensure!(present == env!("CARGO_PKG_VERSION"), "Chart.yaml has {present}, unlike Cargo.toml");
+    let mut compare = Command::new("dpkg");
+    compare.args(["--compare-versions", &present, "gt", &previous]);
+    ensure!(command::output(&mut compare)?.success(), "raise the version above {previous}");
     Ok(())
 }
 

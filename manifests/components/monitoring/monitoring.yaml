@@ -8,7 +8,7 @@ metadata:
   labels:
     app.kubernetes.io/name: pvecm-operator
     app.kubernetes.io/instance: pvecm-operator
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: kustomize
     grafana_dashboard: "1"
 data:
@@ -517,7 +517,7 @@ metadata:
   labels:
     app.kubernetes.io/name: pvecm-operator
     app.kubernetes.io/instance: pvecm-operator
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: kustomize
 spec:
   groups:
@@ -593,7 +593,7 @@ metadata:
   labels:
     app.kubernetes.io/name: pvecm-operator
     app.kubernetes.io/instance: pvecm-operator
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: kustomize
 spec:
   selector:
