@@ -94,7 +94,7 @@ pub fn get(lab: &Lab, what: &[&str]) -> Result<Value> {
 
 /// Applies a file of manifests/samples as a user would.
 pub fn apply_sample(lab: &Lab, file: &str) -> Result<String> {
-    let path = format!("{}/../manifests/samples/{file}", env!("CARGO_MANIFEST_DIR"));
+    let path = format!("{}/../../manifests/samples/{file}", env!("CARGO_MANIFEST_DIR"));
     kubectl(lab, &["apply", "-f", &path])
 }
 

@@ -44,12 +44,12 @@ impl MonitoringState {
 
 impl Verdict {
     /// `Fine` if the condition is true, otherwise `Findings`.
-    pub const fn when(fine: bool) -> Self {
+    pub(crate) const fn when(fine: bool) -> Self {
         if fine { Self::Fine } else { Self::Findings }
     }
 
     /// Prints the reason for a refusal on standard error.
-    pub fn refused(why: &str) -> Self {
+    pub(crate) fn refused(why: &str) -> Self {
         note(why);
         Self::Findings
     }
