@@ -94,7 +94,7 @@ const RELEASED_STRING_RESULTS: &[&str] = &[
     "operator/core: pve::references::without",
 ];
 
-/// The shipped crates by directory. Parsing takes seconds, so all tests share the result.
+/// The shipped crates by directory. Parsing takes seconds, so all rules share the result.
 static CRATES: LazyLock<BTreeMap<&str, Vec<ModuleTree>>> =
     LazyLock::new(|| SHIPPED.iter().map(|directory| (*directory, trees(directory))).collect());
 
@@ -132,12 +132,32 @@ fn assert_none(problem: &str, findings: impl IntoIterator<Item = String>) {
     assert!(findings.is_empty(), "{problem}:\n{}", findings.join("\n"));
 }
 
+/// nextest runs each test in a process of its own, which would parse the sources again. So one test
+/// has all rules that need them. Each has a thread, so that a broken rule does not hide the others.
 #[test]
+fn the_sources_follow_the_rules() {
+    let rules: [fn(); 9] = [
+        modules_have_no_import_cycles,
+        the_layers_of_the_agent_depend_one_way,
+        a_guard_uses_no_planner,
+        the_core_has_few_parts_with_distinct_names,
+        the_architecture_page_shows_the_parts_of_the_core_from_the_bottom_up,
+        one_module_of_the_agent_writes_corosync_conf,
+        the_stored_type_of_a_stage_is_read_in_one_place,
+        the_core_has_no_io_clock_or_randomness,
+        errors_are_not_strings,
+    ];
+    std::thread::scope(|scope| {
+        for rule in rules {
+            scope.spawn(rule);
+        }
+    });
+}
+
 fn modules_have_no_import_cycles() {
     assert_none("move the shared items below their users", in_shipped_crates(cycles::find));
 }
 
-#[test]
 fn the_layers_of_the_agent_depend_one_way() {
     let agent = &CRATES["operator/agent"][0];
     let modules = agent.0.keys().filter_map(|path| path.first().map(String::as_str));
@@ -155,7 +175,6 @@ fn the_layers_of_the_agent_depend_one_way() {
     assert_none("these uses cross the layers", forbidden.map(|found| found.to_string()));
 }
 
-#[test]
 fn a_guard_uses_no_planner() {
     let is_guard = |path: &[String]| match path {
         [top, _, file, ..] if top == "kinds" => file == "guard",
@@ -178,7 +197,6 @@ fn parts_of_the_core() -> BTreeSet<&'static str> {
     parts.filter(|part| *part != "compat").collect()
 }
 
-#[test]
 fn the_core_has_few_parts_with_distinct_names() {
     let parts = parts_of_the_core();
     assert!(parts.len() <= 15, "put the new module into one of the other parts: {parts:?}");
@@ -188,7 +206,6 @@ fn the_core_has_few_parts_with_distinct_names() {
     }
 }
 
-#[test]
 fn the_architecture_page_shows_the_parts_of_the_core_from_the_bottom_up() {
     let page = std::fs::read_to_string(workspace().join("operator/docs/architecture.md")).unwrap();
     let section = page.split("\n## ").find(|section| section.starts_with("The core")).unwrap();
@@ -218,13 +235,11 @@ fn files_with(directory: &str, texts: &[&str]) -> Vec<String> {
     CRATES[directory][0].0.keys().filter(has_text).map(|module| name(module)).collect()
 }
 
-#[test]
 fn one_module_of_the_agent_writes_corosync_conf() {
     let writes = [".replace_conf(", ".replace(DiskFile::Conf", ".remove(DiskFile::Conf"];
     assert_eq!(files_with("operator/agent", &writes), ["stage::conf_file"]);
 }
 
-#[test]
 fn the_stored_type_of_a_stage_is_read_in_one_place() {
     // The others create stages, or get the type without a stage.
     let expected = [
@@ -246,7 +261,6 @@ fn impurities(module: &Module) -> Vec<String> {
     impure.map(|path| path.join("::")).chain(module.has_async.then(|| "async".to_owned())).collect()
 }
 
-#[test]
 fn the_core_has_no_io_clock_or_randomness() {
     let core = &CRATES["operator/core"][0];
     let findings = core.0.iter().flat_map(|(path, module)| {
@@ -272,7 +286,6 @@ fn the_core_depends_only_on_pure_crates() {
     assert_eq!(names, PURE_CRATES);
 }
 
-#[test]
 fn errors_are_not_strings() {
     let found = in_shipped_crates(|tree| {
         let items = tree.0.iter().flat_map(|(path, module)| {
