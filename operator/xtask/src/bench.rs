@@ -83,8 +83,7 @@ pub fn ui() -> Result<()> {
 /// arguments ask for the help or for debug binaries.
 pub fn in_lab(benchmark: &str, arguments: &[String]) -> Result<ExitCode> {
     packages::ensure()?;
-    cargo::build_lab()?;
-    cargo::build_binaries(&["pvecm-fleet"])?;
+    cargo::build_lab(&["--bin=pvecm-fleet"])?;
     if !arguments.iter().any(|argument| ["--debug", "--help", "-h"].contains(&argument.as_str())) {
         // `history` measures no operator.
         if benchmark == "history" { package::build_shipped() } else { build_release() }?;

@@ -7,7 +7,6 @@ use std::process::{Command, ExitCode, Stdio};
 use std::{fs, thread};
 
 use anyhow::{Context as _, Result, anyhow, ensure};
-use serde_json::Value;
 
 use crate::step::{Priority, step};
 use crate::{chart, package};
@@ -21,6 +20,14 @@ const LAB_BINARIES: [&str; 6] = [
     "pvecm-operator",
     "pvecm-recorder",
 ];
+
+/// Builds with the features that the tests select, so that both share their dependencies.
+/// `--workspace` selects the features of every crate, and an example adds those of the
+/// dev-dependencies.
+pub const BUILD_LIKE_TESTS: [&str; 3] = ["build", "--workspace", "--example=generate"];
+
+/// The option that optimises the simulation.
+pub const OPTIMISED: &str = "--config=.cargo/optimised.toml";
 
 /// A cargo command at the root of the workspace.
 pub fn command(arguments: &[&str]) -> Command {
@@ -72,44 +79,36 @@ pub fn ensure_installed(program: &str, arguments: &[&str]) -> Result<()> {
     })
 }
 
-/// Builds everything that a lab needs to start. The control plane and the hosts' Debian root are
-/// prepared while cargo runs, because each leaves cores idle while it downloads and links.
-pub fn build_lab() -> Result<()> {
+/// Builds everything that a lab needs to start, and the further `targets` of cargo. The control plane
+/// and the hosts' Debian root are prepared while cargo runs, because each leaves cores idle while it
+/// downloads and links.
+pub fn build_lab(targets: &[&str]) -> Result<()> {
     let is_root = fs::metadata("/proc/self").is_ok_and(|process| process.uid() == 0);
+    let prepare = || step("preparing the hosts and the control plane", pvecm_lab_tools::prepare);
     thread::scope(|scope| {
         // For other users, the lab itself reports that it needs root.
-        let others = is_root.then(|| scope.spawn(pvecm_lab_tools::prepare));
-        build_what_hosts_run()?;
+        let others = is_root.then(|| scope.spawn(prepare));
+        build_what_hosts_run(targets)?;
         others.map_or(Ok(()), |others| {
             others.join().map_err(|_| anyhow!("the preparation of the lab panicked"))?
         })
     })
 }
 
-/// Builds everything that runs in a lab: binaries and the agent's package.
-pub fn build_what_hosts_run() -> Result<()> {
-    step("building the operator, agent, plugin and lab", || build_binaries(&LAB_BINARIES))?;
+/// Builds everything that runs in a lab: binaries and the agent's package. A single run of cargo also
+/// builds the further `targets`, which keeps all cores busy.
+pub fn build_what_hosts_run(targets: &[&str]) -> Result<()> {
+    step("building the operator, agent, plugin and lab", || {
+        build_binaries(&LAB_BINARIES, targets)
+    })?;
     step("packing the agent", || package::pack_agent(package::Build::Debug))
 }
 
-/// Builds debug binaries with the features that the tests select, so that both share their
-/// dependencies. `--workspace` selects the features of every crate, and an example adds those of
-/// the dev-dependencies.
-pub fn build_binaries(names: &[&str]) -> Result<()> {
-    let build = ["build", "--quiet", "--locked", "--workspace", "--example=generate"];
-    let names = names.iter().flat_map(|name| ["--bin", name]);
-    run(&build.into_iter().chain(names).collect::<Vec<_>>())
-}
-
-/// Builds an integration test and returns its path.
-pub fn test_binary(name: &str) -> Result<PathBuf> {
-    let mut build = command(&["test", "--quiet", "--locked", "--workspace", "--no-run", "--test"]);
-    build.args([name, "--message-format=json-render-diagnostics"]);
-    let messages = pvecm_lab_tools::command::run(&mut build)?;
-    let messages = messages.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());
-    let mut artifacts = messages.filter(|message| message["target"]["name"] == name);
-    let path = artifacts.find_map(|artifact| artifact["executable"].as_str().map(PathBuf::from));
-    path.with_context(|| format!("cargo did not report the binary of the test {name}"))
+/// Builds debug binaries. `options` go to cargo.
+pub fn build_binaries(names: &[&str], options: &[&str]) -> Result<()> {
+    let mut build = [&BUILD_LIKE_TESTS[..], &["--quiet", "--locked"], options].concat();
+    build.extend(names.iter().flat_map(|name| ["--bin", name]));
+    run(&build)
 }
 
 /// Runs `pvecm-lab` and returns its exit code. An existing binary is not rebuilt, because a running
@@ -117,7 +116,7 @@ pub fn test_binary(name: &str) -> Result<PathBuf> {
 pub fn lab(arguments: &[String]) -> Result<ExitCode> {
     let program = target().join("debug/pvecm-lab");
     if !program.is_file() {
-        build_what_hosts_run()?;
+        build_what_hosts_run(&[])?;
     }
     let done = child(Priority::Normal, program)
         .args(arguments)
@@ -130,21 +129,16 @@ pub fn lab(arguments: &[String]) -> Result<ExitCode> {
 /// build, so only several seeds are worth the optimised one.
 pub fn simulate(arguments: &[String]) -> Result<ExitCode> {
     let is_one_seed = arguments.iter().any(|it| it.split('=').next() == Some("--seed"));
-    let profile = step("building the simulation", || {
-        if is_one_seed {
-            return build_binaries(&["pvecm-sim"]).map(|()| "debug");
-        }
-        run(&["build", "--quiet", "--locked", "--profile=sim", "--package=pvecm-sim"])
-            .map(|()| "sim")
-    })?;
-    let program = target().join(profile).join("pvecm-sim");
+    let options: &[&str] = if is_one_seed { &[] } else { &[OPTIMISED] };
+    step("building the simulation", || build_binaries(&["pvecm-sim"], options))?;
+    let program = target().join("debug/pvecm-sim");
     let done = Command::new(program).args(arguments).status().context("cannot start pvecm-sim")?;
     Ok(if done.success() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
 /// Regenerates all generated files: first the CRDs, then the files derived from the chart.
 pub fn generate() -> Result<ExitCode> {
-    build_binaries(&["pvecm-lab"])?;
+    build_binaries(&["pvecm-lab"], &[])?;
     let generator = target().join("debug/examples/generate");
     pvecm_lab_tools::command::run(Command::new(generator).current_dir(root()))?;
     chart::write_readme()?;

@@ -1,26 +1,23 @@
-//! Runs cargo's test runners, and counts their results for the final summary line.
+//! Runs nextest, and counts its results for the final summary line.
 
 use std::fmt;
-use std::io::{BufRead as _, BufReader, Read, Write, stderr, stdout};
-use std::process::{Command, Stdio};
-use std::thread;
+use std::io::{self, BufRead as _, BufReader, Write as _, stdout};
+use std::process::Command;
 
 use anyhow::{Context as _, Result, ensure};
 
-/// The totals of the test runners.
+/// The totals of several runs of nextest.
 #[derive(Debug, Default)]
 pub struct Count {
-    /// Tests that the runner reports as ok, including those that returned early.
-    ok: u64,
-    failed: u64,
-    /// Tests that returned early for lack of a prerequisite. The runner cannot report them as
-    /// skipped.
-    returned_early: u64,
+    /// Tests that nextest reports as passed, including those that returned early.
+    ok: usize,
+    failed: usize,
+    /// Tests that returned early for lack of a prerequisite. nextest cannot report them as skipped.
+    returned_early: usize,
     /// Tests that were not started for lack of a prerequisite.
-    pub not_started: u64,
-    /// Tests marked `#[ignore]`, which belong to `cargo xtask test --all`.
-    pub ignored: u64,
-    /// The messages of failed scenarios, and the names of all failed tests.
+    pub not_started: usize,
+    /// The beginning of each failed test's errors, and the list of the failed tests. They are repeated
+    /// with the totals, because thousands of lines may follow, and a CI service may keep only the last.
     failures: Vec<String>,
 }
 
@@ -32,13 +29,9 @@ const LINES_OF_A_FAILURE: usize = 80;
 
 impl fmt::Display for Count {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.failures.iter().try_for_each(|failure| writeln!(f, "{failure}"))?;
-        write!(
-            f,
-            "{} passed, {} failed",
-            self.ok.saturating_sub(self.returned_early),
-            self.failed
-        )?;
+        self.failures.iter().try_for_each(|line| writeln!(f, "{line}"))?;
+        let passed = self.ok.saturating_sub(self.returned_early);
+        write!(f, "{passed} passed, {} failed", self.failed)?;
         match self.returned_early + self.not_started {
             0 => Ok(()),
             skipped => write!(f, ", {skipped} skipped"),
@@ -47,134 +40,156 @@ impl fmt::Display for Count {
 }
 
 impl Count {
-    /// Runs cargo's test runner, forwards its output and counts the results.
-    pub fn add(&mut self, cargo: &mut Command) -> Result<()> {
-        let mut child = cargo.stdout(Stdio::piped()).spawn().context("cannot start cargo")?;
-        let output = child.stdout.take().context("cargo's standard output is not piped")?;
-        let errors = child.stderr.take().map(|errors| thread::spawn(|| forward(errors, stderr())));
-        let mut lines = Vec::new();
-        for line in BufReader::new(output).lines() {
-            let line = line.context("cannot read cargo's output")?;
-            self.read(&line);
+    /// Runs nextest, forwards its output and counts the results.
+    pub fn add(&mut self, nextest: Command) -> Result<()> {
+        self.add_and_report(nextest, |_| Ok(()))
+    }
+
+    /// Like [`Self::add`], and reports the name of each test that nextest prints as passed.
+    pub fn add_and_report(
+        &mut self,
+        mut nextest: Command,
+        report_passed: impl Fn(&str) -> Result<()>,
+    ) -> Result<()> {
+        let (output, writer) = io::pipe()?;
+        nextest.stdout(writer.try_clone()?).stderr(writer);
+        let mut child = nextest.spawn().context("cannot start nextest")?;
+        // The command holds the pipe open.
+        drop(nextest);
+        let mut reader = Reader { count: self, lines_to_repeat: 0, has_failed: false };
+        for line in BufReader::new(output).split(b'\n') {
+            let line = line.context("cannot read nextest's output")?;
+            let line = String::from_utf8_lossy(&line);
             writeln!(stdout(), "{line}")?;
-            lines.push(line);
+            if let Some(name) = reader.read(&line) {
+                report_passed(name)?;
+            }
         }
-        let done = child.wait().context("cannot wait for cargo")?;
-        let failures = errors.and_then(|errors| errors.join().ok()).unwrap_or_default();
-        if !done.success() {
-            self.failures.extend(failures);
-            self.failures.extend(failed_tests(&lines).map(|name| format!("failed: {name}")));
-        }
-        ensure!(done.success(), "{cargo:?} failed");
+        let status = child.wait().context("cannot wait for nextest")?;
+        ensure!(status.success(), "tests have failed or could not run (nextest: {status})");
         Ok(())
     }
 
-    /// Adds the totals of runners that ran at the same time.
+    /// Adds the totals of runs at the same time.
     pub fn include(&mut self, other: Self) {
-        let Self { ok, failed, returned_early, not_started, ignored, failures } = other;
+        let Self { ok, failed, returned_early, not_started, failures } = other;
         self.ok += ok;
         self.failed += failed;
         self.returned_early += returned_early;
         self.not_started += not_started;
-        self.ignored += ignored;
         self.failures.extend(failures);
     }
+}
 
-    /// Counts a line such as `test result: ok. 3 passed; 0 failed; 1 ignored; ...`.
-    fn read(&mut self, line: &str) {
-        self.returned_early += u64::from(line.starts_with(SKIPPED));
-        let Some((_, totals)) = line.split_once("test result: ") else { return };
-        for part in totals.split(['.', ';']) {
-            let mut words = part.split_whitespace();
-            let (Some(number), Some(what)) = (words.next(), words.next()) else { continue };
-            let Ok(number) = number.parse::<u64>() else { continue };
-            match what {
-                "passed" => self.ok += number,
-                "failed" => self.failed += number,
-                "ignored" => self.ignored += number,
-                _ => {}
+/// Follows the output of one run.
+struct Reader<'count> {
+    count: &'count mut Count,
+    lines_to_repeat: usize,
+    /// Whether the output is that of a failed test.
+    has_failed: bool,
+}
+
+impl Reader<'_> {
+    /// Returns a test's name if the line says that it has passed.
+    fn read<'line>(&mut self, line: &'line str) -> Option<&'line str> {
+        match status(line) {
+            Some(("Summary", totals)) => self.read_totals(totals),
+            // A test that leaves a process behind has passed too.
+            Some(("PASS" | "LEAK", test)) => {
+                (self.has_failed, self.lines_to_repeat) = (false, 0);
+                return test.rsplit(' ').next();
             }
+            Some(("SLOW", _)) => {}
+            Some(_failure) => {
+                (self.has_failed, self.lines_to_repeat) = (true, 0);
+                self.count.failures.push(line.to_owned());
+            }
+            None => self.read_output(line),
+        }
+        None
+    }
+
+    /// Reads `5 tests run: 4 passed (1 slow), 1 failed, 7 skipped`. Whatever ran and did not pass has failed.
+    fn read_totals(&mut self, totals: &str) {
+        let number = |text: &str| text.split([' ', '/']).next()?.parse::<usize>().ok();
+        let (ran, results) = totals.split_once(": ").unwrap_or_default();
+        let passed = number(results).unwrap_or_default();
+        self.count.ok += passed;
+        self.count.failed += number(ran).unwrap_or_default().saturating_sub(passed);
+        self.lines_to_repeat = 0;
+    }
+
+    fn read_output(&mut self, line: &str) {
+        self.count.returned_early += usize::from(line.starts_with(SKIPPED));
+        if self.has_failed && line == "── stderr ──" {
+            self.lines_to_repeat = LINES_OF_A_FAILURE;
+        } else if self.lines_to_repeat > 0 {
+            self.lines_to_repeat -= 1;
+            self.count.failures.push(line.to_owned());
         }
     }
 }
 
-/// The names that a test runner lists under `failures:`. A scenario's error does not name it.
-fn failed_tests(lines: &[String]) -> impl Iterator<Item = &str> {
-    let lists = lines.split(|line| line == "failures:").skip(1);
-    lists.flat_map(|list| list.iter().map_while(|line| line.strip_prefix("    ")))
-}
-
-/// Forwards the tests' standard error and returns the failure messages. They are repeated with the
-/// totals, because thousands of lines may follow a failure, and a CI service may keep only the last.
-fn forward(errors: impl Read, mut to: impl Write) -> Vec<String> {
-    let mut failures: Vec<String> = Vec::new();
-    for line in BufReader::new(errors).lines().map_while(Result::ok) {
-        let _ = writeln!(to, "{line}");
-        match failures.last_mut() {
-            _ if line.starts_with("Error: ") => failures.push(line),
-            Some(failure) if failure.lines().count() < LINES_OF_A_FAILURE => {
-                failure.push('\n');
-                failure.push_str(&line);
-            }
-            _ => {}
-        }
-    }
-    failures
+/// Splits a line such as `    PASS [  12.345s] (1/7) pvecm-scenarios::scenarios drift::reverts` into its
+/// first word and what follows the duration. nextest aligns that word to the right of twelve columns.
+fn status(line: &str) -> Option<(&str, &str)> {
+    let (word, rest) = line.split_at_checked(12)?;
+    let (duration, rest) = rest.strip_prefix(" [")?.split_once("s] ")?;
+    let is_duration = duration.trim_start_matches([' ', '>']).parse::<f64>().is_ok();
+    is_duration.then_some((word.trim_start(), rest))
 }
 
 #[cfg(test)]
 mod tests {
+    use std::cell::RefCell;
+
     use super::*;
 
-    #[test]
-    fn failure_messages_are_repeated_at_the_end() {
-        let errors = format!(
-            "Compiling\nError: n1 lost quorum\n\nCaused by:\n  0: x\n{}",
-            "y\n".repeat(LINES_OF_A_FAILURE)
-        );
-        let errors = format!("{errors}Error: late\n");
-        let mut forwarded = Vec::new();
-        let failures = forward(errors.as_bytes(), &mut forwarded);
-        assert_eq!(String::from_utf8(forwarded).unwrap(), errors);
-        assert_eq!(failures.len(), 2);
-        assert!(failures[0].starts_with("Error: n1 lost quorum\n\nCaused by:"), "{failures:?}");
-        assert_eq!(failures[0].lines().count(), LINES_OF_A_FAILURE);
-        assert_eq!(failures[1], "Error: late");
+    const OUTPUT: &str = "\
+────────────
+        PASS [  41.020s] (1/4) pvecm-scenarios::scenarios sample::first
+── stderr ──
+lab: a remark
+        SLOW [>600.000s] (───) pvecm-scenarios::scenarios sample::second
+        FAIL [ 612.300s] (2/4) pvecm-scenarios::scenarios sample::second
+── stdout ──
+running 1 test
+── stderr ──
+Error: n1 lost quorum
+        LEAK [   9.000s] (3/4) pvecm-scenarios::scenarios sample::third
+skipped: sample::third: the hosts' glibc is too old
+     Summary [ 700.000s] 3/4 tests run: 2 passed (1 slow, 1 leaky), 1 failed, 7 skipped
+";
+
+    /// A stand-in for nextest.
+    fn printing(output: &str, code: u8) -> Command {
+        let mut command = Command::new("sh");
+        command.args(["-c", &format!("printf %s \"$0\" >&2; exit {code}"), output]);
+        command
     }
 
     #[test]
-    fn the_totals_follow_the_failure_of_an_earlier_runner() {
+    fn passed_tests_are_reported_and_a_failure_is_repeated_with_the_totals() {
+        let (mut count, passed) = (Count::default(), RefCell::new(Vec::new()));
+        let report = |name: &str| {
+            passed.borrow_mut().push(name.to_owned());
+            Ok(())
+        };
+        count.add_and_report(printing(OUTPUT, 100), report).unwrap_err();
+        assert_eq!(passed.into_inner(), ["sample::first", "sample::third"]);
+        count
+            .add(printing("     Summary [   1.000s] 1 test run: 1 passed, 0 skipped\n", 0))
+            .unwrap();
+        let expected = "        FAIL [ 612.300s] (2/4) pvecm-scenarios::scenarios sample::second\n\
+                        Error: n1 lost quorum\n2 passed, 1 failed, 1 skipped";
+        assert_eq!(count.to_string(), expected);
+    }
+
+    #[test]
+    fn only_the_beginning_of_a_long_failure_is_repeated() {
+        let journal = "Error: n1 lost quorum\n".repeat(2 * LINES_OF_A_FAILURE);
         let mut count = Count::default();
-        let mut run =
-            |script| count.add(Command::new("sh").args(["-c", script]).stderr(Stdio::piped()));
-        run("echo 'Error: sample 1' >&2; exit 101").unwrap_err();
-        run("echo 'Error: sample 2' >&2").unwrap();
-        assert_eq!(count.to_string(), "Error: sample 1\n0 passed, 0 failed");
-    }
-
-    #[test]
-    fn the_totals_name_the_failed_tests() {
-        let output = r"    x\nfailures:\n\n    y\nfailures:\n    sample::a\n    sample::b\n\n";
-        let mut count = Count::default();
-        let script = format!("printf '{output}'; exit 101");
-        count.add(Command::new("sh").args(["-c", &script])).unwrap_err();
-        assert_eq!(count.to_string(), "failed: sample::a\nfailed: sample::b\n0 passed, 0 failed");
-    }
-
-    #[test]
-    fn the_closing_line_of_a_test_runner_is_counted() {
-        let mut count = Count::default();
-        count.read("test result: ok. 12 passed; 0 failed; 3 ignored; 0 measured; 1 filtered out");
-        count.read("test result: FAILED. 1 passed; 2 failed; 0 ignored; 0 measured");
-        count.read("test something ... ok");
-        assert_eq!((count.to_string().as_str(), count.ignored), ("13 passed, 2 failed", 3));
-    }
-
-    #[test]
-    fn a_test_that_lacks_its_prerequisite_is_skipped_and_not_passed() {
-        let mut count = Count { not_started: 4, ..Count::default() };
-        count.read("skipped: verdicts needs /usr/sbin/corosync");
-        count.read("test result: ok. 3 passed; 0 failed; 0 ignored");
-        assert_eq!(count.to_string(), "2 passed, 0 failed, 5 skipped");
+        count.add(printing(&OUTPUT.replace("Error: n1 lost quorum\n", &journal), 100)).unwrap_err();
+        assert_eq!(count.failures.len(), 1 + LINES_OF_A_FAILURE);
     }
 }

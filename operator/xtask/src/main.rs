@@ -4,6 +4,7 @@ mod bench;
 mod cargo;
 mod chart;
 mod check;
+mod checked;
 mod count;
 mod deny;
 mod docs;
@@ -11,10 +12,15 @@ mod fuzz;
 mod image;
 mod javascript;
 mod mutations;
+mod nextest;
 mod notices;
 mod package;
 mod packages;
+mod passed;
+mod prebuilt;
 mod semver;
+mod shard;
+mod sources;
 mod step;
 mod test;
 
@@ -35,23 +41,10 @@ struct Args {
 enum Command {
     /// Start a lab with three hosts and form a cluster from them with one apply.
     Demo,
-    /// Run formatting, lints and every test that needs no root.
+    /// Run formatting, lints, and the tests without root that the edits since its last success affect.
     Check,
     /// Run everything that continuous integration runs.
-    Test {
-        /// Run every scenario, not one per capability.
-        #[arg(long)]
-        all: bool,
-        /// Run the scenarios on the cluster in KUBECONFIG (a single file), instead of starting
-        /// control planes.
-        #[arg(long)]
-        use_cluster: bool,
-        /// Run the named scenarios with the release operator and agent, to measure their times.
-        #[arg(long, requires = "only")]
-        release: bool,
-        /// Run only the scenarios whose names contain one of these strings.
-        only: Vec<String>,
-    },
+    Test(test::Args),
     /// Start, stop or use a lab. See `cargo xtask lab help`.
     #[command(disable_help_flag = true)]
     Lab {
@@ -148,17 +141,15 @@ fn main() -> Result<ExitCode> {
     match Args::parse().command {
         Command::Demo => {
             packages::ensure()?;
-            cargo::build_lab()?;
+            cargo::build_lab(&[])?;
             cargo::lab(&["demo".to_owned()])
         }
         Command::Check => check::run(),
-        Command::Test { all, use_cluster, release, only } => {
-            test::run(all, use_cluster, release, &only)
-        }
+        Command::Test(args) => test::run(&args),
         Command::Lab { arguments } => {
             packages::ensure()?;
             if arguments.first().is_some_and(|verb| verb == "up") {
-                cargo::build_lab()?;
+                cargo::build_lab(&[])?;
             }
             cargo::lab(&arguments)
         }

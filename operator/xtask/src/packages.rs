@@ -72,7 +72,8 @@ pub fn install(packages: &[&str]) -> Result<()> {
     })
 }
 
-fn is_installed(package: &str) -> bool {
+/// Whether dpkg has this package.
+pub fn is_installed(package: &str) -> bool {
     Command::new("dpkg-query")
         .args(["--show", "--showformat=${db:Status-Status}", package])
         .stderr(Stdio::null())

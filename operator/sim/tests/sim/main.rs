@@ -1,4 +1,4 @@
-//! Runs seeds of both simulations. `cargo xtask check` skips `many_seeds`.
+//! Runs seeds of both simulations. `cargo xtask check` runs only `few_seeds`.
 
 mod commands;
 mod few_seeds;

@@ -13,7 +13,7 @@ use std::process::{Command, ExitCode, Stdio};
 
 use anyhow::{Context as _, Result, ensure};
 
-use crate::cargo::{command, root, target};
+use crate::cargo::{BUILD_LIKE_TESTS, OPTIMISED, command, root, target};
 use crate::step::step;
 use list::{BUGS, Bug, Finder};
 
@@ -109,13 +109,12 @@ pub fn check() -> Result<()> {
     step("compiling the mutations", || compile(&["check", "--workspace", "--test=sim"]))
 }
 
-/// Builds one program with the mutations. In a common build, the model checker's features of serde
-/// would keep the simulation from reusing the dependencies that `cargo xtask sim` has compiled.
+/// Builds one program with the mutations, on the dependencies of the debug build.
 fn build(package: &str) -> Result<PathBuf> {
-    compile(&["build", "--profile", "sim", "--package", package])?;
+    compile(&[&BUILD_LIKE_TESTS[..], &[OPTIMISED, "--bin", package]].concat())?;
     // A build of the real sources overwrites the same path, so copy the binary.
     let program = target().join("planted").join(package);
-    fs::copy(target().join("sim").join(package), &program)?;
+    fs::copy(target().join("debug").join(package), &program)?;
     Ok(program)
 }
 

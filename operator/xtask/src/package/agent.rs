@@ -13,12 +13,8 @@ const SETTINGS: &str = "etc/default/pvecm-agent";
 const TEMPLATES: &str = "usr/share/pve-manager/templates/default";
 
 pub fn stage(build: Build) -> Result<Staging> {
-    let profile = match build {
-        Build::Debug => "debug",
-        Build::Release => "agent",
-    };
     let mut staging = Staging::new(Package::Agent)?;
-    staging.binary(&cargo::target().join(profile).join("pvecm-agent"), "usr/bin/pvecm-agent")?;
+    staging.binary(&build.directory().join("pvecm-agent"), "usr/bin/pvecm-agent")?;
     staging.notices(&Notices::of_crates(&["pvecm-agent"], &cargo::host()?)?)?;
     for (from, to) in [
         ("pvecm-agent.service", "pvecm-agent.service"),

@@ -18,6 +18,9 @@ use crate::step::{Priority, step};
 /// The highest exposure that `systemd-analyze security` may report for a unit, in tenths.
 const MOST_EXPOSED: &str = "--threshold=30";
 
+/// The cargo profile of the release packages.
+const RELEASE_PROFILE: &str = "packaged";
+
 /// A Debian package.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum Package {
@@ -64,12 +67,22 @@ pub enum Build {
     Release,
 }
 
+impl Build {
+    /// The directory with its binaries.
+    fn directory(self) -> PathBuf {
+        cargo::target().join(match self {
+            Self::Debug => "debug",
+            Self::Release => RELEASE_PROFILE,
+        })
+    }
+}
+
 /// Builds one package or both. Scripts read a single path from the output, so with both, the
 /// server's path goes to standard error.
 pub fn package(only: Option<Package>, build: Build) -> Result<()> {
     let with_server = only != Some(Package::Agent);
     match build {
-        Build::Debug => cargo::build_what_hosts_run()?,
+        Build::Debug => cargo::build_what_hosts_run(&[])?,
         Build::Release if with_server => build_release_server()?,
         Build::Release => build_shipped()?,
     }
@@ -88,19 +101,15 @@ pub fn package(only: Option<Package>, build: Build) -> Result<()> {
 fn build_release_server() -> Result<()> {
     thread::scope(|scope| {
         let control_plane = scope.spawn(|| {
-            step("building Kubernetes and etcd", || {
-                server::TOOLS.into_iter().try_for_each(|tool| tools::from_source(tool).map(drop))
-            })
+            for tool in server::TOOLS {
+                step(&format!("building {}", tool.name()), || tools::from_source(tool))?;
+            }
+            Ok(())
         });
-        build_shipped()?;
-        step("building the server, the operator and the plugin", || {
-            let crates = server::CRATES.into_iter().flat_map(|name| ["--package", name]);
-            cargo::run(
-                &["build", "--locked", "--profile=server"]
-                    .into_iter()
-                    .chain(crates)
-                    .collect::<Vec<_>>(),
-            )
+        // One command selects the same features for all programs, so they share every dependency.
+        step("building the agent, the server, the operator and the plugin", || {
+            compile_release(&[&["pvecm-agent"][..], &server::CRATES].concat())?;
+            pack_agent(Build::Release)
         })?;
         control_plane.join().map_err(|_| anyhow!("the build of Kubernetes panicked"))?
     })
@@ -109,9 +118,15 @@ fn build_release_server() -> Result<()> {
 /// Builds the release agent and its package.
 pub fn build_shipped() -> Result<()> {
     step("building the agent", || {
-        cargo::run(&["build", "--locked", "--package=pvecm-agent", "--profile=agent"])?;
+        compile_release(&["pvecm-agent"])?;
         pack_agent(Build::Release)
     })
+}
+
+fn compile_release(crates: &[&str]) -> Result<()> {
+    let mut build = vec!["build", "--locked", "--profile", RELEASE_PROFILE];
+    build.extend(crates.iter().flat_map(|name| ["--package", name]));
+    cargo::run(&build)
 }
 
 /// Packs the agent, which must be built.
@@ -122,7 +137,7 @@ pub fn pack_agent(build: Build) -> Result<()> {
 /// Packs the server. The agent's package and the other binaries of this build must exist.
 pub fn pack_server(build: Build) -> Result<()> {
     if build == Build::Debug {
-        cargo::build_binaries(&["pvecm-server"])?;
+        cargo::build_binaries(&["pvecm-server"], &[])?;
     }
     step("packing the server", || server::stage(build)?.pack(build))
 }

@@ -20,12 +20,8 @@ pub const TOOLS: [Tool; 4] = [Tool::Etcd, Tool::ApiServer, Tool::ControllerManag
 
 pub fn stage(build: Build) -> Result<Staging> {
     let mut staging = Staging::new(Package::Server)?;
-    let output = cargo::target().join(match build {
-        Build::Debug => "debug",
-        Build::Release => "server",
-    });
     for (name, directory) in CRATES.into_iter().zip(["usr/bin", "usr/bin", BINARIES]) {
-        staging.binary(&output.join(name), &format!("{directory}/{name}"))?;
+        staging.binary(&build.directory().join(name), &format!("{directory}/{name}"))?;
     }
     let mut notices = Notices::of_crates(&CRATES, &cargo::host()?)?;
     for tool in TOOLS {

@@ -3,7 +3,6 @@
 mod features;
 
 use std::collections::BTreeMap;
-use std::ops::Range;
 
 use pvecm_sim::run::{Options, Report, run};
 use pvecm_sim::workload::absence::Scenario;
@@ -11,7 +10,7 @@ use pvecm_sim::workload::faults::Rates;
 use pvecm_sim::workload::features::Features;
 
 /// The number of seeds in a normal test run. `cargo xtask sim` runs more.
-const SEEDS: u64 = 20;
+const SEEDS: u64 = 60;
 
 /// Options without optional features.
 fn plain() -> Options {
@@ -43,21 +42,9 @@ fn no_change_fails_on_three_hosts_without_faults() {
 
 #[test]
 fn no_seed_violates_an_invariant() {
-    check_seeds(&(0..SEEDS));
-}
-
-#[test]
-#[ignore = "runs with cargo xtask test --all"]
-fn no_further_seed_violates_an_invariant() {
-    check_seeds(&(SEEDS..3 * SEEDS));
-}
-
-fn check_seeds(seeds: &Range<u64>) {
     let threads = std::thread::available_parallelism().map_or(1, std::num::NonZero::get) as u64;
     let reports: Vec<(u64, Report)> = std::thread::scope(|scope| {
-        let share = |first: u64| {
-            (seeds.start + first..seeds.end).step_by(usize::try_from(threads).unwrap_or(1))
-        };
+        let share = |first: u64| (first..SEEDS).step_by(usize::try_from(threads).unwrap_or(1));
         let started: Vec<_> = (0..threads)
             .map(|first| {
                 scope.spawn(move || {
