@@ -1,4 +1,4 @@
-# CI runs a single command, which is the same on every CI system.
+# CI runs a single command, which is the same on every CI system. Each job does a share of its work.
 name: ci
 on:
   pull_request:
@@ -11,6 +11,10 @@ concurrency:
   cancel-in-progress: true
 jobs:
   test:
+    strategy:
+      fail-fast: false
+      matrix:
+        shard: [1/3, 2/3, 3/3]
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     container:
@@ -26,4 +30,8 @@ jobs:
     - run: apt-get update && apt-get install --yes --no-install-recommends ca-certificates git
     - uses: actions/checkout@v4
     - uses: ./.github/actions/setup
-    - run: .ci/run
+      with:
+        build-cache: true
+    - run: .ci/run --shard "$SHARD"
+      env:
+        SHARD: ${{ matrix.shard }}

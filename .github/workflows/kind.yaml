@@ -27,6 +27,8 @@ jobs:
     - run: apt-get update && apt-get install --yes --no-install-recommends ca-certificates git
     - uses: actions/checkout@v4
     - uses: ./.github/actions/setup
+      with:
+        build-cache: true
     - name: Install kind
       run: |
         apt-get install -qq --yes --no-install-recommends docker.io

@@ -10,8 +10,12 @@ concurrency:
   group: nightly
 jobs:
   all:
+    strategy:
+      fail-fast: false
+      matrix:
+        shard: [1/4, 2/4, 3/4, 4/4]
     runs-on: ubuntu-24.04
-    timeout-minutes: 360
+    timeout-minutes: 180
     container:
       image: debian:trixie
       # The lab's hosts are systemd containers on overlay mounts, which cannot be stacked on the
@@ -27,9 +31,13 @@ jobs:
       with:
         fetch-depth: 0 # The upgrade tests build the previous release from the history.
     - uses: ./.github/actions/setup
+      with:
+        build-cache: true
     # The scenarios with a kubelet take their programs from conda-forge.
     - uses: mamba-org/setup-micromamba@v2
       with:
         micromamba-binary-path: /usr/local/bin/micromamba
         init-shell: none
-    - run: .ci/run --all
+    - run: .ci/run --all --shard "$SHARD"
+      env:
+        SHARD: ${{ matrix.shard }}

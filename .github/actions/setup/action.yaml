@@ -1,5 +1,9 @@
 name: Install the prerequisites
 description: Rust, Go and the C linker, in a container of Debian 12 or 13; `cargo xtask` installs the rest.
+inputs:
+  build-cache:
+    description: Whether to keep the compiled dependencies between runs. A release is built without them.
+    default: "false"
 runs:
   using: composite
   steps:
@@ -17,10 +21,17 @@ runs:
     run: |
       curl --proto '=https' --tlsv1.2 -sSf https://sh.rustup.rs | sh -s -- -y --profile minimal --default-toolchain 1.95.0 --component clippy,rustfmt
       echo "$HOME/.cargo/bin" >> "$GITHUB_PATH"
+  # Its cleanup deletes target/tools. The cache below is saved before that, because it comes later here.
+  - if: inputs.build-cache == 'true'
+    uses: Swatinem/rust-cache@v2
+    with:
+      key: ${{ strategy.job-index }}
+      cache-on-failure: true
   - uses: actions/cache@v4
     with:
       path: |
         ~/.cache/pvecm-lab
         ~/.cargo/bin/cargo-deny
         ~/.cargo/registry
-      key: lab-${{ github.job }}-${{ hashFiles('Cargo.lock', 'e2e/controlplane/*/go.sum', 'e2e/controlplane/.go-version') }}
+        target/tools
+      key: lab-${{ github.job }}-${{ strategy.job-index }}-${{ hashFiles('Cargo.lock', 'e2e/tools/src/**', 'e2e/controlplane/*/go.sum', 'e2e/controlplane/.go-version') }}
