@@ -26,14 +26,16 @@ quorate() {
     [[ $(stat -c %A /etc/pve/local 2>/dev/null) == l?w* ]]
 }
 
-# Prints the address that pmxcfs published for this node when it started. Outside a cluster, the name is resolved.
-node_address() {
-    local members address
+# Prints the address that the pmxcfs of node $1 published when it started.
+member_address() {
+    local members
     members=$(</etc/pve/.members)
-    if [[ ${members//[[:space:]]/} =~ \"$HOST\":\{[^\}]*\"ip\":\"([^\"]+) ]]; then
-        address=${BASH_REMATCH[1]}
-    else
-        read -r address _ < <(getent ahosts "$HOST") || return
-    fi
-    echo "$address"
+    [[ ${members//[[:space:]]/} =~ \"$1\":\{[^\}]*\"ip\":\"([^\"]+) ]] && echo "${BASH_REMATCH[1]}"
+}
+
+# Prints this node's address. Outside a cluster, the name is resolved.
+node_address() {
+    local address
+    member_address "$HOST" && return
+    read -r address _ < <(getent ahosts "$HOST") && echo "$address"
 }

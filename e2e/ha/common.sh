@@ -2,8 +2,8 @@
 # shellcheck disable=SC2034 # The programs that source this file use its variables.
 # Shared by the programs of the HA stand-in: times, files, locks and the watchdog.
 
-# shellcheck source-path=SCRIPTDIR source=../daemons/daemon.sh
-. /usr/share/pve-standin/daemon.sh
+# shellcheck source-path=SCRIPTDIR source=../guests/common.sh
+. /usr/share/pve-standin/guests.sh
 
 # Times in seconds. README.md compares them with those of pve-ha-manager.
 readonly ROUND=2 WAITING_ROUND=5 FENCE_DELAY=15 LOCK_LIFETIME=30 FORGET_DELAY=30 \
@@ -72,13 +72,14 @@ with_command_lock() {
     return 1
 }
 
-# Opens or feeds watchdog $1. The file holds what watchdog-mux checks: the process and the time.
+# Opens or feeds watchdog $1, which protects the guests in the further arguments. The file holds what
+# watchdog-mux checks: the process, the time and those guests.
 feed_watchdog() {
     if [[ ! -e $WATCHDOGS/$1 ]]; then
         echo "watchdog active"
         mkdir -p "$WATCHDOGS" /run/watchdog-mux.active
     fi
-    echo "$$ $EPOCHSECONDS" >"$WATCHDOGS/$1"
+    echo "$$ $EPOCHSECONDS ${*:2}" >"$WATCHDOGS/$1"
 }
 
 close_watchdog() {
@@ -133,11 +134,4 @@ has_service() {
         [[ ${service_state[$service]} =~ ^($1)$ ]] && return
     done
     return 1
-}
-
-# Sets variable $1 to the path that the guest configuration of service $2 has on node $3.
-config_path() {
-    local directory=qemu-server
-    [[ $2 == ct:* ]] && directory=lxc
-    printf -v "$1" %s "/etc/pve/nodes/$3/$directory/${2#*:}.conf"
 }

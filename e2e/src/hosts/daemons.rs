@@ -1,8 +1,10 @@
-//! The files of the stand-ins for Proxmox VE's daemons, which run on every node. e2e/README.md and
-//! e2e/ha/README.md describe their behaviour.
+//! The files of the stand-ins for Proxmox VE's daemons, which run on every node, and for its guests.
+//! The README files in e2e, e2e/ha and e2e/guests describe their behaviour.
+
+const GUEST_COMMANDS: &str = include_str!("../../guests/qm");
 
 /// The scripts, by their path below the root.
-pub(super) const SCRIPTS: [(&str, &str); 10] = [
+pub(super) const SCRIPTS: [(&str, &str); 16] = [
     ("usr/bin/pvecm", include_str!("pvecm")),
     ("usr/bin/pveproxy", include_str!("../../daemons/pveproxy")),
     ("usr/bin/pvestatd", include_str!("../../daemons/pvestatd")),
@@ -12,6 +14,12 @@ pub(super) const SCRIPTS: [(&str, &str); 10] = [
     ("usr/sbin/pve-ha-lrm", include_str!("../../ha/pve-ha-lrm")),
     ("usr/sbin/watchdog-mux", include_str!("../../ha/watchdog-mux")),
     ("usr/share/pve-standin/daemon.sh", include_str!("../../daemons/daemon.sh")),
+    ("usr/sbin/qm", GUEST_COMMANDS),
+    ("usr/sbin/pct", GUEST_COMMANDS),
+    ("usr/bin/vzdump", GUEST_COMMANDS),
+    ("usr/share/pve-standin/guests.sh", include_str!("../../guests/common.sh")),
+    ("usr/share/pve-standin/guest-process", include_str!("../../guests/process")),
+    ("usr/share/pve-standin/start-at-boot", include_str!("../../guests/start-at-boot")),
     ("usr/share/pve-standin/ha.sh", include_str!("../../ha/common.sh")),
 ];
 
