@@ -1,6 +1,7 @@
-//! Compares the guests' configurations and firewall rules with those that a scenario created.
+//! Compares the guests' configurations and firewall rules with those that a scenario created, and
+//! checks where the guests run.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 
 use anyhow::{Context, Result, ensure};
@@ -21,6 +22,14 @@ const LIST_FILES: &str = r#"cd /etc/pve; test -L local; set --
     done
     [ $# = 0 ] || exec sha256sum "$@""#;
 
+/// Prints the guests that run on this host, found by the signs that `qm` and `pct` use.
+const LIST_RUNNING: &str = r#"for file in /run/qemu-server/*.pid; do
+        if [ -s "$file" ] && grep -qsF "$file" "/proc/$(cat "$file")/cmdline"; then
+            echo "vm:$(basename "$file" .pid)"
+        fi
+    done
+    sed -n 's|.* @/var/lib/lxc/\([0-9]*\)/command$|ct:\1|p' /proc/net/unix"#;
+
 /// Guests by their IDs in the form that HA uses, such as `vm:100`.
 type Guests = BTreeMap<String, Guest>;
 
@@ -30,15 +39,21 @@ struct Guest {
     host: String,
     configuration_digest: String,
     firewall_digest: Option<String>,
+    /// Whether it ran when it was remembered.
+    has_run: bool,
 }
 
 /// Records the guests that a host has now, in place of those that it had before. The judge then
-/// requires them unchanged, and on this host unless HA manages them.
+/// requires them unchanged, and on this host unless HA manages them. Those that run now must keep running.
 pub fn remember_guests(lab: &StateDir, host: &Host<'_>) -> Result<()> {
     let nodes = [Node::of(host)?];
     let mut guests = remembered(lab)?;
     guests.retain(|_, guest| guest.host != host.name());
-    guests.extend(seen_by(&nodes[0], &nodes)?);
+    let running = running_on(&nodes[0])?;
+    for (id, guest) in seen_by(&nodes[0], &nodes)? {
+        let has_run = running.contains(&id);
+        guests.insert(id, Guest { has_run, ..guest });
+    }
     Ok(fs::write(lab.join(RECORD), serde_json::to_vec(&guests)?)?)
 }
 
@@ -59,6 +74,24 @@ pub(super) fn compare(lab: &StateDir, node: &Node<'_>, nodes: &[Node<'_>]) -> Re
         ensure!(now.firewall_digest == before.firewall_digest, "the firewall of {id} has changed");
     }
     Ok(())
+}
+
+/// Checks that a node runs only guests whose configuration it has, and all of those that ran before.
+/// /etc/pve has each ID once, so no guest runs twice if all nodes pass.
+pub(super) fn check_processes(lab: &StateDir, node: &Node<'_>) -> Result<()> {
+    let (own, running) = (seen_by(node, std::slice::from_ref(node))?, running_on(node)?);
+    for id in &running {
+        ensure!(own.contains_key(id), "{id} runs here, but this node lacks its configuration");
+    }
+    for (id, before) in remembered(lab)? {
+        let should_run = before.has_run && own.contains_key(&id);
+        ensure!(!should_run || running.contains(&id), "{id} has stopped");
+    }
+    Ok(())
+}
+
+fn running_on(node: &Node<'_>) -> Result<BTreeSet<String>> {
+    Ok(node.host.sh(LIST_RUNNING)?.lines().map(str::to_owned).collect())
 }
 
 fn remembered(lab: &StateDir) -> Result<Guests> {
@@ -82,6 +115,7 @@ fn seen_by(node: &Node<'_>, owners: &[Node<'_>]) -> Result<Guests> {
             host: owner.host.name().to_owned(),
             configuration_digest: digest.clone(),
             firewall_digest: digests.get(&*format!("firewall/{number}.fw")).cloned(),
+            has_run: false,
         };
         guests.insert(format!("{kind}:{number}"), guest);
     }

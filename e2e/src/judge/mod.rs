@@ -60,6 +60,9 @@ fn findings_on(lab: &StateDir, node: &Node<'_>, nodes: &[Node<'_>]) -> Vec<Strin
     }
     attempt("HA", HA_PATIENCE, &|| ha::check(node, nodes));
     attempt("the comparison of guests", PATIENCE, &|| guests::compare(lab, node, nodes));
+    // HA starts a guest only after it has recovered it, so this trial's time begins now.
+    let patience = began.elapsed() + PATIENCE;
+    attempt("the check of running guests", patience, &|| guests::check_processes(lab, node));
     findings
 }
 

@@ -15,10 +15,14 @@ fn each_broken_function_is_a_finding() -> Result<()> {
     let lab = Lab::up(options, &mut |_| ())?;
     form(&lab, &PAIR, &plain(2, |n| format!("10.50.0.{n}"), ""))?;
     let n2 = lab.host("n2")?;
-    n2.sh("echo 'cores: 1' > /etc/pve/local/qemu-server/100.conf")?;
-    remember_guests(lab.state(), &n2)?;
+    let n1 = lab.host("n1")?;
+    n1.sh("echo 'hostname: db' > /etc/pve/local/lxc/200.conf; pct start 200")?;
+    n2.sh("echo 'cores: 1' > /etc/pve/local/qemu-server/100.conf; qm start 100")?;
+    lab.hosts().iter().try_for_each(|host| remember_guests(lab.state(), host))?;
     judge(&lab, &PAIR)?;
 
+    n1.sh("pct stop 200")?;
+    n2.sh("cd /etc/pve/nodes; touch n2/qemu-server/101.conf; qm start 101; mv n2/qemu-server/101.conf n1/qemu-server")?;
     n2.sh("echo 'cores: 2' > /etc/pve/local/qemu-server/100.conf; pvecm updatecerts --force
         sed -i '1i echo welcome' /root/.bashrc; systemctl stop corosync")?;
     let findings = judge(&lab, &PAIR).err().context("the judge finds nothing")?.to_string();
@@ -28,6 +32,8 @@ fn each_broken_function_is_a_finding() -> Result<()> {
         ("SSH to n2 fails on n1", "welcome"),
         ("TLS to n2 fails on n1", "serves another certificate"),
         ("the comparison of guests fails on n1", "the configuration of vm:100 has changed"),
+        ("the check of running guests fails on n1", "ct:200 has stopped"),
+        ("the check of running guests fails on n2", "vm:101 runs here, but this node lacks"),
     ] {
         let is_found = findings.lines().any(|line| line.starts_with(trial) && line.contains(cause));
         ensure!(is_found, "expected `{trial}` with `{cause}`, but {findings}");

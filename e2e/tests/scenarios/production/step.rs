@@ -1,5 +1,6 @@
 //! One step of the production scenario: its actions, and the checks that follow them.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 use std::{fs, thread};
 
@@ -11,7 +12,7 @@ use serde::Deserialize;
 use super::site;
 use crate::qdevice::kept_quorum;
 use crate::ssh::workstation::{expect_on, pvecm_on};
-use crate::support::{condition, judge, kubectl, now_ms, wait_for};
+use crate::support::{condition, faults, judge, kubectl, now_ms, wait_for};
 
 /// The time for everything that one command starts.
 const DEADLINE: Duration = Duration::from_mins(8);
@@ -34,6 +35,9 @@ pub struct Step {
     /// The members that may lack quorum during the step.
     #[serde(default)]
     interrupts: Vec<String>,
+    /// Whether the step must raise no alarm.
+    #[serde(default)]
+    quiet: bool,
 }
 
 #[derive(Deserialize)]
@@ -109,6 +113,7 @@ impl Step {
 
     pub fn run(&self, lab: &Lab) -> Result<()> {
         let began = now_ms();
+        let earlier_alarms = self.quiet.then(|| alarms(lab)).transpose()?;
         self.actions.iter().try_for_each(|action| action.run(lab))?;
         judge(lab, &self.members.iter().map(String::as_str).collect::<Vec<_>>())?;
         self.standalone.iter().try_for_each(|name| judge(lab, &[name]))?;
@@ -116,8 +121,18 @@ impl Step {
         kept_quorum(lab, &steady.map(String::as_str).collect::<Vec<_>>(), began)?;
         let expired = ha::expired_watchdogs(lab)?;
         ensure!(expired.is_empty(), "the watchdog would have reset {expired:?}");
+        if let Some(earlier) = earlier_alarms {
+            let new = &alarms(lab)? - &earlier;
+            ensure!(new.is_empty(), "a false alarm: {new:?}");
+        }
         Ok(())
     }
+}
+
+/// The codes of the problems that are listed, or have been.
+fn alarms(lab: &Lab) -> Result<BTreeSet<String>> {
+    let problems = [faults(lab, "problems")?, faults(lab, "problemHistory")?].concat();
+    Ok(problems.iter().map(|problem| problem["code"].to_string()).collect())
 }
 
 impl Action {

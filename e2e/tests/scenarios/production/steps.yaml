@@ -1,5 +1,5 @@
 # The steps of the production scenario. step.rs describes the keys.
-# The guests are stand-ins: they have files, and nothing runs.
+# The guests are stand-ins: they have files, and a process that does nothing.
 
 - name: create
   short: true
@@ -12,7 +12,8 @@
       printf 'dir: local\n\tpath /var/lib/vz\n\tcontent backup,images,iso,rootdir,snippets,vztmpl\n\n' > storage.cfg
       printf 'dir: fast\n\tpath /mnt/fast\n\tcontent images\n\tnodes n1,n2\n\n' >> storage.cfg
       printf 'dir: backup\n\tpath /mnt/backup\n\tcontent backup\n\tshared 1\n' >> storage.cfg
-      printf 'cores: 1\nname: web\n\n[before]\ncores: 2\n' > local/qemu-server/101.conf
+      printf 'cores: 1\nname: web\nonboot: 1\n\n[before]\ncores: 2\n' > local/qemu-server/101.conf
+      qm start 101
       printf '[RULES]\nIN ACCEPT -p tcp -dport 443\n' > firewall/101.fw
   # Besides Proxmox VE's default rules, the firewall admits the workstation, and SSH on the links.
   - on: [n1, n2, n3, n4]
@@ -41,15 +42,32 @@
     sh: |
       cd /etc/pve
       echo 'cores: 1' > nodes/n1/qemu-server/100.conf
-      echo 'name: mail' > nodes/n2/qemu-server/201.conf
-      echo 'hostname: db' > nodes/n2/lxc/202.conf
+      printf 'name: mail\nonboot: 1\n' > nodes/n2/qemu-server/201.conf
+      printf 'hostname: db\nonboot: 1\n' > nodes/n2/lxc/202.conf
       printf '[RULES]\nIN ACCEPT -p tcp -dport 25\n' > firewall/201.fw
       echo 'cores: 1' > nodes/n3/qemu-server/300.conf
-      echo 'name: files' > nodes/n3/qemu-server/301.conf
+      printf 'name: files\nonboot: 1\n' > nodes/n3/qemu-server/301.conf
       printf 'vzdump: nightly\n\tschedule 02:00\n\tnode n2\n\tstorage backup\n\tvmid 201,202\n' > jobs.cfg
       printf 'vm: 100\n\nvm: 300\n' > ha/resources.cfg
   - {on: [n2, n3], until: grep 300 /etc/pve/ha/resources.cfg}
+  - {on: [n2], sh: qm start 201; pct start 202}
+  - {on: [n3], sh: qm start 301}
+  - {on: [n1], until: qm status 100 | grep running}
+  - {on: [n3], until: qm status 300 | grep running}
   - rememberGuestsOf: [n1, n2, n3]
+
+- name: guest-tasks
+  short: true
+  quiet: true
+  members: [n1, n2, n3]
+  do:
+  - on: [n1]
+    sh: |
+      qm create 110 --name new; qm clone 110 111 --name clone; qm start 111
+      qm snapshot 111 before; qm migrate 111 n2 --online
+      backup=$(vzdump 110); qm destroy 110; qm create 110 --archive "$backup"
+  - {on: [n2], sh: qm stop 111; qm destroy 111}
+  - rememberGuestsOf: [n1]
 
 # It leaves a cluster that has nothing but its own SSH trust.
 - name: uninstall
@@ -87,7 +105,7 @@
   short: true
   interrupts: [n4]
   do:
-  - {on: [n4], sh: "echo 'name: own' > /etc/pve/local/qemu-server/401.conf"}
+  - {on: [n4], sh: qm create 401 --name own --onboot 1; qm start 401}
   - rememberGuestsOf: [n4]
   - run: host enrol --ssh root@n4 --allow-host-edits --heartbeat 5 --package pvecm-agent.deb
   - kubectl: wait pvehost/n4 --for=jsonpath={.status.guests[0]}=401 --timeout=90s
