@@ -27,7 +27,7 @@ const CONFIRM_SECONDS: u32 = 300;
 const BACKUP: &str = "/root/backup.json.gz";
 const DATA: &str = "/root/data.tar.gz";
 
-/// The APIs that the released servers had, and that the present one turns off.
+/// The APIs that earlier servers had, and that the present one turns off.
 const APIS_FOR_PODS: [&str; 9] = [
     "v1.autoscaling",
     "v2.autoscaling",
@@ -46,6 +46,48 @@ fn previous_site(name: &str) -> Result<Site> {
     Site::with_packages(name, 3, Level::Hosts, &previous.server_package(), &previous.package())
 }
 
+/// A login to the web page, as a browser keeps it.
+struct Browser {
+    user: &'static str,
+    /// The address and port of the page.
+    authority: String,
+    cookie: String,
+}
+
+impl Browser {
+    fn log_in(server: &Host<'_>, user: &'static str) -> Result<Self> {
+        let link = server.run(&["pvecm-server", "login", user])?;
+        let parts = link.trim().strip_prefix("https://").and_then(|rest| rest.split_once('/'));
+        let (authority, path) = parts.with_context(|| format!("`{link}` is not a link"))?;
+        let mut browser = Self { user, authority: authority.to_owned(), cookie: String::new() };
+        let response = browser.send(server, &format!("POST /{path}"))?;
+        let header = response.lines().find_map(|line| line.strip_prefix("set-cookie: "));
+        let cookie = header.and_then(|header| header.split(';').next());
+        cookie.with_context(|| format!("no cookie: {response}"))?.clone_into(&mut browser.cookie);
+        Ok(browser)
+    }
+
+    fn is_logged_in_until_revoked(&self, server: &Host<'_>) -> Result<()> {
+        let request = format!("GET /status?cluster=pve/{CLUSTER}");
+        let before = self.send(server, &request)?;
+        ensure!(before.starts_with("HTTP/1.1 200") && before.contains(self.user), "{before}");
+        server.run(&["pvecm-server", "revoke", self.user])?;
+        let after = self.send(server, &request)?;
+        ensure!(after.starts_with("HTTP/1.1 401"), "{after}");
+        Ok(())
+    }
+
+    fn send(&self, server: &Host<'_>, request: &str) -> Result<String> {
+        let Self { authority, cookie, .. } = self;
+        let text = format!(
+            "{request} HTTP/1.1\r\nHost: {authority}\r\nOrigin: https://{authority}\r\n\
+             Cookie: {cookie}\r\nContent-Length: 0\r\nConnection: close\r\n\r\n"
+        );
+        let client = format!("timeout 30 openssl s_client -quiet -connect {authority}");
+        Ok(server.exec(&["sh", "-c", &format!("printf %s '{text}' | {client}")])?.stdout)
+    }
+}
+
 /// A normal stage is shorter than an installation, so a blocked link keeps the first one waiting.
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
@@ -54,6 +96,7 @@ fn a_link_move_finishes_across_an_upgrade_of_the_previous_server() -> Result<()>
     let (server, blocked) = (site.server()?, site.lab.host("n3")?);
     let operator = || server.sh("sha256sum </proc/$(pidof pvecm-operator)/exe");
     let previous_operator = operator()?;
+    let browser = Browser::log_in(&server, "anna")?;
     blocked.block_udp(Network::Net1)?;
     let mut cluster = cluster_of(&site.lab, &json!([{"number": 1, "network": "10.51.0.0/24"}]));
     cluster["spec"]["rollout"]["confirmTimeoutSeconds"] = CONFIRM_SECONDS.into();
@@ -78,6 +121,7 @@ fn a_link_move_finishes_across_an_upgrade_of_the_previous_server() -> Result<()>
         let conf = node.run(&["cat", "/etc/pve/corosync.conf"])?;
         ensure!(conf.contains("ring1_addr") && !conf.contains("ring0_addr"), "{conf}");
     }
+    browser.is_logged_in_until_revoked(&server)?;
     site.assert_quorum_was_kept()
 }
 
@@ -86,6 +130,7 @@ fn a_link_move_finishes_across_an_upgrade_of_the_previous_server() -> Result<()>
 fn a_backup_of_the_previous_server_restores_into_the_present_one() -> Result<()> {
     let site = previous_site("server-former")?;
     let server = site.server()?;
+    let browser = Browser::log_in(&server, "anna")?;
     server.run(&["pvecm-server", "backup", BACKUP])?;
     let backup = download(&server, BACKUP)?;
     if std::env::var_os(RECORD).is_some() {
@@ -94,10 +139,12 @@ fn a_backup_of_the_previous_server_restores_into_the_present_one() -> Result<()>
     restore_on_a_new_machine(&site.lab, &backup)?;
     has_content_of_backup(&server)?;
     site.assert_manages(2)?;
+    browser.is_logged_in_until_revoked(&server)?;
     site.assert_quorum_was_kept()
 }
 
-/// Stores the backup, and the settings and data directory of the stopped server.
+/// Stores the backup, the settings and data directory of the stopped server, and the objects of the
+/// web logins. The login with an unused link comes last, because the link expires.
 fn record(server: &Host<'_>, backup: &[u8]) -> Result<()> {
     server.sh(&format!(
         "systemctl stop pvecm-server pvecm-server-etcd
@@ -105,9 +152,13 @@ fn record(server: &Host<'_>, backup: &[u8]) -> Result<()> {
          systemctl start pvecm-server
          pvecm-server status --wait 120"
     ))?;
+    let logins = server.sh("pvecm-server login bert --read-only >&2
+         kubectl get clusterrolebindings,rolebindings,roles,secrets,serviceaccounts \
+             --namespace=kube-system --selector=pvecm.io/login --output=json")?;
     let directory = stored_path(PREVIOUS, "server");
     fs::create_dir(&directory).context("the files of a release are recorded only once")?;
     fs::write(directory.join("backup.json.gz"), backup)?;
+    fs::write(directory.join("logins.json"), logins)?;
     Ok(fs::write(directory.join("data.tar.gz"), download(server, DATA)?)?)
 }
 
