@@ -74,7 +74,7 @@ fn the_agent_reports_under_the_crds_of_the_second_release() -> Result<()> {
 #[ignore = "runs with cargo xtask test --all"]
 fn the_agent_reports_under_the_crds_of_the_third_release() -> Result<()> {
     let status = status_under_crds_of(THIRD, "third-crds")?;
-    ensure!(status["settings"].is_object(), "the agent reports no settings: {status}");
+    ensure!(status["catalog"].is_object(), "the agent reports no catalog: {status}");
     Ok(())
 }
 
