@@ -99,6 +99,7 @@ pub fn run(args: &Args) -> Result<ExitCode> {
     let passed = open_record(args)?;
     build(args)?;
     let scenarios = Scenarios::select(args, &passed, cluster)?;
+    build_for_few_scenarios(args, &scenarios)?;
     let results = Run { args, passed: &passed, scenarios }.everything();
     for error in &results.errors {
         eprintln!("Error: {error:#}");
@@ -124,9 +125,15 @@ fn build(args: &Args) -> Result<()> {
         cargo::build_lab(&["--bin=pvecm-server", scenarios::TARGET])?;
         tools.join().map_err(|_| anyhow!("the installation of the tools panicked"))?
     })?;
-    package::pack_server(package::Build::Debug)?;
-    if args.all {
+    package::pack_server(package::Build::Debug)
+}
+
+/// Each of these builds takes minutes, so a run without its scenarios leaves it out.
+fn build_for_few_scenarios(args: &Args, scenarios: &Scenarios<'_>) -> Result<()> {
+    if scenarios.has_any(&["image::", "kubelet::"])? {
         image::build(false)?;
+    }
+    if scenarios.has_any(&["previous_release::", "upgrade::"])? {
         step("building the previous release", || cargo::lab(&["previous".to_owned()]))?;
     }
     if args.release {

@@ -108,16 +108,25 @@ impl<'run> Scenarios<'run> {
         Ok(Self { args, passed, tests, cluster })
     }
 
-    /// Runs the selected scenarios of a group, and records each that passes.
-    pub fn run(&self, group: Group, count: &mut Count) -> Result<()> {
-        let filter = self.filter(group);
+    /// Whether the name of a selected scenario contains one of these strings.
+    pub fn has_any(&self, parts: &[&str]) -> Result<bool> {
+        self.has_match(&nextest::containing(parts))
+    }
+
+    fn has_match(&self, filter: &str) -> Result<bool> {
         let partition = self.args.shard.partition();
         let options = [self.args.runner_options(), &[&partition]].concat();
-        if self.tests.list(&filter, &options)?.is_empty() {
+        Ok(!self.tests.list(&self.selected(filter), &options)?.is_empty())
+    }
+
+    /// Runs the selected scenarios of a group, and records each that passes.
+    pub fn run(&self, group: Group, count: &mut Count) -> Result<()> {
+        if !self.has_match(&group.filter())? {
             return Ok(());
         }
-        let mut run = self.tests.run(Priority::Normal, &filter)?;
-        run.arg("--profile=scenarios").args(options);
+        let mut run = self.tests.run(Priority::Normal, &self.selected(&group.filter()))?;
+        run.arg("--profile=scenarios").args(self.args.runner_options());
+        run.arg(self.args.shard.partition());
         // An external Kubernetes cluster can host only one lab at a time.
         if group != Group::TwoLabs || self.cluster.is_some() {
             run.arg("--test-threads=1");
@@ -133,8 +142,9 @@ impl<'run> Scenarios<'run> {
         step_with_labs(group.title(), || count.add_and_report(run, |name| self.passed.add(name)))
     }
 
-    fn filter(&self, group: Group) -> String {
-        let mut filter = group.filter();
+    /// Narrows a filter to the scenarios that this run still has to do.
+    fn selected(&self, filter: &str) -> String {
+        let mut filter = filter.to_owned();
         if !self.args.only.is_empty() {
             filter += &format!(" & {}", nextest::containing(&self.args.only));
         }
