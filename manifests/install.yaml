@@ -4762,7 +4762,7 @@ spec:
                       has undone, with the guests first.
                     items:
                       description: Changes that pmxcfs has dropped when it merged
-                        two databases.
+                        two databases, or the files of a deleted directory.
                       properties:
                         conflict:
                           description: Why a lost write is not restored without asking.
@@ -4787,6 +4787,10 @@ spec:
                           required:
                           - time
                           type: object
+                        deleted:
+                          description: The lost change had deleted the guest. The
+                            agent repeats that only while the guest is stopped.
+                          type: boolean
                         id:
                           description: The name for `spec.repairs.keepLost` and `keepCurrent`
                             of the `PveCluster`.
@@ -4825,6 +4829,13 @@ spec:
                           required:
                           - time
                           type: object
+                        movedTo:
+                          description: |-
+                            The node to which the lost change had moved the guest. The agent repeats that only while the
+                            guest runs on no other node.
+                          maxLength: 64
+                          nullable: true
+                          type: string
                       required:
                       - id
                       - item

@@ -1366,7 +1366,7 @@ spec:
                   lostWrites:
                     description: The changes to /etc/pve that a merge of databases has undone, with the guests first.
                     items:
-                      description: Changes that pmxcfs has dropped when it merged two databases.
+                      description: Changes that pmxcfs has dropped when it merged two databases, or the files of a deleted directory.
                       properties:
                         conflict:
                           description: Why a lost write is not restored without asking.
@@ -1391,6 +1391,9 @@ spec:
                           required:
                           - time
                           type: object
+                        deleted:
+                          description: The lost change had deleted the guest. The agent repeats that only while the guest is stopped.
+                          type: boolean
                         id:
                           description: The name for `spec.repairs.keepLost` and `keepCurrent` of the `PveCluster`.
                           maxLength: 64
@@ -1428,6 +1431,13 @@ spec:
                           required:
                           - time
                           type: object
+                        movedTo:
+                          description: |-
+                            The node to which the lost change had moved the guest. The agent repeats that only while the
+                            guest runs on no other node.
+                          maxLength: 64
+                          nullable: true
+                          type: string
                       required:
                       - id
                       - item

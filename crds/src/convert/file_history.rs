@@ -2,7 +2,7 @@
 
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
-use pvecm_core::pve::history::loss::{self, Conflict, Writing};
+use pvecm_core::pve::history::loss::{self, Conflict, LossDetails, Removal, Writing};
 use pvecm_core::pve::history::paths::Item;
 use pvecm_core::pve::history::{self, HistoryReport};
 
@@ -16,6 +16,18 @@ impl HostHealth {
     pub fn add_history(&mut self, report: &HistoryReport) {
         self.lost_writes = report.lost.iter().take(256).map(lost_write_to_api).collect();
         self.database = report.database.as_ref().map(database_to_api);
+    }
+
+    /// Marks the lost writes that had moved or deleted a guest.
+    #[doc(hidden)]
+    pub fn add_loss_details(&mut self, details: &LossDetails) {
+        for write in &mut self.lost_writes {
+            match details.removals.get(&write.id) {
+                Some(Removal::Deleted) => write.deleted = true,
+                Some(Removal::Moved { to }) => write.moved_to = Some(to.chars().take(64).collect()),
+                None => {}
+            }
+        }
     }
 }
 
@@ -49,7 +61,14 @@ fn lost_write_to_api(write: &loss::LostWrite) -> LostWrite {
         }),
         lost: written(&write.lost),
         current: write.current.as_ref().map(written),
+        deleted: false,
+        moved_to: None,
     }
+}
+
+pub(super) fn removal_to_core(write: &LostWrite) -> Option<(String, Removal)> {
+    let moved = write.moved_to.clone().map(|to| Removal::Moved { to });
+    Some((write.id.clone(), moved.or(write.deleted.then_some(Removal::Deleted))?))
 }
 
 pub(super) fn lost_write_to_core(write: &LostWrite) -> Option<loss::LostWrite> {

@@ -9,7 +9,7 @@ use pvecm_core::health::{self, Code, Outages, PathTest, Subject};
 use pvecm_core::ids::{LinkNumber, NodeId};
 use pvecm_core::net::link_quality::Large;
 
-use super::file_history::{database_to_core, lost_write_to_core};
+use super::file_history::{database_to_core, lost_write_to_core, removal_to_core};
 use crate::cluster::PveCluster;
 use crate::condition::{kind, reason};
 use crate::host::{self, HostHealth, HostNotifications, LinkClass, PathResult, PveHostStatus};
@@ -105,6 +105,7 @@ pub fn host_health(status: &PveHostStatus) -> health::HostHealth {
     health.outages = reported.outages.iter().filter_map(outages).collect();
     health.newest_guests = newest_guests(reported);
     health.lost_writes = reported.lost_writes.iter().filter_map(lost_write_to_core).collect();
+    health.lost_removals = reported.lost_writes.iter().filter_map(removal_to_core).collect();
     health.database = reported.database.as_ref().map(database_to_core);
     health
 }

@@ -19,8 +19,9 @@ pub struct HistoryItem {
     pub file: Option<String>,
 }
 
-/// Changes that pmxcfs has dropped when it merged two databases.
+/// Changes that pmxcfs has dropped when it merged two databases, or the files of a deleted directory.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct LostWrite {
     /// The name for `spec.repairs.keepLost` and `keepCurrent` of the `PveCluster`.
@@ -37,6 +38,14 @@ pub struct LostWrite {
     /// The last change to what /etc/pve has instead.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub current: Option<FileWritten>,
+    /// The lost change had deleted the guest. The agent repeats that only while the guest is stopped.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub deleted: bool,
+    /// The node to which the lost change had moved the guest. The agent repeats that only while the
+    /// guest runs on no other node.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 64))]
+    pub moved_to: Option<String>,
 }
 
 /// Why a lost write is not restored without asking.

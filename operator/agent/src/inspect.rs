@@ -14,6 +14,9 @@ use pvecm_core::node::conf_file::ConfFile;
 use pvecm_core::node::inventory::Inventory;
 use pvecm_core::node::state::HostState;
 use pvecm_core::plan::Symptoms;
+use pvecm_core::pve::guest_config::GuestConfig;
+use pvecm_core::pve::ha::{Unreached, unreached};
+use pvecm_core::pve::references::ReferenceKind;
 
 use crate::paths::{PathError, PathRequest, asks, measured};
 use crate::ports::{
@@ -29,13 +32,16 @@ const MOST_LOSS_FOR_SIZES: u32 = 50;
 /// One inspection, with the counters that only a series of them can judge.
 #[derive(Debug, Default)]
 pub struct Reading {
-    /// `has_left_group` and `is_ha_stalled` say only what is true at this moment.
+    /// `has_left_group`, `is_ha_stalled`, `stray_guests` and `unreached_resources` say only
+    /// what is true at this moment.
     pub inspection: Inspection,
     pub retransmits: Option<u64>,
     pub status_rounds: Option<u64>,
     /// See [`crate::ports::Trials::trial_inputs`].
     pub trial_inputs: Option<String>,
     pub has_booted: bool,
+    /// The guests that are known to run here.
+    pub running_guests: BTreeSet<u32>,
 }
 
 /// Reads everything that starts no process on a healthy host and sends no packet.
@@ -83,6 +89,10 @@ pub fn inspect(host: &Host, state: &HostState) -> Reading {
         found.is_ha_stalled = trials.as_ref().is_ok_and(|(_, is_stalled)| *is_stalled);
         reading.trial_inputs = trials.ok().map(|(inputs, _)| inputs);
         found.unstarted_guests = unstarted_guests(host, state);
+        reading.running_guests = host.guests.running_guests().unwrap_or_default();
+        found.stray_guests = stray_guests(host, state, &reading.running_guests);
+        found.unreached_resources =
+            host.ask(Source::Pmxcfs, unreached_resources).unwrap_or_default();
         found.is_in_local_mode = is_in_local_mode(host, state);
         found.newest_guests = newest_guests(host, state);
     } else {
@@ -124,6 +134,46 @@ fn unstarted_guests(host: &Host, state: &HostState) -> Vec<u32> {
         guests.into_iter().filter(starts_at_boot).collect()
     };
     host.ask(Source::Pmxcfs, read).unwrap_or_default()
+}
+
+/// The running guests whose configuration this node lacks, each with the node that has it.
+fn stray_guests(
+    host: &Host,
+    state: &HostState,
+    running: &BTreeSet<u32>,
+) -> BTreeMap<u32, Option<String>> {
+    if running.is_empty() {
+        return BTreeMap::new();
+    }
+    let (running, name) = (running.clone(), state.hostname.clone());
+    let read = move |host: &Host| {
+        let mut owners = host.node_files.guests().ok()?;
+        let mut strays = BTreeMap::new();
+        for id in running {
+            match owners.remove(&id) {
+                Some(owner) if owner == name || may_migrate(host, &owner, id) => {}
+                owner => _ = strays.insert(id, owner),
+            }
+        }
+        Some(strays)
+    };
+    host.ask(Source::Pmxcfs, read).ok().flatten().unwrap_or_default()
+}
+
+/// During a live migration, a guest has a process on both nodes. Its file may move while it is read.
+fn may_migrate(host: &Host, owner: &str, id: u32) -> bool {
+    let read = |kind| host.guest_files.read_path(&format!("nodes/{owner}/{kind}/{id}.conf"));
+    let config = ["qemu-server", "lxc"].into_iter().find_map(|kind| read(kind).ok()?);
+    config.is_none_or(|bytes| GuestConfig::new(&bytes).lock() == Some("migrate"))
+}
+
+fn unreached_resources(host: &Host) -> Vec<Unreached> {
+    let files = host.ha.files();
+    if files.manager_status.is_none() {
+        return Vec::new();
+    }
+    let resources = host.node_files.read_references(ReferenceKind::HaResource).ok().flatten();
+    unreached(&files, &String::from_utf8_lossy(&resources.unwrap_or_default()))
 }
 
 /// Only a host that misses other nodes can have a database that differs from theirs.
@@ -250,3 +300,6 @@ pub fn test_paths(host: &Host, paths: &[PathRequest], addresses: &[InterfaceAddr
     let found = paths.iter().zip(measured(host, paths, addresses, &BTreeMap::new()));
     found.filter_map(|(path, found)| Some(((path.link, path.node), result(found)?))).collect()
 }
+
+#[cfg(test)]
+mod tests;

@@ -213,6 +213,17 @@ const RISKS: &[Case<Cluster>] = &[
             view.node_directories.leftover.insert("n9".parse().unwrap(), 0);
         }
     }),
+    (Code::LeftoverDirectory, "would start twice", |cluster| {
+        for view in cluster.observed.hosts.values_mut() {
+            view.node_directories.leftover.insert("n9".parse().unwrap(), 2);
+        }
+    }),
+    (Code::LeftoverDirectory, "Next: run `kubectl pvecm node remove n9 --standalone", |cluster| {
+        for view in cluster.observed.hosts.values_mut() {
+            view.node_directories.leftover.insert("n9".parse().unwrap(), 2);
+        }
+        cluster.observed.hosts.insert(host_name(9), standalone(9));
+    }),
 ];
 
 const TRIALS: &[Case<Cluster>] = &[

@@ -14,8 +14,9 @@ use pvecm_core::ids::{Fingerprint, LinkNumber, NodeId};
 use pvecm_core::node::conf_file::ConfFile;
 use pvecm_core::node::ledger::Ledger;
 use pvecm_core::node::state::{CorosyncView, HostState, InterfaceAddress};
+use pvecm_core::pve::ha::{HaFiles, unreached};
 use pvecm_core::pve::history::HistoryReport;
-use pvecm_core::pve::history::loss::{LostWrite, Writing};
+use pvecm_core::pve::history::loss::{LossDetails, LostWrite, Writing};
 use pvecm_core::pve::history::paths::Item;
 use pvecm_core::pve::references::{Reference, ReferenceKind};
 
@@ -32,6 +33,8 @@ pub struct Host {
     pub corosync_hangs: bool,
     pub pmxcfs_hangs: bool,
     pub history: HistoryReport,
+    pub loss_details: LossDetails,
+    pub running_elsewhere: BTreeMap<u32, String>,
     pub twin: Option<(&'static str, &'static str)>,
     pub trials: Option<Report>,
     pub last_boot: Option<LastBoot>,
@@ -70,6 +73,8 @@ impl Host {
         facts.pmxcfs_hangs = self.pmxcfs_hangs;
         facts.twin = self.twin;
         facts.history = Some(&self.history);
+        facts.loss_details = Some(&self.loss_details);
+        facts.running_elsewhere = Some(&self.running_elsewhere);
         (facts.trials, facts.last_boot) = (self.trials.as_ref(), self.last_boot.as_ref());
         findings(&facts)
     }
@@ -129,6 +134,12 @@ impl Host {
         let (kind, name) = (ReferenceKind::HaResource, "vm:100".to_owned());
         let references = &mut self.state.inventory.get_or_insert_default().references;
         references.insert(Reference { kind, name, names_others: false });
+    }
+
+    pub fn fail_ha_guest(&mut self) {
+        let status = r#"{"service_status":{"vm:100":{"node":"n2","state":"error"}}}"#;
+        let files = HaFiles { manager_status: Some(status.to_owned()), ..HaFiles::default() };
+        self.inspection.unreached_resources = unreached(&files, "vm: 100\n");
     }
 
     pub fn vmbr1(&mut self) -> &mut Interface {

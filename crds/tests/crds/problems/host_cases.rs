@@ -9,6 +9,7 @@ use pvecm_core::node::boot_check::{Held, Idle};
 use pvecm_core::node::ledger::Last;
 use pvecm_core::node::state::{InterfaceAddress, Votes};
 use pvecm_core::pve::ha::HaState;
+use pvecm_core::pve::history::loss::Deletion;
 use pvecm_core::pve::history::paths::Item;
 
 use super::host::{DAY_SECS, Host};
@@ -244,6 +245,21 @@ const DAEMONS: &[Case<Host>] = &[
     (Code::GuestsNotStarted, "`onboot` is set for 100", |host| {
         host.inspection.unstarted_guests.push(100);
     }),
+    (Code::GuestWithoutConfig, "run `pvecm-agent files restore 100` on n1", |host| {
+        host.inspection.stray_guests.insert(100, None);
+    }),
+    (Code::GuestRunsTwice, "Guest 100 runs on n1 and on n2", |host| {
+        host.inspection.stray_guests.insert(100, Some("n2".to_owned()));
+        host.running_elsewhere.insert(100, "n2".to_owned());
+    }),
+    (Code::HaStateNotReached, "`ha-manager set vm:100 --state disabled`", |host| {
+        host.fail_ha_guest();
+    }),
+    // The way out of `error` would start a second instance.
+    (Code::GuestWithoutConfig, "is in the directory of n2", |host| {
+        host.fail_ha_guest();
+        host.inspection.stray_guests.insert(100, Some("n2".to_owned()));
+    }),
     (Code::HostOverloaded, "above 8 on 2 cores", |host| {
         host.inspection.overload = Some((8, 2));
         host.ledger.last = Some(Last {
@@ -270,6 +286,19 @@ const HISTORY: &[Case<Host>] = &[
     (Code::FileChangesLost, "Changes to /etc/pve/user.cfg were lost", |host| {
         host.lose(Item::File("user.cfg".to_owned()));
     }),
+    // No repair may make a new certificate while the old one can be restored.
+    (
+        Code::FilesDeleted,
+        "`pvecm-agent files restore /etc/pve/nodes/n1 --version 7` on n1",
+        |host| {
+            host.lose(Item::Guest(100));
+            host.certificates().node = None;
+            host.inspection.stray_guests.insert(100, None);
+            let deletion = host.loss_details.deletion.insert(Deletion::default());
+            (deletion.directory, deletion.version) = ("nodes/n1".to_owned(), 7);
+            deletion.writes.insert("a".to_owned());
+        },
+    ),
     (Code::HistoryStopped, "the disk is full", |host| {
         host.history.failure = Some("the disk is full".to_owned());
     }),

@@ -409,7 +409,7 @@ _pvecm__agent() {
             return 0
             ;;
         pvecm__subcmd__agent__subcmd__files__subcmd__restore)
-            opts="-y -h --at --version --lost --delete --yes --json --help"
+            opts="-y -h --at --version --lost --delete --as-id --yes --json --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -420,6 +420,10 @@ _pvecm__agent() {
                     return 0
                     ;;
                 --version)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --as-id)
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
                     ;;

@@ -19,10 +19,10 @@ use rusqlite::{Connection, OpenFlags};
 
 use super::disk::DATABASE;
 use super::inspector::disk_space;
-use super::lock_directory::{create_if_missing, with_path};
+use super::lock_directory::{create_if_missing, take, with_path};
 use super::pmxcfs::RealPmxcfs;
 use crate::STATE_FOLDER;
-use crate::ports::{Content, FileHistory, Pmxcfs as _, Snapshot};
+use crate::ports::{ConfLock, Content, FileHistory, Pmxcfs as _, Snapshot};
 
 const HISTORY: &str = "history.db";
 /// The value of the column `type` for a directory.
@@ -108,6 +108,10 @@ impl FileHistory for RealFileHistory {
 
     fn history_disk(&self) -> Option<DiskSpace> {
         disk_space(&self.directory)
+    }
+
+    fn lock_cluster(&self, name: &str, at_most_ms: u64) -> io::Result<Box<dyn ConfLock>> {
+        take(self.pmxcfs.root(), name, at_most_ms)
     }
 
     fn write_path(&self, path: &str, content: &Content) -> io::Result<()> {

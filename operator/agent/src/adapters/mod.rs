@@ -14,12 +14,14 @@ mod disk;
 mod file_history;
 mod guest_cleanup;
 mod guest_files;
+mod guests;
 mod ha;
 mod inspector;
 mod lock_directory;
 mod netlink;
 mod network;
 mod node_references;
+mod notes;
 mod notifier;
 mod nss;
 mod pmxcfs;
@@ -71,6 +73,8 @@ impl Host {
             datacenter: Arc::new(files.clone()),
             node_files: Arc::new(files.clone()),
             guest_files: Arc::new(guest_files::RealGuestFiles::new(files.clone())),
+            guests: Arc::new(guests::RealGuests("/".into())),
+            notes: Arc::new(notes::RealNotes),
             history: Arc::new(file_history::RealFileHistory::new(files.clone())),
             ha: Arc::new(HaManager::new("/etc/pve", HostName::Current)),
             disk: Arc::new(RealDisk),

@@ -12,7 +12,14 @@ pub(super) fn rejects_unknown_field(error: &anyhow::Error) -> bool {
 
 /// Each step clears the fields that the next older release lacks. They are tried in order, so that
 /// the agent reports all that the CRD can hold. A release whose CRD has every field needs no step.
-pub(super) const STEPS_BACK: [fn(&mut PveHostStatus); 3] = [to_d7d065f0, to_485d7cfc, to_c930d4d];
+pub(super) const STEPS_BACK: [fn(&mut PveHostStatus); 4] =
+    [to_071cf263, to_d7d065f0, to_485d7cfc, to_c930d4d];
+
+fn to_071cf263(status: &mut PveHostStatus) {
+    for write in status.health.iter_mut().flat_map(|health| &mut health.lost_writes) {
+        (write.deleted, write.moved_to) = (false, None);
+    }
+}
 
 fn to_d7d065f0(status: &mut PveHostStatus) {
     if let Some(settings) = &mut status.settings {

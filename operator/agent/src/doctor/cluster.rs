@@ -7,6 +7,7 @@ use pvecm_core::node::conf_file::ConfFile;
 use pvecm_core::node::ledger::Ledger;
 use pvecm_core::node::state::HostState;
 use pvecm_core::plan::adopt::read_alone;
+use pvecm_core::pve::ha::Unreached;
 use pvecm_crds::PveHost;
 use pvecm_crds::host::{HostHealth, PveHostStatus};
 
@@ -34,12 +35,15 @@ pub(super) fn diagnose(
     inspection.duplicates = duplicates(host, state);
     inspection.config_refusal = unloaded_file(state).and_then(|file| refusal(host, file));
     inspection.stray_arrivals = stray_arrivals(host, state);
+    // One look cannot tell whether HA is stuck in any other state.
+    inspection.unreached_resources.retain(Unreached::has_failed);
     let tests = test_all_paths(host, state);
     let mut facts = HostFacts::new(state, &inspection, ledger, &tests);
     (facts.corosync_hangs, facts.pmxcfs_hangs) =
         (silent.contains(&Source::Corosync), silent.contains(&Source::Pmxcfs));
     let history = Recorder::read_report(host);
-    facts.history = Some(&history);
+    let details = Recorder::read_details(host);
+    (facts.history, facts.loss_details) = (Some(&history), Some(&details));
     let trials = try_members(host, &facts);
     (facts.trials, facts.last_boot) = (trials.as_ref(), last_boot);
     let found = findings(&facts);

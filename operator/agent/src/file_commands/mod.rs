@@ -1,19 +1,27 @@
 //! `pvecm-agent files`: reads the history of /etc/pve, and restores from it.
 
 mod moment;
+mod past;
+mod plan;
 mod print;
 mod selection;
+mod target;
 #[cfg(test)]
 mod tests;
 
 use std::io::{self, IsTerminal as _, Write};
 
 use anyhow::{Context as _, bail, ensure};
+use futures::executor::block_on;
+use pvecm_core::pve::history::guest::Wish;
 use pvecm_core::pve::history::loss::Conflict;
 
-use self::moment::Moment;
-use self::selection::{Selection, Target};
+use self::moment::{Moment, Point};
+use self::plan::{Options, Plan};
+use self::selection::Selection;
+use self::target::Target;
 use crate::history::recorder::Recorder;
+use crate::history::restoration::Restoration;
 use crate::history::store::{Cause, Store};
 use crate::history::{HistoryError, restore, settings};
 use crate::ports::{Content, Host};
@@ -51,9 +59,8 @@ pub enum Command {
         target: Option<Target>,
         #[command(flatten)]
         moment: Moment,
-        /// Also delete the files that did not exist then.
-        #[arg(long)]
-        delete: bool,
+        #[command(flatten)]
+        options: Options,
         /// Do not ask.
         #[arg(short, long)]
         yes: bool,
@@ -91,17 +98,17 @@ impl Command {
         let select = |target: Option<Target>| Selection::new(&store, target);
         match self {
             Self::Log { target, limit } => print::log(out, &select(target)?, limit),
-            Self::Show { target, moment } => show(out, &select(Some(target))?, &moment.at(host)?),
-            Self::Diff { target, moment } => print::diff(out, &select(target)?, &moment.at(host)?),
-            Self::Restore { target, moment, delete, yes } => {
+            Self::Show { target, moment } => show(out, &select(Some(target))?, moment.at(host)?),
+            Self::Diff { target, moment } => print::diff(out, &select(target)?, moment.at(host)?),
+            Self::Restore { target, moment, options, yes } => {
                 recorded
                     .context("nothing was restored, because the restore could not be undone")?;
                 restore(
                     host,
                     out,
                     &select(target)?,
-                    &moment.at(host)?,
-                    delete,
+                    moment.at(host)?,
+                    options,
                     (!yes).then_some(ask),
                 )
             }
@@ -122,21 +129,16 @@ fn ask_on_terminal(question: &str) -> anyhow::Result<bool> {
     Ok(["y", "yes"].contains(&reply.trim().to_lowercase().as_str()))
 }
 
-fn show(
-    out: &mut dyn Write,
-    selection: &Selection<'_>,
-    point: &moment::Point,
-) -> anyhow::Result<()> {
+fn show(out: &mut dyn Write, selection: &Selection<'_>, point: Point) -> anyhow::Result<()> {
+    let (target, log) = (&selection.target, selection.target.command("log"));
     match selection.one_file(point)? {
         Content::File(bytes) => Ok(out.write_all(&bytes)?),
-        Content::Directory => bail!(
-            "{selection} is a directory; list its changes with `{}`",
-            selection.command("log")
-        ),
-        Content::Absent => bail!(
-            "{selection} did not exist then; list its versions with `{}`",
-            selection.command("log")
-        ),
+        Content::Directory => bail!("{target} is a directory; list its changes with `{log}`"),
+        Content::Absent => {
+            bail!(
+                "{target} did not exist then, or that version has expired; list its versions with `{log}`"
+            )
+        }
     }
 }
 
@@ -144,32 +146,57 @@ fn restore(
     host: &Host,
     out: &mut dyn Write,
     selection: &Selection<'_>,
-    point: &moment::Point,
-    deletes: bool,
+    point: Point,
+    options: Options,
     ask: Option<Ask<'_>>,
 ) -> anyhow::Result<()> {
-    let plan = selection.plan(point, deletes)?;
-    plan.edits.iter().try_for_each(|edit| print::edit(out, edit))?;
-    plan.left_alone.iter().try_for_each(|reason| writeln!(out, "Left alone: {reason}."))?;
-    if plan.edits.is_empty() {
+    let mut plan = Plan::new(host, selection, point, options)?;
+    print::plan(out, &plan)?;
+    if plan.restorations.is_empty() {
         ensure!(plan.left_alone.is_empty(), "nothing was restored");
         return Ok(writeln!(out, "Nothing differs.")?);
     }
     ensure!(host.pmxcfs.writable(), HistoryError::ReadOnly);
-    let files = plan.edits.iter().filter(|edit| edit.wanted != Content::Directory).count();
-    let files = if files == 1 { "1 file".to_owned() } else { format!("{files} files") };
     if let Some(ask) = ask {
-        ensure!(ask(&format!("Change {files} on all nodes?"))?, "nothing was changed");
+        ensure!(ask(&format!("Change {} on all nodes?", files(&plan)))?, "nothing was changed");
     }
-    let before = selection.newest_id();
-    restore::apply(host, &plan.edits)?;
-    let creates = plan.edits.iter().any(|edit| edit.current == Content::Absent);
-    let undo = format!(
-        "{} --version {before}{}",
-        selection.command("restore"),
-        if creates { " --delete" } else { "" }
-    );
-    Ok(writeln!(out, "Restored {files}. To undo that: {undo}")?)
+    let before = selection.index.store.newest_id()?;
+    let refusals = block_on(restore::apply(host, &plan.restorations))?;
+    let is_refused = |id: u32| refusals.iter().any(|refusal| refusal.guest == id);
+    plan.restorations.retain(|it| !it.guest().is_some_and(|(id, _)| is_refused(*id)));
+    if !plan.restorations.is_empty() {
+        let undo = undo(&selection.target, &plan.restorations, before);
+        let hint = undo.map(|command| format!(" To undo that: {command}")).unwrap_or_default();
+        writeln!(out, "Restored {}.{hint}", files(&plan))?;
+    }
+    let refusals: Vec<String> = refusals.iter().map(ToString::to_string).collect();
+    ensure!(refusals.is_empty(), print::printable(&refusals.join("\n")));
+    Ok(())
+}
+
+fn files(plan: &Plan) -> String {
+    match plan.edits().filter(|edit| edit.wanted != Content::Directory).count() {
+        1 => "1 file".to_owned(),
+        count => format!("{count} files"),
+    }
+}
+
+/// The commands that take a restore back. `None` after a move, which only a migration takes back.
+fn undo(target: &Target, restorations: &[Restoration], before: i64) -> Option<String> {
+    let mut targets = Vec::new();
+    for restoration in restorations {
+        let is_inside = restoration.edits.iter().all(|edit| target.contains(&edit.path));
+        match restoration.guest() {
+            Some((_, Wish::Move(_))) => return None,
+            Some((id, _)) if !is_inside => targets.push(Target::Guest(*id)),
+            Some(_) | None if targets.contains(target) => {}
+            Some(_) | None => targets.push(target.clone()),
+        }
+    }
+    let mut edits = restorations.iter().flat_map(|restoration| &restoration.edits);
+    let delete = if edits.any(|edit| edit.current == Content::Absent) { " --delete" } else { "" };
+    let command = |it: &Target| format!("{} --version {before}{delete}", it.command("restore"));
+    Some(targets.iter().map(command).collect::<Vec<_>>().join("; "))
 }
 
 fn dismiss(
@@ -199,6 +226,6 @@ fn dismiss(
     Ok(writeln!(
         out,
         "They are no longer reported. `{}` still lists them.",
-        selection.command("log")
+        selection.target.command("log")
     )?)
 }

@@ -46,12 +46,6 @@ impl Moment {
     }
 }
 
-/// A time in the host's time zone, as `--at` reads it.
-pub(super) fn time(secs: i64) -> String {
-    let time = Timestamp::from_second(secs).unwrap_or_default();
-    time.to_zoned(TimeZone::system()).strftime("%F %T").to_string()
-}
-
 /// A time of day is its last occurrence.
 fn parse(text: &str, now: &Zoned) -> anyhow::Result<Timestamp> {
     let time = if let Ok(exact) = text.parse::<Timestamp>() {

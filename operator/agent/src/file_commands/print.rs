@@ -5,21 +5,23 @@ use std::io::{self, Write};
 use pvecm_core::pve::history::loss::Writing;
 use similar::TextDiff;
 
-use super::moment::{Point, time};
+use super::moment::Point;
+use super::past::Doubt;
+use super::plan::Plan;
 use super::selection::Selection;
-use crate::history::HistoryError;
-use crate::history::restore::Edit;
+use crate::history::restoration::Edit;
 use crate::history::settings::Bounds;
 use crate::history::store::{Cause, Kind, Store};
+use crate::history::{HistoryError, local_time};
 use crate::ports::Content;
 
 pub(super) fn writing(Writing { time_secs, node }: &Writing) -> String {
     let on_node = node.as_ref().map(|node| format!(" on {node}"));
-    format!("{}{}", time(*time_secs), on_node.unwrap_or_default())
+    format!("{}{}", local_time(*time_secs), on_node.unwrap_or_default())
 }
 
 /// Whoever may edit a guest can put a terminal's control sequences into its file.
-fn printable(text: &str) -> String {
+pub(super) fn printable(text: &str) -> String {
     let is_control = |it: char| it.is_control() && !['\n', '\t'].contains(&it);
     text.replace(is_control, "\u{fffd}")
 }
@@ -29,12 +31,15 @@ pub(super) fn log(
     selection: &Selection<'_>,
     limit: usize,
 ) -> anyhow::Result<()> {
-    let (store, versions) = (selection.store, &selection.versions);
+    let (store, versions) = (selection.index.store, &selection.versions);
     let lost: Vec<i64> =
         store.losses()?.iter().flat_map(|loss| &loss.versions).map(|it| it.id).collect();
     let (older, shown) = versions.split_at(versions.len().saturating_sub(limit));
     let names = shown.iter().filter_map(|version| version.writing.node.as_ref());
     let width = names.map(String::len).fold("NODE".len(), usize::max);
+    if let Some(id) = selection.target.guest() {
+        writeln!(out, "The versions of {}:", printable(&selection.index.timeline(id)?.label()))?;
+    }
     writeln!(out, "VERSION  {:19}  {:width$}  {:7}  PATH", "TIME", "NODE", "CHANGE")?;
     for version in shown {
         let existed =
@@ -52,7 +57,7 @@ pub(super) fn log(
             Cause::First | Cause::Write => "",
         };
         let (id, time, path) =
-            (version.id, time(version.writing.time_secs), printable(&version.path));
+            (version.id, local_time(version.writing.time_secs), printable(&version.path));
         let node = version
             .writing
             .node
@@ -65,7 +70,7 @@ pub(super) fn log(
         writeln!(
             out,
             "For the older changes: {} --limit {}",
-            selection.command("log"),
+            selection.target.command("log"),
             versions.len()
         )?;
     }
@@ -75,21 +80,43 @@ pub(super) fn log(
 pub(super) fn diff(
     out: &mut dyn Write,
     selection: &Selection<'_>,
-    point: &Point,
+    point: Point,
 ) -> anyhow::Result<()> {
-    let edits = selection.differences(point)?;
-    let then = if *point == Point::Lost { "lost" } else { "then" };
-    for Edit { path, current, wanted } in &edits {
-        difference(out, path, (then, wanted), ("now", current))?;
+    let differences = selection.differences(point)?;
+    let then = if point == Point::Lost { "lost" } else { "then" };
+    for found in &differences {
+        let item = printable(&found.item.to_string());
+        match found.doubt {
+            Some(Doubt::Expired) => {
+                writeln!(out, "The earlier version of {item} has expired or was never recorded.")?;
+                continue;
+            }
+            Some(Doubt::Gap { .. }) => {
+                writeln!(out, "This node's history has a gap, and may lack versions of {item}.")?;
+            }
+            None => {}
+        }
+        for Edit { path, current, wanted } in &selection.index.differences(&found.request)? {
+            difference(out, path, (then, wanted), ("now", current))?;
+        }
     }
-    if edits.is_empty() {
+    if differences.is_empty() {
         writeln!(out, "Nothing differs.")?;
     }
     Ok(())
 }
 
-pub(super) fn edit(out: &mut dyn Write, Edit { path, current, wanted }: &Edit) -> io::Result<()> {
-    difference(out, path, ("now", current), ("restored", wanted))
+pub(super) fn plan(out: &mut dyn Write, plan: &Plan) -> io::Result<()> {
+    for Edit { path, current, wanted } in plan.edits() {
+        difference(out, path, ("now", current), ("restored", wanted))?;
+    }
+    for warning in &plan.warnings {
+        writeln!(out, "Warning: {}.", printable(warning))?;
+    }
+    for reason in &plan.left_alone {
+        writeln!(out, "Left alone: {}.", printable(reason))?;
+    }
+    Ok(())
 }
 
 fn difference(
@@ -119,7 +146,16 @@ pub(super) fn status(
 ) -> anyhow::Result<()> {
     let (state, used_kib) = (store.state()?, store.size()?.div_ceil(1024));
     if state.serial > 0 {
-        writeln!(out, "Complete since  {}", time(state.complete_since))?;
+        let complete =
+            state.gaps.iter().map(|gap| gap.to_secs).fold(state.complete_since, i64::max);
+        writeln!(out, "Complete since  {}", local_time(complete))?;
+        if complete > state.complete_since {
+            writeln!(out, "Goes back to    {}", local_time(state.complete_since))?;
+        }
+        for gap in state.gaps.iter().filter(|gap| gap.to_secs > state.complete_since) {
+            let (from, to) = (local_time(gap.from_secs), local_time(gap.to_secs));
+            writeln!(out, "Gap             {from} to {to}")?;
+        }
     }
     writeln!(out, "Size            {used_kib} KiB in /var/lib/pvecm-agent/history.db")?;
     if let Some(Bounds { max_age_secs, max_size_mib }) = bounds {

@@ -1,104 +1,37 @@
-//! The files that a command names, and the edits that take them back to a point in the history.
+//! The versions that a command names, and how they differ from a point in the history.
 
-use std::collections::BTreeMap;
-use std::fmt;
-use std::str::FromStr;
+use std::collections::BTreeSet;
 
 use anyhow::{bail, ensure};
-use pvecm_core::pve::history::loss::Conflict;
+use pvecm_core::pve::history::guest::{GuestFile, Timeline, Wish};
 use pvecm_core::pve::history::paths::{Item, configured_guest};
 
-use super::moment::{Point, time};
-use crate::adapters::hostname;
-use crate::history::Loss;
-use crate::history::restore::Edit;
+use super::moment::Point;
+use super::past::{Cut, Doubt};
+use super::target::Target;
+use crate::history::guests::GuestIndex;
+use crate::history::restoration::{Edit, Request};
 use crate::history::store::{Cause, Kind, Store, Version};
+use crate::history::{Loss, local_time};
 use crate::ports::Content;
 
-const CONF: &str = "corosync.conf";
-const CONF_ADVICE: &str = "/etc/pve/corosync.conf cannot be restored, because a wrong one costs \
-    quorum; change it with `kubectl pvecm edit`, or take back the last change with `kubectl pvecm undo`";
 /// One `rm -r` can be recorded in several batches, which lie this close together.
 const ONE_DELETION_SECS: i64 = 5;
 
-/// A guest, or a file or directory by its path below /etc/pve.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Target {
-    /// A guest's ID.
-    Guest(u32),
-    /// The empty path is all of /etc/pve.
-    Path(String),
-}
-
-/// An argument that is not in /etc/pve.
-#[derive(Debug, thiserror::Error)]
-#[error("give a guest's ID, or a path in /etc/pve such as /etc/pve/storage.cfg")]
-pub struct InvalidTarget;
-
-impl FromStr for Target {
-    type Err = InvalidTarget;
-
-    fn from_str(text: &str) -> Result<Self, InvalidTarget> {
-        if let Ok(id) = text.parse() {
-            return Ok(Self::Guest(id));
-        }
-        let mut names: Vec<&str> =
-            text.split('/').filter(|name| !["", "."].contains(name)).collect();
-        if names.contains(&"..")
-            || text.is_empty()
-            || text.starts_with('/') && !names.starts_with(&["etc", "pve"])
-        {
-            return Err(InvalidTarget);
-        }
-        if text.starts_with('/') {
-            names.drain(..2);
-        }
-        // pmxcfs generates these links, so they are not in its database.
-        let own = format!("nodes/{}", hostname());
-        match names.first() {
-            Some(&"local") => names[0] = &own,
-            Some(&("qemu-server" | "lxc")) => names.insert(0, &own),
-            Some(_) | None => {}
-        }
-        Ok(Self::Path(names.join("/")))
-    }
-}
-
-impl Target {
-    fn contains(&self, path: &str) -> bool {
-        match self {
-            Self::Guest(id) => Item::of(path) == Item::Guest(*id),
-            Self::Path(own) => {
-                own.is_empty()
-                    || path.strip_prefix(own).is_some_and(|it| it.is_empty() || it.starts_with('/'))
-            }
-        }
-    }
-}
-
-/// What a restore would do.
-#[derive(Debug, Default)]
-pub(super) struct Plan {
-    pub edits: Vec<Edit>,
-    /// What differs too, and why it stays.
-    pub left_alone: Vec<String>,
+/// A guest or a file that is not as it was at a point.
+#[derive(Debug)]
+pub(super) struct Difference {
+    pub item: Item,
+    pub request: Request,
+    pub doubt: Option<Doubt>,
 }
 
 /// The versions of a target.
 pub(super) struct Selection<'a> {
-    pub store: &'a Store,
-    target: Target,
+    pub index: GuestIndex<'a>,
+    pub target: Target,
     /// The oldest first.
     pub versions: Vec<Version>,
-}
-
-impl fmt::Display for Selection<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match &self.target {
-            Target::Guest(id) => Item::Guest(*id).fmt(f),
-            Target::Path(path) => write!(f, "/etc/pve/{path}"),
-        }
-    }
 }
 
 impl<'a> Selection<'a> {
@@ -110,45 +43,47 @@ impl<'a> Selection<'a> {
             versions.extend(store.versions(path)?);
         }
         versions.sort_by_key(|version| version.id);
-        let selection = Self { store, target, versions };
         ensure!(
-            !selection.versions.is_empty(),
-            "this node has no version of {selection}; `pvecm-agent files status` shows how far back its history goes"
+            !versions.is_empty(),
+            "this node has no version of {target}; `pvecm-agent files status` shows how far back its history goes"
         );
-        Ok(selection)
-    }
-
-    /// A subcommand for this target.
-    pub fn command(&self, name: &str) -> String {
-        match &self.target {
-            Target::Guest(id) => format!("pvecm-agent files {name} {id}"),
-            Target::Path(_) => format!("pvecm-agent files {name} {self}"),
-        }
-    }
-
-    pub fn newest_id(&self) -> i64 {
-        self.versions.last().map_or(0, |version| version.id)
+        Ok(Self { index: GuestIndex::new(store)?, target, versions })
     }
 
     pub fn losses(&self) -> anyhow::Result<Vec<Loss>> {
-        let mut losses = self.store.losses()?;
+        let mut losses = self.index.store.losses()?;
         losses
             .retain(|loss| loss.versions.iter().any(|version| self.target.contains(&version.path)));
         ensure!(
             !losses.is_empty(),
-            "this node knows of no lost write to {self}; `kubectl pvecm status` names the node that does"
+            "this node knows of no lost write to {}; `kubectl pvecm status` names the node that does",
+            self.target
         );
         Ok(losses)
     }
 
+    /// The versions without those in which a guest was only locked, migrated or given a snapshot.
+    fn edits(&self) -> anyhow::Result<Vec<&Version>> {
+        let guests: BTreeSet<u32> =
+            self.versions.iter().filter_map(|version| configured_guest(&version.path)).collect();
+        let mut of_guests = BTreeSet::new();
+        for id in guests {
+            of_guests.extend(self.index.timeline(id)?.edits());
+        }
+        let is_edit =
+            |it: &&Version| configured_guest(&it.path).is_none() || of_guests.contains(&it.id);
+        Ok(self.versions.iter().filter(is_edit).collect())
+    }
+
     /// The ID of the first version of the last change.
     fn last_change(&self) -> anyhow::Result<i64> {
-        let mut batches = self.versions.chunk_by(|a, b| a.batch == b.batch).rev();
-        let only_deletes = |batch: &[Version]| {
+        let edits = self.edits()?;
+        let mut batches = edits.chunk_by(|a, b| a.batch == b.batch).rev();
+        let only_deletes = |batch: &[&Version]| {
             batch.iter().all(|it| it.kind == Kind::Deleted && it.cause == Cause::Write)
         };
         let Some(mut first) = batches.next().filter(|batch| batch[0].cause != Cause::First) else {
-            bail!("{self} has not changed since the history of this node began");
+            bail!("{} has not changed since the history of this node began", self.target);
         };
         for earlier in batches {
             let is_close =
@@ -161,143 +96,123 @@ impl<'a> Selection<'a> {
         Ok(first[0].id)
     }
 
-    /// The version of each path at a point. A path that had none then is missing.
-    pub fn state(&self, point: &Point) -> anyhow::Result<BTreeMap<String, Version>> {
-        let then: Vec<Version> = match *point {
-            Point::Lost => self.losses()?.into_iter().flat_map(|loss| loss.versions).collect(),
+    /// `None` for the lost writes, which lie at no single point.
+    fn cut(&self, point: Point) -> anyhow::Result<Option<Cut>> {
+        Ok(match point {
+            Point::Lost => None,
+            Point::Default => Some(Cut::Before(self.last_change()?)),
+            Point::Version(id) => Some(Cut::After(id)),
             Point::Time(secs) => {
-                self.versions.iter().filter(|it| it.writing.time_secs <= secs).cloned().collect()
+                let since = self.index.coverage.since_secs;
+                ensure!(
+                    secs >= since || Cut::Time(secs).version(&self.versions).is_some(),
+                    "the history of this node goes back only to {}; list the versions with `{}`",
+                    local_time(since),
+                    self.target.command("log")
+                );
+                Some(Cut::Time(secs))
             }
-            Point::Version(id) => self.versions.iter().filter(|it| it.id <= id).cloned().collect(),
-            Point::Default => {
-                let first = self.last_change()?;
-                self.versions.iter().filter(|it| it.id < first).cloned().collect()
-            }
-        };
-        if let Point::Time(secs) = *point {
-            let since = self.store.state()?.complete_since;
-            ensure!(
-                secs >= since || !then.is_empty(),
-                "the history of this node goes back only to {}; list the versions with `{}`",
-                time(since),
-                self.command("log")
-            );
+        })
+    }
+
+    /// A guest's configuration at a point, or the last one before that is no intermediate state.
+    pub fn configuration<'t>(
+        &self,
+        timeline: &'t Timeline,
+        point: Point,
+    ) -> anyhow::Result<Option<&'t GuestFile>> {
+        if let Some(cut) = self.cut(point)? {
+            return Ok(cut.step(timeline).and_then(|step| step.file.as_ref()));
         }
-        Ok(then.into_iter().map(|version| (version.path.clone(), version)).collect())
+        let lost = self.losses()?.into_iter().filter_map(|loss| loss.guest?.wish.version()).max();
+        Ok(lost.and_then(|version| timeline.file_at(version)))
     }
 
     /// The content of a file, or of a guest's configuration. By default that is its last one.
-    pub fn one_file(&self, point: &Point) -> anyhow::Result<Content> {
-        let is_meant = |version: &&Version| match &self.target {
-            Target::Guest(_) => configured_guest(&version.path).is_some(),
-            Target::Path(path) => version.path == *path,
-        };
-        let candidates = match point {
-            Point::Default => self.versions.clone(),
-            Point::Time(_) | Point::Version(_) | Point::Lost => {
-                self.state(point)?.into_values().collect()
-            }
-        };
-        let existing = candidates.iter().filter(is_meant).filter(|it| it.kind != Kind::Deleted);
-        Ok(self.store.content(existing.max_by_key(|version| version.id))?)
+    pub fn one_file(&self, point: Point) -> anyhow::Result<Content> {
+        let store = self.index.store;
+        if let Some(id) = self.target.guest() {
+            let timeline = self.index.timeline(id)?;
+            let file = match point {
+                Point::Default => timeline.last_settled_file().or(timeline.last_file()),
+                _ => self.configuration(&timeline, point)?,
+            };
+            return Ok(store.wished(&file.map_or(Wish::Remove, |it| Wish::Restore(it.version)))?);
+        }
+        let mut own = self.versions.clone();
+        own.retain(|version| self.target == Target::Path(version.path.clone()));
+        if point == Point::Default {
+            return Ok(store.content(own.iter().rfind(|it| it.kind != Kind::Deleted))?);
+        }
+        if let Some(cut) = self.cut(point)? {
+            return Ok(store.content(cut.version(&own))?);
+        }
+        let lost: Vec<Version> = self.losses()?.into_iter().flat_map(|it| it.versions).collect();
+        Ok(store.content(own.iter().rfind(|version| lost.contains(version)))?)
     }
 
     /// Every difference between /etc/pve and a point.
-    pub fn differences(&self, point: &Point) -> anyhow::Result<Vec<Edit>> {
-        let then = self.state(point)?;
-        let mut paths: Vec<&String> = then.keys().collect();
-        if *point != Point::Lost {
-            paths = self.versions.iter().map(|version| &version.path).collect();
-        }
-        paths.sort();
-        paths.dedup();
-        let mut edits = Vec::new();
-        for path in paths {
-            edits.extend(self.store.edit(path, self.store.content(then.get(path))?)?);
-        }
-        Ok(edits)
-    }
-
-    /// The edits that are safe to make.
-    pub fn plan(&self, point: &Point, deletes: bool) -> anyhow::Result<Plan> {
-        ensure!(self.target != Target::Path(CONF.to_owned()), CONF_ADVICE);
-        if *point == Point::Lost {
-            return self.plan_lost_writes();
-        }
-        if let (Point::Time(secs), true) = (*point, deletes) {
-            let since = self.store.state()?.complete_since;
-            ensure!(
-                secs >= since,
-                "--delete needs a time after {}, because older versions may be missing",
-                time(since)
-            );
-        }
-        let (mut plan, guests) = (Plan::default(), self.store.guests()?);
-        let mut differences = self.differences(point)?;
-        if let Target::Guest(id) = self.target {
-            self.follow_migration(&mut differences, guests.get(&id))?;
-        }
-        let removed: Vec<String> = differences
-            .iter()
-            .filter(|it| deletes && it.wanted == Content::Absent)
-            .map(|it| it.path.clone())
-            .collect();
-        for edit in differences {
-            let holder = configured_guest(&edit.path).and_then(|id| guests.get(&id));
-            let holder = holder.filter(|it| it.path != edit.path && !removed.contains(&it.path));
-            match (&edit.current, &edit.wanted, holder) {
-                (Content::Directory, ..) => {}
-                _ if edit.path == CONF => plan.left_alone.push(CONF_ADVICE.to_owned()),
-                (_, Content::Absent, _) if !deletes => {
-                    plan.left_alone.push(format!(
-                        "/etc/pve/{} did not exist then; --delete removes it",
-                        edit.path
-                    ));
-                }
-                (_, Content::File(_), Some(holder)) => {
-                    plan.left_alone.push(format!(
-                        "/etc/pve/{} has the ID of /etc/pve/{}",
-                        holder.path, edit.path
-                    ));
-                }
-                _ => plan.edits.push(edit),
+    pub fn differences(&self, point: Point) -> anyhow::Result<Vec<Difference>> {
+        let mut found = Vec::new();
+        let Some(cut) = self.cut(point)? else {
+            for loss in self.losses()? {
+                let request = self.index.store.request_of(&loss)?;
+                found.push(Difference { item: loss.write.item, request, doubt: None });
             }
-        }
-        Ok(plan)
-    }
-
-    /// A guest runs where its configuration is now, so an older configuration goes there too.
-    fn follow_migration(&self, edits: &mut Vec<Edit>, now: Option<&Version>) -> anyhow::Result<()> {
-        let Some(now) = now else { return Ok(()) };
-        // A container is not the virtual machine that had its ID before.
-        let has_moved = |it: &Edit| {
-            it.path != now.path && it.path.split('/').skip(2).eq(now.path.split('/').skip(2))
+            return Ok(found);
         };
-        if let Some(moved) = edits.iter().find(|edit| has_moved(edit)).cloned() {
-            edits.retain(|edit| edit.path != moved.path && edit.path != now.path);
-            edits.extend(self.store.edit(&now.path, moved.wanted)?);
-        }
-        Ok(())
-    }
-
-    /// A conflict is only restored if the command names its guest or file.
-    fn plan_lost_writes(&self) -> anyhow::Result<Plan> {
-        let mut plan = Plan::default();
-        for loss in self.losses()? {
-            let item = &loss.write.item;
-            let argument = item.guest().map_or_else(|| item.to_string(), |id| id.to_string());
-            match loss.write.conflict {
-                Some(Conflict::IdInUse) => plan.left_alone.push(format!(
-                    "another guest has the ID of the lost {item}; print its configuration with `pvecm-agent files \
-                     show {argument} --lost`, and then run `pvecm-agent files dismiss {argument}`"
-                )),
-                Some(Conflict::BothChanged) if self.to_string() != item.to_string() => plan.left_alone.push(format!(
-                    "{item} conflicts with the present version; take the lost one with `pvecm-agent files restore \
-                     {argument} --lost`, or keep the present one with `pvecm-agent files dismiss {argument}`"
-                )),
-                Some(Conflict::BothChanged) | None => plan.edits.extend(self.store.edits_of(&loss)?),
+        let items: BTreeSet<Item> = self.versions.iter().map(|it| Item::of(&it.path)).collect();
+        for item in items {
+            match &item {
+                Item::Guest(id) => found.extend(self.difference_of_guest(*id, cut)?),
+                Item::File(path) => {
+                    let Some((edit, doubt)) = self.difference_of_file(path, cut)? else { continue };
+                    found.push(Difference { item, request: Request::of_file(edit), doubt });
+                }
             }
         }
-        Ok(plan)
+        Ok(found)
+    }
+
+    fn difference_of_file(
+        &self,
+        path: &str,
+        cut: Cut,
+    ) -> rusqlite::Result<Option<(Edit, Option<Doubt>)>> {
+        let store = self.index.store;
+        let versions = store.versions(path)?;
+        let then = cut.version(&versions);
+        let doubt = cut.doubt(&versions, then.map(|it| it.id), &self.index.coverage);
+        Ok(store.edit(path, store.content(then)?)?.map(|edit| (edit, doubt)))
+    }
+
+    /// A directory has the guests that it had then, and those that it has had last.
+    fn difference_of_guest(&self, id: u32, cut: Cut) -> rusqlite::Result<Option<Difference>> {
+        let timeline = self.index.timeline(id)?;
+        let step = cut.step(&timeline);
+        let then = step.and_then(|step| step.file.as_ref());
+        let is_selected =
+            then.into_iter().chain(timeline.last_file()).any(|it| self.target.contains(&it.path));
+        let differs = match (then, timeline.present()) {
+            (Some(then), Some(present)) => !then.has_content_of(present),
+            (then, present) => then.is_some() || present.is_some(),
+        };
+        let wish = then.map_or(Wish::Remove, |file| Wish::Restore(file.version));
+        let (mut request, mut doubt) = (Request::default(), None);
+        if is_selected && differs {
+            request.configuration = Some(self.index.store.wished(&wish)?);
+            let chosen = step.map(|step| step.version);
+            doubt = cut.doubt(&self.index.versions(id)?, chosen, &self.index.coverage);
+        }
+        let rules = format!("firewall/{id}.fw");
+        if self.target.contains(&rules)
+            && let Some((edit, about_rules)) = self.difference_of_file(&rules, cut)?
+        {
+            request.files.push(edit);
+            doubt = doubt.or(about_rules);
+        }
+        let has_difference = request.configuration.is_some() || !request.files.is_empty();
+        request.guest = Some((id, wish));
+        Ok(has_difference.then_some(Difference { item: Item::Guest(id), request, doubt }))
     }
 }

@@ -1,6 +1,11 @@
+mod gaps;
+mod guests;
+mod lives;
+mod losses;
+
 use clap::Parser;
 
-use super::Command;
+use super::{Ask, Command};
 use crate::history::tests::{GUEST, Node, file};
 use crate::ports::{Clock as _, Content, FileHistory as _};
 
@@ -12,9 +17,13 @@ struct Files {
 
 /// Runs a command and answers its question. Returns the output, followed by the error.
 fn answer(node: &Node, words: &str, agrees: bool) -> String {
+    run_asking(node, words, &mut |_| Ok(agrees))
+}
+
+fn run_asking(node: &Node, words: &str, ask: Ask<'_>) -> String {
     let files = Files::try_parse_from(["files"].into_iter().chain(words.split(' '))).unwrap();
     let mut out = Vec::new();
-    let error = files.command.run_on(&node.fake.host(), &mut out, &mut |_| Ok(agrees)).err();
+    let error = files.command.run_on(&node.fake.host(), &mut out, ask).err();
     String::from_utf8(out).unwrap()
         + &error.map(|error| format!("error: {error:#}")).unwrap_or_default()
 }
@@ -74,20 +83,21 @@ fn a_directory_whose_deletion_took_several_polls_comes_back_by_one_command() {
 fn a_restore_keeps_newer_guests_ids_in_use_and_corosync_conf() {
     let mut node = Node::new();
     node.write(GUEST, "old");
+    node.write("nodes/n1/lxc/102.conf", "old");
     node.poll();
     let then = node.fake.time();
     node.poll();
     node.delete(GUEST);
-    for path in ["nodes/n2/qemu-server/100.conf", "nodes/n1/lxc/101.conf", "corosync.conf"] {
+    node.delete("nodes/n1/lxc/102.conf");
+    let guests =
+        ["nodes/n2/qemu-server/100.conf", "nodes/n1/lxc/101.conf", "nodes/n2/qemu-server/102.conf"];
+    for path in guests.into_iter().chain(["corosync.conf"]) {
         node.write(path, "new");
     }
-    let output = run(&node, &format!("restore /etc/pve --at {then}"));
-    for part in [
-        "has the ID of",
-        "101.conf did not exist then",
-        "kubectl pvecm edit",
-        "error: nothing was restored",
-    ] {
+    let output = answer(&node, &format!("restore /etc/pve --at {then}"), false);
+    for part in
+        ["guest 102 on n2 is another guest", "101.conf did not exist then", "kubectl pvecm edit"]
+    {
         assert!(output.contains(part), "{output}");
     }
     assert!(

@@ -2,6 +2,8 @@
 
 use std::io;
 
+use pvecm_core::pve::history::guest::Refusal;
+
 /// Why the history cannot record or restore. No message has the content of a file.
 #[derive(Debug, thiserror::Error)]
 pub enum HistoryError {
@@ -47,6 +49,15 @@ pub enum HistoryError {
     /// A change names something else than a guest's lost write in that state.
     #[error("{0} is not a lost write of a guest that this host can restore")]
     NotRestorable(String),
+    /// The rule for guests does not allow it.
+    #[error(transparent)]
+    Refused(#[from] Refusal),
+    /// Proxmox VE is changing one of the files.
+    #[error("{0}; try again when its task has ended")]
+    Lock(io::Error),
+    /// A lock has expired, or another restore on this host has ended it.
+    #[error("the restore has lost one of Proxmox VE's locks before it was complete; run it again")]
+    LockLost,
     /// A write to /etc/pve has failed.
     #[error("cannot write {0}")]
     Write(#[source] io::Error),

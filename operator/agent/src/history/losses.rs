@@ -1,13 +1,19 @@
 //! The lost writes in the store: which versions a merge has undone, and what has become of them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use pvecm_core::ids::Digest;
-use pvecm_core::pve::history::loss::{LostFile, LostWrite, conflict};
+use pvecm_core::pve::guest_config::GuestConfig;
+use pvecm_core::pve::history::guest::LostGuest;
+use pvecm_core::pve::history::loss::{
+    LossDetails, LostFile, LostWrite, Removal, Writing, conflict,
+};
 use pvecm_core::pve::history::paths::{Item, configured_guest, is_missed_when_lost};
 use rusqlite::params;
 
-use super::store::{Kind, Store, Version};
+use super::guests::GuestIndex;
+use super::restoration::Request;
+use super::store::{Cause, Kind, State, Store, Version};
 use crate::ports::Content;
 
 /// A lost write with its files.
@@ -18,6 +24,53 @@ pub(crate) struct Loss {
     pub versions: Vec<Version>,
     /// /etc/pve has these contents again.
     pub is_restored: bool,
+    /// What it has done to a guest's configuration.
+    pub guest: Option<LostGuest>,
+}
+
+impl Loss {
+    pub fn removal(&self) -> Option<&Removal> {
+        self.guest.as_ref()?.removal.as_ref()
+    }
+}
+
+/// What is known about the causes of these lost writes.
+pub(super) fn details(losses: &[Loss], state: &State) -> LossDetails {
+    let mut details = LossDetails::default();
+    for loss in losses {
+        details.removals.extend(loss.removal().map(|it| (loss.write.id.clone(), it.clone())));
+    }
+    let is_open = |ids: &BTreeSet<String>| losses.iter().any(|loss| ids.contains(&loss.write.id));
+    details.deletion = state.deletion.clone().filter(|deletion| is_open(&deletion.writes));
+    details
+}
+
+/// Groups replaced versions, each with its successor, into lost writes with their IDs.
+pub(super) fn by_item(
+    replaced: Vec<(Version, Version)>,
+) -> impl Iterator<Item = (String, Vec<(Version, Version)>)> {
+    let mut items: BTreeMap<Item, Vec<(Version, Version)>> = BTreeMap::new();
+    for (old, new) in replaced {
+        items.entry(Item::of(&old.path)).or_default().push((old, new));
+    }
+    items.into_iter().map(|(item, versions)| {
+        // Each node notices a deletion at another moment, so the file that has come back names it.
+        let stamp = |(old, new): &(Version, Version)| {
+            if old.kind == Kind::File { old.stamp } else { new.stamp }
+        };
+        let newest = versions.iter().map(stamp).max().unwrap_or_default();
+        let named = format!("{item} {} {} {}", newest.version, newest.writer, newest.mtime);
+        let mut id = Digest::of(named.as_bytes()).to_string();
+        id.truncate(12);
+        (id, versions)
+    })
+}
+
+/// When a version was written. The log has it at the time of the merge that brought it.
+fn written(version: Version) -> Writing {
+    let time_secs =
+        if version.cause == Cause::Merge { version.stamp.mtime } else { version.writing.time_secs };
+    Writing { time_secs, ..version.writing }
 }
 
 impl Store {
@@ -49,28 +102,22 @@ impl Store {
     /// Notes that a batch was a merge, which has dropped the writes after number `fork`.
     pub(super) fn add_losses(&self, batch: i64, fork: u64) -> rusqlite::Result<()> {
         self.0.execute("UPDATE version SET cause = 'merge' WHERE batch = ?", [batch])?;
-        let mut items: BTreeMap<Item, Vec<(Version, Version)>> = BTreeMap::new();
-        for (old, new) in self.undone(batch, fork)? {
-            items.entry(Item::of(&old.path)).or_default().push((old, new));
-        }
-        for (item, versions) in items {
-            // Each node notices a deletion at another moment, so the file that has come back names it.
-            let stamp = |(old, new): &(Version, Version)| {
-                if old.kind == Kind::File { old.stamp } else { new.stamp }
-            };
-            let newest = versions.iter().map(stamp).max().unwrap_or_default();
-            let named = format!("{item} {} {} {}", newest.version, newest.writer, newest.mtime);
-            let mut id = Digest::of(named.as_bytes()).to_string();
-            id.truncate(12);
+        for (id, versions) in by_item(self.undone(batch, fork)?) {
             for (old, new) in &versions {
-                let insert = "INSERT OR IGNORE INTO loss VALUES (?, ?, ?)";
-                self.0.execute(
-                    insert,
-                    params![old.id, id, self.base(old, new, fork)?.map(|it| it.id)],
-                )?;
+                self.add_loss(&id, old, self.base(old, new, fork)?.map(|it| it.id))?;
             }
         }
         Ok(())
+    }
+
+    pub(super) fn add_loss(
+        &self,
+        id: &str,
+        lost: &Version,
+        base: Option<i64>,
+    ) -> rusqlite::Result<()> {
+        let insert = "INSERT OR IGNORE INTO loss VALUES (?, ?, ?)";
+        self.0.execute(insert, params![lost.id, id, base]).map(drop)
     }
 
     /// The version that both sides had. A row that the winner has from before the fork is that version, also if
@@ -81,11 +128,21 @@ impl Store {
         winner: &Version,
         fork: u64,
     ) -> rusqlite::Result<Option<Version>> {
-        if winner.kind == Kind::File && winner.stamp.version <= fork {
+        let guest = configured_guest(&lost.path);
+        let is_locked = match self.content(Some(winner).filter(|_| guest.is_some()))? {
+            Content::File(bytes) => GuestConfig::new(&bytes).lock().is_some(),
+            Content::Absent | Content::Directory => false,
+        };
+        if winner.kind == Kind::File && winner.stamp.version <= fork && !is_locked {
             return Ok(Some(winner.clone()));
         }
-        let earlier = "path = ? AND id < ? AND number <= ? ORDER BY id DESC LIMIT 1";
-        Ok(self.select(earlier, params![lost.path, lost.id, fork.cast_signed()])?.pop())
+        // The guest may have been on another node then.
+        let (paths, pattern) = match guest {
+            Some(id) => ("path GLOB ?", format!("nodes/*/{id}.conf")),
+            None => ("path = ?", lost.path.clone()),
+        };
+        let earlier = format!("{paths} AND id < ? AND number <= ? ORDER BY id DESC LIMIT 1");
+        Ok(self.select(&earlier, params![pattern, lost.id, fork.cast_signed()])?.pop())
     }
 
     pub(super) fn remove_loss(&self, id: &str) -> rusqlite::Result<()> {
@@ -110,38 +167,42 @@ impl Store {
         if by_id.is_empty() {
             return Ok(Vec::new());
         }
-        let guests = self.guests()?;
+        let index = GuestIndex::new(self)?;
         let mut losses = Vec::new();
         for (id, versions) in by_id {
-            losses.extend(self.judge(id, &versions, &guests)?);
+            losses.extend(self.judge(id, &versions, &index)?);
         }
         losses.sort_by(|a, b| a.write.item.cmp(&b.write.item));
         Ok(losses)
     }
 
-    /// The configuration that each guest has now.
-    pub fn guests(&self) -> rusqlite::Result<BTreeMap<u32, Version>> {
-        let files =
-            self.select("replaced IS NULL AND kind = 'file' AND path GLOB 'nodes/*.conf'", [])?;
-        Ok(files
-            .into_iter()
-            .filter_map(|file| Some((configured_guest(&file.path)?, file)))
-            .collect())
+    /// What makes a lost write again.
+    pub fn request_of(&self, loss: &Loss) -> rusqlite::Result<Request> {
+        let mut request = Request::default();
+        if let Some((id, guest)) = loss.write.item.guest().zip(loss.guest.as_ref()) {
+            request.configuration = guest.is_open.then(|| self.wished(&guest.wish)).transpose()?;
+            request.guest = Some((id, guest.wish.clone()));
+        }
+        for version in loss.versions.iter().filter(|it| configured_guest(&it.path).is_none()) {
+            request.files.extend(self.edit(&version.path, self.content(Some(version))?)?);
+        }
+        Ok(request)
     }
 
     fn judge(
         &self,
         id: String,
         versions: &[(Version, Option<Version>)],
-        guests: &BTreeMap<u32, Version>,
+        index: &GuestIndex<'_>,
     ) -> rusqlite::Result<Option<Loss>> {
         let Some((last, _)) = versions.iter().max_by_key(|(lost, _)| &lost.writing) else {
             return Ok(None);
         };
         let item = Item::of(&last.path);
-        let configuration = item.guest().and_then(|id| guests.get(&id));
-        let (mut files, mut newest) = (Vec::new(), configuration.map(|it| it.writing.clone()));
-        for (lost, base) in versions {
+        let (configurations, others): (Vec<_>, Vec<_>) =
+            versions.iter().partition(|(lost, _)| configured_guest(&lost.path).is_some());
+        let (mut files, mut newest) = (Vec::new(), None);
+        for (lost, base) in others {
             let current = self.current(&lost.path)?.filter(|it| it.kind == Kind::File);
             files.push(LostFile {
                 path: &lost.path,
@@ -149,13 +210,28 @@ impl Store {
                 lost: self.digest(Some(lost))?,
                 current: self.digest(current.as_ref())?,
             });
-            newest = newest.max(current.map(|it| it.writing));
+            newest = newest.max(current.map(written));
         }
-        let conflict = conflict(&files, configuration.map(|it| it.path.as_str()));
+        let mut guest = None;
+        if let Some(id) = item.guest() {
+            let timeline = index.timeline(id)?;
+            let bases = configurations.iter().filter_map(|(_, base)| base.as_ref());
+            guest = Some(match configurations.iter().map(|(version, _)| version.id).max() {
+                Some(version) => LostGuest::of(&timeline, bases.map(|it| it.id).max(), version),
+                // Only its firewall rules were lost.
+                None => LostGuest::of(&timeline, Some(last.id), last.id),
+            });
+            if let Some(present) = timeline.present() {
+                newest = newest.max(self.current(&present.path)?.map(written));
+            }
+        }
+        let conflict = conflict(&files, None).max(guest.as_ref().and_then(|it| it.conflict));
+        let are_files_back = files.iter().all(|file| file.current == file.lost);
         Ok(Some(Loss {
             write: LostWrite { id, item, conflict, lost: last.writing.clone(), current: newest },
-            is_restored: files.iter().all(|file| file.current == file.lost),
+            is_restored: are_files_back && guest.as_ref().is_none_or(|it| !it.is_open),
             versions: versions.iter().map(|(lost, _)| lost.clone()).collect(),
+            guest,
         }))
     }
 

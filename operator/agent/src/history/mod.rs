@@ -1,18 +1,25 @@
 //! The history of /etc/pve on this host's own disk (ADR 29).
 //!
 //! [`recorder`] compares the database of pmxcfs with the [`store`], and finds the lost writes.
-//! [`restore`] puts versions back. `pvecm_core::pve::history` makes the decisions.
+//! [`restore`] puts versions back, after a [`survey`] of the guests on all nodes.
+//! `pvecm_core::pve::history` makes the decisions.
 
+pub(crate) mod coverage;
+mod deletions;
 mod error;
+pub(crate) mod guests;
 mod losses;
 pub(crate) mod recorder;
+pub(crate) mod restoration;
 pub(crate) mod restore;
 pub(crate) mod settings;
 pub(crate) mod store;
 pub(crate) mod surroundings;
+pub(crate) mod survey;
 #[cfg(test)]
 pub(crate) mod tests;
 mod transaction;
 
+pub(crate) use deletions::local_time;
 pub use error::HistoryError;
 pub(crate) use losses::Loss;

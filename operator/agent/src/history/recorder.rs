@@ -1,19 +1,29 @@
 //! Compares the database of pmxcfs with the store, and decides whether there is something to record.
 
+use pvecm_core::node::conf_file::ConfFile;
 use pvecm_core::pve::history::HistoryReport;
-use pvecm_core::pve::history::lineage::{Group, Lineage, Listing, SYNCHRONISED_AFTER_MS};
+use pvecm_core::pve::history::lineage::{
+    Group, Lineage, Listing, SYNCHRONISED_AFTER_MS, is_other_cluster,
+};
+use pvecm_core::pve::history::loss::LossDetails;
 use pvecm_core::pve::history::paths::is_recorded;
 
+use super::coverage::note_seen;
 use super::error::HistoryError;
+use super::losses::details;
 use super::settings::{Bounds, bounds};
 use super::store::{Cause, Store};
 use super::surroundings::{Announcement, Surroundings};
-use super::transaction::{Known, Observed, check_space};
+use super::transaction::{CONF, Known, Observed, check_space, recorded_conf};
 use crate::observe::observe_without_files;
-use crate::ports::{Host, Snapshot, Source};
+use crate::ports::{Content, Host, Snapshot, Source};
 
-const CONF: &str = "corosync.conf";
 const EXPIRY_INTERVAL_SECS: u64 = 3_600;
+/// Each read takes all rows of the database. While the cluster is calm, the pause between two reads grows
+/// by [`PAUSE_MS`] for each this many rows, up to [`LONGEST_PAUSE_MS`].
+const ROWS_PER_PAUSE: usize = 300;
+const PAUSE_MS: u64 = 1_800;
+const LONGEST_PAUSE_MS: u64 = 30_000;
 
 /// Records the history. It opens the store only if there is something to write.
 #[derive(Debug, Default)]
@@ -26,6 +36,8 @@ pub(crate) struct Recorder {
     pruned: Option<(Bounds, i64)>,
     /// When the agent last saw that pmxcfs had not got the cluster's database yet.
     read_only_ms: Option<u64>,
+    /// When the store last had the present state of the database.
+    read_ms: u64,
 }
 
 impl Recorder {
@@ -71,7 +83,11 @@ impl Recorder {
         };
         let is_idle = !surroundings.is_writable && known.listing.rows.contains_key(CONF);
         let database = (is_idle && failure.is_none()).then(|| known.idle_database(surroundings));
-        HistoryReport { lost: known.lost.clone(), failure, database }
+        HistoryReport {
+            lost: known.lost.iter().map(|loss| loss.write.clone()).collect(),
+            failure,
+            database,
+        }
     }
 
     /// What a store that exists has found, without a write to it.
@@ -87,9 +103,16 @@ impl Recorder {
         HistoryReport { lost, failure, database: None }
     }
 
-    /// The number of files and directories in the database.
-    pub fn rows(&self) -> usize {
-        self.known.as_ref().map_or(0, |known| known.listing.rows.len())
+    /// The same for the causes of its lost writes.
+    pub fn read_details(host: &Host) -> LossDetails {
+        let read = |store: Store| Some(details(&store.losses().ok()?, &store.state().ok()?));
+        let store = bounds(host).and_then(|_| Store::open_existing(host)?.ok());
+        store.and_then(read).unwrap_or_default()
+    }
+
+    /// The causes of the lost writes that the last poll has returned.
+    pub fn details(&self) -> LossDetails {
+        self.known.as_ref().map(|known| details(&known.lost, &known.state)).unwrap_or_default()
     }
 
     pub fn announcement(&self) -> Announcement {
@@ -115,6 +138,10 @@ impl Recorder {
         let Some(activity) = host.history.database_activity() else {
             return check_log(host).map(|()| false);
         };
+        if self.may_wait(host, surroundings) {
+            note_seen(host);
+            return Ok(false);
+        }
         let snapshot = match &self.activity {
             Some((known, true)) if *known == activity => None,
             Some(_) | None => match host.history.snapshot().map_err(HistoryError::Database)? {
@@ -126,8 +153,34 @@ impl Recorder {
         if is_current {
             let is_repeated = self.activity.as_ref().is_some_and(|(known, _)| *known == activity);
             self.activity = Some((activity, is_repeated));
+            self.read_ms = host.clock.now().millis;
+            if !self.is_synchronising(surroundings, self.read_ms) {
+                note_seen(host);
+            }
         }
         Ok(is_current)
+    }
+
+    /// Whether a large database can be read later. The members are still watched, because a pause in
+    /// that would make each change look like a merge, whose versions never expire.
+    fn may_wait(&mut self, host: &Host, surroundings: &Surroundings) -> bool {
+        let Some(known) = self.known.as_mut().filter(|it| it.lost.is_empty()) else { return false };
+        let pauses = u64::try_from(known.listing.rows.len() / ROWS_PER_PAUSE).unwrap_or(u64::MAX);
+        let pause_ms = PAUSE_MS.saturating_mul(pauses.saturating_add(1)).min(LONGEST_PAUSE_MS);
+        let now_ms = host.clock.now().millis;
+        if !surroundings.is_calm || pauses == 0 || now_ms >= self.read_ms + pause_ms {
+            return false;
+        }
+        let is_standalone = !known.listing.rows.contains_key(CONF);
+        let lineage = &mut known.state.lineage;
+        is_standalone
+            || lineage.confirm_peers(&surroundings.peers(host).unwrap_or_default(), now_ms)
+    }
+
+    /// A new database, or one that a power cut has set back, is about to get the others' copy.
+    fn is_synchronising(&self, surroundings: &Surroundings, now_ms: u64) -> bool {
+        !surroundings.is_writable
+            || self.read_only_ms.is_some_and(|at| now_ms < at + SYNCHRONISED_AFTER_MS)
     }
 
     /// A command may have settled a lost write.
@@ -139,7 +192,7 @@ impl Recorder {
         store.0.execute_batch("BEGIN")?;
         let state = store.state()?;
         if self.known.as_ref().is_none_or(|known| known.state.serial != state.serial) {
-            let lost = store.losses()?.into_iter().map(|loss| loss.write).collect();
+            let lost = store.losses()?;
             (self.known, self.activity) =
                 (Some(Known { listing: store.listing(&state)?, state, lost }), None);
         }
@@ -154,13 +207,11 @@ impl Recorder {
         cause: Cause,
         bounds: Bounds,
     ) -> Result<bool, HistoryError> {
+        let now_ms = host.clock.now().millis;
+        let is_synchronising = self.is_synchronising(surroundings, now_ms);
         let Some(known) = &mut self.known else { return Ok(false) };
         let (old, new) = (&known.listing, snapshot.map_or(&known.listing, Snapshot::listing));
         let (is_member, peers) = (new.rows.contains_key(CONF), surroundings.peers(host));
-        let now_ms = host.clock.now().millis;
-        // A new database, or one that a power cut has set back, is about to get the others' copy.
-        let is_synchronising = !surroundings.is_writable
-            || self.read_only_ms.is_some_and(|at| now_ms < at + SYNCHRONISED_AFTER_MS);
         let is_behind =
             new.tip.version < old.tip.version && (is_synchronising || new.rows.len() == 1);
         // A stage that edits the database in local mode puts its backup back if it fails.
@@ -170,7 +221,8 @@ impl Recorder {
         }
         let mut state = known.state.clone();
         let mut merge = None;
-        if is_member && old.rows.contains_key(CONF) {
+        let has_joined = is_member && has_joined(host, surroundings, old, snapshot)?;
+        if is_member && !has_joined {
             let (node, is_writable) = (surroundings.node.unwrap_or(0), surroundings.is_writable);
             let group = Group { node, peers: peers.unwrap_or_default(), is_writable };
             merge = state.lineage.observe(old, new, group, now_ms);
@@ -179,6 +231,12 @@ impl Recorder {
             (state.lineage, state.merges) = (Lineage::default(), [].into());
         }
         let changed = if old.tip == new.tip { Vec::new() } else { changed_paths(old, new) };
+        if !changed.is_empty() && state.serial > 0 {
+            state.note_gap(host);
+        }
+        if has_joined || old.file != new.file {
+            state.replaced_batch = state.serial + 1;
+        }
         let now_secs = host.clock.time().as_second();
         let must_prune = self
             .pruned
@@ -203,6 +261,24 @@ impl Recorder {
         }
         Ok(true)
     }
+}
+
+/// Whether a member's database is of a cluster that the host was not in at the last observation.
+fn has_joined(
+    host: &Host,
+    surroundings: &Surroundings,
+    old: &Listing,
+    snapshot: Option<&dyn Snapshot>,
+) -> Result<bool, HistoryError> {
+    let Some(before) = old.rows.get(CONF) else { return Ok(true) };
+    let Some(snapshot) = snapshot.filter(|it| it.listing().rows.get(CONF) != Some(before)) else {
+        return Ok(false);
+    };
+    // A snapshot that pmxcfs has overwritten is discarded before it is stored.
+    let Ok(Content::File(bytes)) = snapshot.content(CONF) else { return Ok(false) };
+    let (old, new) = (recorded_conf(&Store::open(host)?)?, ConfFile::from(bytes));
+    let configs = old.as_ref().and_then(ConfFile::config).zip(new.config());
+    Ok(configs.is_some_and(|(old, new)| is_other_cluster(old, new, &surroundings.hostname)))
 }
 
 /// pmxcfs has a write-ahead log for as long as it is mounted, unless another program has deleted that.

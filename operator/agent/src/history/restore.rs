@@ -1,60 +1,110 @@
-//! Writes versions back into /etc/pve, and settles lost writes.
+//! Writes versions back into /etc/pve under Proxmox VE's locks, and settles lost writes.
 
 use std::collections::BTreeSet;
 
+use pvecm_core::pve::history::guest::{Refusal, Whereabouts};
 use pvecm_core::pve::history::loss::Conflict;
+use pvecm_core::pve::history::paths::{cluster_lock, configured_guest};
 
 use super::error::HistoryError;
+use super::guests::GuestIndex;
 use super::losses::Loss;
 use super::recorder::Recorder;
+use super::restoration::{Edit, Request, Restoration};
 use super::store::{Cause, Store};
-use crate::ports::{Content, Host};
+use super::survey::Survey;
+use crate::ports::{ConfLock, Content, Host};
 
-/// The change of one path in /etc/pve.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Edit {
-    pub path: String,
-    pub current: Content,
-    pub wanted: Content,
-}
-
-impl Store {
-    /// `None` if the path has that content already.
-    pub fn edit(&self, path: &str, wanted: Content) -> rusqlite::Result<Option<Edit>> {
-        let current = self.content(self.current(path)?.as_ref())?;
-        Ok((current != wanted).then(|| Edit { path: path.to_owned(), current, wanted }))
-    }
-
-    /// The edits that make a lost write again.
-    pub fn edits_of(&self, loss: &Loss) -> rusqlite::Result<Vec<Edit>> {
-        let mut edits = Vec::new();
-        for version in &loss.versions {
-            edits.extend(self.edit(&version.path, self.content(Some(version))?)?);
-        }
-        Ok(edits)
-    }
-}
+/// Each lock of a guest is an open file, and a process may have 1,024.
+const AT_ONCE: usize = 200;
+/// Proxmox VE waits as long for its own locks.
+const LOCK_TIMEOUT_MS: u64 = 10_000;
 
 /// Makes the edits, unless one of their files has changed. The state before and after is recorded, so
-/// that they can be undone.
-pub(crate) fn apply(host: &Host, edits: &[Edit]) -> Result<(), HistoryError> {
+/// that they can be undone. The rule sees each guest again under its lock. Returns those that it has
+/// refused then.
+pub(crate) async fn apply(
+    host: &Host,
+    restorations: &[Restoration],
+) -> Result<Vec<Refusal>, HistoryError> {
     if !host.pmxcfs.writable() {
         return Err(HistoryError::ReadOnly);
     }
-    Recorder::record_now(host, Cause::Write)?;
-    let store = Store::open(host)?;
-    for Edit { path, current, .. } in edits {
-        if store.edit(path, current.clone())?.is_some() {
-            return Err(HistoryError::Changed(path.clone()));
-        }
+    let mut refusals = Vec::new();
+    for some in restorations.chunks(AT_ONCE) {
+        let edits = some.iter().flat_map(|it| &it.edits);
+        let replaced = edits.filter(|edit| edit.current != Content::Absent);
+        let mut configurations: BTreeSet<String> = replaced.map(|it| it.path.clone()).collect();
+        configurations.retain(|path| configured_guest(path).is_some());
+        let cluster_locks = lock_files(host, some)?;
+        let has_guests = some.iter().any(|it| it.guest().is_some());
+        let survey = if has_guests { Some(Survey::take(host, configurations).await) } else { None };
+        refusals.extend(write(host, some, survey.as_ref(), &cluster_locks)?);
     }
-    // pmxcfs refuses a guest's configuration while another directory has its ID.
-    let (removals, writes): (Vec<_>, Vec<_>) =
-        edits.iter().partition(|edit| edit.wanted == Content::Absent);
-    let mut in_order = removals.into_iter().chain(writes);
-    let written = in_order.try_for_each(|edit| host.history.write_path(&edit.path, &edit.wanted));
+    Ok(refusals)
+}
+
+/// Takes the locks in the order of their names, so that two restores cannot wait for each other.
+fn lock_files(
+    host: &Host,
+    restorations: &[Restoration],
+) -> Result<Vec<Box<dyn ConfLock>>, HistoryError> {
+    let edits = restorations.iter().flat_map(|it| &it.edits);
+    let names: BTreeSet<String> = edits.filter_map(|edit| cluster_lock(&edit.path)).collect();
+    let lock = |name: &String| host.history.lock_cluster(name, LOCK_TIMEOUT_MS);
+    names.iter().map(lock).collect::<Result<_, _>>().map_err(HistoryError::Lock)
+}
+
+fn write(
+    host: &Host,
+    restorations: &[Restoration],
+    survey: Option<&Survey>,
+    cluster_locks: &[Box<dyn ConfLock>],
+) -> Result<Vec<Refusal>, HistoryError> {
+    Recorder::record_now(host, Cause::Write)?;
+    let whereabouts = survey.map(|it| it.whereabouts.clone()).unwrap_or_default();
+    let (allowed, refusals) = check_again(&Store::open(host)?, restorations, &whereabouts)?;
+    if !cluster_locks.iter().all(|lock| lock.is_own()) {
+        return Err(HistoryError::LockLost);
+    }
+    let written = allowed.into_iter().try_for_each(|restoration| {
+        if !survey.is_none_or(Survey::is_current) {
+            return Err(HistoryError::LockLost);
+        }
+        let write = |edit: &Edit| host.history.write_path(&edit.path, &edit.wanted);
+        restoration.edits.iter().try_for_each(write).map_err(HistoryError::Write)
+    });
     let recorded = Recorder::record_now(host, Cause::Restore);
-    written.map_err(HistoryError::Write).and(recorded)
+    written.and(recorded).map(|()| refusals)
+}
+
+/// Sorts out what the rule refuses now. Fails if anything else differs from what was shown.
+fn check_again<'a>(
+    store: &Store,
+    restorations: &'a [Restoration],
+    whereabouts: &Whereabouts,
+) -> Result<(Vec<&'a Restoration>, Vec<Refusal>), HistoryError> {
+    let index = GuestIndex::new(store)?;
+    let (mut allowed, mut refusals) = (Vec::new(), Vec::new());
+    for restoration in restorations {
+        let place = match index.decide(restoration.request.clone(), whereabouts)? {
+            Ok(again) => again.place,
+            Err(refusal) => {
+                refusals.push(refusal);
+                continue;
+            }
+        };
+        for Edit { path, current, wanted } in &restoration.edits {
+            // Taking a lock may have created a directory.
+            let has_changed =
+                *wanted != Content::Directory && store.edit(path, current.clone())?.is_some();
+            if has_changed || place != restoration.place {
+                return Err(HistoryError::Changed(path.clone()));
+            }
+        }
+        allowed.push(restoration);
+    }
+    Ok((allowed, refusals))
 }
 
 /// Gives up lost writes. Their versions stay in the history.
@@ -72,15 +122,39 @@ pub(crate) fn dismiss<'a>(
     Ok(store.commit(&state)?)
 }
 
-/// Restores lost writes for a change. The API server can only name those that this host has found itself, and
-/// only those of guests. An ID that is no longer listed was restored before a crash, or by hand.
-pub(crate) fn restore_guests(
+/// Restores lost writes for a change. A guest that the rule refuses does not hold up the others, but
+/// is the error afterwards.
+pub(crate) async fn restore_guests(
     host: &Host,
     restore: &BTreeSet<String>,
     overwrite: &BTreeSet<String>,
 ) -> Result<(), HistoryError> {
     Recorder::record_now(host, Cause::Write)?;
-    let (store, mut edits) = (Store::open(host)?, Vec::new());
+    let requests = named_losses(&Store::open(host)?, restore, overwrite)?;
+    let (mut restorations, mut refusals) = (Vec::new(), Vec::new());
+    if !requests.is_empty() {
+        let survey = Survey::take(host, BTreeSet::new()).await;
+        let store = Store::open(host)?;
+        let index = GuestIndex::new(&store)?;
+        for request in requests {
+            match index.decide(request, &survey.whereabouts)? {
+                Ok(restoration) => restorations.push(restoration),
+                Err(refusal) => refusals.push(refusal),
+            }
+        }
+    }
+    refusals.extend(apply(host, &restorations).await?);
+    refusals.into_iter().next().map_or(Ok(()), |refusal| Err(refusal.into()))
+}
+
+/// The API server can only name the lost writes that this host has found itself, and only those of
+/// guests. An ID that is no longer listed was restored before a crash, or by hand.
+fn named_losses(
+    store: &Store,
+    restore: &BTreeSet<String>,
+    overwrite: &BTreeSet<String>,
+) -> Result<Vec<Request>, HistoryError> {
+    let mut requests = Vec::new();
     let is_named =
         |loss: &Loss| restore.contains(&loss.write.id) || overwrite.contains(&loss.write.id);
     for loss in store.losses()?.into_iter().filter(is_named) {
@@ -92,7 +166,7 @@ pub(crate) fn restore_guests(
         if !is_allowed || loss.write.item.guest().is_none() {
             return Err(HistoryError::NotRestorable(loss.write.item.to_string()));
         }
-        edits.extend(store.edits_of(&loss)?);
+        requests.push(store.request_of(&loss)?);
     }
-    apply(host, &edits)
+    Ok(requests)
 }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use pvecm_core::pve::history::lineage::{Lineage, Listing, Merge, Stamp};
-use pvecm_core::pve::history::loss::Writing;
+use pvecm_core::pve::history::loss::{Deletion, Writing};
 use rusqlite::types::Type;
 use rusqlite::{Connection, OptionalExtension as _, Params, Row, params};
 use serde::{Deserialize, Serialize};
@@ -57,6 +57,23 @@ pub(crate) struct State {
     pub merges: VecDeque<(i64, Merge)>,
     /// The IDs of the lost writes that were restored or given up, for the other agents.
     pub settled: VecDeque<String>,
+    /// The times in which files have changed unseen.
+    pub gaps: Vec<Gap>,
+    /// The last batch in which the host has got another database, as by a join. It deletes nothing by
+    /// mistake.
+    pub replaced_batch: i64,
+    /// The deleted directory whose files are among the lost writes.
+    pub deletion: Option<Deletion>,
+}
+
+/// A time in which files have changed unseen. The history has only the result.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct Gap {
+    pub from_secs: i64,
+    pub to_secs: i64,
+    /// The batch that has the result.
+    pub batch: i64,
 }
 
 /// Why a version came about.
@@ -111,6 +128,8 @@ pub(crate) struct Version {
     pub writing: Writing,
     /// For a deletion, the last write to the database when it was noticed.
     pub stamp: Stamp,
+    /// The time of its successor, which may have expired.
+    pub replaced_secs: Option<i64>,
 }
 
 impl Version {
@@ -127,6 +146,7 @@ impl Version {
                 writer: row.get(8)?,
                 mtime: row.get(9)?,
             },
+            replaced_secs: row.get(10)?,
         })
     }
 }
@@ -200,9 +220,15 @@ impl Store {
         condition: &str,
         values: impl Params,
     ) -> rusqlite::Result<Vec<Version>> {
-        let mut query =
-            self.0.prepare_cached(&format!("SELECT {COLUMNS} FROM version WHERE {condition}"))?;
+        let mut query = self.0.prepare_cached(&format!(
+            "SELECT {COLUMNS}, replaced FROM version WHERE {condition}"
+        ))?;
         query.query_map(values, Version::from_row)?.collect()
+    }
+
+    /// The ID of the last version of any path.
+    pub fn newest_id(&self) -> rusqlite::Result<i64> {
+        self.0.query_row("SELECT coalesce(max(id), 0) FROM version", [], |row| row.get(0))
     }
 
     /// Every path that has a version.

@@ -22,12 +22,16 @@ pub(crate) struct Announcement {
 
 /// What the recorder needs to know about its host.
 #[derive(Debug, Clone, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts about one host")]
 pub(crate) struct Surroundings {
     pub is_mounted: bool,
     pub is_writable: bool,
     /// A stage is running.
     pub in_stage: bool,
-    hostname: String,
+    /// The cluster is whole and no guest has changed, so a large database need not be read each time.
+    pub is_calm: bool,
+    pub(super) is_quorate: bool,
+    pub(super) hostname: String,
     /// The host's node ID, if it has one.
     pub(super) node: Option<u32>,
     /// The names in the nodelist, by their IDs.
@@ -47,6 +51,7 @@ impl Surroundings {
         Self {
             is_mounted: state.mounted,
             is_writable: state.writable,
+            is_quorate: state.quorate(),
             hostname,
             node,
             names,

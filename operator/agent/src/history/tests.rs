@@ -6,7 +6,7 @@ use pvecm_compat::{HISTORY_RELEASES, stored, stored_path};
 use pvecm_core::health::host::DiskSpace;
 use pvecm_core::ids::NodeId;
 use pvecm_core::pve::history::HistoryReport;
-use pvecm_core::pve::history::loss::Conflict;
+use pvecm_core::pve::history::loss::{Conflict, LossDetails};
 use pvecm_crds::cases::lost;
 use serde_json::{Value, json};
 
@@ -25,13 +25,14 @@ const CONF: &str = "totem {\ncluster_name: c\nconfig_version: 1\nversion: 2\n}\n
     node {\nname: n1\nnodeid: 1\nring0_addr: 10.0.0.1\n}\n\
     node {\nname: n2\nnodeid: 2\nring0_addr: 10.0.0.2\n}\n}\n";
 pub(crate) const GUEST: &str = "nodes/n1/qemu-server/100.conf";
-const DAY_MS: u64 = 86_400_000;
+pub(crate) const DAY_MS: u64 = 86_400_000;
 
 /// The node n1 of two, and its agent's recorder.
 pub(crate) struct Node {
     pub fake: FakeHost,
     recorder: Recorder,
     heard: Announcement,
+    is_calm: bool,
 }
 
 pub(crate) fn file(text: &str) -> Content {
@@ -44,8 +45,10 @@ impl Node {
             fake: FakeHost::member(CONF),
             recorder: Recorder::default(),
             heard: Announcement::default(),
+            is_calm: false,
         };
         node.fake.world().millis = DAY_MS;
+        node.fake.world().processes.elsewhere.insert("n2".to_owned(), [].into());
         node.write("corosync.conf", CONF);
         node.write("storage.cfg", "dir: local\n");
         node.set_peer(true);
@@ -68,6 +71,7 @@ impl Node {
         self.fake.world().millis += 2_000;
         let host = self.fake.host();
         let mut surroundings = Surroundings::of(&observe(&host));
+        surroundings.is_calm = self.is_calm;
         surroundings.heard.insert(2, self.heard.clone());
         self.recorder.poll(&host, &surroundings)
     }
@@ -77,7 +81,8 @@ impl Node {
         (0..5).map(|_| self.poll()).last().unwrap()
     }
 
-    /// This node makes its changes alone. The database of n2 has its own, and wins.
+    /// This node makes its changes alone. The database of n2 has its own, and wins. An empty text
+    /// is a deletion.
     pub fn lose(&mut self, own: impl FnOnce(&Self), theirs: &[(&str, &str)]) -> HistoryReport {
         self.poll();
         let mut other: Database = self.fake.world().history.database.clone().unwrap();
@@ -86,11 +91,24 @@ impl Node {
         self.poll();
         other.write("user.cfg", file(&self.fake.world().millis.to_string()), 2, 0);
         for (path, text) in theirs {
-            other.write(path, file(text), 2, 0);
+            other.write(path, if text.is_empty() { Content::Absent } else { file(text) }, 2, 0);
         }
         (0..50).for_each(|_| other.write("nodes/n2/lrm_status", file(""), 2, 0));
         self.fake.world().history.database = Some(other);
         self.set_peer(true)
+    }
+
+    pub fn loss_details(&self) -> LossDetails {
+        self.recorder.details()
+    }
+
+    /// Runs the action of a repair that the administrator has approved.
+    pub fn repair(
+        &self,
+        restore: &BTreeSet<String>,
+        overwrite: &BTreeSet<String>,
+    ) -> Result<(), HistoryError> {
+        futures::executor::block_on(restore_guests(&self.fake.host(), restore, overwrite))
     }
 
     fn store(&self) -> Store {
@@ -122,7 +140,7 @@ impl Node {
         };
         let report = node.lose(own, &[(GUEST, "theirs"), ("nodes/n2/lxc/101.conf", "theirs")]);
         let restored = BTreeSet::from([report.lost[2].id.clone()]);
-        restore_guests(&node.fake.host(), &restored, &BTreeSet::new()).unwrap();
+        node.repair(&restored, &BTreeSet::new()).unwrap();
         node.set_peer(false);
         node.write("vzdump.cron", "own");
         node.poll();
@@ -147,7 +165,7 @@ fn found(report: &HistoryReport) -> Vec<(String, Option<Conflict>)> {
     report.lost.iter().map(|write| (write.item.to_string(), write.conflict)).collect()
 }
 
-fn ids(report: &HistoryReport) -> BTreeSet<String> {
+pub(crate) fn ids(report: &HistoryReport) -> BTreeSet<String> {
     report.lost.iter().map(|write| write.id.clone()).collect()
 }
 
@@ -173,7 +191,7 @@ fn a_lost_guest_is_reported_across_a_restart_and_restored_byte_for_byte() {
     node.recorder = Recorder::default();
     assert_eq!(node.poll(), report);
     assert_eq!(Recorder::read_report(&node.fake.host()), report);
-    restore_guests(&node.fake.host(), &ids(&report), &[].into()).unwrap();
+    node.repair(&ids(&report), &[].into()).unwrap();
     assert_eq!(
         [GUEST, "firewall/100.fw"].map(|path| node.read(path)),
         [GUEST, "firewall/100.fw"].map(file)
@@ -194,18 +212,15 @@ fn a_change_restores_no_other_file_no_conflict_and_no_id_in_use() {
     let report = node.lose(own, &[(GUEST, "theirs"), ("nodes/n2/lxc/101.conf", "theirs")]);
     let conflicts: Vec<_> = report.lost.iter().map(|write| write.conflict).collect();
     assert_eq!(conflicts, [Some(Conflict::BothChanged), Some(Conflict::IdInUse), None]);
-    let (host, empty) = (node.fake.host(), BTreeSet::new());
+    let empty = BTreeSet::new();
     let [edited, in_use, token] = [0, 1, 2].map(|at| BTreeSet::from([report.lost[at].id.clone()]));
     for (restore, overwrite) in
         [(&edited, &empty), (&empty, &in_use), (&token, &empty), (&empty, &token)]
     {
-        assert!(matches!(
-            restore_guests(&host, restore, overwrite),
-            Err(HistoryError::NotRestorable(_))
-        ));
+        assert!(matches!(node.repair(restore, overwrite), Err(HistoryError::NotRestorable(_))));
     }
     assert_eq!(node.read(GUEST), file("theirs"));
-    restore_guests(&host, &empty, &edited).unwrap();
+    node.repair(&empty, &edited).unwrap();
     assert_eq!(node.read(GUEST), file("own"));
 }
 
@@ -338,6 +353,39 @@ fn a_store_of_a_later_release_is_left_alone() {
 }
 
 #[test]
+fn the_files_of_a_cluster_that_the_host_has_left_are_not_lost() {
+    let mut node = Node::new();
+    node.write(GUEST, "own");
+    node.poll();
+    let mut other = Database::default();
+    other.write("corosync.conf", file(&CONF.replace("n2", "m2").replace(".2\n", ".9\n")), 2, 0);
+    (0..50).for_each(|_| other.write("nodes/m2/lrm_status", file(""), 2, 0));
+    node.set_peer(false);
+    node.write(GUEST, "edited");
+    node.poll();
+    node.fake.world().history.database = Some(other);
+    assert_eq!(node.set_peer(true).lost, []);
+}
+
+#[test]
+fn a_deleted_secret_expires_although_a_large_database_is_read_seldom() {
+    let mut node = Node::new();
+    (0..900).for_each(|number| node.write(&format!("file{number}"), ""));
+    let wait = |node: &mut Node| (0..14).for_each(|_| drop(node.poll()));
+    node.is_calm = true;
+    wait(&mut node);
+    node.write("priv/token.cfg", "s3cret");
+    node.poll();
+    assert_eq!(node.store().versions("priv/token.cfg").unwrap(), [], "the read has waited");
+    wait(&mut node);
+    node.delete("priv/token.cfg");
+    wait(&mut node);
+    node.fake.world().millis += 31 * DAY_MS;
+    wait(&mut node);
+    assert_eq!(node.store().versions("priv/token.cfg").unwrap(), []);
+}
+
+#[test]
 fn the_history_of_a_release_keeps_its_versions_and_its_state() {
     for release in HISTORY_RELEASES {
         let node = Node::upgraded_from(release);
@@ -384,7 +432,7 @@ fn a_lost_write_that_a_release_found_is_reported_and_restored() {
         assert_eq!(ids(&report), ids(&Node::after_recorded_events().poll()));
 
         let overwritten = BTreeSet::from([report.lost[0].id.clone()]);
-        restore_guests(&node.fake.host(), &BTreeSet::new(), &overwritten).unwrap();
+        node.repair(&BTreeSet::new(), &overwritten).unwrap();
         assert_eq!(node.read(GUEST), file("own"));
         assert_eq!(found(&node.poll()), expected[1..]);
     }

@@ -2,17 +2,20 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use pvecm_core::node::conf_file::ConfFile;
 use pvecm_core::pve::history::IdleDatabase;
 use pvecm_core::pve::history::lineage::{Listing, Merge, Stamp};
-use pvecm_core::pve::history::loss::{LostWrite, Writing};
+use pvecm_core::pve::history::loss::Writing;
 use pvecm_core::pve::history::paths::{Item, is_missed_when_lost, is_recorded};
 
 use super::error::HistoryError;
+use super::losses::{Loss, details};
 use super::settings::Bounds;
 use super::store::{Cause, NewVersion, State, Store};
 use super::surroundings::Surroundings;
 use crate::ports::{Content, Host, Snapshot};
 
+pub(super) const CONF: &str = "corosync.conf";
 const MOST_MERGES: usize = 8;
 const MOST_SETTLED: usize = 512;
 /// The history leaves a twentieth of its file system free, up to this many bytes.
@@ -23,7 +26,7 @@ const RESERVE: u64 = 512 << 20;
 pub(super) struct Known {
     pub state: State,
     pub listing: Listing,
-    pub lost: Vec<LostWrite>,
+    pub lost: Vec<Loss>,
 }
 
 /// One observation of the database that differs from the store.
@@ -63,7 +66,7 @@ impl Known {
     /// Whether a peer has proven a merge, or has settled a lost write.
     pub fn is_affected_by(&self, surroundings: &Surroundings) -> bool {
         let is_settled =
-            |it: &LostWrite| surroundings.heard.values().any(|peer| peer.settled.contains(&it.id));
+            |it: &Loss| surroundings.heard.values().any(|peer| peer.settled.contains(&it.write.id));
         self.lost.iter().any(is_settled)
             || self.state.merges.iter().any(|(_, it)| fork(it, surroundings).is_some())
     }
@@ -78,7 +81,7 @@ impl Known {
         state: &mut State,
         bounds: Bounds,
         has_news: bool,
-    ) -> Result<Option<Vec<LostWrite>>, HistoryError> {
+    ) -> Result<Option<Vec<Loss>>, HistoryError> {
         check_space(host)?;
         let (store, now_secs) = (Store::open(host)?, host.clock.time().as_second());
         store.begin()?;
@@ -92,7 +95,11 @@ impl Known {
             }
             added?;
         }
-        let lost = find_losses(&store, surroundings, observed.merge.as_ref(), state)?;
+        prove_merges(&store, surroundings, observed.merge.as_ref(), state)?;
+        if !observed.changed.is_empty() && !surroundings.in_stage {
+            store.add_deletion(state, &members(&store, surroundings)?)?;
+        }
+        let lost = open_losses(&store, surroundings, state)?;
         let pruned = store.prune(bounds, now_secs)?;
         if has_news || pruned.is_some() {
             let listing = observed.snapshot.map_or(&self.listing, Snapshot::listing);
@@ -158,13 +165,31 @@ impl Known {
     }
 }
 
-/// Notes a possible merge, turns the proven ones into lost writes, and drops those that are settled.
-fn find_losses(
+/// The corosync.conf in the database, as it was last recorded.
+pub(super) fn recorded_conf(store: &Store) -> rusqlite::Result<Option<ConfFile>> {
+    Ok(match store.content(store.current(CONF)?.as_ref())? {
+        Content::File(bytes) => Some(bytes.into()),
+        Content::Absent | Content::Directory => None,
+    })
+}
+
+/// The names in the nodelist. If corosync.conf was deleted too, only a host that is leaving has stopped
+/// its corosync.
+fn members(store: &Store, surroundings: &Surroundings) -> rusqlite::Result<BTreeSet<String>> {
+    Ok(match recorded_conf(store)?.as_ref().and_then(ConfFile::config) {
+        Some(config) => config.nodes.iter().map(|node| node.name.to_string()).collect(),
+        None if surroundings.is_quorate => surroundings.names.values().cloned().collect(),
+        None => BTreeSet::new(),
+    })
+}
+
+/// Notes a possible merge, and turns the proven ones into lost writes.
+fn prove_merges(
     store: &Store,
     surroundings: &Surroundings,
     merge: Option<&Merge>,
     state: &mut State,
-) -> rusqlite::Result<Vec<LostWrite>> {
+) -> rusqlite::Result<()> {
     if let Some(merge) = merge {
         let batch = state.serial + 1;
         let undone = store.undone(batch, merge.safe_up_to())?;
@@ -178,14 +203,24 @@ fn find_losses(
             None => state.merges.push_back((batch, merge)),
         }
     }
+    Ok(())
+}
+
+/// Drops the lost writes that are settled, and returns the others.
+fn open_losses(
+    store: &Store,
+    surroundings: &Surroundings,
+    state: &mut State,
+) -> rusqlite::Result<Vec<Loss>> {
     let mut lost = Vec::new();
     for loss in store.losses()? {
         let id = &loss.write.id;
         if loss.is_restored || surroundings.heard.values().any(|peer| peer.settled.contains(id)) {
             state.settle(store, id)?;
         } else {
-            lost.push(loss.write);
+            lost.push(loss);
         }
     }
+    state.deletion = details(&lost, state).deletion;
     Ok(lost)
 }

@@ -15,8 +15,8 @@ pub async fn restore(
     [restore, overwrite, dismiss]: [BTreeSet<String>; 3],
 ) -> Result<(), ActionError> {
     let writes = |host: Host| async move {
-        restore::restore_guests(&host, &restore, &overwrite)?;
-        Ok(restore::dismiss(&host, &dismiss)?)
+        restore::dismiss(&host, &dismiss)?;
+        Ok(restore::restore_guests(&host, &restore, &overwrite).await?)
     };
     write_in_time(host, task, writes).await.map_err(ActionError::RolledBack)
 }

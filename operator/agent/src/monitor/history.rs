@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use pvecm_core::pve::history::HistoryReport;
+use pvecm_core::pve::history::loss::LossDetails;
 use tokio::time::Instant;
 
 use crate::env::Env;
@@ -14,11 +15,6 @@ use crate::job::Job;
 
 /// A little less than the pause of an idle loop, so that each of its turns polls.
 const INTERVAL: Duration = Duration::from_millis(1_800);
-
-/// Each poll reads all rows of the database. While the cluster is whole and no guest changes, the pause
-/// grows by [`INTERVAL`] for each this many rows, up to [`LONGEST_PAUSE`].
-const ROWS_PER_INTERVAL: usize = 300;
-const LONGEST_PAUSE: Duration = Duration::from_secs(30);
 
 impl Topic for Announcement {
     const KEY: &'static str = "history";
@@ -32,16 +28,20 @@ pub(crate) struct HistoryMonitor {
     recorder: Recorder,
     started: Option<Instant>,
     report: HistoryReport,
+    details: LossDetails,
     own: Announcement,
     pub exchange: Exchange<Announcement>,
-    /// The rows of the database, and the stamp of /etc/pve at the last two polls.
-    rows: usize,
+    /// The stamp of /etc/pve at the last two polls.
     stamps: [Option<String>; 2],
 }
 
 impl HistoryMonitor {
     pub const fn report(&self) -> &HistoryReport {
         &self.report
+    }
+
+    pub const fn details(&self) -> &LossDetails {
+        &self.details
     }
 
     /// Collects a result, and starts the next poll if it is due. Call during stages too.
@@ -52,15 +52,15 @@ impl HistoryMonitor {
             {
                 tracing::warn!(error, "the history of /etc/pve has stopped");
             }
-            self.rows = recorder.rows();
+            self.details = recorder.details();
             (self.own, self.recorder, self.report) = (recorder.announcement(), recorder, report);
         }
         self.exchange.tell(env, self.own.clone());
-        let pause = self.pause(env, in_stage, stamp);
-        if self.job.is_running() || self.started.is_some_and(|at| at.elapsed() < pause) {
+        if self.job.is_running() || self.started.is_some_and(|at| at.elapsed() < INTERVAL) {
             return;
         }
         self.started = Some(Instant::now());
+        let is_calm = !in_stage && self.is_calm(env, stamp);
         self.stamps = [self.stamps[1].take(), stamp.cloned()];
         if !env.host.history.has_database() {
             return;
@@ -68,6 +68,7 @@ impl HistoryMonitor {
         let heard = self.exchange.heard().iter().map(|(id, it)| (id.get(), it.clone()));
         let mut surroundings = Surroundings::of(&env.state);
         (surroundings.in_stage, surroundings.heard) = (in_stage, heard.collect());
+        surroundings.is_calm = is_calm;
         let stated = env.api.cluster().map(|claim| claim.file_history.unwrap_or_default());
         let (host, mut recorder) = (env.host.clone(), std::mem::take(&mut self.recorder));
         self.job.start(&env.host, async move {
@@ -78,15 +79,10 @@ impl HistoryMonitor {
         });
     }
 
-    fn pause(&self, env: &Env, in_stage: bool, stamp: Option<&String>) -> Duration {
+    fn is_calm(&self, env: &Env, stamp: Option<&String>) -> bool {
         let members = env.state.corosync.as_ref().map_or(1, |corosync| corosync.members.len());
         let is_whole =
             env.state.writable && env.config().is_none_or(|it| it.nodes.len() == members);
-        let is_unchanged = self.stamps.iter().all(|known| known.as_ref() == stamp);
-        if in_stage || !is_whole || !is_unchanged || !self.report.lost.is_empty() {
-            return INTERVAL;
-        }
-        let factor = u32::try_from(1 + self.rows / ROWS_PER_INTERVAL).unwrap_or(u32::MAX);
-        INTERVAL.saturating_mul(factor).min(LONGEST_PAUSE)
+        is_whole && self.stamps.iter().all(|known| known.as_ref() == stamp)
     }
 }

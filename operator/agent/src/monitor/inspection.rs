@@ -1,6 +1,6 @@
 //! Repeats the inspection for the health checks, and judges what only a series of them shows.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::time::Duration;
 
@@ -30,6 +30,10 @@ const OUTSIDE_GROUP: Duration = Duration::from_secs(8);
 const STATUS_STUCK: Duration = Duration::from_secs(50);
 /// An LRM writes its status every ten seconds once it has quorum again.
 const HA_STALLED: Duration = Duration::from_secs(20);
+/// The end of a migration, and HA's answer to a request, take seconds.
+const GUEST_FAULT_LASTS: Duration = Duration::from_secs(20);
+/// HA fences a node within three minutes, and gives a guest one minute to shut down.
+const HA_REACHES_STATE_WITHIN: Duration = Duration::from_mins(5);
 const ARRIVALS_INTERVAL: Duration = Duration::from_mins(10);
 /// A unit that never finishes its start must not keep a node from being tried.
 const LONGEST_BOOT: Duration = Duration::from_mins(10);
@@ -85,6 +89,10 @@ pub(super) struct Inspections {
     retransmits: Option<(u64, Instant)>,
     retransmitting_since: Option<Instant>,
     ha_stalled_since: Option<Instant>,
+    running_guests: BTreeSet<u32>,
+    stray_since: BTreeMap<u32, Instant>,
+    /// By the resource and the state in which it is.
+    unreached_since: BTreeMap<(String, String), Instant>,
     trial_inputs: Option<String>,
     /// `trial_inputs` was read for an earlier request, or before the host had its keys.
     are_inputs_old: bool,
@@ -98,6 +106,10 @@ pub(super) struct Inspections {
 impl Inspections {
     pub const fn current(&self) -> &Inspection {
         &self.current
+    }
+
+    pub const fn running_guests(&self) -> &BTreeSet<u32> {
+        &self.running_guests
     }
 
     /// The files on which the trials depend. `None` until the host has booted and was inspected.
@@ -198,11 +210,35 @@ impl Inspections {
         !is_current
     }
 
-    fn accept(
-        &mut self,
-        Reading { mut inspection, retransmits, status_rounds, trial_inputs, has_booted }: Reading,
-        state: &HostState,
-    ) {
+    /// Keeps only those faults of guests that have lasted.
+    fn drop_passing_faults(&mut self, inspection: &mut Inspection) {
+        let (now, before) = (Instant::now(), std::mem::take(&mut self.stray_since));
+        inspection.stray_guests.retain(|id, _| {
+            let since = before.get(id).copied().unwrap_or(now);
+            self.stray_since.insert(*id, since);
+            since.elapsed() >= GUEST_FAULT_LASTS
+        });
+        let before = std::mem::take(&mut self.unreached_since);
+        inspection.unreached_resources.retain(|it| {
+            let key = (it.resource.clone(), it.reached.clone());
+            let since = before.get(&key).copied().unwrap_or(now);
+            self.unreached_since.insert(key, since);
+            since.elapsed()
+                >= if it.has_failed() { GUEST_FAULT_LASTS } else { HA_REACHES_STATE_WITHIN }
+        });
+    }
+
+    pub(super) fn accept(&mut self, reading: Reading, state: &HostState) {
+        let Reading {
+            mut inspection,
+            retransmits,
+            status_rounds,
+            trial_inputs,
+            has_booted,
+            running_guests,
+        } = reading;
+        self.running_guests = running_guests;
+        self.drop_passing_faults(&mut inspection);
         let now = Instant::now();
         let has_lasted =
             |since: Option<Instant>, time| since.is_some_and(|since| since.elapsed() >= time);

@@ -5,6 +5,7 @@ pub(crate) mod cluster_log;
 mod database_versions;
 mod drift;
 mod exit_reason;
+mod guests;
 mod history;
 mod inspection;
 pub(crate) mod last_boot;
@@ -38,6 +39,7 @@ use crate::ports::{Clock, Source};
 use catalog::CatalogReader;
 use drift::DriftDebouncer;
 use exit_reason::ExitReasonSearch;
+use guests::GuestMonitor;
 use history::HistoryMonitor;
 use inspection::Inspections;
 use last_boot::BootMonitor;
@@ -73,6 +75,7 @@ pub(crate) struct Monitors {
     twin: TwinWatch,
     maintenance: MaintenanceWork,
     history: HistoryMonitor,
+    guests: GuestMonitor,
     trials: TrialMonitor,
     boot: BootMonitor,
     rehearsals: Rehearsals,
@@ -137,6 +140,7 @@ impl Monitors {
                 self.tests.results(),
             );
             self.trials.update(env, &facts, &self.inspections);
+            self.guests.update(env, &self.inspections);
             self.rehearsals.update(env, in_stage);
             self.boot.update(env, &self.link_faults(env));
         }
@@ -145,12 +149,14 @@ impl Monitors {
     /// Takes a message of another agent.
     pub fn receive(&mut self, from: NodeId, bytes: &[u8]) {
         self.history.exchange.receive(from, bytes);
+        self.guests.exchange.receive(from, bytes);
         self.trials.exchange.receive(from, bytes);
     }
 
     /// Call when an agent has joined or left the group.
     pub fn on_group_change(&mut self) {
         self.history.exchange.on_group_change();
+        self.guests.exchange.on_group_change();
         self.trials.exchange.on_group_change();
     }
 
@@ -183,6 +189,8 @@ impl Monitors {
         facts.pmxcfs_hangs = env.silence.has_lasted(Source::Pmxcfs);
         facts.twin = self.twin.twin().map(|other| (env.name.as_str(), other));
         facts.history = Some(self.history.report());
+        facts.loss_details = Some(self.history.details());
+        facts.running_elsewhere = Some(self.guests.running_elsewhere());
         (facts.trials, facts.last_boot) = (self.trials.report(), self.boot.last_boot());
         findings(&facts)
     }
@@ -192,6 +200,7 @@ impl Monitors {
         let mut health = HostHealth::new(findings, self.tests.results());
         health.outages = self.outages.report(env.host.clock.time());
         health.add_history(self.history.report());
+        health.add_loss_details(self.history.details());
         health.trials = self.trials.answer();
         health.rehearsals = Some(self.rehearsals.report());
         health.maintenance = self.maintenance.answer();
@@ -235,6 +244,7 @@ impl Monitors {
             () = self.trials.ended() => {}
             () = self.boot.ended() => {}
             () = self.rehearsals.ended() => {}
+            () = self.guests.ended() => {}
         }
     }
 

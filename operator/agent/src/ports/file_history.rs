@@ -5,6 +5,8 @@ use std::io;
 use pvecm_core::health::host::DiskSpace;
 use pvecm_core::pve::history::lineage::Listing;
 
+use super::pmxcfs::ConfLock;
+
 /// What a path in /etc/pve is.
 #[derive(Clone, PartialEq, Eq)]
 pub enum Content {
@@ -53,6 +55,9 @@ pub trait FileHistory: Send + Sync {
     fn open_history(&self) -> rusqlite::Result<rusqlite::Connection>;
     /// The file system of the history.
     fn history_disk(&self) -> Option<DiskSpace>;
+    /// Takes the cluster-wide lock of Proxmox VE that has this name, waiting at most `at_most_ms`.
+    /// Dropping the guard releases it.
+    fn lock_cluster(&self, name: &str, at_most_ms: u64) -> io::Result<Box<dyn ConfLock>>;
     /// Gives a path in /etc/pve this content, and creates the directories above it. Removes only
     /// files.
     fn write_path(&self, path: &str, content: &Content) -> io::Result<()>;

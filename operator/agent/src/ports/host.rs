@@ -10,10 +10,12 @@ use super::datacenter_file::DatacenterFile;
 use super::disk::Disk;
 use super::file_history::FileHistory;
 use super::guest_files::GuestFiles;
+use super::guests::Guests;
 use super::ha::HighAvailability;
 use super::inspector::Inspector;
 use super::network::Network;
 use super::node_files::NodeFiles;
+use super::notes::Notes;
 use super::notifier::Notifier;
 use super::pmxcfs::Pmxcfs;
 use super::qnetd::QnetdServer;
@@ -38,6 +40,10 @@ pub struct Host {
     pub node_files: Arc<dyn NodeFiles>,
     /// The files that this host brings into its join.
     pub guest_files: Arc<dyn GuestFiles>,
+    /// The guests that run here.
+    pub guests: Arc<dyn Guests>,
+    /// What the agent and its commands tell each other.
+    pub notes: Arc<dyn Notes>,
     /// The database behind /etc/pve, and its history.
     pub history: Arc<dyn FileHistory>,
     /// High availability.
@@ -89,6 +95,8 @@ impl Host {
         P: Corosync + Pmxcfs + DatacenterFile + NodeFiles + HighAvailability + Disk + Services,
         P: Certificates + QnetdServer + SshTrust + SystemInfo + Network + Clock + Workers + 'static,
         P: GuestFiles
+            + Guests
+            + Notes
             + Sources
             + Inspector
             + Notifier
@@ -103,6 +111,8 @@ impl Host {
             datacenter: own.clone(),
             node_files: own.clone(),
             guest_files: own.clone(),
+            guests: own.clone(),
+            notes: own.clone(),
             history: own.clone(),
             ha: own.clone(),
             disk: own.clone(),

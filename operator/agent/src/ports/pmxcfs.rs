@@ -41,7 +41,7 @@ pub struct LogEntry {
 }
 
 /// The locks under which a file in /etc/pve may be written.
-pub trait ConfLock: Send {
+pub trait ConfLock: Send + Sync {
     /// Whether they are still ours: any host can take a lock of pmxcfs away (facts/pmxcfs.md 3).
     fn is_own(&self) -> bool;
 }

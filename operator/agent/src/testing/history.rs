@@ -1,13 +1,14 @@
 //! The database of pmxcfs and the history of the in-memory host.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
 use pvecm_core::health::host::DiskSpace;
 use pvecm_core::pve::history::lineage::{Listing, Stamp};
 
 use super::FakeHost;
-use crate::ports::{Content, FileHistory, Snapshot};
+use super::pmxcfs::FakeLock;
+use crate::ports::{ConfLock, Content, FileHistory, Snapshot};
 
 /// A database of pmxcfs.
 #[derive(Debug, Clone, Default)]
@@ -50,6 +51,8 @@ pub struct History {
     pub directory: Option<tempfile::TempDir>,
     pub disk: Option<DiskSpace>,
     pub is_log_deleted: bool,
+    /// The cluster-wide locks that another program holds.
+    pub held_locks: BTreeSet<&'static str>,
 }
 
 impl FileHistory for FakeHost {
@@ -77,6 +80,12 @@ impl FileHistory for FakeHost {
     }
     fn history_disk(&self) -> Option<DiskSpace> {
         self.world().history.disk
+    }
+    fn lock_cluster(&self, name: &str, _: u64) -> io::Result<Box<dyn ConfLock>> {
+        if self.world().history.held_locks.contains(name) {
+            return Err(io::Error::other(format!("another program holds the lock {name}")));
+        }
+        Ok(Box::new(FakeLock))
     }
     fn write_path(&self, path: &str, content: &Content) -> io::Result<()> {
         let now = crate::ports::Clock::time(self).as_second();

@@ -4,6 +4,7 @@
 mod corosync;
 mod fault;
 mod guest_files;
+mod guests;
 mod health;
 mod history;
 mod pmxcfs;
@@ -137,6 +138,7 @@ pub struct World {
     pub restarts: Vec<(Unit, u64)>,
     pub owes_lock: bool,
     pub history: history::History,
+    pub processes: guests::Processes,
     /// A manual edit made while the agent waits for the lock.
     pub meanwhile: Option<Vec<u8>>,
     pub sent: Vec<Vec<u8>>,

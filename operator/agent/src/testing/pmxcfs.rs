@@ -19,7 +19,7 @@ use crate::ports::{
     NodeFiles, Pmxcfs,
 };
 
-struct FakeLock;
+pub(super) struct FakeLock;
 
 impl ConfLock for FakeLock {
     fn is_own(&self) -> bool {

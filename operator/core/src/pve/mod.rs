@@ -2,6 +2,8 @@
 
 pub mod datacenter;
 pub mod guest_access;
+#[doc(hidden)]
+pub mod guest_config;
 pub mod guest_import;
 pub mod ha;
 #[doc(hidden)]

@@ -271,7 +271,7 @@ codes! {
         "One of Proxmox VE's daemons is enabled on a node, but does not run.";
     StatusDaemonStuck: Warning, Other, [], [],
         "pvestatd runs on a node, but has stopped its updates. A storage that hangs is the usual cause.";
-    HaWithoutMaster: Warning, Other, [], [],
+    HaWithoutMaster: Warning, Other, [], [HaStateNotReached],
         "There are HA resources, but no CRM is the master.";
     AgentSilent: Warning, Other, [], [],
         "The agent of a running node does not report.";
@@ -352,4 +352,14 @@ codes! {
         "A node went down without a shutdown, as in a crash or a power cut. It stays for three days.";
     ClusterReset: Risk, Other, [], [],
         "All nodes were reset together, or went down together. It stays for three days.";
+    GuestRunsTwice: Critical, Other, [GuestWithoutConfig], [HaStateNotReached],
+        "A guest runs on two nodes, which destroys a disk that both use.";
+    FilesDeleted: Critical, Other, [],
+        [GuestWithoutConfig, HaStateNotReached, CertificateMissing, HostKeyChanged, RootKeyUnknown,
+            ClusterKeysRefused, LoginFails, ProxyFails],
+        "A member's directory in /etc/pve was deleted with its guests. The history has the files.";
+    GuestWithoutConfig: Warning, Other, [], [HaStateNotReached],
+        "A guest runs on a node that lacks its configuration, and is not migrating.";
+    HaStateNotReached: Warning, Other, [], [],
+        "An HA resource is in the state `error`, or has not reached its requested state for five minutes.";
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use crate::ids::{LinkNumber, NodeId};
 use crate::net::link_quality::{Large, LinkClass};
 use crate::pve::history::IdleDatabase;
-use crate::pve::history::loss::LostWrite;
+use crate::pve::history::loss::{LostWrite, Removal};
 use crate::reason::code::Code;
 use crate::situation::observed::HostView;
 use crate::situation::problem::Problem;
@@ -31,6 +31,9 @@ pub struct HostHealth {
     /// The writes that a merge has undone.
     #[doc(hidden)]
     pub lost_writes: Vec<LostWrite>,
+    /// Those of them that had moved or deleted a guest, by their IDs.
+    #[doc(hidden)]
+    pub lost_removals: BTreeMap<String, Removal>,
     /// The database, while it follows no quorate cluster.
     #[doc(hidden)]
     pub database: Option<IdleDatabase>,

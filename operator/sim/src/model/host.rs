@@ -88,6 +88,8 @@ pub struct Host {
     pub ledger: Option<Vec<u8>>,
     /// The name of the agent's history of /etc/pve, and the connection that keeps it in memory.
     pub history: Option<(String, rusqlite::Connection)>,
+    /// The agent's notes in /run.
+    pub notes: BTreeMap<pvecm_agent::ports::Note, Vec<u8>>,
     /// The running corosync.
     pub daemon: Option<Daemon>,
     /// The mode of pmxcfs.
@@ -172,6 +174,7 @@ impl Host {
             edited: false,
             ledger: None,
             history: None,
+            notes: BTreeMap::new(),
             daemon: None,
             mode: Mode::Local,
             runs_local_pmxcfs: false,

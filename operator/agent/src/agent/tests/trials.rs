@@ -51,7 +51,7 @@ fn end_a_change(agent: &mut Agent) {
 
 #[tokio::test(start_paused = true)]
 async fn a_login_that_has_worked_is_repeated_on_request() {
-    let (fake, mut agent) = tried().await;
+    let (fake, mut agent) = Box::pin(tried()).await;
     fake.world().health.refusing_nodes.insert("n2".to_owned());
     assert_eq!(codes(&after(&mut agent, 30).await), []);
     edit_host(&mut agent, |host| host.spec.measure = 1);
@@ -62,7 +62,7 @@ async fn a_login_that_has_worked_is_repeated_on_request() {
 #[tokio::test(start_paused = true)]
 async fn only_a_trial_that_passed_before_a_change_is_blamed_on_it() {
     for has_failed_before in [false, true] {
-        let (fake, mut agent) = tried().await;
+        let (fake, mut agent) = Box::pin(tried()).await;
         fake.world().health.refusing_nodes.insert("n2".to_owned());
         announce(&mut agent, "other files", 7);
         if has_failed_before {
@@ -76,7 +76,7 @@ async fn only_a_trial_that_passed_before_a_change_is_blamed_on_it() {
 
 #[tokio::test(start_paused = true)]
 async fn a_write_that_does_not_arrive_is_a_problem_until_it_does() {
-    let (fake, mut agent) = tried().await;
+    let (fake, mut agent) = Box::pin(tried()).await;
     announce(&mut agent, "files", 8);
     assert_eq!(codes(&after(&mut agent, 90).await), [Code::PmxcfsOutdated]);
     fake.world().health.database_version = Some(8);
@@ -85,7 +85,7 @@ async fn a_write_that_does_not_arrive_is_a_problem_until_it_does() {
 
 #[tokio::test(start_paused = true)]
 async fn after_a_change_the_trials_wait_a_minute_for_a_node_that_is_not_ready() {
-    let (fake, mut agent) = tried().await;
+    let (fake, mut agent) = Box::pin(tried()).await;
     fake.world().health.refusing_nodes.insert("n2".to_owned());
     announce(&mut agent, "other files", 7);
     agent.env.agents.insert(node(3));

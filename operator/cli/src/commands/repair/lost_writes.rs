@@ -2,7 +2,7 @@
 //!
 //! The API has no content of any file, so the two sides are shown by their times and nodes.
 
-use pvecm_core::pve::history::loss::{Conflict, LostWrite, Writing};
+use pvecm_core::pve::history::loss::{Conflict, LostWrite, Removal, Writing};
 use pvecm_core::rollout::ManagedCluster;
 use serde_json::{Value, json};
 
@@ -14,6 +14,7 @@ use crate::prompt::Ask;
 pub(super) struct Undecided {
     host: String,
     write: LostWrite,
+    removal: Option<Removal>,
 }
 
 /// The decisions for the spec.
@@ -28,13 +29,15 @@ pub(super) fn undecided(state: &ManagedCluster) -> Vec<Undecided> {
     let Some(chosen) = &state.symptoms else { return Vec::new() };
     let mut found: Vec<Undecided> = Vec::new();
     for (host, _) in state.observed.current() {
-        for write in state.health.get(host).into_iter().flat_map(|health| &health.lost_writes) {
+        let Some(health) = state.health.get(host) else { continue };
+        for write in &health.lost_writes {
             let is_decided =
                 chosen.keep_lost.contains(&write.id) || chosen.keep_current.contains(&write.id);
             let is_known = found.iter().any(|known| known.write.id == write.id);
             if write.conflict.is_some() && write.item.guest().is_some() && !is_decided && !is_known
             {
-                found.push(Undecided { host: host.to_string(), write: write.clone() });
+                let removal = health.lost_removals.get(&write.id).cloned();
+                found.push(Undecided { host: host.to_string(), write: write.clone(), removal });
             }
         }
     }
@@ -49,25 +52,20 @@ fn when(Writing { time_secs, node }: &Writing) -> String {
 
 impl Undecided {
     fn describe(&self) -> Text {
-        let Self { host, write } = self;
+        let Self { host, write, removal } = self;
         let (item, id) = (&write.item, write.item.guest().unwrap_or_default());
         let current = write.current.as_ref().map_or_else(|| "deleted".to_owned(), when);
-        let (headline, next) = if write.conflict == Some(Conflict::IdInUse) {
-            let show = format!(
-                "`pvecm-agent files show {id} --lost` on {host} prints the lost one, to save it under a free ID"
-            );
-            (
-                format!(
-                    "Another configuration has the ID of the lost {item}, and is never overwritten."
-                ),
-                show,
-            )
-        } else {
-            (
-                format!("Both sides have changed {item}."),
-                format!("`pvecm-agent files diff {id} --lost` on {host}"),
-            )
+        let headline = match (write.conflict, removal) {
+            (Some(Conflict::IdInUse), _) => {
+                format!("Another guest has the ID of the lost {item}, and is never overwritten.")
+            }
+            (_, Some(removal)) => format!(
+                "While the nodes were apart, {}. The agent refuses to repeat that while the guest runs.",
+                removal.describe(&write.lost, item)
+            ),
+            (_, None) => format!("Both sides have changed {item}."),
         };
+        let next = format!("`pvecm-agent files diff {id} --lost` on {host}");
         let mut text = Text::default();
         text.blank();
         text.line(headline);
@@ -119,7 +117,7 @@ mod tests {
         let lost = Writing { time_secs: 86_400, node: Some("n1".to_owned()) };
         let (id, item) = (format!("id{guest}"), Item::Guest(guest));
         let write = LostWrite { id, item, conflict: Some(conflict), lost, current: None };
-        Undecided { host: "n2".to_owned(), write }
+        Undecided { host: "n2".to_owned(), write, removal: None }
     }
 
     #[test]
@@ -129,6 +127,14 @@ mod tests {
         let expected = "Both sides have changed guest 100. Lost written on n1 at 1970-01-02 00:00:00 UTC \
                         Current deleted Compare `pvecm-agent files diff 100 --lost` on n2";
         assert_eq!(words, expected);
+    }
+
+    #[test]
+    fn a_lost_move_is_not_called_a_change_on_both_sides() {
+        let removal = Some(Removal::Moved { to: "n3".to_owned() });
+        let text =
+            Undecided { removal, ..conflict(100, Conflict::BothChanged) }.describe().to_string();
+        assert!(text.contains("n1 had moved guest 100 to n3") && !text.contains("Both"), "{text}");
     }
 
     #[test]

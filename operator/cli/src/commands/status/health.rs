@@ -55,8 +55,15 @@ impl Health {
             return Self::new(Level::Unknown, "No status yet");
         };
         let of_conditions = Self::of_conditions(cluster, status);
-        let is_loss =
-            |code| matches!(Code::named(code), Code::GuestChangesLost | Code::FileChangesLost);
+        let is_loss = |code| {
+            matches!(
+                Code::named(code),
+                Code::GuestChangesLost
+                    | Code::FileChangesLost
+                    | Code::FilesDeleted
+                    | Code::GuestRunsTwice
+            )
+        };
         let Some(cause) = problems::cause(status) else { return of_conditions };
         match of_conditions {
             split if split.verdict == SPLIT_BRAIN => split,

@@ -55,6 +55,7 @@ const fn needs_quorum(code: Code) -> bool {
             | Code::QdeviceNoCertificate
             | Code::GuestChangesLost
             | Code::FileChangesLost
+            | Code::FilesDeleted
     )
 }
 

@@ -7,6 +7,7 @@ use super::view::{Cluster, Member};
 use crate::conf::stall::{ADVISED_STALL_MILLIS, URGENT_STALL_MILLIS};
 use crate::conf::{Config, Node};
 use crate::reason::code::{Code, Severity};
+use crate::situation::observed::HostView;
 use crate::situation::problem::{Problem, Subject, listed};
 use crate::situation::watchdog::stall_millis;
 
@@ -175,14 +176,19 @@ fn leftover_directories(cluster: &Cluster<'_>) -> Vec<Problem> {
                 .because("The web interface may still show that node.")
                 .then(format!("{condition}{remove}"));
         }
-        problem
-            .because(format!(
-                "It has the configurations of {guests} guests. HA recovers its \
-            own guests, so never move those."
-            ))
-            .then(format!(
-                "{condition}move the others that you need to a member's directory, then {remove}"
-            ))
+        let problem = problem.because(format!(
+            "It has the configurations of {guests} guests. If {node} still runs them, they would \
+             start twice in a member's directory. HA recovers its own guests, so never move those."
+        ));
+        let is_that_node = |view: &HostView| view.connected && view.hostname == node.as_str();
+        if cluster.observed.hosts.values().any(is_that_node) {
+            let command = cluster.plugin(&format!("node remove {node} --standalone"));
+            return problem.then(format!("run {command}, which leaves it its guests"));
+        }
+        problem.then(format!(
+            "{condition}{remove}. Only if {node} is off permanently, first move the guests that you \
+             need to a member's directory"
+        ))
     };
     leftover.map(problem).collect()
 }

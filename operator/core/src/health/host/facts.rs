@@ -12,7 +12,9 @@ use crate::net::host_files::MissingCard;
 use crate::node::conf_file::ConfFile;
 use crate::node::ledger::Ledger;
 use crate::node::state::{HostState, InterfaceAddress};
+use crate::pve::ha::Unreached;
 use crate::pve::history::HistoryReport;
+use crate::pve::history::loss::LossDetails;
 use crate::reason::code::Code;
 use crate::situation::host_health::PathTest;
 use crate::situation::problem::{Problem, Subject};
@@ -38,6 +40,12 @@ pub struct HostFacts<'a> {
     /// What the history of /etc/pve has found.
     #[doc(hidden)]
     pub history: Option<&'a HistoryReport>,
+    /// What it knows about the causes of its lost writes.
+    #[doc(hidden)]
+    pub loss_details: Option<&'a LossDetails>,
+    /// Those of [`Inspection::stray_guests`] that another node runs too, each with that node.
+    #[doc(hidden)]
+    pub running_elsewhere: Option<&'a BTreeMap<u32, String>>,
     /// What the trials have shown. `None` on a host that cannot run them.
     #[doc(hidden)]
     pub trials: Option<&'a trials::Report>,
@@ -65,6 +73,8 @@ impl<'a> HostFacts<'a> {
             pmxcfs_hangs,
             twin: None,
             history: None,
+            loss_details: None,
+            running_elsewhere: None,
             trials: None,
             last_boot: None,
         }
@@ -171,6 +181,13 @@ pub struct Inspection {
     pub disabled_daemons: Vec<String>,
     /// The guests with `onboot: 1`, if their start at boot has failed as a whole.
     pub unstarted_guests: Vec<u32>,
+    /// The guests that run here although this node lacks their configuration, each with the node that
+    /// has it. A guest that migrates is not among them.
+    #[doc(hidden)]
+    pub stray_guests: BTreeMap<u32, Option<String>>,
+    /// The HA resources that are not in their requested state.
+    #[doc(hidden)]
+    pub unreached_resources: Vec<Unreached>,
     /// HA's status is unreadable, or this node's LRM has stopped writing its own.
     pub is_ha_stalled: bool,
     /// The load average and the number of cores, if the host has far more work than cores.

@@ -1,16 +1,19 @@
-//! Databases that diverge, the writes that their merge has lost, and a history that has stopped.
+//! Databases that diverge, the writes that their merge has lost, deleted directories, and a history that has stopped.
 
 use super::facts::HostFacts;
 use crate::conf::quorum::is_quorate;
-use crate::pve::history::loss::LostWrite;
+use crate::pve::history::loss::{Deletion, LostWrite};
 use crate::reason::code::Code;
 use crate::situation::problem::{Problem, Subject, listed};
 
 pub(super) fn check(facts: &HostFacts<'_>) -> Vec<Problem> {
     let mut found = Vec::from_iter(forced_quorum(facts));
     let Some(history) = facts.history else { return found };
-    let (guests, files): (Vec<_>, Vec<_>) =
-        history.lost.iter().partition(|it| it.item.guest().is_some());
+    let deletion = facts.loss_details.and_then(|details| details.deletion.as_ref());
+    found.extend(deletion.map(|deletion| deleted_files(facts, deletion)));
+    let is_deleted = |write: &LostWrite| deletion.is_some_and(|it| it.writes.contains(&write.id));
+    let merged = history.lost.iter().filter(|write| !is_deleted(write));
+    let (guests, files): (Vec<_>, Vec<_>) = merged.partition(|it| it.item.guest().is_some());
     found.extend(lost_writes(facts, Code::GuestChangesLost, &guests));
     found.extend(lost_writes(facts, Code::FileChangesLost, &files));
     if let Some(failure) = &history.failure {
@@ -22,6 +25,26 @@ pub(super) fn check(facts: &HostFacts<'_>) -> Vec<Problem> {
         found.push(problem.because(evidence).then_run("pvecm-agent files status"));
     }
     found
+}
+
+/// Every node has seen the deletion, so the problem is about no single node.
+fn deleted_files(facts: &HostFacts<'_>, deletion: &Deletion) -> Problem {
+    let Deletion { directory, at, node, version, guests, .. } = deletion;
+    let (name, path) = (facts.name(), format!("/etc/pve/{directory}"));
+    let what = if directory.is_empty() { "Everything in /etc/pve" } else { &path };
+    let place = node.as_ref().map(|node| format!(" on {node}")).unwrap_or_default();
+    let mut evidence = format!("That happened{place} at {at}.");
+    if !guests.is_empty() {
+        let guests = listed(guests.iter().map(|id| format!("guest {id}")));
+        evidence += &format!(" It took the configuration of {guests}.");
+    }
+    evidence += &format!(
+        " The history on {name} has the files. If the deletion was meant, `pvecm-agent files \
+         dismiss {path}` there ends this report."
+    );
+    Problem::new(Code::FilesDeleted, Subject::default(), format!("{what} was deleted"))
+        .because(evidence)
+        .then(format!("run `pvecm-agent files restore {path} --version {version}` on {name}"))
 }
 
 /// All nodes of the losing side report the same writes, so the problem is about no single node.

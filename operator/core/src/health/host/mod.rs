@@ -3,6 +3,7 @@
 mod corosync;
 mod daemons;
 mod facts;
+mod guests;
 mod history;
 mod last_boot;
 mod names;
@@ -32,6 +33,7 @@ pub fn findings(facts: &HostFacts<'_>) -> Vec<Problem> {
     found.extend(history::check(facts));
     found.extend(trust::check(facts));
     found.extend(daemons::check(facts));
+    found.extend(guests::check(facts));
     found.extend(trials::check(facts));
     found.extend(last_boot::check(facts));
     without_symptoms(found)

@@ -1,4 +1,4 @@
-//! Puts back the guests' files that a merge of databases has lost (ADR 29).
+//! Puts back the guests' files that a merge of databases or a deleted directory has lost (ADR 29).
 
 pub(crate) mod guard;
 pub(crate) mod plan;
@@ -13,7 +13,7 @@ pub(super) const DEFINITION: Definition = Definition {
     approval: Approval::Always,
     interrupts: Interrupts::Nothing,
     ha: ArmedHa::MayStayArmed,
-    repairs: |code| code == Code::GuestChangesLost,
+    repairs: |code| matches!(code, Code::GuestChangesLost | Code::FilesDeleted),
     guards: guards![guard::check_restored_files],
     waives: &[SAME_NODELIST, SAME_QUORUM],
     rollback: Rollback::NO_FILE,

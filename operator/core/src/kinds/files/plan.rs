@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use crate::change::{Plan, Proposed, RepairAction, Risk};
 use crate::kinds::common::plan::baseline::Member;
 use crate::kinds::common::plan::repair_stage::{KnownFile, available};
-use crate::pve::history::loss::{Conflict, LostWrite};
+use crate::pve::history::loss::{Conflict, LostWrite, Removal};
 use crate::situation::Situation;
 use crate::situation::problem::listed;
 use crate::situation::symptoms::Symptoms;
@@ -36,14 +36,23 @@ fn plan_on(
             Some(Conflict::BothChanged | Conflict::IdInUse) => {}
         }
     }
+    let (removed, replaced): (Vec<&LostWrite>, Vec<&LostWrite>) =
+        overwrite.iter().partition(|write| health.lost_removals.contains_key(&write.id));
     let parts = [
         ("restore", &restore),
-        ("replace the current version with the lost one for", &overwrite),
+        ("replace the current version with the lost one for", &replaced),
         ("give up the lost version of", &dismiss),
     ];
     let mut steps = Vec::new();
     for (verb, writes) in parts.into_iter().filter(|(_, writes)| !writes.is_empty()) {
         steps.push(format!("{verb} {}", listed(writes.iter().map(|write| &write.item))));
+    }
+    if !removed.is_empty() {
+        let step = |write: &&LostWrite| match health.lost_removals.get(&write.id) {
+            Some(Removal::Moved { to }) => format!("move {} to {to}", write.item),
+            Some(Removal::Deleted) | None => format!("delete {}", write.item),
+        };
+        steps.push(format!("unless the guest runs, {}", listed(removed.iter().map(step))));
     }
     let file = KnownFile::of(desired, observed, member).filter(|_| !steps.is_empty())?;
     let summary = format!("From the history of {host}, {}", steps.join("; "));

@@ -12,7 +12,7 @@ use crate::health::{Code, HostHealth, Problem, Subject};
 use crate::ids::HostName;
 use crate::plan::{Symptoms, propose};
 use crate::pve::history::IdleDatabase;
-use crate::pve::history::loss::{Conflict, LostWrite, Writing};
+use crate::pve::history::loss::{Conflict, LostWrite, Removal, Writing};
 use crate::pve::history::paths::Item;
 use crate::situation::Situation;
 
@@ -65,6 +65,19 @@ fn only_guests_without_a_conflict_are_restored_unless_the_spec_decides() {
          give up the lost version of guest 100"
     );
     assert!(next(&cluster(), &after_a_merge(), None).is_err(), "the spec enables no repairs");
+}
+
+#[test]
+fn a_plan_says_that_it_moves_a_guest() {
+    let (mut health, mut chosen) = (after_a_merge(), Symptoms::default());
+    let moved = Removal::Moved { to: "n3".to_owned() };
+    health.get_mut(&host(2)).unwrap().lost_removals.insert("b".to_owned(), moved);
+    chosen.keep_lost = ["b".to_owned()].into();
+    let summary = next(&cluster(), &health, Some(&chosen)).unwrap();
+    assert!(
+        summary.ends_with("guest 100; unless the guest runs, move guest 101 to n3"),
+        "{summary}"
+    );
 }
 
 #[test]

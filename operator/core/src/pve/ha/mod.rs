@@ -9,10 +9,13 @@
 
 mod state;
 mod status;
+mod unreached;
 
 pub use crate::conf::stall::MAX_STALL_MILLIS;
 pub use state::{Arming, DisarmObstacle, Evacuation, HaFiles, HaState};
 use status::Status;
+#[doc(hidden)]
+pub use unreached::{Unreached, unreached};
 
 /// The first pve-ha-manager version with `disarm-ha` and `arm-ha` (pve.md 7).
 pub const DISARM_SINCE: &str = "5.1.3";

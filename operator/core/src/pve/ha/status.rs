@@ -160,6 +160,12 @@ impl<'a> Status<'a> {
         self.manager.node_status.get(node).map(String::as_str)
     }
 
+    /// The node and the state of a resource; `None` if the CRM does not list it.
+    pub fn service(&self, resource: &str) -> Option<(&str, &str)> {
+        let service = self.manager.service_status.get(resource)?;
+        Some((service.node.as_deref()?, &service.state))
+    }
+
     fn lrm_exits(&self) -> bool {
         matches!(self.lrm.mode.as_str(), "restart" | "shutdown")
     }

@@ -14,6 +14,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+use crate::conf::Config;
+
 /// pmxcfs lists a new member before it has exchanged the databases, which takes about a second.
 pub const SYNCHRONISED_AFTER_MS: u64 = 5_000;
 const MOST_SPANS: usize = 32;
@@ -85,6 +87,21 @@ impl Listing {
     }
 }
 
+/// Whether a host that had the first corosync.conf is in another cluster with the second. The writes of
+/// two clusters have nothing in common, so their numbers prove no loss.
+#[must_use]
+pub fn is_other_cluster(old: &Config, new: &Config, own_name: &str) -> bool {
+    let others = |config: &Config| -> BTreeSet<String> {
+        let nodes = config.nodes.iter().filter(|node| node.name.as_str() != own_name);
+        nodes
+            .flat_map(|node| node.addresses.values().cloned().chain([node.name.to_string()]))
+            .collect()
+    };
+    let (before, after) = (others(old), others(new));
+    let has_only_strangers = !before.is_empty() && !after.is_empty() && before.is_disjoint(&after);
+    old.cluster_name != new.cluster_name || has_only_strangers
+}
+
 /// What one host knows about who has written its database, and who has a copy.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
@@ -115,8 +132,7 @@ impl Lineage {
         group: Group,
         now_ms: u64,
     ) -> Option<Merge> {
-        let is_gap =
-            self.seen_ms.is_none_or(|at| now_ms.saturating_sub(at) > SYNCHRONISED_AFTER_MS);
+        let is_gap = self.is_gap(now_ms);
         self.began.get_or_insert(old.tip.version);
         let has_grown = !group.peers.is_subset(&self.group.peers);
         let may_have_merged = is_gap || has_grown || self.is_synchronising || old.file != new.file;
@@ -144,6 +160,22 @@ impl Lineage {
         }
         (self.group, self.seen_ms) = (group, Some(now_ms));
         merge.filter(|merge| !merge.dropped.is_empty())
+    }
+
+    /// Takes an observation of the members alone. Returns whether they are settled and the same as
+    /// before, so that no merge can have happened and the database need not be read now.
+    pub fn confirm_peers(&mut self, peers: &BTreeSet<u32>, now_ms: u64) -> bool {
+        let is_settled =
+            !self.is_gap(now_ms) && !self.is_synchronising && *peers == self.group.peers;
+        if is_settled {
+            self.seen_ms = Some(now_ms);
+        }
+        is_settled
+    }
+
+    /// Whether a member can have left and come back since the last observation.
+    fn is_gap(&self, now_ms: u64) -> bool {
+        self.seen_ms.is_none_or(|at| now_ms.saturating_sub(at) > SYNCHRONISED_AFTER_MS)
     }
 
     /// Notes that these nodes have made the new writes, from the last one that another node has made.

@@ -1,5 +1,10 @@
 //! A write that a merge has undone, and whether it can simply be made again.
 
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
 use super::paths::{Item, configured_guest};
 use crate::ids::Digest;
 
@@ -34,6 +39,60 @@ pub enum Conflict {
     BothChanged,
     /// Another configuration has the guest's ID. It is never overwritten.
     IdInUse,
+}
+
+/// How a lost change had taken a guest's configuration from its node.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Removal {
+    /// It had deleted the guest.
+    Deleted,
+    /// It had moved the guest.
+    Moved {
+        /// The node.
+        to: String,
+    },
+}
+
+impl Removal {
+    /// Says what the lost side had done, such as `n3 had moved guest 100 to n3`.
+    #[must_use]
+    pub fn describe(&self, lost: &Writing, guest: impl fmt::Display) -> String {
+        let side = lost.node.as_deref().unwrap_or("the other side");
+        match self {
+            Self::Deleted => format!("{side} had deleted {guest}"),
+            Self::Moved { to } => format!("{side} had moved {guest} to {to}"),
+        }
+    }
+}
+
+/// A member's directory was deleted with its guests, which Proxmox VE never does. Its files count as
+/// lost writes.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct Deletion {
+    /// The path below /etc/pve. It is empty if everything was deleted.
+    pub directory: String,
+    /// The local time.
+    pub at: String,
+    /// The node on which it was deleted, if that is known.
+    pub node: Option<String>,
+    /// This host's last version before it.
+    pub version: i64,
+    /// The guests that went with it.
+    pub guests: BTreeSet<u32>,
+    /// The IDs of its lost writes.
+    pub writes: BTreeSet<String>,
+}
+
+/// What a host's history knows about the causes of its lost writes.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct LossDetails {
+    /// The lost moves and deletions of guests, by the IDs of their writes.
+    pub removals: BTreeMap<String, Removal>,
+    /// The deletion that has caused some of them.
+    pub deletion: Option<Deletion>,
 }
 
 /// One file of a lost write, by the digests of its contents. `None` means that it does not exist.

@@ -1,8 +1,9 @@
 //! The decisions behind the history of /etc/pve (ADR 29). The agent stores the versions.
 //!
 //! [`lineage`] finds out that a merge has dropped this host's database, [`loss`] says what can be
-//! done about each lost write, and [`paths`] which files matter.
+//! done about each lost write, [`guest`] what may be done to a guest, and [`paths`] which files matter.
 
+pub mod guest;
 pub mod lineage;
 pub mod loss;
 pub mod paths;

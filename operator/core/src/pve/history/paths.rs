@@ -49,6 +49,39 @@ pub fn configured_guest(path: &str) -> Option<u32> {
     guest_id(name.strip_suffix(".conf")?)
 }
 
+/// Whether a path is this directory, or lies in it. The empty directory is all of /etc/pve.
+#[must_use]
+pub fn is_below(path: &str, directory: &str) -> bool {
+    let rest = path.strip_prefix(directory);
+    directory.is_empty() || rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+}
+
+/// The node in whose directory a path is.
+#[must_use]
+pub fn node_of(path: &str) -> Option<&str> {
+    path.strip_prefix("nodes/")?.split('/').next()
+}
+
+/// The name of the cluster-wide lock under which Proxmox VE changes a file, if there is one. A guest's
+/// configuration has a lock on its node instead.
+#[must_use]
+pub fn cluster_lock(path: &str) -> Option<String> {
+    let names: Vec<&str> = path.split('/').collect();
+    match names.as_slice() {
+        ["firewall", "cluster.fw"] => Some("firewall-cluster".to_owned()),
+        ["firewall", _] => Item::of(path).guest().map(|id| format!("firewall-vm-{id}")),
+        ["nodes", node, "host.fw"] => Some(format!("firewall-host-{node}")),
+        ["nodes", ..] => None,
+        [domain @ ("ha" | "sdn"), _, ..] => Some(format!("domain-{domain}")),
+        ["authkey.pub" | "authkey.pub.old"] | ["priv", "authkey.key"] => Some("authkey".to_owned()),
+        _other => {
+            let (_, extension) = path.rsplit_once('.')?;
+            let is_registered = ["cfg", "conf", "cron"].contains(&extension);
+            is_registered.then(|| format!("file-{}", path.replace(['.', '/'], "_")))
+        }
+    }
+}
+
 fn guest_id(digits: &str) -> Option<u32> {
     digits.parse().ok().filter(|_| !digits.starts_with(['0', '+']))
 }
@@ -90,6 +123,19 @@ mod tests {
             assert_eq!(Item::of(path).guest(), None, "{path}");
         }
         assert_eq!(configured_guest("firewall/100.fw"), None);
+    }
+
+    #[test]
+    fn a_file_has_the_lock_that_proxmox_takes_for_it() {
+        for (path, lock) in [
+            ("priv/token.cfg", Some("file-priv_token_cfg")),
+            ("ha/resources.cfg", Some("domain-ha")),
+            ("firewall/100.fw", Some("firewall-vm-100")),
+            ("nodes/n1/qemu-server/100.conf", None),
+            ("pve-root-ca.pem", None),
+        ] {
+            assert_eq!(cluster_lock(path).as_deref(), lock, "{path}");
+        }
     }
 
     #[test]

@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value;
 
 use super::firewall::Firewall;
-use super::guest::options;
 use super::model::{
     Catalog, Files, RESTRICTED, Settings, digest, list_items, node_key, restrict, setting, text,
 };
+use crate::pve::guest_config::options;
 use crate::pve::sections::sections;
 
 pub(super) const CPU_MODELS: &str = "virtual-guest/cpu-models.conf";

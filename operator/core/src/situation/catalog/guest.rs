@@ -4,24 +4,7 @@
 use std::collections::BTreeSet;
 
 use super::model::entry_name;
-
-/// The keys that hold volumes, without their numbers.
-const VOLUME_KEYS: [&str; 14] = [
-    "cdrom",
-    "cicustom",
-    "efidisk",
-    "fleecing-images",
-    "hookscript",
-    "ide",
-    "mp",
-    "rootfs",
-    "sata",
-    "scsi",
-    "tpmstate",
-    "unused",
-    "virtio",
-    "vmstate",
-];
+use crate::pve::guest_config::{VOLUME_KEYS, is_name_character, options, without_number};
 
 /// What one guest needs from outside its own files.
 #[derive(Debug, Default)]
@@ -38,7 +21,7 @@ impl GuestReferences {
         let mut found = Self::default();
         let lines = config.lines().filter(|line| !line.starts_with(['#', '[']));
         for (key, value) in lines.filter_map(|line| line.split_once([':', '='])) {
-            let key = key.trim().trim_end_matches(|c: char| c.is_ascii_digit());
+            let key = without_number(key);
             if VOLUME_KEYS.contains(&key) || key == "args" || key.starts_with("lxc.") {
                 found.add_paths(value);
             }
@@ -98,16 +81,4 @@ impl GuestReferences {
             self.add("file", path.unwrap_or_default());
         }
     }
-}
-
-fn is_name_character(c: char) -> bool {
-    c.is_ascii_alphanumeric() || "-_.".contains(c)
-}
-
-/// The options of a property string. The default option has an empty name.
-pub(super) fn options(value: &str) -> impl Iterator<Item = (&str, &str)> {
-    value.split(',').map(str::trim).map(|part| {
-        let named = part.split_once('=').filter(|(name, _)| name.chars().all(is_name_character));
-        named.unwrap_or(("", part))
-    })
 }

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use super::guest::options;
 use super::model::{Catalog, Settings, list_items, restrict, setting};
+use crate::pve::guest_config::options;
 use crate::pve::guest_import::storage::{digest, locating_properties};
 use crate::pve::sections::{Section, sections};
 

@@ -4,7 +4,7 @@
 use std::io;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use pvecm_agent::ports::{Content, FileHistory, Snapshot};
+use pvecm_agent::ports::{ConfLock, Content, FileHistory, Snapshot};
 use pvecm_core::health::host::DiskSpace;
 use pvecm_core::pve::history::lineage::{Listing, Stamp};
 use pvecm_core::pve::history::paths::configured_guest;
@@ -90,6 +90,10 @@ impl FileHistory for Port {
     }
     fn history_disk(&self) -> Option<DiskSpace> {
         None
+    }
+    /// Only the guests' configurations are restored here, and they have no such lock.
+    fn lock_cluster(&self, _: &str, _: u64) -> io::Result<Box<dyn ConfLock>> {
+        Err(denied())
     }
     fn write_path(&self, written: &str, wanted: &Content) -> io::Result<()> {
         let id = configured_guest(written).ok_or_else(denied)?;

@@ -6,6 +6,7 @@
 mod failure;
 mod files;
 mod guest_files;
+mod guests;
 mod ha;
 mod health;
 mod history;

@@ -76,7 +76,7 @@ fn leftover_directories_are_reported_and_do_not_prevent_adoption() {
     world.host(2).node_directories.leftover = leftover.into();
     let findings = summary(&adopted(&world).1);
     let with_guests = "nodes/old is left from a node that is not in the nodelist. It has the \
-        configurations of 2 guests. HA recovers its own";
+        configurations of 2 guests. If old still runs them, they would start twice";
     assert!(findings.contains(with_guests), "{findings}");
     assert!(findings.contains("Next: run `cp -r /etc/pve/nodes/older /root/"), "{findings}");
 }

@@ -1,0 +1,138 @@
+//! Finds the running guests by the same signs as `qm` and `pct`, and takes their locks.
+
+use std::collections::BTreeSet;
+use std::fs::File;
+use std::io::{self, BufRead as _, BufReader};
+use std::path::PathBuf;
+use std::time::Instant;
+
+use nix::fcntl::Flock;
+use pvecm_core::pve::history::paths::configured_guest;
+
+use super::archive::entries;
+use super::atomic_file::read_optional;
+use super::lock_directory::{create_if_missing, with_path};
+use super::pmxcfs::lock_file;
+use crate::ports::{ConfLock, Guests};
+
+/// Implements [`Guests`] for the machine whose root directory this is.
+#[derive(Debug)]
+pub(super) struct RealGuests(pub PathBuf);
+
+impl RealGuests {
+    fn virtual_machines(&self) -> io::Result<BTreeSet<u32>> {
+        let mut running = BTreeSet::new();
+        for entry in entries(&self.0.join("run/qemu-server"))? {
+            let name = entry.file_name();
+            let id = name.to_str().and_then(|name| name.strip_suffix(".pid")?.parse().ok());
+            if let Some(id) = id
+                && self.has_process(id, &read_optional(&entry.path())?.unwrap_or_default())?
+            {
+                running.insert(id);
+            }
+        }
+        Ok(running)
+    }
+
+    /// A PID file outlives a killed QEMU, and another process may get its PID. So the process has to
+    /// name that file in its arguments.
+    fn has_process(&self, id: u32, pid_file: &[u8]) -> io::Result<bool> {
+        let Ok(pid) = String::from_utf8_lossy(pid_file).trim().parse::<u32>() else {
+            return Ok(false);
+        };
+        let arguments = read_optional(&self.0.join(format!("proc/{pid}/cmdline")))?;
+        let own = format!("/run/qemu-server/{id}.pid\0");
+        Ok(String::from_utf8_lossy(&arguments.unwrap_or_default()).contains(&own))
+    }
+
+    /// The monitor of each running container listens on an abstract socket that is named after it.
+    fn containers(&self) -> io::Result<BTreeSet<u32>> {
+        let mut running = BTreeSet::new();
+        for line in BufReader::new(File::open(self.0.join("proc/net/unix"))?).split(b'\n') {
+            running.extend(container_of(&String::from_utf8_lossy(&line?)));
+        }
+        Ok(running)
+    }
+}
+
+fn container_of(socket: &str) -> Option<u32> {
+    let (_columns, name) = socket.split_once(" @/var/lib/lxc/")?;
+    name.strip_suffix("/command")?.parse().ok()
+}
+
+impl Guests for RealGuests {
+    fn running_guests(&self) -> Option<BTreeSet<u32>> {
+        Some(&self.virtual_machines().ok()? | &self.containers().ok()?)
+    }
+
+    fn lock_guest(&self, configuration: &str) -> io::Result<Box<dyn ConfLock>> {
+        let id = configured_guest(configuration).ok_or(io::ErrorKind::InvalidInput)?;
+        let (directory, name) = if configuration.ends_with(&format!("/lxc/{id}.conf")) {
+            ("run/lock/lxc", format!("pve-config-{id}.lock"))
+        } else {
+            ("run/lock/qemu-server", format!("lock-{id}.conf"))
+        };
+        create_if_missing(&self.0.join(directory))?;
+        let path = self.0.join(directory).join(name);
+        match lock_file(&path.to_string_lossy(), Instant::now()) {
+            Ok(lock) => Ok(Box::new(lock)),
+            Err(error) => Err(with_path(&path, &error)),
+        }
+    }
+}
+
+impl ConfLock for Flock<File> {
+    fn is_own(&self) -> bool {
+        true
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use super::*;
+
+    fn machine(files: &[(&str, &str)]) -> (tempfile::TempDir, RealGuests) {
+        let root = tempfile::tempdir().unwrap();
+        for (path, text) in files {
+            let path = root.path().join(path);
+            fs::create_dir_all(path.parent().unwrap()).unwrap();
+            fs::write(path, text).unwrap();
+        }
+        let guests = RealGuests(root.path().to_owned());
+        (root, guests)
+    }
+
+    #[test]
+    fn a_guest_runs_if_its_own_process_or_socket_exists() {
+        let sockets = "Num RefCount Protocol Flags Type St Inode Path\n\
+            0000: 00000002 00000000 00010000 0001 01 41 @/var/lib/lxc/200/command\n\
+            0000: 00000002 00000000 00010000 0001 01 42 @/var/lib/lxc/build/command\n";
+        let (_root, guests) = machine(&[
+            ("proc/net/unix", sockets),
+            ("run/qemu-server/100.pid", "7\n"),
+            ("proc/7/cmdline", "/usr/bin/kvm\0-pidfile\0/var/run/qemu-server/100.pid\0"),
+            ("run/qemu-server/101.pid", "7\n"),
+            ("run/qemu-server/102.pid", "8\n"),
+            ("run/qemu-server/103.pid", ""),
+        ]);
+        assert_eq!(guests.running_guests(), Some([100, 200].into()));
+        assert_eq!(machine(&[("proc/net/unix", "")]).1.running_guests(), Some([].into()));
+        assert_eq!(machine(&[]).1.running_guests(), None);
+    }
+
+    #[test]
+    fn a_guests_lock_is_the_file_that_proxmox_locks() {
+        let (root, guests) = machine(&[("run/lock/other", "")]);
+        for (configuration, file) in [
+            ("nodes/n1/qemu-server/100.conf", "qemu-server/lock-100.conf"),
+            ("nodes/n1/lxc/200.conf", "lxc/pve-config-200.lock"),
+        ] {
+            let lock = guests.lock_guest(configuration).unwrap();
+            assert!(root.path().join("run/lock").join(file).exists());
+            assert!(guests.lock_guest(configuration).is_err());
+            drop(lock);
+        }
+    }
+}

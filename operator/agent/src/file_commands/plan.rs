@@ -1,0 +1,261 @@
+//! Decides what a restore does, and says why it leaves something alone.
+
+use std::collections::BTreeSet;
+
+use anyhow::{Context as _, bail, ensure};
+use futures::executor::block_on;
+use pvecm_core::pve::history::guest::{Reason, Refusal, Whereabouts, Wish, misfits};
+use pvecm_core::pve::history::loss::Conflict;
+use pvecm_core::pve::history::paths::Item;
+
+use super::moment::Point;
+use super::past::Doubt;
+use super::selection::{Difference, Selection};
+use super::target::{Target, command};
+use crate::history::local_time;
+use crate::history::restoration::{Edit, Request, Restoration};
+use crate::history::survey::Survey;
+use crate::ports::{Content, Host};
+
+const CONF: &str = "corosync.conf";
+const CONF_ADVICE: &str = "/etc/pve/corosync.conf cannot be restored, because a wrong one costs \
+    quorum; change it with `kubectl pvecm edit`, or take back the last change with `kubectl pvecm undo`";
+
+/// The flags that widen a restore.
+#[derive(Debug, Clone, Copy, clap::Args)]
+pub struct Options {
+    /// Also delete the files that did not exist then.
+    #[arg(long)]
+    delete: bool,
+    /// Create a new guest with this ID from a guest's configuration, without its disks.
+    #[arg(long, value_name = "ID", conflicts_with = "delete")]
+    #[arg(value_parser = clap::value_parser!(u32).range(100..=999_999_999))]
+    as_id: Option<u32>,
+}
+
+/// What a restore would do.
+#[derive(Debug, Default)]
+pub(super) struct Plan {
+    pub restorations: Vec<Restoration>,
+    /// What the administrator has to know before agreeing.
+    pub warnings: Vec<String>,
+    /// What differs too, and why it stays.
+    pub left_alone: Vec<String>,
+}
+
+impl Plan {
+    pub fn new(
+        host: &Host,
+        selection: &Selection<'_>,
+        point: Point,
+        options: Options,
+    ) -> anyhow::Result<Self> {
+        ensure!(selection.target != Target::Path(CONF.to_owned()), CONF_ADVICE);
+        if let (Point::Time(secs), true) = (point, options.delete) {
+            let since = selection.index.coverage.since_secs;
+            ensure!(
+                secs >= since,
+                "--delete needs a time after {}, because older versions may be missing",
+                local_time(since)
+            );
+        }
+        let deletes = options.delete || point == Point::Lost;
+        let mut planner =
+            Planner { host, selection, point, deletes, survey: None, plan: Self::default() };
+        match (options.as_id, point) {
+            (Some(id), _) => planner.add_copy(id)?,
+            (None, Point::Lost) => planner.add_losses()?,
+            (None, _) => planner.add_differences()?,
+        }
+        Ok(planner.plan)
+    }
+
+    pub fn edits(&self) -> impl Iterator<Item = &Edit> {
+        self.restorations.iter().flat_map(|restoration| &restoration.edits)
+    }
+}
+
+struct Planner<'a> {
+    host: &'a Host,
+    selection: &'a Selection<'a>,
+    point: Point,
+    deletes: bool,
+    /// The nodes are asked when the first guest or gap needs that.
+    survey: Option<Survey>,
+    plan: Plan,
+}
+
+impl Planner<'_> {
+    fn survey(&mut self) -> &Survey {
+        self.survey.get_or_insert_with(|| block_on(Survey::take(self.host, BTreeSet::new())))
+    }
+
+    fn add_differences(&mut self) -> anyhow::Result<()> {
+        for Difference { item, request, doubt } in self.selection.differences(self.point)? {
+            if request.files.iter().any(|edit| edit.current == Content::Directory) {
+                continue;
+            }
+            if item == Item::File(CONF.to_owned()) {
+                self.plan.left_alone.push(CONF_ADVICE.to_owned());
+            } else if let Some(doubt) = doubt {
+                let explanation = self.explain_doubt(&item, doubt);
+                self.plan.left_alone.push(explanation);
+            } else {
+                self.add(request)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// A conflict is only restored if the command names its guest or file.
+    fn add_losses(&mut self) -> anyhow::Result<()> {
+        for loss in self.selection.losses()? {
+            let item = &loss.write.item;
+            let (restore, dismiss) = (command("restore", item), command("dismiss", item));
+            let request = self.selection.index.store.request_of(&loss)?;
+            let explanation = match loss.write.conflict {
+                Some(Conflict::IdInUse) => format!(
+                    "another guest has the ID of the lost {item}; `{restore} --lost --as-id {}` saves its \
+                     configuration under a free ID, and `{dismiss}` then ends the report",
+                    self.selection.index.free_id()
+                ),
+                Some(Conflict::BothChanged) if !self.selection.target.names(item) => {
+                    let what = match loss.removal() {
+                        Some(removal) => {
+                            format!("{item}: {}", removal.describe(&loss.write.lost, "it"))
+                        }
+                        None => format!("{item} conflicts with the present version"),
+                    };
+                    format!(
+                        "{what}; take the lost side with `{restore} --lost`, or keep the present one with `{dismiss}`"
+                    )
+                }
+                Some(Conflict::BothChanged) | None => {
+                    self.add(request)?;
+                    continue;
+                }
+            };
+            self.plan.left_alone.push(explanation);
+        }
+        Ok(())
+    }
+
+    fn add_copy(&mut self, id: u32) -> anyhow::Result<()> {
+        let selection = self.selection;
+        let Target::Guest(old) = selection.target else {
+            bail!("--as-id needs a guest's ID, and not {}", selection.target);
+        };
+        let timeline = selection.index.timeline(old)?;
+        let file = selection.configuration(&timeline, self.point)?.with_context(|| {
+            format!(
+                "guest {old} did not exist then; list its versions with `{}`",
+                selection.target.command("log")
+            )
+        })?;
+        let path = file.path.replace(&format!("/{old}.conf"), &format!("/{id}.conf"));
+        self.plan.warnings.push(format!(
+            "guest {id} gets no disks, snapshots or firewall rules, and does not start at boot. Those \
+             with the ID {old} may belong to another guest"
+        ));
+        let configuration = Some(Content::File(file.config.without_disks().into_bytes()));
+        self.add(Request {
+            guest: Some((id, Wish::Create(path))),
+            configuration,
+            files: Vec::new(),
+        })
+    }
+
+    fn add(&mut self, request: Request) -> anyhow::Result<()> {
+        let index = &self.selection.index;
+        let (guest, changes_configuration) =
+            (request.guest.clone(), request.configuration.is_some());
+        let decided = match &guest {
+            Some(_) => index.decide(request, &self.survey().whereabouts)?,
+            None => index.decide(request, &Whereabouts::default())?,
+        };
+        let mut restoration = match decided {
+            Ok(restoration) => restoration,
+            Err(refusal) => {
+                return self.add_refusal(&refusal, guest.and_then(|(_, wish)| wish.version()));
+            }
+        };
+        if !self.deletes {
+            let removals = restoration.edits.extract_if(.., |edit| edit.wanted == Content::Absent);
+            let hint = |edit: Edit| {
+                format!("/etc/pve/{} did not exist then; --delete removes it", edit.path)
+            };
+            self.plan.left_alone.extend(removals.map(hint));
+        }
+        if restoration.edits.is_empty() {
+            return Ok(());
+        }
+        if let Some((id, wish)) = guest.filter(|_| changes_configuration) {
+            self.warn(id, &wish)?;
+        }
+        self.plan.restorations.push(restoration);
+        Ok(())
+    }
+
+    fn warn(&mut self, id: u32, wish: &Wish) -> anyhow::Result<()> {
+        let timeline = self.selection.index.timeline(id)?;
+        let label = timeline.label();
+        for misfit in wish.version().into_iter().flat_map(|version| misfits(&timeline, version)) {
+            self.plan.warnings.push(format!("{label}: {misfit}"));
+        }
+        let Some(node) = timeline.present().map(|file| file.node().to_owned()) else {
+            return Ok(());
+        };
+        if !self.survey().whereabouts.knows(&node) {
+            self.plan.warnings.push(format!(
+                "{label}: the agent of {node} does not answer, so an edit there at the same moment may \
+                 overwrite the restore"
+            ));
+        }
+        Ok(())
+    }
+
+    fn add_refusal(&mut self, refusal: &Refusal, version: Option<i64>) -> anyhow::Result<()> {
+        let index = &self.selection.index;
+        let mut explanation =
+            format!("{} {}", index.timeline(refusal.guest)?.label(), refusal.reason);
+        if matches!(refusal.reason, Reason::OtherGuest { .. }) {
+            let free = index.free_id();
+            explanation += &match version {
+                Some(version) => format!(
+                    "; `{} --version {version} --as-id {free}` saves the earlier one under a free ID",
+                    command("restore", &Item::Guest(refusal.guest))
+                ),
+                None => format!("; the ID {free} is free"),
+            };
+        }
+        self.plan.left_alone.push(explanation);
+        Ok(())
+    }
+
+    fn explain_doubt(&mut self, item: &Item, doubt: Doubt) -> String {
+        let Doubt::Gap { gap, known } = doubt else {
+            let since = local_time(self.selection.index.coverage.since_secs);
+            return format!(
+                "the earlier version of {item} has expired or was never recorded, because this node's \
+                 history goes back only to {since}"
+            );
+        };
+        let (from, to) = (local_time(gap.from_secs), local_time(gap.to_secs));
+        let mut explanation =
+            format!("{item} has changed while this node's history has a gap, from {from} to {to}");
+        let (restore, point) = (command("restore", item), self.point);
+        if let Some((node, _)) = self.survey().histories.iter().find(|(_, it)| it.fills(gap)) {
+            let at = match point {
+                Point::Time(secs) => format!(" --at \"{}\"", local_time(secs)),
+                Point::Default | Point::Version(_) | Point::Lost => String::new(),
+            };
+            return format!("{explanation}; run `{restore}{at}` on {node}, which has none");
+        }
+        explanation += "; no node that answers has seen that time";
+        if let Some(version) = known {
+            explanation +=
+                &format!(", and `{restore} --version {version}` takes the version from before it");
+        }
+        explanation
+    }
+}

@@ -1,0 +1,143 @@
+//! The lost writes of guests, restored by the command and by the operator's repair.
+
+use pvecm_core::pve::history::loss::Conflict;
+
+use super::guests::{ON_N2, vm};
+use super::run;
+use crate::history::tests::{GUEST, Node, file, ids};
+use crate::ports::{Content, FileHistory as _};
+
+fn with_guest() -> Node {
+    let mut node = Node::new();
+    node.save(GUEST, &vm("web", 1));
+    node
+}
+
+#[test]
+fn a_lost_edit_follows_the_guest_that_the_other_side_has_moved() {
+    let mut node = with_guest();
+    let moved = [(GUEST, ""), (ON_N2, &*vm("web", 1))];
+    let report = node.lose(|node| node.write(GUEST, &vm("web", 2)), &moved);
+    assert_eq!(report.lost[0].conflict, None);
+    node.start_on_n2();
+    node.repair(&ids(&report), &[].into()).unwrap();
+    assert_eq!([GUEST, ON_N2].map(|it| node.read(it)), [Content::Absent, file(&vm("web", 2))]);
+    assert_eq!(node.poll().lost, []);
+}
+
+#[test]
+fn a_lost_move_or_deletion_is_refused_while_the_guest_runs() {
+    for (is_moved, said) in [(true, "n1 had moved it to n2"), (false, "n1 had deleted it")] {
+        let mut node = with_guest();
+        let own = |node: &Node| {
+            node.write("nodes/n1/lxc/101.conf", "new");
+            if is_moved {
+                node.write(ON_N2, &vm("web", 1));
+            }
+            node.delete(GUEST);
+        };
+        let report = node.lose(own, &[]);
+        let [taken, created] = [0, 1].map(|at| [report.lost[at].id.clone()].into());
+        node.fake.world().processes.here.insert(100);
+        let refusal = node.repair(&created, &taken).unwrap_err().to_string();
+        assert!(refusal.contains("guest 100 runs on n1"), "{refusal}");
+        assert_eq!(node.read("nodes/n1/lxc/101.conf"), file("new"));
+        assert!(run(&node, "restore --lost").contains(said));
+        assert!(run(&node, "restore 100 --lost").contains("runs on n1"));
+        assert_eq!(node.read(GUEST), file(&vm("web", 1)));
+        node.fake.world().processes.here.clear();
+        node.repair(&[].into(), &taken).unwrap();
+        assert_eq!(
+            (node.read(GUEST), node.read(ON_N2) != Content::Absent),
+            (Content::Absent, is_moved)
+        );
+        assert_eq!(node.poll().lost, []);
+    }
+}
+
+#[test]
+fn the_winning_version_has_the_time_of_its_write_and_not_of_the_merge() {
+    let mut node = Node::new();
+    let written = i64::try_from(node.fake.world().millis / 1_000).unwrap();
+    node.save(GUEST, &vm("web", 1));
+    let report = node.lose(|node| node.delete(GUEST), &[]);
+    assert_eq!(report.lost[0].current.as_ref().unwrap().time_secs, written);
+}
+
+#[test]
+fn a_lost_lock_is_no_loss_and_is_not_restored_with_an_edit() {
+    let locked = |memory| format!("lock: backup\n{}", vm("web", memory));
+    assert_eq!(with_guest().lose(|node| node.write(GUEST, &locked(1)), &[]).lost, []);
+    let mut node = with_guest();
+    let own = |node: &Node| {
+        node.write(GUEST, &vm("web", 2));
+        run(node, "status");
+        node.write(GUEST, &locked(2));
+    };
+    let report = node.lose(own, &[]);
+    node.repair(&ids(&report), &[].into()).unwrap();
+    assert_eq!(node.read(GUEST), file(&vm("web", 2)));
+}
+
+#[test]
+fn a_lost_edit_is_not_given_to_the_guest_that_has_got_its_id() {
+    let mut node = with_guest();
+    let report = node.lose(|node| node.write(GUEST, &vm("web", 2)), &[(GUEST, &vm("new", 1))]);
+    assert_eq!(report.lost[0].conflict, Some(Conflict::IdInUse));
+}
+
+#[test]
+fn guests_that_were_deleted_with_their_directory_are_offered_back() {
+    let mut node = Node::new();
+    let directories = ["nodes/n2/qemu-server", "nodes/n2"];
+    for path in directories {
+        node.fake.write_path(path, &Content::Directory).unwrap();
+    }
+    node.write("nodes/n2/pve-ssl.pem", "old");
+    node.save(ON_N2, &vm("web", 1));
+    for path in ["nodes/n2/pve-ssl.pem", ON_N2].into_iter().chain(directories) {
+        node.delete(path);
+        node.poll();
+    }
+    // An earlier repair has made a new certificate.
+    node.save("nodes/n2/pve-ssl.pem", "new");
+    let report = node.poll();
+    assert_eq!(report.lost.len(), 2);
+    node.repair(&[report.lost[0].id.clone()].into(), &[].into()).unwrap();
+    assert_eq!(node.read(ON_N2), file(&vm("web", 1)));
+    node.poll();
+    let deletion = node.loss_details().deletion.unwrap();
+    assert_eq!((deletion.node.as_deref(), &deletion.guests), (Some("n1"), &[100].into()));
+    run(&node, &format!("restore /etc/pve/{} --version {}", deletion.directory, deletion.version));
+    assert_eq!(node.read("nodes/n2/pve-ssl.pem"), file("old"));
+    assert_eq!((node.poll().lost, node.loss_details().deletion), (vec![], None));
+}
+
+#[test]
+fn all_of_etc_pve_comes_back_but_a_renamed_or_removed_node_is_no_deletion() {
+    let with_directory = |directory: &str| {
+        let mut node = Node::new();
+        for path in ["nodes", directory] {
+            node.fake.write_path(path, &Content::Directory).unwrap();
+        }
+        let guest = format!("{directory}/qemu-server/100.conf");
+        node.save(&guest, &vm("web", 1));
+        node.delete(&guest);
+        node.delete(directory);
+        node
+    };
+    assert_eq!(with_directory("nodes/n9").poll().lost, []);
+    let mut renamed = with_directory("nodes/n2");
+    renamed.write(GUEST, &vm("web", 1));
+    assert_eq!(renamed.poll().lost, []);
+    let mut node = with_directory("nodes/n2");
+    for path in ["corosync.conf", "nodes", "storage.cfg"] {
+        node.delete(path);
+        node.poll();
+    }
+    let deletion = node.loss_details().deletion.unwrap();
+    assert_eq!((deletion.directory.as_str(), deletion.writes.len()), ("", 2));
+    run(&node, "restore --lost");
+    assert_eq!(node.read("storage.cfg"), file("dir: local\n"));
+    assert_eq!(node.poll().lost, []);
+}

@@ -1,0 +1,63 @@
+//! The times for which a history has every version, and those in which it saw no write.
+
+use serde::{Deserialize, Serialize};
+
+use super::store::{Gap, State};
+use crate::ports::{Host, Note};
+
+/// The agent looks every two seconds. After this time without a look, it was stopped or cut off.
+const LONGEST_PAUSE_SECS: u64 = 10;
+const MOST_GAPS: usize = 64;
+
+/// What one node's history knows completely.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub(crate) struct Coverage {
+    /// Older versions have expired, or were never recorded.
+    pub since_secs: i64,
+    /// The oldest first.
+    pub gaps: Vec<Gap>,
+}
+
+impl Coverage {
+    pub fn gap_before(&self, batch: i64) -> Option<Gap> {
+        self.gaps.iter().copied().find(|gap| gap.batch == batch)
+    }
+
+    /// Whether it has the versions that another history lacks.
+    pub fn fills(&self, other: Gap) -> bool {
+        let overlaps = |gap: &Gap| gap.from_secs < other.to_secs && other.from_secs < gap.to_secs;
+        self.since_secs <= other.from_secs && !self.gaps.iter().any(overlaps)
+    }
+}
+
+impl State {
+    pub fn coverage(&self) -> Coverage {
+        Coverage { since_secs: self.complete_since, gaps: self.gaps.clone() }
+    }
+
+    /// Notes a gap before the next batch, unless the history has looked recently.
+    pub(super) fn note_gap(&mut self, host: &Host) {
+        let to_secs = host.clock.time().as_second();
+        let note = host.notes.read_note(Note::HistorySeen);
+        let seen_secs: Option<i64> = note.and_then(|bytes| serde_json::from_slice(&bytes).ok());
+        // A boot removes the note.
+        let from_secs = seen_secs.unwrap_or(self.tip.mtime);
+        if to_secs.abs_diff(from_secs) <= LONGEST_PAUSE_SECS {
+            return;
+        }
+        self.gaps.push(Gap { from_secs: from_secs.min(to_secs), to_secs, batch: self.serial + 1 });
+        self.gaps.retain(|gap| gap.to_secs >= self.complete_since);
+        if self.gaps.len() > MOST_GAPS {
+            self.complete_since = self.gaps.remove(0).to_secs;
+        }
+    }
+}
+
+/// Notes that the history has the cluster's present files. The store cannot say so, because an idle
+/// history writes nothing to the disk.
+pub(super) fn note_seen(host: &Host) {
+    let now = host.clock.time().as_second().to_string();
+    // Without the note, the history claims a gap that it does not have. That is safe.
+    let _run_is_full = host.notes.write_note(Note::HistorySeen, now.as_bytes());
+}

@@ -1,0 +1,71 @@
+//! Reads the versions of the store as the timelines of guests.
+
+use std::collections::BTreeMap;
+
+use pvecm_core::pve::history::guest::{Sight, Timeline};
+use pvecm_core::pve::history::paths::configured_guest;
+
+use super::coverage::Coverage;
+use super::store::{Cause, Kind, Store, Version};
+use crate::ports::Content;
+
+/// The paths that each guest ID has had.
+#[derive(Debug)]
+pub(crate) struct GuestIndex<'a> {
+    pub store: &'a Store,
+    pub coverage: Coverage,
+    paths: BTreeMap<u32, Vec<String>>,
+}
+
+impl<'a> GuestIndex<'a> {
+    pub fn new(store: &'a Store) -> rusqlite::Result<Self> {
+        let mut paths: BTreeMap<u32, Vec<String>> = BTreeMap::new();
+        for path in store.paths()? {
+            if let Some(id) = configured_guest(&path) {
+                paths.entry(id).or_default().push(path);
+            }
+        }
+        Ok(Self { store, coverage: store.state()?.coverage(), paths })
+    }
+
+    /// An ID that no guest in the history has had.
+    pub fn free_id(&self) -> u32 {
+        const LOWEST: u32 = 100;
+        (LOWEST..u32::MAX).find(|id| !self.paths.contains_key(id)).unwrap_or(LOWEST)
+    }
+
+    /// The versions of an ID's configuration on all nodes, the oldest first.
+    pub fn versions(&self, id: u32) -> rusqlite::Result<Vec<Version>> {
+        let mut versions = Vec::new();
+        for path in self.paths.get(&id).into_iter().flatten() {
+            versions.extend(self.store.versions(path)?);
+        }
+        versions.sort_by_key(|version| version.id);
+        Ok(versions)
+    }
+
+    pub fn timeline(&self, id: u32) -> rusqlite::Result<Timeline> {
+        let mut timeline = Timeline::new(id);
+        // A move deletes one path and writes another in the same batch.
+        for batch in self.versions(id)?.chunk_by(|a, b| a.batch == b.batch) {
+            let version = batch.iter().find(|it| it.kind == Kind::File).unwrap_or(&batch[0]);
+            let content = self.store.content(Some(version))?;
+            let file = match &content {
+                Content::File(bytes) => Some((version.path.as_str(), bytes.as_slice())),
+                Content::Absent | Content::Directory => None,
+            };
+            timeline.push(version.id, version.writing.time_secs, self.sight(version), file);
+        }
+        Ok(timeline)
+    }
+
+    fn sight(&self, version: &Version) -> Sight {
+        if version.cause == Cause::Merge {
+            Sight::Merged
+        } else if self.coverage.gap_before(version.batch).is_some() {
+            Sight::AfterGap
+        } else {
+            Sight::Watched
+        }
+    }
+}

@@ -1,0 +1,134 @@
+//! What a restore does to one guest or file. For a guest, the rule of the core decides that.
+
+use pvecm_core::pve::guest_config::GuestConfig;
+use pvecm_core::pve::history::guest::{Refusal, Timeline, Whereabouts, Wish, decide};
+
+use super::guests::GuestIndex;
+use super::store::Store;
+use crate::ports::Content;
+
+/// The change of one path in /etc/pve.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Edit {
+    pub path: String,
+    pub current: Content,
+    pub wanted: Content,
+}
+
+/// What is wanted for one guest or file.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Request {
+    /// The guest's ID, and what is to become of it.
+    pub guest: Option<(u32, Wish)>,
+    /// The content for its configuration, if that is to change.
+    pub configuration: Option<Content>,
+    /// The edits of other files, such as its firewall rules.
+    pub files: Vec<Edit>,
+}
+
+/// A request that the rule has allowed.
+#[derive(Debug, Clone)]
+pub(crate) struct Restoration {
+    pub(super) request: Request,
+    /// The path of the guest's configuration afterwards.
+    pub place: Option<String>,
+    /// The removals come first, because pmxcfs refuses a configuration while another has its ID.
+    pub edits: Vec<Edit>,
+}
+
+impl Restoration {
+    pub fn guest(&self) -> Option<&(u32, Wish)> {
+        self.request.guest.as_ref()
+    }
+}
+
+impl Request {
+    pub fn of_file(edit: Edit) -> Self {
+        Self { files: vec![edit], ..Self::default() }
+    }
+
+    /// Asks the rule. `timeline` is that of the request's guest, if it has one.
+    fn place(
+        &self,
+        timeline: Option<&Timeline>,
+        whereabouts: &Whereabouts,
+    ) -> Result<Option<String>, Refusal> {
+        match timeline.zip(self.guest.as_ref()) {
+            Some((timeline, (_, wish))) => decide(timeline, wish, whereabouts),
+            None => Ok(None),
+        }
+    }
+}
+
+impl Store {
+    /// `None` if the path has that content already.
+    pub fn edit(&self, path: &str, wanted: Content) -> rusqlite::Result<Option<Edit>> {
+        let current = self.content(self.current(path)?.as_ref())?;
+        Ok((current != wanted).then(|| Edit { path: path.to_owned(), current, wanted }))
+    }
+
+    /// The content that a wish gives to a guest's configuration. It has no lock.
+    pub fn wished(&self, wish: &Wish) -> rusqlite::Result<Content> {
+        let Some(version) = wish.version() else { return Ok(Content::Absent) };
+        let mut content = self.content(self.select("id = ?", [version])?.first())?;
+        if let Content::File(bytes) = &mut content {
+            let config = GuestConfig::new(bytes);
+            if config.lock().is_some() {
+                *bytes = config.unlocked().into_bytes();
+            }
+        }
+        Ok(content)
+    }
+}
+
+impl GuestIndex<'_> {
+    /// The edits of a request, unless the rule refuses it.
+    pub fn decide(
+        &self,
+        request: Request,
+        whereabouts: &Whereabouts,
+    ) -> rusqlite::Result<Result<Restoration, Refusal>> {
+        let timeline = self.timeline_of(&request)?;
+        let place = match request.place(timeline.as_ref(), whereabouts) {
+            Ok(place) => place,
+            Err(refusal) => return Ok(Err(refusal)),
+        };
+        let edits = self.edits(&request, timeline.as_ref(), place.as_deref())?;
+        Ok(Ok(Restoration { request, place, edits }))
+    }
+
+    /// What a request differs in from /etc/pve, whether or not it may be restored.
+    pub fn differences(&self, request: &Request) -> rusqlite::Result<Vec<Edit>> {
+        let timeline = self.timeline_of(request)?;
+        let file = match (&timeline, &request.guest) {
+            (Some(timeline), Some((_, Wish::Move(version)))) => timeline.file_at(*version),
+            (Some(timeline), _) => timeline.last_file(),
+            (None, _) => None,
+        };
+        self.edits(request, timeline.as_ref(), file.map(|file| file.path.as_str()))
+    }
+
+    fn timeline_of(&self, request: &Request) -> rusqlite::Result<Option<Timeline>> {
+        request.guest.as_ref().map(|(id, _)| self.timeline(*id)).transpose()
+    }
+
+    fn edits(
+        &self,
+        request: &Request,
+        timeline: Option<&Timeline>,
+        place: Option<&str>,
+    ) -> rusqlite::Result<Vec<Edit>> {
+        let mut edits = Vec::new();
+        if let Some(content) = &request.configuration {
+            let present = timeline.and_then(Timeline::present);
+            if let Some(left) = present.filter(|file| Some(file.path.as_str()) != place) {
+                edits.extend(self.store.edit(&left.path, Content::Absent)?);
+            }
+            if let Some(path) = place {
+                edits.extend(self.store.edit(path, content.clone())?);
+            }
+        }
+        edits.extend(request.files.iter().cloned());
+        Ok(edits)
+    }
+}

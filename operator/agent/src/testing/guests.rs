@@ -1,0 +1,61 @@
+//! The guests of the in-memory host, and what the other nodes answer about theirs.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+
+use pvecm_core::pve::history::paths::configured_guest;
+use serde_json::{Value, json};
+
+use super::FakeHost;
+use super::pmxcfs::FakeLock;
+use crate::ports::{ConfLock, Guests, Note, Notes};
+
+/// The guests' processes in the whole cluster, and this host's notes.
+#[derive(Debug, Default)]
+pub struct Processes {
+    /// The guests that run on this host.
+    pub here: BTreeSet<u32>,
+    /// The same for each other node that answers.
+    pub elsewhere: BTreeMap<String, BTreeSet<u32>>,
+    /// The guests whose lock a task of Proxmox VE holds.
+    pub busy: BTreeSet<u32>,
+    pub notes: BTreeMap<Note, Vec<u8>>,
+}
+
+impl Processes {
+    /// What the agent would gather. The other nodes' histories have no gap.
+    fn answers(&self) -> Option<Vec<u8>> {
+        let question: Value = serde_json::from_slice(self.notes.get(&Note::Question)?).ok()?;
+        let history = json!({"sinceSecs": 0, "gaps": []});
+        let mut nodes = BTreeMap::new();
+        for (node, running) in &self.elsewhere {
+            nodes.insert(node, json!({"running": running, "busy": self.busy, "history": history}));
+        }
+        serde_json::to_vec(&json!({"question": question["untilMs"], "nodes": nodes})).ok()
+    }
+}
+
+impl Guests for FakeHost {
+    fn running_guests(&self) -> Option<BTreeSet<u32>> {
+        Some(self.world().processes.here.clone())
+    }
+    fn lock_guest(&self, configuration: &str) -> io::Result<Box<dyn ConfLock>> {
+        let id = configured_guest(configuration).unwrap();
+        if self.world().processes.busy.contains(&id) {
+            return Err(io::ErrorKind::WouldBlock.into());
+        }
+        Ok(Box::new(FakeLock))
+    }
+}
+
+impl Notes for FakeHost {
+    fn read_note(&self, note: Note) -> Option<Vec<u8>> {
+        let processes = &self.world().processes;
+        let written = processes.notes.get(&note).cloned();
+        if note == Note::Answers { written.or_else(|| processes.answers()) } else { written }
+    }
+    fn write_note(&self, note: Note, bytes: &[u8]) -> io::Result<()> {
+        self.world().processes.notes.insert(note, bytes.to_vec());
+        Ok(())
+    }
+}

@@ -1,0 +1,85 @@
+//! Guests that run where they should not, and guests that HA fails to start or stop. These checks
+//! need no list of causes.
+
+use super::facts::HostFacts;
+use crate::reason::code::Code;
+use crate::situation::problem::{Problem, Subject, listed};
+
+pub(super) fn check(facts: &HostFacts<'_>) -> Vec<Problem> {
+    if !facts.has_current_files() {
+        return Vec::new();
+    }
+    [runs_twice(facts), without_configuration(facts), unreached(facts)]
+        .into_iter()
+        .flatten()
+        .collect()
+}
+
+fn named<'a>(guests: impl IntoIterator<Item = &'a u32>) -> String {
+    listed(guests.into_iter().map(|id| format!("guest {id}")))
+}
+
+/// At most one of the nodes has the configuration, so the other one finds this.
+fn runs_twice(facts: &HostFacts<'_>) -> Option<Problem> {
+    let (name, elsewhere) = (facts.name(), facts.running_elsewhere?);
+    let strays = facts.inspection.stray_guests.keys();
+    let twice: Vec<&u32> = strays.filter(|id| elsewhere.contains_key(id)).collect();
+    let first = *twice.first()?;
+    let headline = format!("Two nodes run {}", named(twice));
+    let evidence = format!(
+        "Guest {first} runs on {name} and on {}. {name} lacks its configuration. Two instances \
+         destroy a disk that they share.",
+        elsewhere.get(first)?
+    );
+    let next = format!(
+        "shut guest {first} down on {name} at once, from inside the guest. Then check its disks"
+    );
+    let problem = Problem::new(Code::GuestRunsTwice, Subject::node(name), headline);
+    Some(problem.because(evidence).then(next))
+}
+
+fn without_configuration(facts: &HostFacts<'_>) -> Option<Problem> {
+    let (name, strays) = (facts.name(), &facts.inspection.stray_guests);
+    let (id, owner) = strays.first_key_value()?;
+    let headline = format!("{name} runs {} without a configuration", named(strays.keys()));
+    let problem = facts.problem(Code::GuestWithoutConfig, headline);
+    let Some(owner) = owner else {
+        let evidence = format!(
+            "No node has the configuration of guest {id}. Proxmox VE does not list the guest, and may \
+             give its ID to a new one."
+        );
+        return Some(
+            problem.because(evidence).then_run(&format!("pvecm-agent files restore {id}")),
+        );
+    };
+    // That file may be of another guest with this ID, so moving it here is not safe advice.
+    let evidence = format!(
+        "The configuration with the ID {id} is in the directory of {owner}. A start there would run \
+         the guest twice, which destroys a shared disk."
+    );
+    let next = format!(
+        "shut guest {id} down on {name}, from inside the guest, before it starts on {owner}"
+    );
+    Some(problem.because(evidence).then(next))
+}
+
+/// Every node reads the same files, so the problem is about no single node.
+fn unreached(facts: &HostFacts<'_>) -> Option<Problem> {
+    let all = &facts.inspection.unreached_resources;
+    let first = all.first()?;
+    let (resource, node, requested) = (&first.resource, &first.node, &first.requested);
+    let names = listed(all.iter().map(|it| &it.resource));
+    let headline = format!("HA has not reached the requested state of {names}");
+    let evidence =
+        format!("{resource} on {node} should be {requested}, but is in `{}`.", first.reached);
+    let next = if first.has_failed() {
+        format!(
+            "remove the cause that `journalctl -u pve-ha-lrm -n 50` shows on {node}. Then run \
+             `ha-manager set {resource} --state disabled`, and request the state again"
+        )
+    } else {
+        format!("read `ha-manager status; journalctl -u pve-ha-crm -u pve-ha-lrm -n 50` on {node}")
+    };
+    let problem = Problem::new(Code::HaStateNotReached, Subject::default(), headline);
+    Some(problem.because(evidence).then(next))
+}

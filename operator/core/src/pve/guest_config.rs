@@ -1,0 +1,166 @@
+//! The configuration of a virtual machine or a container. Its own keys come first. Snapshots and
+//! pending changes follow, each below a line in brackets.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+
+/// The keys that hold volumes, without their numbers.
+pub(crate) const VOLUME_KEYS: [&str; 14] = [
+    "cdrom",
+    "cicustom",
+    "efidisk",
+    "fleecing-images",
+    "hookscript",
+    "ide",
+    "mp",
+    "rootfs",
+    "sata",
+    "scsi",
+    "tpmstate",
+    "unused",
+    "virtio",
+    "vmstate",
+];
+
+/// One version of a guest's configuration.
+#[derive(Clone, PartialEq, Eq)]
+pub struct GuestConfig(String);
+
+/// The text may have a password.
+impl fmt::Debug for GuestConfig {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "GuestConfig({} bytes)", self.0.len())
+    }
+}
+
+impl GuestConfig {
+    /// Any bytes are accepted, because a damaged file still belongs to a guest.
+    #[must_use]
+    pub fn new(bytes: &[u8]) -> Self {
+        Self(String::from_utf8_lossy(bytes).into_owned())
+    }
+
+    /// The task that has locked the guest, such as `backup`. A version with a lock is an intermediate
+    /// state of that task.
+    #[must_use]
+    pub fn lock(&self) -> Option<&str> {
+        self.value("lock")
+    }
+
+    /// The name of a virtual machine, or the host name of a container.
+    pub(crate) fn name(&self) -> Option<&str> {
+        self.value("name").or_else(|| self.value("hostname"))
+    }
+
+    /// The guest's own keys, without any that may name a disk, and without the start at boot. Disks
+    /// are named by the guest's ID, so they cannot follow it to another one.
+    #[must_use]
+    pub fn without_disks(&self) -> String {
+        let mut text = String::new();
+        for line in self.own_lines() {
+            let key = key_of(line);
+            let may_name_disk =
+                VOLUME_KEYS.contains(&key) || key == "args" || key.starts_with("lxc.");
+            if !may_name_disk && !["parent", "onboot"].contains(&key) {
+                text.extend([line, "\n"]);
+            }
+        }
+        text
+    }
+
+    /// The text as it is when the task that has locked the guest changes nothing.
+    #[must_use]
+    pub fn unlocked(&self) -> String {
+        self.0.split_inclusive('\n').filter(|line| key_of(line) != "lock").collect()
+    }
+
+    /// Whether this is the earlier version, apart from new snapshots.
+    pub(crate) fn only_adds_snapshots_to(&self, earlier: &Self) -> bool {
+        let is_setting = |line: &&str| !line.is_empty() && key_of(line) != "parent";
+        let (snapshots, before) = (self.snapshots(), earlier.snapshots());
+        snapshots.len() > before.len()
+            && snapshots.is_superset(&before)
+            && self.own_lines().filter(is_setting).eq(earlier.own_lines().filter(is_setting))
+    }
+
+    /// The ID that Proxmox VE 9.3 and later give to each guest.
+    pub(crate) fn uid(&self) -> Option<&str> {
+        option(self.value("meta")?, "uid")
+    }
+
+    /// The UUID of a virtual machine.
+    pub(crate) fn uuid(&self) -> Option<&str> {
+        option(self.value("smbios1")?, "uuid")
+    }
+
+    pub(crate) fn mac_addresses(&self) -> BTreeSet<String> {
+        let is_mac = |text: &&str| text.len() == 17 && text.split(':').count() == 6;
+        let mut found = BTreeSet::new();
+        for (_, value) in self.entries().filter(|(key, _)| without_number(key) == "net") {
+            let values = options(value).map(|(_, value)| value);
+            found.extend(values.filter(is_mac).map(str::to_uppercase));
+        }
+        found
+    }
+
+    pub(crate) fn snapshots(&self) -> BTreeSet<&str> {
+        let sections = self.0.lines().filter_map(|line| line.strip_prefix('[')?.strip_suffix(']'));
+        // Such as `special:cloudinit`. The name of a snapshot has no colon.
+        sections
+            .filter(|name| !name.eq_ignore_ascii_case("pending") && !name.contains(':'))
+            .collect()
+    }
+
+    /// The volumes of its disks, attached or not, each with its size if that is stated.
+    pub(crate) fn disks(&self) -> BTreeMap<&str, Option<&str>> {
+        let mut disks = BTreeMap::new();
+        for (key, value) in self.entries() {
+            let key = without_number(key);
+            let is_disk = VOLUME_KEYS.contains(&key)
+                && !["cdrom", "cicustom", "hookscript"].contains(&key)
+                && option(value, "media") != Some("cdrom");
+            let volume = ["", "file", "volume"].into_iter().find_map(|name| option(value, name));
+            if let Some(volume) = volume.filter(|volume| is_disk && volume.contains(':')) {
+                disks.insert(volume, option(value, "size"));
+            }
+        }
+        disks
+    }
+
+    fn own_lines(&self) -> impl Iterator<Item = &str> {
+        self.0.lines().take_while(|line| !line.starts_with('['))
+    }
+
+    fn entries(&self) -> impl Iterator<Item = (&str, &str)> {
+        let pairs = self.own_lines().filter_map(|line| line.split_once(':'));
+        pairs.map(|(key, value)| (key, value.trim()))
+    }
+
+    fn value(&self, wanted: &str) -> Option<&str> {
+        self.entries().find(|(key, _)| *key == wanted).map(|(_, value)| value)
+    }
+}
+
+fn key_of(line: &str) -> &str {
+    line.split_once([':', '=']).map_or("", |(key, _)| without_number(key))
+}
+
+pub(crate) fn without_number(key: &str) -> &str {
+    key.trim().trim_end_matches(|c: char| c.is_ascii_digit())
+}
+
+pub(crate) fn is_name_character(c: char) -> bool {
+    c.is_ascii_alphanumeric() || "-_.".contains(c)
+}
+
+/// The options of a property string. The default option has an empty name.
+pub(crate) fn options(value: &str) -> impl Iterator<Item = (&str, &str)> {
+    value.split(',').map(str::trim).map(|part| {
+        let named = part.split_once('=').filter(|(name, _)| name.chars().all(is_name_character));
+        named.unwrap_or(("", part))
+    })
+}
+
+fn option<'a>(value: &'a str, wanted: &str) -> Option<&'a str> {
+    options(value).find(|(name, _)| *name == wanted).map(|(_, value)| value)
+}

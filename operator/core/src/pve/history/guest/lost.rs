@@ -1,0 +1,92 @@
+//! What a lost write has done to a guest, whichever paths it has touched.
+
+use super::rule::Wish;
+use super::timeline::{GuestFile, Timeline};
+use crate::ids::Digest;
+use crate::pve::history::loss::{Conflict, LostFile, Removal, conflict};
+
+/// The lost change to a guest's configuration. A lock is no change.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct LostGuest {
+    /// What makes the change again.
+    pub wish: Wish,
+    /// There is such a change, and /etc/pve lacks it.
+    pub is_open: bool,
+    /// What stands against restoring any of the guest's files.
+    pub conflict: Option<Conflict>,
+    /// The change had taken the configuration from its node.
+    pub removal: Option<Removal>,
+}
+
+impl LostGuest {
+    /// Compares the guest at two versions of the history with the present one. Both sides had `base`.
+    #[must_use]
+    pub fn of(timeline: &Timeline, base: Option<i64>, lost: i64) -> Self {
+        let base = base.and_then(|version| timeline.file_at(version));
+        let sides = Sides { base, lost: timeline.file_at(lost), present: timeline.present() };
+        let removal = sides.removal();
+        let wish = match (sides.lost, &removal) {
+            (None, _) => Wish::Remove,
+            (Some(file), Some(_)) => Wish::Move(file.version),
+            (Some(file), None) => Wish::Restore(file.version),
+        };
+        let is_changed = removal.is_some() || digest(sides.base) != digest(sides.lost);
+        let is_back = sides.is_back(removal.is_some());
+        let is_open = is_changed && !is_back;
+        let conflict = if sides.has_other_guest() && !(is_back && sides.lost.is_some()) {
+            Some(Conflict::IdInUse)
+        } else if !is_open {
+            None
+        } else if removal.is_some() {
+            Some(Conflict::BothChanged)
+        } else {
+            sides.conflict_of_contents()
+        };
+        Self { wish, is_open, conflict, removal: removal.filter(|_| is_open) }
+    }
+}
+
+fn digest(file: Option<&GuestFile>) -> Option<Digest> {
+    file.map(|file| Digest::of(file.config.unlocked().as_bytes()))
+}
+
+struct Sides<'a> {
+    base: Option<&'a GuestFile>,
+    lost: Option<&'a GuestFile>,
+    present: Option<&'a GuestFile>,
+}
+
+impl Sides<'_> {
+    fn removal(&self) -> Option<Removal> {
+        let base = self.base?;
+        let Some(lost) = self.lost else { return Some(Removal::Deleted) };
+        let has_moved = lost.guest == base.guest && lost.path != base.path;
+        has_moved.then(|| Removal::Moved { to: lost.node().to_owned() })
+    }
+
+    /// Two guests that were created apart are never the same one, however alike they are.
+    fn has_other_guest(&self) -> bool {
+        let Some(present) = self.present else { return false };
+        let is_present = |file: &GuestFile| file.guest == present.guest;
+        !(self.base.is_some_and(is_present) && self.lost.is_none_or(is_present))
+    }
+
+    fn is_back(&self, has_moved: bool) -> bool {
+        match (self.lost, self.present) {
+            (Some(lost), Some(present)) => {
+                let may_be_elsewhere = !has_moved && !self.has_other_guest();
+                lost.has_content_of(present) && (may_be_elsewhere || lost.path == present.path)
+            }
+            (None, Some(_)) => self.has_other_guest(),
+            (lost, None) => lost.is_none(),
+        }
+    }
+
+    /// A migration on the other side is no conflict, so all three count as one file.
+    fn conflict_of_contents(&self) -> Option<Conflict> {
+        let path = &self.present.or(self.lost)?.path;
+        let [base, lost, current] = [self.base, self.lost, self.present].map(digest);
+        conflict(&[LostFile { path, base, lost, current }], self.present.map(|it| it.path.as_str()))
+    }
+}

@@ -1,0 +1,50 @@
+//! What an earlier configuration says about disks and snapshots that is no longer true. A restore
+//! changes no storage.
+
+use super::timeline::Timeline;
+
+/// A difference between a restored configuration and the storage.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+#[expect(missing_docs, reason = "the messages explain the variants and their fields")]
+pub enum Misfit {
+    #[error("the guest was destroyed, which has deleted its disks")]
+    Destroyed,
+    #[error("the snapshot {0} stays on the storage, but is no longer listed")]
+    UnlistedSnapshot(String),
+    #[error("the snapshot {0} is listed again, but may no longer exist")]
+    MissingSnapshot(String),
+    #[error("the disk {0} stays on the storage, but is no longer listed")]
+    UnlistedDisk(String),
+    #[error("the disk {0} may no longer exist")]
+    MissingDisk(String),
+    #[error("the disk {volume} has the size {now}, but is listed with {then}")]
+    OtherSize { volume: String, now: String, then: String },
+}
+
+/// Compares a version with the guest's last one, which is the best evidence of what the storage has.
+#[must_use]
+pub fn misfits(timeline: &Timeline, version: i64) -> Vec<Misfit> {
+    let Some(wanted) = timeline.file_at(version) else { return Vec::new() };
+    let last = timeline.files().rfind(|file| file.guest == wanted.guest).unwrap_or(wanted);
+    if last.config.lock() == Some("destroyed") {
+        return vec![Misfit::Destroyed];
+    }
+    let mut found = Vec::new();
+    let (then, now) = (wanted.config.snapshots(), last.config.snapshots());
+    found.extend(now.difference(&then).map(|name| Misfit::UnlistedSnapshot((*name).to_owned())));
+    found.extend(then.difference(&now).map(|name| Misfit::MissingSnapshot((*name).to_owned())));
+    let (then, mut now) = (wanted.config.disks(), last.config.disks());
+    for (volume, size) in then {
+        match (size, now.remove(volume)) {
+            (_, None) => found.push(Misfit::MissingDisk(volume.to_owned())),
+            (Some(then), Some(Some(now))) if then != now => {
+                let [volume, now, then] = [volume, now, then].map(str::to_owned);
+                found.push(Misfit::OtherSize { volume, now, then });
+            }
+            (_, Some(_)) => {}
+        }
+    }
+    found.extend(now.into_keys().map(|volume| Misfit::UnlistedDisk(volume.to_owned())));
+    found
+}

@@ -1,0 +1,216 @@
+//! The rule for every write, move and deletion of a guest's files.
+//!
+//! A start looks only for a local process, so only the place of its configuration keeps a guest from
+//! running twice. The rule therefore never takes a configuration from a guest that runs or may run. It
+//! also never touches a locked guest, and never gives one guest's file to another.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::timeline::{GuestFile, Timeline};
+use crate::pve::guest_import::listed;
+
+/// What is to become of a guest's files. A number names a version in the history.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Wish {
+    /// The guest gets that version, on whichever node it is now.
+    Restore(i64),
+    /// The guest gets that version, and goes to the node of that version.
+    Move(i64),
+    /// A new guest gets the ID, with this path.
+    Create(String),
+    /// No configuration has the ID.
+    Remove,
+}
+
+impl Wish {
+    /// The version that the guest is to get.
+    #[must_use]
+    pub const fn version(&self) -> Option<i64> {
+        match self {
+            Self::Restore(version) | Self::Move(version) => Some(*version),
+            Self::Create(_) | Self::Remove => None,
+        }
+    }
+}
+
+/// What the nodes have just said about their guests.
+#[derive(Debug, Clone, Default)]
+#[non_exhaustive]
+pub struct Whereabouts {
+    /// The guests that run on each node. `None` for a node that has not answered.
+    pub running: BTreeMap<String, Option<BTreeSet<u32>>>,
+    /// The guests whose lock file a task of Proxmox VE holds.
+    pub busy: BTreeSet<u32>,
+}
+
+impl Whereabouts {
+    /// Whether a node has said which guests it runs.
+    #[must_use]
+    pub fn knows(&self, node: &str) -> bool {
+        self.running.get(node).is_some_and(Option::is_some)
+    }
+
+    fn nodes_running(&self, guest: u32) -> Vec<&str> {
+        let runs = |guests: &Option<BTreeSet<u32>>| guests.iter().any(|it| it.contains(&guest));
+        self.running.iter().filter(|(_, it)| runs(it)).map(|(node, _)| node.as_str()).collect()
+    }
+}
+
+/// A guest whose files stay as they are. The message has nothing from those files but the lock.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("guest {guest} {reason}")]
+#[non_exhaustive]
+pub struct Refusal {
+    /// Its ID.
+    pub guest: u32,
+    /// What the rule has found.
+    pub reason: Reason,
+}
+
+/// Why a guest's files stay as they are. Each message follows the guest's name.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+#[expect(missing_docs, reason = "the messages explain the variants and their fields")]
+pub enum Reason {
+    #[error(
+        "on {node} has `lock: {lock}`; wait until that task has ended, or run `{tool} unlock {id}` on {node} if none runs"
+    )]
+    Locked { node: String, lock: String, tool: &'static str, id: u32 },
+    #[error("on {node} is in use by a task of Proxmox VE; try again when that has ended")]
+    Busy { node: String },
+    #[error(
+        "runs on {node}, and needs its configuration there; first run `{tool} shutdown {id}` on {node}"
+    )]
+    Runs { node: String, tool: &'static str, id: u32 },
+    #[error(
+        "runs on {nodes} without its configuration; first shut it down there, from inside the guest"
+    )]
+    Strays { nodes: String },
+    #[error("may run on {node}, whose agent does not answer; run `pvecm-agent doctor` on {node}")]
+    MayRun { node: String },
+    #[error("on {node} is another guest than the one that had this ID")]
+    OtherGuest { node: String },
+    #[error(
+        "has no version {version} on this node; list its versions with `pvecm-agent files log {id}`"
+    )]
+    NoVersion { version: i64, id: u32 },
+}
+
+/// Returns the path that the guest's configuration is to have, or `None` if it is to have none.
+pub fn decide(
+    timeline: &Timeline,
+    wish: &Wish,
+    whereabouts: &Whereabouts,
+) -> Result<Option<String>, Refusal> {
+    let case = Case { timeline, whereabouts, id: timeline.id() };
+    case.place(wish).map_err(|reason| Refusal { guest: timeline.id(), reason })
+}
+
+struct Case<'a> {
+    timeline: &'a Timeline,
+    whereabouts: &'a Whereabouts,
+    id: u32,
+}
+
+fn tool(file: &GuestFile) -> &'static str {
+    if file.is_container() { "pct" } else { "qm" }
+}
+
+impl Case<'_> {
+    fn place(&self, wish: &Wish) -> Result<Option<String>, Reason> {
+        let Some(present) = self.timeline.present() else { return self.place_missing(wish) };
+        self.require_unlocked(present)?;
+        let other_guest = Reason::OtherGuest { node: present.node().to_owned() };
+        match wish {
+            Wish::Create(_) => Err(other_guest),
+            Wish::Remove => self.require_stopped(present, None).map(|()| None),
+            Wish::Restore(version) | Wish::Move(version) => {
+                let wanted = self.version(*version)?;
+                if wanted.guest != present.guest {
+                    return Err(other_guest);
+                }
+                if *wish == Wish::Restore(*version) || wanted.path == present.path {
+                    return Ok(Some(present.path.clone()));
+                }
+                self.require_stopped(present, Some(wanted.node()))?;
+                Ok(Some(wanted.path.clone()))
+            }
+        }
+    }
+
+    /// The guest that last had the ID keeps running when its configuration is deleted.
+    fn place_missing(&self, wish: &Wish) -> Result<Option<String>, Reason> {
+        let wanted = match wish {
+            Wish::Remove => return Ok(None),
+            Wish::Create(path) => return self.require_gone().map(|()| Some(path.clone())),
+            Wish::Restore(version) | Wish::Move(version) => self.version(*version)?,
+        };
+        let last = self.timeline.files().rfind(|file| file.guest == wanted.guest).unwrap_or(wanted);
+        if self.timeline.last_file().is_some_and(|file| file.guest != wanted.guest) {
+            self.require_gone()?;
+        }
+        match self.whereabouts.nodes_running(self.id).as_slice() {
+            [] => self.require_no_unseen_move().map(|()| Some(last.path.clone())),
+            [node] => Ok(Some(last.path_on(node))),
+            several => Err(Reason::Strays { nodes: listed(several) }),
+        }
+    }
+
+    fn version(&self, version: i64) -> Result<&GuestFile, Reason> {
+        self.timeline.file_at(version).ok_or(Reason::NoVersion { version, id: self.id })
+    }
+
+    fn require_unlocked(&self, present: &GuestFile) -> Result<(), Reason> {
+        let node = present.node().to_owned();
+        match present.config.lock() {
+            Some(lock) => {
+                let lock = lock.chars().take(32).collect();
+                Err(Reason::Locked { node, lock, tool: tool(present), id: self.id })
+            }
+            None if self.whereabouts.busy.contains(&self.id) => Err(Reason::Busy { node }),
+            None => Ok(()),
+        }
+    }
+
+    /// The guest may only run on the node to which its configuration goes.
+    fn require_stopped(&self, file: &GuestFile, destination: Option<&str>) -> Result<(), Reason> {
+        let mut nodes = self.whereabouts.nodes_running(self.id);
+        nodes.retain(|node| Some(*node) != destination);
+        if self.timeline.present().is_some() && nodes.contains(&file.node()) {
+            return Err(Reason::Runs {
+                node: file.node().to_owned(),
+                tool: tool(file),
+                id: self.id,
+            });
+        }
+        if !nodes.is_empty() {
+            return Err(Reason::Strays { nodes: listed(nodes) });
+        }
+        self.require_answer(file.node())
+    }
+
+    /// No process may be left that would get another guest's configuration.
+    fn require_gone(&self) -> Result<(), Reason> {
+        if let Some(last) = self.timeline.last_file() {
+            return self.require_stopped(last, None).and(self.require_no_unseen_move());
+        }
+        let nodes = self.whereabouts.nodes_running(self.id);
+        if nodes.is_empty() { Ok(()) } else { Err(Reason::Strays { nodes: listed(nodes) }) }
+    }
+
+    fn require_no_unseen_move(&self) -> Result<(), Reason> {
+        if !self.timeline.ends_after_gap() {
+            return Ok(());
+        }
+        self.whereabouts.running.keys().try_for_each(|node| self.require_answer(node))
+    }
+
+    fn require_answer(&self, node: &str) -> Result<(), Reason> {
+        if self.whereabouts.knows(node) {
+            Ok(())
+        } else {
+            Err(Reason::MayRun { node: node.to_owned() })
+        }
+    }
+}
