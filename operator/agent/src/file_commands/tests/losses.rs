@@ -114,6 +114,22 @@ fn guests_that_were_deleted_with_their_directory_are_offered_back() {
 }
 
 #[test]
+fn a_guest_that_another_node_restores_to_the_target_of_an_unseen_migration_is_back() {
+    let mut node = Node::new();
+    let directory = "nodes/n2";
+    node.fake.write_path(directory, &Content::Directory).unwrap();
+    node.save(GUEST, &vm("web", 1));
+    node.delete(GUEST);
+    // The deletion follows the migration so soon that this history misses the end of the lock.
+    node.save(ON_N2, &format!("lock: migrate\n{}", vm("web", 1)));
+    node.delete(ON_N2);
+    node.delete(directory);
+    assert_eq!(node.poll().lost.len(), 1);
+    node.save(ON_N2, &vm("web", 1));
+    assert_eq!(node.poll().lost, []);
+}
+
+#[test]
 fn all_of_etc_pve_comes_back_but_a_renamed_or_removed_node_is_no_deletion() {
     let with_directory = |directory: &str| {
         let mut node = Node::new();

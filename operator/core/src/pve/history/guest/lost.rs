@@ -24,7 +24,9 @@ impl LostGuest {
     #[must_use]
     pub fn of(timeline: &Timeline, base: Option<i64>, lost: i64) -> Self {
         let base = base.and_then(|version| timeline.file_at(version));
-        let sides = Sides { base, lost: timeline.file_at(lost), present: timeline.present() };
+        let is_deletion = timeline.was_only_deleted_after(lost);
+        let (lost, present) = (timeline.file_at(lost), timeline.present());
+        let sides = Sides { base, lost, present, is_deletion };
         let removal = sides.removal();
         let wish = match (sides.lost, &removal) {
             (None, _) => Wish::Remove,
@@ -55,6 +57,8 @@ struct Sides<'a> {
     base: Option<&'a GuestFile>,
     lost: Option<&'a GuestFile>,
     present: Option<&'a GuestFile>,
+    /// A deletion has lost the write, so there never were two sides.
+    is_deletion: bool,
 }
 
 impl Sides<'_> {
@@ -69,7 +73,8 @@ impl Sides<'_> {
     fn has_other_guest(&self) -> bool {
         let Some(present) = self.present else { return false };
         let is_present = |file: &GuestFile| file.guest == present.guest;
-        !(self.base.is_some_and(is_present) && self.lost.is_none_or(is_present))
+        let shared = self.base.or(self.lost.filter(|_| self.is_deletion));
+        !(shared.is_some_and(is_present) && self.lost.is_none_or(is_present))
     }
 
     fn is_back(&self, has_moved: bool) -> bool {

@@ -178,6 +178,12 @@ impl Timeline {
         self.steps.iter().filter_map(|step| step.file.as_ref())
     }
 
+    /// Whether the configuration was deleted after this version, with no merge since then.
+    pub(super) fn was_only_deleted_after(&self, version: i64) -> bool {
+        let later = || self.steps.iter().filter(|step| step.version > version);
+        later().any(|step| step.file.is_none()) && later().all(|step| step.sight != Sight::Merged)
+    }
+
     /// Whether the guest may have migrated unseen before its last step.
     pub(super) fn ends_after_gap(&self) -> bool {
         self.steps.last().is_some_and(|step| step.sight == Sight::AfterGap)
