@@ -106,10 +106,12 @@ pub(crate) struct Survey {
 impl Survey {
     /// Asks the nodes, and has them lock these configurations. A node that does not answer is unknown.
     pub async fn take(host: &Host, configurations: BTreeSet<String>) -> Self {
-        let surroundings = Surroundings::of(&observe_without_files(host));
+        let state = observe_without_files(host);
+        let surroundings = Surroundings::of(&state);
         let until_ms = host.clock.now().millis + QUESTION_LASTS_MS;
         let question = Question { until_ms, configurations };
-        let has_peers = surroundings.peers(host).is_some_and(|peers| !peers.is_empty());
+        // Only the agent's process follows corosync's membership, so this goes by the nodelist.
+        let has_peers = state.corosync.is_some() && surroundings.names.len() > 1;
         let mut answers = if has_peers { gather(host, &question).await } else { BTreeMap::new() };
         let histories = answers
             .iter()
