@@ -57,6 +57,15 @@ pub(super) struct GuestMonitor {
     running_elsewhere: BTreeMap<u32, String>,
 }
 
+/// corosync also delivers an agent's own messages to it.
+fn others<'a>(
+    exchange: &'a Exchange<GuestNews>,
+    env: &Env,
+) -> impl Iterator<Item = (&'a NodeId, &'a GuestNews)> + use<'a> {
+    let own = env.node_id();
+    exchange.heard().iter().filter(move |(id, _)| Some(**id) != own)
+}
+
 impl GuestMonitor {
     /// This node's strays that another node runs too, each with that node.
     pub const fn running_elsewhere(&self) -> &BTreeMap<u32, String> {
@@ -76,7 +85,7 @@ impl GuestMonitor {
         }
         news.strays = inspections.current().stray_guests.keys().copied().collect();
         self.running_elsewhere.clear();
-        for other in self.exchange.heard().values() {
+        for (_, other) in others(&self.exchange, env) {
             news.also_running.extend(other.strays.intersection(inspections.running_guests()));
             let twice = other.also_running.intersection(&news.strays);
             self.running_elsewhere.extend(twice.map(|id| (*id, other.node.clone())));
@@ -93,7 +102,7 @@ impl GuestMonitor {
     /// Releases the locks of the questions that have ended, and begins the answer to a new one.
     fn answer_others(&mut self, env: &Env) {
         self.given.extend(self.job.collect());
-        let heard = self.exchange.heard().iter().filter(|(id, _)| Some(**id) != env.node_id());
+        let heard = others(&self.exchange, env);
         let open: BTreeMap<NodeId, &Question> =
             heard.filter_map(|(id, news)| Some((*id, news.question.as_ref()?))).collect();
         self.given.retain(|id, given| open.get(id).is_some_and(|it| it.until_ms == given.question));

@@ -36,7 +36,7 @@ fn agents() -> [Agent; 2] {
     })
 }
 
-/// Gives each agent some turns, and delivers its messages. Returns their number.
+/// Gives each agent some turns, and delivers its messages to all, as corosync does. Returns their number.
 fn talk(agents: &mut [Agent; 2]) -> usize {
     let mut count = 0;
     for at in [0, 1].repeat(4) {
@@ -45,7 +45,9 @@ fn talk(agents: &mut [Agent; 2]) -> usize {
         let (from, sent) = (env.node_id().unwrap(), std::mem::take(&mut fake.world().sent));
         count += sent.len();
         for bytes in sent {
-            agents[1 - at].monitor.exchange.receive(from, &bytes);
+            for agent in agents.iter_mut() {
+                agent.monitor.exchange.receive(from, &bytes);
+            }
         }
     }
     count
@@ -111,4 +113,17 @@ async fn a_guest_that_keeps_running_on_two_nodes_is_found() {
     assert_eq!(inspect(&mut agents), [].into());
     tokio::time::advance(Duration::from_secs(30)).await;
     assert_eq!(inspect(&mut agents), [(100, "n2".to_owned())].into());
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_node_does_not_take_its_own_guest_for_a_second_instance() {
+    let mut agents = agents();
+    for _ in 0..2 {
+        let mut reading = Reading { running_guests: [100].into(), ..Reading::default() };
+        reading.inspection.stray_guests.insert(100, Some("n2".to_owned()));
+        agents[0].inspections.accept(reading, &agents[0].env.state);
+        tokio::time::advance(Duration::from_secs(30)).await;
+    }
+    assert_eq!(talk(&mut agents), 1, "n1 names its stray once");
+    assert!(agents[0].monitor.running_elsewhere().is_empty());
 }
