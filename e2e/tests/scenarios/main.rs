@@ -24,6 +24,7 @@ mod freshness;
 mod full_restart;
 mod gitops;
 mod guest_import;
+mod guests;
 mod guides;
 mod ha;
 mod ha_removal;
