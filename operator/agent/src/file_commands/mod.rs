@@ -13,7 +13,7 @@ use std::io::{self, IsTerminal as _, Write};
 
 use anyhow::{Context as _, bail, ensure};
 use futures::executor::block_on;
-use pvecm_core::pve::history::guest::Wish;
+use pvecm_core::pve::history::guest::Goal;
 use pvecm_core::pve::history::loss::Conflict;
 
 use self::moment::{Moment, Point};
@@ -187,7 +187,7 @@ fn undo(target: &Target, restorations: &[Restoration], before: i64) -> Option<St
     for restoration in restorations {
         let is_inside = restoration.edits.iter().all(|edit| target.contains(&edit.path));
         match restoration.guest() {
-            Some((_, Wish::Move(_))) => return None,
+            Some((_, Goal::Move(_))) => return None,
             Some((id, _)) if !is_inside => targets.push(Target::Guest(*id)),
             Some(_) | None if targets.contains(target) => {}
             Some(_) | None => targets.push(target.clone()),

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use anyhow::{Context as _, bail, ensure};
 use futures::executor::block_on;
-use pvecm_core::pve::history::guest::{Reason, Refusal, Whereabouts, Wish, misfits};
+use pvecm_core::pve::history::guest::{Goal, Reason, Refusal, Whereabouts, misfits};
 use pvecm_core::pve::history::loss::Conflict;
 use pvecm_core::pve::history::paths::Item;
 
@@ -159,7 +159,7 @@ impl Planner<'_> {
         ));
         let configuration = Some(Content::File(file.config.without_disks().into_bytes()));
         self.add(Request {
-            guest: Some((id, Wish::Create(path))),
+            guest: Some((id, Goal::Create(path))),
             configuration,
             files: Vec::new(),
         })
@@ -176,7 +176,7 @@ impl Planner<'_> {
         let mut restoration = match decided {
             Ok(restoration) => restoration,
             Err(refusal) => {
-                return self.add_refusal(&refusal, guest.and_then(|(_, wish)| wish.version()));
+                return self.add_refusal(&refusal, guest.and_then(|(_, goal)| goal.version()));
             }
         };
         if !self.deletes {
@@ -189,17 +189,17 @@ impl Planner<'_> {
         if restoration.edits.is_empty() {
             return Ok(());
         }
-        if let Some((id, wish)) = guest.filter(|_| changes_configuration) {
-            self.warn(id, &wish)?;
+        if let Some((id, goal)) = guest.filter(|_| changes_configuration) {
+            self.warn(id, &goal)?;
         }
         self.plan.restorations.push(restoration);
         Ok(())
     }
 
-    fn warn(&mut self, id: u32, wish: &Wish) -> anyhow::Result<()> {
+    fn warn(&mut self, id: u32, goal: &Goal) -> anyhow::Result<()> {
         let timeline = self.selection.index.timeline(id)?;
         let label = timeline.label();
-        for misfit in wish.version().into_iter().flat_map(|version| misfits(&timeline, version)) {
+        for misfit in goal.version().into_iter().flat_map(|version| misfits(&timeline, version)) {
             self.plan.warnings.push(format!("{label}: {misfit}"));
         }
         let Some(node) = timeline.present().map(|file| file.node().to_owned()) else {

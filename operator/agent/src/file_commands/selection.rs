@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use anyhow::{bail, ensure};
-use pvecm_core::pve::history::guest::{GuestFile, Timeline, Wish};
+use pvecm_core::pve::history::guest::{Goal, GuestFile, Timeline};
 use pvecm_core::pve::history::paths::{Item, configured_guest};
 
 use super::moment::Point;
@@ -124,7 +124,7 @@ impl<'a> Selection<'a> {
         if let Some(cut) = self.cut(point)? {
             return Ok(cut.step(timeline).and_then(|step| step.file.as_ref()));
         }
-        let lost = self.losses()?.into_iter().filter_map(|loss| loss.guest?.wish.version()).max();
+        let lost = self.losses()?.into_iter().filter_map(|loss| loss.guest?.goal.version()).max();
         Ok(lost.and_then(|version| timeline.file_at(version)))
     }
 
@@ -137,7 +137,9 @@ impl<'a> Selection<'a> {
                 Point::Default => timeline.last_settled_file().or(timeline.last_file()),
                 _ => self.configuration(&timeline, point)?,
             };
-            return Ok(store.wished(&file.map_or(Wish::Remove, |it| Wish::Restore(it.version)))?);
+            return Ok(
+                store.content_for(&file.map_or(Goal::Remove, |it| Goal::Restore(it.version)))?
+            );
         }
         let mut own = self.versions.clone();
         own.retain(|version| self.target == Target::Path(version.path.clone()));
@@ -197,10 +199,10 @@ impl<'a> Selection<'a> {
             (Some(then), Some(present)) => !then.has_content_of(present),
             (then, present) => then.is_some() || present.is_some(),
         };
-        let wish = then.map_or(Wish::Remove, |file| Wish::Restore(file.version));
+        let goal = then.map_or(Goal::Remove, |file| Goal::Restore(file.version));
         let (mut request, mut doubt) = (Request::default(), None);
         if is_selected && differs {
-            request.configuration = Some(self.index.store.wished(&wish)?);
+            request.configuration = Some(self.index.store.content_for(&goal)?);
             let chosen = step.map(|step| step.version);
             doubt = cut.doubt(&self.index.versions(id)?, chosen, &self.index.coverage);
         }
@@ -212,7 +214,7 @@ impl<'a> Selection<'a> {
             doubt = doubt.or(about_rules);
         }
         let has_difference = request.configuration.is_some() || !request.files.is_empty();
-        request.guest = Some((id, wish));
+        request.guest = Some((id, goal));
         Ok(has_difference.then_some(Difference { item: Item::Guest(id), request, doubt }))
     }
 }

@@ -180,8 +180,9 @@ impl Store {
     pub fn request_of(&self, loss: &Loss) -> rusqlite::Result<Request> {
         let mut request = Request::default();
         if let Some((id, guest)) = loss.write.item.guest().zip(loss.guest.as_ref()) {
-            request.configuration = guest.is_open.then(|| self.wished(&guest.wish)).transpose()?;
-            request.guest = Some((id, guest.wish.clone()));
+            request.configuration =
+                guest.is_open.then(|| self.content_for(&guest.goal)).transpose()?;
+            request.guest = Some((id, guest.goal.clone()));
         }
         for version in loss.versions.iter().filter(|it| configured_guest(&it.path).is_none()) {
             request.files.extend(self.edit(&version.path, self.content(Some(version))?)?);

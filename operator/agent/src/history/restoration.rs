@@ -1,7 +1,7 @@
 //! What a restore does to one guest or file. For a guest, the rule of the core decides that.
 
 use pvecm_core::pve::guest_config::GuestConfig;
-use pvecm_core::pve::history::guest::{Refusal, Timeline, Whereabouts, Wish, decide};
+use pvecm_core::pve::history::guest::{Goal, Refusal, Timeline, Whereabouts, decide};
 
 use super::guests::GuestIndex;
 use super::store::Store;
@@ -19,7 +19,7 @@ pub(crate) struct Edit {
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Request {
     /// The guest's ID, and what is to become of it.
-    pub guest: Option<(u32, Wish)>,
+    pub guest: Option<(u32, Goal)>,
     /// The content for its configuration, if that is to change.
     pub configuration: Option<Content>,
     /// The edits of other files, such as its firewall rules.
@@ -37,7 +37,7 @@ pub(crate) struct Restoration {
 }
 
 impl Restoration {
-    pub fn guest(&self) -> Option<&(u32, Wish)> {
+    pub fn guest(&self) -> Option<&(u32, Goal)> {
         self.request.guest.as_ref()
     }
 }
@@ -54,7 +54,7 @@ impl Request {
         whereabouts: &Whereabouts,
     ) -> Result<Option<String>, Refusal> {
         match timeline.zip(self.guest.as_ref()) {
-            Some((timeline, (_, wish))) => decide(timeline, wish, whereabouts),
+            Some((timeline, (_, goal))) => decide(timeline, goal, whereabouts),
             None => Ok(None),
         }
     }
@@ -67,9 +67,9 @@ impl Store {
         Ok((current != wanted).then(|| Edit { path: path.to_owned(), current, wanted }))
     }
 
-    /// The content that a wish gives to a guest's configuration. It has no lock.
-    pub fn wished(&self, wish: &Wish) -> rusqlite::Result<Content> {
-        let Some(version) = wish.version() else { return Ok(Content::Absent) };
+    /// The content that a goal gives to a guest's configuration. It has no lock.
+    pub fn content_for(&self, goal: &Goal) -> rusqlite::Result<Content> {
+        let Some(version) = goal.version() else { return Ok(Content::Absent) };
         let mut content = self.content(self.select("id = ?", [version])?.first())?;
         if let Content::File(bytes) = &mut content {
             let config = GuestConfig::new(bytes);
@@ -101,7 +101,7 @@ impl GuestIndex<'_> {
     pub fn differences(&self, request: &Request) -> rusqlite::Result<Vec<Edit>> {
         let timeline = self.timeline_of(request)?;
         let file = match (&timeline, &request.guest) {
-            (Some(timeline), Some((_, Wish::Move(version)))) => timeline.file_at(*version),
+            (Some(timeline), Some((_, Goal::Move(version)))) => timeline.file_at(*version),
             (Some(timeline), _) => timeline.last_file(),
             (None, _) => None,
         };

@@ -1,6 +1,6 @@
 //! What a lost write has done to a guest, whichever paths it has touched.
 
-use super::rule::Wish;
+use super::rule::Goal;
 use super::timeline::{GuestFile, Timeline};
 use crate::ids::Digest;
 use crate::pve::history::loss::{Conflict, LostFile, Removal, conflict};
@@ -10,7 +10,7 @@ use crate::pve::history::loss::{Conflict, LostFile, Removal, conflict};
 #[non_exhaustive]
 pub struct LostGuest {
     /// What makes the change again.
-    pub wish: Wish,
+    pub goal: Goal,
     /// There is such a change, and /etc/pve lacks it.
     pub is_open: bool,
     /// What stands against restoring any of the guest's files.
@@ -28,10 +28,10 @@ impl LostGuest {
         let (lost, present) = (timeline.file_at(lost), timeline.present());
         let sides = Sides { base, lost, present, is_deletion };
         let removal = sides.removal();
-        let wish = match (sides.lost, &removal) {
-            (None, _) => Wish::Remove,
-            (Some(file), Some(_)) => Wish::Move(file.version),
-            (Some(file), None) => Wish::Restore(file.version),
+        let goal = match (sides.lost, &removal) {
+            (None, _) => Goal::Remove,
+            (Some(file), Some(_)) => Goal::Move(file.version),
+            (Some(file), None) => Goal::Restore(file.version),
         };
         let is_changed = removal.is_some() || digest(sides.base) != digest(sides.lost);
         let is_back = sides.is_back(removal.is_some());
@@ -45,7 +45,7 @@ impl LostGuest {
         } else {
             sides.conflict_of_contents()
         };
-        Self { wish, is_open, conflict, removal: removal.filter(|_| is_open) }
+        Self { goal, is_open, conflict, removal: removal.filter(|_| is_open) }
     }
 }
 

@@ -13,5 +13,5 @@ mod timeline;
 pub use identity::Sight;
 pub use lost::LostGuest;
 pub use misfit::{Misfit, misfits};
-pub use rule::{Reason, Refusal, Whereabouts, Wish, decide};
+pub use rule::{Goal, Reason, Refusal, Whereabouts, decide};
 pub use timeline::{GuestFile, Step, Timeline};

@@ -12,7 +12,7 @@ use crate::pve::guest_import::listed;
 /// What is to become of a guest's files. A number names a version in the history.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
-pub enum Wish {
+pub enum Goal {
     /// The guest gets that version, on whichever node it is now.
     Restore(i64),
     /// The guest gets that version, and goes to the node of that version.
@@ -23,7 +23,7 @@ pub enum Wish {
     Remove,
 }
 
-impl Wish {
+impl Goal {
     /// The version that the guest is to get.
     #[must_use]
     pub const fn version(&self) -> Option<i64> {
@@ -100,11 +100,11 @@ pub enum Reason {
 /// Returns the path that the guest's configuration is to have, or `None` if it is to have none.
 pub fn decide(
     timeline: &Timeline,
-    wish: &Wish,
+    goal: &Goal,
     whereabouts: &Whereabouts,
 ) -> Result<Option<String>, Refusal> {
     let case = Case { timeline, whereabouts, id: timeline.id() };
-    case.place(wish).map_err(|reason| Refusal { guest: timeline.id(), reason })
+    case.place(goal).map_err(|reason| Refusal { guest: timeline.id(), reason })
 }
 
 struct Case<'a> {
@@ -118,19 +118,19 @@ fn tool(file: &GuestFile) -> &'static str {
 }
 
 impl Case<'_> {
-    fn place(&self, wish: &Wish) -> Result<Option<String>, Reason> {
-        let Some(present) = self.timeline.present() else { return self.place_missing(wish) };
+    fn place(&self, goal: &Goal) -> Result<Option<String>, Reason> {
+        let Some(present) = self.timeline.present() else { return self.place_missing(goal) };
         self.require_unlocked(present)?;
         let other_guest = Reason::OtherGuest { node: present.node().to_owned() };
-        match wish {
-            Wish::Create(_) => Err(other_guest),
-            Wish::Remove => self.require_stopped(present, None).map(|()| None),
-            Wish::Restore(version) | Wish::Move(version) => {
+        match goal {
+            Goal::Create(_) => Err(other_guest),
+            Goal::Remove => self.require_stopped(present, None).map(|()| None),
+            Goal::Restore(version) | Goal::Move(version) => {
                 let wanted = self.version(*version)?;
                 if wanted.guest != present.guest {
                     return Err(other_guest);
                 }
-                if *wish == Wish::Restore(*version) || wanted.path == present.path {
+                if *goal == Goal::Restore(*version) || wanted.path == present.path {
                     return Ok(Some(present.path.clone()));
                 }
                 self.require_stopped(present, Some(wanted.node()))?;
@@ -140,11 +140,11 @@ impl Case<'_> {
     }
 
     /// The guest that last had the ID keeps running when its configuration is deleted.
-    fn place_missing(&self, wish: &Wish) -> Result<Option<String>, Reason> {
-        let wanted = match wish {
-            Wish::Remove => return Ok(None),
-            Wish::Create(path) => return self.require_gone().map(|()| Some(path.clone())),
-            Wish::Restore(version) | Wish::Move(version) => self.version(*version)?,
+    fn place_missing(&self, goal: &Goal) -> Result<Option<String>, Reason> {
+        let wanted = match goal {
+            Goal::Remove => return Ok(None),
+            Goal::Create(path) => return self.require_gone().map(|()| Some(path.clone())),
+            Goal::Restore(version) | Goal::Move(version) => self.version(*version)?,
         };
         let last = self.timeline.files().rfind(|file| file.guest == wanted.guest).unwrap_or(wanted);
         if self.timeline.last_file().is_some_and(|file| file.guest != wanted.guest) {
