@@ -138,6 +138,7 @@ enum Subject {
 }
 
 fn main() -> Result<ExitCode> {
+    step::start_counting();
     match Args::parse().command {
         Command::Demo => {
             packages::ensure()?;

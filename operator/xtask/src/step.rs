@@ -56,6 +56,11 @@ pub fn step_with_labs<T>(what: &str, work: impl FnOnce() -> Result<T>) -> Result
     })
 }
 
+/// Leaves the CPU time so far out of the first step's. xtask inherits that of the cargo that built it.
+pub fn start_counting() {
+    let _only_linux_has_proc = unreported_ticks();
+}
+
 fn report<T>(
     what: &str,
     work: impl FnOnce() -> Result<T>,
@@ -69,7 +74,8 @@ fn report<T>(
     let done = work();
     let verdict = if done.is_ok() { "ok" } else { "FAILED" };
     let seconds = began.elapsed().as_secs_f64();
-    writeln!(out, "xtask: {what}: {verdict} ({seconds:.0} s, {})", cpu_time()?)?;
+    let cpu_time = cpu_time().unwrap_or_else(|_| "CPU time unknown".to_owned());
+    writeln!(out, "xtask: {what}: {verdict} ({seconds:.0} s, {cpu_time})")?;
     done
 }
 
