@@ -31,6 +31,8 @@ fn a_running_guest_survives_restores_and_the_deletion_of_its_directory() -> Resu
     judge(&lab, &HOSTS)?;
     assert_no_alarm(&lab)?;
 
+    // A history may miss a version that lasts less than two seconds. A command records it at once.
+    lab.on_every_host(|host| host.sh("pvecm-agent files log 101").map(drop))?;
     n1.sh("rm -r /etc/pve/nodes/n3")?;
     let deletion = wait_for_problem(&lab, "FilesDeleted")?.to_string();
     ensure!(deletion.contains("guest 101") && deletion.contains("guest 301"), "{deletion}");

@@ -130,6 +130,21 @@ fn a_guest_that_another_node_restores_to_the_target_of_an_unseen_migration_is_ba
 }
 
 #[test]
+fn a_deleted_guest_is_back_in_any_version_but_not_as_another_guest() {
+    for (restored, conflicts) in [("web", vec![]), ("other", vec![Some(Conflict::IdInUse)])] {
+        let mut node = Node::new();
+        node.fake.write_path("nodes/n2", &Content::Directory).unwrap();
+        node.save(ON_N2, &vm("web", 1));
+        node.delete(ON_N2);
+        node.delete("nodes/n2");
+        assert_eq!(node.poll().lost.len(), 1);
+        node.save(ON_N2, &vm(restored, 2));
+        let open: Vec<_> = node.poll().lost.iter().map(|write| write.conflict).collect();
+        assert_eq!(open, conflicts, "{restored}");
+    }
+}
+
+#[test]
 fn all_of_etc_pve_comes_back_but_a_renamed_or_removed_node_is_no_deletion() {
     let with_directory = |directory: &str| {
         let mut node = Node::new();

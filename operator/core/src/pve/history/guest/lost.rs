@@ -79,6 +79,8 @@ impl Sides<'_> {
 
     fn is_back(&self, has_moved: bool) -> bool {
         match (self.lost, self.present) {
+            // Another node may have restored a later version, which this history has missed.
+            (Some(lost), Some(present)) if self.is_deletion => lost.guest == present.guest,
             (Some(lost), Some(present)) => {
                 let may_be_elsewhere = !has_moved && !self.has_other_guest();
                 lost.has_content_of(present) && (may_be_elsewhere || lost.path == present.path)
