@@ -68,7 +68,7 @@ fn a_host_works_with_an_endpoint_that_the_published_ca_has_not_signed() -> Resul
     let lab = formed_of("authority", 1)?;
     // Suspend the controller manager, which would publish the real CA again.
     lab.supervisor().signal("kube-controller-manager", Signal::SIGSTOP)?;
-    let other = repository().join("operator/agent/src/certificate/authority.crt");
+    let other = repository().join("operator/agent/src/base/certificate/authority.crt");
     let patch = json!({"data": {"ca.crt": std::fs::read_to_string(&other)?}}).to_string();
     kubectl(&lab, &["patch", "configmap", "kube-root-ca.crt", "--type=merge", "-p", &patch])?;
     let host = lab.host("n1")?;

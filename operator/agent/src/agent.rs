@@ -21,23 +21,23 @@ use tokio::time::Instant;
 
 use crate::api::ApiUpdate;
 use crate::api::cache::ApiCache;
-use crate::encryption::SealingKey;
-use crate::env::Env;
-use crate::execute::executor::{Executor, JobResult};
-use crate::identity::Identity;
-use crate::ledger_file::{LedgerError, LedgerFile};
-use crate::monitor::{Monitors, cluster_log, links_connected};
-use crate::notify::Notifications;
-use crate::observe::Observation;
+use crate::base::encryption::SealingKey;
+use crate::base::watchdog::LoopHeartbeat;
+use crate::components::env::Env;
+use crate::components::execute::executor::{Executor, JobResult};
+use crate::components::monitor::{Monitors, cluster_log, links_connected};
+use crate::components::notify::Notifications;
+use crate::components::qnetd::Qnetd;
+use crate::components::repair::Repairs;
+use crate::components::status::build::applied;
+use crate::components::status::publisher::{Sources, StatusPublisher};
+use crate::components::succession::Succession;
+use crate::components::telemetry::metrics::MetricsExporter;
+use crate::host::identity::Identity;
+use crate::host::ledger_file::{LedgerError, LedgerFile};
+use crate::host::observe::Observation;
 use crate::ports::Source;
 use crate::ports::{CorosyncEvent, Host, LocalServer, MetricsSink};
-use crate::qnetd::Qnetd;
-use crate::repair::Repairs;
-use crate::status::build::applied;
-use crate::status::publisher::{Sources, StatusPublisher};
-use crate::succession::Succession;
-use crate::telemetry::metrics::MetricsExporter;
-use crate::watchdog::LoopHeartbeat;
 
 /// The polling interval while a stage runs, and while idle.
 const BUSY: Duration = Duration::from_millis(200);

@@ -7,7 +7,7 @@ use clap::Parser;
 
 fn main() -> anyhow::Result<ExitCode> {
     abort_on_panic();
-    pvecm_agent::cli::Cli::parse().run()
+    pvecm_agent::commands::cli::Cli::parse().run()
 }
 
 /// A panic would otherwise end only its own thread or task, and leave an agent that half works.

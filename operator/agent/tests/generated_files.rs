@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use clap::CommandFactory as _;
 use clap_complete::Shell;
 use clap_mangen::Man;
-use pvecm_agent::cli::Cli;
+use pvecm_agent::commands::cli::Cli;
 
 /// Compares the file with `generated`, or rewrites it if `UPDATE_GUIDE` is set.
 fn keep(path: &Path, generated: &[u8]) {

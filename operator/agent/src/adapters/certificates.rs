@@ -19,7 +19,7 @@ use super::atomic_file::{UNFINISHED, read_optional, remove_unfinished, replace_f
 use super::command::run;
 use super::disk::{make_backups, prefix, set_files_aside};
 use super::nss::{AUTHORITY, Folders, NODE, PASSWORD, certutil, pk12util};
-use crate::certificate::{answers, asks_for, fingerprint, is_for, to_der, to_pem};
+use crate::base::certificate::{answers, asks_for, fingerprint, is_for, to_der, to_pem};
 use crate::ports::HostError::CertificateStore;
 use crate::ports::{
     Certificates, FileOperation, HostError, InstalledCertificates, RequestFor, StoredCertificate,

@@ -9,7 +9,7 @@ use std::time::SystemTime;
 
 use x509_cert::Certificate;
 
-use crate::certificate::to_pem;
+use crate::base::certificate::to_pem;
 
 /// The nickname under which corosync's tools store QNetd's CA certificate.
 pub const AUTHORITY: &str = "QNet CA";

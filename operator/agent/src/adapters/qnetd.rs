@@ -18,7 +18,7 @@ use x509_cert::request::CertReq;
 
 use super::command::{run, run_within};
 use super::nss::{Folders, certutil};
-use crate::certificate::{answers, asks_for, opens, to_der, to_pem};
+use crate::base::certificate::{answers, asks_for, opens, to_der, to_pem};
 use crate::ports::{FileOperation, HostError, QnetdClients, QnetdServer};
 
 const DATABASE: &str = "/etc/corosync/qnetd/nssdb";

@@ -42,7 +42,7 @@ use pvecm_crds::{PveHost, PveHostSpec};
 use serde_json::{Value, json};
 
 use super::*;
-use crate::observe::observe;
+use crate::host::observe::observe;
 use crate::ports::{DiskFile, InterfaceAddress, Votes};
 use crate::testing::{FakeHost, Fault, Inline, MemoryStore};
 

@@ -12,7 +12,7 @@ use pvecm_crds::host::{HostCluster, PveHostStatus, Role};
 use pvecm_crds::{PveChange, PveHost, decode};
 use tokio::time::Instant;
 
-use crate::ledger_file::{LedgerError, LedgerFile};
+use crate::host::ledger_file::{LedgerError, LedgerFile};
 
 /// Each PveChange by name. One that cannot be fully decoded has only its readable fields.
 pub type Changes = BTreeMap<String, Arc<PveChange>>;

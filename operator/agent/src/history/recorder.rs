@@ -15,7 +15,7 @@ use super::settings::{Bounds, bounds};
 use super::store::{Cause, Store};
 use super::surroundings::{Announcement, Surroundings};
 use super::transaction::{CONF, Known, Observed, check_space, recorded_conf};
-use crate::observe::observe_without_files;
+use crate::host::observe::observe_without_files;
 use crate::ports::{Content, Host, Snapshot, Source};
 
 const EXPIRY_INTERVAL_SECS: u64 = 3_600;

@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use super::coverage::Coverage;
 use super::store::Store;
 use super::surroundings::Surroundings;
-use crate::observe::observe_without_files;
+use crate::host::observe::observe_without_files;
 use crate::ports::{ConfLock, Host, Note};
 
 /// A question ends by itself, so that a restore that was killed leaves no guest locked.

@@ -16,7 +16,7 @@ use super::restore::{dismiss, restore_guests};
 use super::settings;
 use super::store::{Cause, Kind, Store};
 use super::surroundings::{Announcement, Surroundings};
-use crate::observe::observe;
+use crate::host::observe::observe;
 use crate::ports::{Content, DiskFile, FileHistory as _};
 use crate::testing::{Database, FakeHost};
 

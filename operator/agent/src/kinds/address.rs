@@ -12,7 +12,7 @@ use pvecm_core::node::address::{Interface, Machine, PATHS};
 use pvecm_core::situation::rehearsal::AddressMove;
 
 use super::trust::announce_address;
-use crate::paths::any_answers;
+use crate::host::paths::any_answers;
 use crate::ports::{DiskFile, Host, InterfaceAddress, NetworkPath, Reach};
 use crate::stage::error::{ActionError, StageError, not_started};
 use crate::stage::host_edit::{edit, state, within};

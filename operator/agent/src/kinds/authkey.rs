@@ -12,9 +12,9 @@ use pvecm_core::node::precheck::{check_pinned_key, may_be_listed};
 use pvecm_core::protocol::{Key, Keys};
 use zeroize::Zeroizing;
 
-use crate::encryption::seal;
-use crate::observe::{fingerprint, observe};
-use crate::operations::remove_authkey_copies;
+use crate::base::encryption::seal;
+use crate::host::observe::{fingerprint, observe};
+use crate::host::operations::remove_authkey_copies;
 use crate::ports::{ConfLock, DiskFile, FileOperation, Host};
 use crate::stage::error::{ActionError, StageError, not_started};
 use crate::stage::task::{EncryptedSecrets, Task};

@@ -8,8 +8,8 @@ use pvecm_core::node::failure::CheckFailure;
 use pvecm_core::node::removal::{nodelist, refuse_shared};
 
 use super::{ha, remove};
-use crate::inventory::read_inventory;
-use crate::observe::observe;
+use crate::host::inventory::read_inventory;
+use crate::host::observe::observe;
 use crate::ports::Host;
 use crate::stage::error::{ActionError, StageError, not_started};
 use crate::stage::guests;

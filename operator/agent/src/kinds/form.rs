@@ -16,10 +16,10 @@ use pvecm_core::protocol::Attempt;
 
 use super::authkey;
 use super::join::{may_join, roll_back_join};
-use crate::encryption::seal;
-use crate::inventory::read_inventory;
+use crate::base::encryption::seal;
+use crate::host::inventory::read_inventory;
+use crate::host::observe::observe;
 use crate::kinds::authkey::receive_authkey;
-use crate::observe::observe;
 use crate::ports::{DiskFile, FileOperation, Host, Unit};
 use crate::stage::daemons::{end_local_pmxcfs, start_pmxcfs};
 use crate::stage::error::{ActionError, StageError, not_started};

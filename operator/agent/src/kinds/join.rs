@@ -12,12 +12,12 @@ use pvecm_core::node::verify::{check_applied, needs_joiner};
 use pvecm_core::protocol::Attempt;
 use pvecm_core::pve::guest_import::GuestImport;
 
-use crate::guest_import;
-use crate::guest_import::ImportError;
 use crate::history::survey::Survey;
-use crate::inventory::read_inventory;
+use crate::host::guest_import;
+use crate::host::guest_import::ImportError;
+use crate::host::inventory::read_inventory;
+use crate::host::observe::observe;
 use crate::kinds::{authkey, qdevice};
-use crate::observe::observe;
 use crate::ports::{DiskFile, Host, Unit};
 use crate::stage::daemons::end_local_pmxcfs;
 use crate::stage::error::StageError;

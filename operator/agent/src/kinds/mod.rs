@@ -12,6 +12,7 @@ pub mod pmxcfs;
 pub mod qdevice;
 pub mod recover;
 pub mod refresh;
+pub(crate) mod rehearsal;
 pub mod rejoin;
 pub mod reload;
 pub mod remove;

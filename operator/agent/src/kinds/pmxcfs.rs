@@ -1,7 +1,7 @@
 //! Restarts pmxcfs, or replaces its damaged database with the other members' copy.
 
-use crate::inspect::is_in_local_mode;
-use crate::observe::{observe, observe_known};
+use crate::host::inspect::is_in_local_mode;
+use crate::host::observe::{observe, observe_known};
 use crate::ports::{FileOperation, Host, Source, Unit};
 use crate::stage::conf_file;
 use crate::stage::daemons::{restart_pmxcfs, wait_for_pmxcfs, write_in_time};

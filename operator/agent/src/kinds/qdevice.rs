@@ -12,7 +12,7 @@ use pvecm_core::node::qdevice::{
 };
 use pvecm_core::protocol::Attempt;
 
-use crate::observe::observe;
+use crate::host::observe::observe;
 use crate::ports::{Host, RequestFor, Unit};
 use crate::stage::error::{ActionError, StageError, not_started};
 use crate::stage::task::{Task, wait};

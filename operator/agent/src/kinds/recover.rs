@@ -17,8 +17,8 @@ use pvecm_core::ids::NodeId;
 use pvecm_core::node::precheck::parent_is_on_disk;
 use pvecm_core::node::recovery::Recovery;
 
-use crate::observe::observe;
-use crate::operations::expect_nodelist_votes;
+use crate::host::observe::observe;
+use crate::host::operations::expect_nodelist_votes;
 use crate::ports::{Host, Unit};
 use crate::stage::error::{ActionError, StageError, not_started};
 use crate::stage::task::{Task, wait};
@@ -56,7 +56,7 @@ mod tests {
     use pvecm_core::protocol::Attempt;
 
     use super::*;
-    use crate::encryption::SealingKey;
+    use crate::base::encryption::SealingKey;
     use crate::ports::{Clock as _, Votes};
     use crate::testing::{Device, FakeHost, Fault, MemoryStore};
 

@@ -8,7 +8,7 @@ use pvecm_core::node::failure::ManagedFile;
 use pvecm_core::node::state::HostState;
 use pvecm_core::node::verify::{check_contents, check_reloaded, has_pings};
 
-use crate::observe::observe;
+use crate::host::observe::observe;
 use crate::ports::{DiskFile, FileOperation, Host, Rejected};
 use crate::stage::conf_file;
 use crate::stage::error::{ActionError, not_started};

@@ -5,8 +5,8 @@ use pvecm_core::node::verify::runs;
 use zeroize::Zeroizing;
 
 use super::refresh::keep;
-use crate::observe::observe;
-use crate::operations::stop_corosync;
+use crate::host::observe::observe;
+use crate::host::operations::stop_corosync;
 use crate::ports::{DiskFile, Host, Rejected, Unit};
 use crate::stage::conf_file;
 use crate::stage::conf_file::exit_reason;

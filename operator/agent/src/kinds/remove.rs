@@ -19,10 +19,10 @@ use pvecm_core::pve::references::{Reference, ReferenceKind, remove_node};
 use pvecm_core::situation::separation::outlasts_removal;
 
 use super::qdevice::decommission;
-use crate::guest_import;
-use crate::inventory::read_inventory;
+use crate::host::guest_import;
+use crate::host::inventory::read_inventory;
+use crate::host::observe::observe;
 use crate::kinds::ha;
-use crate::observe::observe;
 use crate::ports::{Arrival, FileOperation, Host, Unit};
 use crate::stage::daemons::{end_local_pmxcfs, stop_units};
 use crate::stage::error::{ActionError, StageError, not_started};

@@ -17,9 +17,9 @@ use pvecm_core::pve::references::rename_node;
 
 use super::remove::edit_references;
 use super::trust;
-use crate::guest_rule;
-use crate::host_edit::write;
-use crate::inventory::read_inventory;
+use crate::host::guest_rule;
+use crate::host::host_edit::write;
+use crate::host::inventory::read_inventory;
 use crate::ports::{FileOperation, Host, HostError};
 use crate::stage::daemons::{restart_pmxcfs, write_in_time};
 use crate::stage::error::{ActionError, StageError, not_started};

@@ -19,9 +19,9 @@ use tokio::sync::oneshot;
 use tokio::sync::oneshot::error::TryRecvError;
 use tracing::Instrument as _;
 
-use crate::observe::{Observation, observe, observe_known};
-use crate::operations::request_reload;
-use crate::paths::asks;
+use crate::host::observe::{Observation, observe, observe_known};
+use crate::host::operations::request_reload;
+use crate::host::paths::asks;
 use crate::ports::{FileOperation, Host, HostError, NoAnswer, Source, Unit};
 use crate::stage::conf_file;
 use crate::stage::conf_file::{check_disk_writable, exit_reason, exit_reason_if};

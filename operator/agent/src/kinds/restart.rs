@@ -6,8 +6,8 @@ use pvecm_core::node::failure::CheckFailure;
 use pvecm_core::node::verify::{check_applied, is_restarted};
 use pvecm_core::protocol::WhichConfig;
 
-use crate::observe::observe;
-use crate::operations::stop_corosync;
+use crate::host::observe::observe;
+use crate::host::operations::stop_corosync;
 use crate::ports::{Host, Unit};
 use crate::stage::conf_file;
 use crate::stage::conf_file::{check_local_file, exit_reason};

@@ -8,7 +8,7 @@ use pvecm_core::node::running_config::check_restores;
 use pvecm_core::node::verify::check_contents;
 
 use super::refresh::keep;
-use crate::observe::observe;
+use crate::host::observe::observe;
 use crate::ports::{DiskFile, Host, Rejected};
 use crate::stage::conf_file;
 use crate::stage::error::{ActionError, not_started};

@@ -9,9 +9,9 @@ use pvecm_core::node::reunion::{has_regained_quorum, is_reunited, may_replace};
 use pvecm_core::node::verify::check_contents;
 
 use super::refresh::keep;
-use crate::observe::{Observation, observe, observe_known};
-use crate::operations::stop_corosync;
-use crate::paths::asks;
+use crate::host::observe::{Observation, observe, observe_known};
+use crate::host::operations::stop_corosync;
+use crate::host::paths::asks;
 use crate::ports::{DiskFile, FileOperation, Host, Rejected, Source, Unit};
 use crate::stage::conf_file;
 use crate::stage::conf_file::{check_disk_writable, exit_reason};

@@ -4,7 +4,7 @@ use pvecm_core::change::MovedName;
 use pvecm_core::node::trust::corrected_hosts;
 
 use super::refresh::keep;
-use crate::observe::observe;
+use crate::host::observe::observe;
 use crate::ports::{Arrival, DiskFile, FileOperation, Host, Rejected, Source};
 use crate::stage::daemons::{restart_pmxcfs, write_in_time};
 use crate::stage::error::{ActionError, StageError, not_started};

@@ -8,7 +8,7 @@ use std::string::FromUtf8Error;
 use std::time::Duration;
 use std::{fmt, io};
 
-use crate::certificate::CertificateError;
+use crate::base::certificate::CertificateError;
 
 /// Why an operation on the host failed.
 #[derive(Debug, thiserror::Error)]

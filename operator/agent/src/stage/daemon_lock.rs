@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use tokio::sync::{Mutex, MutexGuard};
 
-use crate::operations::stop_corosync;
+use crate::host::operations::stop_corosync;
 use crate::ports::Host;
 
 /// How often to poll for the previous job to end by itself, and the interval between polls.

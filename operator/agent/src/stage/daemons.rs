@@ -4,9 +4,9 @@ use pvecm_core::node::removal::check_daemons_stopped;
 
 use super::error::StageError;
 use super::task::Task;
-use crate::inspect::is_in_local_mode;
-use crate::job::Job;
-use crate::observe::{observe, observe_known};
+use crate::base::job::Job;
+use crate::host::inspect::is_in_local_mode;
+use crate::host::observe::{observe, observe_known};
 use crate::ports::{Host, Source, Unit};
 
 const POLL_MS: u64 = 200;

@@ -11,9 +11,9 @@ use pvecm_core::pve::guest_import::GuestImport;
 
 use super::daemons::stop_pmxcfs_after_corosync;
 use super::error::StageError;
-use crate::catalog::keep_storage_keys;
-use crate::guest_import;
-use crate::inventory::read_inventory;
+use crate::host::catalog::keep_storage_keys;
+use crate::host::guest_import;
+use crate::host::inventory::read_inventory;
 use crate::ports::{DiskFile, FileOperation, Host, Unit};
 
 /// The contents of a pmxcfs database that decide whether it may be replaced.

@@ -15,9 +15,9 @@ use pvecm_core::pve::history::guest::Refusal;
 use pvecm_core::pve::references::OnlyNode;
 
 use super::path_check::PathFault;
-use crate::encryption::SealError;
-use crate::guest_import::ImportError;
-use crate::inventory::InventoryError;
+use crate::base::encryption::SealError;
+use crate::host::guest_import::ImportError;
+use crate::host::inventory::InventoryError;
 use crate::ports::{CorosyncError, HostError, NoAnswer};
 
 /// The failure of an action, classified by the state in which it leaves the host.

@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use pvecm_core::pve::history::guest::{Operation, Whereabouts, permit};
 
 use super::error::StageError;
-use crate::guest_rule::{own_whereabouts, present};
 use crate::history::survey::Survey;
-use crate::inventory::InventoryError;
+use crate::host::guest_rule::{own_whereabouts, present};
+use crate::host::inventory::InventoryError;
 use crate::ports::Host;
 
 /// Checks that these guests of a node can do without /etc/pve for some seconds.

@@ -4,7 +4,7 @@ use pvecm_core::change::HostAction;
 
 use super::error::{ActionError, StageError, not_started};
 use super::task::Task;
-use crate::host_edit::{RECORD, REQUEST, Record, Request, State, load, store, write};
+use crate::host::host_edit::{RECORD, REQUEST, Record, Request, State, load, store, write};
 use crate::ports::{BootTime, Host, Unit};
 
 /// The unit waits this much longer than the agent, so that the agent can name the cause.

@@ -14,7 +14,7 @@ use pvecm_core::node::excluded_nodes;
 use pvecm_core::node::failure::CheckFailure;
 use pvecm_core::node::state::HostState;
 
-use crate::paths::{PathError, PathRequest, asks, own_new};
+use crate::host::paths::{PathError, PathRequest, asks, own_new};
 use crate::ports::{Host, HostError, NetworkPath, PathReport, PathSurvey, Reach};
 
 /// Why a new network path is unusable.

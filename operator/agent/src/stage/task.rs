@@ -11,8 +11,8 @@ use zeroize::Zeroizing;
 
 use super::daemon_lock::DaemonTicket;
 use super::error::{ActionError, StageError, not_started};
-use crate::encryption::SealingKey;
-use crate::observe::observe;
+use crate::base::encryption::SealingKey;
+use crate::host::observe::observe;
 use crate::ports::Host;
 
 /// How long a started corosync may be unresponsive before it counts as exited.

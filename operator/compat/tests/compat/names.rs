@@ -139,7 +139,10 @@ fn the_json_output_of_the_plugin_keeps_its_enum_values() {
 
 #[test]
 fn the_agent_keeps_its_commands_and_flags() {
-    assert_kept("agent-command-line", names::command_line(pvecm_agent::cli::Cli::command()));
+    assert_kept(
+        "agent-command-line",
+        names::command_line(pvecm_agent::commands::cli::Cli::command()),
+    );
 }
 
 #[test]

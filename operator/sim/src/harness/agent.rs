@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use pvecm_agent::agent::{Agent, Inputs};
 use pvecm_agent::api::ApiUpdate;
-use pvecm_agent::encryption::SealingKey;
-use pvecm_agent::identity::Identity;
-use pvecm_agent::ledger_file::LedgerFile;
+use pvecm_agent::base::encryption::SealingKey;
+use pvecm_agent::host::identity::Identity;
+use pvecm_agent::host::ledger_file::LedgerFile;
 use pvecm_agent::ports::LedgerStore;
 use pvecm_core::change::feature::Feature;
 use pvecm_crds::host::PveHostStatus;

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use futures::Stream;
 use pvecm_agent::api::left_for;
-use pvecm_agent::boot_check::{self, NoAnswer, Sources};
+use pvecm_agent::commands::boot_check::{self, NoAnswer, Sources};
 use pvecm_agent::ports::DiskFile;
 use pvecm_core::conf::Node;
 use pvecm_core::node::boot_check::{Peer, Said, Weight};

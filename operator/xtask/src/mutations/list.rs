@@ -27,8 +27,8 @@ pub enum Finder {
 const AGENT_CHANGE_HISTORY: &str = "operator/agent/src/api/change_history.rs";
 const AGENT_CONFIG: &str = "operator/agent/src/stage/conf_file.rs";
 const AGENT_DETACH: &str = "operator/agent/src/kinds/detach.rs";
-const AGENT_EXECUTOR: &str = "operator/agent/src/execute/executor.rs";
-const AGENT_GROUP: &str = "operator/agent/src/execute/group.rs";
+const AGENT_EXECUTOR: &str = "operator/agent/src/components/execute/executor.rs";
+const AGENT_GROUP: &str = "operator/agent/src/components/execute/group.rs";
 const AGENT_JOIN: &str = "operator/agent/src/kinds/join.rs";
 const AGENT_LEAVE: &str = "operator/agent/src/kinds/remove.rs";
 const AGENT_REJOIN: &str = "operator/agent/src/kinds/rejoin.rs";
@@ -84,7 +84,7 @@ const ROLLOUT_STALENESS: &str = "operator/core/src/rollout/staleness.rs";
 const MAINTENANCE_PERMIT: &str = "operator/core/src/rollout/maintenance/permit.rs";
 const MAINTENANCE_STANDING: &str = "operator/core/src/rollout/maintenance/standing.rs";
 const STALE_LINK: &str = "operator/core/src/plan/stale_link.rs";
-const HOST_EDIT: &str = "operator/agent/src/host_edit.rs";
+const HOST_EDIT: &str = "operator/agent/src/host/host_edit.rs";
 const AGENT_RENAME: &str = "operator/agent/src/kinds/rename.rs";
 const TRUST_HOST: &str = "operator/core/src/kinds/trust/host.rs";
 

@@ -24,46 +24,33 @@ const SHIPPED: &[&str] = &[
     "operator/telemetry",
 ];
 
-/// The agent's modules by layer, from the bottom up. A module may use its own layer and those below.
-const AGENT_LAYERS: &[&[&str]] = &[
-    &["certificate", "detached", "memory", "systemd", "watchdog"],
-    &["ports"],
-    &[
-        "backoff",
-        "catalog",
-        "encryption",
-        "guest_import",
-        "guest_rule",
-        "host_edit",
-        "identity",
-        "inspect",
-        "inventory",
-        "job",
-        "ledger_file",
-        "observe",
-        "operations",
-        "paths",
-        "silence",
-        "trials",
-    ],
-    &["history"],
-    &["stage"],
-    &["kinds"],
-    &["rehearsal"],
-    &["adapters", "api"],
-    &["env", "telemetry"],
+/// The agent's parts, from the bottom up. A part may use those before it.
+const AGENT_LAYERS: [&str; 11] = [
+    "base",
+    "ports",
+    "host",
+    "history",
+    "stage",
+    "kinds",
+    "adapters",
+    "api",
+    "components",
+    "agent",
+    "commands",
+];
+
+/// The modules of `components`, from the bottom up. A module may use those in earlier rows only.
+const COMPONENTS: &[&[&str]] = &[
+    &["telemetry"],
+    &["env"],
     &["exchange"],
     &["execute", "monitor", "qnetd", "repair", "succession"],
     &["status"],
     &["notify"],
-    &["agent", "boot_check", "doctor", "edit_commands", "enrol", "file_commands"],
-    &["cli"],
 ];
 
-/// The agent's components. They use no other one, and reach the host only through the ports.
-const COMPONENTS: &[&str] = &["execute", "monitor", "qnetd", "repair", "succession"];
-const USE_ADAPTERS: &[&str] =
-    &["api", "boot_check", "cli", "doctor", "edit_commands", "enrol", "file_commands"];
+/// All other parts reach the host only through the ports, so that the simulation can run them.
+const USE_ADAPTERS: &[&str] = &["api", "commands"];
 
 /// The crates that the core may use. None of them does I/O, reads a clock or draws random numbers.
 const PURE_CRATES: &[&str] =
@@ -161,16 +148,21 @@ fn modules_have_no_import_cycles() {
 
 fn the_layers_of_the_agent_depend_one_way() {
     let agent = &CRATES["operator/agent"][0];
-    let modules = agent.0.keys().filter_map(|path| path.first().map(String::as_str));
-    assert_eq!(modules.collect::<BTreeSet<_>>(), AGENT_LAYERS.concat().into_iter().collect());
-    let is_forbidden = |Dependency { from, to, .. }: &Dependency| {
-        let Some((from, to)) = from.first().zip(to.first()).filter(|(from, to)| from != to) else {
-            return false;
-        };
-        let layer = |module: &str| AGENT_LAYERS.iter().position(|layer| layer.contains(&module));
-        layer(from) < layer(to)
-            || COMPONENTS.contains(&from.as_str()) && COMPONENTS.contains(&to.as_str())
-            || to == "adapters" && !USE_ADAPTERS.contains(&from.as_str())
+    let parts = agent.0.keys().filter_map(|path| path.first().map(String::as_str));
+    assert_eq!(parts.collect::<BTreeSet<_>>(), AGENT_LAYERS.into());
+    let layer = |part: &str| AGENT_LAYERS.iter().position(|layer| *layer == part);
+    let row = |component: &str| {
+        let row = COMPONENTS.iter().position(|row| row.contains(&component));
+        row.unwrap_or_else(|| panic!("add {component} to COMPONENTS"))
+    };
+    let is_forbidden = |Dependency { from, to, .. }: &Dependency| match (&from[..], &to[..]) {
+        ([part, from, ..], [other, to, ..]) if part == "components" && other == part => {
+            from != to && row(from) <= row(to)
+        }
+        ([from, ..], [to, ..]) if from != to => {
+            layer(from) < layer(to) || to == "adapters" && !USE_ADAPTERS.contains(&from.as_str())
+        }
+        _ => false,
     };
     let forbidden = agent.dependencies().into_iter().filter(is_forbidden);
     assert_none("these uses cross the layers", forbidden.map(|found| found.to_string()));

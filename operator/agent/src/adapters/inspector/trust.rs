@@ -69,8 +69,8 @@ mod tests {
     #[test]
     fn reads_the_first_certificate_of_a_chain() {
         let (own, authority) = (
-            include_str!("../../certificate/n1.crt"),
-            include_str!("../../certificate/authority.crt"),
+            include_str!("../../base/certificate/n1.crt"),
+            include_str!("../../base/certificate/authority.crt"),
         );
         let (first, _) = first_certificate(&format!("{own}{authority}")).unwrap();
         assert_eq!(first.issuer, first_certificate(authority).unwrap().0.subject);

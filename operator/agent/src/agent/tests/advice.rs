@@ -41,7 +41,7 @@ fn a_host_is_ready_once_its_loop_runs_again() {
     };
     step(&mut agent);
     agent.report(&out, None);
-    out.send_if_modified(|status| status.as_mut().is_some_and(crate::watchdog::not_ready));
+    out.send_if_modified(|status| status.as_mut().is_some_and(crate::base::watchdog::not_ready));
     assert_eq!(ready(), "DoesNotAnswer");
     step(&mut agent);
     agent.report(&out, None);

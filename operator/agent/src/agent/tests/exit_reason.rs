@@ -4,7 +4,7 @@ use pvecm_core::node::boot_check::Idle;
 use pvecm_core::reason::Reason;
 
 use super::*;
-use crate::status::conditions::{ConditionUpdate, of_member};
+use crate::components::status::conditions::{ConditionUpdate, of_member};
 
 #[test]
 fn looks_up_the_reason_once_per_exit_and_reports_it_in_conditions() {

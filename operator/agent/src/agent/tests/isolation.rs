@@ -102,7 +102,7 @@ fn the_boot_check_ignores_only_the_cluster_of_an_unreadable_change() {
 
 #[test]
 fn every_guest_id_that_pmxcfs_accepts_is_reported() {
-    let guests = crate::status::build::guest_ids(&[50, u32::MAX].into());
+    let guests = crate::components::status::build::guest_ids(&[50, u32::MAX].into());
     let status = PveHostStatus { guests, ..PveHostStatus::default() };
     assert_eq!(pvecm_crds::bounds::host_status(&status).json["guests"], json!([50, i32::MAX]));
 }

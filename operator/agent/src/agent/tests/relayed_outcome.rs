@@ -4,7 +4,7 @@ use pvecm_core::protocol::Event;
 use pvecm_crds::PveChange;
 
 use super::*;
-use crate::execute::peers::relayed_event;
+use crate::components::execute::peers::relayed_event;
 
 const TEXT: &str = "totem {\n  config_version: 8\n}\n";
 const CAUSE: &str = "n3 left the membership";

@@ -1,7 +1,7 @@
 //! What the status reports, and when it is published.
 
 use super::*;
-use crate::status::build::status;
+use crate::components::status::build::status;
 
 const VERIFY_AFTER: Duration = Duration::from_secs(15);
 

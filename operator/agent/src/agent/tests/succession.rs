@@ -3,7 +3,7 @@
 use std::sync::Mutex;
 
 use super::*;
-use crate::exchange::Topic as _;
+use crate::components::exchange::Topic as _;
 use crate::ports::HostError;
 
 /// A stand-in for the server `old`, with the reasons for which it was retired.

@@ -17,7 +17,7 @@ use super::failure::failure;
 use crate::model::{Host, QdeviceFiles, Qnetd, qnetd_network_address};
 use crate::setup::CLUSTER;
 
-const AUTHORITY: &str = include_str!("../../../../agent/src/certificate/authority.crt");
+const AUTHORITY: &str = include_str!("../../../../agent/src/base/certificate/authority.crt");
 /// The SHA-256 of [`AUTHORITY`] in DER form.
 const FINGERPRINT: &str = "a518f3c6dba5ecf1c7cebab83edd4214ab3523a778fea6071c5014d535f8539a";
 

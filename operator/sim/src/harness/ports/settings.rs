@@ -4,7 +4,7 @@
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
-use pvecm_agent::host_edit::step;
+use pvecm_agent::host::host_edit::step;
 use pvecm_agent::ports::{DiskFile, HostError, HostSettings};
 use pvecm_core::net::host_files::{HOSTNAME, HOSTS, KernelStep};
 use pvecm_core::situation::uses::Table;

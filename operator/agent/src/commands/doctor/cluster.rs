@@ -1,0 +1,113 @@
+//! The health checks in `doctor`: the problems of this host, and of the cluster as it sees it.
+
+use pvecm_core::health::host::{HostFacts, findings};
+use pvecm_core::health::last_boot::{Ending, LastBoot};
+use pvecm_core::health::{Problem, Scope, Severity};
+use pvecm_core::node::conf_file::ConfFile;
+use pvecm_core::node::ledger::Ledger;
+use pvecm_core::node::state::HostState;
+use pvecm_core::plan::adopt::read_alone;
+use pvecm_core::pve::ha::Unreached;
+use pvecm_crds::PveHost;
+use pvecm_crds::host::{HostHealth, PveHostStatus};
+
+use super::line::Line;
+use crate::components::status::{build, own_view};
+use crate::history::recorder::Recorder;
+use crate::host::identity::Identity;
+use crate::host::inspect::{
+    PathTests, duplicates, inspect, refusal, stray_arrivals, test_paths, unloaded_file,
+};
+use crate::host::observe::Observation;
+use crate::host::paths::asks;
+use crate::host::trials::try_members;
+use crate::ports::{Host, Source};
+
+/// Runs all checks and tests once. `object` is the host's PveHost, if it could be read.
+pub(super) fn diagnose(
+    host: &Host,
+    Observation { state, silent }: &Observation,
+    ledger: &Ledger,
+    object: Option<&PveHost>,
+    last_boot: Option<&LastBoot>,
+) -> Vec<Problem> {
+    let mut inspection = inspect(host, state).inspection;
+    inspection.duplicates = duplicates(host, state);
+    inspection.config_refusal = unloaded_file(state).and_then(|file| refusal(host, file));
+    inspection.stray_arrivals = stray_arrivals(host, state);
+    // One look cannot tell whether HA is stuck in any other state.
+    inspection.unreached_resources.retain(Unreached::has_failed);
+    let tests = test_all_paths(host, state);
+    let mut facts = HostFacts::new(state, &inspection, ledger, &tests);
+    (facts.corosync_hangs, facts.pmxcfs_hangs) =
+        (silent.contains(&Source::Corosync), silent.contains(&Source::Pmxcfs));
+    let history = Recorder::read_report(host);
+    let details = Recorder::read_details(host);
+    (facts.history, facts.loss_details) = (Some(&history), Some(&details));
+    let trials = try_members(host, &facts);
+    (facts.trials, facts.last_boot) = (trials.as_ref(), last_boot);
+    let found = findings(&facts);
+    let name = facts.node().map_or(state.hostname.as_str(), |node| node.name.as_str());
+    let Ok(name) = name.to_lowercase().parse() else { return found };
+    let stored = object.and_then(|object| object.status.as_ref());
+    let mut scope = Scope::default();
+    scope.namespace = object.and_then(|object| object.metadata.namespace.clone());
+    scope.cluster = stored.and_then(|status| Some(status.cluster.as_ref()?.name.clone()));
+    scope.may_be_managed = object.is_none() && ledger.digest.is_some();
+    let status = PveHostStatus {
+        device: build::qdevice(state, &*host.machine),
+        health: Some(HostHealth::new(&found, &tests)),
+        ..build::status(state, &Identity::default(), None)
+    };
+    own_view::problems(&name, state, status, &scope)
+}
+
+fn test_all_paths(host: &Host, state: &HostState) -> PathTests {
+    let paths = || {
+        let config = state.disk_conf.as_ref().and_then(ConfFile::config)?;
+        let me = config.nodes.iter().find(|node| node.name.as_str() == state.hostname)?;
+        Some(asks(config, None, me.id))
+    };
+    test_paths(host, &paths().unwrap_or_default(), &state.addresses)
+}
+
+/// One line for each problem, and for each reason why the product cannot read corosync.conf.
+pub(super) fn lines(state: &HostState, problems: &[Problem]) -> Vec<Line> {
+    let line = |problem: &Problem| {
+        let text = format!("{}\n  Next: {}", problem.description(), problem.next);
+        let text = text.replace("\n  ", &format!("\n{:17}", ""));
+        if problem.code.is_event() {
+            Line::note("last boot", text)
+        } else if problem.severity == Severity::Risk {
+            Line::note("risk", text)
+        } else {
+            Line::wrong("health", text)
+        }
+    };
+    let mut lines: Vec<Line> = problems.iter().map(line).collect();
+    if problems.iter().all(|problem| problem.severity == Severity::Risk) {
+        let members = state.corosync.as_ref().map(|corosync| corosync.members.len());
+        let place = members.map_or("this host is not in a cluster".to_owned(), |count| {
+            format!("quorate, members: {count}")
+        });
+        lines.insert(0, Line::fine("health", format!("no problem found; {place}")));
+    }
+    let file = state.pmxcfs_conf.as_ref().or(state.disk_conf.as_ref());
+    let found = file.into_iter().flat_map(|file| read_alone(&String::from_utf8_lossy(file)));
+    lines.extend(found.filter(|it| it.kind.refuses()).map(|it| Line::wrong("conf", it.sentence)));
+    lines
+}
+
+/// The line for a boot that is no problem.
+pub(super) fn boot_line(LastBoot { ending, at, .. }: &LastBoot) -> Option<Line> {
+    match ending {
+        Ending::Shutdown => {
+            Some(Line::fine("last boot", format!("at {at}, after a clean shutdown")))
+        }
+        Ending::Unknown => Some(Line::note(
+            "last boot",
+            format!("at {at}; the journal has nothing of the boot before, so its end is unknown"),
+        )),
+        Ending::Watchdog | Ending::MaybeWatchdog | Ending::Abrupt => None,
+    }
+}

@@ -1,0 +1,250 @@
+//! Gathers the data about this host that `doctor` checks.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::os::unix::fs::PermissionsExt as _;
+use std::path::Path;
+use std::process::Command;
+use std::time::Duration;
+
+use jiff::Timestamp;
+use pvecm_core::health::Problem;
+use pvecm_core::health::last_boot::LastBoot;
+use pvecm_core::ids::Fingerprint;
+use pvecm_core::node::ledger::Ledger;
+use pvecm_core::node::state::HostState;
+use pvecm_crds::bootstrap::Bootstrap;
+use tokio::sync::mpsc;
+
+use super::cluster::diagnose;
+use crate::adapters::{run_within, watch};
+use crate::api::{self, ConnectivityError, ConnectivityInfo};
+use crate::base::encryption::SealingKey;
+use crate::components::monitor::last_boot::current_record;
+use crate::host::ledger_file::LedgerFile;
+use crate::host::observe::{Observation, observe_in_time};
+use crate::ports::{Host, Source};
+use crate::{STATE_FOLDER, adapters::FileStore};
+
+/// Timeout for local queries.
+const SOON: Duration = Duration::from_secs(5);
+
+/// Programs that the agent starts, and the package that has each.
+pub const PROGRAMS: [(&str, &str); 2] =
+    [("ssh", "openssh-client"), ("corosync-qdevice", "corosync-qdevice")];
+
+/// Packages that determine the host's role.
+pub const PACKAGES: [&str; 4] = ["corosync", "pve-cluster", "corosync-qdevice", "corosync-qnetd"];
+
+/// The state of the bootstrap file.
+#[derive(Debug)]
+pub enum BootstrapFile {
+    /// The file does not exist.
+    Missing,
+    /// The file is unreadable or invalid.
+    Bad(anyhow::Error),
+    /// The file is valid.
+    Read {
+        /// Its content.
+        bootstrap: Box<Bootstrap>,
+        /// Its permission bits.
+        mode: u32,
+    },
+}
+
+/// The agent's persistent state.
+#[derive(Debug)]
+pub struct StoredState {
+    /// The agent's state file (ledger), or why it is unreadable.
+    pub ledger: anyhow::Result<Ledger>,
+    /// Whether the state directory is writable.
+    pub writable: std::io::Result<()>,
+}
+
+/// The state of the agent's systemd units.
+#[derive(Debug, Clone, Copy)]
+pub struct Units {
+    /// The agent's unit is active.
+    pub agent_runs: bool,
+    /// The boot check's unit is enabled.
+    pub boot_check_enabled: bool,
+}
+
+/// The input of all checks.
+#[derive(Debug)]
+pub struct Facts {
+    /// The time of this host.
+    pub now: Timestamp,
+    /// The bootstrap file.
+    pub bootstrap: BootstrapFile,
+    /// The result of connecting to the API server; `None` without a valid bootstrap file.
+    pub reach: Option<Result<ConnectivityInfo, ConnectivityError>>,
+    /// When the agent's current token expires.
+    pub token_end: Option<Timestamp>,
+    /// Whether the clock is synchronized by NTP; `None` if unknown.
+    pub clock_held: Option<bool>,
+    /// Versions of [`PACKAGES`] that are installed.
+    pub packages: BTreeMap<&'static str, String>,
+    /// Those of [`PROGRAMS`] that are not found.
+    pub missing: BTreeSet<&'static str>,
+    /// corosync, its files and /etc/pve.
+    pub seen: HostState,
+    /// The result of the health checks.
+    pub problems: Vec<Problem>,
+    /// How the previous boot ended.
+    pub last_boot: Option<LastBoot>,
+    /// The agent's units; `None` without systemd.
+    pub units: Option<Units>,
+    /// corosync-qnetd runs.
+    pub serves: bool,
+    /// The agent's persistent state.
+    pub held: StoredState,
+    /// The fingerprint of the public key with which other hosts encrypt secrets for this one, once
+    /// the agent has created it.
+    pub sealing_key: Option<Fingerprint>,
+    /// /etc/machine-id.
+    pub machine_id: Option<String>,
+}
+
+impl Facts {
+    /// Gathers the data about this host.
+    pub async fn gather(path: &Path) -> anyhow::Result<Self> {
+        let bootstrap = read_bootstrap_file(path);
+        let renewed = match &bootstrap {
+            BootstrapFile::Read { bootstrap, .. } => Some(api::renewed(bootstrap, path)),
+            BootstrapFile::Missing | BootstrapFile::Bad(_) => None,
+        };
+        let reach = match &renewed {
+            Some(bootstrap) => Some(api::reach(bootstrap).await),
+            None => None,
+        };
+        let host = Host::real()?;
+        let mut observation = observe_once(&host).await;
+        let Observation { state: seen, silent } = &mut observation;
+        if seen.corosync.is_none()
+            && !silent.contains(&Source::Corosync)
+            && seen.disk_conf.is_some()
+        {
+            seen.idle = host.services.exit_reason();
+        }
+        let held = held(Path::new(STATE_FOLDER));
+        let ledger = held.ledger.as_ref().cloned().unwrap_or_default();
+        let object = reach.as_ref().and_then(|reach| Some(&reach.as_ref().ok()?.host));
+        let last_boot = current_record(&host).before;
+        let problems = diagnose(&host, &observation, &ledger, object, last_boot.as_ref());
+        let packages = PACKAGES.into_iter();
+        let packages =
+            packages.filter_map(|package| Some((package, host.machine.package_version(package)?)));
+        Ok(Self {
+            now: Timestamp::now(),
+            bootstrap,
+            reach,
+            token_end: renewed.and_then(|bootstrap| api::token_end(&bootstrap.token)),
+            clock_held: clock_held(),
+            packages: packages.collect(),
+            missing: missing(),
+            seen: observation.state,
+            problems,
+            last_boot,
+            units: units(),
+            serves: host.issuer.serves(),
+            held,
+            sealing_key: sealing_key(Path::new(STATE_FOLDER)),
+            machine_id: host.machine.machine_id(),
+        })
+    }
+}
+
+fn read_bootstrap_file(path: &Path) -> BootstrapFile {
+    let mode = match fs::metadata(path) {
+        Ok(metadata) => metadata.permissions().mode() & 0o777,
+        Err(error) if error.kind() == std::io::ErrorKind::NotFound => {
+            return BootstrapFile::Missing;
+        }
+        Err(error) => return BootstrapFile::Bad(error.into()),
+    };
+    match api::read_bootstrap(path) {
+        Ok(bootstrap) => BootstrapFile::Read { bootstrap: Box::new(bootstrap), mode },
+        Err(error) => BootstrapFile::Bad(error),
+    }
+}
+
+/// Observes the host once. A running corosync delivers its membership by callback within
+/// milliseconds.
+pub(crate) async fn observe_once(host: &Host) -> Observation {
+    let (events, mut received) = mpsc::unbounded_channel();
+    watch(events);
+    if host.ask(Source::Corosync, |host| host.corosync.view().is_some()) == Ok(true) {
+        let _late = tokio::time::timeout(SOON, received.recv()).await;
+    }
+    observe_in_time(host, &HostState::default())
+}
+
+/// Asks systemd, which asks the kernel.
+fn clock_held() -> Option<bool> {
+    let mut command = Command::new("timeout");
+    command.args(["5", "timedatectl", "show", "--property=NTPSynchronized", "--value"]);
+    let output = command.output().ok().filter(|output| output.status.success())?;
+    match output.stdout.trim_ascii() {
+        b"yes" => Some(true),
+        b"no" => Some(false),
+        _ => None,
+    }
+}
+
+fn missing() -> BTreeSet<&'static str> {
+    // The search path of Debian's package tools and of systemd services.
+    let directories = ["/usr/sbin", "/usr/bin", "/sbin", "/bin"];
+    let is_there =
+        |program: &str| directories.iter().any(|at| Path::new(at).join(program).exists());
+    let programs = PROGRAMS.iter().map(|(program, _)| *program);
+    programs.filter(|program| !is_there(program)).collect()
+}
+
+fn units() -> Option<Units> {
+    if !Path::new("/run/systemd/system").is_dir() {
+        return None;
+    }
+    let succeeds = |verb: &str, unit: &str| {
+        let mut command = Command::new("systemctl");
+        command.args(["--quiet", verb, unit]);
+        run_within(command, SOON).is_ok()
+    };
+    Some(Units {
+        agent_runs: succeeds("is-active", "pvecm-agent.service"),
+        boot_check_enabled: succeeds("is-enabled", "pvecm-agent-gate.service"),
+    })
+}
+
+fn sealing_key(state: &Path) -> Option<Fingerprint> {
+    // Check first that the key file exists, because opening the key would create it.
+    let path = Some(state.join("sealing.key")).filter(|path| path.exists())?;
+    let key = SealingKey::open(&FileStore(path)).ok()?;
+    Some(Fingerprint::of(key.public().as_bytes()))
+}
+
+fn held(state: &Path) -> StoredState {
+    let store = FileStore(state.join("ledger.json"));
+    let ledger = LedgerFile::open(std::sync::Arc::new(store))
+        .map(|ledger_file| ledger_file.ledger().clone());
+    // systemd creates the directory when the agent first starts, which is after the enrolment.
+    let existing = state.ancestors().find(|directory| directory.exists()).unwrap_or(state);
+    let probe = tempfile::Builder::new().prefix(".doctor-").tempfile_in(existing);
+    StoredState { ledger: ledger.map_err(anyhow::Error::from), writable: probe.map(drop) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_state_directory_that_does_not_exist_yet_is_not_a_full_disk() {
+        let parent = tempfile::tempdir().unwrap();
+        let state = parent.path().join("pvecm-agent");
+        held(&state).writable.unwrap();
+        assert!(!state.exists(), "doctor changes nothing");
+
+        fs::write(&state, "not a directory").unwrap();
+        assert!(held(&state).writable.is_err());
+    }
+}

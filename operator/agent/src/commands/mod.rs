@@ -1,0 +1,8 @@
+//! The subcommands of `pvecm-agent`. They connect the adapters to the other layers.
+
+pub mod boot_check;
+pub mod cli;
+pub mod doctor;
+pub(crate) mod enrol;
+pub(crate) mod files;
+pub(crate) mod host_edits;

@@ -1,0 +1,88 @@
+//! Keeps this host's catalog current. pmxcfs counts no changes of firewall files, so they are read
+//! again at intervals. That is a job, because it opens a file for each guest.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use pvecm_core::node::inventory::Inventory;
+use pvecm_core::node::state::HostState;
+use pvecm_crds::host::HostCatalog;
+use tokio::time::Instant;
+
+use crate::base::job::Job;
+use crate::components::env::Env;
+use crate::host::catalog::read_catalog;
+
+/// A standalone host is probably being prepared for its join. A member is idle for years.
+const STANDALONE_INTERVAL: Duration = Duration::from_secs(5);
+const MEMBER_INTERVAL: Duration = Duration::from_secs(30);
+
+/// The parts of an observation that a catalog has to agree with.
+#[derive(Debug, Clone, PartialEq, Eq)]
+struct Database {
+    is_clustered: bool,
+    inventory: Inventory,
+}
+
+impl Database {
+    fn is_current(&self, state: &HostState) -> bool {
+        self.is_clustered == state.pmxcfs_conf.is_some()
+            && Some(&self.inventory) == state.inventory.as_ref()
+    }
+}
+
+/// The last catalog and the running read, each with the database that was observed before it.
+#[derive(Debug, Default)]
+pub(super) struct CatalogReader {
+    last: Option<(Database, HostCatalog, Instant)>,
+    job: Job<(Database, HostCatalog)>,
+}
+
+impl CatalogReader {
+    /// Collects a result, and starts the next read if it is due.
+    pub fn update(&mut self, env: &Env) {
+        if let Some((database, catalog)) = self.job.collect() {
+            self.last = Some((database, catalog, Instant::now()));
+        }
+        let Some(inventory) = env.state.inventory.as_ref().filter(|_| self.is_due(&env.state))
+        else {
+            return;
+        };
+        let leftover = env.state.node_directories.leftover.keys();
+        let removed: BTreeSet<_> = leftover.map(ToString::to_string).collect();
+        let is_clustered = env.state.pmxcfs_conf.is_some();
+        let (host, database) =
+            (env.host.clone(), Database { is_clustered, inventory: inventory.clone() });
+        self.job.start(&env.host, async move {
+            let catalog = match read_catalog(&host, &removed) {
+                Ok(catalog) => HostCatalog::from(&catalog),
+                Err(error) => HostCatalog::failed(&error.to_string()),
+            };
+            (database, catalog)
+        });
+    }
+
+    /// Completes once for each read, when its result can be collected.
+    pub async fn ended(&self) {
+        self.job.ended().await;
+    }
+
+    fn is_due(&self, state: &HostState) -> bool {
+        let is_outdated = |(database, catalog, read_at): &(Database, HostCatalog, Instant)| {
+            let is_idle = database.is_clustered && catalog.complete;
+            let interval = if is_idle { MEMBER_INTERVAL } else { STANDALONE_INTERVAL };
+            !database.is_current(state) || read_at.elapsed() >= interval
+        };
+        !self.job.is_running() && self.last.as_ref().is_none_or(is_outdated)
+    }
+
+    /// The catalog, or an incomplete one while the last is of another database. A member's guests
+    /// come and go all the time, so it reports its last catalog until it has the next.
+    pub fn report(&self, state: &HostState) -> HostCatalog {
+        let applies = |database: &Database| {
+            database.is_current(state) || database.is_clustered && state.pmxcfs_conf.is_some()
+        };
+        let last = self.last.as_ref().filter(|(database, ..)| applies(database));
+        last.map(|(_, catalog, _)| catalog.clone()).unwrap_or_default()
+    }
+}

@@ -1,0 +1,274 @@
+//! Sends notifications about the problems that this host sees, also without the API server.
+//!
+//! The agents of a partition tell each other their findings and what was sent. The lowest node that
+//! can send does so. `pvecm_core::health::notify` decides what is due.
+
+mod test_message;
+
+use std::time::Duration;
+
+use pvecm_core::health::notify::{Bulletin, Journal, Message, Schedule, Settings, Situation};
+use pvecm_core::health::{Effect, Problem, Scope};
+use pvecm_core::ids::NodeId;
+use pvecm_core::node::succession::REPLACEMENT_STEPS;
+use pvecm_crds::host::{NotificationTest, PveHostStatus};
+use tokio::time::Instant;
+
+use self::test_message::TestMessage;
+use crate::base::job::Job;
+use crate::components::env::Env;
+use crate::components::exchange::{Exchange, Topic};
+use crate::components::monitor::Monitors;
+use crate::components::status::{build, own_view};
+use crate::host::ledger_file::LedgerFile;
+use crate::host::paths::any_answers;
+use crate::ports::{Notification, Source};
+
+/// After a failure, another node gets this long to send.
+const RETRY_AFTER: Duration = Duration::from_secs(60);
+
+/// How often root's mail address is read, which the mail needs if /etc/pve does not work.
+const RECIPIENT_INTERVAL: Duration = Duration::from_mins(10);
+
+impl Topic for Bulletin {
+    const KEY: &'static str = "health";
+}
+
+/// The state of this host's notifications.
+#[derive(Debug)]
+pub(crate) struct Notifications {
+    /// These two are also in the ledger, but a full disk must not keep a notification from going out.
+    settings: Option<Settings>,
+    journal: Journal,
+    schedule: Schedule,
+    pub exchange: Exchange<Bulletin>,
+    recipient_read_at: Option<Instant>,
+    /// Its result is `None` if sending has failed.
+    job: Job<Option<Journal>>,
+    failed_at: Option<Instant>,
+    started: Instant,
+    test: TestMessage,
+    diagnosis: Option<Diagnosis>,
+}
+
+/// The problems, with the facts in which they were found. Most turns of the agent's loop bring no new
+/// fact, and the checks would be their largest cost.
+#[derive(Debug)]
+struct Diagnosis {
+    settings: Settings,
+    status: PveHostStatus,
+    relayed: Vec<Problem>,
+    problems: Vec<Problem>,
+}
+
+impl Diagnosis {
+    fn new(env: &Env, settings: &Settings, status: PveHostStatus, relayed: Vec<Problem>) -> Self {
+        let mut scope = Scope::default();
+        (scope.namespace, scope.cluster) =
+            (Some(settings.namespace.clone()), Some(settings.cluster.clone()));
+        scope.relayed = relayed;
+        let problems = own_view::problems(&env.name, &env.state, status.clone(), &scope);
+        Self { settings: settings.clone(), status, relayed: scope.relayed, problems }
+    }
+}
+
+impl Notifications {
+    pub fn new(ledger_file: &LedgerFile) -> Self {
+        Self {
+            settings: ledger_file.ledger().notifications.clone(),
+            journal: ledger_file.ledger().notified.clone(),
+            schedule: Schedule::default(),
+            exchange: Exchange::default(),
+            recipient_read_at: None,
+            job: Job::default(),
+            failed_at: None,
+            started: Instant::now(),
+            test: TestMessage::default(),
+            diagnosis: None,
+        }
+    }
+
+    /// Takes a message of another agent, if it is a bulletin.
+    pub fn receive(&mut self, from: NodeId, bytes: &[u8]) {
+        if let Some(bulletin) = self.exchange.receive(from, bytes) {
+            self.journal.merge(&bulletin.journal);
+        }
+    }
+
+    pub fn test_result(&self) -> Option<&NotificationTest> {
+        self.test.result()
+    }
+
+    /// Completes when the result of a job can be collected.
+    pub async fn job_ended(&self) {
+        tokio::select! {
+            biased;
+            () = self.job.ended() => {}
+            () = self.test.ended() => {}
+        }
+    }
+
+    /// Sends the message that is due, if that falls to this node.
+    pub fn update(
+        &mut self,
+        env: &Env,
+        ledger_file: &mut LedgerFile,
+        monitors: &Monitors,
+        findings: &[Problem],
+        in_stage: bool,
+    ) {
+        let can_read_targets = env.state.mounted && !env.silence.is_silent(Source::Pmxcfs);
+        self.test.update(env, can_read_targets);
+        match self.job.collect() {
+            Some(Some(sent)) => self.journal.merge(&sent),
+            Some(None) => self.failed_at = Some(Instant::now()),
+            None => {}
+        }
+        self.follow_claim(env);
+        self.store(ledger_file);
+        if self.settings.is_none() {
+            self.schedule = Schedule::default();
+            return;
+        }
+        let may_try = self.failed_at.is_none_or(|at| at.elapsed() >= RETRY_AFTER);
+        let can_send = may_try && !findings.iter().any(|it| it.code.effect() == Effect::Files);
+        self.remember_recipient(env, can_read_targets);
+        self.exchange.tell(
+            env,
+            Bulletin { findings: findings.to_vec(), can_send, journal: self.journal.clone() },
+        );
+        let due = self.due(env, monitors, findings, in_stage);
+        let is_first = self
+            .exchange
+            .heard()
+            .iter()
+            .all(|(id, peer)| (!can_send, env.node_id()) < (!peer.can_send, Some(*id)));
+        if let Some(message) = due.filter(|_| is_first && may_try && !self.job.is_running()) {
+            self.send(env, message, can_read_targets);
+        }
+    }
+
+    fn follow_claim(&mut self, env: &Env) {
+        let Some(host) = env.api.host() else { return };
+        self.settings = env.api.cluster().and_then(|claim| {
+            let stated = claim.notifications.as_ref()?;
+            let mut settings = Settings::default();
+            settings.namespace = host.metadata.namespace.clone().unwrap_or_default();
+            settings.cluster.clone_from(&claim.name);
+            settings.delay_secs = stated.delay_seconds.try_into().unwrap_or_default();
+            settings.quiet_nodes = stated.quiet_nodes.iter().cloned().collect();
+            settings.accepted = stated.accepted.iter().map(Into::into).collect();
+            Some(settings)
+        });
+        if self.settings.is_none() {
+            self.journal = Journal::default();
+        }
+    }
+
+    fn store(&self, ledger_file: &mut LedgerFile) {
+        let ledger = ledger_file.ledger();
+        if ledger.notifications != self.settings || ledger.notified != self.journal {
+            // The next iteration tries again.
+            let _disk_is_full = ledger_file.change(|ledger| {
+                (ledger.notifications, ledger.notified) =
+                    (self.settings.clone(), self.journal.clone());
+            });
+        }
+    }
+
+    fn remember_recipient(&mut self, env: &Env, can_read: bool) {
+        if can_read && self.recipient_read_at.is_none_or(|at| at.elapsed() >= RECIPIENT_INTERVAL) {
+            self.recipient_read_at = Some(Instant::now());
+            let _the_next_round_tries_again =
+                env.host.ask(Source::Pmxcfs, |host| host.notifier.remember_recipient());
+        }
+    }
+
+    fn due(
+        &mut self,
+        env: &Env,
+        monitors: &Monitors,
+        findings: &[Problem],
+        in_stage: bool,
+    ) -> Option<Message> {
+        // A host that has left its cluster has nothing to report about it.
+        let (settings, config) = self.settings.as_ref().zip(env.state.disk_conf.as_ref())?;
+        let of_operator = env.api.cluster().and_then(|claim| claim.notifications.as_ref());
+        let mut relayed: Vec<_> =
+            of_operator.iter().flat_map(|it| &it.problems).map(Problem::from).collect();
+        relayed.extend(self.exchange.heard().values().flat_map(|peer| peer.findings.clone()));
+        let status = PveHostStatus {
+            link_faults: monitors.link_faults(env),
+            device: build::qdevice(&env.state, &*env.host.machine),
+            health: Some(monitors.health(env, findings)),
+            ..build::status(&env.state, &env.identity, None)
+        };
+        self.diagnosis
+            .take_if(|it| it.settings != *settings || it.status != status || it.relayed != relayed);
+        let Diagnosis { problems, .. } =
+            self.diagnosis.get_or_insert_with(|| Diagnosis::new(env, settings, status, relayed));
+        let nodes = config.config().iter().flat_map(|config| &config.nodes).collect::<Vec<_>>();
+        let peers = nodes
+            .iter()
+            .filter(|node| self.exchange.heard().contains_key(&node.id))
+            .map(|node| node.name.to_string());
+        let situation = Situation {
+            settings,
+            node: &env.state.hostname,
+            problems,
+            lacks_quorum: env.state.corosync.is_some() && !env.state.quorate(),
+            is_changing: in_stage || env.api.has_running_change(),
+            heard: &peers.chain([env.state.hostname.clone()]).collect(),
+            now: self.started.elapsed(),
+            now_secs: env.host.clock.time().as_second(),
+        };
+        self.schedule.due(&self.journal, &situation)
+    }
+
+    fn send(
+        &mut self,
+        env: &Env,
+        Message { severity, subject, mut body, entries }: Message,
+        can_read_targets: bool,
+    ) {
+        let settings = env.api.cluster().and_then(|claim| claim.notifications.as_ref());
+        if let Some(url) = settings.and_then(|settings| settings.page_url.as_ref()) {
+            body.push_str(&format!("Or open the web page: {url}\n"));
+        }
+        let mut notification = Notification { severity, subject, body, can_read_targets };
+        let (host, has_server_on_node) = (env.host.clone(), env.identity.has_server_on_node);
+        self.job.start(&env.host, async move {
+            // The message advises commands that need the server.
+            if has_server_on_node
+                && severity.is_some()
+                && let Err((at, _)) = any_answers(&host, &host.settings.api_server()).await
+            {
+                notification.body.push_str(&format!(
+                    "\nThe server at {at} does not answer, so `kubectl pvecm` does not work. {REPLACEMENT_STEPS}.\n"
+                ));
+            }
+            let sent = host.notifier.notify(&notification);
+            let result = sent.as_ref().map(ToString::to_string).map_err(ToString::to_string);
+            tracing::info!(subject = notification.subject, ?result, "notification");
+            sent.ok().map(|_| entries)
+        });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use pvecm_compat::{HOST_EDIT_RELEASES, stored};
+    use pvecm_crds::cases::lost;
+    use serde_json::Value;
+
+    use super::{Bulletin, Topic as _};
+
+    #[test]
+    fn the_bulletins_of_released_agents_round_trip() {
+        for release in HOST_EDIT_RELEASES {
+            let released: Value = serde_json::from_str(&stored(release, "bulletin.json")).unwrap();
+            let written = Bulletin::decode(released.to_string().as_bytes()).unwrap().encode();
+            assert_eq!(lost(&released, &serde_json::from_slice(&written).unwrap()), [""; 0]);
+        }
+    }
+}

@@ -1,0 +1,15 @@
+//! Reads and changes this host through the ports. Stages, self-repairs and commands share it.
+
+pub(crate) mod catalog;
+pub mod guest_import;
+pub(crate) mod guest_rule;
+pub mod host_edit;
+pub mod identity;
+pub(crate) mod inspect;
+pub mod inventory;
+pub mod ledger_file;
+pub mod observe;
+pub(crate) mod operations;
+pub mod paths;
+pub(crate) mod silence;
+pub(crate) mod trials;
