@@ -8,8 +8,8 @@
 mod guest_import;
 mod ha;
 mod health;
-mod history;
 mod link;
+mod lost_writes;
 mod qdevice;
 mod rehearsal;
 mod removal;
@@ -29,10 +29,10 @@ pub use health::{
     GuestWritten, HostHealth, HostNotifications, HostTrials, LinkOutages, NotificationTest,
     PathResult, PathTest,
 };
-pub use history::{
+pub use link::{DuplicateAddress, HostLinkFault, HostMeasured, LinkClass, MeasuredWay};
+pub use lost_writes::{
     FileWritten, HistoryItem, IdleDatabase, LostWrite, UnsharedWrite, WriteConflict,
 };
-pub use link::{DuplicateAddress, HostLinkFault, HostMeasured, LinkClass, MeasuredWay};
 pub use qdevice::{
     ConnectedNodes, HostCertificate, HostDevice, HostWitness, IssuedCertificate, ServedCluster,
 };

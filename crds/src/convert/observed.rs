@@ -17,7 +17,7 @@ use pvecm_core::ids::Digest;
 use pvecm_core::situation::observed::FileView;
 
 use super::counters::CounterLimits;
-use super::history::{left, read, texts};
+use super::past_configs::{left, read, texts};
 use super::temporary_votes::lent;
 use super::unreadable::unreadable_view;
 use super::{ConvertError, host_view, host_view_or_unreadable, stage_to_core};

@@ -5,7 +5,7 @@ use pvecm_core::conf::Config;
 use pvecm_core::conf::quorum::Votes;
 use pvecm_core::situation::observed::ObservedCluster;
 
-use super::history::{left, read, released};
+use super::past_configs::{left, read, released};
 use crate::change::{ConfigText, PveChange};
 
 /// Scans this cluster's changes in order. Votes that a change left above its planned final value

@@ -5,7 +5,7 @@ use kube::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::history::{IdleDatabase, LostWrite};
+use super::lost_writes::{IdleDatabase, LostWrite};
 use crate::problem::{AcceptedProblem, Problem};
 
 /// The results of the agent's own checks.

@@ -2,21 +2,22 @@
 
 use super::definition::Definition;
 use super::{
-    address, authkey, datacenter, detach, files, form, ha, join, pmxcfs, qdevice, recover, refresh,
-    rejoin, reload, remove, rename, rescue, restart, restore, reunite, trust,
+    address, authkey, datacenter, detach, form, ha, join, pmxcfs, qdevice, recover, refresh,
+    rejoin, reload, remove, rename, rescue, restart, restore_config, restore_guests, reunite,
+    trust,
 };
 use crate::change::Kind;
 
 pub(crate) const fn definition(kind: Kind) -> &'static Definition {
     match kind {
-        Kind::Restore => &restore::DEFINITION,
+        Kind::Restore => &restore_config::DEFINITION,
         Kind::Rejoin => &rejoin::DEFINITION,
         Kind::Rescue => &rescue::DEFINITION,
         Kind::Detach => &detach::DEFINITION,
         Kind::Pmxcfs => &pmxcfs::DEFINITION,
         Kind::Reunite => &reunite::DEFINITION,
         Kind::Trust => &trust::DEFINITION,
-        Kind::Files => &files::DEFINITION,
+        Kind::Files => &restore_guests::DEFINITION,
         Kind::Form => &form::DEFINITION,
         Kind::Join => &join::DEFINITION,
         Kind::Remove => &remove::DEFINITION,

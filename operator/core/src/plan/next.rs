@@ -8,8 +8,8 @@ use crate::kinds::common::plan::baseline::{MemberState, StartingState, away_node
 use crate::kinds::common::plan::context::PlanContext;
 use crate::kinds::common::plan::{baseline, preflight, transport};
 use crate::kinds::{
-    address, authkey, detach, files, form, ha, join, pmxcfs, qdevice, recover, refresh, rejoin,
-    remove, rename, rescue, restore, reunite, trust,
+    address, authkey, detach, form, ha, join, pmxcfs, qdevice, recover, refresh, rejoin, remove,
+    rename, rescue, restore_config, restore_guests, reunite, trust,
 };
 use crate::reason::blocker::Blocker;
 use crate::reason::{Cause, Field, Obstacle};
@@ -100,7 +100,7 @@ pub(super) fn decide_with_repairs(
     }
     // A lost guest is more urgent than a change that only follows the spec.
     let has_repair = matches!(&ordinary, Ok(Some(next)) if next.motive == Motive::Repair);
-    if let Some(plan) = files::plan::plan(situation, symptoms).filter(|_| !has_repair) {
+    if let Some(plan) = restore_guests::plan::plan(situation, symptoms).filter(|_| !has_repair) {
         return proposed(plan);
     }
     match (ordinary, trust::plan::plan(situation, symptoms)) {
@@ -122,7 +122,7 @@ fn repair(situation: Situation<'_>) -> Result<Option<Next>, Obstacle> {
     if let Some(plan) = rescue::plan::plan(situation)? {
         return Ok(Some(repair(plan)));
     }
-    Ok(restore::plan::plan(situation)?.map(of_drift))
+    Ok(restore_config::plan::plan(situation)?.map(of_drift))
 }
 
 fn from_baseline(situation: Situation<'_>) -> Result<Option<Next>, Obstacle> {

@@ -12,9 +12,10 @@ use crate::kinds::refresh::{refresh_stale_config, reload};
 use crate::kinds::rejoin::rejoin;
 use crate::kinds::rescue::{add_rescue_link, check_rescue_link};
 use crate::kinds::restart::restart;
-use crate::kinds::restore::{restore_cluster_config, restore_local_config};
+use crate::kinds::restore_config::{restore_cluster_config, restore_local_config};
 use crate::kinds::{
-    address, detach, files, form, ha, pmxcfs, qdevice, recover, remove, rename, reunite, trust,
+    address, detach, form, ha, pmxcfs, qdevice, recover, remove, rename, restore_guests, reunite,
+    trust,
 };
 use crate::ports::Host;
 use crate::stage::error::{ActionError, StageError, not_started};
@@ -133,7 +134,8 @@ async fn repair(host: &Host, task: &Task<'_>, action: &RepairAction) -> Result<(
             detach::detach(host, task, shared_storages).await
         }
         RepairAction::RestoreFiles { restore, overwrite, dismiss } => {
-            files::restore(host, task, [restore, overwrite, dismiss].map(Clone::clone)).await
+            restore_guests::restore(host, task, [restore, overwrite, dismiss].map(Clone::clone))
+                .await
         }
         RepairAction::TrustMachine { host: replaced, .. } => {
             accept_replacement(host, task, replaced).map_err(not_started)
