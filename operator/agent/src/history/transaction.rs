@@ -47,10 +47,15 @@ pub(super) fn check_space(host: &Host) -> Result<(), HistoryError> {
     }
 }
 
-fn fork(merge: &Merge, surroundings: &Surroundings) -> Option<u64> {
+/// The last write that both databases had, if a peer has proven the merge.
+fn proven_fork(merge: &Merge, surroundings: &Surroundings) -> Option<u64> {
     let spans =
         surroundings.heard.iter().map(|(node, heard)| (*node, heard.spans.clone())).collect();
     merge.fork(surroundings.node.unwrap_or(0), &spans)
+}
+
+fn is_settled_by_peer(loss: &Loss, surroundings: &Surroundings) -> bool {
+    surroundings.heard.values().any(|peer| peer.settled.contains(&loss.write.id))
 }
 
 impl State {
@@ -65,10 +70,8 @@ impl State {
 impl Known {
     /// Whether a peer has proven a merge, or has settled a lost write.
     pub fn is_affected_by(&self, surroundings: &Surroundings) -> bool {
-        let is_settled =
-            |it: &Loss| surroundings.heard.values().any(|peer| peer.settled.contains(&it.write.id));
-        self.lost.iter().any(is_settled)
-            || self.state.merges.iter().any(|(_, it)| fork(it, surroundings).is_some())
+        self.lost.iter().any(|loss| is_settled_by_peer(loss, surroundings))
+            || self.state.merges.iter().any(|(_, merge)| proven_fork(merge, surroundings).is_some())
     }
 
     /// Writes one transaction, and returns the lost writes. `None` if another process has written the store, or
@@ -83,82 +86,44 @@ impl Known {
         has_news: bool,
     ) -> Result<Option<Vec<Loss>>, HistoryError> {
         check_space(host)?;
-        let (store, now_secs) = (Store::open(host)?, host.clock.time().as_second());
+        let store = Store::open(host)?;
+        let now_secs = host.clock.time().as_second();
         store.begin()?;
         if store.state()?.serial != state.serial {
             return Ok(None);
         }
+        let previous = &self.listing;
+        let mut transaction =
+            Transaction { store, now_secs, surroundings, previous, observed, state };
         if let Some(snapshot) = observed.snapshot {
-            let added = self.add_versions(&store, surroundings, observed, snapshot, now_secs);
+            let added = transaction.add_versions(snapshot);
+            // An overwritten snapshot may be unreadable, which is no failure of the history.
             if !snapshot.is_intact() {
                 return Ok(None);
             }
             added?;
         }
-        prove_merges(&store, surroundings, observed.merge.as_ref(), state)?;
-        if !observed.changed.is_empty() && !surroundings.in_stage {
-            store.add_deletion(state, &members(&store, surroundings)?)?;
-        }
-        let lost = open_losses(&store, surroundings, state)?;
-        let pruned = store.prune(bounds, now_secs)?;
-        if has_news || pruned.is_some() {
-            let listing = observed.snapshot.map_or(&self.listing, Snapshot::listing);
-            let unrecorded = listing.rows.iter().filter(|(path, _)| !is_recorded(path));
-            state.unrecorded = unrecorded.map(|(path, stamp)| (path.clone(), *stamp)).collect();
-            let began = (state.serial == 0).then_some(now_secs);
-            state.complete_since = state.complete_since.max(pruned.max(began).unwrap_or(0));
-            (state.file, state.tip) = (listing.file.clone(), listing.tip);
-            state.serial += 1;
-            store.commit(state)?;
+        transaction.note_possible_merge()?;
+        transaction.add_losses_of_proven_merges()?;
+        transaction.add_losses_of_deletion()?;
+        let lost = transaction.drop_settled_losses()?;
+        let pruned_until = transaction.store.prune(bounds, now_secs)?;
+        if has_news || pruned_until.is_some() {
+            transaction.commit(pruned_until)?;
         }
         Ok(Some(lost))
     }
 
-    fn add_versions(
-        &self,
-        store: &Store,
-        surroundings: &Surroundings,
-        observed: &Observed<'_>,
-        snapshot: &dyn Snapshot,
-        now_secs: i64,
-    ) -> Result<(), HistoryError> {
-        let Listing { tip, rows, .. } = snapshot.listing();
-        // A deletion leaves no row. It is the last write if no row has that number.
-        let deleter = rows.values().all(|row| row.version != tip.version).then_some(tip.writer);
-        for path in observed.changed.iter().copied() {
-            let row = rows.get(path).copied();
-            // A row can be older than the last observation, as after a merge or a `touch`.
-            let earliest = if observed.cause == Cause::First { 0 } else { self.listing.tip.mtime };
-            let is_plausible = |stamp: &Stamp| (earliest..=now_secs).contains(&stamp.mtime);
-            let time_secs =
-                row.or(Some(*tip)).filter(is_plausible).map_or(now_secs, |stamp| stamp.mtime);
-            let node = row
-                .map(|row| row.writer)
-                .or(deleter)
-                .and_then(|writer| surroundings.name_of(writer));
-            let content = match row {
-                Some(_) => snapshot.content(path).map_err(HistoryError::Database)?,
-                None => Content::Absent,
-            };
-            store.add(&NewVersion {
-                path,
-                batch: self.state.serial + 1,
-                cause: observed.cause,
-                writing: Writing { time_secs, node },
-                stamp: row.unwrap_or(*tip),
-                content,
-            })?;
-        }
-        Ok(())
-    }
-
     pub fn idle_database(&self, surroundings: &Surroundings) -> IdleDatabase {
         let mut unshared: BTreeMap<Item, BTreeSet<u32>> = BTreeMap::new();
-        for (path, stamp) in self.listing.rows.iter().filter(|(path, _)| is_missed_when_lost(path))
-        {
-            let nodes = surroundings.names.keys().copied();
-            for node in nodes.filter(|node| self.state.lineage.may_lack(*node, *stamp)) {
-                unshared.entry(Item::of(path)).or_default().insert(node);
+        for (path, stamp) in &self.listing.rows {
+            if !is_missed_when_lost(path) {
+                continue;
+            }
+            for &node in surroundings.names.keys() {
+                if self.state.lineage.may_lack(node, *stamp) {
+                    unshared.entry(Item::of(path)).or_default().insert(node);
+                }
             }
         }
         IdleDatabase { version: self.listing.tip.version, unshared }
@@ -173,54 +138,123 @@ pub(super) fn recorded_conf(store: &Store) -> rusqlite::Result<Option<ConfFile>>
     })
 }
 
-/// The names in the nodelist. If corosync.conf was deleted too, only a host that is leaving has stopped
-/// its corosync.
-fn members(store: &Store, surroundings: &Surroundings) -> rusqlite::Result<BTreeSet<String>> {
-    Ok(match recorded_conf(store)?.as_ref().and_then(ConfFile::config) {
-        Some(config) => config.nodes.iter().map(|node| node.name.to_string()).collect(),
-        None if surroundings.is_quorate => surroundings.names.values().cloned().collect(),
-        None => BTreeSet::new(),
-    })
+/// An open transaction of the store. It is rolled back unless it is committed.
+struct Transaction<'a> {
+    store: Store,
+    now_secs: i64,
+    surroundings: &'a Surroundings,
+    /// The database at the last observation.
+    previous: &'a Listing,
+    observed: &'a Observed<'a>,
+    state: &'a mut State,
 }
 
-/// Notes a possible merge, and turns the proven ones into lost writes.
-fn prove_merges(
-    store: &Store,
-    surroundings: &Surroundings,
-    merge: Option<&Merge>,
-    state: &mut State,
-) -> rusqlite::Result<()> {
-    if let Some(merge) = merge {
-        let batch = state.serial + 1;
-        let undone = store.undone(batch, merge.safe_up_to())?;
-        undone.iter().try_for_each(|(old, _)| store.keep(old))?;
-        state.merges.extend((!undone.is_empty()).then(|| (batch, merge.clone())));
-        state.merges.drain(..state.merges.len().saturating_sub(MOST_MERGES));
+impl Transaction<'_> {
+    /// The number that the versions of this transaction share.
+    const fn batch(&self) -> i64 {
+        self.state.serial + 1
     }
-    for (batch, merge) in std::mem::take(&mut state.merges) {
-        match fork(&merge, surroundings) {
-            Some(fork) => store.add_losses(batch, fork)?,
-            None => state.merges.push_back((batch, merge)),
-        }
-    }
-    Ok(())
-}
 
-/// Drops the lost writes that are settled, and returns the others.
-fn open_losses(
-    store: &Store,
-    surroundings: &Surroundings,
-    state: &mut State,
-) -> rusqlite::Result<Vec<Loss>> {
-    let mut lost = Vec::new();
-    for loss in store.losses()? {
-        let id = &loss.write.id;
-        if loss.is_restored || surroundings.heard.values().any(|peer| peer.settled.contains(id)) {
-            state.settle(store, id)?;
-        } else {
-            lost.push(loss);
+    fn add_versions(&self, snapshot: &dyn Snapshot) -> Result<(), HistoryError> {
+        let Listing { tip, rows, .. } = snapshot.listing();
+        // A deletion leaves no row. It is the last write if no row has that number.
+        let deleter = rows.values().all(|row| row.version != tip.version).then_some(tip.writer);
+        for path in self.observed.changed.iter().copied() {
+            let (stamp, writer, content) = match rows.get(path) {
+                Some(row) => {
+                    let content = snapshot.content(path).map_err(HistoryError::Database)?;
+                    (*row, Some(row.writer), content)
+                }
+                None => (*tip, deleter, Content::Absent),
+            };
+            let node = writer.and_then(|writer| self.surroundings.name_of(writer));
+            let writing = Writing { time_secs: self.time_of(stamp), node };
+            let (batch, cause) = (self.batch(), self.observed.cause);
+            self.store.add(&NewVersion { path, batch, cause, writing, stamp, content })?;
         }
+        Ok(())
     }
-    state.deletion = details(&lost, state).deletion;
-    Ok(lost)
+
+    /// When a row was written. Its own time can be older than the last observation, as after a merge
+    /// or a `touch`.
+    fn time_of(&self, row: Stamp) -> i64 {
+        let earliest =
+            if self.observed.cause == Cause::First { 0 } else { self.previous.tip.mtime };
+        if (earliest..=self.now_secs).contains(&row.mtime) { row.mtime } else { self.now_secs }
+    }
+
+    /// Keeps the versions that a merge may have undone, until a peer proves that merge.
+    fn note_possible_merge(&mut self) -> rusqlite::Result<()> {
+        let Some(merge) = &self.observed.merge else { return Ok(()) };
+        let batch = self.batch();
+        let undone = self.store.undone(batch, merge.safe_up_to())?;
+        for (old, _) in &undone {
+            self.store.keep(old)?;
+        }
+        let merges = &mut self.state.merges;
+        if !undone.is_empty() {
+            merges.push_back((batch, merge.clone()));
+        }
+        merges.drain(..merges.len().saturating_sub(MOST_MERGES));
+        Ok(())
+    }
+
+    fn add_losses_of_proven_merges(&mut self) -> rusqlite::Result<()> {
+        for (batch, merge) in std::mem::take(&mut self.state.merges) {
+            match proven_fork(&merge, self.surroundings) {
+                Some(fork) => self.store.add_losses(batch, fork)?,
+                None => self.state.merges.push_back((batch, merge)),
+            }
+        }
+        Ok(())
+    }
+
+    /// A stage deletes files on purpose, so those are no loss.
+    fn add_losses_of_deletion(&mut self) -> rusqlite::Result<()> {
+        if self.observed.changed.is_empty() || self.surroundings.in_stage {
+            return Ok(());
+        }
+        let members = self.member_names()?;
+        self.store.add_deletion(self.state, &members)
+    }
+
+    /// The names in the nodelist. If corosync.conf was deleted too, only a host that is leaving has
+    /// stopped its corosync.
+    fn member_names(&self) -> rusqlite::Result<BTreeSet<String>> {
+        let Surroundings { is_quorate, names, .. } = self.surroundings;
+        Ok(match recorded_conf(&self.store)?.as_ref().and_then(ConfFile::config) {
+            Some(config) => config.nodes.iter().map(|node| node.name.to_string()).collect(),
+            None if *is_quorate => names.values().cloned().collect(),
+            None => BTreeSet::new(),
+        })
+    }
+
+    /// Returns the lost writes that remain.
+    fn drop_settled_losses(&mut self) -> rusqlite::Result<Vec<Loss>> {
+        let mut lost = Vec::new();
+        for loss in self.store.losses()? {
+            if loss.is_restored || is_settled_by_peer(&loss, self.surroundings) {
+                self.state.settle(&self.store, &loss.write.id)?;
+            } else {
+                lost.push(loss);
+            }
+        }
+        self.state.deletion = details(&lost, self.state).deletion;
+        Ok(lost)
+    }
+
+    fn commit(self, pruned_until: Option<i64>) -> rusqlite::Result<()> {
+        let Self { store, now_secs, previous, observed, state, .. } = self;
+        let listing = observed.snapshot.map_or(previous, Snapshot::listing);
+        let unrecorded = listing.rows.iter().filter(|(path, _)| !is_recorded(path));
+        state.unrecorded = unrecorded.map(|(path, stamp)| (path.clone(), *stamp)).collect();
+        state.file.clone_from(&listing.file);
+        state.tip = listing.tip;
+        // The history has nothing from before its first transaction, or from before a pruned version.
+        let began = (state.serial == 0).then_some(now_secs);
+        let incomplete_until = pruned_until.max(began).unwrap_or(0);
+        state.complete_since = state.complete_since.max(incomplete_until);
+        state.serial += 1;
+        store.commit(state)
+    }
 }
