@@ -4,7 +4,7 @@
 //! The same planner and safety checks (guards) that will run later run now, on the cluster state
 //! that [`super::projection`] predicts.
 
-use super::next::{Next, decide};
+use super::next::{Next, next_change};
 use super::pending::Motive;
 use super::projection::Projection;
 use super::report::Report;
@@ -65,7 +65,7 @@ fn follow(present: Situation<'_>, stages: &[Stage], found: &mut Found) -> Result
     for _ in 0..MOST_CHANGES {
         let projected = projection.situation();
         let target = projected.target();
-        let Some(mut next) = decide(projected.with_spec(&target))? else { break };
+        let Some(mut next) = next_change(projected.with_spec(&target))? else { break };
         if next.is_only_reported(&target) {
             break;
         }

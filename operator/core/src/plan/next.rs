@@ -29,9 +29,29 @@ pub(super) struct Next {
     reverts_drift: bool,
 }
 
+/// The next change, `None` if the cluster matches the spec, or what stops the change.
+type Choice = Result<Option<Next>, Obstacle>;
+
 impl Next {
-    const fn new(plan: Plan<Proposed>, motive: Motive, later: Vec<String>) -> Self {
-        Self { plan, later, motive, reverts_drift: false }
+    const fn new(plan: Plan<Proposed>, motive: Motive) -> Self {
+        Self { plan, later: Vec::new(), motive, reverts_drift: false }
+    }
+
+    const fn repair(plan: Plan<Proposed>) -> Self {
+        Self::new(plan, Motive::Repair)
+    }
+
+    fn drift_repair(plan: Plan<Proposed>) -> Self {
+        Self { reverts_drift: true, ..Self::repair(plan) }
+    }
+
+    const fn for_spec(plan: Plan<Proposed>) -> Self {
+        Self::new(plan, Motive::Spec)
+    }
+
+    fn followed_by(mut self, later: Vec<String>) -> Self {
+        self.later.extend(later);
+        self
     }
 
     /// Whether the plan only reverts drift, and the spec asks to report drift instead.
@@ -40,157 +60,149 @@ impl Next {
     }
 }
 
-/// Returns the next change, or `None` if the cluster matches the spec.
-pub(super) fn decide(situation: Situation<'_>) -> Result<Option<Next>, Obstacle> {
-    let next = match repair(situation)? {
+/// Chooses from the spec and the hosts' reports alone, without the health checks.
+pub(super) fn next_change(situation: Situation<'_>) -> Choice {
+    let next = match baseline_repair(situation)? {
         Some(repair) => Some(repair),
-        None => from_baseline(situation)?,
+        None => change_from_baseline(situation)?,
     };
-    checked(next, situation.observed)
+    refuse_unable_hosts(next, situation.observed)
 }
 
-fn checked(next: Option<Next>, observed: &ObservedCluster) -> Result<Option<Next>, Obstacle> {
-    if let Some(next) = &next {
-        refuse_paused(observed, &next.plan)?;
-        preflight::refuse_old_agents(observed, &next.plan)?;
-    }
-    Ok(next)
-}
-
-/// Like [`decide`]. A member that was reinstalled first has its new identity approved.
-pub(super) fn decide_for_members(situation: Situation<'_>) -> Result<Option<Next>, Obstacle> {
-    let mut next = decide(situation)?;
+/// Like [`next_change`]. A member that was reinstalled first has its new identity approved.
+pub(super) fn next_with_identity_check(situation: Situation<'_>) -> Choice {
+    let Some(mut next) = next_change(situation)? else { return Ok(None) };
     // An agent from before the health checks cannot accept a new identity.
     let can_confirm =
         situation.symptoms.is_some() || situation.health.values().any(|it| it.checks_itself);
-    if let Some(Next { plan, .. }) = next.as_mut().filter(|_| can_confirm) {
-        join::reinstall::confirm_identity(plan, situation.desired, situation.observed);
+    if can_confirm {
+        join::reinstall::confirm_identity(&mut next.plan, situation.desired, situation.observed);
     }
-    Ok(next)
+    Ok(Some(next))
 }
 
-/// Like [`decide_for_members`], with the repairs that the health checks lead to. Those that every other change
-/// needs come first. Keys and certificates come last, so that their approval delays nothing.
-pub(super) fn decide_with_repairs(
+/// Like [`next_with_identity_check`], with the repairs that the health checks lead to.
+pub(super) fn next_with_health_repairs(situation: Situation<'_>, symptoms: &Symptoms) -> Choice {
+    let ordinary = next_with_identity_check(situation);
+    let next = match health_repair(situation, symptoms, &ordinary)? {
+        Some(plan) => Some(Next::repair(plan)),
+        None => ordinary?,
+    };
+    refuse_unable_hosts(next, situation.observed)
+}
+
+/// Plans the repair that takes the place of the ordinary change. Those that every other change needs
+/// come first.
+fn health_repair(
     situation: Situation<'_>,
     symptoms: &Symptoms,
-) -> Result<Option<Next>, Obstacle> {
-    let observed = situation.observed;
-    let proposed = |plan| checked(Some(Next::new(plan, Motive::Repair, Vec::new())), observed);
-    let ordinary = decide_for_members(situation);
-    // A rescue restarts a stuck pmxcfs itself.
-    let rescues =
-        matches!(&ordinary, Ok(Some(next)) if next.plan.stages.iter().any(Stage::rescues));
-    if let Some(plan) = pmxcfs::plan::plan(situation, symptoms).filter(|_| !rescues) {
-        return proposed(plan);
-    }
+    ordinary: &Choice,
+) -> Result<Option<Plan<Proposed>>, Obstacle> {
+    let planned = ordinary.as_ref().ok().and_then(Option::as_ref);
+    let is_repair = planned.is_some_and(|next| next.motive == Motive::Repair);
+    let is_rescue = planned.is_some_and(|next| next.plan.stages.iter().any(Stage::rescues));
     let is_stuck = ordinary.is_err() && !symptoms.problems.is_empty();
+    let lacks_address = symptoms.problems.iter().any(|it| it.code == Code::AddressMissing);
+
+    // A rescue restarts a stuck pmxcfs itself.
+    if !is_rescue && let Some(plan) = pmxcfs::plan::plan(situation, symptoms) {
+        return Ok(Some(plan));
+    }
     if is_stuck && let Some(plan) = detach::plan::plan(situation)? {
-        return proposed(plan);
+        return Ok(Some(plan));
+    }
+    if is_stuck && let Some(plan) = reunite::plan::plan(situation, symptoms)? {
+        return Ok(Some(plan));
     }
     // One restart replaces a temporary link and the changes after it, if there is no quorum to lose.
-    let follows_addresses =
-        rescues && symptoms.problems.iter().any(|it| it.code == Code::AddressMissing);
-    if is_stuck || follows_addresses {
-        match reunite::plan::plan(situation, symptoms) {
-            Ok(Some(plan)) => return proposed(plan),
-            Err(obstacle) if is_stuck => return Err(obstacle),
-            Ok(None) | Err(_) => {}
-        }
+    let prefers_restart = is_rescue && lacks_address;
+    if prefers_restart && let Ok(Some(plan)) = reunite::plan::plan(situation, symptoms) {
+        return Ok(Some(plan));
     }
     // A lost guest is more urgent than a change that only follows the spec.
-    let has_repair = matches!(&ordinary, Ok(Some(next)) if next.motive == Motive::Repair);
-    if let Some(plan) = restore_guests::plan::plan(situation, symptoms).filter(|_| !has_repair) {
-        return proposed(plan);
+    if !is_repair && let Some(plan) = restore_guests::plan::plan(situation, symptoms) {
+        return Ok(Some(plan));
     }
-    match (ordinary, trust::plan::plan(situation, symptoms)) {
-        (Ok(None) | Err(_), Some(plan)) => proposed(plan),
-        (ordinary, _) => checked(ordinary?, observed),
-    }
+    // Keys and certificates come last, so that their approval delays nothing.
+    Ok(if planned.is_none() { trust::plan::plan(situation, symptoms) } else { None })
 }
 
 /// Plans a repair after which there is a consistent baseline again. A member that is locked out
 /// comes first, and then failing links, because restoring /etc/pve needs all members.
-fn repair(situation: Situation<'_>) -> Result<Option<Next>, Obstacle> {
+fn baseline_repair(situation: Situation<'_>) -> Choice {
     // With `Report`, the baseline names the missing member, and the cluster counts as stalled.
-    let corrects = situation.desired.rollout.drift == Drift::Correct;
-    let repair = |plan| Next::new(plan, Motive::Repair, Vec::new());
-    let of_drift = |plan| Next { reverts_drift: true, ..repair(plan) };
-    if let Some(plan) = corrects.then(|| rejoin::plan::plan(situation)).flatten() {
-        return Ok(Some(of_drift(plan)));
+    let corrects_drift = situation.desired.rollout.drift == Drift::Correct;
+    if corrects_drift && let Some(plan) = rejoin::plan::plan(situation) {
+        return Ok(Some(Next::drift_repair(plan)));
     }
     if let Some(plan) = rescue::plan::plan(situation)? {
-        return Ok(Some(repair(plan)));
+        return Ok(Some(Next::repair(plan)));
     }
-    Ok(restore_config::plan::plan(situation)?.map(of_drift))
+    Ok(restore_config::plan::plan(situation)?.map(Next::drift_repair))
 }
 
-fn from_baseline(situation: Situation<'_>) -> Result<Option<Next>, Obstacle> {
+fn change_from_baseline(situation: Situation<'_>) -> Choice {
     let Situation { desired, observed, .. } = situation;
     let leaving = situation.leaving();
-    let next = match baseline::establish(situation, &leaving)? {
-        StartingState::Empty(_) if desired.dissolves => None,
+    match baseline::establish(situation, &leaving)? {
+        StartingState::Empty(_) if desired.dissolves => Ok(None),
         StartingState::Empty(nodes) => {
-            if let Some(OpenRename { host, .. }) = situation.open_renames().next() {
-                let message = format!(
-                    "{host} can only be renamed once the cluster exists; create that without {host} first"
-                );
-                return Obstacle::stop(Cause::RenameNeedsCluster, message);
-            }
+            refuse_rename_without_cluster(situation)?;
             let (plan, later) = form::plan::plan(desired, observed, &nodes)?;
-            Some(Next::new(plan, Motive::Spec, later))
+            Ok(Some(Next::for_spec(plan).followed_by(later)))
         }
         StartingState::Cluster(baseline) => {
             let context = PlanContext { situation, baseline: &baseline };
             authkey::plan::refuse_differing(context)?;
-            let next = of_cluster(context)?;
-            next.iter().try_for_each(|next| preflight::refuse_mixed(&baseline, &next.plan))?;
-            next
+            let Some(next) = change_of_cluster(context)? else { return Ok(None) };
+            preflight::refuse_mixed(&baseline, &next.plan)?;
+            Ok(Some(next))
         }
-    };
-    Ok(next)
+    }
 }
 
 /// Plans the next change of an existing cluster. Lost quorum and missing votes are repaired first.
-fn of_cluster(context: PlanContext<'_>) -> Result<Option<Next>, Obstacle> {
-    let PlanContext { situation: Situation { desired, .. }, baseline } = context;
-    let removals = || remove::plan::later(baseline, None);
+fn change_of_cluster(context: PlanContext<'_>) -> Choice {
+    let baseline = context.baseline;
     if baseline.needs_recovery() {
-        return Ok(Some(Next::new(
-            recover::plan::plan(context)?,
-            Motive::Repair,
-            recover::plan::later(),
-        )));
+        let plan = recover::plan::plan(context)?;
+        return Ok(Some(Next::repair(plan).followed_by(recover::plan::later())));
     }
     if let Some(plan) = qdevice::plan::start_for_quorum(context)? {
-        return Ok(Some(Next::new(plan, Motive::Repair, Vec::new())));
+        return Ok(Some(Next::repair(plan)));
     }
     if transport::is_old(baseline) {
-        let next = change(context)?;
-        let next = next.map(|next| Next { later: [next.later, removals()].concat(), ..next });
-        return with_ha_stages(next, context);
+        let Some(next) = first_pending_change(context)? else { return Ok(None) };
+        return with_ha_stages(next.followed_by(remove::plan::later(baseline, None)), context);
     }
     if !baseline.drifted.is_empty() && !baseline.has(MemberState::NotStarted) {
-        let next = Next::new(refresh::plan::plan(context)?, Motive::Repair, Vec::new());
-        return Ok(Some(Next { reverts_drift: true, ..next }));
+        return Ok(Some(Next::drift_repair(refresh::plan::plan(context)?)));
     }
-    if let Some(gone) = baseline.gone.first().filter(|_| desired.dissolves) {
+    change_with_quorum(context)
+}
+
+/// Removals and an interrupted join come before the other differences from the spec.
+fn change_with_quorum(context: PlanContext<'_>) -> Choice {
+    let PlanContext { situation: Situation { desired, .. }, baseline } = context;
+    let removals = || remove::plan::later(baseline, None);
+    if desired.dissolves
+        && let Some(gone) = baseline.gone.first()
+    {
         let plan = remove::plan::finish_removal(context, *gone)?;
-        return Ok(Some(Next::new(plan, Motive::Spec, removals())));
+        return Ok(Some(Next::for_spec(plan).followed_by(removals())));
     }
     if remove::plan::is_due(baseline) {
-        return removal(context);
+        return next_removal(context);
     }
-    let next = match baseline.not_started() {
-        Some((id, joiner)) => {
-            Some(Next::new(join::plan::resume(context, id, joiner)?, Motive::Repair, removals()))
-        }
-        None => change_with_hosts(context)?,
-    };
+    if let Some((id, joiner)) = baseline.not_started() {
+        let plan = join::plan::resume(context, id, joiner)?;
+        return with_ha_stages(Next::repair(plan).followed_by(removals()), context);
+    }
+    let Some(next) = change_of_healthy_cluster(context)? else { return Ok(None) };
     with_ha_stages(next, context)
 }
 
-fn removal(context: PlanContext<'_>) -> Result<Option<Next>, Obstacle> {
+fn next_removal(context: PlanContext<'_>) -> Choice {
     let baseline = context.baseline;
     away_nodes::refuse(baseline, "Remove a member")?;
     let leaver = remove::plan::next(baseline).map(|(id, _)| id);
@@ -199,35 +211,35 @@ fn removal(context: PlanContext<'_>) -> Result<Option<Next>, Obstacle> {
         Some(MemberState::Stopped) => Motive::ResumedRemoval,
         _still_running => Motive::Spec,
     };
-    Ok(remove::plan::plan(context)?
-        .map(|plan| Next::new(plan, motive, remove::plan::later(baseline, leaver))))
+    let Some(plan) = remove::plan::plan(context)? else { return Ok(None) };
+    Ok(Some(Next::new(plan, motive).followed_by(remove::plan::later(baseline, leaver))))
 }
 
-fn with_ha_stages(next: Option<Next>, context: PlanContext<'_>) -> Result<Option<Next>, Obstacle> {
-    let extended = |next: Next| {
-        let plan =
-            ha::plan::with_ha_stages(next.plan, context.situation.desired, context.baseline)?;
-        Ok(Next { plan, ..next })
-    };
-    next.map(extended).transpose()
+fn with_ha_stages(next: Next, context: PlanContext<'_>) -> Choice {
+    let plan = ha::plan::with_ha_stages(next.plan, context.situation.desired, context.baseline)?;
+    Ok(Some(Next { plan, ..next }))
 }
 
 /// Plans the next change of a healthy cluster, with the edits of its hosts. A join or a link may need a
 /// name or an address. A member is renamed last, so that all other changes know it by one name.
-fn change_with_hosts(context: PlanContext<'_>) -> Result<Option<Next>, Obstacle> {
-    let of_hosts = |plan: Option<_>| plan.map(|plan| Next::new(plan, Motive::Spec, Vec::new()));
-    let steps: [&dyn Fn() -> Result<Option<Next>, Obstacle>; 5] = [
-        &|| rename::plan::plan(context, false).map(of_hosts),
-        &|| address::plan::add(context).map(of_hosts),
-        &|| change(context),
-        &|| address::plan::finish(context).map(of_hosts),
-        &|| rename::plan::plan(context, true).map(of_hosts),
-    ];
-    steps.into_iter().find_map(|step| step().transpose()).transpose()
+fn change_of_healthy_cluster(context: PlanContext<'_>) -> Choice {
+    if let Some(plan) = rename::plan::plan(context, false)? {
+        return Ok(Some(Next::for_spec(plan)));
+    }
+    if let Some(plan) = address::plan::add(context)? {
+        return Ok(Some(Next::for_spec(plan)));
+    }
+    if let Some(next) = first_pending_change(context)? {
+        return Ok(Some(next));
+    }
+    if let Some(plan) = address::plan::finish(context)? {
+        return Ok(Some(Next::for_spec(plan)));
+    }
+    Ok(rename::plan::plan(context, true)?.map(Next::for_spec))
 }
 
 /// Plans the next change of corosync or /etc/pve.
-fn change(context: PlanContext<'_>) -> Result<Option<Next>, Obstacle> {
+fn first_pending_change(context: PlanContext<'_>) -> Choice {
     let PlanContext { situation: Situation { desired, .. }, baseline } = context;
     let mut pending = pending::transport_first(pending::all(context)?, baseline)?.into_iter();
     let Some(first) = pending.next() else { return Ok(None) };
@@ -240,6 +252,23 @@ fn change(context: PlanContext<'_>) -> Result<Option<Next>, Obstacle> {
     let (plan, rest) = first.plan(context)?;
     let later = rest.into_iter().chain(pending.filter_map(|pending| pending.summary())).collect();
     Ok(Some(Next { plan, later, motive, reverts_drift }))
+}
+
+fn refuse_rename_without_cluster(situation: Situation<'_>) -> Result<(), Obstacle> {
+    let Some(OpenRename { host, .. }) = situation.open_renames().next() else { return Ok(()) };
+    let message = format!(
+        "{host} can only be renamed once the cluster exists; create that without {host} first"
+    );
+    Obstacle::stop(Cause::RenameNeedsCluster, message)
+}
+
+/// Refuses a change in which one of its hosts cannot take part.
+fn refuse_unable_hosts(next: Option<Next>, observed: &ObservedCluster) -> Choice {
+    if let Some(next) = &next {
+        refuse_paused(observed, &next.plan)?;
+        preflight::refuse_old_agents(observed, &next.plan)?;
+    }
+    Ok(next)
 }
 
 /// Refuses a plan that involves a paused host. Its stage would time out and be rolled back.

@@ -2,7 +2,7 @@
 
 use super::forecast::refuse_unreachable;
 use super::merge_review;
-use super::next::{Next, decide, decide_for_members, decide_with_repairs};
+use super::next::{Next, next_change, next_with_health_repairs, next_with_identity_check};
 use super::pending::Motive;
 use super::rehearsal;
 use super::report::{Report, State};
@@ -70,14 +70,14 @@ fn add_remarks(Planned { report, plan }: &mut Planned, situation: Situation<'_>)
 /// The summary of the next change, if that restores quorum, votes or consistency. `None` if it only
 /// follows the spec.
 pub(crate) fn repair_summary(situation: Situation<'_>) -> Option<String> {
-    let next = decide(situation.with_spec(&situation.target())).ok()??;
+    let next = next_change(situation.with_spec(&situation.target())).ok()??;
     (next.motive == Motive::Repair).then_some(next.plan.summary)
 }
 
 fn next(situation: Situation<'_>) -> Result<Option<Next>, Obstacle> {
     let next = match situation.symptoms {
-        Some(symptoms) => decide_with_repairs(situation, symptoms)?,
-        None => decide_for_members(situation)?,
+        Some(symptoms) => next_with_health_repairs(situation, symptoms)?,
+        None => next_with_identity_check(situation)?,
     };
     if let Some(next) = &next {
         merge_review::review(&next.plan, situation)?;

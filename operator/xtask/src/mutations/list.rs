@@ -312,7 +312,7 @@ pub const BUGS: &[Bug] = &[
     Bug {
         name: "no link is ever removed",
         finder: Sim("--features none --hosts 3 --tale none --faults none"),
-        edits: &[(PLAN_ADD_REMOVE, "if «!remove.is_empty()» {\n        connected", "false")],
+        edits: &[(PLAN_ADD_REMOVE, "!now.remove.is_empty()", "false")],
     },
     Bug {
         name: "a change ends after its first stage",

@@ -5,6 +5,7 @@
 //! (corosync.md 5.2). Removals wait for moves, which may need those links to carry the traffic.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::mem::take;
 use std::net::IpAddr;
 
 use super::migrate;
@@ -64,9 +65,10 @@ impl Goal {
     /// Adds the new links to a file.
     pub fn add_to(&self, document: &Document) -> Result<Document, EditError> {
         let before = Config::read(document)?;
-        let document = self.add.iter().try_fold(document.clone(), |document, (link, new)| {
-            edit::add_link(&document, *link, &new.addresses, &new.options)
-        })?;
+        let mut document = document.clone();
+        for (link, new) in &self.add {
+            document = edit::add_link(&document, *link, &new.addresses, &new.options)?;
+        }
         // With link 0, the token timeout grows with the number of nodes (corosync.md 6.2). Only
         // compensate for that if the file sets `token`. A pinned default would become too short
         // when nodes leave.
@@ -80,25 +82,22 @@ impl Goal {
     pub fn differing_keys(&self, baseline: &Baseline<'_>) -> ManagedKeys {
         let Self { add, options, moves, remove } = self;
         let mut keys = ManagedKeys::new();
-        let added = add.iter().map(|(link, new)| (*link, &new.addresses));
-        let moved = moves.iter().map(|(link, to)| (*link, to.addresses()));
-        for (link, addresses) in added.chain(moved) {
-            let nodes = baseline.config.nodes.iter();
-            let changed = nodes.filter_map(|node| Some((node, addresses.get(&node.id)?)));
-            let changed =
-                changed.filter(|(node, wanted)| node.addresses.get(&link) != Some(wanted));
-            keys.extend(changed.map(|(node, wanted)| (address(node, link), Some(wanted.clone()))));
+        for (link, new) in add {
+            insert_address_key_ofs(&mut keys, &baseline.config, *link, &new.addresses);
+            insert_option_keys(&mut keys, *link, new.options);
+        }
+        for (link, changed) in options {
+            insert_option_keys(&mut keys, *link, *changed);
+        }
+        for (link, to) in moves {
+            insert_address_key_ofs(&mut keys, &baseline.config, *link, to.addresses());
+            let port = LinkOptions { port: to.port(), ..LinkOptions::default() };
+            insert_option_keys(&mut keys, *link, port);
         }
         for link in remove {
-            keys.extend(baseline.config.nodes.iter().map(|node| (address(node, *link), None)));
-        }
-        let ports = moves.iter().filter_map(|(link, to)| {
-            Some((*link, LinkOptions { port: Some(to.port()?), ..LinkOptions::default() }))
-        });
-        let added = add.iter().map(|(link, new)| (*link, new.options));
-        for (link, options) in options.iter().map(|(l, o)| (*l, *o)).chain(added).chain(ports) {
-            let pairs = options.pairs().into_iter();
-            keys.extend(pairs.map(|(k, v)| (format!("totem.interface[{link}].{k}"), Some(v))));
+            keys.extend(
+                baseline.config.nodes.iter().map(|node| (address_key_of(node, *link), None)),
+            );
         }
         keys
     }
@@ -113,9 +112,9 @@ impl Goal {
         let only_priority =
             |o: &LinkOptions| *o == LinkOptions { priority: o.priority, ..LinkOptions::default() };
         let options = if self.options.values().all(only_priority) { "priority" } else { "options" };
-        let add = named("add", self.add.keys());
-        let options = named(&format!("change the {options} of"), self.options.keys());
-        let remove = named("remove", self.remove.iter());
+        let add = phrase("add", self.add.keys());
+        let options = phrase(&format!("change the {options} of"), self.options.keys());
+        let remove = phrase("remove", self.remove.iter());
         let moves = self.moves.iter().map(|(link, to)| format!("move link {link} to {to}"));
         add.into_iter().chain(options).chain(moves).chain(remove).collect()
     }
@@ -126,8 +125,28 @@ fn capitalized(phrase: &str) -> String {
     chars.next().map(|first| first.to_ascii_uppercase()).into_iter().chain(chars).collect()
 }
 
-fn address(node: &Node, link: LinkNumber) -> String {
+fn address_key_of(node: &Node, link: LinkNumber) -> String {
     node_key(node.name.as_str(), &format!("ring{link}_addr"))
+}
+
+fn insert_address_key_ofs(
+    keys: &mut ManagedKeys,
+    config: &Config,
+    link: LinkNumber,
+    addresses: &BTreeMap<NodeId, String>,
+) {
+    for node in &config.nodes {
+        let desired = addresses.get(&node.id);
+        if desired.is_some() && desired != node.addresses.get(&link) {
+            keys.insert(address_key_of(node, link), desired.cloned());
+        }
+    }
+}
+
+fn insert_option_keys(keys: &mut ManagedKeys, link: LinkNumber, options: LinkOptions) {
+    for (key, value) in options.pairs() {
+        keys.insert(format!("totem.interface[{link}].{key}"), Some(value));
+    }
 }
 
 /// Compares the links in the spec with those in the file.
@@ -138,8 +157,9 @@ pub fn goal(desired: &DesiredCluster, baseline: &Baseline<'_>) -> Result<Goal, O
         Goal { remove: current.difference(&wanted).copied().collect(), ..Goal::default() };
     let mut owners = Owners::of(&baseline.config);
     for link in current.intersection(&wanted) {
-        let to = migrate::wanted(desired, baseline, *link, &mut owners)?;
-        goal.moves.extend(to.map(|to| (*link, to)));
+        if let Some(to) = migrate::wanted(desired, baseline, *link, &mut owners)? {
+            goal.moves.insert(*link, to);
+        }
         let changed = desired.link_options(*link).beyond(baseline.config.link_options(*link));
         let live = LinkOptions { port: None, ..changed };
         if live != LinkOptions::default() {
@@ -173,102 +193,126 @@ fn new_links(
     owners: &mut Owners,
 ) -> Result<BTreeMap<LinkNumber, NewLink>, Obstacle> {
     let current = baseline.config.links();
-    let new = |link: &LinkNumber| {
-        let addresses = new_addresses(desired, baseline, *link, owners)?;
-        Ok((*link, NewLink { addresses, options: desired.link_options(*link) }))
-    };
-    wanted_links(desired, &current).difference(&current).map(new).collect()
+    let mut new = BTreeMap::new();
+    for &link in wanted_links(desired, &current).difference(&current) {
+        let members = baseline.members().map(|(id, member)| (*id, *member));
+        let addresses = addresses::wanted_by_all(desired, members, link, owners)?;
+        new.insert(link, NewLink { addresses, options: desired.link_options(link) });
+    }
+    Ok(new)
 }
 
 /// Plans the next step towards the goal.
 pub fn plan(context: PlanContext<'_>, goal: Goal) -> Result<Planned, Obstacle> {
     let PlanContext { situation: Situation { desired, .. }, baseline } = context;
-    let (now, fallback, later) = first(goal, baseline)?;
-    may_remove(&now, baseline)?;
+    let Split { now, fallback, later } = split(goal, baseline)?;
+    refuse_unsafe_removal(&now, baseline)?;
     let mut builder = PlanBuilder::new(context)?;
-    stages(desired, &now, fallback, &mut builder)?;
+    let mut connected = builder.links().clone();
+    if !now.add.is_empty() {
+        connected.extend(now.add.keys());
+        add_links(&mut builder, &now, &connected)?;
+    }
+    if !now.options.is_empty() {
+        set_options(&mut builder, &now.options, &connected)?;
+    }
+    if let (Some((link, to)), Some(fallback)) = (now.moves.first_key_value(), fallback) {
+        migrate::stages(&mut builder, *link, to, fallback)?;
+    }
+    if !now.remove.is_empty() {
+        connected.retain(|link| !now.remove.contains(link));
+        remove_links(&mut builder, desired, &now.remove, &connected)?;
+    }
     let members = baseline.hosts_up();
     let plan = builder.finish(format!("{} (on {members})", now.summary()));
     Ok(Planned { plan, later: later.phrases().iter().map(|phrase| capitalized(phrase)).collect() })
 }
 
-/// Splits the link changes into the part for this plan, the link that carries the traffic during
-/// its move, and the rest. Links move one at a time, after additions and before removals, so that
-/// the most links are available.
-fn first(goal: Goal, baseline: &Baseline<'_>) -> Result<(Goal, Option<Fallback>, Goal), Obstacle> {
-    let Goal { add, options, mut moves, remove } = goal;
-    if moves.is_empty() {
-        return Ok((Goal { add, options, moves, remove }, None, Goal::default()));
-    }
-    if !add.is_empty() || !options.is_empty() {
-        let now = Goal { add, options, ..Goal::default() };
-        return Ok((now, None, Goal { moves, remove, ..Goal::default() }));
-    }
-    let fallback = moves.keys().find_map(|link| Some((*link, migrate::fallback(baseline, *link)?)));
-    let taken = fallback.and_then(|(link, fallback)| Some((fallback, link, moves.remove(&link)?)));
-    if let Some((fallback, link, to)) = taken {
-        let now = Goal { moves: BTreeMap::from([(link, to)]), ..Goal::default() };
-        return Ok((now, Some(fallback), Goal { moves, remove, ..Goal::default() }));
-    }
-    if !remove.is_empty() {
-        let now = Goal { remove, ..Goal::default() };
-        return Ok((now, None, Goal { moves, ..Goal::default() }));
-    }
-    let moves = Goal { moves, ..Goal::default() }.phrases().join(", ");
-    let message = format!(
-        "cannot {moves}: links 1 to 7 are in use, and no other link connects every pair of nodes \
-         during the move; repair or remove another link first"
-    );
-    Obstacle::stop(Blocker::NoSpareLink, message)
+/// The link changes of this plan, and those of later ones.
+struct Split {
+    now: Goal,
+    /// The link that carries the traffic, if this plan moves a link.
+    fallback: Option<Fallback>,
+    later: Goal,
 }
 
-/// Adds the stages of one plan.
-fn stages(
-    desired: &DesiredCluster,
-    goal: &Goal,
-    fallback: Option<Fallback>,
+/// Links move one at a time, after additions and before removals, so that the most links are available.
+fn split(goal: Goal, baseline: &Baseline<'_>) -> Result<Split, Obstacle> {
+    let (mut now, mut fallback, mut later) = (Goal::default(), None, goal);
+    if later.moves.is_empty() {
+        now = take(&mut later);
+    } else if !later.add.is_empty() || !later.options.is_empty() {
+        now.add = take(&mut later.add);
+        now.options = take(&mut later.options);
+    } else if let Some((link, carrier)) = first_possible_move(&later, baseline) {
+        now.moves.extend(later.moves.remove_entry(&link));
+        fallback = Some(carrier);
+    } else if later.remove.is_empty() {
+        let moves = later.phrases().join(", ");
+        let message = format!(
+            "cannot {moves}: links 1 to 7 are in use, and no other link connects every pair of nodes \
+             during the move; repair or remove another link first"
+        );
+        return Obstacle::stop(Blocker::NoSpareLink, message);
+    } else {
+        // The removal frees a number for the temporary link.
+        now.remove = take(&mut later.remove);
+    }
+    Ok(Split { now, fallback, later })
+}
+
+fn first_possible_move(goal: &Goal, baseline: &Baseline<'_>) -> Option<(LinkNumber, Fallback)> {
+    goal.moves.keys().find_map(|link| Some((*link, migrate::fallback(baseline, *link)?)))
+}
+
+fn add_links(
     builder: &mut PlanBuilder<'_>,
+    goal: &Goal,
+    connected: &BTreeSet<LinkNumber>,
 ) -> Result<(), Obstacle> {
-    let mut connected = builder.links().clone();
-    let Goal { add, options, moves, remove } = goal;
-    if !add.is_empty() {
-        connected.extend(add.keys());
-        let summary = format!("Add {} on every node", list(add.keys()));
-        let token = builder.config().token_in_force_millis();
-        builder.write(summary, &connected, |document| goal.add_to(document))?;
-        builder.follow_token(token, &connected)?;
-    }
-    if !options.is_empty() {
-        let each =
-            options.iter().map(|(link, options)| format!("link {link} {}", descriptions(*options)));
-        let summary = format!("Set {}", each.collect::<Vec<_>>().join(", "));
-        builder.write(summary, &connected, |document| {
-            options.iter().try_fold(document.clone(), |document, (link, options)| {
-                edit::set_link_options(&document, *link, options)
-            })
-        })?;
-    }
-    for ((link, to), fallback) in moves.iter().zip(fallback) {
-        migrate::stages(builder, *link, to, fallback)?;
-    }
-    if !remove.is_empty() {
-        connected.retain(|link| !remove.contains(link));
-        let summary = format!("Remove {} from every node", list(remove.iter()));
-        // Without link 0 the timeout does not grow with the nodes, so the file must contain the
-        // total.
-        let token = builder.config().token_in_force_millis();
-        let quick = migrate::left_quick(desired, builder.config(), remove);
-        builder.write(summary, &connected, |document| {
-            let mut links = remove.iter();
-            let document = links
-                .try_fold(document.clone(), |document, link| edit::remove_link(&document, *link))?;
-            let document = quick
-                .into_iter()
-                .try_fold(document, |document, link| edit::unset_ping_interval(&document, link))?;
-            edit::hold_token(&document, token)
-        })?;
-    }
-    Ok(())
+    let summary = format!("Add {} on every node", list(goal.add.keys()));
+    let token = builder.config().token_in_force_millis();
+    builder.write(summary, connected, |document| goal.add_to(document))?;
+    builder.follow_token(token, connected)
+}
+
+fn set_options(
+    builder: &mut PlanBuilder<'_>,
+    options: &BTreeMap<LinkNumber, LinkOptions>,
+    connected: &BTreeSet<LinkNumber>,
+) -> Result<(), Obstacle> {
+    let each =
+        options.iter().map(|(link, options)| format!("link {link} {}", descriptions(*options)));
+    let summary = format!("Set {}", each.collect::<Vec<_>>().join(", "));
+    builder.write(summary, connected, |document| {
+        let mut document = document.clone();
+        for (link, options) in options {
+            document = edit::set_link_options(&document, *link, options)?;
+        }
+        Ok(document)
+    })
+}
+
+fn remove_links(
+    builder: &mut PlanBuilder<'_>,
+    desired: &DesiredCluster,
+    remove: &BTreeSet<LinkNumber>,
+    connected: &BTreeSet<LinkNumber>,
+) -> Result<(), Obstacle> {
+    let summary = format!("Remove {} from every node", list(remove.iter()));
+    // Without link 0 the timeout does not grow with the nodes, so the file must contain the total.
+    let token = builder.config().token_in_force_millis();
+    let quick = migrate::left_quick(desired, builder.config(), remove);
+    builder.write(summary, connected, |document| {
+        let mut document = document.clone();
+        for link in remove {
+            document = edit::remove_link(&document, *link)?;
+        }
+        for link in quick {
+            document = edit::unset_ping_interval(&document, link)?;
+        }
+        edit::hold_token(&document, token)
+    })
 }
 
 /// Returns the desired links. A list of links in the spec is complete. Without one, node addresses
@@ -298,18 +342,9 @@ fn descriptions(options: LinkOptions) -> String {
     descriptions.into_iter().flatten().collect::<Vec<_>>().join(", ")
 }
 
-fn new_addresses(
-    desired: &DesiredCluster,
-    baseline: &Baseline<'_>,
-    link: LinkNumber,
-    owners: &mut Owners,
-) -> Result<BTreeMap<NodeId, String>, Obstacle> {
-    addresses::wanted_by_all(desired, baseline.members().map(|(id, it)| (*id, *it)), link, owners)
-}
-
 /// Checks that the remaining links work before any is removed. An added link is verified in the
 /// stage that adds it.
-fn may_remove(goal: &Goal, baseline: &Baseline<'_>) -> Result<(), Obstacle> {
+fn refuse_unsafe_removal(goal: &Goal, baseline: &Baseline<'_>) -> Result<(), Obstacle> {
     if goal.remove.is_empty() {
         return Ok(());
     }
@@ -334,7 +369,7 @@ pub fn list<'l>(links: impl Iterator<Item = &'l LinkNumber>) -> String {
 }
 
 /// Formats an action on these links, or returns `None` if there are none.
-fn named<'l>(verb: &str, links: impl Iterator<Item = &'l LinkNumber>) -> Option<String> {
+fn phrase<'l>(verb: &str, links: impl Iterator<Item = &'l LinkNumber>) -> Option<String> {
     let mut links = links.peekable();
     links.peek()?;
     Some(format!("{verb} {}", list(links)))
