@@ -50,71 +50,73 @@ async fn run_action(
     sealed: &mut EncryptedSecrets,
 ) -> Result<(), ActionError> {
     match action {
-        Action::FormCluster {} => form(host, task).await?,
         Action::SealAuthkey { to, recipient } => {
             sealed.insert(to.clone(), seal_authkey(host, task, to, recipient)?);
+            Ok(())
         }
-        Action::ReceiveAuthkey { generation: _ } => receive_authkey(host, task)?,
         Action::MakeAuthkey { receivers } => {
             sealed.extend(make_authkey(host, task, receivers)?);
+            Ok(())
         }
-        Action::LayAuthkey {} => stage_authkey(host, task)?,
-        Action::ExchangeAuthkey { .. } => return Err(needs_group("rotating the authkey")),
-        Action::Join { .. } => join(host, task).await.map_err(ActionError::Failed)?,
-        Action::CheckImport(planned) => check_import(host, planned).await.map_err(not_started)?,
-        Action::ImportGuests(_) => return Err(needs_group("importing guests")),
-        Action::RefreshStaleConfig {} => refresh_stale_config(host, task).await?,
-        Action::RestoreLocalConfig { rejected, .. } => {
-            restore_local_config(host, task, *rejected)?;
-        }
-        Action::RestoreClusterConfig { rejected } => {
-            restore_cluster_config(host, task, *rejected).await?;
-        }
-        Action::RejoinCluster { generation } => {
-            rejoin(host, task, generation.is_some()).await?;
-        }
-        Action::CheckRescueLink {} => check_rescue_link(host, task).await.map_err(not_started)?,
-        Action::AddRescueLink {} => add_rescue_link(host, task).await?,
-        Action::Reload {} => reload(host, task).await?,
-        Action::DisarmHa {} => ha::disarm(host, task.deadline_ms).await?,
-        Action::ArmHa {} => ha::arm(host, task.deadline_ms).await?,
-        Action::RestartCorosync {} => restart(host, task).await.map_err(ActionError::Failed)?,
-        Action::StopCorosync {} => remove::stop(host, task, None).await?,
-        Action::LeaveCluster {} => remove::archive(host, task).await?,
+        Action::ReceiveAuthkey { generation: _ } => receive_authkey(host, task),
+        Action::LayAuthkey {} => stage_authkey(host, task),
+
+        Action::FormCluster {} => form(host, task).await,
+        Action::CheckImport(planned) => check_import(host, planned).await.map_err(not_started),
+        Action::Join { .. } => join(host, task).await.map_err(ActionError::Failed),
+        Action::Reload {} => reload(host, task).await,
+        Action::RestartCorosync {} => restart(host, task).await.map_err(ActionError::Failed),
+        Action::DisarmHa {} => ha::disarm(host, task.deadline_ms).await,
+        Action::ArmHa {} => ha::arm(host, task.deadline_ms).await,
+        Action::EditHost(action) => edit_host(host, task, action).await,
+
+        Action::StopCorosync {} => remove::stop(host, task, None).await,
         Action::StopToSeparate { shared_storages } => {
-            remove::stop(host, task, Some(shared_storages)).await?;
+            remove::stop(host, task, Some(shared_storages)).await
         }
-        Action::Separate { shared_storages } => {
-            remove::separate(host, task, shared_storages).await?;
-        }
-        Action::SetExpectedVotes { votes, dead } => {
-            recover::lower(host, task, *votes, dead).await?;
-        }
-        Action::Sweep(gone) => remove::sweep(host, task, gone).await?,
+        Action::LeaveCluster {} => remove::archive(host, task).await,
+        Action::Separate { shared_storages } => remove::separate(host, task, shared_storages).await,
+        Action::Sweep(gone) => remove::sweep(host, task, gone).await,
         Action::CleanReferences { node, references } => {
-            remove::clean(host, task, node, references).await?;
+            remove::clean(host, task, node, references).await
         }
-        Action::WriteDatacenterConfig(_) => return Err(needs_group("changing datacenter.cfg")),
+
         Action::RequestCertificate { cluster, authority, witness, generation } => {
             let subject = CertificateSubject::new(cluster, authority, *witness, *generation);
-            qdevice::request(host, task, subject).await?;
+            qdevice::request(host, task, subject).await
         }
-        Action::TakeCertificate {} => qdevice::take(host, task).await?,
         Action::ImportCertificate { cluster, authority, witness, generation, .. } => {
             let subject = CertificateSubject::new(cluster, authority, *witness, *generation);
-            qdevice::import(host, task, subject).await?;
+            qdevice::import(host, task, subject).await
         }
-        Action::StartDevice {} => qdevice::start(host, task).await?,
-        Action::StopDevice {} => qdevice::stop(host, task).await?,
-        Action::PutDeviceAway {} => qdevice::archive(host, task).await?,
-        Action::Repair(action) => repair(host, task, action).await?,
-        Action::EditHost(action @ HostAction { edit: HostEdit::Rename { from, to }, .. }) => {
-            rename::run(host, task, action, from, to).await?;
+        Action::TakeCertificate {} => qdevice::take(host, task).await,
+        Action::StartDevice {} => qdevice::start(host, task).await,
+        Action::StopDevice {} => qdevice::stop(host, task).await,
+        Action::PutDeviceAway {} => qdevice::archive(host, task).await,
+
+        Action::RefreshStaleConfig {} => refresh_stale_config(host, task).await,
+        Action::RestoreLocalConfig { rejected, .. } => restore_local_config(host, task, *rejected),
+        Action::RestoreClusterConfig { rejected } => {
+            restore_cluster_config(host, task, *rejected).await
         }
-        Action::EditHost(action) => address::run(host, task, action).await?,
-        Action::Bury(_) => return Err(needs_group("recording a node's removal")),
+        Action::RejoinCluster { generation } => rejoin(host, task, generation.is_some()).await,
+        Action::CheckRescueLink {} => check_rescue_link(host, task).await.map_err(not_started),
+        Action::AddRescueLink {} => add_rescue_link(host, task).await,
+        Action::SetExpectedVotes { votes, dead } => recover::lower(host, task, *votes, dead).await,
+        Action::Repair(action) => repair(host, task, action).await,
+
+        Action::ExchangeAuthkey { .. } => Err(needs_group("rotating the authkey")),
+        Action::ImportGuests(_) => Err(needs_group("importing guests")),
+        Action::WriteDatacenterConfig(_) => Err(needs_group("changing datacenter.cfg")),
+        Action::Bury(_) => Err(needs_group("recording a node's removal")),
     }
-    Ok(())
+}
+
+async fn edit_host(host: &Host, task: &Task<'_>, action: &HostAction) -> Result<(), ActionError> {
+    if let HostEdit::Rename { from, to } = &action.edit {
+        return rename::run(host, task, action, from, to).await;
+    }
+    address::run(host, task, action).await
 }
 
 async fn repair(host: &Host, task: &Task<'_>, action: &RepairAction) -> Result<(), ActionError> {
