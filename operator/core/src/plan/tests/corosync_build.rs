@@ -10,11 +10,11 @@ use crate::ids::Fingerprint;
 use crate::plan::{Blocker, State, plan, propose};
 use crate::reason::Cause;
 
-const DEFAULT_BUILD: &[Feature] =
+pub(super) const DEFAULT_BUILD: &[Feature] =
     &[Feature::CorosyncEnforceEncryption, Feature::CorosyncWithoutUdpu];
 const FULL_BUILD: &[Feature] = &[Feature::CorosyncUnencrypted, Feature::CorosyncUdpu];
 
-fn upgrade(world: &mut World, hosts: &[u32], build: &[Feature]) {
+pub(super) fn upgrade(world: &mut World, hosts: &[u32], build: &[Feature]) {
     for number in hosts {
         let fitness = &mut world.host(*number).fitness;
         fitness.corosync_version = Some("3.2.0-pve1".to_owned());
@@ -33,7 +33,7 @@ fn cluster(nodes: u32, lines: &str) -> World {
     world
 }
 
-fn set_crypto(world: &mut World, cipher: Cipher, hash: Hash) {
+pub(super) fn set_crypto(world: &mut World, cipher: Cipher, hash: Hash) {
     (world.desired.totem.cipher, world.desired.totem.hash) = (Some(cipher), Some(hash));
 }
 

@@ -63,6 +63,20 @@ impl Case {
         case
     }
 
+    /// The spec gives the interface of link 0 another MTU.
+    pub(super) fn raising_the_mtu() -> Self {
+        let mut case = Self::new();
+        let (interfaces, addresses) = Default::default();
+        case.setup.networks.push(Network {
+            network: "10.0.0.0/24".parse().unwrap(),
+            interface: "vmbr0".to_owned(),
+            mtu: Some(9000),
+            interfaces,
+            addresses,
+        });
+        case
+    }
+
     /// corosync.conf has the new name, and the host has the old one.
     fn half_renamed() -> Self {
         let mut case = Self::renaming();
@@ -183,43 +197,12 @@ fn a_move_that_cannot_end_does_not_begin() {
 
 #[test]
 fn the_mtu_of_a_link_in_use_stays() {
-    let mut case = Case::new();
-    let (interfaces, addresses) = Default::default();
-    let network = "10.0.0.0/24".parse().unwrap();
-    case.setup.networks.push(Network {
-        network,
-        interface: "vmbr0".to_owned(),
-        mtu: Some(9000),
-        interfaces,
-        addresses,
-    });
-    assert_eq!(case.cause(), Some(Cause::InterfaceInUse));
-    case.assert_refused("link 0 uses vmbr0 of n1");
-}
-
-#[test]
-fn a_refused_move_names_its_cause() {
-    let cause_after = |edit: fn(&mut Case)| {
-        let mut case = Case::moving();
-        edit(&mut case);
-        case.cause()
-    };
-    assert_eq!(cause_after(|_| {}), None);
-    let forbidden = cause_after(|case| _ = case.setup.settings.remove(&host(2)));
-    assert_eq!(forbidden, Some(Cause::EditsNotAllowed));
-    let too_small = cause_after(|case| case.setup.management.network = "10.6.0.0/30".parse().ok());
-    assert_eq!(too_small, Some(Cause::AddressUnusable));
-    // Only the last change of the move meets this obstacle.
-    let still_used = cause_after(|case| case.world.desired.links[0].network = None);
-    assert_eq!(still_used, Some(Cause::AddressInUse));
+    Case::raising_the_mtu().assert_refused("link 0 uses vmbr0 of n1");
 }
 
 #[test]
 fn a_refused_rename_names_its_cause() {
     assert_eq!(Case::renaming().with_ha_guest_on_n3().cause(), Some(Cause::NameInUse));
-    let mut unformed = Case::renaming();
-    unformed.world.observed = World::new(3).observed;
-    assert_eq!(unformed.cause(), Some(Cause::RenameNeedsCluster));
 }
 
 #[test]

@@ -3,6 +3,7 @@
 pub(crate) mod advice;
 mod away_nodes;
 mod blockers;
+pub(crate) mod causes;
 mod corosync_build;
 pub(crate) mod datacenter;
 mod dead_nodes;

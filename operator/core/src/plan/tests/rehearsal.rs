@@ -12,7 +12,7 @@ use crate::situation::Situation;
 use crate::situation::rehearsal::{Rehearsal, Use};
 
 /// The planner's result if each host, by its number, gives this answer.
-fn proposal(
+pub(super) fn proposal(
     case: &Case,
     answer: impl Fn(u32, Rehearsal) -> Option<Rehearsal>,
 ) -> (Proposal, Vec<String>) {
@@ -68,11 +68,6 @@ fn the_obstacles_of_all_hosts_and_of_the_planner_are_listed_together() {
     }
     let places = ["/etc/exports:1", "/etc/pve/ceph.conf:4"].map(str::to_owned).into();
     assert_eq!(obstacle.cures.last(), Some(&Field::of_cluster("acceptedUses").add(places)));
-    let refusing = |_, answer| Some(Rehearsal { refusals: vec!["no".to_owned()], ..answer });
-    assert_eq!(
-        proposal(&Case::moving(), refusing).0.obstacle.unwrap().cause,
-        Cause::HostRefusesEdit
-    );
 }
 
 #[test]

@@ -3,6 +3,7 @@
 mod corosync2;
 mod corosync3;
 mod corosync3_votes;
+mod proxmox;
 
 use super::{Effect, Finding, Reader, codes, lint};
 use crate::conf::Document;
@@ -120,11 +121,12 @@ fn every_code_has_a_test_case_and_is_listed() {
         let document = Document::parse(file.as_bytes());
         emitted.extend(lint(&document, &[reader]).iter().map(|found| found.code.name));
     }
-    // The lint tests for Proxmox VE and pmxcfs spell out their expected codes, so search their
-    // source.
-    let sources = [include_str!("../pve/tests.rs"), include_str!("../pmxcfs/tests.rs")].concat();
-    let missing =
-        |name: &&&str| !emitted.contains(**name) && !sources.contains(&format!(" {name}: "));
+    for (code, file) in proxmox::cases() {
+        let found = lint(&Document::parse(&file), &[Reader::Pve, Reader::Pmxcfs]);
+        assert!(found.iter().any(|found| found.code.name == code), "{code}: {found:?}");
+        emitted.insert(code);
+    }
+    let missing = |name: &&&str| !emitted.contains(**name);
     assert_eq!(listed.iter().filter(missing).collect::<Vec<_>>(), Vec::<&&str>::new());
     assert!(emitted.iter().all(|name| listed.contains(name)), "{emitted:?}");
 }

@@ -1,6 +1,6 @@
 //! The guards that belong to no single kind of change.
 
-use super::{Case, Table, case, replace};
+use super::{BEFORE_GUARDS, Case, Table, case, replace};
 use crate::change::{Action, Risk};
 use crate::guard::tests::reloads::restarting;
 use crate::guard::tests::removal::{halving, without_extra_vote};
@@ -15,6 +15,13 @@ fn configs() -> Vec<Case> {
     vec![
         case("check_digests", "WrongDigest", adding(), |_, stages| {
             stages[0].config.digest = Digest::of(b"other");
+        }),
+        case("check_digests", "WrongVersion", adding(), |_, stages| {
+            stages[0].config.version = ConfigVersion(10);
+        }),
+        case(BEFORE_GUARDS, "EmptyPlan", adding(), |_, stages| stages.clear()),
+        case(BEFORE_GUARDS, "TextNotUnderstood", adding(), |_, stages| {
+            replace(stages, "config_version: 8", "config_version: 8a");
         }),
         case("check_cluster_name", "OtherCluster", adding(), |_, stages| {
             replace(stages, "cluster_name: prod", "cluster_name: test");
@@ -52,6 +59,7 @@ fn hosts() -> Vec<Case> {
         case("check_stage_groups", "WrongGroup", adding(), |_, stages| {
             stages[0].group.remove(&id(3));
         }),
+        case("check_stage_groups", "MembersMove", joining(), |_, stages| stages.truncate(2)),
         case("check_addresses_exist", "AddressNotOnHost", adding(), |_, stages| {
             replace(stages, "10.0.1.3", "10.0.1.99");
         }),

@@ -11,15 +11,20 @@ use std::collections::BTreeSet;
 
 use super::{proposed, rewrite};
 use crate::change::{Kind, Plan, Proposed, Stage};
+use crate::guard::Refusal;
 use crate::guard::prove::{guards_at, guards_for, prove};
 use crate::kinds::common::guard::input::GuardInput;
 use crate::kinds::definition::Guard;
-use crate::plan::Symptoms;
 use crate::plan::tests::lost_writes::Reports;
 use crate::plan::tests::world::World;
-use crate::reason::Veto;
+use crate::plan::tests::{advice, causes};
+use crate::plan::{Blocker, Symptoms};
+use crate::reason::{Cause, Veto};
 use crate::situation::Situation;
 use crate::situation::host_setup::HostSetup;
+
+/// Stands for a guard's name in the case of a plan that is refused before any guard runs.
+const BEFORE_GUARDS: &str = "GuardInput::read";
 
 /// A plan with the cluster that it is for.
 struct Proposal {
@@ -57,8 +62,11 @@ impl Proposal {
         let target = self.situation().target();
         let situation = self.situation().with_spec(&target);
         let leaving = situation.leaving();
-        let input = GuardInput::read(&self.plan, situation, &leaving)
-            .map_err(|refusal| format!("the plan is refused before any guard runs: {refusal:?}"))?;
+        let input = match GuardInput::read(&self.plan, situation, &leaving) {
+            Ok(input) => input,
+            Err(refusal) if name == BEFORE_GUARDS => return Ok(refusal.into()),
+            Err(refusal) => return Err(format!("refused before any guard runs: {refusal:?}")),
+        };
         let named = guards_for(&self.plan.stages).find(|guard| guard.name() == name);
         let named = named.ok_or("no such guard applies to the plan")?;
         (named.check)(&input).err().ok_or_else(|| "the guard accepts the plan".to_owned())
@@ -87,20 +95,21 @@ fn case(
 }
 
 impl Case {
-    fn run(self) -> Result<(), String> {
+    fn run(self) -> Result<Veto, String> {
         let mut proposal = self.proposal;
         if let Err(refusal) = proposal.run_all_guards() {
             return Err(format!("the plan is refused even without the fault: {refusal:?}"));
         }
         (self.fault)(&mut proposal.world, &mut proposal.plan.stages);
-        let refusal = format!("{:?}", proposal.refusal_of(self.guard)?);
+        let veto = proposal.refusal_of(self.guard)?;
+        let refusal = format!("{veto:?}");
         if !refusal.contains(self.refusal) {
             return Err(format!("the guard refuses with {refusal}"));
         }
         if proposal.run_all_guards().is_ok() {
             return Err("the guard refuses, but the plan is accepted".to_owned());
         }
-        Ok(())
+        Ok(veto)
     }
 }
 
@@ -141,6 +150,21 @@ fn every_guard_has_a_case() {
     let covered: BTreeSet<_> = all_cases().map(|case| case.guard).collect();
     let missing: Vec<_> = all_guard_names().filter(|name| !covered.contains(name)).collect();
     assert!(missing.is_empty(), "add a case for {missing:?} beside {}", file!());
+}
+
+/// A reason that no state triggers is not known to work.
+#[test]
+fn every_blocker_refusal_and_cause_is_triggered_by_a_case() {
+    let mut triggered = advice::triggered_pages();
+    triggered.extend(all_cases().filter_map(|case| case.run().ok()).map(|veto| veto.cause.page()));
+    let obstacles = causes::STATES.iter().filter_map(|(_, state)| state());
+    triggered.extend(obstacles.map(|obstacle| obstacle.cause.page()));
+    triggered.extend(causes::OF_THE_OPERATOR.iter().map(Cause::page));
+
+    let pages = Blocker::PAGES.iter().chain(Refusal::PAGES).chain(Cause::PAGES);
+    let missing: Vec<_> =
+        pages.filter(|page| !triggered.contains(page)).map(|page| page.reason).collect();
+    assert!(missing.is_empty(), "add a case here or a state in plan/tests/causes.rs: {missing:?}");
 }
 
 /// Cases and waivers identify a guard by its name.

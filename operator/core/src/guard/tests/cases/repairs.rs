@@ -45,6 +45,7 @@ fn corosync() -> Vec<Case> {
         case("check_rejoin", "ViewNotSound", with_other_key(), |world, _| {
             world.host(3).quorate = true;
         }),
+        case("check_rescue", "RescueNotNeeded", cut(adding()), |world, _| *world = adding()),
         case("check_rescue", "RescueChangesMore", cut(adding()), |_, stages| {
             replace(stages, "votes: 1", "votes: 2");
         }),

@@ -56,6 +56,9 @@ fn restarts() -> Vec<Case> {
         case("check_full_restarts", "StopMissing", stopping(), |_, stages| {
             stages[0].course = Course::Write;
         }),
+        case("check_full_restarts", "OutageNotNeeded", timing(), |_, stages| {
+            stages[0].course = Course::Outage;
+        }),
     ]
 }
 
@@ -66,6 +69,9 @@ fn authkeys() -> Vec<Case> {
         }),
         case("check_authkeys_match", "AuthkeysDiffer", adding(), |world, _| {
             world.host(3).authkey.as_mut().unwrap().fingerprint = Fingerprint::of(b"other");
+        }),
+        case("check_rotation_complete", "ExchangeUnwanted", rotating(), |world, _| {
+            world.desired.key_generation = 0;
         }),
         case("check_rotation_complete", "ExchangeHalf", rotating(), |_, stages| {
             stages[1].actions.remove(&host(3));
@@ -115,6 +121,10 @@ fn ha() -> Vec<Case> {
         }),
         case("check_rearmed", "StaysDisarmed", armed(rotating()), |_, stages| {
             stages.retain(|stage| !stage.has_action(&Action::ArmHa {}));
+        }),
+        case("check_rearmed", "DisarmHalf", armed(rotating()), |_, stages| {
+            let disarming = stages.iter_mut().find(|stage| stage.has_action(&Action::DisarmHa {}));
+            disarming.unwrap().actions.remove(&host(3));
         }),
         case("check_disarm_can_finish", "HaCannotDisarm", armed(rotating()), |world, _| {
             world.host(2).fitness.disarm_obstacle = Some(DisarmObstacle::CrmStopped);

@@ -88,6 +88,11 @@ fn cases() -> Vec<Case> {
     modules.iter().flat_map(|cases| cases()).collect()
 }
 
+/// The help texts of the obstacles that the cases really have.
+pub(crate) fn triggered_pages() -> Vec<&'static Page> {
+    cases().iter().filter_map(Case::obstacle).map(|obstacle| obstacle.cause.page()).collect()
+}
+
 #[test]
 fn the_advice_of_blockers_and_guards_leads_to_the_spec() {
     let faults: Vec<_> = cases().iter().flat_map(Case::faults).collect();
