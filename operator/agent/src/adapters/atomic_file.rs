@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 
 use tempfile::NamedTempFile;
 
+use super::archive::entries;
 use crate::ports::{LedgerStore, MetricsSink};
 
 /// The name prefix of a file or directory that is still being written.
@@ -34,12 +35,7 @@ pub fn replace_file(path: &Path, bytes: &[u8], mode: u32) -> io::Result<()> {
 
 /// Removes the temporary files that a killed agent left behind. They may contain secrets.
 pub fn remove_unfinished(directory: &Path) -> io::Result<()> {
-    let entries = match fs::read_dir(directory) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
-        entries => entries?,
-    };
-    for entry in entries {
-        let entry = entry?;
+    for entry in entries(directory)? {
         if entry.file_name().as_encoded_bytes().starts_with(UNFINISHED.as_bytes()) {
             let path = entry.path();
             if entry.file_type()?.is_dir() {

@@ -7,6 +7,7 @@ use std::path::Path;
 
 use pvecm_core::protocol::Attempt;
 
+use super::archive::entries;
 use super::atomic_file::{read_optional, replace_file};
 use crate::ports::{Disk, DiskFile, Rejected};
 
@@ -33,12 +34,7 @@ fn name(attempt: Attempt) -> String {
 
 /// Renames all files called `name.*`, so that they are not mistaken for this attempt's backups.
 fn rename_older(directory: &Path, name: &str, now: i64) -> io::Result<()> {
-    let entries = match fs::read_dir(directory) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
-        entries => entries?,
-    };
-    for entry in entries {
-        let entry = entry?;
+    for entry in entries(directory)? {
         let file = entry.file_name();
         let file = file.to_string_lossy();
         if file.strip_prefix(name).is_some_and(|rest| rest.starts_with('.')) {
@@ -203,11 +199,11 @@ impl Disk for RealDisk {
 /// Moves each file of a directory to `{to}.{name}`. It copies and deletes, because /etc and /var
 /// may be different file systems.
 pub(super) fn set_files_aside(from: &Path, to: &str) -> io::Result<()> {
-    let entries = match fs::read_dir(from) {
+    let files = match fs::read_dir(from) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
-        entries => entries?,
+        files => files?,
     };
-    for entry in entries {
+    for entry in files {
         let entry = entry?;
         if entry.file_type()?.is_file() {
             let name = entry.file_name();

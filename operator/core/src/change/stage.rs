@@ -165,11 +165,14 @@ impl Stage {
             || self.removals().next().is_some()
     }
 
+    pub(crate) fn actions_with_hosts(&self) -> impl Iterator<Item = (&HostName, &Action)> {
+        self.actions.iter().flat_map(|(host, own)| own.iter().map(move |action| (host, action)))
+    }
+
     /// The actions of the repairs that the health checks lead to, with their hosts.
     #[doc(hidden)]
     pub fn repair_actions(&self) -> impl Iterator<Item = (&HostName, &RepairAction)> {
-        let all = self.actions.iter().flat_map(|(host, own)| own.iter().map(move |a| (host, a)));
-        all.filter_map(|(host, action)| match action {
+        self.actions_with_hosts().filter_map(|(host, action)| match action {
             Action::Repair(action) => Some((host, action)),
             _other => None,
         })
@@ -178,8 +181,7 @@ impl Stage {
     /// The edits of addresses and names, with their hosts.
     #[doc(hidden)]
     pub fn host_actions(&self) -> impl Iterator<Item = (&HostName, &HostAction)> {
-        let all = self.actions.iter().flat_map(|(host, own)| own.iter().map(move |a| (host, a)));
-        all.filter_map(|(host, action)| match action {
+        self.actions_with_hosts().filter_map(|(host, action)| match action {
             Action::EditHost(action) => Some((host, action)),
             _other => None,
         })
@@ -212,9 +214,7 @@ impl Stage {
     /// The host that joins with its guests in this stage, and what it brings along.
     #[must_use]
     pub fn guest_import(&self) -> Option<(&HostName, &GuestImport)> {
-        let mut all =
-            self.actions.iter().flat_map(|(host, own)| own.iter().map(move |a| (host, a)));
-        all.find_map(|(host, action)| match action {
+        self.actions_with_hosts().find_map(|(host, action)| match action {
             Action::ImportGuests(import) => Some((host, import)),
             _other => None,
         })
@@ -260,8 +260,7 @@ impl Stage {
     /// The hosts for which the operator encrypts a key and a certificate in this stage. Each comes
     /// with its public key and the CA certificate of the QNetd.
     pub fn imports(&self) -> impl Iterator<Item = (&HostName, &String, &String)> {
-        let all = self.actions.iter().flat_map(|(host, own)| own.iter().map(move |a| (host, a)));
-        all.filter_map(|(host, action)| match action {
+        self.actions_with_hosts().filter_map(|(host, action)| match action {
             Action::ImportCertificate { recipient, authority, .. } => {
                 Some((host, recipient, authority))
             }

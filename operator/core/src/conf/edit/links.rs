@@ -58,10 +58,7 @@ pub fn add_link(
 
 /// Removes a link's addresses and its interface section. Fails for the last link.
 pub fn remove_link(document: &Document, link: LinkNumber) -> Result<Document, EditError> {
-    let config = Config::borrow(document)?;
-    if !config.has_link(link) {
-        return Err(EditError::NoLink(link));
-    }
+    let config = config_with_link(document, link)?;
     if config.links().len() == 1 {
         return Err(EditError::LastLink(link));
     }
@@ -81,10 +78,7 @@ pub fn set_link_options(
     link: LinkNumber,
     options: &LinkOptions,
 ) -> Result<Document, EditError> {
-    let config = Config::borrow(document)?;
-    if !config.has_link(link) {
-        return Err(EditError::NoLink(link));
-    }
+    let config = config_with_link(document, link)?;
     let mut splices = Patch::of(document);
     match interface_view(document, link)? {
         Some(view) => {
@@ -149,10 +143,7 @@ pub fn set_addresses(
     link: LinkNumber,
     addresses: &BTreeMap<NodeId, String>,
 ) -> Result<Document, EditError> {
-    let config = Config::borrow(document)?;
-    if !config.has_link(link) {
-        return Err(EditError::NoLink(link));
-    }
+    let config = config_with_link(document, link)?;
     check_addresses(&config, link, addresses)?;
     let mut splices = Patch::of(document);
     let key = address_key(link);
@@ -162,6 +153,11 @@ pub fn set_addresses(
         }
     }
     applied(splices)
+}
+
+fn config_with_link(document: &Document, link: LinkNumber) -> Result<Config<&str>, EditError> {
+    let config = Config::borrow(document)?;
+    if config.has_link(link) { Ok(config) } else { Err(EditError::NoLink(link)) }
 }
 
 /// Checks that every node gets a valid address that no other node uses.

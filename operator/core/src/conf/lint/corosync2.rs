@@ -10,12 +10,12 @@ use std::collections::BTreeSet;
 
 use super::corosync3::cmap::Cmap;
 use super::corosync3::dialect::Dialect;
-use super::corosync3::facts::{Facts, Transport};
+use super::corosync3::facts::Facts;
 use super::corosync3::nodes::{Host, IpVersion, Node, interface_links};
 use super::corosync3::{nodelist, quorum, text, timers, values};
 use super::report::{Report, quoted};
 use super::{Code, Finding, Reader, syntax};
-use crate::conf::{Document, Problem, ProblemKind};
+use crate::conf::{Document, Problem, ProblemKind, Transport};
 
 const CONFIG: &str = "exec/totemconfig.c of 2.4.6, read, not measured";
 

@@ -71,11 +71,7 @@ pub(super) fn refuse(name: &str, width: Width, value: Value<'_>, report: &mut Re
         return report.breaks(&NUMBER_ABORTS, Some(value.line), reload);
     }
     let Bounds { least, most } = width.bounds();
-    let comment = if value.bytes.contains(&b'#') {
-        "; a `#` after a value does not start a comment"
-    } else {
-        ""
-    };
+    let comment = comment_hint(value);
     let message = format!(
         "`{name}` is {given}, but must be a number from {least} to {most}; corosync rejects the \
          file{comment}; use only digits"
@@ -85,17 +81,17 @@ pub(super) fn refuse(name: &str, width: Width, value: Value<'_>, report: &mut Re
 
 /// Reports an enum value that corosync rejects.
 pub(super) fn refuse_word(name: &str, words: &[&str], value: Value<'_>, report: &mut Report) {
-    let comment = if value.bytes.contains(&b'#') {
-        "; a `#` after a value does not start a comment"
-    } else {
-        ""
-    };
+    let comment = comment_hint(value);
     let message = format!(
         "`{name}` is {}, but must be one of {}; corosync rejects the file{comment}",
         quoted(value.bytes),
         words.join(", ")
     );
     report.refuses(&WORD_REFUSED, Some(value.line), message);
+}
+
+fn comment_hint(value: Value<'_>) -> &'static str {
+    if value.bytes.contains(&b'#') { "; a `#` after a value does not start a comment" } else { "" }
 }
 
 /// Reports a ping option so large that corosync accepts it but silently uses the default.

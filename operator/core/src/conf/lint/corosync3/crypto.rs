@@ -1,10 +1,10 @@
 //! Lints for encryption: settings that corosync 3 rejects, unencrypted traffic, and settings that
 //! do not survive an upgrade to corosync 3.2.
 
-use super::facts::{Facts, Transport};
-use crate::conf::BuildConflict;
+use super::facts::Facts;
 use crate::conf::lint::Code;
 use crate::conf::lint::report::{Report, quoted};
+use crate::conf::{BuildConflict, Transport};
 
 static CIPHER_WITHOUT_HASH: Code = Code {
     name: "cipher-without-hash",
@@ -94,7 +94,7 @@ pub(super) fn check(facts: &Facts<'_, '_>, report: &mut Report) {
         let message = format!(
             "transport {} does not support encryption; corosync does not start; use knet, or set \
              `secauth: off`",
-            facts.transport.name()
+            facts.transport
         );
         report.refuses(&CRYPTO_NEEDS_KNET, line, message);
     }

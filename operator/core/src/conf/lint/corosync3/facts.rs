@@ -5,35 +5,7 @@ use std::collections::BTreeSet;
 use super::cmap::Cmap;
 use super::dialect::Dialect;
 use super::nodes::{self, Host, IpVersion, Nodes};
-use crate::conf::{Document, SectionPath};
-
-/// The totem transport.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(in super::super) enum Transport {
-    Knet,
-    Udp,
-    Udpu,
-}
-
-impl Transport {
-    /// corosync 2 treats unknown values as udp. corosync 3 rejects them, and the remaining lints
-    /// assume knet.
-    pub(super) const fn read(word: Option<&[u8]>, dialect: Dialect) -> Self {
-        match (word, dialect) {
-            (Some(b"udpu"), _) => Self::Udpu,
-            (Some(b"udp"), _) | (_, Dialect::Two) => Self::Udp,
-            (_, Dialect::Three) => Self::Knet,
-        }
-    }
-
-    pub(super) const fn name(self) -> &'static str {
-        match self {
-            Self::Knet => "knet",
-            Self::Udp => "udp",
-            Self::Udpu => "udpu",
-        }
-    }
-}
+use crate::conf::{Document, SectionPath, Transport};
 
 /// Data from the file that several lints need.
 pub(in super::super) struct Facts<'a, 's> {
@@ -54,7 +26,7 @@ impl<'a, 's> Facts<'a, 's> {
         dialect: Dialect,
         stored: &'s Cmap<'a>,
     ) -> Self {
-        let transport = Transport::read(stored.text("totem.transport"), dialect);
+        let transport = transport(stored.text("totem.transport"), dialect);
         let line = |path: &SectionPath| document.section(path).map(|section| section.line());
         Self {
             dialect,
@@ -102,6 +74,15 @@ fn interface_lines(document: &Document, key: &str) -> Vec<(u32, usize)> {
             (link.unwrap_or(0), section.line())
         })
         .collect()
+}
+
+/// corosync 2 treats unknown values as udp. corosync 3 rejects them, and the remaining lints assume knet.
+const fn transport(word: Option<&[u8]>, dialect: Dialect) -> Transport {
+    match (word, dialect) {
+        (Some(b"udpu"), _) => Transport::Udpu,
+        (Some(b"udp"), _) | (_, Dialect::Two) => Transport::Udp,
+        (_, Dialect::Three) => Transport::Knet,
+    }
 }
 
 /// Returns the IP families that `totem.ip_version` and the transport allow.

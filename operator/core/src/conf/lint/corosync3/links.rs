@@ -1,8 +1,9 @@
 //! Lints for transports and `interface` sections: options that need knet or multicast, ports,
 //! multicast addresses, and the number of links.
 
-use super::facts::{Facts, Transport};
+use super::facts::Facts;
 use super::nodes::{Host, LINKS};
+use crate::conf::Transport;
 use crate::conf::lint::Code;
 use crate::conf::lint::report::{Report, quoted};
 
@@ -82,7 +83,7 @@ pub(super) fn check(facts: &Facts<'_, '_>, report: &mut Report) {
             "there are {} links, but transport {} supports only one; corosync does not start; use \
              knet, or keep one link",
             links.len(),
-            facts.transport.name()
+            facts.transport
         );
         report.refuses(&ONE_LINK_ONLY, facts.stored.line("totem.transport"), message);
     }
@@ -130,7 +131,7 @@ fn check_options(link: u32, facts: &Facts<'_, '_>, report: &mut Report) {
             let message = format!(
                 "link {link} has priority {priority}, but transport {} does not support \
                  priorities; corosync does not start; remove the key",
-                facts.transport.name()
+                facts.transport
             );
             report.refuses(&KNET_ONLY_OPTION, at, message);
         }

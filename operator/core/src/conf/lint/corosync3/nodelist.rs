@@ -4,8 +4,9 @@
 
 use std::collections::BTreeMap;
 
-use super::facts::{Facts, Transport};
+use super::facts::Facts;
 use super::nodes::{Host, LINKS, Node};
+use crate::conf::Transport;
 use crate::conf::lint::Code;
 use crate::conf::lint::report::{Report, quoted};
 

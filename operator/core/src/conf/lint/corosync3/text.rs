@@ -6,7 +6,8 @@
 use std::collections::BTreeMap;
 
 use super::dialect::Dialect;
-use super::facts::{Facts, Transport};
+use super::facts::Facts;
+use crate::conf::Transport;
 use crate::conf::document::{Document, SectionView, Value};
 use crate::conf::keys::{self, Kind, Standing};
 use crate::conf::lint::Code;

@@ -1,7 +1,8 @@
 //! Lints for the totem timers, including derived ones.
 
 use super::dialect::Dialect;
-use super::facts::{Facts, Transport};
+use super::facts::Facts;
+use crate::conf::Transport;
 use crate::conf::defaults::{
     OLD_TOKEN_MILLIS, PONG_COUNT, TOKEN_COEFFICIENT_MILLIS, TOKEN_MILLIS, pings_millis,
 };

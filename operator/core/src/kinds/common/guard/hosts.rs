@@ -48,12 +48,7 @@ pub(crate) fn check_host_states(case: &GuardInput<'_>) -> Result<(), Refusal> {
 }
 
 fn common_fault(view: &HostView) -> Option<&'static str> {
-    let faults = [
-        (!view.connected, "is not connected"),
-        (view.witness, "is a witness"),
-        (matches!(view.claim, Claim::Other(_)), "is managed by another cluster"),
-    ];
-    faults.into_iter().find_map(|(fault, why)| fault.then_some(why))
+    if view.connected { away_fault(view) } else { Some("is not connected") }
 }
 
 /// Checks a leaving host that has stopped or is unlisted. A dead host need not be connected.

@@ -340,8 +340,7 @@ impl Step<'_> {
 
     /// Returns the actions that lower the expected votes, with their hosts.
     pub fn lowers(&self) -> impl Iterator<Item = (&HostName, &Action)> {
-        let all =
-            self.stage.actions.iter().flat_map(|(host, own)| own.iter().map(move |a| (host, a)));
+        let all = self.stage.actions_with_hosts();
         all.filter(|(_, action)| matches!(action, Action::SetExpectedVotes { .. }))
     }
 
