@@ -25,6 +25,7 @@ mod qdevice;
 mod rehearsal;
 mod removal;
 mod repair;
+mod step;
 mod temporary_votes;
 mod unreadable;
 mod variants;

@@ -2,6 +2,7 @@
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use kube::KubeSchema;
+use pvecm_core::reason::compat;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -12,8 +13,8 @@ pub const NODE_ANNOTATION: &str = "pvecm.io/maintenance";
 pub const HA_ANNOTATION: &str = "pvecm.io/maintenance-ha";
 /// With the value `true`, the node gets the permission although Ceph objects.
 pub const IGNORE_CEPH_ANNOTATION: &str = "pvecm.io/maintenance-ignore-ceph";
-/// The start of an agent's answer if Ceph objects.
-pub const CEPH_OBJECTS: &str = "Ceph cannot do without";
+/// The start of an agent's answer if Ceph objects. An operator of an earlier release looks for it.
+pub const CEPH_OBJECTS: &str = compat::CEPH_OBJECTS;
 
 /// The permission for one node to go down. The annotation `pvecm.io/maintenance=NODE` requests it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
@@ -81,13 +82,23 @@ pub struct MaintenanceAnswer {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 1024))]
     pub obstacle: Option<String>,
+    /// Whether the obstacle is an objection of Ceph. An agent of an earlier release does not report it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ceph_objects: Option<bool>,
 }
 
 impl MaintenanceAnswer {
     /// The answer to a task.
     #[must_use]
     pub fn new(task: MaintenanceTask, obstacle: Option<&str>) -> Self {
-        Self { task, obstacle: obstacle.map(crate::limited) }
+        Self { task, obstacle: obstacle.map(crate::limited), ceph_objects: None }
+    }
+
+    /// Whether only Ceph keeps the task from being done.
+    #[must_use]
+    pub fn is_ceph_objection(&self) -> bool {
+        self.ceph_objects
+            .unwrap_or_else(|| self.obstacle.as_deref().is_some_and(compat::is_ceph_objection))
     }
 }
 

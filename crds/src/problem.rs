@@ -45,12 +45,43 @@ pub struct Problem {
     #[serde(default, skip_serializing_if = "String::is_empty")]
     #[schemars(length(max = 1024))]
     pub next: String,
+    /// The parts of `next`, for programs. Absent if an earlier release has found the problem.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 16))]
+    pub steps: Vec<ProblemStep>,
     /// When the operator first saw it. Absent in a host's status.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub since: Option<Time>,
     /// When it ended. Present only in the history.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub until: Option<Time>,
+}
+
+/// A part of a problem's next step. Without a command, it is work that its text describes.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct ProblemStep {
+    /// What has to hold first: `Quorum`, `NoRunningChange`, or `WritableDisk` on the problem's node.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 8), inner(length(max = 64)))]
+    pub preconditions: Vec<String>,
+    /// The words before the command.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    #[schemars(length(max = 1024))]
+    pub text: String,
+    /// The arguments of a `kubectl pvecm` command.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 64), inner(length(max = 1024)))]
+    pub command: Vec<String>,
+    /// A shell command.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 1024))]
+    pub shell_command: Option<String>,
+    /// The nodes on which to run the shell command. Absent if any member will do.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 64), inner(length(max = 1024)))]
+    pub nodes: Vec<String>,
 }
 
 /// How urgent a problem is, the most urgent first.

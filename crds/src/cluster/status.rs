@@ -299,6 +299,10 @@ pub struct PlanReport {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64), inner(length(max = 1024)))]
     pub waiting: Vec<String>,
+    /// The entries of `waiting` that only inform, and stand for no work.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 64), inner(length(max = 1024)))]
+    pub notes: Vec<String>,
 }
 
 impl NodeStatus {

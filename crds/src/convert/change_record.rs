@@ -1,9 +1,10 @@
 //! Converts `PveChange` objects for the operator's decision.
 
+use std::collections::BTreeMap;
 use std::fmt::Display;
 
 use kube::ResourceExt as _;
-use pvecm_core::change::StageResult;
+use pvecm_core::change::{PlanIdentity, StageResult};
 use pvecm_core::ids::ChangeNumber;
 use pvecm_core::rollout::{ChangeRecord, OpenChange, Relayed};
 
@@ -82,6 +83,26 @@ pub(super) fn change_record(change: &PveChange, cluster: Option<&PveCluster>) ->
         message: message.unwrap_or_default(),
         has_finalizer: change.finalizers().iter().any(|name| name == CHANGE_FINALIZER),
         is_deleted: change.metadata.deletion_timestamp.is_some(),
+    }
+}
+
+/// The identities of the plans that can delay a retry: those of the present spec, and the last one.
+pub(super) fn plan_identities(
+    changes: &[&PveChange],
+    cluster: Option<&PveCluster>,
+) -> BTreeMap<String, PlanIdentity> {
+    let generation = cluster.and_then(|cluster| cluster.metadata.generation);
+    let Some((last, earlier)) = changes.split_last() else { return BTreeMap::new() };
+    let current = earlier.iter().filter(|change| Some(change.spec.plan.generation) == generation);
+    current.chain([last]).filter_map(|it| Some((it.name_any(), it.plan_identity()?))).collect()
+}
+
+impl PveChange {
+    /// What its plan achieves. `None` if the plan is invalid.
+    #[must_use]
+    pub fn plan_identity(&self) -> Option<PlanIdentity> {
+        let (_, stages) = plan_stages(&self.spec.plan).ok()?;
+        Some(PlanIdentity::of(&stages))
     }
 }
 

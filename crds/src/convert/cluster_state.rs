@@ -19,7 +19,7 @@ use pvecm_core::situation::observed::{Claim, ObservedCluster};
 use pvecm_core::situation::qdevice::SecretView;
 
 use super::catalog::host_catalog;
-use super::change_record::change_record;
+use super::change_record::{change_record, plan_identities};
 use super::changed_settings::ChangedSettings;
 use super::claim::Claims;
 use super::desired::{desired, host_setup};
@@ -115,6 +115,7 @@ impl ClusterObjects<'_> {
         state.cluster = self.cluster.map(|cluster| cluster_record(cluster, &self.other_clusters));
         state.witnesses = witnesses;
         state.changes = self.changes.iter().map(|it| change_record(it, self.cluster)).collect();
+        state.plan_identities = plan_identities(&self.changes, self.cluster);
         state.known_digest = active.filter(is_stored);
         state.outcome_age = self.outcome_age;
         state.awaits_heartbeats = self.awaits_heartbeats;

@@ -8,6 +8,7 @@ use kube::ResourceExt as _;
 use pvecm_core::health::{self, Code, Outages, PathTest, Subject};
 use pvecm_core::ids::{LinkNumber, NodeId};
 use pvecm_core::net::link_quality::Large;
+use pvecm_core::reason::{Means, STEP};
 
 use super::file_history::{database_to_core, lost_write_to_core, removal_to_core};
 use crate::cluster::PveCluster;
@@ -33,6 +34,7 @@ impl From<&health::Problem> for Problem {
             headline: short(&problem.headline, 256),
             evidence: crate::limited(&problem.evidence),
             next: crate::limited(&problem.next),
+            steps: problem.steps.iter().take(16).map(Into::into).collect(),
             since: None,
             until: None,
         }
@@ -45,7 +47,8 @@ impl From<&Problem> for health::Problem {
         (subject.node, subject.peer) = (stored.node.clone(), stored.peer.clone());
         (subject.link, subject.component) = (stored.link.and_then(link), stored.component.clone());
         let problem = Self::new(Code::named(&stored.code), subject, &stored.headline);
-        let mut problem = problem.because(&stored.evidence).then(&stored.next);
+        let mut problem = problem.because(&stored.evidence);
+        (problem.next, problem.steps) = (stored.next.clone(), stored.next_steps());
         problem.severity = stored.severity.into();
         problem
     }
@@ -167,10 +170,10 @@ impl PveCluster {
         let mut subject = Subject::default();
         subject.node = Some(node.clone());
         let headline = format!("{node} has been in maintenance for more than an hour");
-        let end = format!("kubectl pvecm maintenance end --in {name} -n {namespace}");
+        let end = Means::command(format!("maintenance end --in {name} -n {namespace}"));
         let problem = health::Problem::new(Code::MaintenanceTooLong, subject, headline)
             .because("Meanwhile no change starts, and no other node may go down.")
-            .then(format!("when the work on {node} is over, run `{end}`"));
+            .then_use(format!("when the work on {node} is over, run {STEP}"), [end]);
         Some(problem)
     }
 }
@@ -206,7 +209,10 @@ pub(super) fn notifications(cluster: &PveCluster) -> Option<HostNotifications> {
             format!("The change {} waits for approval", change.name),
         )
         .because(format!("{}.", condition.message))
-        .then(format!("review it with `kubectl pvecm plan {name} --diff -n {namespace}`"));
+        .then_use(
+            format!("review it with {STEP}"),
+            [Means::command(format!("plan {name} --diff -n {namespace}"))],
+        );
         Problem::from(&problem)
     });
     let own = status.problems.iter().filter(|it| Code::named(&it.code).needs_operator()).cloned();

@@ -7,9 +7,7 @@ use pvecm_core::rollout::maintenance as core;
 use pvecm_core::rollout::maintenance::{Answer, Permission, PermissionState, Standing};
 
 use crate::cluster::{NodeStatus, PveClusterStatus};
-use crate::maintenance::{
-    CEPH_OBJECTS, HA_ANNOTATION, IGNORE_CEPH_ANNOTATION, Maintenance, MaintenanceState,
-};
+use crate::maintenance::{HA_ANNOTATION, IGNORE_CEPH_ANNOTATION, Maintenance, MaintenanceState};
 use crate::{PveCluster, PveHost, limited};
 
 /// `host_of` finds the host of a node, if its report is current.
@@ -23,21 +21,19 @@ pub(super) fn maintenance<'a>(
     maintenance.moves_ha_guests =
         cluster.annotations().get(HA_ANNOTATION).is_some_and(|value| value == "true");
     maintenance.permission = stored.map(Permission::from);
-    maintenance.answer = stored.and_then(|stored| answer(stored, host_of(&stored.node)?));
     let ignores_ceph =
         cluster.annotations().get(IGNORE_CEPH_ANNOTATION).is_some_and(|it| it == "true");
-    if ignores_ceph
-        && matches!(&maintenance.answer, Some(Answer::NotDone(why)) if why.starts_with(CEPH_OBJECTS))
-    {
-        maintenance.answer = Some(Answer::Done);
-    }
+    maintenance.answer =
+        stored.and_then(|stored| answer(stored, host_of(&stored.node)?, ignores_ceph));
     maintenance
 }
 
 /// A host may still report its answer to an earlier task.
-fn answer(stored: &Maintenance, host: &PveHost) -> Option<Answer> {
+fn answer(stored: &Maintenance, host: &PveHost, ignores_ceph: bool) -> Option<Answer> {
     let reported = host.status.as_ref()?.health.as_ref()?.maintenance.as_ref()?;
-    let answer = reported.obstacle.clone().map_or(Answer::Done, Answer::NotDone);
+    let is_ignored = ignores_ceph && reported.is_ceph_objection();
+    let answer =
+        reported.obstacle.clone().filter(|_| !is_ignored).map_or(Answer::Done, Answer::NotDone);
     (Some(reported.task) == stored.task()).then_some(answer)
 }
 

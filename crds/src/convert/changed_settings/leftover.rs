@@ -2,6 +2,7 @@
 
 use kube::ResourceExt as _;
 use pvecm_core::health::{Code, Problem, Subject};
+use pvecm_core::reason::{Means, STEP};
 
 use super::memory::ChangedSettings;
 use super::revert::can_revert;
@@ -48,9 +49,10 @@ impl ChangedSettings {
         let [now, before] = [now, before].map(|value| value.unwrap_or("not set"));
         Problem::new(code, subject, format!("{field} has left the spec, but {effect}"))
             .because(format!("It is {now} now, and was {before} before the spec changed it."))
-            .then(format!(
-                "{choice}. Edit the spec in its repository, or with `kubectl pvecm edit {name} -n {namespace}`"
-            ))
+            .then_use(
+                format!("{choice}. Edit the spec in its repository, or with {STEP}"),
+                [Means::command(format!("edit {name} -n {namespace}"))],
+            )
     }
 
     /// The edit that gives a setting its earlier value.

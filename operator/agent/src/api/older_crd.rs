@@ -19,6 +19,10 @@ fn to_071cf263(status: &mut PveHostStatus) {
     for write in status.health.iter_mut().flat_map(|health| &mut health.lost_writes) {
         (write.deleted, write.moved_to) = (false, None);
     }
+    if let Some(health) = &mut status.health {
+        health.findings.iter_mut().for_each(|finding| finding.steps.clear());
+        health.maintenance.iter_mut().for_each(|answer| answer.ceph_objects = None);
+    }
 }
 
 fn to_d7d065f0(status: &mut PveHostStatus) {

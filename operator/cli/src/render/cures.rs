@@ -1,6 +1,6 @@
-//! Puts the cures of a blocked plan into the terms of a short command: flags and commands, not fields.
+//! Puts the steps of a blocked plan into the terms of a short command: flags and commands, not fields.
 
-use pvecm_core::reason::Cure;
+use pvecm_core::reason::{Cure, Means, Step};
 
 use crate::command_line::quoted;
 
@@ -14,7 +14,7 @@ pub struct Advice {
 }
 
 /// How the plugin makes an edit.
-enum Means {
+enum ShortForm {
     /// These flags of the commands that begin with one of these words.
     Flags(&'static [&'static str], String),
     Command(String),
@@ -24,7 +24,7 @@ const ALL: &[&str] = &[""];
 const TAKE_AWAY: &[&str] = &["network move", "node address", "node rename"];
 
 /// `None` for an edit that only the spec has.
-fn means(cure: &Cure) -> Option<Means> {
+fn short_form(cure: &Cure) -> Option<ShortForm> {
     let (Cure::Set { field, .. } | Cure::Add { field, .. } | Cure::Remove(field)) = cure else {
         return None;
     };
@@ -43,46 +43,62 @@ fn means(cure: &Cure) -> Option<Means> {
         _ => String::new(),
     };
     Some(match (list, rest) {
-        ("networks", "") => Means::Flags(&["link add", "link move"], "--interface NAME".to_owned()),
-        ("management.gateway", "") => Means::Flags(&["network move"], "--gateway IP".to_owned()),
-        ("acceptedUses", "") => Means::Flags(TAKE_AWAY, each("--accept-use")),
-        ("rollout.highAvailability", "") => Means::Flags(ALL, "--disarm-ha".to_owned()),
-        ("importGuests", "") => Means::Flags(&["node add"], "--with-guests".to_owned()),
-        ("sharedStorages", "") => Means::Flags(&["node remove"], each("--share-storage")),
-        ("quorum.device.address", "") => Means::Flags(&["qdevice add"], "--address IP".to_owned()),
-        ("quorum.device", "") => Means::Command("qdevice remove".to_owned()),
-        ("repairs.chosenConfig", "") => Means::Command("repair --use-config-of NODE".to_owned()),
+        ("networks", "") => {
+            ShortForm::Flags(&["link add", "link move"], "--interface NAME".to_owned())
+        }
+        ("management.gateway", "") => {
+            ShortForm::Flags(&["network move"], "--gateway IP".to_owned())
+        }
+        ("acceptedUses", "") => ShortForm::Flags(TAKE_AWAY, each("--accept-use")),
+        ("rollout.highAvailability", "") => ShortForm::Flags(ALL, "--disarm-ha".to_owned()),
+        ("importGuests", "") => ShortForm::Flags(&["node add"], "--with-guests".to_owned()),
+        ("sharedStorages", "") => ShortForm::Flags(&["node remove"], each("--share-storage")),
+        ("quorum.device.address", "") => {
+            ShortForm::Flags(&["qdevice add"], "--address IP".to_owned())
+        }
+        ("quorum.device", "") => ShortForm::Command("qdevice remove".to_owned()),
+        ("repairs.chosenConfig", "") => {
+            ShortForm::Command("repair --use-config-of NODE".to_owned())
+        }
         ("migration.network", "") => {
-            Means::Command(format!("migration set --network {}", value("CIDR")))
+            ShortForm::Command(format!("migration set --network {}", value("CIDR")))
         }
-        ("links", ".network") => Means::Command(format!("link move {item} {}", value("CIDR"))),
+        ("links", ".network") => ShortForm::Command(format!("link move {item} {}", value("CIDR"))),
         ("nodes", ".managementAddress") => {
-            Means::Command(format!("node address {item} {}", value("IP")))
+            ShortForm::Command(format!("node address {item} {}", value("IP")))
         }
-        ("nodes", "") => Means::Command(format!("node remove {item}")),
+        ("nodes", "") => ShortForm::Command(format!("node remove {item}")),
         _ => return None,
     })
 }
 
 /// `typed` is the command whose plan is blocked. A flag is offered only if that command has it.
-pub fn advice(message: &str, cures: &[Cure], typed: &str) -> Advice {
-    let (mut cause, mut flags) = (message.to_owned(), Vec::new());
-    for cure in cures {
-        let words = match means(cure) {
-            Some(Means::Flags(commands, words)) if commands.iter().any(|it| typed.contains(it)) => {
+pub fn advice(steps: &[Step], typed: &str) -> Advice {
+    let (mut cause, mut flags) = (String::new(), Vec::new());
+    for step in steps {
+        let Means::Edit(edit) = &step.means else {
+            cause += &step.to_string();
+            continue;
+        };
+        let is_of_host = matches!(edit, Cure::Set { field, .. } | Cure::Add { field, .. } if field.host.is_some());
+        let wording = match short_form(edit) {
+            Some(ShortForm::Flags(commands, words))
+                if commands.iter().any(|it| typed.contains(it)) =>
+            {
                 let flag = words.split(' ').next().unwrap_or_default().to_owned();
                 flags.extend((!flags.contains(&words)).then_some(words));
                 format!("pass {flag}")
             }
-            Some(Means::Flags(commands, words)) => format!("use `{}` with {words}", commands[0]),
-            Some(Means::Command(words)) => format!("run `kubectl pvecm {words}`"),
-            None if matches!(cure, Cure::Run { .. }) => continue,
-            None => format!("{cure} (with `kubectl pvecm edit`)"),
+            Some(ShortForm::Flags(commands, words)) => {
+                format!("use `{}` with {words}", commands[0])
+            }
+            Some(ShortForm::Command(words)) => format!("run {}", Means::command(words)),
+            None if is_of_host => edit.to_string(),
+            None => format!("{edit} (with {})", Means::command("edit")),
         };
-        let is_of_host = matches!(cure, Cure::Set { field, .. } | Cure::Add { field, .. } if field.host.is_some());
-        if means(cure).is_some() || !is_of_host && !cause.contains(&words) {
-            cause = cause.replace(&cure.to_string(), &words);
-        }
+        let mut short = step.clone();
+        (short.words, short.means) = (short.words + &wording, Means::Manual);
+        cause += &short.to_string();
     }
     Advice { cause, corrected: (!flags.is_empty()).then(|| format!("{typed} {}", flags.join(" "))) }
 }
@@ -90,41 +106,10 @@ pub fn advice(message: &str, cures: &[Cure], typed: &str) -> Advice {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::docs_test::{files, parse};
-
-    /// The fields of the spec that a flag or a short command sets.
-    const HAVE_FLAGS: [&str; 8] = [
-        "networks",
-        "management.gateway",
-        "acceptedUses",
-        "importGuests",
-        "sharedStorages",
-        "quorum.device.address",
-        "managementAddress",
-        "chosenConfig",
-    ];
-
-    /// A message that names such a field by itself would keep it in a short command.
-    #[test]
-    fn every_obstacle_names_a_field_with_a_flag_only_through_its_cure() {
-        let mut named = Vec::new();
-        for (file, text) in files(&["operator/core/src"], "rs") {
-            let is_of_obstacles = ["/kinds/", "/plan/", "/rollout/", "/reason/refusal"]
-                .iter()
-                .any(|it| file.contains(it));
-            let code = text.split("#[cfg(test)]\nmod tests").next().unwrap_or_default().lines();
-            let code = code.filter(|line| {
-                is_of_obstacles && !file.contains("test") && !line.trim().starts_with("//")
-            });
-            let has_field =
-                |line: &&str| HAVE_FLAGS.iter().any(|field| line.contains(&format!("{field}`")));
-            named.extend(code.filter(has_field).map(|line| format!("{file}: {}", line.trim())));
-        }
-        assert_eq!(named, [""; 0]);
-    }
+    use crate::docs_test::parse;
 
     #[test]
-    fn each_of_those_fields_becomes_a_flag_or_a_command_that_parses() {
+    fn an_edit_of_a_field_becomes_a_flag_or_a_command_that_parses() {
         let cases = [
             ("networks", "link add 10.1.0.0/24"),
             ("management.gateway", "network move 10.6.0.0/24"),
@@ -140,12 +125,11 @@ mod tests {
             ("nodes[n1]", "undo"),
             ("quorum.device", "undo"),
         ];
-        assert!(HAVE_FLAGS.iter().all(|field| cases.iter().any(|(path, _)| path.ends_with(field))));
         for (path, typed) in cases {
             let field = pvecm_core::reason::Field::of_cluster(path);
             let cure = Cure::Add { field, entries: vec!["/etc/a b".to_owned()] };
             let Advice { cause, corrected } =
-                advice(&format!("why; {cure}"), &[cure], &format!("kubectl pvecm {typed}"));
+                advice(&[Step::new("why; ", cure.into())], &format!("kubectl pvecm {typed}"));
             assert!(!cause.contains("spec."), "{cause}");
             let command = corrected.unwrap_or_else(|| cause.split('`').nth(1).unwrap().to_owned());
             let filled = command.replace("CIDR", "10.6.0.0/24").replace("IP", "10.6.0.1");

@@ -28,7 +28,7 @@ impl RemainingWork {
                 parent_text: before.last().map(|stage| stage.config.text.as_str()),
                 stages: &change.stages,
             };
-            let plan = PlanView::of(&found, observed);
+            let plan = PlanView::of(&found, situation);
             LaterChange { summary: change.summary.clone(), plan }
         });
         Some(Self {

@@ -4,9 +4,11 @@ use std::collections::BTreeMap;
 
 use pvecm_core::change::{Action, Parent, Risk, Stage};
 use pvecm_core::ids::{Digest, Fingerprint, HostName};
+use pvecm_core::plan::remarks_on;
 use pvecm_core::pve::datacenter::{DatacenterWrite, Traffic, Transfer};
-use pvecm_core::reason::{Cure, Obstacle, Reason};
+use pvecm_core::reason::{Cure, Obstacle, Reason, Remark, Step};
 use pvecm_core::rollout::approval::{Interruption, Need};
+use pvecm_core::situation::Situation;
 use pvecm_core::situation::observed::ObservedCluster;
 use serde::Serialize;
 
@@ -31,6 +33,9 @@ pub struct PlanOutput {
     /// The edits and commands that `sentence` names.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub cures: Vec<Cure>,
+    /// `sentence` as data, if it is the message of an obstacle.
+    #[serde(skip)]
+    pub steps: Vec<Step>,
     /// Whether the obstacle can end without an edit, as when a node is switched on.
     #[serde(skip)]
     pub may_end: bool,
@@ -45,6 +50,9 @@ pub struct PlanOutput {
     pub outlook: Option<RemainingWork>,
     /// Preconditions, later work and warnings.
     pub waiting_for: Vec<String>,
+    /// The entries of `waiting_for` that stand for later changes.
+    #[serde(skip)]
+    pub later_work: Vec<String>,
     /// Information that the plan could not take into account.
     pub not_known: Vec<String>,
     /// Whether the plan was made from files alone.
@@ -103,6 +111,9 @@ pub struct PlanView {
     /// Its description in one line.
     #[serde(skip)]
     pub summary: String,
+    /// What it loses, and what else the administrator should know.
+    #[serde(skip)]
+    pub remarks: Vec<Remark>,
     /// The stages as the hosts execute them.
     #[serde(skip)]
     pub planned: Vec<Stage>,
@@ -151,9 +162,9 @@ pub struct PlanSource<'a> {
 impl PlanOutput {
     /// Counts the plan as blocked if the cluster would stall after the next change.
     pub fn stop_at_later_obstacle(&mut self) {
-        if let Some(Obstacle { cause, message, cures, .. }) = self.later_obstacle.take() {
+        if let Some(Obstacle { cause, message, cures, steps, .. }) = self.later_obstacle.take() {
             cause.reason().clone_into(&mut self.reason);
-            (self.sentence, self.cures, self.stopped) = (message, cures, true);
+            (self.sentence, self.cures, self.steps, self.stopped) = (message, cures, steps, true);
         }
     }
 
@@ -170,14 +181,22 @@ impl PlanOutput {
             sentence: message,
             stopped: true,
             cures: Vec::new(),
+            steps: Vec::new(),
             may_end: false,
             later_obstacle: None,
             plan: None,
             outlook: None,
             waiting_for: Vec::new(),
+            later_work: Vec::new(),
             not_known: Vec::new(),
             is_offline: false,
         }
+    }
+
+    /// The entries of `waiting_for`, without the later changes if the outlook has all of them.
+    pub fn unplanned(&self) -> impl Iterator<Item = &String> {
+        let has_all = self.outlook.as_ref().is_some_and(|outlook| outlook.blocked_by.is_none());
+        self.waiting_for.iter().filter(move |entry| !(has_all && self.later_work.contains(entry)))
     }
 
     /// All changes, in order.
@@ -189,8 +208,8 @@ impl PlanOutput {
 
 impl PlanView {
     /// Describes a change, with the diff of each stage against the stage before it.
-    pub fn of(found: &PlanSource<'_>, observed: &ObservedCluster) -> Self {
-        let stages = found.stages;
+    pub fn of(found: &PlanSource<'_>, situation: Situation<'_>) -> Self {
+        let (stages, observed) = (found.stages, situation.observed);
         let risk = Stage::worst(stages);
         Self {
             change: found.change.as_ref().map(|(name, _)| name.clone()),
@@ -199,6 +218,7 @@ impl PlanView {
             waits: found.waits.map(|need| need.to_string()),
             approve_with: None,
             summary: found.summary.to_owned(),
+            remarks: remarks_on(stages, situation),
             planned: stages.to_vec(),
             interruption: Interruption::of(stages),
             stages: StageView::list(found.parent, found.parent_text, stages, observed),

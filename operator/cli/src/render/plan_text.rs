@@ -131,12 +131,10 @@ fn append_diffs(text: &mut Text, change: &PlanView) {
 }
 
 fn remarks(answer: &PlanOutput) -> Vec<(&'static str, String)> {
-    let later = || answer.changes().skip(1);
-    let is_new = |note: &&String| !later().any(|change| change.summary.contains(note.as_str()));
     let unplanned = blocked_by(answer).map(|why| format!("cannot be planned yet: {why}"));
     let groups: [(&'static str, Vec<String>); 3] = [
         ("Next change", unplanned.into_iter().collect()),
-        ("Pending", answer.waiting_for.iter().filter(is_new).cloned().collect()),
+        ("Pending", answer.unplanned().cloned().collect()),
         ("Not known", answer.not_known.clone()),
     ];
     let labelled = |(label, values): (&'static str, Vec<String>)| {

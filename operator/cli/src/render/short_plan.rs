@@ -1,9 +1,10 @@
 //! The plan of a short command: what changes, what is interrupted, what is lost, and how long it takes.
 
 use pvecm_core::change::Risk;
+use pvecm_core::reason::RemarkKind;
 use pvecm_crds::condition::reason;
 
-use super::plan_output::{PlanOutput, StageView};
+use super::plan_output::{PlanOutput, PlanView, StageView};
 use crate::output::{Text, Tone};
 
 /// `known` has the remarks that hold without this edit too, and are left out.
@@ -34,16 +35,15 @@ pub fn render(answer: &PlanOutput, known: &[String]) -> Text {
             }
         }
     }
-    add(&mut facts, "Loses", stages().filter_map(losses));
+    add(&mut facts, "Loses", answer.changes().filter_map(losses));
+    let remarks = answer.changes().flat_map(|change| &change.remarks);
+    let warnings = remarks.filter(|remark| remark.kind != RemarkKind::Loss);
+    add(&mut facts, "Warning", warnings.map(|remark| remark.text.clone()));
     let keys = stages().flat_map(|stage| &stage.sealing_keys);
     add(&mut facts, "Trusts", keys.map(|(host, key)| format!("the sealing key {key} of {host}")));
     let unplanned = answer.outlook.iter().filter_map(|outlook| outlook.blocked_by.clone());
     add(&mut facts, "Then waits", unplanned);
-    let is_news = |remark: &&String| {
-        !known.contains(remark)
-            && !answer.changes().any(|change| change.summary.contains(remark.as_str()))
-    };
-    add(&mut facts, "Note", answer.waiting_for.iter().filter(is_news).cloned());
+    add(&mut facts, "Note", answer.unplanned().filter(|entry| !known.contains(entry)).cloned());
     add(&mut facts, "Not known", answer.not_known.iter().cloned());
     facts.extend(answer.plan.as_ref().map(|_| ("Stages", "are listed with --verbose".to_owned())));
     text.facts(&facts);
@@ -65,10 +65,11 @@ fn add(
     facts.len() > before
 }
 
-/// The planner appends what is lost to the summary of the stage that loses it.
-fn losses(stage: &StageView) -> Option<String> {
-    let (_, remarks) = stage.summary.split_once("; ")?;
-    (remarks.contains(" lose") || remarks.contains("losses")).then(|| remarks.to_owned())
+/// The losses of a change continue each other, so they share a line.
+fn losses(change: &PlanView) -> Option<String> {
+    let losses = change.remarks.iter().filter(|remark| remark.kind == RemarkKind::Loss);
+    let texts: Vec<&str> = losses.map(|loss| loss.text.as_str()).collect();
+    (!texts.is_empty()).then(|| texts.join("; "))
 }
 
 /// A rough estimate from the lab's times for three nodes.
@@ -77,5 +78,49 @@ fn duration<'a>(stages: impl Iterator<Item = &'a StageView>) -> String {
     match secs {
         ..=90 => format!("about {} s", secs.next_multiple_of(10)),
         _ => format!("about {} min", secs.div_ceil(60)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+    use crate::fake;
+    use crate::source::{live, plan};
+
+    fn host(name: &str, definitions: &[&str]) -> Value {
+        let definitions: Vec<_> = definitions.iter().map(|name| json!({"name": name})).collect();
+        json!({"apiVersion": "pvecm.io/v1alpha1", "kind": "PveHost",
+               "metadata": {"name": name, "namespace": "pve"}, "spec": {},
+               "status": {"hostname": name, "pmxcfs": {"mounted": true, "writable": true},
+                          "catalog": {"complete": true, "definitions": definitions}}})
+    }
+
+    /// The plan by which n2 joins n1.
+    async fn join(definitions: &[&str], summary: &str) -> String {
+        let mut change = fake::change(7, "Live");
+        let stage = &mut change["spec"]["plan"]["stages"][0];
+        stage["summary"] = summary.into();
+        stage["group"] = json!([{"nodeId": 1, "host": "n1"}]);
+        stage["actions"] = json!([{"host": "n2", "actions": [{"join": {}}]}]);
+        let objects = [fake::cluster(), change, host("n1", &[]), host("n2", definitions)];
+        let client = fake::client(&fake::server(&objects));
+        let snapshot = live::snapshot(&client, "pve", "prod").await.unwrap();
+        render(&plan::of_cluster(&snapshot).unwrap(), &[]).to_string()
+    }
+
+    #[tokio::test]
+    async fn a_join_that_loses_nothing_shows_its_warnings() {
+        let summary = "Start n2; n2 keeps its backup encryption keys (pbs) in a directory";
+        let shown = join(&["storage-key/pbs"], summary).await;
+        assert!(shown.contains("Warning") && shown.contains("(pbs)"), "{shown}");
+        assert!(!shown.contains("Loses"), "{shown}");
+    }
+
+    #[tokio::test]
+    async fn a_loss_is_shown_whatever_the_summary_says() {
+        let shown = join(&["alias/web"], "other words").await;
+        assert!(shown.contains("Loses") && shown.contains("(web)"), "{shown}");
     }
 }

@@ -10,7 +10,7 @@ use pvecm_core::guard::Refusal;
 use pvecm_core::ids::Digest;
 use pvecm_core::plan::{later_obstacle, name_warnings};
 use pvecm_core::pve::ha::HaState;
-use pvecm_core::reason::{Cure, Obstacle, Reason, Veto};
+use pvecm_core::reason::{Cure, Means, Obstacle, Reason, Step, Veto};
 use pvecm_core::rollout::approval::{need_of_change, need_of_plan};
 use pvecm_core::rollout::maintenance::Maintenance;
 use pvecm_core::rollout::{Effect, ManagedCluster, NextStep, OpenChange, StallReason, Status};
@@ -61,7 +61,7 @@ pub fn of_spec(situation: Situation<'_>, maintenance: Maintenance) -> PlanOutput
     state.maintenance = maintenance;
     let step = state.decide();
     let reason = step.reason().reason.to_owned();
-    let NextStep { status, obstacle, pending, effect, .. } = step;
+    let NextStep { status, obstacle, pending, remarks, effect, .. } = step;
     let may_pass = matches!(&status, Status::Stalled(StallReason::Refused(it)) if it.may_pass());
     let secret = external(desired).map(|(secret, address)| {
         format!("whether the Secret {secret} has the certificates for the QNetd at {address}")
@@ -76,9 +76,12 @@ pub fn of_spec(situation: Situation<'_>, maintenance: Maintenance) -> PlanOutput
             let needs_edit = it.cures.iter().any(|cure| !matches!(cure, Cure::Run { .. }));
             (it.cause.blocker().is_temporary() || may_pass) && !needs_edit
         }),
-        cures: obstacle.map(|obstacle| obstacle.cures).unwrap_or_default(),
+        cures: obstacle.as_ref().map(|it| it.cures.clone()).unwrap_or_default(),
+        steps: obstacle
+            .map_or_else(|| vec![Step::new(status.to_string(), Means::Manual)], |it| it.steps),
         plan: None,
         outlook: None,
+        later_work: pending[..pending.len() - remarks.len()].to_vec(),
         waiting_for: pending,
         not_known: secret.into_iter().chain(unsearched).collect(),
         is_offline: false,
@@ -90,6 +93,8 @@ pub fn of_spec(situation: Situation<'_>, maintenance: Maintenance) -> PlanOutput
     {
         answer.sentence.extend(["; ", &of_ha.message]);
         answer.cures.extend(of_ha.cures);
+        answer.steps.push(Step::new("; ", Means::Manual));
+        answer.steps.extend(of_ha.steps);
     }
     let Some(Effect::Create(plan)) = effect else { return answer };
     let source = PlanSource {
@@ -100,7 +105,7 @@ pub fn of_spec(situation: Situation<'_>, maintenance: Maintenance) -> PlanOutput
         parent_text: None,
         stages: &plan.stages,
     };
-    answer.plan = Some(PlanView::of(&source, &observed));
+    answer.plan = Some(PlanView::of(&source, situation));
     answer.outlook = RemainingWork::after(&plan.stages, situation);
     // The planner has ruled out every lasting obstacle of a move or a rename, except armed HA.
     let for_ha = situation.intent().and_then(|_| later_obstacle(situation, &plan.stages));
@@ -155,6 +160,7 @@ fn held_back(answer: PlanOutput, cluster: &PveCluster) -> PlanOutput {
             stopped: true,
             reason: reason.clone(),
             sentence: message.clone(),
+            steps: Vec::new(),
             ..answer
         },
         None => answer,
@@ -179,7 +185,7 @@ fn of_change(change: &OpenChange, approve_with: String, situation: Situation<'_>
         parent_text: None,
         stages: &change.stages,
     };
-    let plan = PlanView::of(&source, &observed);
+    let plan = PlanView::of(&source, situation);
     let is_outdated = is_new && change.generation != desired.generation;
     let outdated = "this change is for an older spec; it will be superseded without starting";
     let is_paused = desired.rollout.paused;
@@ -201,6 +207,8 @@ fn of_change(change: &OpenChange, approve_with: String, situation: Situation<'_>
         },
         stopped: false,
         cures: Vec::new(),
+        steps: Vec::new(),
+        later_work: Vec::new(),
         may_end: false,
         later_obstacle: later_obstacle(situation, change.unfinished()).filter(|_| !is_new),
         plan: Some(PlanView { approve_with: waits.map(|_| approve_with), ..plan }),

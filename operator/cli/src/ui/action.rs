@@ -136,21 +136,6 @@ impl Action {
         self.fields.clone().into_iter().chain([("do", format!("{:?}", self.kind))])
     }
 
-    /// The button for a command that a message advises. The message may come from a host, so it
-    /// chooses only the kind of button and its node.
-    pub fn advised_by(command: &str) -> Option<Self> {
-        let words = command.strip_prefix("kubectl pvecm ")?;
-        let kind = Kind::ALL.into_iter().find(|kind| words.starts_with(kind.command()))?;
-        let mut rest = words[kind.command().len()..].split_whitespace();
-        let is_other_flag =
-            |word: &str| word.starts_with("--") && !["--in", "--because"].contains(&word);
-        if kind == Kind::Accept || rest.clone().any(is_other_flag) {
-            return None;
-        }
-        let has_node = matches!(kind, Kind::Away | Kind::Back | Kind::BeginMaintenance);
-        Some(Self::from(kind).with("node", rest.next().filter(|_| has_node).unwrap_or_default()))
-    }
-
     /// The arguments of the plugin.
     pub fn arguments(&self, cluster: &str, namespace: &str) -> Result<Vec<String>, BadField> {
         let value = |name| {
@@ -204,16 +189,5 @@ mod tests {
         assert_eq!(link(" --yes").arguments("prod", "pve"), Err(BadField("network")));
         let words = link("a --yes").with("interface", "--yes").arguments("prod", "pve").unwrap();
         assert_eq!(words[2..5], ["a --yes", "--in=prod", "--interface=--yes"]);
-    }
-
-    #[test]
-    fn only_a_command_that_a_button_does_becomes_one() {
-        let advised = |words| Action::advised_by(&format!("kubectl pvecm {words}"));
-        assert_eq!(advised("retry other -n pve"), Some(Kind::Retry.into()));
-        let begin = Action::from(Kind::BeginMaintenance).with("node", "n2");
-        assert_eq!(advised("maintenance begin n2"), Some(begin));
-        for words in ["repair --standalone n1", "host dead n1 --because x", "undo --yes"] {
-            assert_eq!(advised(words), None, "{words}");
-        }
     }
 }

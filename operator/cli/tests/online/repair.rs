@@ -129,9 +129,9 @@ fn the_correction_of_a_drifted_file_is_approved() {
     let n3 = &mut case.hosts[2]["status"];
     n3["files"]["disk"]["digest"] = json!("0".repeat(64));
     n3["drift"] = json!([{"key": "totem.token", "disk": "9000"}]);
-    assert!(!case.is_approved(), "the waiting change is not the one that is due");
-    case.change["spec"]["plan"]["summary"] = json!("Restore the configuration from /etc/pve on n3");
     assert!(case.is_approved());
+    case.change["spec"]["plan"]["stages"][0]["actions"][0]["host"] = json!("n2");
+    assert!(!case.is_approved(), "the waiting change is not the one that is due");
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use crate::change::{Plan, Proposed, Proven, Stage};
 use crate::guard::{Refusal, prove};
-use crate::plan::{Forecast, Planned, later_changes, propose, repair_summary};
+use crate::plan::{Forecast, Planned, later_changes, planned_repair, propose};
 use crate::situation::Situation;
 use crate::situation::catalog::Catalogs;
 use crate::situation::desired::DesiredCluster;
@@ -55,5 +55,5 @@ pub fn next_repair(
     observed: &ObservedCluster,
     setup: &HostSetup,
 ) -> Option<String> {
-    repair_summary(Situation { setup, ..Situation::new(desired, observed) })
+    Some(planned_repair(Situation { setup, ..Situation::new(desired, observed) })?.summary)
 }

@@ -39,10 +39,22 @@ pub fn lacks_inventory(view: &HostView, observed: &ObservedCluster) -> bool {
 
 impl WaitingRepair {
     /// `None` if these stages repair nothing.
-    #[deprecated(note = "use `WaitingRepair::of_change`")]
+    #[deprecated(note = "use `WaitingRepair::new`")]
     #[must_use]
     pub fn of(stages: &[Stage], observed: &ObservedCluster, command: &str) -> Option<Self> {
         Self::of_change(stages, Situation::of_hosts(observed), command)
+    }
+
+    /// `None` if these stages repair nothing.
+    #[deprecated(note = "use `WaitingRepair::new`")]
+    #[must_use]
+    pub fn of_change(
+        stages: &[Stage],
+        situation: Situation<'_, crate::situation::NoSpec>,
+        command: &str,
+    ) -> Option<Self> {
+        let words = command.strip_prefix("kubectl pvecm ").unwrap_or(command);
+        Self::new(stages, situation, crate::reason::Means::command(words))
     }
 }
 

@@ -75,14 +75,13 @@ fn follow(present: Situation<'_>, stages: &[Stage], found: &mut Found) -> Result
             found.armed_ha.get_or_insert_with(|| Obstacle::from(veto));
         }
         if let Some(veto) = veto.filter(|veto| !veto.refusal.may_pass()) {
+            let (refusal, cure) = veto.refusal.template();
             let message = format!(
-                "the spec also needs the change \"{}\", which the guard {} refuses: {}",
+                "the spec also needs the change \"{}\", which the guard {} refuses: {refusal}",
                 next.plan.summary,
-                veto.cause.reason(),
-                veto.refusal
+                veto.cause.reason()
             );
-            let cures = Obstacle::from(&veto).cures;
-            return Err(Obstacle::new(Blocker::LaterChangeRefused, message).cured_by(cures));
+            return Err(Obstacle::new(Blocker::LaterChangeRefused, message).cured_by(cure));
         }
         projection.apply(&next.plan.stages);
         found.changes.push(next.plan);

@@ -1,7 +1,7 @@
 //! Stops a plan that would merge partitions which have both changed guests.
 
 use crate::change::{Plan, Proposed, Stage};
-use crate::reason::{Cause, Cure, Field, Obstacle};
+use crate::reason::{Cause, Field, Means, Obstacle, STEP};
 use crate::situation::Situation;
 use crate::situation::merge_losses::MergeLoss;
 
@@ -11,12 +11,12 @@ pub(super) fn review(plan: &Plan<Proposed>, situation: Situation<'_>) -> Result<
         return Ok(());
     }
     let Some(MergeLoss { host, peer, guest }) = situation.merge_loss() else { return Ok(()) };
-    let keep = Cure::plugin(format!("repair --standalone {host}"));
+    let keep = Means::command(format!("repair --standalone {host}"));
     let accept = Field::of_host(host, "acceptedLosses").add(vec![format!("guest/{guest}")]);
     let message = format!(
         "{host} and {peer} have both changed /etc/pve since they lost contact, and only one side's \
          changes would stay: {peer} lacks the configuration of guest {guest} that {host} has; to keep \
-         it, {keep} and join that node again with its guests, or {accept}"
+         it, {STEP} and join that node again with its guests, or {STEP}"
     );
-    Err(Obstacle::new(Cause::MergeLosesGuests, message).cured_by([keep, accept]))
+    Err(Obstacle::new(Cause::MergeLosesGuests, message).cured_by([keep, accept.into()]))
 }

@@ -12,7 +12,7 @@ use crate::kinds::{
     rename, rescue, restore_config, restore_guests, reunite, trust,
 };
 use crate::reason::blocker::Blocker;
-use crate::reason::{Cause, Field, Obstacle};
+use crate::reason::{Cause, Field, Obstacle, STEP};
 use crate::situation::Situation;
 use crate::situation::desired::{DesiredCluster, Drift};
 use crate::situation::observed::ObservedCluster;
@@ -276,6 +276,6 @@ fn refuse_paused(observed: &ObservedCluster, plan: &Plan<Proposed>) -> Result<()
     let mut paused = observed.hosts.iter().filter(|(_, view)| view.paused);
     let Some((host, _)) = paused.find(|(host, _)| plan.concerns(host)) else { return Ok(()) };
     let cure = Field::of_host(host, "paused").set(false);
-    let message = format!("{host} is paused and cannot take part in the change; {cure}");
+    let message = format!("{host} is paused and cannot take part in the change; {STEP}");
     Err(Obstacle::new(Blocker::HostPaused, message).cured_by([cure]))
 }

@@ -15,7 +15,7 @@ use crate::kinds::restart::{full_restart, rolling_restart};
 use crate::kinds::{authkey, datacenter, join, qdevice, remove};
 use crate::pve::datacenter::Traffic;
 use crate::reason::blocker::Blocker;
-use crate::reason::{Field, Obstacle};
+use crate::reason::{Field, Obstacle, STEP};
 use crate::situation::Situation;
 use crate::situation::desired::DesiredNode;
 
@@ -133,18 +133,18 @@ pub(super) fn transport_first<'a>(
         .or_else(|| transport::absent(baseline));
     let differs = baseline.members().find_map(|(_, member)| transport::differs(baseline, member));
     match (differs, waits) {
-        (Some(why), _) => {
-            transport::refuse(Field::of_cluster("totem.transport").choose(), |cure| {
-                format!("{why}; {cure} to the right one")
-            })
-        }
-        (None, Some(waits)) => transport::refuse(transport::use_knet(), |cure| {
+        (Some(why), _) => transport::refuse(
+            Field::of_cluster("totem.transport").choose(),
+            format!("{why}; {STEP} to the right one"),
+        ),
+        (None, Some(waits)) => transport::refuse(
+            transport::use_knet(),
             format!(
-                "the cluster uses {}, where only the transport can be changed; {cure} first \
+                "the cluster uses {}, where only the transport can be changed; {STEP} first \
              (pending: {waits})",
                 baseline.config.transport()
-            )
-        }),
+            ),
+        ),
         (None, None) => Ok(pending),
     }
 }

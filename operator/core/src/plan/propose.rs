@@ -6,15 +6,15 @@ use super::next::{Next, next_change, next_with_health_repairs, next_with_identit
 use super::pending::Motive;
 use super::rehearsal;
 use super::report::{Report, State};
-use crate::change::{Plan, Proposed};
+use crate::change::{HostEdit, Plan, Proposed, Stage};
 use crate::kinds::common::plan::baseline::{away_nodes, host_list};
 use crate::kinds::common::plan::name_resolution::name_warnings;
 use crate::kinds::common::plan::{baseline, corosync_build, preflight, quorum_options};
 use crate::kinds::join::guest_import;
 use crate::kinds::join::review::JoinReview;
 use crate::kinds::reload::links::shared_nic;
-use crate::kinds::{datacenter, qdevice};
-use crate::reason::Obstacle;
+use crate::kinds::{address, datacenter, qdevice};
+use crate::reason::{Obstacle, Remark};
 use crate::situation::Situation;
 use crate::situation::desired::DesiredCluster;
 use crate::situation::observed::ObservedCluster;
@@ -36,6 +36,8 @@ pub struct Proposal {
     pub planned: Planned,
     /// Why there is no change. Only set with [`State::Blocked`].
     pub obstacle: Option<Obstacle>,
+    /// The warnings and notes that end [`Report::waiting_for`].
+    pub remarks: Vec<Remark>,
 }
 
 /// Plans the next change of a cluster.
@@ -47,31 +49,47 @@ pub fn propose(situation: Situation<'_>) -> Proposal {
     let next = rehearsal::review(next, situation);
     let obstacle = next.as_ref().err().cloned();
     let mut planned = report_next(next, &target, situation.observed);
-    add_remarks(&mut planned, situation.with_spec(&target));
-    Proposal { planned, obstacle }
+    let remarks = remarks(&planned, situation.with_spec(&target));
+    planned.report.waiting_for.extend(remarks.iter().map(|remark| remark.text.clone()));
+    Proposal { planned, obstacle, remarks }
 }
 
-fn add_remarks(Planned { report, plan }: &mut Planned, situation: Situation<'_>) {
+fn remarks(Planned { report, plan }: &Planned, situation: Situation<'_>) -> Vec<Remark> {
     let Situation { desired, observed, setup, .. } = situation;
-    let remarks = &mut report.waiting_for;
-    remarks.extend(baseline::remarks(situation));
-    remarks.extend(away_nodes::remarks(desired, observed));
-    remarks.extend(datacenter::plan::remarks(desired, observed));
-    remarks.extend(qdevice::plan::remarks(desired));
-    remarks.extend(quorum_options::remark(observed));
-    remarks.extend(corosync_build::remark(desired, observed, plan.is_some()));
-    remarks.extend(preflight::remarks(desired, observed));
-    remarks.extend(shared_nic::remarks(desired, observed));
+    let mut first = Vec::new();
+    first.extend(baseline::remarks(situation));
+    first.extend(away_nodes::remarks(desired, observed));
+    first.extend(datacenter::plan::remarks(desired, observed));
+    let mut last = Vec::new();
+    last.extend(quorum_options::remark(observed));
+    last.extend(corosync_build::remark(desired, observed, plan.is_some()));
+    last.extend(preflight::remarks(desired, observed));
+    last.extend(shared_nic::remarks(desired, observed));
     if report.state != State::Settled && !setup.sets_management() {
-        remarks.extend(name_warnings(desired, observed));
+        last.extend(name_warnings(desired, observed));
     }
+    let [first, last] = [first, last].map(|texts| texts.into_iter().map(Remark::warning));
+    first.chain(qdevice::plan::remark(desired)).chain(last).collect()
 }
 
-/// The summary of the next change, if that restores quorum, votes or consistency. `None` if it only
-/// follows the spec.
-pub(crate) fn repair_summary(situation: Situation<'_>) -> Option<String> {
+/// The losses and warnings that the summaries of these stages end with, however many they are.
+#[must_use]
+pub fn remarks_on(stages: &[Stage], situation: Situation<'_>) -> Vec<Remark> {
+    let of_joins = JoinReview(situation).remarks(stages, situation.observed);
+    let mut remarks: Vec<Remark> = of_joins.into_iter().flatten().collect();
+    for (_, action) in stages.iter().flat_map(Stage::host_actions) {
+        if let HostEdit::UseAddress { node, to, .. } = &action.edit {
+            remarks.extend(address::plan::lost_access(situation, node, *to));
+        }
+    }
+    remarks.dedup();
+    remarks
+}
+
+/// The next change, if that restores quorum, votes or consistency. `None` if it only follows the spec.
+pub(crate) fn planned_repair(situation: Situation<'_>) -> Option<Plan<Proposed>> {
     let next = next_change(situation.with_spec(&situation.target())).ok()??;
-    (next.motive == Motive::Repair).then_some(next.plan.summary)
+    (next.motive == Motive::Repair).then_some(next.plan)
 }
 
 fn next(situation: Situation<'_>) -> Result<Option<Next>, Obstacle> {

@@ -6,7 +6,8 @@ use super::next::Next;
 use super::pending::Motive;
 use crate::ids::HostName;
 use crate::kinds::common::plan::host_stage::edits_not_allowed;
-use crate::reason::{Cause, Field, Obstacle};
+use crate::reason::compat::around_gateway_edit;
+use crate::reason::{Cause, Field, Obstacle, STEP};
 use crate::situation::Situation;
 use crate::situation::problem::listed;
 use crate::situation::rehearsal::{Intent, Rehearsal};
@@ -71,16 +72,21 @@ fn refusals(answers: &Answers<'_>, of_planner: Option<&Obstacle>) -> Option<Obst
     for (node, answer) in answers {
         answer.refusals.iter().for_each(|text| nodes_by_text.entry(text).or_default().push(node));
     }
-    let obstacle = |(text, nodes): (&String, Vec<&str>)| {
-        Obstacle::new(Cause::HostRefusesEdit, format!("{}: {text}", listed(nodes)))
-    };
     let cure = Field::of_cluster("management.gateway").choose();
-    let (of_gateway, others): (Vec<_>, Vec<_>) = nodes_by_text
-        .into_iter()
-        .map(obstacle)
-        .partition(|it| it.message.contains(&cure.to_string()));
+    let (mut gateway, mut others) = (None, Vec::new());
+    for (text, nodes) in nodes_by_text {
+        let refused = |text: &str| {
+            Obstacle::new(Cause::HostRefusesEdit, format!("{}: {text}", listed(&nodes)))
+        };
+        match around_gateway_edit(text) {
+            Some((before, after)) => {
+                gateway.get_or_insert_with(|| refused(&format!("{before}{STEP}{after}")));
+            }
+            None => others.push(refused(text)),
+        }
+    }
     let is_said = of_planner.is_some_and(|it| it.cures.contains(&cure));
-    let gateway = of_gateway.into_iter().next().filter(|_| !is_said).map(|it| it.cured_by([cure]));
+    let gateway = gateway.filter(|_| !is_said).map(|it| it.cured_by([cure]));
     gateway.into_iter().chain(others).take(MOST_PLACES).reduce(Obstacle::along_with)
 }
 
@@ -110,7 +116,7 @@ fn uses(answers: &Answers<'_>, intent: &Intent) -> Option<Obstacle> {
         (Cause::AddressInUse, "address")
     };
     let message = format!(
-        "the former {what} is still in use: {}; change each place first, or if it can stay as it is, {cure}",
+        "the former {what} is still in use: {}; change each place first, or if it can stay as it is, {STEP}",
         lines.join("; ")
     );
     Some(Obstacle::new(cause, message).cured_by([cure]))

@@ -170,6 +170,3 @@ pub use vote::Vote;
 #[allow(deprecated, reason = "keeps the paths of the first release")]
 #[doc(hidden)]
 pub use crate::compat::{InForce, KeyWord};
-
-/// Follows the name of a host that was too late for a stage.
-pub(crate) const NOT_PREPARED: &str = "was not prepared in time";

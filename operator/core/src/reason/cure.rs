@@ -1,14 +1,14 @@
-//! What an administrator can do about an obstacle, as data.
+//! The edits of a spec, and the released view of a step.
 
 use std::fmt;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use crate::ids::HostName;
 use crate::pve::ha::DisarmObstacle;
 
-/// One step that removes an obstacle. Its `Display` is the wording of the conditions.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+/// An edit or a command among an obstacle's steps. Its `Display` is the wording of the conditions.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "action", rename_all = "camelCase")]
 #[non_exhaustive]
 pub enum Cure {
@@ -36,13 +36,13 @@ pub enum Cure {
         /// The command line. Words in capitals are for the administrator to fill in.
         command: String,
         /// The hosts on which to run it. Empty for a command of the plugin.
-        #[serde(skip_serializing_if = "Vec::is_empty")]
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
         hosts: Vec<HostName>,
     },
 }
 
 /// A field of the PveCluster or of a PveHost.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Field {
     /// Its path, such as `spec.nodes[n1].votes`.
@@ -87,18 +87,9 @@ impl Field {
 }
 
 impl Cure {
-    /// A command of the kubectl plugin.
-    pub(crate) fn plugin(arguments: impl fmt::Display) -> Self {
-        Self::Run { command: format!("kubectl pvecm {arguments}"), hosts: Vec::new() }
-    }
-
     /// Starts the HA daemon whose absence a host reports.
     pub(crate) fn of_ha(obstacle: DisarmObstacle, host: &HostName) -> Option<Self> {
-        match obstacle {
-            DisarmObstacle::LrmStopped => Some(Self::run_on([host], "systemctl start pve-ha-lrm")),
-            DisarmObstacle::CrmStopped => Some(Self::run_on([host], "systemctl start pve-ha-crm")),
-            DisarmObstacle::ResourcesBusy => None,
-        }
+        Some(Self::run_on([host], obstacle.command()?))
     }
 
     pub(crate) fn run_on<'a>(

@@ -2,7 +2,9 @@
 
 use ipnet::IpNet;
 
+use super::compat::blames_ip_version;
 use super::cure::{Cure, Field};
+use super::step::{STEP, Step};
 use crate::conf::{Cipher, Hash, Transport};
 use crate::ids::{ConfigVersion, HostName, LinkNumber, NodeId, NodeName};
 use crate::pve::ha::{DisarmObstacle, MAX_CONFIRM_TIMEOUT_SECS, MAX_STALL_MILLIS, STOP_BY_HAND};
@@ -33,7 +35,7 @@ pub enum Refusal {
         why: String,
     },
     /// A planned corosync.conf has a lint error that the current file does not have.
-    #[error("stage {stage}: its corosync.conf has the lint error {code}: {message}{}", family_advice(.message))]
+    #[error("{}", self.with_cure())]
     ConfigInvalid {
         /// The stage.
         stage: usize,
@@ -310,11 +312,7 @@ pub enum Refusal {
         host: HostName,
     },
     /// A host that becomes standalone would share a storage without permission.
-    #[error(
-        "stage {stage} makes {host} standalone, but it shares the storage {storage}; if both sides \
-         may use it, {}",
-        super::Field::of_host(host, "sharedStorages").add(vec![storage.clone()])
-    )]
+    #[error("{}", self.with_cure())]
     StorageShared {
         /// The stage.
         stage: usize,
@@ -416,16 +414,13 @@ pub enum Refusal {
         stage: usize,
     },
     /// A host would be reset if the change cost it quorum for a minute.
-    #[error(
-        "high availability may reset {host} while corosync stops there: set \
-         `spec.rollout.highAvailability: Disarm`; on Proxmox VE 8, {STOP_BY_HAND}"
-    )]
+    #[error("{}", self.with_cure())]
     HaActive {
         /// A host whose watchdog runs.
         host: HostName,
     },
     /// Disarming would freeze all HA guests and then time out.
-    #[error("high availability cannot be disarmed: {}", obstacle.message(host))]
+    #[error("{}", self.with_cure())]
     HaCannotDisarm {
         /// The host that reports the obstacle.
         host: HostName,
@@ -433,11 +428,7 @@ pub enum Refusal {
         obstacle: DisarmObstacle,
     },
     /// The failure of one node would get the others reset.
-    #[error(
-        "after stage {stage}, one failed node would stall the cluster for {stall_millis} ms, and \
-         the HA watchdog on {host} allows {MAX_STALL_MILLIS} ms: set `spec.totem.tokenMillis` lower, or \
-         lower `totem.tokenCoefficientMillis` or `totem.consensusMillis`"
-    )]
+    #[error("{}", self.with_cure())]
     TokenOutlastsWatchdog {
         /// The stage.
         stage: usize,
@@ -447,10 +438,7 @@ pub enum Refusal {
         stall_millis: u64,
     },
     /// The watchdog would expire before a failed reload is rolled back.
-    #[error(
-        "stage {stage} is rolled back only after {seconds} s, too late for the HA watchdog on \
-         {host}: set `spec.rollout.confirmTimeoutSeconds: {MAX_CONFIRM_TIMEOUT_SECS}` or less"
-    )]
+    #[error("{}", self.with_cure())]
     RollbackOutlastsWatchdog {
         /// The stage.
         stage: usize,
@@ -594,24 +582,74 @@ pub enum Refusal {
     },
 }
 
-/// The linter's advice is about a file, and does not know the spec's field.
-pub(super) fn family_cure(message: &str) -> Option<Cure> {
-    message.contains("`ip_version`").then(|| Field::of_cluster("totem.ipVersion").set("IPv4-6"))
-}
-
-fn family_advice(message: &str) -> String {
-    family_cure(message).map(|cure| format!(", or first {cure}")).unwrap_or_default()
-}
-
 impl Refusal {
     /// The prefix of every refusal message. It distinguishes a refused plan from a failure to plan
     /// (blocker) with the same reason name.
-    pub const BEGINS: &str = "the plan is refused: ";
+    pub const BEGINS: &str = super::compat::REFUSED;
 
     /// Returns the message, including the prefix.
     #[must_use]
     pub fn sentence(&self) -> String {
         format!("{}{self}", Self::BEGINS)
+    }
+
+    /// The message as a template, with the cure for its `STEP`. Most refusals have no cure, because they
+    /// are a bug of the planner or end by themselves.
+    pub(crate) fn template(&self) -> (String, Option<Cure>) {
+        let (template, cure) = match self {
+            Self::ConfigInvalid { stage, code, message } => {
+                let error = format!(
+                    "stage {stage}: its corosync.conf has the lint error {code}: {message}"
+                );
+                if !blames_ip_version(message) {
+                    return (error, None);
+                }
+                let cure = Field::of_cluster("totem.ipVersion").set("IPv4-6");
+                (format!("{error}, or first {STEP}"), cure)
+            }
+            Self::StorageShared { stage, host, storage } => (
+                format!(
+                    "stage {stage} makes {host} standalone, but it shares the storage {storage}; if \
+                     both sides may use it, {STEP}"
+                ),
+                Field::of_host(host, "sharedStorages").add(vec![storage.clone()]),
+            ),
+            Self::HaActive { host } => (
+                format!(
+                    "high availability may reset {host} while corosync stops there: {STEP}; on \
+                     Proxmox VE 8, {STOP_BY_HAND}"
+                ),
+                Field::of_cluster("rollout.highAvailability").set("Disarm"),
+            ),
+            Self::HaCannotDisarm { host, obstacle } => {
+                let cause = obstacle.before_command(host);
+                let template = format!("high availability cannot be disarmed: {cause}{STEP}");
+                return (template, Cure::of_ha(*obstacle, host));
+            }
+            Self::TokenOutlastsWatchdog { stage, host, stall_millis } => (
+                format!(
+                    "after stage {stage}, one failed node would stall the cluster for {stall_millis} \
+                     ms, and the HA watchdog on {host} allows {MAX_STALL_MILLIS} ms: {STEP} lower, or \
+                     lower `totem.tokenCoefficientMillis` or `totem.consensusMillis`"
+                ),
+                Field::of_cluster("totem.tokenMillis").choose(),
+            ),
+            Self::RollbackOutlastsWatchdog { stage, host, seconds } => (
+                format!(
+                    "stage {stage} is rolled back only after {seconds} s, too late for the HA \
+                     watchdog on {host}: {STEP} or less"
+                ),
+                Field::of_cluster("rollout.confirmTimeoutSeconds").set(MAX_CONFIRM_TIMEOUT_SECS),
+            ),
+            without_cure => return (without_cure.to_string(), None),
+        };
+        (template, Some(cure))
+    }
+
+    /// The message of a variant that [`Self::template`] lists.
+    fn with_cure(&self) -> String {
+        let (template, cure) = self.template();
+        Step::sentence(&Step::fill_with_verbs(&template, cure))
     }
 
     /// Whether the cause may be temporary, so that waiting can be enough.

@@ -1,11 +1,9 @@
 //! A guard's refusal with its exact cause.
 
 use super::cause::Cause;
-use super::cure::{Cure, Field};
 use super::obstacle::Obstacle;
-use super::refusal::{Refusal, family_cure};
+use super::refusal::Refusal;
 use crate::ids::HostName;
-use crate::pve::ha::MAX_CONFIRM_TIMEOUT_SECS;
 
 /// Why the guards refuse a plan.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -32,23 +30,7 @@ impl From<Refusal> for Veto {
 
 impl From<&Veto> for Obstacle {
     fn from(Veto { cause, refusal }: &Veto) -> Self {
-        Self::new(*cause, refusal.sentence()).cured_by(cure(refusal))
+        let (template, cure) = refusal.template();
+        Self::new(*cause, format!("{}{template}", Refusal::BEGINS)).cured_by(cure)
     }
-}
-
-/// Most refusals are a bug of the planner, or end by themselves.
-fn cure(refusal: &Refusal) -> Option<Cure> {
-    Some(match refusal {
-        Refusal::HaActive { .. } => Field::of_cluster("rollout.highAvailability").set("Disarm"),
-        Refusal::HaCannotDisarm { host, obstacle } => Cure::of_ha(*obstacle, host)?,
-        Refusal::RollbackOutlastsWatchdog { .. } => {
-            Field::of_cluster("rollout.confirmTimeoutSeconds").set(MAX_CONFIRM_TIMEOUT_SECS)
-        }
-        Refusal::TokenOutlastsWatchdog { .. } => Field::of_cluster("totem.tokenMillis").choose(),
-        Refusal::StorageShared { host, storage, .. } => {
-            Field::of_host(host, "sharedStorages").add(vec![storage.clone()])
-        }
-        Refusal::ConfigInvalid { message, .. } => family_cure(message)?,
-        _without_cure => return None,
-    })
 }

@@ -16,12 +16,13 @@ use super::state::ManagedCluster;
 use super::status::{PauseReason, Progress, StallReason, Status, WaitReason};
 use super::wait::{StageWait, Unready};
 use super::{approval, certificates, claims, handoff, progress, retry};
-use crate::change::{Plan, Risk, Stage, StageResult};
+use crate::change::{Plan, PlanIdentity, Risk, Stage, StageResult};
 use crate::guard::{Refusal, prove};
 use crate::kinds::remove::cleans_manual_removal;
 use crate::kinds::rescue::host::may_interrupt;
 use crate::plan::{Blocker, Class, Planned, Proposal, State};
-use crate::reason::{Cause, Cure, Obstacle, Page, Veto};
+use crate::reason::compat::list_same_losses;
+use crate::reason::{Cause, Means, Obstacle, Page, Remark, STEP, Veto};
 use crate::situation::Situation;
 use crate::situation::desired::HighAvailability;
 use crate::situation::observed::HostView;
@@ -39,6 +40,8 @@ pub struct NextStep {
     pub obstacle: Option<Obstacle>,
     /// The planner's list of prerequisites, later changes and warnings.
     pub pending: Vec<String>,
+    /// The warnings and notes that end `pending`.
+    pub remarks: Vec<Remark>,
     /// The write to perform now.
     pub effect: Option<Effect>,
     /// The delay until the next reconcile if nothing triggers one.
@@ -47,7 +50,14 @@ pub struct NextStep {
 
 impl From<Status> for NextStep {
     fn from(status: Status) -> Self {
-        Self { status, obstacle: None, pending: Vec::new(), effect: None, requeue: None }
+        Self {
+            status,
+            obstacle: None,
+            pending: Vec::new(),
+            remarks: Vec::new(),
+            effect: None,
+            requeue: None,
+        }
     }
 }
 
@@ -143,12 +153,12 @@ fn held(state: &ManagedCluster, summary: &str) -> Option<NextStep> {
     } else {
         format!(" --in {name} -n {}", state.namespace)
     };
-    let end = Cure::plugin(format!("maintenance end{scope}"));
+    let end = Means::command(format!("maintenance end{scope}"));
     let message = format!(
-        "no change starts during the maintenance of {node}; to end it, {end}; next change: {summary}"
+        "no change starts during the maintenance of {node}; to end it, {STEP}; next change: {summary}"
     );
-    let status = Status::Paused(PauseReason::Plan(message.clone()));
     let obstacle = Obstacle::new(Cause::NodeInMaintenance, message).cured_by([end]);
+    let status = Status::Paused(PauseReason::Plan(obstacle.message.clone()));
     Some(NextStep { obstacle: Some(obstacle), ..status.into() })
 }
 
@@ -191,6 +201,7 @@ fn reported(state: &ManagedCluster, proposal: &Proposal) -> NextStep {
     };
     NextStep {
         pending: report.waiting_for.clone(),
+        remarks: proposal.remarks.clone(),
         obstacle: proposal.obstacle.clone(),
         ..status.into()
     }
@@ -283,11 +294,8 @@ fn cleans_disconnected_host(state: &ManagedCluster, change: &OpenChange) -> bool
 fn outdated_import(state: &ManagedCluster, change: &OpenChange) -> Option<Refusal> {
     let (host, _) = change.stages.iter().find_map(Stage::guest_import)?;
     let plan = state.proposal(state.situation()?).planned.plan.as_ref()?;
-    let summaries = |stages: &[Stage]| {
-        let checks = stages.iter().filter(|stage| stage.checks_import());
-        checks.map(|stage| stage.summary.clone()).collect::<Vec<_>>()
-    };
-    (plan.summary == change.summary && summaries(&plan.stages) != summaries(&change.stages))
+    let is_same = PlanIdentity::of(&plan.stages) == PlanIdentity::of(&change.stages);
+    (is_same && !list_same_losses(&plan.stages, &change.stages))
         .then(|| Refusal::ImportUnsafe { host: host.clone(), why: "its losses have changed" })
 }
 

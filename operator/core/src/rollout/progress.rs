@@ -14,6 +14,7 @@ use super::staleness::{gone, replaced};
 use super::wait::HostWait;
 use crate::change::{ConfText, Stage, StageKind, StageResult};
 use crate::ids::HostName;
+use crate::reason::compat::names_its_host;
 use crate::situation::observed::HostView;
 
 /// The progress of the current stage across all hosts.
@@ -242,8 +243,7 @@ fn host_result(
 /// the agents agreed on already starts with the name of the affected host. No decision depends on
 /// this.
 fn with_host(host: &HostName, stage: &Stage, message: &str) -> String {
-    let is_named = stage.hosts().any(|host| message.starts_with(host.as_str()));
-    if is_named { message.to_owned() } else { format!("{host}: {message}") }
+    if names_its_host(message, stage) { message.to_owned() } else { format!("{host}: {message}") }
 }
 
 /// Ends the stage if a host has applied a newer change, or another one with this number. That

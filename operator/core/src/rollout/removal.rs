@@ -8,6 +8,7 @@ use super::state::ManagedCluster;
 use crate::change::Action;
 use crate::ids::HostName;
 use crate::reason::code::Code;
+use crate::reason::{Means, STEP};
 use crate::situation::observed::{Claim, HostView};
 use crate::situation::problem::{Problem, Subject};
 use crate::situation::removed_nodes::{is_listed, is_off_and_unlisted, was_removed_by_operator};
@@ -64,16 +65,17 @@ impl ManagedCluster {
             return None;
         }
         let namespace = &self.namespace;
-        let next = if view.connected {
-            format!("see what it waits for with `kubectl pvecm plan {cluster} -n {namespace}`")
+        let (next, command) = if view.connected {
+            (format!("see what it waits for with {STEP}"), format!("plan {cluster}"))
         } else {
-            format!(
-                "switch {node} on, and run `pvecm-agent doctor` there. If it is gone for good: \
-                 `kubectl pvecm host dead {host} --because \"...\" -n {namespace}`"
-            )
+            let next = format!(
+                "switch {node} on, and run `pvecm-agent doctor` there. If it is gone for good: {STEP}"
+            );
+            (next, format!("host dead {host} --because \"...\""))
         };
+        let command = Means::command(format!("{command} -n {namespace}"));
         let evidence = "It has left the nodelist, but it still has the cluster's authkey.";
-        Some(unfinished(node).because(evidence).then(next))
+        Some(unfinished(node).because(evidence).then_use(next, [command]))
     }
 
     /// The problem of a removed host that no longer reports to this cluster.

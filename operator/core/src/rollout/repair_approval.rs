@@ -4,10 +4,10 @@
 use std::collections::BTreeMap;
 
 use super::state::ManagedCluster;
-use crate::change::{Kind, Stage};
+use crate::change::{Kind, PlanIdentity, Stage};
 use crate::conf::Config;
 use crate::ids::{LinkNumber, NodeId};
-use crate::plan::repair_summary;
+use crate::plan::planned_repair;
 use crate::situation::{NoSpec, Situation};
 
 impl ManagedCluster {
@@ -18,7 +18,9 @@ impl ManagedCluster {
         let repairs = |stage: &Stage| stage.repairs() || stage.repair_actions().next().is_some();
         change.stages.iter().any(repairs)
             || follows_addresses(&change.stages, self.situation_of_hosts())
-            || self.situation().and_then(repair_summary).as_ref() == Some(&change.summary)
+            || self.situation().and_then(planned_repair).is_some_and(|repair| {
+                PlanIdentity::of(&repair.stages) == PlanIdentity::of(&change.stages)
+            })
     }
 }
 

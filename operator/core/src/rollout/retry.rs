@@ -7,10 +7,10 @@ use super::outcome::Outcome;
 use super::records::ChangeRecord;
 use super::state::ManagedCluster;
 use super::status::{StallReason, Status, WaitReason};
-use crate::change::{Action, Plan, Proposed, Risk, Stage, Tombstone};
-use crate::net::link_quality::reports_unfit_path;
+use crate::change::{Action, Plan, PlanIdentity, Proposed, Risk, Stage, Tombstone};
 use crate::plan::Blocker;
 use crate::pve::ha::HaState;
+use crate::reason::compat::{has_same_summary, reports_unfit_path};
 
 /// How long to wait after the first and the second failure of a spec generation. There is no retry
 /// after the third.
@@ -40,12 +40,14 @@ pub(super) fn delay(state: &ManagedCluster, proposed: &Plan<Proposed>) -> Option
 /// Delays a plan whose generation has failed too often or too recently.
 fn after_failures(state: &ManagedCluster, proposed: &Plan<Proposed>) -> Option<Delay> {
     let generation = state.cluster.as_ref()?.generation;
+    let is_same = |change: &ChangeRecord| is_attempt_at(state, change, proposed);
     let newest_first = state.changes.iter().rev().filter(|change| {
-        change.is_own && Some(change.generation) == generation && counts_against(change, proposed)
+        let is_current = change.is_own && Some(change.generation) == generation;
+        is_current && (!counts_only_own_failures(proposed) || is_same(change))
     });
     let mut failures = until_success(newest_first.clone());
     // A repair may succeed after each failure, which must not let the same plan fail forever.
-    let own = until_success(newest_first.filter(|change| change.summary == proposed.summary));
+    let own = until_success(newest_first.filter(|change| is_same(change)));
     if failures.is_empty() && own.len() > DELAYS.len() {
         failures = own;
     }
@@ -60,8 +62,7 @@ fn after_failures(state: &ManagedCluster, proposed: &Plan<Proposed>) -> Option<D
         return stalled(StallReason::UnfitPath { change, error });
     }
     // Each attempt to edit a host could cut it off for a while, so the administrator starts the next.
-    let edits_hosts =
-        last.summary == proposed.summary && proposed.stages.iter().any(Stage::edits_hosts);
+    let edits_hosts = proposed.stages.iter().any(Stage::edits_hosts) && is_same(last);
     let Some(&delay) = DELAYS.get(times - 1).filter(|_| !edits_hosts) else {
         return stalled(StallReason::RetriesExhausted { change, error, times });
     };
@@ -78,17 +79,25 @@ fn until_success<'a>(
         .collect()
 }
 
-/// Whether the failure of a change counts against the proposed plan.
+/// Whether an earlier change was an attempt at the proposed one.
+fn is_attempt_at(state: &ManagedCluster, change: &ChangeRecord, proposed: &Plan<Proposed>) -> bool {
+    match state.plan_identities.get(&change.name) {
+        Some(identity) => *identity == PlanIdentity::of(&proposed.stages),
+        None => has_same_summary(&change.summary, proposed),
+    }
+}
+
+/// Whether the failures of other changes do not count against the proposed plan.
 ///
 /// Machines are declared dead outside the spec, so the generation stays the same. A plan that
-/// removes them is held back only by its own failures, which the stored summary identifies. The
+/// removes them is held back only by its own failures. The
 /// same holds for the repair of a manual edit or a link, which may have made the last change fail.
-fn counts_against(change: &ChangeRecord, proposed: &Plan<Proposed>) -> bool {
+fn counts_only_own_failures(proposed: &Plan<Proposed>) -> bool {
     let mut removals = proposed.stages.iter().flat_map(Stage::removals);
     let is_dead = |removed: &Tombstone| removed.departure().is_dead();
     let refreshes = |stage: &Stage| stage.has_action(&Action::RefreshStaleConfig {});
     let repairs = proposed.stages.iter().any(|stage| stage.repairs() || refreshes(stage));
-    change.summary == proposed.summary || !(repairs || removals.any(is_dead))
+    repairs || removals.any(is_dead)
 }
 
 /// Delays a risky plan until HA, which the last change disarmed, is active again.
@@ -114,7 +123,7 @@ fn until_checked_again(state: &ManagedCluster, proposed: &Plan<Proposed>) -> Opt
         .first()?
         .repair_actions()
         .next()
-        .filter(|_| last.summary == proposed.summary)?;
+        .filter(|_| is_attempt_at(state, last, proposed))?;
     let message = format!("waiting for the health checks to confirm {}", last.name);
     wait(WaitReason::Blocked(Blocker::ConfigUnknown, message), CHECKED_WITHIN, state.outcome_age)
 }
@@ -149,20 +158,38 @@ mod tests {
     fn only_its_own_failures_delay_the_removal_of_dead_nodes() {
         let bury =
             |keeps_key| json!([{"bury": {"name": "n4", "nodeId": 4, "keepsKey": keeps_key}}]);
-        let failed = |summary: &str| ChangeRecord { summary: summary.into(), ..Default::default() };
         for (actions, by_others) in [(bury(Some(0)), false), (bury(None), true), (json!([]), true)]
         {
-            let plan = plan("Live", &actions);
-            assert!(counts_against(&failed("n4 leaves"), &plan));
-            assert_eq!(counts_against(&failed("add link 1"), &plan), by_others);
+            assert_eq!(counts_only_own_failures(&plan("Live", &actions)), !by_others);
         }
     }
 
     /// Otherwise a node's damaged file would stay, and its corosync would not start again.
     #[test]
     fn the_failure_of_another_change_does_not_delay_the_repair_of_a_disk() {
-        let failed = ChangeRecord { summary: "add link 1".into(), ..Default::default() };
-        assert!(!counts_against(&failed, &plan("Live", &json!([{"refreshStaleConfig": {}}]))));
+        assert!(counts_only_own_failures(&plan("Live", &json!([{"refreshStaleConfig": {}}]))));
+    }
+
+    /// Otherwise an upgrade that rewords a plan would let a repair fail three more times.
+    #[test]
+    fn an_attempt_is_recognised_by_what_it_does_and_not_by_its_words() {
+        let repair = |action: &str, version: u32| {
+            let mut plan = plan("Live", &json!([{"repair": {action: {}}}]));
+            plan.stages[0].config.text = format!("totem {{\n  config_version: {version}\n}}\n");
+            plan
+        };
+        let failed = repair("restartPmxcfs", 4);
+        let record = ChangeRecord { summary: failed.summary.clone(), ..Default::default() };
+        let mut state = ManagedCluster::default();
+        state.plan_identities.insert(record.name.clone(), PlanIdentity::of(&failed.stages));
+
+        let mut reworded = repair("restartPmxcfs", 6);
+        (reworded.summary, reworded.stages[0].summary) = ("other".into(), "words".into());
+        assert!(is_attempt_at(&state, &record, &reworded));
+        assert!(!is_attempt_at(&state, &record, &repair("replaceDatabase", 4)));
+        let mut elsewhere = failed.clone();
+        elsewhere.stages[0].config.text += "nodelist {}";
+        assert!(!is_attempt_at(&state, &record, &elsewhere));
     }
 
     /// Otherwise a retry after five seconds would restart corosync under a re-armed watchdog.

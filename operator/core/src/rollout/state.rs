@@ -8,7 +8,7 @@ use super::maintenance::permit::Judge;
 use super::maintenance::{Maintenance, Permission, Standing};
 use super::outcome::Outcome;
 use super::records::{ChangeRecord, ClusterRecord, Deletion, HostRecord, OpenChange, Witness};
-use crate::change::{Stage, StageResult};
+use crate::change::{PlanIdentity, Stage, StageResult};
 use crate::conf::UnsetKey;
 use crate::health::HostHealth;
 use crate::ids::{ChangeNumber, HostName};
@@ -35,6 +35,9 @@ pub struct ManagedCluster {
     pub witnesses: BTreeMap<HostName, Witness>,
     /// The changes under the cluster's name, the oldest first.
     pub changes: Vec<ChangeRecord>,
+    /// The identities of the plans in `changes`, by name. Those of the present generation and the
+    /// last one are enough.
+    pub plan_identities: BTreeMap<String, PlanIdentity>,
     /// The change without an outcome, the oldest if there are several.
     pub open: Option<OpenChange>,
     /// The digest of the active corosync.conf, if a stored change contains the file. Hosts then

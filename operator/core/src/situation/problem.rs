@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::ids::LinkNumber;
 use crate::reason::code::{Code, Severity};
+use crate::reason::{Means, Precondition, Step, compat};
 
 /// What a problem is about. With no field set, it is the whole cluster.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -56,8 +57,11 @@ pub struct Problem {
     pub headline: String,
     /// Sentences with the values that were seen. They do not change while the problem lasts.
     pub evidence: String,
-    /// The next step, without a full stop. Commands are between backticks.
+    /// The next step, without a full stop. Commands are between backticks. It is the wording of `steps`.
     pub next: String,
+    /// The next step as data. An agent of an earlier release sends none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub steps: Vec<Step>,
     /// A report or a test that may name another cause is still missing.
     #[serde(skip)]
     pub is_tentative: bool,
@@ -98,8 +102,8 @@ impl Problem {
     #[must_use]
     pub fn new(code: Code, subject: Subject, headline: impl Into<String>) -> Self {
         let (severity, headline) = (code.severity(), headline.into());
-        let (evidence, next) = (String::new(), String::new());
-        Self { code, subject, severity, headline, evidence, next, is_tentative: false }
+        let (evidence, next, steps) = Default::default();
+        Self { code, subject, severity, headline, evidence, next, steps, is_tentative: false }
     }
 
     /// Sets the evidence.
@@ -108,16 +112,51 @@ impl Problem {
         Self { evidence: evidence.into(), ..self }
     }
 
-    /// Sets the next step.
+    /// Sets a manual next step.
     #[must_use]
-    pub fn then(self, next: impl Into<String>) -> Self {
-        Self { next: next.into(), ..self }
+    pub fn then(mut self, next: impl Into<String>) -> Self {
+        self.set_steps(vec![Step::new(next, Means::Manual)]);
+        self
+    }
+
+    /// Sets the next step from a template, which has a `STEP` for each means.
+    #[must_use]
+    pub fn then_use(
+        mut self,
+        template: impl AsRef<str>,
+        means: impl IntoIterator<Item = Means>,
+    ) -> Self {
+        self.set_steps(Step::fill(template.as_ref(), means));
+        self
     }
 
     /// Makes a command on the problem's node the next step.
-    pub(crate) fn then_run(self, command: &str) -> Self {
-        let node = self.subject.node.clone().unwrap_or_else(|| "a member".to_owned());
-        self.then(format!("run `{command}` on {node}"))
+    pub(crate) fn then_run(mut self, command: &str) -> Self {
+        let nodes = self.subject.node.iter().cloned().collect();
+        self.set_steps(vec![Step::new("run ", Means::Shell { command: command.into(), nodes })]);
+        self
+    }
+
+    pub(crate) fn set_steps(&mut self, steps: Vec<Step>) {
+        (self.next, self.steps) = (Step::sentence(&steps), steps);
+    }
+
+    /// The steps, also of a problem that an agent of an earlier release has passed on.
+    pub(crate) fn next_steps(&self) -> Vec<Step> {
+        if self.steps.is_empty() { compat::steps(&self.next) } else { self.steps.clone() }
+    }
+
+    pub(crate) fn add_steps(&mut self, steps: Vec<Step>) {
+        self.set_steps([self.next_steps(), steps].concat());
+    }
+
+    /// Puts a precondition before all steps.
+    pub(crate) fn require(&mut self, precondition: Precondition) {
+        let mut steps = self.next_steps();
+        if let Some(first) = steps.first_mut() {
+            first.preconditions.insert(0, precondition);
+        }
+        self.set_steps(steps);
     }
 
     pub(crate) fn tentative(self, is_tentative: bool) -> Self {

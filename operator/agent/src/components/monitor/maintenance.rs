@@ -30,9 +30,7 @@ impl MaintenanceWork {
         let Some(task) = task.filter(|_| is_due && !self.job.is_running()) else { return };
         self.started = Some(Instant::now());
         let (host, is_paused) = (env.host.clone(), env.api.host().is_some_and(|it| it.spec.paused));
-        self.job.start(&env.host, async move {
-            MaintenanceAnswer::new(task, obstacle(&host, task, is_paused).as_deref())
-        });
+        self.job.start(&env.host, async move { answer(&host, task, is_paused) });
     }
 
     pub fn answer(&self) -> Option<MaintenanceAnswer> {
@@ -42,6 +40,17 @@ impl MaintenanceWork {
     pub async fn ended(&self) {
         self.job.ended().await;
     }
+}
+
+/// Ceph is asked last, because the administrator may overrule its objection.
+fn answer(host: &Host, task: MaintenanceTask, is_paused: bool) -> MaintenanceAnswer {
+    let own = obstacle(host, task, is_paused);
+    let goes_down = matches!(task, MaintenanceTask::Check | MaintenanceTask::Evacuate);
+    let objection =
+        if own.is_none() && goes_down { ceph(host, &host.machine.hostname()) } else { None };
+    let mut answer = MaintenanceAnswer::new(task, own.as_deref().or(objection.as_deref()));
+    answer.ceph_objects = answer.obstacle.is_some().then_some(objection.is_some());
+    answer
 }
 
 fn obstacle(host: &Host, task: MaintenanceTask, is_paused: bool) -> Option<String> {
@@ -57,8 +66,8 @@ fn obstacle(host: &Host, task: MaintenanceTask, is_paused: bool) -> Option<Strin
         MaintenanceTask::Evacuate | MaintenanceTask::ReturnToHa if is_paused => {
             Some(format!("{name} is paused, so its agent gives HA no command"))
         }
-        MaintenanceTask::Check => ceph(host, &name),
-        MaintenanceTask::Evacuate => tell_ha(true).or_else(|| ceph(host, &name)),
+        MaintenanceTask::Check => None,
+        MaintenanceTask::Evacuate => tell_ha(true),
         MaintenanceTask::Return => transition(),
         MaintenanceTask::ReturnToHa => transition().or_else(|| tell_ha(false)),
         _ => Some(format!("the agent of {name} is too old")),

@@ -5,6 +5,7 @@
 
 use pvecm_core::change::{Action, ConfText, HostEdit, Stage};
 use pvecm_core::ids::ConfigVersion;
+use pvecm_core::reason::Remark;
 
 use crate::render::plan_output::{PlanOutput, PlanView};
 
@@ -14,7 +15,7 @@ pub(super) struct Consent(Vec<Accepted>);
 
 #[derive(Debug)]
 struct Accepted {
-    summary: String,
+    remarks: Vec<Remark>,
     /// Why it needs approval. A different reason is a warning that the user has not seen.
     waits: Option<String>,
     stages: Vec<Stage>,
@@ -46,7 +47,7 @@ impl Consent {
     fn position(&self, change: &PlanView) -> Option<usize> {
         let change = Accepted::of(change);
         self.0.iter().position(|accepted| {
-            accepted.summary == change.summary
+            accepted.remarks == change.remarks
                 && accepted.stages == change.stages
                 && (change.waits.is_none() || accepted.waits == change.waits)
         })
@@ -56,7 +57,7 @@ impl Consent {
 impl Accepted {
     fn of(change: &PlanView) -> Self {
         Self {
-            summary: change.summary.clone(),
+            remarks: change.remarks.clone(),
             waits: change.waits.clone(),
             stages: change.planned.iter().map(comparable).collect(),
             is_provisional: false,
@@ -75,12 +76,13 @@ pub(super) fn removes_addresses(change: &PlanView) -> bool {
 
 /// Removes the details that may differ between the previewed change and the real one. A superseded
 /// change uses up `config_version`s, which also appear in the stages' checks (probes). The plugin
-/// does not read the Secret with the CA of an external QNetd.
+/// does not read the Secret with the CA of an external QNetd, and another release may use other words.
 fn comparable(stage: &Stage) -> Stage {
     let mut stage = Stage {
         config: without_version(&stage.config),
         back: stage.back.as_ref().map(without_version),
         probes: Vec::new(),
+        summary: String::new(),
         ..stage.clone()
     };
     for action in stage.actions.values_mut().flatten() {

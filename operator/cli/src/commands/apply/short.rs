@@ -38,8 +38,10 @@ pub(super) fn describe(preview: &Preview) -> Text {
 
 fn blocked(preview: &Preview) -> Text {
     let (answer, mut text) = (&preview.answer, Text::default());
-    let Advice { cause, corrected } =
-        advice(&answer.sentence, &answer.cures, &command_line::typed());
+    let Advice { cause, corrected } = match answer.steps.as_slice() {
+        [] => Advice { cause: answer.sentence.clone(), corrected: None },
+        steps => advice(steps, &command_line::typed()),
+    };
     text.verdict(&answer.cluster, Tone::Bad, format!("blocked ({})", answer.reason));
     text.facts(&[("Cause", cause)]);
     let allowing = allow_edits(preview);

@@ -8,8 +8,7 @@ use kube::{Api, ResourceExt as _};
 use pvecm_core::pve::references::ReferenceKind;
 use pvecm_crds::PveCluster;
 use pvecm_crds::maintenance::{
-    CEPH_OBJECTS, HA_ANNOTATION, IGNORE_CEPH_ANNOTATION, Maintenance, MaintenanceState,
-    NODE_ANNOTATION,
+    HA_ANNOTATION, IGNORE_CEPH_ANNOTATION, Maintenance, MaintenanceState, NODE_ANNOTATION,
 };
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
@@ -130,17 +129,23 @@ impl Gate {
                 .then(|| Err(Refusal(it.message.clone()))),
         });
         let Err(why) = decided.await? else { return self.mention_noout(node).await.map(Ok) };
+        let is_of_ceph = self.is_ceph_objection(&why.0).await?;
         self.withdraw(node).await?;
         // The next request must not find this answer.
         let is_answer = |it: &Maintenance| it.node == node && it.state == MaintenanceState::Refused;
         let _still_there =
             self.follow(|now| (!now.is_some_and(is_answer)).then_some(Ok(()))).await?;
-        let way_out = if why.0.starts_with(CEPH_OBJECTS) {
-            "; to go on anyway, pass --ignore-ceph"
-        } else {
-            ""
-        };
+        let way_out = if is_of_ceph { "; to go on anyway, pass --ignore-ceph" } else { "" };
         Ok(Err(Refusal(format!("{node} must not go down: {why}{way_out}"))))
+    }
+
+    /// Whether the operator has passed on an agent's answer that Ceph objects.
+    async fn is_ceph_objection(&self, refusal: &str) -> anyhow::Result<bool> {
+        let snapshot = self.editor.snapshot().await?;
+        let reports =
+            snapshot.hosts.values().filter_map(|host| host.status.as_ref()?.health.as_ref());
+        let mut answers = reports.filter_map(|health| health.maintenance.as_ref());
+        Ok(answers.any(|it| it.is_ceph_objection() && it.obstacle.as_deref() == Some(refusal)))
     }
 
     async fn mention_noout(&self, node: &str) -> anyhow::Result<()> {

@@ -15,6 +15,7 @@ use std::time::Duration;
 use ipnet::IpNet;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::ResourceExt as _;
+use pvecm_core::change::PlanIdentity;
 use pvecm_core::plan::stale_link;
 use pvecm_core::reason::{Cause, is_progress};
 use pvecm_crds::change::Risk;
@@ -78,8 +79,8 @@ struct Session<'a> {
     args: &'a Args,
     editor: Editor,
     mandate: Mandate,
-    /// The summaries of the approved changes.
-    approved: Vec<String>,
+    /// The plans of the approved changes.
+    approved: Vec<Option<PlanIdentity>>,
     /// What was printed last, which is not repeated.
     shown: (Vec<String>, String),
     /// When something last happened.
@@ -320,7 +321,7 @@ impl Session<'_> {
         snapshot: &ClusterSnapshot,
         change: &PveChange,
     ) -> anyhow::Result<Option<Verdict>> {
-        let (name, planned) = (change.name_any(), &change.spec.plan);
+        let name = change.name_any();
         let Some(answer) = waiting_plan(snapshot, change)? else {
             let line = progress(change);
             if line != self.shown.1 {
@@ -329,7 +330,7 @@ impl Session<'_> {
             (self.shown.1, self.active_at) = (line, Instant::now());
             return Ok(None);
         };
-        if self.args.yes && self.approved.contains(&planned.summary) {
+        if self.args.yes && self.approved.contains(&change.plan_identity()) {
             output::note(format!(
                 "{name} repeats a repair that has not helped, so it is not approved"
             ));
@@ -347,7 +348,7 @@ impl Session<'_> {
         if let Some(refusal) = self.ask(&format!("Approve {name}?"))? {
             return Ok(Some(refusal));
         }
-        self.approved.push(planned.summary.clone());
+        self.approved.push(change.plan_identity());
         approve::grant(&self.editor.client, &self.editor.namespace, change).await.map(|()| None)
     }
 
@@ -361,7 +362,7 @@ impl Session<'_> {
             let faults = cluster.reported().map(problems::faults).unwrap_or_default();
             problems::add(&mut text, faults, &problems::now());
             let failed =
-                snapshot.changes.last().filter(|it| self.approved.contains(&it.spec.plan.summary));
+                snapshot.changes.last().filter(|it| self.approved.contains(&it.plan_identity()));
             let failure =
                 failed.filter(|it| it.outcome() != Some(pvecm_crds::change::Outcome::Succeeded));
             let failure = failure.and_then(|it| it.status.as_ref()?.message.as_deref());

@@ -116,9 +116,7 @@ fn progress(cluster: &PveCluster, status: &PveClusterStatus) -> Vec<(&'static st
         .plan
         .iter()
         .filter(|_| !health::only_has_faults(cluster))
-        .flat_map(|plan| &plan.waiting)
-        // `qdevice add` has said that. It is no work that is still to come.
-        .filter(|remark| !remark.starts_with("with an odd number of nodes"))
+        .flat_map(|plan| plan.waiting.iter().filter(|entry| !plan.notes.contains(entry)))
         .enumerate();
     facts.extend(later.map(|(index, step)| (if index == 0 { "Later" } else { "" }, step.clone())));
     facts.extend(status.maintenance.iter().map(|it| {

@@ -2,9 +2,11 @@
 
 use maud::{Markup, html};
 use pvecm_core::health::Code;
+use pvecm_core::plan::Blocker;
+use pvecm_core::reason::{Cause, Means, Reason, Step};
 use pvecm_crds::problem::{Problem, Severity};
 
-use super::widgets::{prose, prose_with};
+use super::widgets::prose;
 use crate::ui::action::{Action, Kind};
 use crate::ui::page::{ClusterId, View};
 use crate::ui::source::Powers;
@@ -41,23 +43,40 @@ impl Buttons<'_> {
         }
     }
 
-    /// A message, with a button for each command that has one.
-    pub fn advice(self, text: &str) -> Markup {
-        prose_with(text, |command| {
-            Action::advised_by(command).filter(|_| self.are_shown()).map(|action| self.one(action))
-        })
-    }
-
+    /// The next step, with a button for each command that has one.
     pub fn next_step(self, problem: &Problem) -> Markup {
         if !self.are_shown() {
-            prose(&problem.next)
-        } else if Code::named(&problem.code) == Code::GuestChangesLost {
-            html! { (self.one(Kind::Restore)) " shows what comes back, and asks you first." }
-        } else if has_waiting_repair(problem) {
-            html! { (self.one(Kind::Repair)) " shows the planned repair, and asks you first." }
-        } else {
-            self.advice(&problem.next)
+            return prose(&problem.next);
         }
+        let steps = problem.next_steps();
+        let (kind, effect) = if Code::named(&problem.code) == Code::GuestChangesLost {
+            (Kind::Restore, "what comes back")
+        } else if has_waiting_repair(problem) {
+            (Kind::Repair, "the planned repair")
+        } else {
+            return html! { @for step in &steps { (self.step(step)) } };
+        };
+        html! {
+            @for step in &steps { (preconditions(step)) }
+            (self.one(kind)) " shows " (effect) ", and asks you first."
+        }
+    }
+
+    fn step(self, step: &Step) -> Markup {
+        let Some(action) = action_for(&step.means) else { return prose(&step.to_string()) };
+        html! { (preconditions(step)) (prose(&step.words)) (self.one(action)) }
+    }
+
+    /// The button that helps with a condition of this reason.
+    pub fn for_reason(self, reason: &str) -> Markup {
+        let known = [
+            (Reason::Failed.as_str(), Kind::Retry),
+            (Reason::RolledBack.as_str(), Kind::Retry),
+            (Cause::ConfigChoiceNeeded.reason(), Kind::Repair),
+            (Cause::from(Blocker::HostNotConnected).reason(), Kind::Away),
+        ];
+        let found = known.into_iter().find(|(known, _)| *known == reason && self.are_shown());
+        html! { @if let Some((_, kind)) = found { p.buttons { (self.one(kind)) } } }
     }
 
     /// The ways to live with a problem.
@@ -80,5 +99,47 @@ impl Buttons<'_> {
 
 /// Whether the problem's next step is the approval of the open change.
 pub fn has_waiting_repair(problem: &Problem) -> bool {
-    problem.is_fault() && problem.next.contains("`kubectl pvecm approve")
+    problem.is_fault() && problem.next_steps().iter().any(|step| step.means.is_command("approve"))
+}
+
+fn preconditions(step: &Step) -> Markup {
+    html! { @for precondition in &step.preconditions { (prose(&precondition.to_string())) } }
+}
+
+/// The button for one of our commands. A step may come from a host, so it chooses only the kind of
+/// button and its node.
+fn action_for(means: &Means) -> Option<Action> {
+    let Means::Command(words) = means else { return None };
+    let words: Vec<&str> = words.iter().map(String::as_str).collect();
+    if words.iter().any(|word| word.starts_with("--") && !["--in", "--because"].contains(word)) {
+        return None;
+    }
+    Some(match words[..] {
+        ["repair", ..] => Kind::Repair.into(),
+        ["retry", ..] => Kind::Retry.into(),
+        ["link", "add", ..] => Kind::AddLink.into(),
+        ["maintenance", "begin", node, ..] => {
+            Action::from(Kind::BeginMaintenance).with("node", node)
+        }
+        ["maintenance", "end", ..] => Kind::EndMaintenance.into(),
+        ["host", "away", node, ..] => Action::from(Kind::Away).with("node", node),
+        ["host", "back", node, ..] => Action::from(Kind::Back).with("node", node),
+        _ => return None,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_command_that_a_button_does_becomes_one() {
+        let advised = |words| action_for(&Means::command(words));
+        assert_eq!(advised("retry other -n pve"), Some(Kind::Retry.into()));
+        let begin = Action::from(Kind::BeginMaintenance).with("node", "n2");
+        assert_eq!(advised("maintenance begin n2"), Some(begin));
+        for words in ["repair --standalone n1", "host dead n1 --because x", "repair --yes"] {
+            assert_eq!(advised(words), None, "{words}");
+        }
+    }
 }

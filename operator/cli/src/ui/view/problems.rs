@@ -1,6 +1,7 @@
 //! The problems of a cluster, its risks and their history.
 
 use maud::{Markup, html};
+use pvecm_core::reason::compat::timed_event;
 use pvecm_core::reason::is_progress;
 use pvecm_crds::PveCluster;
 use pvecm_crds::cluster::PveClusterStatus;
@@ -12,6 +13,7 @@ use super::widgets::{bullets, card, icon, notice, plain, prose, table};
 use crate::commands::explain::{Matter, explain_during};
 use crate::commands::status::health::{Health, Level};
 use crate::render::problems as words;
+use crate::ui::action::{Action, Kind};
 use crate::ui::page::ClusterId;
 use crate::ui::state::{State, Tone};
 
@@ -53,10 +55,10 @@ fn list(buttons: Buttons<'_>, id: &str, heading: &str, problems: &[&Problem]) ->
     html! { @if !problems.is_empty() { (card(id, heading, &content)) } }
 }
 
-/// The events that led to a reboot. Each begins with its time and two spaces, unlike a remark.
+/// The events that led to a reboot, and the remarks on it.
 fn timeline(reboot: &Problem) -> Markup {
     let lines = || reboot.evidence.lines();
-    let events: Vec<_> = lines().filter_map(|line| line.split_once("  ")).collect();
+    let events: Vec<_> = lines().filter_map(timed_event).collect();
     html! {
         @if !events.is_empty() {
             ol.events {
@@ -64,7 +66,7 @@ fn timeline(reboot: &Problem) -> Markup {
                 li { (prose(&reboot.headline)) }
             }
         }
-        @for remark in lines().filter(|line| !line.contains("  ")) { p { (prose(remark)) } }
+        @for remark in lines().filter(|line| timed_event(line).is_none()) { p { (prose(remark)) } }
     }
 }
 
@@ -109,7 +111,8 @@ pub fn attention(buttons: Buttons<'_>, cluster: &PveCluster) -> Markup {
         }
         @for matter in matters() { (condition(buttons, cluster, matter)) }
         @if !explanation.absences.is_empty() {
-            ul.bullets { @for absence in &explanation.absences { li { (buttons.advice(absence)) } } }
+            (bullets(&explanation.absences))
+            (returned_nodes(buttons, cluster))
         }
         @if !warnings.is_empty() {
             h3 { "Warnings about the spec" }
@@ -123,6 +126,16 @@ pub fn attention(buttons: Buttons<'_>, cluster: &PveCluster) -> Markup {
     card("problems", "Needs attention", &content)
 }
 
+/// A button for each node that is online although it is declared absent.
+fn returned_nodes(buttons: Buttons<'_>, cluster: &PveCluster) -> Markup {
+    let nodes = cluster.status.iter().flat_map(|status| &status.nodes);
+    html! {
+        @for node in nodes.filter(|it| it.online && it.absence.is_some() && buttons.are_shown()) {
+            p.buttons { (buttons.one(Action::from(Kind::Back).with("node", &node.name))) }
+        }
+    }
+}
+
 fn condition(buttons: Buttons<'_>, cluster: &PveCluster, matter: &Matter) -> Markup {
     let Matter { reason, sentence, page, .. } = matter;
     let tone = match Health::of(cluster).level {
@@ -134,9 +147,10 @@ fn condition(buttons: Buttons<'_>, cluster: &PveCluster, matter: &Matter) -> Mar
     html! {
         article.problem id={ "problem/" (reason) } {
             h3 { (icon(tone)) (plain(reason)) }
-            p { (buttons.advice(sentence)) }
+            p { (prose(sentence)) }
             @if let Some(page) = page {
-                p.next { strong { "Next step " } (buttons.advice(&page.act.replace("CLUSTER", &arguments))) }
+                p.next { strong { "Next step " } (prose(&page.act.replace("CLUSTER", &arguments))) }
+                (buttons.for_reason(reason))
                 details {
                     summary { "Explanation" }
                     p { (prose(page.means)) }

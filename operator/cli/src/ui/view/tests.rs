@@ -54,6 +54,27 @@ fn a_button_replaces_its_command_only_for_a_user_who_may_act() {
 }
 
 #[test]
+fn a_button_comes_from_the_steps_whatever_the_sentence_says() {
+    let mut cluster = with_problem("SingleLink", "other words");
+    cluster["status"]["problems"][0]["steps"] = json!([{"command": ["link", "add", "NETWORK"]}]);
+    assert!(status(&cluster, Powers::Act).contains("do=AddLink"));
+}
+
+#[test]
+fn the_button_that_restores_guests_keeps_the_precondition() {
+    let released = "first bring quorum back. Then run `kubectl pvecm repair prod -n pve`";
+    let mut present = with_problem("GuestChangesLost", "other words");
+    present["status"]["problems"][0]["steps"] =
+        json!([{"preconditions": ["Quorum"], "command": ["repair", "prod"]}]);
+    for cluster in [with_problem("GuestChangesLost", released), present] {
+        let html = status(&cluster, Powers::Act);
+        let precondition = html.find(&pvecm_core::reason::Precondition::Quorum.to_string());
+        let button = html.find("do=Restore").unwrap();
+        assert!(precondition.is_some_and(|at| at < button), "{html}");
+    }
+}
+
+#[test]
 fn decline_is_offered_only_for_a_change_that_comes_from_the_last_edit() {
     let mut cluster = fake::reported("WaitingForApproval", "Quorate");
     let typed: pvecm_crds::PveCluster = serde_json::from_value(cluster.clone()).unwrap();

@@ -20,7 +20,7 @@ pub fn view(buttons: Buttons<'_>, run: Option<&Transcript>) -> Markup {
     html! {
         section.card #run {
             h2 { (run.title) " " span #phase role="status" { (state(&run.phase).badge()) } }
-            div.transcript role="log" { @for text in &run.lines { (line(buttons, text)) } }
+            div.transcript role="log" { @for text in &run.lines { (line(text)) } }
             @match &run.phase {
                 // With its own ID, a new question does not inherit the focus of the last one.
                 Phase::Asking(question) => {
@@ -71,16 +71,16 @@ const fn state(phase: &Phase) -> State {
     }
 }
 
-fn line(buttons: Buttons<'_>, text: &str) -> Markup {
+fn line(text: &str) -> Markup {
     let is_label = |label: &str| label.starts_with(char::is_alphanumeric) && label.len() < 12;
     let fact = text.trim_start().split_once("  ").filter(|(label, _)| is_label(label));
     html! {
         @match fact {
             Some((label, _)) if FOR_TERMINALS.contains(&label) => {},
-            Some((label, value)) => { p.fact { span { (plain(label)) } span { (buttons.advice(value)) } } },
+            Some((label, value)) => { p.fact { span { (plain(label)) } span { (prose(value)) } } },
             // This line quotes a command of the past.
             None if text.starts_with("undoing") => { p { (prose(text)) } },
-            None => { p.continued[text.starts_with("        ")] { (buttons.advice(text)) } },
+            None => { p.continued[text.starts_with("        ")] { (prose(text)) } },
         }
     }
 }

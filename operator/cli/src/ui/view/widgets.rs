@@ -99,11 +99,6 @@ pub fn plain(text: &str) -> String {
 
 /// Like [`plain`], with the parts between backticks as code.
 pub fn prose(text: &str) -> Markup {
-    prose_with(text, |_| None)
-}
-
-/// Like [`prose`], but `replace` may give something else for a piece of code.
-pub fn prose_with(text: &str, replace: impl Fn(&str) -> Option<Markup>) -> Markup {
     let text = plain(text);
     if text.matches('`').count() % 2 == 1 {
         return html! { (text) };
@@ -111,7 +106,6 @@ pub fn prose_with(text: &str, replace: impl Fn(&str) -> Option<Markup>) -> Marku
     html! {
         @for (part, is_code) in text.split('`').zip([false, true].into_iter().cycle()) {
             @if !is_code { (part) }
-            @else if let Some(other) = replace(part) { (other) }
             @else { code { (part) } }
         }
     }

@@ -17,6 +17,7 @@ use std::time::Duration;
 
 use kube::ResourceExt;
 use pvecm_core::conf::{Config, LinkMode};
+use pvecm_core::reason::RemarkKind;
 use pvecm_core::rollout::maintenance::Standing;
 use pvecm_core::rollout::{NextStep, Status};
 use pvecm_core::situation::observed::{HostView, KeyView};
@@ -111,7 +112,7 @@ pub async fn update_unobserved(
             .as_ref()
             .map(|it| it.problem_history.clone())
             .unwrap_or_default(),
-        plan: Some(PlanReport { sentence: limited(&failure.to_string()), waiting: Vec::new() }),
+        plan: Some(PlanReport { sentence: limited(&failure.to_string()), ..PlanReport::default() }),
         ..PveClusterStatus::default()
     };
     context.metrics.cluster(key, &status, &[]);
@@ -242,7 +243,9 @@ fn plan_report(seen: &Observation, decision: &NextStep) -> PlanReport {
     if !decision.status.is_settled() {
         waiting.extend(seen.settings.pending_reverts());
     }
+    let notes = decision.remarks.iter().filter(|remark| remark.kind == RemarkKind::Note);
     PlanReport {
+        notes: notes.take(64).map(|note| limited(&note.text)).collect(),
         sentence: limited(&decision.status.to_string()),
         waiting: waiting.iter().take(64).map(|remark| limited(remark)).collect(),
     }

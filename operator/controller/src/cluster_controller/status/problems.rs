@@ -9,6 +9,7 @@ use pvecm_core::conf::Config;
 use pvecm_core::health::{
     self, Acceptance, Code, Effect, Onsets, Scope, Severity, WaitingRepair, find_problems,
 };
+use pvecm_core::reason::Means;
 use pvecm_core::rollout::{Status, WaitReason};
 use pvecm_crds::PveCluster;
 use pvecm_crds::maintenance::{Maintenance, MaintenanceState};
@@ -62,9 +63,10 @@ fn is_changing(seen: &Observation) -> bool {
 }
 
 fn waiting_repair(seen: &Observation, status: &Status) -> Option<WaitingRepair> {
-    let Status::Waiting(WaitReason::Approval(request)) = status else { return None };
-    let stages = &seen.state.open.as_ref()?.stages;
-    WaitingRepair::of_change(stages, seen.state.situation_of_hosts(), &request.command)
+    let Status::Waiting(WaitReason::Approval(_)) = status else { return None };
+    let change = seen.state.open.as_ref()?;
+    let approve = Means::command(format!("approve {} -n {}", change.name, seen.key.namespace));
+    WaitingRepair::new(&change.stages, seen.state.situation_of_hosts(), approve)
 }
 
 /// The two clocks of a reconcile.
@@ -183,7 +185,7 @@ fn with_ended(history: &[Problem], ended: &[&Problem], now: Timestamp) -> Vec<Pr
         if entry.is_event() {
             entry.until.clone_from(&entry.since);
         } else {
-            (entry.evidence, entry.next) = Default::default();
+            (entry.evidence, entry.next, entry.steps) = Default::default();
             entry.until = Some(seconds(now, Duration::ZERO));
         }
         entry

@@ -3,6 +3,7 @@
 
 use super::view::Cluster;
 use crate::reason::code::{Code, Effect};
+use crate::reason::{Means, Precondition, Step};
 use crate::situation::observed::HostView;
 use crate::situation::problem::Problem;
 
@@ -13,23 +14,19 @@ pub(super) fn fit(cluster: &Cluster<'_>, problems: &mut [Problem]) {
         problems.iter().filter(is_of_disk).filter_map(|it| it.subject.node.clone()).collect();
     for problem in problems {
         if has_quorum && has_refused_the_clusters_file(cluster, problem) {
-            "correct /etc/pve/corosync.conf on a node with quorum, and raise its `config_version`"
-                .clone_into(&mut problem.next);
+            let correct = "correct /etc/pve/corosync.conf on a node with quorum, and raise its `config_version`";
+            problem.set_steps(vec![Step::new(correct, Means::Manual)]);
         }
         let disk = problem.subject.node.as_ref().filter(|node| unwritable.contains(node));
-        let first = match disk.filter(|_| writes_to_disk(problem.code)) {
-            Some(node) => format!("first make the disk of {node} writable again. Then"),
-            None if !has_quorum && needs_quorum(problem.code) => {
-                "first bring quorum back. Then".to_owned()
-            }
+        let precondition = match disk.filter(|_| writes_to_disk(problem.code)) {
+            Some(node) => Precondition::WritableDisk(node.clone()),
+            None if !has_quorum && needs_quorum(problem.code) => Precondition::Quorum,
             None if cluster.scope.is_changing && may_be_part_of_a_change(problem.code) => {
-                "wait while the running change makes progress, because it may have caused this. \
-                 Otherwise"
-                    .to_owned()
+                Precondition::NoRunningChange
             }
             None => continue,
         };
-        problem.next = format!("{first} {}", problem.next);
+        problem.require(precondition);
     }
 }
 

@@ -5,6 +5,7 @@ use std::cmp::Reverse;
 use super::view::{Cluster, Member};
 use crate::conf::host_drift::HostDrift;
 use crate::health::host::copy_authkey;
+use crate::reason::STEP;
 use crate::reason::code::Code;
 use crate::situation::observed::HostView;
 use crate::situation::problem::{Problem, Subject};
@@ -77,7 +78,7 @@ fn disagreement(cluster: &Cluster<'_>) -> Option<Problem> {
     Some(
         problem
             .because(evidence)
-            .then(format!("choose one with {}", cluster.plugin(words.trim_end()))),
+            .then_use(format!("choose one with {STEP}"), [cluster.plugin(&words)]),
     )
 }
 

@@ -3,6 +3,7 @@
 use super::view::Cluster;
 use crate::health::last_boot::TOGETHER_SECS;
 use crate::reason::code::Code;
+use crate::reason::compat::time_of_reboot;
 use crate::situation::problem::{Problem, Subject};
 
 /// Replaces the last boots of all nodes by one problem, if they ended alike and at about one time.
@@ -15,12 +16,13 @@ pub(super) fn merge(cluster: &mut Cluster<'_>) -> Option<()> {
         return None;
     }
     let (name, subject) = (first.subject.node.as_ref()?, Subject::default().part(first_secs));
-    let (_, time) = first.headline.rsplit_once(" at ")?;
+    let time = time_of_reboot(&first.headline)?;
     let merged = if first.code == Code::NodeReset {
         let headline = format!("All nodes were reset by the HA watchdog at about {time}");
-        Problem::new(Code::ClusterReset, subject, headline)
-            .because(format!("The first was {name}:\n{}", first.evidence))
-            .then(&first.next)
+        let mut merged = Problem::new(Code::ClusterReset, subject, headline)
+            .because(format!("The first was {name}:\n{}", first.evidence));
+        merged.set_steps(first.next_steps());
+        merged
     } else {
         let headline =
             format!("All nodes went down without a shutdown, and started at about {time}");

@@ -10,8 +10,9 @@ use super::view::{Cluster, Member};
 use crate::conf::Config;
 use crate::health::host::missing_address;
 use crate::ids::LinkNumber;
-use crate::net::link_quality::{KEEPS_GOING_DOWN, Large, LinkClass, Passage};
+use crate::net::link_quality::{Large, LinkClass, Passage};
 use crate::reason::code::{Code, Severity};
+use crate::reason::compat::counts_outages;
 use crate::situation::host_health::{HostHealth, PathTest};
 use crate::situation::problem::{Problem, Subject, listed};
 
@@ -21,7 +22,7 @@ const MOST_PAIRS: usize = 3;
 /// Where on a link a fault is, with one pair that has it.
 struct Place<'a, T> {
     subject: Subject,
-    /// The link with its place, such as `link 1 of n3`.
+    /// The link's number with the place, such as `1 of n3`.
     words: String,
     /// What to inspect, such as `n3`.
     ends: String,
@@ -31,8 +32,7 @@ struct Place<'a, T> {
 
 impl<T> Place<'_, T> {
     fn problem(&self, code: Code, state: &str) -> Problem {
-        let words = self.words.replacen("link", "Link", 1);
-        Problem::new(code, self.subject.clone(), format!("{words} {state}"))
+        Problem::new(code, self.subject.clone(), format!("Link {} {state}", self.words))
     }
 }
 
@@ -53,7 +53,7 @@ fn places<'a, T: Clone>(
                  words: String,
                  ends: String| Place {
         subject: subject.on(link),
-        words: format!("link {link}{words}"),
+        words: format!("{link}{words}"),
         ends,
         pair: (nodes[*a], nodes[*b]),
         detail: detail.clone(),
@@ -186,7 +186,7 @@ fn degraded(nodes: &[Member<'_>], link: LinkNumber) -> Vec<Problem> {
         let figures = |from: Member<'_>, to: Member<'_>| {
             let (found, figures) = from.health?.degraded.get(&(link, to.node.id))?;
             // The count of outages names a link that flaps.
-            (*found == class && !figures.starts_with(KEEPS_GOING_DOWN))
+            (*found == class && !counts_outages(figures))
                 .then(|| format!("From {} to {}, {figures}.", from.name(), to.name()))
         };
         let problem = |place: Place<'_, String>| {
@@ -256,7 +256,7 @@ pub(super) fn packet_sizes(cluster: &Cluster<'_>) -> Vec<Problem> {
             let size = passes
                 .map_or("Large packets".to_owned(), |bytes| format!("Packets above {bytes} bytes"));
             let lower = passes.map_or("a lower MTU".to_owned(), |bytes| format!("`mtu {bytes}`"));
-            Problem::new(Code::PathMtu, place.subject, format!("{size} are dropped on {}", place.words))
+            Problem::new(Code::PathMtu, place.subject, format!("{size} are dropped on link {}", place.words))
                 .because(format!("The interface has an MTU of {mtu} bytes, which a switch or another node does not accept."))
                 .then(format!("allow {mtu} bytes on the whole network, or set {lower} in \
                     /etc/network/interfaces on {}", place.ends))

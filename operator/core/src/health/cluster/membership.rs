@@ -4,6 +4,7 @@ use super::view::{Cluster, Member};
 use super::without_quorum::{advise_without_quorum, regain_quorum};
 use crate::ids::LinkNumber;
 use crate::reason::code::Code;
+use crate::reason::{Means, STEP, Step};
 use crate::situation::host_health::PathTest;
 use crate::situation::observed::HostView;
 use crate::situation::problem::{Problem, Subject, listed};
@@ -63,18 +64,18 @@ fn not_running(cluster: &Cluster<'_>, member: Member<'_>, view: &HostView) -> Op
 
 fn never_joined(cluster: &Cluster<'_>, member: Member<'_>) -> Problem {
     let name = member.name();
-    let next = match &cluster.scope.cluster {
+    let problem = problem(member, Code::NodeNeverJoined, "is in the nodelist but has not joined")
+        .because("Its vote is missing.");
+    match &cluster.scope.cluster {
         Some(own) => {
-            format!("see what the join waits for with {}", cluster.plugin(&format!("plan {own}")))
+            let plan = cluster.plugin(&format!("plan {own}"));
+            problem.then_use(format!("see what the join waits for with {STEP}"), [plan])
         }
-        None => format!(
+        None => problem.then(format!(
             "run `{}pvecm delnode {name}` on a member, and join it again if you need it",
             regain_quorum(cluster, member).unwrap_or_default()
-        ),
-    };
-    problem(member, Code::NodeNeverJoined, "is in the nodelist but has not joined")
-        .because("Its vote is missing.")
-        .then(next)
+        )),
+    }
 }
 
 fn without_agent(cluster: &Cluster<'_>, member: Member<'_>) -> Option<Problem> {
@@ -84,21 +85,23 @@ fn without_agent(cluster: &Cluster<'_>, member: Member<'_>) -> Option<Problem> {
     } else {
         "No other node can tell whether it runs"
     };
-    let problem =
-        match member.host.filter(|(_, it)| !it.hostname.is_empty() || it.unreadable.is_some()) {
-            None => problem(member, Code::NotEnrolled, "has no agent")
-                .because(format!("{state}, and no PveHost reports its host name."))
-                .then(format!("run {}", cluster.plugin(&format!("host enrol --ssh {name}")))),
-            // The cluster is stalled for an invalid status, with the field that cannot be read.
-            Some((_, view)) if !view.connected && view.unreadable.is_none() => Problem::new(
-                Code::AgentSilent,
-                Subject::node(name),
-                format!("The agent on {name} does not report"),
-            )
-            .because(format!("{state}. Its health is unknown, and changes wait."))
-            .then_run("systemctl restart pvecm-agent; pvecm-agent doctor"),
-            Some(_) => return None,
-        };
+    let problem = match member
+        .host
+        .filter(|(_, it)| !it.hostname.is_empty() || it.unreadable.is_some())
+    {
+        None => problem(member, Code::NotEnrolled, "has no agent")
+            .because(format!("{state}, and no PveHost reports its host name."))
+            .then_use(format!("run {STEP}"), [cluster.plugin(&format!("host enrol --ssh {name}"))]),
+        // The cluster is stalled for an invalid status, with the field that cannot be read.
+        Some((_, view)) if !view.connected && view.unreadable.is_none() => Problem::new(
+            Code::AgentSilent,
+            Subject::node(name),
+            format!("The agent on {name} does not report"),
+        )
+        .because(format!("{state}. Its health is unknown, and changes wait."))
+        .then_run("systemctl restart pvecm-agent; pvecm-agent doctor"),
+        Some(_) => return None,
+    };
     cluster.scope.has_all_reports.then(|| problem.tentative(true))
 }
 
@@ -141,22 +144,23 @@ fn absent(cluster: &Cluster<'_>, member: Member<'_>) -> Option<Problem> {
     }
     let evidence =
         if tests.is_empty() { "corosync reaches it on no link" } else { "It answers on no link" };
-    let next = if cluster.main_partition().is_some_and(|main| !main.quorate) {
-        "switch it on".to_owned()
-    } else {
-        format!("switch it on. If it is gone for good: {}", give_up(cluster, member))
-    };
-    let offline =
-        problem(member, Code::NodeOffline, "is offline").because(format!("{evidence}{agent}."));
-    Some(offline.then(next).tentative(tests.is_empty()))
+    let mut offline = problem(member, Code::NodeOffline, "is offline")
+        .because(format!("{evidence}{agent}."))
+        .then("switch it on");
+    if cluster.main_partition().is_none_or(|main| main.quorate) {
+        offline.add_steps(vec![give_up(cluster, member)]);
+    }
+    Some(offline.tentative(tests.is_empty()))
 }
 
-/// The command that removes a node that has failed permanently, in a cluster that has quorum.
-fn give_up(cluster: &Cluster<'_>, member: Member<'_>) -> String {
+/// The step that removes a node that has failed permanently, in a cluster that has quorum.
+fn give_up(cluster: &Cluster<'_>, member: Member<'_>) -> Step {
+    let if_gone = ". If it is gone for good: ";
     if cluster.scope.cluster.is_some() {
-        cluster.plugin(&format!("host dead {} --because \"...\"", member.host_name()))
+        let declare = format!("host dead {} --because \"...\"", member.host_name());
+        Step::new(if_gone, cluster.plugin(&declare))
     } else {
-        format!("`pvecm delnode {}`", member.name())
+        Step::new(format!("{if_gone}`pvecm delnode {}`", member.name()), Means::Manual)
     }
 }
 

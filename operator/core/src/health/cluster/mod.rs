@@ -19,6 +19,7 @@ pub use view::{Scope, WaitingRepair};
 use self::view::Cluster;
 use crate::conf::{Config, with_braces_restored};
 use crate::reason::code::Code;
+use crate::reason::{Means, Step};
 use crate::situation::problem::{Problem, without_symptoms};
 use crate::situation::{NoSpec, Situation};
 
@@ -45,21 +46,9 @@ pub fn find_problems(
     cluster.found.extend(risks::check(&cluster));
     let mut problems = without_symptoms(std::mem::take(&mut cluster.found));
     quorum::rate(&cluster, &mut problems);
-    for problem in &mut problems {
-        let repair = scope.cluster.as_ref().filter(|_| scope.plans_repairs);
-        if let Some(name) = repair.filter(|_| may_have_moved(&cluster, problem)) {
-            let command = cluster.plugin(&format!("repair {name}"));
-            problem.next = format!("restore that address, or follow the new one with {command}");
-        }
-        if let Some(name) =
-            scope.cluster.as_ref().filter(|_| problem.code == Code::GuestChangesLost)
-        {
-            let command = cluster.plugin(&format!("repair {name}"));
-            problem.next = format!("run {command}. Without the server, {}", problem.next);
-        }
-        if let Some(name) = scope.cluster.as_ref().filter(|_| lacks_brace(&cluster, problem)) {
-            let command = cluster.plugin(&format!("repair {name}"));
-            problem.next = format!("restore the missing brace with {command}");
+    if let Some(name) = &scope.cluster {
+        for problem in &mut problems {
+            advise_repair(&cluster, name, problem);
         }
     }
     advice::fit(&cluster, &mut problems);
@@ -69,6 +58,19 @@ pub fn find_problems(
         }
     }
     problems
+}
+
+/// Advises the command `repair` where it does better than the node's own next step.
+fn advise_repair(cluster: &Cluster<'_>, name: &str, problem: &mut Problem) {
+    let repair = |words: &str| Step::new(words, cluster.plugin(&format!("repair {name}")));
+    if cluster.scope.plans_repairs && may_have_moved(cluster, problem) {
+        problem.set_steps(vec![repair("restore that address, or follow the new one with ")]);
+    } else if problem.code == Code::GuestChangesLost {
+        let first = vec![repair("run "), Step::new(". Without the server, ", Means::Manual)];
+        problem.set_steps([first, problem.next_steps()].concat());
+    } else if lacks_brace(cluster, problem) {
+        problem.set_steps(vec![repair("restore the missing brace with ")]);
+    }
 }
 
 /// Whether a missing address has a successor, or no node is known to have kept its own on that link.
@@ -94,6 +96,6 @@ fn lacks_brace(cluster: &Cluster<'_>, problem: &Problem) -> bool {
 fn offer(WaitingRepair { nodes, repairs, command }: &WaitingRepair, problem: &mut Problem) {
     let is_on_its_nodes = problem.subject.node.as_ref().is_none_or(|node| nodes.contains(node));
     if repairs(problem.code) && is_on_its_nodes {
-        problem.next = format!("approve the repair with `{command}`");
+        problem.set_steps(vec![Step::new("approve the repair with ", command.clone())]);
     }
 }

@@ -2,6 +2,7 @@
 
 use super::view::{Cluster, Member};
 use crate::ids::NodeName;
+use crate::reason::STEP;
 use crate::reason::code::{Code, Effect};
 use crate::situation::problem::{Problem, Subject};
 use crate::situation::renames::{OpenRename, Progress};
@@ -24,7 +25,8 @@ fn unfinished(
     OpenRename { from, to, progress, .. }: OpenRename<'_>,
 ) -> Option<Problem> {
     let name = cluster.scope.cluster.as_ref()?;
-    let finish = format!("finish it with {}", cluster.plugin(&format!("retry {name}")));
+    let finish = format!("finish it with {STEP}");
+    let mut commands = vec![cluster.plugin(&format!("retry {name}"))];
     let differs = |listed: &NodeName, own: &NodeName| {
         format!(
             "corosync.conf has the name {listed}. The host is still called {own}, and uses /etc/pve/nodes/{own}."
@@ -33,8 +35,8 @@ fn unfinished(
     let (listed, evidence, next) = match progress {
         Progress::NotBegun | Progress::PeersLeft => return None,
         Progress::OnlyListed => {
-            let undo = cluster.plugin(&format!("node rename {to} {from} --in {name}"));
-            (to, differs(to, from), format!("{finish}, or undo it with {undo}"))
+            commands.push(cluster.plugin(&format!("node rename {to} {from} --in {name}")));
+            (to, differs(to, from), format!("{finish}, or undo it with {STEP}"))
         }
         Progress::OnlyOnHost => (from, differs(from, to), finish),
         Progress::FilesLeft => {
@@ -56,7 +58,7 @@ fn unfinished(
     Some(
         Problem::new(Code::NodeRenamed, Subject::node(listed), headline)
             .because(evidence)
-            .then(next),
+            .then_use(next, commands),
     )
 }
 

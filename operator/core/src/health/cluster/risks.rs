@@ -7,6 +7,7 @@ use super::view::{Cluster, Member};
 use crate::conf::stall::{ADVISED_STALL_MILLIS, URGENT_STALL_MILLIS};
 use crate::conf::{Config, Node};
 use crate::pve::history::guest::advice;
+use crate::reason::STEP;
 use crate::reason::code::{Code, Severity};
 use crate::situation::observed::HostView;
 use crate::situation::problem::{Problem, Subject, listed};
@@ -44,10 +45,10 @@ fn links(cluster: &Cluster<'_>, config: &Config) -> Option<Problem> {
     }
     let only = links.first().filter(|_| links.len() == 1 && config.nodes.len() > 1)?;
     let problem = risk(Code::SingleLink, format!("Link {only} is the only link"));
-    Some(problem.because("If its network fails, every node is isolated.").then(format!(
-        "add a second link on another network: {}",
-        cluster.plugin("link add NETWORK")
-    )))
+    Some(problem.because("If its network fails, every node is isolated.").then_use(
+        format!("add a second link on another network: {STEP}"),
+        [cluster.plugin("link add NETWORK")],
+    ))
 }
 
 fn total_votes(config: &Config) -> u32 {
@@ -61,17 +62,17 @@ fn votes(cluster: &Cluster<'_>, config: &Config) -> Option<Problem> {
             .because(
                 "A single node stays quorate, so guests may run twice if the nodes lose contact.",
             )
-            .then(format!(
-                "add a third node or a QDevice, which also removes the option: {}",
-                cluster.plugin("qdevice add HOST")
-            ));
+            .then_use(
+                format!("add a third node or a QDevice, which also removes the option: {STEP}"),
+                [cluster.plugin("qdevice add HOST")],
+            );
         return Some(problem);
     }
     (quorum.device.is_none() && sum.is_multiple_of(2)).then(|| {
         let failure = if sum == 2 { "The loss of one node" } else { "A split into equal halves" };
         risk(Code::NoMargin, format!("The cluster has {sum} votes and no QDevice"))
             .because(format!("{failure} leaves no node with quorum."))
-            .then(format!("add a QDevice: {}", cluster.plugin("qdevice add HOST")))
+            .then_use(format!("add a QDevice: {STEP}"), [cluster.plugin("qdevice add HOST")])
     })
 }
 
@@ -184,7 +185,7 @@ fn leftover_directories(cluster: &Cluster<'_>) -> Vec<Problem> {
         let mut views = cluster.observed.hosts.values().filter(|it| it.hostname == node.as_str());
         if views.clone().any(|view| view.connected) {
             let command = cluster.plugin(&format!("node remove {node} --standalone"));
-            return problem.then(format!("run {command}, which leaves it its guests"));
+            return problem.then_use(format!("run {STEP}, which leaves it its guests"), [command]);
         }
         let whereabouts = views.next().map(HostView::whereabouts).unwrap_or_default();
         let keep = advice::move_guests(node.as_str(), &whereabouts);

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::conf::{Config, Node};
 use crate::ids::{HostName, LinkNumber, NodeId};
+use crate::reason::Means;
 use crate::reason::code::{Code, Effect};
 use crate::situation::freshness::Freshness;
 use crate::situation::host_health::{HostHealth, PathTest};
@@ -45,7 +46,7 @@ pub struct WaitingRepair {
     /// Whether it repairs a problem.
     pub(crate) repairs: fn(Code) -> bool,
     /// The command that approves it.
-    pub(crate) command: String,
+    pub(crate) command: Means,
 }
 
 /// A node of the nodelist.
@@ -190,8 +191,8 @@ impl<'a> Cluster<'a> {
     }
 
     /// A command of the plugin, with the namespace if it is known.
-    pub fn plugin(&self, words: &str) -> String {
+    pub fn plugin(&self, words: &str) -> Means {
         let namespace = self.scope.namespace.as_ref().map(|name| format!(" -n {name}"));
-        format!("`kubectl pvecm {words}{}`", namespace.unwrap_or_default())
+        Means::command(format!("{words}{}", namespace.unwrap_or_default()))
     }
 }

@@ -3,6 +3,7 @@
 use super::view::{Cluster, Member};
 use crate::conf::quorum::is_quorate;
 use crate::reason::code::Code;
+use crate::reason::{Means, STEP, Step};
 use crate::situation::problem::{Problem, listed};
 
 /// Adds the two ways on without those nodes. Both concern all of them, so only the first one has them.
@@ -22,22 +23,24 @@ pub(super) fn advise_without_quorum(cluster: &Cluster<'_>, found: &mut [Problem]
     let is_safe =
         are_all_offline && (cluster.scope.has_all_reports || !may_have_quorum(cluster, &missing));
     if let Some(node) = present.first().filter(|_| is_safe) {
-        first.next += &format!(
+        let template = format!(
             ". If a guest has to start before that, check that the power of {names} is off, and run \
-             `{force}` on {}. Otherwise the same guest can start twice",
-            node.name()
+             {STEP}. Otherwise the same guest can start twice"
         );
+        let force = Means::Shell { command: force.clone(), nodes: vec![node.name().to_owned()] };
+        first.add_steps(Step::fill(&template, [force]));
     }
+    let gone = if missing.len() > 1 { format!("{names} are all") } else { "it is".to_owned() };
+    let if_gone = format!(". If {gone} gone for good: ");
     let give_up = match &cluster.scope.cluster {
-        Some(name) => recover(cluster, name),
+        Some(name) => Step::new(if_gone, recover(cluster, name)),
         None if is_safe => {
             let removals = missing.iter().map(|it| format!(" && pvecm delnode {}", it.name()));
-            format!("`{force}{}`", removals.collect::<String>())
+            Step::new(format!("{if_gone}`{force}{}`", removals.collect::<String>()), Means::Manual)
         }
         None => return,
     };
-    let gone = if missing.len() > 1 { format!("{names} are all") } else { "it is".to_owned() };
-    first.next += &format!(". If {gone} gone for good: {give_up}");
+    first.add_steps(vec![give_up]);
 }
 
 /// The start of a command that needs quorum, if only a node without a cluster is missing for that.
@@ -66,7 +69,7 @@ fn force_quorum(cluster: &Cluster<'_>, present: &[Member<'_>]) -> String {
     format!("{first}pvecm expected {}", votes(present))
 }
 
-fn recover(cluster: &Cluster<'_>, name: &str) -> String {
+fn recover(cluster: &Cluster<'_>, name: &str) -> Means {
     let hosts = |is_seen| {
         let those = cluster.members.iter().filter(|it| cluster.is_seen(it.node.id) == is_seen);
         those.map(Member::host_name).collect::<Vec<_>>().join(",")

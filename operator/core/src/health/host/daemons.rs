@@ -1,10 +1,11 @@
 //! Proxmox VE's own daemons, and its kernel.
 
 use super::facts::{HostFacts, Unreadable};
-use crate::protocol::NOT_PREPARED;
 use crate::pve::ha::HaState;
 use crate::pve::references::ReferenceKind;
 use crate::reason::code::Code;
+use crate::reason::compat::reports_late_host;
+use crate::reason::{Means, STEP};
 use crate::situation::problem::{Problem, Subject, listed};
 
 const GREY: &str = "The web interface shows the node and its guests with a grey question mark.";
@@ -41,9 +42,10 @@ pub(super) fn check(facts: &HostFacts<'_>) -> Vec<Problem> {
     });
     let reboot = facts.inspection.kernels.as_ref().map(|(running, next)| {
         let problem = facts.problem(Code::RebootPending, format!("{name} needs a reboot"));
-        problem
-            .because(format!("It runs the kernel {running}, and would start {next}."))
-            .then(format!("run `kubectl pvecm maintenance begin {name}`, and reboot it"))
+        problem.because(format!("It runs the kernel {running}, and would start {next}.")).then_use(
+            format!("run {STEP}, and reboot it"),
+            [Means::command(format!("maintenance begin {name}"))],
+        )
     });
     let others = [disabled_lrm(facts), stalled_ha(facts), unstarted_guests(facts), overload(facts)];
     stopped.chain(others.into_iter().flatten()).chain(stuck).chain(reboot).collect()
@@ -93,7 +95,7 @@ fn unstarted_guests(facts: &HostFacts<'_>) -> Option<Problem> {
 /// A busy host is the administrator's business, until a change has failed because it was late.
 fn overload(facts: &HostFacts<'_>) -> Option<Problem> {
     let (name, (load, cores)) = (facts.name(), facts.inspection.overload?);
-    facts.ledger.last.as_ref().filter(|last| last.message.contains(NOT_PREPARED))?;
+    facts.ledger.last.as_ref().filter(|last| reports_late_host(&last.message))?;
     let problem = facts.problem(Code::HostOverloaded, format!("{name} is overloaded"));
     Some(
         problem

@@ -5,6 +5,7 @@ use std::net::IpAddr;
 use super::facts::HostFacts;
 use crate::node::state::InterfaceAddress;
 use crate::reason::code::Code;
+use crate::reason::{Means, STEP};
 use crate::situation::join_requirements::foreign_address;
 use crate::situation::problem::{Problem, Subject, listed};
 
@@ -39,8 +40,10 @@ fn renamed(facts: &HostFacts<'_>) -> Option<Problem> {
             problem.because("Proxmox VE finds a node's guests and certificates by its host name.");
         match &facts.inspection.renaming {
             // A new host name alone would leave the guests in the old directory.
-            Some([from, to]) if from.as_str() == own && to.as_str() == name => problem
-                .then(format!("finish its rename with `kubectl pvecm node rename {from} {to}`")),
+            Some([from, to]) if from.as_str() == own && to.as_str() == name => problem.then_use(
+                format!("finish its rename with {STEP}"),
+                [Means::command(format!("node rename {from} {to}"))],
+            ),
             Some(_) | None => problem.then_run(&format!("hostnamectl set-hostname {name}")),
         }
     })

@@ -4,6 +4,7 @@ use super::facts::{Certificate, HostFacts, NodeCertificates, TrustFiles};
 use crate::health::trials::Stop;
 use crate::node::root_keys::key_data;
 use crate::reason::code::Code;
+use crate::reason::compat::cause_and_fix;
 use crate::situation::problem::{Problem, Subject, listed};
 
 const DAY: i64 = 86_400;
@@ -63,7 +64,8 @@ fn sshd(facts: &HostFacts<'_>) -> Option<Problem> {
             migrations_fail(facts, Code::SshStopped).because("Nothing listens on its port 22.");
         return Some(problem.then_run("systemctl enable --now ssh"));
     }
-    let (cause, fix) = facts.state.root_login_refusal.as_ref()?.split_once(": ")?;
+    let refusal = facts.state.root_login_refusal.as_ref()?;
+    let (cause, fix) = cause_and_fix(refusal).unwrap_or((refusal, "correct that setting"));
     let problem = migrations_fail(facts, Code::RootLoginRefused).because(format!("Its {cause}."));
     Some(problem.then(format!("{fix} on {}", facts.name())))
 }

@@ -6,15 +6,15 @@ use std::net::IpAddr;
 use ipnet::IpNet;
 
 use crate::change::{HostEdit, Plan, Proposed};
-use crate::ids::LinkNumber;
+use crate::ids::{LinkNumber, NodeName};
 use crate::kinds::common::plan::baseline::{Member, away_nodes, host_list, present};
 use crate::kinds::common::plan::builder::PlanBuilder;
 use crate::kinds::common::plan::context::PlanContext;
 use crate::kinds::common::plan::host_stage::{add_stage, allowing, on_all_members};
 use crate::pve::datacenter::Traffic;
 use crate::reason::blocker::Blocker;
-use crate::reason::{Cause, Cure, Field, Obstacle};
-use crate::situation::desired::DesiredNode;
+use crate::reason::{Cause, Cure, Field, Means, Obstacle, Remark, STEP};
+use crate::situation::Situation;
 use crate::situation::host_setup::{HostSetup, Network, is_usable, with_host_part};
 
 /// Each stage carries corosync.conf, and all must fit into one Kubernetes object.
@@ -70,7 +70,7 @@ fn interface_of(member: Member<'_>, address: IpAddr) -> Option<&String> {
 fn does_not_fit(member: Member<'_>, now: IpNet, network: IpNet, field: &str) -> Obstacle {
     let name = &member.node.name;
     let cure = Field::of_cluster(format!("nodes[{name}].{field}")).choose();
-    let message = format!("the host part of {now} of {name} does not fit into {network}; {cure}");
+    let message = format!("the host part of {now} of {name} does not fit into {network}; {STEP}");
     Obstacle::new(Cause::AddressUnusable, message).cured_by([cure])
 }
 
@@ -141,12 +141,12 @@ fn in_management<'a>(
     if !is_usable(network, to) || to.is_ipv4() != now.addr().is_ipv4() {
         let cure =
             Field::of_cluster(format!("nodes[{}].managementAddress", member.node.name)).choose();
-        let help = Cure::plugin("network move --help");
+        let help = Means::command("network move --help");
         let message = format!(
-            "{host} cannot move from {now} to {to}; {cure} to an address in {}, or {help}",
+            "{host} cannot move from {now} to {to}; {STEP} to an address in {}, or {STEP}",
             now.trunc()
         );
-        return Err(Obstacle::new(Cause::AddressUnusable, message).cured_by([cure, help]));
+        return Err(Obstacle::new(Cause::AddressUnusable, message).cured_by([cure.into(), help]));
     }
     let is_due = to != now.addr() && !setup.moving(host).contains(&to);
     let interface = interface_of(member, now.addr()).cloned().unwrap_or_default();
@@ -270,7 +270,7 @@ fn refuse_users(context: PlanContext<'_>, moving: &Move<'_>) -> Result<(), Obsta
         let link = link_on(context, old.addr()).or(by_name);
         let in_use = |user: &str, cure: Cure| {
             let (host, old) = (&node.host, old.addr());
-            let message = format!("{host} is to give up {old}, which is used by {user}; {cure}");
+            let message = format!("{host} is to give up {old}, which is used by {user}; {STEP}");
             Err(Obstacle::new(Cause::AddressInUse, message).cured_by([cure]))
         };
         if let Some(link) = link {
@@ -299,7 +299,8 @@ fn switch(mut builder: PlanBuilder<'_>, moves: &[&Move<'_>]) -> Plan<Proposed> {
     let gateway = builder.context().situation.setup.management.gateway;
     let with_gateway = gateway.map(|ip| format!(" and the gateway {ip}")).unwrap_or_default();
     for Move { member: Member { node, .. }, to, former, .. } in moves {
-        let loss = lost_access(builder.context(), node, *to).unwrap_or_default();
+        let loss = lost_access(builder.context().situation, &node.name, to.addr());
+        let loss = loss.map(|loss| format!("; {}", loss.text)).unwrap_or_default();
         let edit = HostEdit::UseAddress {
             node: node.name.clone(),
             from: former.clone(),
@@ -319,14 +320,15 @@ fn switch(mut builder: PlanBuilder<'_>, moves: &[&Move<'_>]) -> Plan<Proposed> {
 }
 
 /// Proxmox VE's firewall admits the network of the node's management address by default.
-fn lost_access(context: PlanContext<'_>, node: &DesiredNode, to: IpNet) -> Option<String> {
-    let rehearsals = context.situation.health.get(&node.host)?.rehearsals.iter().flatten();
+pub fn lost_access(situation: Situation<'_>, name: &NodeName, to: IpAddr) -> Option<Remark> {
+    let node = situation.desired.nodes.iter().find(|node| node.name == *name)?;
+    let rehearsals = situation.health.get(&node.host)?.rehearsals.iter().flatten();
     let mut moves =
         rehearsals.filter(|it| it.shuts_out_former_network).flat_map(|it| &it.intent.moves);
-    let former = moves.find(|it| it.to == to)?.from.trunc();
-    Some(format!(
-        "; machines in {former} lose SSH and the web interface of the node, unless they are in the firewall's IP set `management`"
-    ))
+    let former = moves.find(|it| it.to.addr() == to)?.from.trunc();
+    Some(Remark::loss(format!(
+        "machines in {former} lose SSH and the web interface of the node, unless they are in the firewall's IP set `management`"
+    )))
 }
 
 fn remove(mut builder: PlanBuilder<'_>, moves: &[&Move<'_>]) -> Plan<Proposed> {

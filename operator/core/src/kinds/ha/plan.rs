@@ -12,7 +12,7 @@ use crate::kinds::common::plan::baseline::{Baseline, Member};
 use crate::kinds::common::plan::builder::empty_stage;
 use crate::pve::ha::{DISARM_SINCE, HaState, STOP_BY_HAND};
 use crate::reason::blocker::Blocker;
-use crate::reason::{Cure, Field, Obstacle};
+use crate::reason::{Cure, Field, Obstacle, STEP};
 use crate::situation::desired::{DesiredCluster, HighAvailability};
 
 /// How long the hosts wait for Proxmox VE. Its CRM and LRMs poll every 10 s, one after the other
@@ -69,7 +69,7 @@ pub(crate) fn refuse_removal(
     let could_disarm =
         !desired.dissolves && baseline.up().all(|(_, member)| member.view.can_disarm);
     let cure = could_disarm.then(|| Field::of_cluster("rollout.highAvailability").set("Disarm"));
-    let remedy = cure.as_ref().map_or_else(|| STOP_BY_HAND.to_owned(), Cure::to_string);
+    let remedy = if could_disarm { STEP.to_string() } else { STOP_BY_HAND.to_owned() };
     let message = format!(
         "a member cannot be removed while the HA watchdog is active on {}; {remedy}",
         member.node.host
@@ -108,7 +108,7 @@ fn can_disarm(Member { node, view }: &Member<'_>) -> Result<(), Obstacle> {
         )
     } else if let Some(obstacle) = view.fitness.disarm_obstacle {
         cure = Cure::of_ha(obstacle, host);
-        obstacle.message(host)
+        format!("{}{STEP}", obstacle.before_command(host))
     } else {
         return Ok(());
     };

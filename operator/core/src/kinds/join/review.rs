@@ -8,7 +8,7 @@ use crate::ids::HostName;
 use crate::kinds::common::plan::preflight::guests_unknown;
 use crate::pve::guest_import::listed;
 use crate::reason::blocker::Blocker;
-use crate::reason::{Field, Obstacle};
+use crate::reason::{Field, Obstacle, Remark, STEP, Step};
 use crate::situation::Situation;
 use crate::situation::catalog::{
     CatalogReport, Conflict, HostCatalog, Node, join_conflicts, losses, notes,
@@ -30,12 +30,24 @@ impl JoinReview<'_> {
         plan: &mut Plan<Proposed>,
         observed: &ObservedCluster,
     ) -> Result<(), Obstacle> {
-        let joins = |actions: &[Action]| actions.iter().any(|it| matches!(it, Action::Join { .. }));
-        let Some(at) = plan.stages.iter().position(|it| it.actions.values().any(|all| joins(all)))
-        else {
-            return Ok(());
+        let Some(at) = plan.stages.iter().position(starts_joiner) else { return Ok(()) };
+        let remarks = self.remarks(&plan.stages, observed).into_iter();
+        let texts = remarks.map(|remark| Ok(remark?.text)).collect::<Result<Vec<_>, Obstacle>>()?;
+        // The stage that starts an importing host has a long summary already.
+        let at = plan.stages.iter().position(Stage::checks_import).unwrap_or(at);
+        append(&mut plan.stages[at].summary, &texts, MOST_CHARS);
+        Ok(())
+    }
+
+    /// What each joining host loses or should know, and the obstacles to an import.
+    pub fn remarks(
+        self,
+        stages: &[Stage],
+        observed: &ObservedCluster,
+    ) -> Vec<Result<Remark, Obstacle>> {
+        let Some(start) = stages.iter().find(|stage| starts_joiner(stage)) else {
+            return Vec::new();
         };
-        let start = &plan.stages[at];
         let members = self.members(start);
         let members: Vec<_> = members.filter_map(|host| self.node(host, observed)).collect();
         let mut remarks = Vec::new();
@@ -46,14 +58,11 @@ impl JoinReview<'_> {
                 continue;
             };
             if joiner.view.import.is_requested {
-                remarks.extend(self.check_import(host, joiner, &members)?);
+                remarks.extend(self.check_import(host, joiner, &members).transpose());
             }
-            remarks.extend(self.describe(host, joiner, members.first()));
+            remarks.extend(self.describe(host, joiner, members.first()).into_iter().map(Ok));
         }
-        // The stage that starts an importing host has a long summary already.
-        let at = plan.stages.iter().position(Stage::checks_import).unwrap_or(at);
-        append(&mut plan.stages[at].summary, &remarks, MOST_CHARS);
-        Ok(())
+        remarks
     }
 
     /// The members of a stage. The first one has the database that the cluster keeps.
@@ -76,7 +85,7 @@ impl JoinReview<'_> {
         host: &HostName,
         joiner: Node<'_>,
         members: &[Node<'_>],
-    ) -> Result<Option<String>, Obstacle> {
+    ) -> Result<Option<Remark>, Obstacle> {
         let involved =
             |name: &HostName| name == host || members.iter().any(|it| it.host == name.as_str());
         for (name, _) in self.0.observed.hosts.iter().filter(|(name, _)| involved(name)) {
@@ -94,24 +103,33 @@ impl JoinReview<'_> {
             return Err(refusal(host, first, others));
         }
         let names = listed(accepted.iter().filter_map(|conflict| conflict.name.as_ref()));
-        Ok((!names.is_empty()).then(|| format!("accepted losses: {names}")))
+        Ok((!names.is_empty()).then(|| Remark::loss(format!("accepted losses: {names}"))))
     }
 
-    fn describe(self, host: &HostName, joiner: Node<'_>, member: Option<&Node<'_>>) -> Vec<String> {
+    fn describe(self, host: &HostName, joiner: Node<'_>, member: Option<&Node<'_>>) -> Vec<Remark> {
         let Some((own, cluster)) = joiner.catalog.zip(member.and_then(|member| member.catalog))
         else {
-            let unknown = format!("the settings that {host} loses are not known");
+            let unknown = Remark::loss(format!("the settings that {host} loses are not known"));
             return self.0.catalogs.contains_key(host).then_some(unknown).into_iter().collect();
         };
         let node = &joiner.view.hostname;
         let lost = losses(own, cluster, node, joiner.view.import.is_requested);
-        let mut remarks = notes(own, cluster, node);
+        let mut remarks: Vec<_> =
+            notes(own, cluster, node).into_iter().map(Remark::warning).collect();
         remarks.extend(lost.iter().enumerate().map(|(at, loss)| match at {
-            0 => format!("{host} loses its {loss}"),
-            _ => format!("its {loss}"),
+            0 => Remark::loss(format!("{host} loses its {loss}")),
+            _ => Remark::loss(format!("its {loss}")),
         }));
         remarks
     }
+}
+
+fn joins(actions: &[Action]) -> bool {
+    actions.iter().any(|action| matches!(action, Action::Join { .. }))
+}
+
+fn starts_joiner(stage: &Stage) -> bool {
+    stage.actions.values().any(|actions| joins(actions))
 }
 
 fn refuse_unknown(joiner: &HostName, host: &HostName, known: &HostCatalog) -> Result<(), Obstacle> {
@@ -138,11 +156,12 @@ fn refuse_unknown(joiner: &HostName, host: &HostName, known: &HostCatalog) -> Re
 fn refusal(host: &HostName, first: &Conflict, others: &[Conflict]) -> Obstacle {
     let cure =
         first.name.clone().map(|name| Field::of_host(host, "acceptedLosses").add(vec![name]));
-    let accept = cure.as_ref().map(|cure| format!(", or accept the loss: {cure}"));
+    let accept = cure.as_ref().map(|_| format!(", or accept the loss: {STEP}"));
     let step = format!("; next step: {}{}", first.remedy, accept.unwrap_or_default());
     let mut message = format!("{host} cannot join with its guests: {}", first.problem);
     let others: Vec<_> = others.iter().map(|conflict| conflict.problem.clone()).collect();
-    append(&mut message, &others, MOST_CHARS.saturating_sub(step.len()));
+    let ending = Step::sentence(&Step::fill(&step, cure.clone()));
+    append(&mut message, &others, MOST_CHARS.saturating_sub(ending.len()));
     Obstacle::new(Blocker::ImportConflict, message + &step).cured_by(cure)
 }
 

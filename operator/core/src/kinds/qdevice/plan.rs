@@ -20,7 +20,7 @@ use crate::kinds::common::plan::context::PlanContext;
 use crate::kinds::common::plan::managed_keys::ManagedKeys;
 use crate::kinds::common::plan::quorum_options;
 use crate::reason::blocker::Blocker;
-use crate::reason::{Cause, Cure, Field, Obstacle};
+use crate::reason::{Cause, Cure, Field, Means, Obstacle, Remark, STEP};
 use crate::situation::Situation;
 use crate::situation::desired::DesiredCluster;
 use crate::situation::qdevice::{
@@ -144,7 +144,7 @@ pub(crate) fn start_for_quorum(
         let cure = Cure::run_on(&hosts, "systemctl enable --now corosync-qdevice");
         let message = format!(
             "corosync-qdevice is disabled on {names}, which costs quorum there; the spec does not \
-             manage the QDevice, so {cure}"
+             manage the QDevice, so {STEP}"
         );
         return Err(Obstacle::new(Cause::QuorumNeedsQdevice, message).cured_by([cure]));
     }
@@ -159,11 +159,11 @@ pub(crate) fn suspend(builder: &mut PlanBuilder<'_>) -> Result<(), Obstacle> {
         return Ok(());
     }
     if !nodes_are_enough(builder) {
-        let cure = Cure::plugin("host replace NAME --because REASON");
+        let cure = Means::command("host replace NAME --because REASON");
         let message = format!(
             "the running members only have quorum with the vote of the QDevice, which this change \
              removes temporarily; start the other nodes first (for a reinstalled node, power it off \
-             and {cure})"
+             and {STEP})"
         );
         return Err(Obstacle::new(Cause::QuorumNeedsQdevice, message).cured_by([cure]));
     }
@@ -239,28 +239,27 @@ pub(crate) fn restore(builder: &mut PlanBuilder<'_>) -> Result<(), Obstacle> {
 }
 
 /// Returns notes on the consequences of the QDevice settings.
-pub(crate) fn remarks(desired: &DesiredCluster) -> Vec<String> {
+pub(crate) fn remark(desired: &DesiredCluster) -> Option<Remark> {
     let Some(DeviceWish::Present(DesiredDevice { voter, algorithm, .. })) = &desired.device else {
-        return Vec::new();
+        return None;
     };
     let voter = match voter {
         Voter::Managed { witness, .. } => witness.to_string(),
         Voter::External { address, .. } => source::at(*address),
     };
     let nodes = desired.nodes.len();
-    let remark = match algorithm {
-        AlgorithmWish::Auto if nodes % 2 == 1 => Some(format!(
+    match algorithm {
+        AlgorithmWish::Auto if nodes % 2 == 1 => Some(Remark::note(format!(
             "with an odd number of nodes ({nodes}), there is no QDevice and {voter} does not vote"
-        )),
-        AlgorithmWish::Lms if nodes > 1 => Some(format!(
+        ))),
+        AlgorithmWish::Lms if nodes > 1 => Some(Remark::warning(format!(
             "with lms {voter} has {} votes of {}: all nodes but one may fail while it is \
              reachable, and none while it is not",
             nodes - 1,
             2 * nodes - 1
-        )),
+        ))),
         AlgorithmWish::Auto | AlgorithmWish::FfSplit | AlgorithmWish::Lms => None,
-    };
-    remark.into_iter().collect()
+    }
 }
 
 /// Returns the QDevice that the spec asks for with these nodes.
@@ -308,7 +307,7 @@ fn entry(
         let (name, votes) = (&node.name, node.votes());
         let cure = Field::of_cluster(format!("nodes[{name}].votes")).set(1);
         let message =
-            format!("{name} has {votes} votes, but a QDevice requires one vote per node; {cure}");
+            format!("{name} has {votes} votes, but a QDevice requires one vote per node; {STEP}");
         return Err(Obstacle::new(Blocker::DeviceUnfit, message).cured_by([cure]));
     }
     Ok(Some(QuorumDevice {
@@ -378,7 +377,7 @@ fn check_package(builder: &PlanBuilder<'_>) -> Result<(), Obstacle> {
         return Ok(());
     }
     let cure = Cure::run_on(&lacking, "apt install corosync-qdevice");
-    let message = format!("corosync-qdevice is not installed on {}; {cure}", list(&lacking));
+    let message = format!("corosync-qdevice is not installed on {}; {STEP}", list(&lacking));
     Err(Obstacle::new(Cause::QdeviceNotInstalled, message).cured_by([cure]))
 }
 

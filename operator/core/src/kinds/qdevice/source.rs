@@ -6,7 +6,7 @@ use std::net::IpAddr;
 use crate::ids::HostName;
 use crate::kinds::common::plan::baseline::check_readable;
 use crate::reason::blocker::Blocker;
-use crate::reason::{Cure, Field, Obstacle};
+use crate::reason::{Cure, Field, Obstacle, STEP};
 use crate::situation::desired::DesiredCluster;
 use crate::situation::observed::ObservedCluster;
 use crate::situation::qdevice::{Authority, DeviceView, SecretView, Voter, WitnessView};
@@ -140,7 +140,7 @@ fn reached_at(
             let several: Vec<_> = several.iter().map(IpAddr::to_string).collect();
             let cure = Field::of_cluster("quorum.device.address").choose();
             let message = format!(
-                "{witness} has the addresses {}; {cure} to the one that the nodes should use",
+                "{witness} has the addresses {}; {STEP} to the one that the nodes should use",
                 several.join(", ")
             );
             Err(Obstacle::new(Blocker::AddressAmbiguous, message).cured_by([cure]))
@@ -162,7 +162,7 @@ fn serves<'a>(witness: &HostName, view: &'a WitnessView) -> Result<&'a Authority
     authority.ok_or_else(|| {
         let cure = Cure::run_on([witness], "apt install corosync-qnetd");
         let message =
-            format!("QNetd does not run on {witness} yet; if it is not installed, {cure}");
+            format!("QNetd does not run on {witness} yet; if it is not installed, {STEP}");
         Obstacle::new(Blocker::WitnessNotReady, message).cured_by([cure])
     })
 }

@@ -21,7 +21,7 @@ use crate::kinds::common::plan::context::PlanContext;
 use crate::kinds::common::plan::{quorum_options, transport};
 use crate::kinds::{authkey, qdevice};
 use crate::reason::blocker::Blocker;
-use crate::reason::{Cure, Obstacle};
+use crate::reason::{Means, Obstacle, STEP};
 use crate::situation::Situation;
 use crate::situation::qdevice::{DesiredDevice, DeviceWish, Voter, WitnessView};
 
@@ -119,10 +119,10 @@ fn refuse_witness(context: PlanContext<'_>) -> Result<(), Obstacle> {
     let Some((witness, view)) = witness(context) else { return Ok(()) };
     let living = baseline.hosts_up();
     if !view.connected && view.absence.is_none() {
-        let cure = Cure::plugin(format!("host away {witness} --because REASON"));
+        let cure = Means::command(format!("host away {witness} --because REASON"));
         let message = format!(
             "the witness {witness} is unreachable and may be voting for the other nodes; bring it \
-             back, or declare it away if it is off ({cure})"
+             back, or declare it away if it is off ({STEP})"
         );
         return Err(Obstacle::new(Blocker::HostNotConnected, message).cured_by([cure]));
     }

@@ -7,7 +7,7 @@ use crate::kinds::common::plan::baseline::Baseline;
 use crate::kinds::common::plan::builder::PlanBuilder;
 use crate::kinds::common::plan::context::PlanContext;
 use crate::reason::blocker::Blocker;
-use crate::reason::{Field, Obstacle};
+use crate::reason::{Field, Obstacle, STEP};
 use crate::situation::desired::DesiredCluster;
 
 /// Describes the change for the report. The plan's summary starts with the same words.
@@ -25,7 +25,7 @@ pub fn plan(context: PlanContext<'_>) -> Result<Plan<Proposed>, Obstacle> {
         let cure = Field::of_cluster("totem.obsoleteKeys").remove();
         let message = format!(
             "the keys of corosync 2 cannot be removed: {error}; correct /etc/pve/corosync.conf, \
-             or {cure}"
+             or {STEP}"
         );
         Obstacle::new(Blocker::ConfigNotUnderstood, message).cured_by([cure])
     })?;

@@ -26,7 +26,7 @@ use crate::kinds::common::plan::{quorum_options, vote_steps};
 use crate::kinds::{authkey, ha, qdevice};
 use crate::pve::references::Reference;
 use crate::reason::blocker::Blocker;
-use crate::reason::{Cause, Cure, Obstacle};
+use crate::reason::{Cause, Means, Obstacle, STEP};
 use crate::situation::Situation;
 use crate::situation::desired::{DesiredCluster, Removal};
 use crate::situation::observed::HostView;
@@ -129,10 +129,10 @@ fn refuse_server(PlanContext { situation, baseline }: PlanContext<'_>) -> Result
     for (_, Member { node, view }) in baseline.leaving() {
         let runs_server = situation.health.get(&node.host).is_some_and(|health| health.runs_server);
         if runs_server && view.connected && !view.is_empty() && !situation.desired.dissolves {
-            let adopt = Cure::plugin("adopt");
+            let adopt = Means::command("adopt");
             let message = format!(
                 "{} runs the server, which has to move first; install the package pvecm-server on a \
-                 node that stays, and {adopt} there",
+                 node that stays, and {STEP} there",
                 node.name
             );
             return Err(Obstacle::new(Cause::NodeRunsServer, message).cured_by([adopt]));
@@ -148,8 +148,6 @@ fn summary(
     is_dead: bool,
     shared_storages: Option<&BTreeSet<String>>,
 ) -> String {
-    // The controller counts failures by summary. A different summary keeps failures from before the
-    // host was declared dead from delaying its removal.
     let dead = if is_dead { " (declared dead)" } else { "" };
     let names = shared_storages.map(|names| names.iter().cloned().collect::<Vec<_>>());
     let standalone = match names.as_deref() {
@@ -281,10 +279,10 @@ fn refuse(context: PlanContext<'_>) -> Result<(), Obstacle> {
     // starts after they are removed.
     if missing.len() > 1 && baseline.has(MemberState::Stopped) {
         let hosts = host_list(missing.into_iter());
-        let cure = Cure::plugin("host dead NAME --because REASON");
+        let cure = Means::command("host dead NAME --because REASON");
         let message = format!(
             "a member cannot be removed while {hosts} are in the nodelist but not running; start \
-             all except one leaving node, or declare lost hosts dead ({cure})"
+             all except one leaving node, or declare lost hosts dead ({STEP})"
         );
         return Err(Obstacle::new(Blocker::NotQuorate, message).cured_by([cure]));
     }

@@ -6,7 +6,7 @@ use crate::ids::HostName;
 use crate::pve::history::guest::advice;
 use crate::pve::references::{Reference, ReferenceKind};
 use crate::reason::blocker::Blocker;
-use crate::reason::{Field, Obstacle};
+use crate::reason::{Field, Obstacle, STEP};
 use crate::situation::observed::HostView;
 use crate::situation::separation::goes_along;
 
@@ -61,7 +61,7 @@ pub fn refuse_shared(
     let cure = Field::of_host(host, "sharedStorages").add(undeclared.clone());
     let message = format!(
         "{host} cannot become standalone while it shares these storages with the cluster: {}; \
-         give it its own storages (`nodes` in storage.cfg), or {cure} \
+         give it its own storages (`nodes` in storage.cfg), or {STEP} \
          if both may use them",
         truncated_list(&undeclared)
     );

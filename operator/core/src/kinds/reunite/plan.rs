@@ -15,7 +15,7 @@ use crate::kinds::common::plan::builder::{
     conf_text, first_free, formation_secs, limits, not_editable,
 };
 use crate::kinds::common::plan::repair_stage::{KnownFile, available};
-use crate::reason::{Cause, Cure, Field, Obstacle};
+use crate::reason::{Cause, Field, Means, Obstacle, STEP};
 use crate::situation::Situation;
 use crate::situation::desired::DesiredCluster;
 use crate::situation::observed::{FileView, ObservedCluster};
@@ -128,14 +128,14 @@ fn choose<'a>(
         return Ok(Some(best));
     }
     let each: Vec<_> = all.iter().chain([&best]).take(6).map(Candidate::to_string).collect();
-    let ask = Cure::plugin("repair");
+    let ask = Means::command("repair");
     let cure = Field::of_cluster("repairs.chosenConfig").choose();
     let message = format!(
         "the nodes have different corosync.conf files, and none is clearly right: {}; to choose \
-         one, {ask}, or {cure}",
+         one, {STEP}, or {STEP}",
         each.join(", ")
     );
-    Err(Obstacle::new(Cause::ConfigChoiceNeeded, message).cured_by([ask, cure]))
+    Err(Obstacle::new(Cause::ConfigChoiceNeeded, message).cured_by([ask, cure.into()]))
 }
 
 impl std::fmt::Display for Candidate<'_> {

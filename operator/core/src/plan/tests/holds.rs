@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::world::World;
 use crate::plan::Blocker;
-use crate::reason::{Cause, Cure, Obstacle, Reason, is_hold};
+use crate::reason::{Cause, Means, Obstacle, Reason, is_hold};
 use crate::rollout::{Effect, ManagedCluster, NextStep};
 
 #[test]
@@ -17,7 +17,10 @@ fn a_maintenance_holds_back_a_change_under_its_own_reason() {
     assert_eq!((step.reason(), &step.effect), (Cause::NodeInMaintenance.page(), &None));
     assert_eq!(step.status.reason(), Reason::Paused);
     assert!(is_hold(step.reason().reason));
-    assert_eq!(step.obstacle.unwrap().cures, [Cure::plugin("maintenance end --in prod -n pve")]);
+    assert_eq!(
+        step.obstacle.unwrap().steps[0].means,
+        Means::command("maintenance end --in prod -n pve")
+    );
 }
 
 #[test]

@@ -2,12 +2,12 @@
 
 use super::state::ForwardWrite;
 use super::{ALONE_MS, LEADER_SILENT_MS, Machine, PREPARE_MS};
-use crate::protocol::NOT_PREPARED;
 use crate::protocol::event::Effect;
 use crate::protocol::message::Phase;
 use crate::protocol::outcome::{Learned, learn};
 use crate::protocol::setup::WhichConfig;
 use crate::protocol::vote::{Cast, Local, Role, Vote};
+use crate::reason::compat::NOT_PREPARED;
 
 impl Machine {
     /// Takes steps until the phase is stable. This terminates because phases only advance.

@@ -8,10 +8,7 @@ use crate::protocol::event::Effect;
 use crate::protocol::message::Phase;
 use crate::protocol::setup::WhichConfig;
 use crate::protocol::vote::{Role, Vote};
-
-/// The end of a host's message while it postpones the rollback of a join.
-const POSTPONED: &str = "; the rollback waits, because quorum depends on the joining host. Bring \
-                         the missing members back, or declare them dead";
+use crate::reason::compat::{POSTPONED, postponed_cause};
 
 impl Machine {
     pub(super) fn follow_rollback(&mut self) {
@@ -88,7 +85,7 @@ impl Machine {
 
     pub(super) fn rollback_reason(&self) -> String {
         let sentence = self.phase.as_ref().map(Phase::sentence).unwrap_or_default();
-        sentence.strip_suffix(POSTPONED).unwrap_or(sentence).to_owned()
+        postponed_cause(sentence).unwrap_or(sentence).to_owned()
     }
 
     /// Retries the rollback of a join later, because it would cost quorum now. If the operator has
@@ -99,7 +96,7 @@ impl Machine {
         let Some(Phase::RollingBack { sentence }) = &self.phase else { return };
         if let Some(sentence) = self.given_up.clone() {
             self.finish(&Phase::Failed { sentence });
-        } else if !sentence.ends_with(POSTPONED) {
+        } else if postponed_cause(sentence).is_none() {
             self.enter(Phase::RollingBack { sentence: format!("{sentence}{POSTPONED}") });
         }
     }

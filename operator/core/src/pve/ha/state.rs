@@ -39,13 +39,25 @@ impl DisarmObstacle {
     /// The cause and the remedy, for the host that reports the obstacle.
     #[must_use]
     pub fn message(self, host: &HostName) -> String {
+        let run = self.command().map(|command| format!("run `{command}` on {host}"));
+        self.before_command(host) + &run.unwrap_or_default()
+    }
+
+    /// The command that starts the missing daemon.
+    pub(crate) const fn command(self) -> Option<&'static str> {
         match self {
-            Self::LrmStopped => format!(
-                "pve-ha-lrm is not running on {host}; run `systemctl start pve-ha-lrm` on {host}"
-            ),
+            Self::LrmStopped => Some("systemctl start pve-ha-lrm"),
+            Self::CrmStopped => Some("systemctl start pve-ha-crm"),
+            Self::ResourcesBusy => None,
+        }
+    }
+
+    /// The message up to that command.
+    pub(crate) fn before_command(self, host: &HostName) -> String {
+        match self {
+            Self::LrmStopped => format!("pve-ha-lrm is not running on {host}; "),
             Self::CrmStopped => format!(
-                "{host} sees no CRM master; wait two minutes if the master has just failed, or \
-                 run `systemctl start pve-ha-crm` on {host}"
+                "{host} sees no CRM master; wait two minutes if the master has just failed, or "
             ),
             Self::ResourcesBusy => format!(
                 "{host} sees an HA resource that is migrating or waits for recovery; wait until \

@@ -2,6 +2,7 @@
 
 use crate::reason::blocker::Blocker;
 use crate::reason::cause::Cause;
+use crate::reason::compat::is_refusal;
 use crate::reason::page::Page;
 use crate::reason::refusal::Refusal;
 
@@ -16,10 +17,4 @@ impl Page {
             if is_refusal(sentence) { (guards, blockers) } else { (blockers, guards) };
         first.iter().chain(then).chain(Cause::PAGES).find(|page| page.reason == reason)
     }
-}
-
-/// Whether the stored message of a condition comes from a guard. Some blockers and guards share a
-/// reason, so only the prefix of the message distinguishes them.
-fn is_refusal(message: &str) -> bool {
-    message.starts_with(Refusal::BEGINS)
 }

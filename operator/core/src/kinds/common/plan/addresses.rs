@@ -13,7 +13,7 @@ use super::baseline::{Member, is_away_and_disconnected};
 use crate::conf::Config;
 use crate::ids::{LinkNumber, NodeId, NodeName};
 use crate::reason::blocker::Blocker;
-use crate::reason::{Field, Obstacle};
+use crate::reason::{Field, Obstacle, STEP};
 use crate::situation::desired::DesiredCluster;
 use crate::situation::problem::listed;
 
@@ -45,7 +45,7 @@ pub fn wanted(
             let cure = Field::of_cluster(format!("nodes[{}].addresses", node.name)).choose();
             let message = format!(
                 "{host} is away and had no address in {network}, the network of link {link}, in \
-                 its last report; {cure} to its future address"
+                 its last report; {STEP} to its future address"
             );
             Err(Obstacle::new(Blocker::AddressMissing, message).cured_by([cure]))
         }
@@ -88,7 +88,7 @@ pub fn wanted_by_all<'a>(
     let missing = network(desired, link).filter(|_| !lacking.is_empty()).map(|network| {
         let (cure, verb) = (Field::of_cluster("networks").choose(), if lacking.len() == 1 { "has" } else { "have" });
         let message = format!(
-            "{} {verb} no address in {network}, the network of link {link}; configure one, or {cure}",
+            "{} {verb} no address in {network}, the network of link {link}; configure one, or {STEP}",
             listed(&lacking)
         );
         Obstacle::new(Blocker::AddressMissing, message).cured_by([cure])

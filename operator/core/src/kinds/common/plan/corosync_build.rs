@@ -7,7 +7,7 @@ use super::baseline;
 use super::baseline::{Baseline, Member, host_list};
 use crate::change::feature::Feature;
 use crate::conf::{BuildConflict, Cipher, Document};
-use crate::reason::{Cause, Cure, Field, Obstacle};
+use crate::reason::{Cause, Cure, Field, Obstacle, STEP};
 use crate::situation::desired::DesiredCluster;
 use crate::situation::observed::ObservedCluster;
 
@@ -198,5 +198,7 @@ fn obstacle(conflict: BuildConflict, problem: String) -> Obstacle {
         BuildConflict::Transport(_) => Cause::TransportNotBuiltIn,
         BuildConflict::EncryptionOff | BuildConflict::DefaultCipher => Cause::EncryptionRequired,
     };
-    Obstacle::new(cause, problem).and(&spec_edit(conflict)).cured_by(cures(conflict))
+    let cures = cures(conflict);
+    let edits = vec![STEP.to_string(); cures.len()].join(" and ");
+    Obstacle::new(cause, problem).and(&edits).cured_by(cures)
 }

@@ -7,7 +7,7 @@ use super::builder::PlanBuilder;
 use crate::change::{Action, HostAction, HostEdit, Risk};
 use crate::ids::HostName;
 use crate::net::host_files::Settings;
-use crate::reason::{Cause, Cure, Obstacle};
+use crate::reason::{Cause, Cure, Obstacle, STEP};
 use crate::situation::host_setup::HostSetup;
 use crate::situation::problem::listed;
 
@@ -28,8 +28,8 @@ pub(crate) fn allowing<'a>(
 pub(crate) fn edits_not_allowed(hosts: &[&HostName]) -> Obstacle {
     let cure = Cure::run_on(hosts.iter().copied(), "pvecm-agent host-edits allow");
     let message = match hosts {
-        [host] => format!("{host} does not allow edits of its addresses and name; {cure}"),
-        _ => format!("{} do not allow edits of their addresses and names; {cure}", listed(hosts)),
+        [host] => format!("{host} does not allow edits of its addresses and name; {STEP}"),
+        _ => format!("{} do not allow edits of their addresses and names; {STEP}", listed(hosts)),
     };
     Obstacle::new(Cause::EditsNotAllowed, message).cured_by([cure])
 }

@@ -9,7 +9,7 @@ use super::{addresses, baseline};
 use crate::conf::Config;
 use crate::ids::LinkNumber;
 use crate::reason::blocker::Blocker;
-use crate::reason::{Cure, Obstacle};
+use crate::reason::{Cure, Obstacle, STEP};
 use crate::situation::desired::{DesiredCluster, DesiredNode};
 use crate::situation::observed::ObservedCluster;
 
@@ -19,7 +19,7 @@ pub fn foreign_address(Member { node, view }: &Member<'_>) -> Option<Obstacle> {
     let cure = Cure::run_on([&node.host], "systemctl restart pve-cluster");
     let message = format!(
         "the name {} resolves to {address} on {}, but no interface there has that address, and \
-         other nodes use it to reach the host: correct /etc/hosts there, then {cure}",
+         other nodes use it to reach the host: correct /etc/hosts there, then {STEP}",
         view.hostname, node.host
     );
     Some(Obstacle::new(Blocker::NameNotResolved, message).cured_by([cure]))

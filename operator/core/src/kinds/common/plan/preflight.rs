@@ -12,7 +12,7 @@ use crate::ids::{HostName, NodeId};
 use crate::pve::ha::HaState;
 use crate::pve::inventory::InventoryState;
 use crate::reason::blocker::Blocker;
-use crate::reason::{Cause, Cure, Field, Obstacle};
+use crate::reason::{Cause, Cure, Field, Obstacle, STEP};
 use crate::situation::desired::DesiredCluster;
 use crate::situation::desired::DesiredNode;
 use crate::situation::join_requirements::{CLOCKS_DIFFER_SECS, Fitness, Package, StrayName};
@@ -159,7 +159,7 @@ pub fn refuse_separated(
     }
     let cure = Field::of_cluster(format!("nodes[{}]", node.name)).remove();
     let message = format!(
-        "{} was made standalone manually; {cure}, and the operator cleans up \
+        "{} was made standalone manually; {STEP}, and the operator cleans up \
          the cluster's side",
         node.host
     );
@@ -187,7 +187,7 @@ fn has_no_guests(Member { node, view }: &Member<'_>) -> Option<Obstacle> {
     if view.is_empty() && !view.pmxcfs_writable {
         let cure = Cure::run_on([&node.host], "systemctl restart pve-cluster");
         let message = format!(
-            "{0} cannot join: its /etc/pve is not writable and may hide guests; {cure}",
+            "{0} cannot join: its /etc/pve is not writable and may hide guests; {STEP}",
             node.host
         );
         return Some(Obstacle::new(Blocker::ReadOnly, message).cured_by([cure]));
@@ -200,7 +200,7 @@ fn has_no_guests(Member { node, view }: &Member<'_>) -> Option<Obstacle> {
     let (host, guests) = (&node.host, guests.join(", "));
     let cure = Field::of_host(host, "importGuests").set(true);
     let message =
-        format!("{host} cannot join while it has guests: {guests} (to keep them, {cure})");
+        format!("{host} cannot join while it has guests: {guests} (to keep them, {STEP})");
     Some(Obstacle::new(Blocker::GuestsOnJoiner, message).cured_by([cure]))
 }
 
@@ -212,7 +212,7 @@ pub fn guests_unknown(host: &HostName, view: &HostView) -> Obstacle {
         ("/etc/pve/.vmlist is not readable", "restart")
     };
     let cure = Cure::run_on([host], format!("systemctl {verb} pve-cluster"));
-    let message = format!("the guests of {host} are unknown because {cause} there; {cure}");
+    let message = format!("the guests of {host} are unknown because {cause} there; {STEP}");
     Obstacle::new(Blocker::GuestsUnknown, message).cured_by([cure])
 }
 
@@ -239,7 +239,7 @@ fn has_ssh(Member { node, view }: &Member<'_>) -> Option<Obstacle> {
     let host = &node.host;
     let cure = Cure::run_on([host], "systemctl enable --now ssh");
     let message =
-        format!("nothing listens on port 22 of {host}, but cluster nodes need SSH; {cure}");
+        format!("nothing listens on port 22 of {host}, but cluster nodes need SSH; {STEP}");
     Some(Obstacle::new(Blocker::SshMissing, message).cured_by([cure]))
 }
 
@@ -259,7 +259,7 @@ fn is_idle(Member { node, view }: &Member<'_>) -> Option<Obstacle> {
     let host = &node.host;
     let cure = Cure::run_on([host], "systemctl stop pve-ha-lrm && systemctl stop pve-ha-crm");
     let message = format!(
-        "{host} cannot join while its HA watchdog is active; {cure}, and start both again after the \
+        "{host} cannot join while its HA watchdog is active; {STEP}, and start both again after the \
          change"
     );
     Some(Obstacle::new(Blocker::HaNotIdle, message).cured_by([cure]))
@@ -308,7 +308,7 @@ pub fn node_id(
         if taken.contains(&specified) || reserved.contains(&specified) {
             let cure = Field::of_cluster(format!("nodes[{}].nodeId", node.name)).remove();
             let message = format!(
-                "node ID {specified} for {} is in use or belonged to a removed node; {cure} to get a free ID",
+                "node ID {specified} for {} is in use or belonged to a removed node; {STEP} to get a free ID",
                 node.name
             );
             return Err(Obstacle::new(Blocker::NodeIdTaken, message).cured_by([cure]));

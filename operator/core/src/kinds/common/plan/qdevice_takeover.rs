@@ -6,7 +6,7 @@
 use std::net::IpAddr;
 
 use crate::conf::Config;
-use crate::reason::{Cure, Field};
+use crate::reason::{Cure, Field, STEP, Step};
 use crate::situation::qdevice::{AlgorithmWish, DesiredDevice, Voter};
 
 /// The settings that describe the QDevice in a configuration.
@@ -51,12 +51,16 @@ pub(crate) fn cure(config: &Config) -> Cure {
     ))
 }
 
-/// Explains that edit.
-pub(crate) fn advice(config: &Config) -> String {
+/// Explains that edit, as a template with its place.
+pub(crate) fn template(config: &Config) -> String {
     let guide = if Takeover::of(config).is_some() { "" } else { " as the QDevice guide shows" };
     format!(
         "the spec does not name the QDevice, which blocks changes of members and votes; to take \
-         it over, {}{guide}",
-        cure(config)
+         it over, {STEP}{guide}"
     )
+}
+
+/// Explains that edit.
+pub(crate) fn advice(config: &Config) -> String {
+    Step::sentence(&Step::fill(&template(config), [cure(config)]))
 }

@@ -48,7 +48,7 @@ fn refuse_except(
         )
     });
     let is_unmanaged = baseline.config.quorum.device.is_some() && desired.device.is_none();
-    let takeover = is_unmanaged.then(|| qdevice_takeover::advice(&baseline.config));
+    let takeover = is_unmanaged.then(|| qdevice_takeover::template(&baseline.config));
     let reasons: Vec<_> = manual.into_iter().chain(takeover).collect();
     if reasons.is_empty() {
         return Ok(());

@@ -10,7 +10,7 @@ use super::baseline::{Baseline, Member, MemberState};
 use crate::conf::{Cipher, Hash, TRANSPORT, Transport};
 use crate::ids::LinkNumber;
 use crate::reason::blocker::Blocker;
-use crate::reason::{Cure, Field, Obstacle};
+use crate::reason::{Cure, Field, Obstacle, STEP};
 use crate::situation::desired::DesiredCluster;
 
 /// Whether the file has another transport than knet, or a daemon was started with one.
@@ -64,20 +64,22 @@ pub fn refuse_unsupported(
         };
     }
     if config.links() != BTreeSet::from([LinkNumber::ZERO]) {
-        return refuse(Field::of_cluster("links").choose(), |cure| {
-            format!("{to} supports only link 0; first {cure} without the other links")
-        });
+        return refuse(
+            Field::of_cluster("links").choose(),
+            format!("{to} supports only link 0; first {STEP} without the other links"),
+        );
     }
     let (now, none) = (config.crypto(), (Cipher::None, Hash::None));
     let is_confirmed = (wanted.cipher, wanted.hash) == (Some(none.0), Some(none.1));
     if (now.cipher, now.hash) != none && !is_confirmed {
         let (cipher, hash) = (now.cipher, now.hash);
         let cure = Field::of_cluster("totem.crypto").set("{cipher: None, hash: None}");
-        return refuse(cure, |cure| {
+        return refuse(
+            cure,
             format!(
-                "{to} has no encryption, but the cluster uses {cipher} and {hash}; to confirm, {cure}"
-            )
-        });
+                "{to} has no encryption, but the cluster uses {cipher} and {hash}; to confirm, {STEP}"
+            ),
+        );
     }
     Ok(())
 }
@@ -86,15 +88,15 @@ pub fn refuse_unsupported(
 pub fn refuse_forming(desired: &DesiredCluster) -> Result<(), Obstacle> {
     match desired.totem.transport {
         Some(Transport::Udp | Transport::Udpu) => {
-            refuse(use_knet(), |cure| format!("a new cluster must use knet; {cure}"))
+            refuse(use_knet(), format!("a new cluster must use knet; {STEP}"))
         }
         Some(Transport::Knet) | None => Ok(()),
     }
 }
 
-/// The obstacle of a spec that udp or udpu cannot meet. `message` words it with its cure.
-pub fn refuse<T>(cure: Cure, message: impl FnOnce(&Cure) -> String) -> Result<T, Obstacle> {
-    Err(Obstacle::new(Blocker::OldTransport, message(&cure)).cured_by([cure]))
+/// The obstacle of a spec that udp or udpu cannot meet. `message` has the place of the cure.
+pub fn refuse<T>(cure: Cure, message: String) -> Result<T, Obstacle> {
+    Err(Obstacle::new(Blocker::OldTransport, message).cured_by([cure]))
 }
 
 /// The edit that moves a cluster to knet.

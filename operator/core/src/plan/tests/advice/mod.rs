@@ -103,6 +103,7 @@ fn the_advice_of_blockers_and_guards_leads_to_the_spec() {
 fn an_obstacle_carries_the_edits_and_commands_that_its_message_names() {
     let (mut cured, mut without_cure) = (0, Vec::new());
     for obstacle in cases().iter().filter_map(Case::obstacle) {
+        assert!(!obstacle.message.contains(crate::reason::STEP), "{obstacle:?}");
         let mut rest = obstacle.message.clone();
         for cure in obstacle.cures.iter().map(ToString::to_string) {
             assert!(obstacle.message.contains(&cure), "the message lacks \"{cure}\": {obstacle:?}");

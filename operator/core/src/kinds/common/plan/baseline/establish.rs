@@ -15,7 +15,7 @@ use crate::conf::host_drift::HostDrift;
 use crate::ids::{Digest, HostName, NodeId, NodeName};
 use crate::kinds::common::plan::managed_keys::is_managed;
 use crate::reason::blocker::Blocker;
-use crate::reason::{Cure, Obstacle};
+use crate::reason::{Means, Obstacle, STEP};
 use crate::situation::Situation;
 use crate::situation::desired::{DesiredCluster, DesiredNode};
 use crate::situation::freshness::Freshness;
@@ -194,11 +194,11 @@ fn leavers<'a>(
         match view(node, situation.observed).filter(|_| is_disconnected) {
             Some(view) if view.declared_dead().is_some() => Ok(Member { node, view }),
             Some(_) => {
-                let cure = Cure::plugin(format!("host dead {} --because REASON", node.name));
+                let cure = Means::command(format!("host dead {} --because REASON", node.name));
                 let message = format!(
                     "{0} is to leave, but its agent is not connected, so it may still be running; \
                      start the agent, add the node to the spec again, or declare it dead \
-                     ({cure})",
+                     ({STEP})",
                     node.host
                 );
                 Err(Obstacle::new(Blocker::HostNotConnected, message).cured_by([cure]))

@@ -1,0 +1,37 @@
+//! What an administrator should know about a plan, besides its stages.
+
+/// One fact about a plan.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Remark {
+    /// How much it matters.
+    pub kind: RemarkKind,
+    /// The fact, without a full stop.
+    pub text: String,
+}
+
+/// How much a remark matters.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum RemarkKind {
+    /// Something is gone after the change.
+    Loss,
+    /// The administrator may have to act.
+    Warning,
+    /// Nothing is to be done.
+    Note,
+}
+
+impl Remark {
+    pub(crate) const fn loss(text: String) -> Self {
+        Self { kind: RemarkKind::Loss, text }
+    }
+
+    pub(crate) const fn warning(text: String) -> Self {
+        Self { kind: RemarkKind::Warning, text }
+    }
+
+    pub(crate) const fn note(text: String) -> Self {
+        Self { kind: RemarkKind::Note, text }
+    }
+}
