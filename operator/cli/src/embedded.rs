@@ -7,7 +7,7 @@ use kube::Client;
 use crate::commands::spec::SpecCommand;
 use crate::commands::status::check;
 use crate::connection::{Connection, GivenClient};
-use crate::exit::{MonitoringState, Verdict};
+use crate::exit::{MonitoringState, Verdict, settle};
 
 #[derive(Parser)]
 #[command(no_binary_name = true)]
@@ -23,7 +23,7 @@ struct Line {
 pub async fn edit_spec(words: &[&str], client: Client) -> anyhow::Result<Verdict> {
     let Line { command, mut connection } = Line::parse_from(words);
     connection.client = Some(GivenClient(client));
-    command.run(&connection).await
+    settle(command.run(&connection).await)
 }
 
 /// The state that `status --check` reports for a cluster in the client's namespace.

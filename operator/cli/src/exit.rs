@@ -55,9 +55,27 @@ impl Verdict {
     }
 }
 
+/// Ends a command with exit code 1, although nothing has failed. Only its message is printed.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+pub struct Refusal(pub String);
+
+/// Returns a [`Refusal`] with a formatted message.
+macro_rules! refuse {
+    ($($message:tt)*) => {
+        return Err($crate::exit::Refusal(format!($($message)*)).into())
+    };
+}
+pub(crate) use refuse;
+
+/// Prints a [`Refusal`], and turns it into its verdict.
+pub fn settle(result: anyhow::Result<Verdict>) -> anyhow::Result<Verdict> {
+    result.or_else(|error| Ok(Verdict::refused(&error.downcast::<Refusal>()?.0)))
+}
+
 /// The exit code of a command. An error is printed on standard error, and gives exit code 2.
 pub fn code(result: anyhow::Result<Verdict>) -> ExitCode {
-    match result {
+    match settle(result) {
         Ok(Verdict::Fine) => ExitCode::SUCCESS,
         Ok(Verdict::Findings) => ExitCode::from(1),
         Ok(Verdict::Monitored(state)) => ExitCode::from(state as u8),

@@ -109,6 +109,18 @@ const fn tls_advice(error: &rustls::Error) -> Option<(Option<&'static str>, &'st
     })
 }
 
+/// Whether the API server is down, starting or overloaded.
+pub fn is_outage(error: &anyhow::Error) -> bool {
+    let has_failed = |status: &Status| matches!(status.code, 429 | 500..);
+    error.chain().any(|cause| cause.downcast_ref::<RequestError>().is_some())
+        || matches!(error.downcast_ref(), Some(kube::Error::Api(status)) if has_failed(status))
+}
+
+/// Whether the API server has refused a token, or a request with it.
+pub fn is_denied(error: &anyhow::Error) -> bool {
+    matches!(error.downcast_ref(), Some(kube::Error::Api(status)) if [401, 403].contains(&status.code))
+}
+
 /// The error and its causes, separated by colons.
 pub fn describe(error: &anyhow::Error) -> String {
     describe_chain(&**error)

@@ -1,13 +1,19 @@
 //! Finds the manager of a field. The plugin does not write a field that another tool would revert.
 
 use kube::Resource;
+use kube::api::PatchParams;
 use serde_json::Value;
 
 /// Flux strips fields whose manager begins with `kubectl`, so the plugin writes under its own name.
 pub const FIELD_MANAGER: &str = "pvecm";
 
 /// The annotation in which `kubectl apply` stores the applied file.
-const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
+pub const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
+
+/// The parameters of a merge patch by the plugin.
+pub fn own_patch() -> PatchParams {
+    PatchParams { field_manager: Some(FIELD_MANAGER.to_owned()), ..PatchParams::default() }
+}
 
 /// The tool that manages a field: a server-side apply, or a file that `kubectl apply` applies.
 /// A plain update does not count. It set the field once, perhaps only as a default.

@@ -9,9 +9,12 @@ const EXIT_CODE: i32 = 130;
 
 static NOTE: Mutex<String> = Mutex::new(String::new());
 
-/// Sets what Ctrl-C prints from now on.
+/// Sets what Ctrl-C prints from now on. A command of the web page leaves the signal alone.
 pub fn leaves(note: impl Into<String>) {
     static LISTENS: Once = Once::new();
+    if output::is_diverted() {
+        return;
+    }
     *NOTE.lock().unwrap_or_else(PoisonError::into_inner) = note.into();
     // The command's own thread may be blocked in a question.
     LISTENS.call_once(|| drop(std::thread::Builder::new().spawn(listen)));

@@ -25,7 +25,6 @@ mod interruption;
 mod node_server;
 mod object_name;
 mod output;
-mod prompt;
 mod provision;
 mod render;
 mod source;

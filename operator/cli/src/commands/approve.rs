@@ -1,20 +1,20 @@
 //! `kubectl pvecm approve`: approves one change. The plan of a change is immutable.
 
+use std::io::{IsTerminal as _, stdin};
+
 use anyhow::Context as _;
-use kube::api::{Patch, PatchParams};
-use kube::{Api, Client, Resource as _, ResourceExt as _};
-use pvecm_crds::change::Outcome;
+use kube::{Api, Client, ResourceExt as _};
 use pvecm_crds::decode::Decoded;
 use pvecm_crds::{PveChange, PveCluster};
-use serde_json::{Value, json};
 
-use super::history::{self, APPROVED_BY};
+use super::history;
 use crate::connection::Connection;
-use crate::exit::Verdict;
-use crate::field_owner::FIELD_MANAGER;
+use crate::dialogue::approval::{Approval, approve_change};
+use crate::dialogue::user;
+use crate::exit::{Verdict, refuse};
 use crate::output::say;
 use crate::source::live;
-use crate::{completion, object_name, output, prompt};
+use crate::{completion, object_name, output};
 
 /// The arguments of `approve`.
 #[derive(Debug, clap::Args)]
@@ -44,19 +44,10 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
         }
         (None, _) => format!("pvecluster/{}", live::cluster_name(&client, &namespace, None).await?),
     };
-    if args.yes || !prompt::has_terminal() {
-        return approve(&client, &namespace, &name).await;
-    }
-    let change = match find(&client, &namespace, &name).await? {
-        ApprovalTarget::Change(change) => change,
-        ApprovalTarget::Nothing(why) => return Ok(Verdict::refused(&why)),
-    };
-    if change.outcome().is_none() && !change.spec.approved {
+    let change = find(&client, &namespace, &name).await?;
+    if !args.yes && stdin().is_terminal() && change.outcome().is_none() && !change.spec.approved {
         output::show(&history::details(&change))?;
-        if let Some(refusal) = prompt::require_consent(&format!("Approve {}?", change.name_any()))?
-        {
-            return Ok(refusal);
-        }
+        user::require_consent(false, &format!("Approve {}?", change.name_any()))?;
     }
     report(&client, &namespace, &change).await
 }
@@ -66,95 +57,22 @@ pub(super) async fn approve(
     namespace: &str,
     name: &str,
 ) -> anyhow::Result<Verdict> {
-    let change = match find(client, namespace, name).await? {
-        ApprovalTarget::Change(change) => change,
-        ApprovalTarget::Nothing(why) => return Ok(Verdict::refused(&why)),
-    };
-    report(client, namespace, &change).await
+    report(client, namespace, &find(client, namespace, name).await?).await
 }
 
 /// Approves a change, and prints the result.
 async fn report(client: &Client, namespace: &str, change: &PveChange) -> anyhow::Result<Verdict> {
     let (name, summary) = (change.name_any(), &change.spec.plan.summary);
-    match approve_change(client, namespace, change, &prompt::login()).await? {
+    match approve_change(client, namespace, change, &user::name()).await? {
         Approval::Granted => say(format!("{name} approved: {summary}"))?,
         Approval::AlreadyGranted => say(format!("{name} is already approved: {summary}"))?,
-        Approval::Ended(outcome) => {
-            return Ok(Verdict::refused(&format!("{name} has already ended: {outcome:?}")));
-        }
+        Approval::Ended(outcome) => refuse!("{name} has already ended: {outcome:?}"),
     }
     Ok(Verdict::Fine)
 }
 
-/// The result of an attempt to approve a change.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Approval {
-    /// The change is now approved.
-    Granted,
-    /// The change was approved before. Nothing was written.
-    AlreadyGranted,
-    /// The change has ended. Nothing was written.
-    Ended(Outcome),
-}
-
-/// Approves exactly this change, unless it has ended.
-pub async fn approve_change(
-    client: &Client,
-    namespace: &str,
-    change: &PveChange,
-    approver: &str,
-) -> anyhow::Result<Approval> {
-    if let Some(outcome) = change.outcome() {
-        return Ok(Approval::Ended(outcome));
-    }
-    if change.spec.approved {
-        return Ok(Approval::AlreadyGranted);
-    }
-    grant_as(client, namespace, change, approver).await?;
-    Ok(Approval::Granted)
-}
-
-/// Sets `spec.approved` on exactly this object.
-pub(super) async fn grant(
-    client: &Client,
-    namespace: &str,
-    change: &PveChange,
-) -> anyhow::Result<()> {
-    grant_as(client, namespace, change, &prompt::login()).await
-}
-
-async fn grant_as(
-    client: &Client,
-    namespace: &str,
-    change: &PveChange,
-    approver: &str,
-) -> anyhow::Result<()> {
-    let name = change.name_any();
-    let api: Api<PveChange> = Api::namespaced(client.clone(), namespace);
-    // The operator owns the field only because it created the object, so the apply is forced.
-    let forced = PatchParams::apply(FIELD_MANAGER).force();
-    api.patch(&name, &forced, &Patch::Apply(&approval(change, approver)))
-        .await
-        .with_context(|| format!("cannot approve {name}"))?;
-    Ok(())
-}
-
-/// The UID ties the approval to this plan, and not to a later change of the same name.
-fn approval(change: &PveChange, approver: &str) -> Value {
-    json!({
-        "apiVersion": PveChange::api_version(&()), "kind": PveChange::kind(&()),
-        "metadata": {"name": change.name_any(), "uid": change.uid(), "annotations": {APPROVED_BY: approver}},
-        "spec": {"approved": true},
-    })
-}
-
-/// The change that an argument selects, or the reason why it selects none.
-enum ApprovalTarget {
-    Change(Box<PveChange>),
-    Nothing(String),
-}
-
-async fn find(client: &Client, namespace: &str, name: &str) -> anyhow::Result<ApprovalTarget> {
+/// The change that an argument selects.
+async fn find(client: &Client, namespace: &str, name: &str) -> anyhow::Result<PveChange> {
     let changes: Api<Decoded<PveChange>> = Api::namespaced(client.clone(), namespace);
     let clusters: Api<Decoded<PveCluster>> = Api::namespaced(client.clone(), namespace);
     let change = match object_name::parse::<PveChange>(name) {
@@ -166,16 +84,15 @@ async fn find(client: &Client, namespace: &str, name: &str) -> anyhow::Result<Ap
         Err(_) => None,
     };
     Ok(match (change, cluster) {
-        (Some(change), None) => ApprovalTarget::Change(Box::new(change)),
-        (Some(_), Some(_)) => ApprovalTarget::Nothing(format!(
-            "`{name}` is ambiguous; approve pvechange/{name} or pvecluster/{name}"
-        )),
+        (Some(change), None) => change,
+        (Some(_), Some(_)) => {
+            refuse!("`{name}` is ambiguous; approve pvechange/{name} or pvecluster/{name}")
+        }
         (None, Some(cluster)) => {
-            let mut changes =
-                live::changes(client, namespace, &cluster.name_any()).await?.into_iter();
-            match changes.find(|change| change.outcome().is_none()) {
-                Some(change) => ApprovalTarget::Change(Box::new(change)),
-                None => ApprovalTarget::Nothing(format!("{name} has no waiting change")),
+            let changes = live::changes(client, namespace, &cluster.name_any()).await?;
+            match changes.into_iter().find(|change| change.outcome().is_none()) {
+                Some(change) => change,
+                None => refuse!("{name} has no waiting change"),
             }
         }
         (None, None) => {
@@ -186,7 +103,7 @@ async fn find(client: &Client, namespace: &str, name: &str) -> anyhow::Result<Ap
                 )
             })?;
             let cluster = live::cluster_name(client, namespace, None).await?;
-            ApprovalTarget::Change(Box::new(numbered(client, namespace, &cluster, number).await?))
+            numbered(client, namespace, &cluster, number).await?
         }
     })
 }
@@ -207,11 +124,15 @@ async fn numbered(
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
+    use crate::dialogue::approval::APPROVED_BY;
+    use crate::exit::settle;
     use crate::fake::{Shared, change, client, cluster, server};
 
     async fn approved(server: &Shared, name: &str) -> String {
-        let code = approve(&client(server), "pve", name).await;
+        let code = settle(approve(&client(server), "pve", name).await);
         code.map_or_else(|error| format!("{error:#}"), |code| format!("{code:?}"))
     }
 
@@ -227,7 +148,7 @@ mod tests {
         assert_eq!(body["spec"], json!({"approved": true}));
         assert_eq!(
             body["metadata"],
-            json!({"name": "prod-7", "uid": "c-7", "annotations": {APPROVED_BY: prompt::login()}})
+            json!({"name": "prod-7", "uid": "c-7", "annotations": {APPROVED_BY: user::name()}})
         );
     }
 

@@ -11,7 +11,7 @@ use serde::Serialize;
 use super::cluster_arg::ClusterArg;
 use super::status::health::{is_symptom, stale};
 use crate::connection::{Connection, online};
-use crate::exit::Verdict;
+use crate::exit::{Verdict, refuse};
 use crate::output::{Format, Text, Tone, print};
 use crate::render::{absence, problems};
 use crate::source::{live, liveness};
@@ -110,9 +110,7 @@ const MATTERS: [(&str, &[&str]); 8] = [
 pub fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
     if let Some(reason) = &args.reason {
         let Some(page) = page(reason, "") else {
-            return Ok(Verdict::refused(&format!(
-                "`{reason}` is not a known reason; copy it from `kubectl pvecm status`"
-            )));
+            refuse!("`{reason}` is not a known reason; copy it from `kubectl pvecm status`");
         };
         let mut text = Text::default();
         text.styled(Tone::Heading, page.reason);

@@ -10,14 +10,12 @@ use pvecm_crds::change::Outcome;
 use pvecm_crds::{PveChange, PveCluster};
 
 use crate::connection::Connection;
+use crate::dialogue::approval::APPROVED_BY;
 use crate::exit::Verdict;
 use crate::output::{Listing, Text, Tone, age, print_listing, select_columns};
 use crate::render::diff::unified;
 use crate::source::live;
 use crate::{completion, object_name};
-
-/// The annotation with the login that has approved a change. The approver writes it, so it is no proof.
-pub(super) const APPROVED_BY: &str = "pvecm.io/approved-by";
 
 /// The arguments of `history`.
 #[derive(Debug, clap::Args)]

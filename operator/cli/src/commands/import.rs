@@ -17,10 +17,11 @@ use pvecm_crds::{PveChange, PveCluster, PveHost, convert, yaml};
 use serde_json::{Value, json};
 
 use crate::connection::{Connection, online};
+use crate::dialogue::preview;
 use crate::exit::Verdict;
 use crate::input::{Input, Validator};
 use crate::output::{self, Format, Text, escape};
-use crate::source::{files, live, preview};
+use crate::source::{files, live};
 
 /// The arguments of `import`.
 #[derive(Debug, clap::Args)]

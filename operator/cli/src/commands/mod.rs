@@ -4,23 +4,22 @@
 //! `pvecm-core`, as they do in the operator.
 
 pub mod adopt;
-pub mod apply;
+mod apply;
 pub mod approve;
 pub mod check;
 mod cluster_arg;
 pub mod conf;
-mod editor;
 pub mod explain;
 mod history;
 pub mod host;
 mod import;
-mod maintenance;
+pub mod maintenance;
 mod merge_check;
 mod notify;
 mod pause;
 pub mod plan;
 mod recover;
-mod repair;
+pub mod repair;
 mod report;
 pub mod spec;
 pub mod status;

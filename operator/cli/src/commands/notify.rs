@@ -4,19 +4,19 @@ use std::time::Duration;
 
 use anyhow::Context as _;
 use jiff::SignedDuration;
-use kube::api::{Patch, PatchParams};
+use kube::api::Patch;
 use kube::{Api, Client, ResourceExt as _};
 use pvecm_crds::PveHost;
 use pvecm_crds::decode::Decoded;
 use pvecm_crds::host::NotificationTest;
 use serde_json::json;
-use tokio::time::{Instant, sleep};
 
 use super::cluster_arg::ClusterArg;
 use crate::connection::Connection;
+use crate::dialogue::wait;
 use crate::duration;
-use crate::exit::Verdict;
-use crate::field_owner::FIELD_MANAGER;
+use crate::exit::{Verdict, refuse};
+use crate::field_owner::own_patch;
 use crate::output::say;
 use crate::source::live::{self, ClusterSnapshot};
 
@@ -54,29 +54,27 @@ pub async fn run(
         let who = args.from.as_ref().map_or(format!("no host of {name} has"), |it| {
             format!("{it} is not a host of {name} with")
         });
-        return Ok(Verdict::refused(&format!(
+        refuse!(
             "{who} a connected agent that can send notifications; see `kubectl pvecm hosts {name} -o wide -n {namespace}`"
-        )));
+        );
     };
     let (host_name, timeout) = (host.name_any(), args.timeout.unsigned_abs());
-    Ok(match ask(&client, &namespace, host, timeout).await? {
-        Some(NotificationTest { accepted: true, message, .. }) => {
-            say(format!("{host_name} has handed a test notification to {message}"))?;
-            if !snapshot.cluster.spec.notifications.as_ref().is_some_and(|it| it.enabled) {
-                say(format!(
-                    "{name} sends no others until you set `spec.notifications.enabled: true`"
-                ))?;
-            }
-            Verdict::Fine
-        }
-        Some(NotificationTest { message, .. }) => {
-            Verdict::refused(&format!("{host_name} cannot send: {message}"))
-        }
-        None => Verdict::refused(&format!(
-            "{host_name} has reported no result within {} s; run `pvecm-agent doctor` there",
-            timeout.as_secs()
-        )),
-    })
+    let Some(NotificationTest { accepted, message, .. }) =
+        ask(&client, &namespace, host, timeout).await?
+    else {
+        let secs = timeout.as_secs();
+        refuse!(
+            "{host_name} has reported no result within {secs} s; run `pvecm-agent doctor` there"
+        );
+    };
+    if !accepted {
+        refuse!("{host_name} cannot send: {message}");
+    }
+    say(format!("{host_name} has handed a test notification to {message}"))?;
+    if !snapshot.cluster.spec.notifications.as_ref().is_some_and(|it| it.enabled) {
+        say(format!("{name} sends no others until you set `spec.notifications.enabled: true`"))?;
+    }
+    Ok(Verdict::Fine)
 }
 
 /// An agent that reports no health is too old.
@@ -102,18 +100,11 @@ async fn ask(
     let last = result(host.clone()).map(|test| test.request).max(host.spec.test_notification);
     let (name, request) = (host.name_any(), last.unwrap_or(0) + 1);
     let api = Api::<Decoded<PveHost>>::namespaced(client.clone(), namespace);
-    let params =
-        PatchParams { field_manager: Some(FIELD_MANAGER.to_owned()), ..PatchParams::default() };
     let patch = Patch::Merge(json!({"spec": {"testNotification": request}}));
-    let patched = api.patch(&name, &params, &patch).await;
+    let patched = api.patch(&name, &own_patch(), &patch).await;
     patched.with_context(|| format!("cannot set `spec.testNotification` of {name}"))?;
-    let deadline = Instant::now() + timeout;
-    loop {
-        let answer =
-            live::get(&api, &name).await?.and_then(result).filter(|it| it.request >= request);
-        if answer.is_some() || Instant::now() >= deadline {
-            return Ok(answer);
-        }
-        sleep(Duration::from_millis(500)).await;
-    }
+    let answer = async || {
+        Ok(live::get(&api, &name).await?.and_then(result).filter(|it| it.request >= request))
+    };
+    wait::until(timeout, answer, Option::is_some).await
 }

@@ -7,7 +7,7 @@ use pvecm_crds::PveCluster;
 use serde_json::{Value, json};
 
 use crate::connection::Connection;
-use crate::exit::Verdict;
+use crate::exit::{Verdict, refuse};
 use crate::field_owner::{FIELD_MANAGER, owner};
 use crate::output::say;
 use crate::source::live;
@@ -32,26 +32,24 @@ async fn set(
     name: &str,
     paused: bool,
 ) -> anyhow::Result<Verdict> {
-    if let Some(refusal) = write(client, namespace, name, paused).await? {
-        return Ok(refusal);
-    }
+    write(client, namespace, name, paused).await?;
     let state = if paused { "paused: no new change starts" } else { "no longer paused" };
     say(format!("{name} is {state}")).map(|()| Verdict::Fine)
 }
 
-/// Sets the field. Returns the command's verdict if another tool manages it.
+/// Sets the field, unless another tool manages it.
 pub(super) async fn write(
     client: &Client,
     namespace: &str,
     name: &str,
     paused: bool,
-) -> anyhow::Result<Option<Verdict>> {
+) -> anyhow::Result<()> {
     let cluster = live::cluster(client, namespace, name).await?;
     if let Some(owner) = owner(&cluster, &PAUSED) {
-        return Ok(Some(Verdict::refused(&format!(
+        refuse!(
             "`spec.rollout.paused` of {name} is managed by {owner}, which would revert it; set it \
              to {paused} there"
-        ))));
+        );
     }
     let api: Api<PveCluster> = Api::namespaced(client.clone(), namespace);
     // The creator of the object owns the field through its default, so the apply must be forced.
@@ -66,7 +64,7 @@ pub(super) async fn write(
         // Give up ownership, so that another tool can apply the field without a conflict.
         apply(json!({})).await?;
     }
-    Ok(None)
+    Ok(())
 }
 
 /// The UID keeps the apply from recreating a cluster that was deleted meanwhile.
@@ -86,7 +84,7 @@ mod tests {
     /// The command's result, and the values that were written to `spec.rollout`.
     async fn rollouts(object: Value, paused: bool) -> (Verdict, Vec<Value>) {
         let server = server(&[object]);
-        let code = set(&client(&server), "pve", "prod", paused).await.unwrap();
+        let code = crate::exit::settle(set(&client(&server), "pve", "prod", paused).await).unwrap();
         let writes = server.lock().unwrap().writes.clone();
         for (query, body) in &writes {
             assert!(query.contains("fieldManager=pvecm") && body["metadata"]["uid"] == "u-1");

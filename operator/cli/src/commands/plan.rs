@@ -3,13 +3,13 @@
 use pvecm_crds::PveCluster;
 
 use crate::connection::{Connection, online};
+use crate::dialogue::preview::Target;
 use crate::exit::Verdict;
 use crate::input::{Input, Manifests};
 use crate::output::{Format, print};
 use crate::render::plan_output::PlanOutput;
 use crate::render::plan_text::render;
 use crate::source::plan::of_cluster;
-use crate::source::preview::Target;
 use crate::source::{files, live, liveness};
 use crate::{completion, object_name};
 

@@ -6,30 +6,26 @@
 //! agents decide whether the recovery is safe.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
 use jiff::{SignedDuration, Timestamp};
 use kube::{Client, ResourceExt as _};
 use pvecm_core::conf::quorum::is_quorate;
 use pvecm_core::conf::{Config, Quorum};
 use pvecm_core::situation::desired::DesiredCluster;
-use pvecm_crds::change::{Plan, Risk};
 use pvecm_crds::condition::kind;
 use pvecm_crds::host::AbsenceKind;
 use pvecm_crds::{PveChange, PveHost, convert};
-use tokio::time::{Instant, sleep};
 
 use super::approve;
 use crate::commands::host::absence::{self, POWER_OFF, Statement};
 use crate::connection::Connection;
-use crate::exit::Verdict;
-use crate::prompt::{self, Ask};
-use crate::render::plan_text::render;
+use crate::dialogue::approval;
+use crate::dialogue::follower::Follower;
+use crate::dialogue::user::{self, Detail};
+use crate::exit::{Verdict, refuse};
 use crate::source::live::{self, ClusterSnapshot};
 use crate::source::plan;
 use crate::{completion, duration, output};
-
-const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The arguments of `recover`.
 #[derive(Debug, Clone, clap::Args)]
@@ -58,130 +54,77 @@ pub struct Args {
     timeout: SignedDuration,
 }
 
-/// Why the plugin does not start a recovery.
-#[derive(Debug, thiserror::Error)]
-enum Refusal {
-    #[error(
-        "{cluster} has quorum, so there is nothing to recover. To remove a dead node, run `kubectl \
-         pvecm host dead {node} --because ...`. If it has quorum only because of `pvecm \
-         expected`, first run `corosync-cfgtool -R` on a survivor while high availability is idle"
-    )]
-    Quorate { cluster: String, node: String },
-    #[error("{0} is not dead: its agent is connected; {POWER_OFF}")]
-    NotDead(String),
-    #[error(
-        "the witness {witness} is disconnected and may vote for {dead}; reconnect it, or add it to \
-         `--dead` if it is powered off"
-    )]
-    WitnessDisconnected { witness: String, dead: String },
-    #[error("{}", live::unknown_nodelist(.0))]
-    UnknownNodelist(String),
-    #[error("{0} is in both `--survivors` and `--dead`")]
-    NamedTwice(String),
-    #[error("node {node} of {cluster} must be in `--survivors` or `--dead`")]
-    NotNamed { node: String, cluster: String },
-    #[error("{node} is not a node of {cluster}")]
-    NotListed { node: String, cluster: String },
-    #[error("{0} is not in `spec.nodes`, or has no PveHost")]
-    NoHost(String),
-    #[error("{0} cannot be a survivor: its agent is disconnected")]
-    SurvivorDisconnected(String),
-    #[error("`--yes-they-are-off` must name the same nodes as `--dead`")]
-    OtherNodesConfirmed,
-    #[error("not confirmed; nothing was changed")]
-    NotConfirmed,
-    #[error("cannot ask for confirmation here; pass `--yes-they-are-off {0}`")]
-    NoTerminal(String),
-}
-
 /// Recovers quorum.
 pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
     let (client, namespace) = connection.connect().await?;
-    Box::pin(recover(&client, &namespace, args, &mut prompt::ask)).await
+    Box::pin(recover(&client, &namespace, args)).await
 }
 
-async fn recover(
-    client: &Client,
-    namespace: &str,
-    args: &Args,
-    ask: Ask<'_>,
-) -> anyhow::Result<Verdict> {
-    let snapshot = live::snapshot(client, namespace, &args.cluster).await?;
+async fn recover(client: &Client, namespace: &str, args: &Args) -> anyhow::Result<Verdict> {
+    let mut snapshot = live::snapshot(client, namespace, &args.cluster).await?;
     let desired = convert::desired(&snapshot.cluster)?;
-    if let Err(why) = refuse(args, &snapshot, &desired) {
-        return Ok(Verdict::refused(&why.to_string()));
-    }
+    check(args, &snapshot, &desired)?;
     output::say(split_brain_risk(args, &snapshot, &quorum(&snapshot)))?;
-    if let Err(why) = confirm_powered_off(args, ask)? {
-        return Ok(Verdict::refused(&why.to_string()));
-    }
+    confirm_powered_off(args)?;
+    let mut follower = Follower::new(client, namespace, &args.cluster, args.timeout.unsigned_abs());
     for name in &args.dead {
-        let because = args.because.clone();
         // A witness (QNetd host) may return unchanged, so it is declared away and not dead.
         let (host, kind) = match host_of(&desired, name) {
             Some(host) => (host, AbsenceKind::Dead),
             None => (name.clone(), AbsenceKind::Away),
         };
-        let statement = Some(Statement { kind, because, holds: Some(args.holds) });
-        if absence::set(client, namespace, &host, statement, Timestamp::now()).await?
-            != Verdict::Fine
-        {
-            return Ok(Verdict::Findings);
+        let statement = Statement { kind, because: args.because.clone(), holds: Some(args.holds) };
+        let declare =
+            || absence::set(client, namespace, &host, Some(statement.clone()), Timestamp::now());
+        follower.retry(declare).await?;
+    }
+    while let Some(next) = follower.next_snapshot().await? {
+        snapshot = next;
+        if let Some(change) = snapshot.open().filter(|it| approval::removes_dead_nodes(it)) {
+            confirm_plan(args, &snapshot, change)?;
+            let name = change.name_any();
+            return follower.retry(|| approve::approve(client, namespace, &name)).await;
         }
     }
-    let snapshot = proposed(client, namespace, args).await?;
-    let Some(change) = offered(&snapshot) else {
-        let report = snapshot.cluster.status.as_ref().and_then(|status| status.plan.as_ref());
-        let why = report.map_or("the operator has not answered", |plan| plan.sentence.as_str());
-        return Ok(Verdict::refused(&format!("no recovery was planned: {why}")));
-    };
-    output::show(&render(&plan::of_cluster(&snapshot)?, true))?;
-    let is_agreed = args.yes_they_are_off.is_some()
-        || ask(&format!("Type {} to approve it", args.cluster))?.as_ref() == Some(&args.cluster);
-    if !is_agreed {
-        return Ok(Verdict::refused(&format!(
-            "not approved; withdraw the declarations with `kubectl pvecm host back NAME`, or approve \
-             the plan with `{}`",
-            plan::approve_command(change)
-        )));
-    }
-    approve::approve(client, namespace, &change.name_any()).await
+    let report = snapshot.cluster.status.as_ref().and_then(|status| status.plan.as_ref());
+    let why = report.map_or("the operator has not answered", |plan| plan.sentence.as_str());
+    refuse!("no recovery was planned: {why}")
 }
 
 /// Runs the checks that the plugin can make itself. The operator makes the rest.
-fn refuse(
-    args: &Args,
-    snapshot: &ClusterSnapshot,
-    desired: &DesiredCluster,
-) -> Result<(), Refusal> {
+fn check(args: &Args, snapshot: &ClusterSnapshot, desired: &DesiredCluster) -> anyhow::Result<()> {
     let device = quorum(snapshot).device;
     let witness = snapshot.witness.as_ref().filter(|_| device.is_some()).map(|(host, _)| host);
-    refuse_nodes(args, snapshot, desired, witness)
-        .and_then(|()| refuse_if_quorate(args, snapshot))
-        .and_then(|()| refuse_witness(args, witness))
+    refuse_nodes(args, snapshot, desired, witness)?;
+    refuse_if_quorate(args, snapshot)?;
+    witness.map_or(Ok(()), |witness| refuse_witness(args, witness))
 }
 
 /// Refuses if the survivors still have quorum, for example through a QDevice or `two_node`.
-fn refuse_if_quorate(args: &Args, snapshot: &ClusterSnapshot) -> Result<(), Refusal> {
+fn refuse_if_quorate(args: &Args, snapshot: &ClusterSnapshot) -> anyhow::Result<()> {
     let status = snapshot.cluster.status.as_ref();
     let mut conditions = status.into_iter().flat_map(|status| &status.conditions);
     if conditions.any(|condition| condition.type_ == kind::QUORATE && condition.status == "True") {
-        let node = args.dead.first().map_or("NODE", String::as_str).to_owned();
-        return Err(Refusal::Quorate { cluster: args.cluster.clone(), node });
+        let (cluster, node) = (&args.cluster, args.dead.first().map_or("NODE", String::as_str));
+        refuse!(
+            "{cluster} has quorum, so there is nothing to recover. To remove a dead node, run `kubectl \
+             pvecm host dead {node} --because ...`. If it has quorum only because of `pvecm \
+             expected`, first run `corosync-cfgtool -R` on a survivor while high availability is idle"
+        );
     }
     Ok(())
 }
 
 /// A disconnected witness (QNetd host) may vote for the other partition, so the administrator must
 /// confirm that it is off.
-fn refuse_witness(args: &Args, witness: Option<&PveHost>) -> Result<(), Refusal> {
-    let Some(host) = witness else { return Ok(()) };
-    let name = host.name_any();
-    match (args.dead.contains(&name), live::is_connected(host)) {
-        (true, true) => Err(Refusal::NotDead(name)),
-        (false, false) => {
-            Err(Refusal::WitnessDisconnected { witness: name, dead: args.dead.join(", ") })
-        }
+fn refuse_witness(args: &Args, witness: &PveHost) -> anyhow::Result<()> {
+    let (name, dead) = (witness.name_any(), args.dead.join(", "));
+    match (args.dead.contains(&name), live::is_connected(witness)) {
+        (true, true) => refuse!("{name} is not dead: its agent is connected; {POWER_OFF}"),
+        (false, false) => refuse!(
+            "the witness {name} is disconnected and may vote for {dead}; reconnect it, or add it to \
+             `--dead` if it is powered off"
+        ),
         (true, false) | (false, true) => Ok(()),
     }
 }
@@ -191,7 +134,7 @@ fn refuse_nodes(
     snapshot: &ClusterSnapshot,
     desired: &DesiredCluster,
     witness: Option<&PveHost>,
-) -> Result<(), Refusal> {
+) -> anyhow::Result<()> {
     let witness = witness.map(PveHost::name_any);
     let [survivors, dead] = [&args.survivors, &args.dead].map(|names| {
         names.iter().filter(|name| Some(*name) != witness.as_ref()).collect::<BTreeSet<_>>()
@@ -201,28 +144,24 @@ fn refuse_nodes(
     let listed: BTreeSet<_> =
         nodes.filter(|node| node.node_id.is_some()).map(|node| &node.name).collect();
     if listed.is_empty() {
-        return Err(Refusal::UnknownNodelist(args.cluster.clone()));
+        refuse!("{}", live::unknown_nodelist(&args.cluster));
     }
     if let Some(name) = survivors.intersection(&dead).next() {
-        return Err(Refusal::NamedTwice((*name).clone()));
+        refuse!("{name} is in both `--survivors` and `--dead`");
     }
     let named: BTreeSet<_> = survivors.union(&dead).copied().collect();
     if let Some(name) = named.symmetric_difference(&listed).next() {
-        let (node, cluster) = ((*name).clone(), args.cluster.clone());
-        return Err(if listed.contains(name) {
-            Refusal::NotNamed { node, cluster }
-        } else {
-            Refusal::NotListed { node, cluster }
-        });
+        if listed.contains(name) {
+            refuse!("node {name} of {} must be in `--survivors` or `--dead`", args.cluster);
+        }
+        refuse!("{name} is not a node of {}", args.cluster);
     }
     for name in &named {
         let host = host_of(desired, name).and_then(|host| snapshot.hosts.get(&host.parse().ok()?));
-        let Some(host) = host else {
-            return Err(Refusal::NoHost((*name).clone()));
-        };
+        let Some(host) = host else { refuse!("{name} is not in `spec.nodes`, or has no PveHost") };
         match (dead.contains(name), live::is_connected(host)) {
-            (true, true) => return Err(Refusal::NotDead((*name).clone())),
-            (false, false) => return Err(Refusal::SurvivorDisconnected((*name).clone())),
+            (true, true) => refuse!("{name} is not dead: its agent is connected; {POWER_OFF}"),
+            (false, false) => refuse!("{name} cannot be a survivor: its agent is disconnected"),
             _ => {}
         }
     }
@@ -276,41 +215,43 @@ fn split_brain_risk(args: &Args, snapshot: &ClusterSnapshot, quorum: &Quorum) ->
 }
 
 /// Asks the administrator to confirm for each dead node that it is powered off.
-fn confirm_powered_off(args: &Args, ask: Ask<'_>) -> anyhow::Result<Result<(), Refusal>> {
+fn confirm_powered_off(args: &Args) -> anyhow::Result<()> {
     let dead: BTreeSet<_> = args.dead.iter().collect();
     if let Some(off) = &args.yes_they_are_off {
-        let fits = off.iter().collect::<BTreeSet<_>>() == dead;
-        return Ok(if fits { Ok(()) } else { Err(Refusal::OtherNodesConfirmed) });
+        if off.iter().collect::<BTreeSet<_>>() != dead {
+            refuse!("`--yes-they-are-off` must name the same nodes as `--dead`");
+        }
+        return Ok(());
     }
     for name in dead {
-        match ask(&format!("Is {name} permanently powered off? Type {name}"))? {
-            Some(said) if said == *name => {}
-            Some(_) => return Ok(Err(Refusal::NotConfirmed)),
-            None => return Ok(Err(Refusal::NoTerminal(args.dead.join(",")))),
+        match user::confirm_by_word(
+            &format!("Is {name} permanently powered off? Type {name}"),
+            name,
+        )? {
+            Some(true) => {}
+            Some(false) => refuse!("not confirmed; nothing was changed"),
+            None => refuse!(
+                "cannot ask for confirmation here; pass `--yes-they-are-off {}`",
+                args.dead.join(",")
+            ),
         }
     }
-    Ok(Ok(()))
+    Ok(())
 }
 
-/// Waits until a recovery is planned or the timeout expires, and returns the objects as last read.
-async fn proposed(
-    client: &Client,
-    namespace: &str,
-    args: &Args,
-) -> anyhow::Result<ClusterSnapshot> {
-    let until = Instant::now() + args.timeout.unsigned_abs();
-    loop {
-        let snapshot = live::snapshot(client, namespace, &args.cluster).await?;
-        if offered(&snapshot).is_some() || Instant::now() >= until {
-            return Ok(snapshot);
-        }
-        sleep(POLL_INTERVAL).await;
+fn confirm_plan(args: &Args, snapshot: &ClusterSnapshot, change: &PveChange) -> anyhow::Result<()> {
+    user::show_plan(&plan::of_cluster(snapshot)?, Detail::Stages { has_diffs: true })?;
+    let question = format!("Type {} to approve it", args.cluster);
+    if args.yes_they_are_off.is_none()
+        && user::confirm_by_word(&question, &args.cluster)? != Some(true)
+    {
+        refuse!(
+            "not approved; withdraw the declarations with `kubectl pvecm host back NAME`, or approve \
+             the plan with `{}`",
+            plan::approve_command(change)
+        );
     }
-}
-
-fn offered(snapshot: &ClusterSnapshot) -> Option<&PveChange> {
-    let recovers = |plan: &Plan| plan.risk == Risk::Recovery && !plan.reconnects();
-    snapshot.open().filter(|change| recovers(&change.spec.plan))
+    Ok(())
 }
 
 #[cfg(test)]
@@ -361,14 +302,11 @@ mod tests {
         objects: &[Value],
         args: &Args,
         answers: &[&str],
-    ) -> (Verdict, Vec<String>, Vec<Value>) {
+    ) -> (Verdict, Vec<user::Question>, Vec<Value>) {
         let server = server(objects);
-        let (mut asked, mut answers) = (Vec::new(), answers.iter());
-        let mut ask = |question: &str| {
-            asked.push(question.to_owned());
-            Ok(answers.next().map(|word| (*word).to_owned()))
-        };
-        let verdict = Box::pin(recover(&client(&server), "pve", args, &mut ask)).await.unwrap();
+        let (result, asked) =
+            Box::pin(user::tests::replying(answers, recover(&client(&server), "pve", args))).await;
+        let verdict = crate::exit::settle(result).unwrap();
         let writes = server.lock().unwrap().writes.clone();
         (verdict, asked, writes.into_iter().map(|(_, body)| body["spec"].clone()).collect())
     }

@@ -2,21 +2,21 @@
 
 use std::time::Duration;
 
-use anyhow::{Context as _, ensure};
+use anyhow::{Context as _, bail};
 use kube::api::DeleteParams;
 use kube::{Api, ResourceExt as _};
 use pvecm_crds::cluster::DeletionPolicy;
 use pvecm_crds::{PveCluster, PveHost};
-use tokio::time::{Instant, sleep};
 
-use super::apply::foreign_managers;
 use super::host::remove::delete_host;
 use super::host::upgrade::log_in_to_all;
 use crate::connection::Connection;
-use crate::exit::Verdict;
+use crate::dialogue::ownership::foreign_managers;
+use crate::dialogue::{user, wait};
+use crate::exit::{Verdict, refuse};
 use crate::provision::{Failures, Inventory, progress};
 use crate::source::live;
-use crate::{interruption, output, prompt};
+use crate::{interruption, output};
 
 const DELETED_WITHIN: Duration = Duration::from_secs(60);
 
@@ -34,25 +34,17 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
     let clusters = live::clusters(&inventory.client, &inventory.namespace).await?;
     let obstacles: Vec<String> = clusters.iter().filter_map(obstacle).collect();
     if !obstacles.is_empty() {
-        return Ok(Verdict::refused(&format!("nothing was changed: {}", obstacles.join("; "))));
+        refuse!("nothing was changed: {}", obstacles.join("; "));
     }
     let mut failures = Failures::default();
     let sessions = log_in_to_all(&inventory.hosts, &mut failures).await;
-    if let Some(verdict) =
-        failures.verdict("nothing was changed; declare a host that is off with `host away`")
-    {
-        return Ok(verdict);
-    }
+    failures.require_none("nothing was changed; declare a host that is off with `host away`")?;
     let names: Vec<&str> = sessions.iter().map(|it| it.facts.hostname.as_str()).collect();
     output::say(format!(
         "The clusters run on as they are. The agent and its history of /etc/pve are deleted on: {}",
         names.join(", ")
     ))?;
-    if !args.yes
-        && let Some(refusal) = prompt::require_consent("Uninstall?")?
-    {
-        return Ok(refusal);
-    }
+    user::require_consent(args.yes, "Uninstall?")?;
     interruption::leaves(
         "the clusters run on; run `apt purge pvecm-agent` on each host that still has it",
     );
@@ -62,9 +54,7 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
         progress(&name, "removing pvecm-agent");
         failures.record(name, session.purge_agent().await);
     }
-    if let Some(verdict) = failures.verdict("run `apt purge pvecm-agent` there") {
-        return Ok(verdict);
-    }
+    failures.require_none("run `apt purge pvecm-agent` there")?;
     output::say(
         "Last, run `apt purge pvecm-server` on the server, or `helm uninstall` for the chart.",
     )?;
@@ -93,19 +83,16 @@ fn obstacle(cluster: &PveCluster) -> Option<String> {
 /// The operator needs the hosts until it has released the clusters.
 async fn delete_objects(inventory: &Inventory, clusters: &[PveCluster]) -> anyhow::Result<()> {
     let Inventory { client, namespace, hosts, .. } = inventory;
-    let (params, until) = (DeleteParams::default(), Instant::now() + DELETED_WITHIN);
+    let params = DeleteParams::default();
     for name in clusters.iter().map(PveCluster::name_any) {
         let deleted =
             Api::<PveCluster>::namespaced(client.clone(), namespace).delete(&name, &params).await;
         deleted.with_context(|| format!("cannot delete PveCluster {name}"))?;
     }
-    while let Some(left) = live::clusters(client, namespace).await?.first() {
-        ensure!(
-            Instant::now() < until,
-            "{} is still there; run `kubectl pvecm check`",
-            left.name_any()
-        );
-        sleep(Duration::from_millis(250)).await;
+    let left =
+        wait::until(DELETED_WITHIN, || live::clusters(client, namespace), Vec::is_empty).await?;
+    if let Some(cluster) = left.first() {
+        bail!("{} is still there; run `kubectl pvecm check`", cluster.name_any());
     }
     for name in hosts.iter().map(PveHost::name_any) {
         delete_host(client, namespace, &name).await?;

@@ -19,7 +19,7 @@ use pvecm_crds::PveCluster;
 use serde::Serialize;
 
 use crate::connection::{Connection, online};
-use crate::exit::Verdict;
+use crate::exit::{Verdict, refuse};
 use crate::input::Input;
 use crate::output::{Format, Text, print};
 use crate::source::liveness;
@@ -115,9 +115,7 @@ pub fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
             let name = snapshot.cluster.name_any();
             match Cluster::of(&name, &snapshot.observed()) {
                 Err(error) if error.is::<NoBaseline>() => {
-                    return Ok(Verdict::refused(&format!(
-                        "{name}: {error}; see `kubectl pvecm status {name}`"
-                    )));
+                    refuse!("{name}: {error}; see `kubectl pvecm status {name}`");
                 }
                 cluster => cluster?,
             }

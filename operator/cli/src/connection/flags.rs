@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use kube::Client;
 
-use crate::dialogue::{self, Token};
 use crate::duration;
 use crate::input::Input;
 
@@ -35,11 +34,21 @@ pub struct Connection {
     #[arg(long, global = true, value_name = "DURATION", value_parser = duration::parse_timeout)]
     pub request_timeout: Option<Duration>,
     /// The token of a user of the web page. It replaces the kubeconfig's credentials.
-    #[arg(skip = dialogue::token())]
+    #[arg(skip)]
     pub bearer: Option<Token>,
     /// Replaces all of the above.
     #[arg(skip)]
     pub client: Option<GivenClient>,
+}
+
+/// A token for the API server. `Debug` does not show it.
+#[derive(Clone)]
+pub struct Token(pub String);
+
+impl fmt::Debug for Token {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("Token").finish_non_exhaustive()
+    }
 }
 
 /// A client that the calling program has connected.

@@ -11,7 +11,7 @@ use std::time::Duration;
 use anyhow::Context as _;
 use kube::{Client, Config};
 
-pub use self::flags::{Connection, GivenClient};
+pub use self::flags::{Connection, GivenClient, Token};
 use self::login::Login;
 
 /// The API server itself ends a request after one minute.

@@ -10,9 +10,10 @@ use kube::{Resource, ResourceExt as _};
 use serde::Serialize;
 
 pub use self::stream::{
-    clear_screen, note, note_text, print_bytes, prompt, say, show, show_if_open,
+    clear_screen, divert, is_diverted, note, note_text, print_bytes, prompt, say, show,
+    show_if_open,
 };
-pub use self::text::{GAP, Text, Tone, WIDTH};
+pub use self::text::{GAP, Text, Tone, WIDTH, label};
 
 /// The output format of a result.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, ValueEnum)]

@@ -9,7 +9,25 @@ use std::io::{self, ErrorKind, IsTerminal as _, Write};
 use anyhow::{Context as _, Result};
 
 use super::{Text, escape};
-use crate::dialogue::{QUESTION_MARK, is_with_page};
+
+tokio::task_local! {
+    static RECEIVER: Box<dyn Fn(&Text)>;
+}
+
+/// Gives all output of a command to `receiver`, so that several commands can share a process.
+pub async fn divert<T>(receiver: impl Fn(&Text) + 'static, command: impl Future<Output = T>) -> T {
+    RECEIVER.scope(Box::new(receiver), command).await
+}
+
+/// Whether the caller runs inside [`divert`].
+pub fn is_diverted() -> bool {
+    RECEIVER.try_with(|_| ()).is_ok()
+}
+
+/// Returns whether there is a receiver.
+fn to_receiver(text: &Text) -> bool {
+    RECEIVER.try_with(|receiver| receiver(text)).is_ok()
+}
 
 /// Prints text. It has colours only on a terminal, and only if `NO_COLOR` is not set.
 pub fn show(text: &Text) -> Result<()> {
@@ -18,7 +36,7 @@ pub fn show(text: &Text) -> Result<()> {
 
 /// Like [`show`], but returns whether standard output still has a reader.
 pub fn show_if_open(text: &Text) -> Result<bool> {
-    to_stdout(anstream::stdout(), text.coloured().as_bytes())
+    Ok(to_receiver(text) || to_stdout(anstream::stdout(), text.coloured().as_bytes())?)
 }
 
 /// Prints one line without wrapping it.
@@ -30,19 +48,13 @@ pub fn say(line: impl Display) -> Result<()> {
 
 /// Prints a question. On a terminal, the reply follows in the same line.
 pub fn prompt(question: impl Display) -> Result<()> {
-    let question = escape::line(&question.to_string());
-    let line = if is_with_page() {
-        format!("{QUESTION_MARK}{question}\n")
-    } else {
-        format!("{question}: ")
-    };
-    print_bytes(line.as_bytes())
+    print_bytes(format!("{}: ", escape::line(&question.to_string())).as_bytes())
 }
 
 /// Prints the contents of a file. A pipe or a file gets the exact bytes, because they may become
 /// a corosync.conf. A terminal gets them with control characters escaped.
 pub fn print_bytes(contents: &[u8]) -> Result<()> {
-    if io::stdout().is_terminal() {
+    if is_diverted() || io::stdout().is_terminal() {
         return show(&contents.to_vec().into());
     }
     to_stdout(io::stdout(), contents).map(drop)
@@ -62,8 +74,10 @@ pub fn note(line: impl Display) {
 
 /// Prints text on standard error.
 pub fn note_text(text: &Text) {
-    // There is no stream left on which a failure could be reported.
-    let _ = anstream::stderr().write_all(text.coloured().as_bytes());
+    if !to_receiver(text) {
+        // There is no stream left on which a failure could be reported.
+        let _ = anstream::stderr().write_all(text.coloured().as_bytes());
+    }
 }
 
 fn to_stdout(mut stream: impl Write, bytes: &[u8]) -> Result<bool> {

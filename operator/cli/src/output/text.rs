@@ -18,6 +18,13 @@ pub const GAP: u16 = 3;
 const MIN_LAST_COLUMN: usize = 24;
 const INDENT: &str = "  ";
 
+/// The labels of facts that only name a command or a flag. The web page leaves them out.
+pub mod label {
+    pub const APPROVE: &str = "Approve";
+    pub const HELP: &str = "Help";
+    pub const STAGES: &str = "Stages";
+}
+
 /// The meaning of a highlighted phrase, which decides its colour.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Tone {
@@ -48,45 +55,60 @@ impl Tone {
 
 /// Lines whose only escape sequences are the colours of a [`Tone`]. `Display` omits the colours.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Text(String);
+pub struct Text(Vec<Part>);
+
+/// Lines are wrapped only when they are printed, because a browser has its own width.
+#[derive(Debug, Clone, PartialEq, Eq)]
+enum Part {
+    /// Lines with their line ends.
+    Verbatim(String),
+    Paragraph {
+        depth: usize,
+        line: String,
+    },
+    Fact {
+        label: String,
+        width: usize,
+        value: String,
+    },
+}
 
 impl Text {
     /// Adds the line `subject: verdict`, with the verdict highlighted.
     pub fn verdict(&mut self, subject: impl Display, tone: Tone, verdict: impl Display) {
         let line = format!("{}: {}", escaped(subject), tone.paint(&escaped(verdict)));
-        self.push_wrapped(&line, "", INDENT);
+        self.0.push(Part::Paragraph { depth: 0, line });
     }
 
     /// Adds a line.
     pub fn line(&mut self, line: impl Display) {
-        self.push_wrapped(&escaped(line), "", INDENT);
+        self.0.push(Part::Paragraph { depth: 0, line: escaped(line) });
     }
 
     /// Adds a highlighted line.
     pub fn styled(&mut self, tone: Tone, line: impl Display) {
-        self.push_wrapped(&tone.paint(&escaped(line)), "", INDENT);
+        self.0.push(Part::Paragraph { depth: 0, line: tone.paint(&escaped(line)) });
     }
 
     /// Adds an indented line.
     pub fn indented(&mut self, line: impl Display) {
-        self.push_wrapped(&escaped(line), INDENT, &INDENT.repeat(2));
+        self.0.push(Part::Paragraph { depth: 1, line: escaped(line) });
     }
 
     /// Adds an empty line.
     pub fn blank(&mut self) {
-        self.0.push('\n');
+        self.long_line("");
     }
 
     /// Adds a line that is not wrapped.
     pub fn long_line(&mut self, line: impl Display) {
-        self.0.push_str(&escaped(line));
-        self.0.push('\n');
+        self.0.push(Part::Verbatim(escaped(line) + "\n"));
     }
 
     /// Adds a line with one highlighted phrase. It is not wrapped, because editors parse it.
     pub fn diagnostic(&mut self, before: &str, tone: Tone, phrase: &str, after: &str) {
         let phrase = tone.paint(&escaped(phrase));
-        self.0.push_str(&format!("{}{phrase}{}\n", escaped(before), escaped(after)));
+        self.0.push(Part::Verbatim(format!("{}{phrase}{}\n", escaped(before), escaped(after))));
     }
 
     /// Adds labelled values, aligned. An empty label continues the one above it.
@@ -94,8 +116,7 @@ impl Text {
         let longest = facts.iter().map(|(label, _)| display_width(label)).max().unwrap_or(0);
         let width = longest + usize::from(GAP);
         for (label, value) in facts {
-            let label = format!("{:width$}", escaped(label));
-            self.push_wrapped(&escaped(value), &label, &" ".repeat(width));
+            self.0.push(Part::Fact { label: escaped(label), width, value: escaped(value) });
         }
     }
 
@@ -122,25 +143,39 @@ impl Text {
 
     /// Adds preformatted lines, such as a diff. Newlines and tabs stay, and nothing wraps.
     pub fn file(&mut self, contents: &str) {
-        self.0.push_str(&escape::lines(contents));
+        self.0.push(Part::Verbatim(escape::lines(contents)));
     }
 
     /// Adds the lines of another text.
     pub fn append(&mut self, other: impl Into<Self>) {
-        self.0.push_str(&other.into().0);
+        self.0.extend(other.into().0);
+    }
+
+    /// The lines, neither wrapped nor coloured. A fact comes with its label.
+    pub fn lines(&self) -> Vec<(Option<&str>, String)> {
+        let mut lines = Vec::new();
+        for part in &self.0 {
+            let (label, text) = match part {
+                Part::Verbatim(text) | Part::Paragraph { line: text, .. } => (None, text),
+                Part::Fact { label, value, .. } => (Some(label.trim()), value),
+            };
+            lines.extend(text.lines().map(|line| (label, strip_str(line).to_string())));
+        }
+        lines
     }
 
     /// The lines with their colours.
-    pub(super) fn coloured(&self) -> &str {
-        &self.0
-    }
-
-    fn push_wrapped(&mut self, line: &str, first_indent: &str, indent: &str) {
-        // A browser wraps lines at its own width.
-        let width = if crate::dialogue::is_with_page() { u16::MAX.into() } else { WIDTH };
-        let options = wrapping(width).initial_indent(first_indent).subsequent_indent(indent);
-        self.0.push_str(textwrap::fill(line, options).trim_end());
-        self.0.push('\n');
+    pub(super) fn coloured(&self) -> String {
+        let printed = |part: &Part| match part {
+            Part::Verbatim(lines) => lines.clone(),
+            Part::Paragraph { depth, line } => {
+                wrapped(line, &INDENT.repeat(*depth), &INDENT.repeat(depth + 1))
+            }
+            Part::Fact { label, width, value } => {
+                wrapped(value, &format!("{label:width$}"), &" ".repeat(*width))
+            }
+        };
+        self.0.iter().map(printed).collect()
     }
 
     fn push_table(&mut self, cells: Vec<Vec<String>>) {
@@ -149,14 +184,13 @@ impl Text {
         for column in table.column_iter_mut() {
             column.set_padding((0, GAP));
         }
-        self.0.push_str(&table.trim_fmt());
-        self.0.push('\n');
+        self.0.push(Part::Verbatim(table.trim_fmt() + "\n"));
     }
 }
 
 impl Display for Text {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        strip_str(&self.0).try_for_each(|part| formatter.write_str(part))
+        strip_str(&self.coloured()).try_for_each(|part| formatter.write_str(part))
     }
 }
 
@@ -177,6 +211,11 @@ fn cells(header: &[&str], rows: &[impl AsRef<[String]>]) -> Vec<Vec<String>> {
     let header = header.iter().map(escaped).collect();
     let rows = rows.iter().map(|row| row.as_ref().iter().map(escaped).collect());
     std::iter::once(header).chain(rows).collect()
+}
+
+fn wrapped(line: &str, first_indent: &str, indent: &str) -> String {
+    let options = wrapping(WIDTH).initial_indent(first_indent).subsequent_indent(indent);
+    format!("{}\n", textwrap::fill(line, options).trim_end())
 }
 
 fn wrapping(width: usize) -> Options<'static> {

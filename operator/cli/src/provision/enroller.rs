@@ -6,18 +6,17 @@ use std::time::Duration;
 use anyhow::{Context as _, ensure};
 use futures::future::join_all;
 use jiff::Timestamp;
-use kube::{Api, ResourceExt as _};
+use kube::ResourceExt as _;
 use pvecm_core::ids::HostName;
-use pvecm_crds::PveHost;
 use pvecm_crds::host::Role;
-use tokio::time::{Instant, sleep};
 
 use super::firewall::{self, Rule};
 use super::identity::{Identity, identify};
 use super::{Failures, HostError, Inventory, Package, progress};
+use crate::dialogue::wait;
 use crate::enrolment::{Enrolment, Request, Settings, enrol, lifetime_warning};
-use crate::exit::Verdict;
-use crate::source::live::{self, allows_edits, is_connected};
+use crate::exit::refuse;
+use crate::source::live::{allows_edits, is_connected};
 use crate::ssh::{Installed, Reach, Session};
 use crate::{interruption, node_server};
 
@@ -145,13 +144,13 @@ impl Enroller<'_> {
         results.filter_map(|(name, it)| failures.record(name, it.and_then(&mut unique))).collect()
     }
 
-    /// Carries out the steps. Returns the command's verdict if a host fails.
-    pub async fn run(&self, hosts: Vec<Checked>) -> Option<Verdict> {
+    /// Carries out the steps. Ends the command if a host fails.
+    pub async fn run(&self, hosts: Vec<Checked>) -> anyhow::Result<()> {
         interruption::leaves(
             "corosync is untouched. A package installation that has begun ends by itself; run the command again for the rest",
         );
         if let Err(error) = firewall::add(&missing_rules(&hosts)) {
-            return Some(Verdict::refused(&format!("nothing was changed: {error:#}")));
+            refuse!("nothing was changed: {error:#}");
         }
         let runs = hosts.into_iter().map(|mut host| async move {
             let result = Box::pin(self.run_one(&mut host)).await;
@@ -161,7 +160,7 @@ impl Enroller<'_> {
         for (name, result) in join_all(runs).await {
             failures.record(name, result);
         }
-        failures.verdict("corosync is untouched; fix the cause and run the command again")
+        failures.require_none("corosync is untouched; fix the cause and run the command again")
     }
 
     /// Also returns whether the machine takes the `PveHost` of its former installation.
@@ -225,15 +224,10 @@ impl Enroller<'_> {
     /// A machine that has just failed counts as connected until its heartbeat has expired.
     async fn stays_connected(&self, name: &HostName) -> anyhow::Result<bool> {
         progress(name, "waiting until the heartbeat of its old machine has expired");
-        let api = Api::namespaced(self.inventory.client.clone(), &self.inventory.namespace);
-        let until = Instant::now() + HEARTBEAT_EXPIRES_WITHIN;
-        while live::get::<PveHost>(&api, name.as_str()).await?.as_ref().is_some_and(is_connected) {
-            if Instant::now() >= until {
-                return Ok(true);
-            }
-            sleep(Duration::from_secs(1)).await;
-        }
-        Ok(false)
+        let read = async || {
+            Ok(self.inventory.host(name.as_str()).await?.as_ref().is_some_and(is_connected))
+        };
+        wait::until(HEARTBEAT_EXPIRES_WITHIN, read, |is_connected| !is_connected).await
     }
 
     /// Fails if the host cannot reach the server, unless the returned firewall rule can change that.
@@ -253,13 +247,12 @@ impl Enroller<'_> {
     }
 
     async fn wait_for_firewall(&self, session: &mut Session) -> Result<(), HostError> {
-        let ((host, port), until) =
-            (self.settings.endpoint()?, Instant::now() + FIREWALL_FOLLOWS_WITHIN);
-        while session.reaches(&host, port).await? != Reach::Connected {
-            if Instant::now() >= until {
-                return Err(HostError::ApiUnreachable(self.settings.server.clone()));
-            }
-            sleep(Duration::from_millis(500)).await;
+        let (host, port) = self.settings.endpoint()?;
+        let reach = async || session.reaches(&host, port).await;
+        if wait::until(FIREWALL_FOLLOWS_WITHIN, reach, |it| *it == Reach::Connected).await?
+            != Reach::Connected
+        {
+            return Err(HostError::ApiUnreachable(self.settings.server.clone()));
         }
         Ok(())
     }
@@ -297,15 +290,12 @@ impl Enroller<'_> {
 
     /// The next command plans from the host's report, so that must have the consent.
     async fn wait_for_consent(&self, name: &HostName) -> anyhow::Result<()> {
-        let api = Api::namespaced(self.inventory.client.clone(), &self.inventory.namespace);
-        let until = Instant::now() + HEARTBEAT_EXPIRES_WITHIN;
-        while !live::get::<PveHost>(&api, name.as_str()).await?.as_ref().is_some_and(allows_edits) {
-            ensure!(
-                Instant::now() < until,
-                "its agent does not report that it allows edits; run `pvecm-agent doctor` on {name}"
-            );
-            sleep(Duration::from_millis(500)).await;
-        }
+        ensure!(
+            self.inventory
+                .wait_for_host(name.as_str(), HEARTBEAT_EXPIRES_WITHIN, allows_edits)
+                .await?,
+            "its agent does not report that it allows edits; run `pvecm-agent doctor` on {name}"
+        );
         Ok(())
     }
 

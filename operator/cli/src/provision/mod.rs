@@ -19,18 +19,18 @@ use kube::api::{ListParams, ObjectMeta, PostParams};
 use kube::{Api, Client};
 use pvecm_crds::PveHost;
 use pvecm_crds::decode::Decoded;
-use tokio::time::{Instant, sleep};
+use tokio::time::sleep;
 
 pub use self::enroller::{Checked, Enroller, missing_rules};
 pub use self::error::HostError;
 pub use self::package::{Package, PackageArg};
 use crate::connection::Connection;
-use crate::exit::Verdict;
+use crate::dialogue::wait;
+use crate::exit::refuse;
 use crate::output::note;
 use crate::source::{live, liveness};
 use crate::ssh::{Destination, Session};
 
-const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// Covers the change of leader after a restart of the operator.
 const OPERATOR_TIMEOUT: Duration = Duration::from_secs(20);
 const AGENT_TIMEOUT: Duration = Duration::from_secs(90);
@@ -54,12 +54,9 @@ impl Inventory {
         let (client, namespace) = connection.connect().await?;
         let api = Api::<Decoded<PveHost>>::namespaced(client.clone(), &namespace);
         let hosts = live::list(&api, &ListParams::default()).await?;
-        let deadline = Instant::now() + OPERATOR_TIMEOUT;
-        while liveness::outage_if_known(&client, None).await.is_some() {
-            if Instant::now() >= deadline {
-                bail!("no operator is running; `kubectl pvecm check` shows the fix");
-            }
-            sleep(POLL_INTERVAL).await;
+        let outage = async || anyhow::Ok(liveness::outage_if_known(&client, None).await);
+        if wait::until(OPERATOR_TIMEOUT, outage, Option::is_none).await?.is_some() {
+            bail!("no operator is running; `kubectl pvecm check` shows the fix");
         }
         Ok(Self { client, namespace, hosts })
     }
@@ -79,13 +76,8 @@ impl Inventory {
             .await
             .with_context(|| format!("cannot create the namespace {name}"))?;
         note(format!("created the namespace {name}"));
-        let (maps, deadline) = (
-            Api::<ConfigMap>::namespaced(self.client.clone(), name),
-            Instant::now() + OPERATOR_TIMEOUT,
-        );
-        while maps.get_opt("kube-root-ca.crt").await?.is_none() && Instant::now() < deadline {
-            sleep(POLL_INTERVAL).await;
-        }
+        let maps = Api::<ConfigMap>::namespaced(self.client.clone(), name);
+        wait::until(OPERATOR_TIMEOUT, || maps.get_opt("kube-root-ca.crt"), Option::is_some).await?;
         Ok(())
     }
 
@@ -102,18 +94,22 @@ impl Inventory {
     /// Waits until the restarted agent has reported and is connected.
     pub async fn wait_for_agent(&self, name: &str, restart: Restart) -> Result<(), HostError> {
         progress(name, "waiting for the agent");
-        let deadline = Instant::now() + AGENT_TIMEOUT;
         let is_back = |host: &PveHost| {
             live::is_connected(host) && token_expiry(host).is_some_and(|at| Some(at) != restart.0)
         };
-        loop {
-            match self.host(name).await {
-                Ok(Some(host)) if is_back(&host) => return Ok(()),
-                Ok(_) | Err(_) if Instant::now() < deadline => sleep(POLL_INTERVAL).await,
-                Ok(_) => return Err(HostError::NotConnected(AGENT_TIMEOUT.as_secs())),
-                Err(error) => return Err(error.into()),
-            }
-        }
+        let has_reported = self.wait_for_host(name, AGENT_TIMEOUT, is_back).await?;
+        has_reported.then_some(()).ok_or(HostError::NotConnected(AGENT_TIMEOUT.as_secs()))
+    }
+
+    /// Returns whether the host has reached this state in time.
+    async fn wait_for_host(
+        &self,
+        name: &str,
+        timeout: Duration,
+        is_wanted: impl Fn(&PveHost) -> bool,
+    ) -> anyhow::Result<bool> {
+        let read = async || Ok(self.host(name).await?.as_ref().is_some_and(&is_wanted));
+        wait::until(timeout, read, |is_reached| *is_reached).await
     }
 
     async fn host(&self, name: &str) -> anyhow::Result<Option<PveHost>> {
@@ -157,9 +153,12 @@ impl Failures {
         sessions
     }
 
-    /// If a host has failed, prints `consequence` and returns the command's verdict.
-    pub fn verdict(&self, consequence: &str) -> Option<Verdict> {
-        let hosts = if self.0 == 1 { "host" } else { "hosts" };
-        (self.0 > 0).then(|| Verdict::refused(&format!("{} {hosts} failed; {consequence}", self.0)))
+    /// Ends the command if a host has failed.
+    pub fn require_none(&self, consequence: &str) -> anyhow::Result<()> {
+        match self.0 {
+            0 => Ok(()),
+            1 => refuse!("1 host failed; {consequence}"),
+            count => refuse!("{count} hosts failed; {consequence}"),
+        }
     }
 }

@@ -18,7 +18,7 @@ use crate::render::diff::unified;
 pub const PAUSE: &str = "the end of the pause (`rollout.paused`)";
 
 /// The changes that a spec leads to.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Clone, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct PlanOutput {
     /// The cluster's name.
@@ -61,7 +61,7 @@ pub struct PlanOutput {
 }
 
 /// Everything that remains to be done after the next change.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Clone, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct RemainingWork {
     /// The highest risk of all changes, including the next one.
@@ -78,7 +78,7 @@ pub struct RemainingWork {
 }
 
 /// A predicted change, for which the operator has not created a `PveChange` yet.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Clone, Serialize)]
 pub struct LaterChange {
     /// Its description in one line.
     pub summary: String,
@@ -88,7 +88,7 @@ pub struct LaterChange {
 }
 
 /// One change.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Clone, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct PlanView {
     /// The name of the `PveChange`, if it exists already.
@@ -120,7 +120,7 @@ pub struct PlanView {
 }
 
 /// One stage.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Clone, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct StageView {
     /// Its description in one line.

@@ -4,7 +4,7 @@ use pvecm_core::change::Risk;
 use pvecm_crds::condition::reason;
 
 use super::plan_output::{PlanOutput, PlanView};
-use crate::output::{Text, Tone};
+use crate::output::{Text, Tone, label};
 
 /// Renders a plan. With `diffs`, each change is followed by the lines that its stages modify.
 pub fn render(answer: &PlanOutput, diffs: bool) -> Text {
@@ -14,7 +14,7 @@ pub fn render(answer: &PlanOutput, diffs: bool) -> Text {
     text.verdict(format!("{}{offline}", answer.cluster), tone, verdict);
     if answer.stopped {
         let help = format!("`kubectl pvecm explain --reason {}`", answer.reason);
-        text.facts(&[("Cause", answer.sentence.clone()), ("Help", help)]);
+        text.facts(&[("Cause", answer.sentence.clone()), (label::HELP, help)]);
     }
     for (number, change) in (1..).zip(answer.changes()) {
         let name = change.change.as_ref().map(|name| format!(" ({name})")).unwrap_or_default();
@@ -86,11 +86,12 @@ fn start(change: &PlanView, number: usize, answer: &PlanOutput) -> String {
 fn facts(change: &PlanView, start: String) -> Text {
     let labels: Vec<_> =
         (1..=change.stages.len()).map(|number| format!("  Stage {number}")).collect();
+    let approve = format!("  {}", label::APPROVE);
     let mut facts = vec![
         ("  Risk", format!("{:?}: {}", change.risk, change.interruption)),
         ("  Starts", start),
     ];
-    facts.extend(change.approve_with.iter().map(|command| ("  Approve", format!("`{command}`"))));
+    facts.extend(change.approve_with.iter().map(|command| (&*approve, format!("`{command}`"))));
     facts.extend(rollback(change).map(|rollback| ("  Rollback", rollback)));
     let is_mixed = change.stages.iter().any(|stage| stage.risk != change.risk);
     for (label, stage) in labels.iter().zip(&change.stages) {

@@ -5,7 +5,7 @@ use pvecm_core::reason::RemarkKind;
 use pvecm_crds::condition::reason;
 
 use super::plan_output::{PlanOutput, PlanView, StageView};
-use crate::output::{Text, Tone};
+use crate::output::{Text, Tone, label};
 
 /// `known` has the remarks that hold without this edit too, and are left out.
 pub fn render(answer: &PlanOutput, known: &[String]) -> Text {
@@ -45,7 +45,9 @@ pub fn render(answer: &PlanOutput, known: &[String]) -> Text {
     add(&mut facts, "Then waits", unplanned);
     add(&mut facts, "Note", answer.unplanned().filter(|entry| !known.contains(entry)).cloned());
     add(&mut facts, "Not known", answer.not_known.iter().cloned());
-    facts.extend(answer.plan.as_ref().map(|_| ("Stages", "are listed with --verbose".to_owned())));
+    facts.extend(
+        answer.plan.as_ref().map(|_| (label::STAGES, "are listed with --verbose".to_owned())),
+    );
     text.facts(&facts);
     text
 }

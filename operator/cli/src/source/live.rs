@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, bail};
 use jiff::Timestamp;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::api::ListParams;
 use kube::{Api, Client, ResourceExt as _};
 use pvecm_core::ids::HostName;
@@ -245,6 +246,13 @@ impl ClusterSnapshot {
             ..ClusterObjects::default()
         }
     }
+}
+
+/// A condition of the current spec, if it has this status.
+pub fn condition<'a>(cluster: &'a PveCluster, kind: &str, status: &str) -> Option<&'a Condition> {
+    let reported =
+        cluster.reported().filter(|it| it.observed_generation == cluster.metadata.generation)?;
+    reported.conditions.iter().find(|it| it.type_ == kind && it.status == status)
 }
 
 /// The number of the last stage that the operator has allowed the hosts to start; 0 before the

@@ -3,8 +3,5 @@
 pub mod files;
 pub mod live;
 pub mod liveness;
-pub mod measure;
 pub mod plan;
 pub mod present;
-pub mod preview;
-mod rehearsal;

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use crate::command_line::quoted;
+
 const FIELDS: [&str; 6] = ["because", "code", "ha", "interface", "network", "node"];
 
 /// The kinds of button.
@@ -89,11 +91,6 @@ impl Kind {
     }
 }
 
-/// A field is empty, or would be taken for a flag.
-#[derive(Debug, PartialEq, Eq, thiserror::Error)]
-#[error("The field `{0}` is empty or begins with a dash. Go back and correct it.")]
-pub struct BadField(&'static str);
-
 /// A button with the values of its fields.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Action {
@@ -136,31 +133,29 @@ impl Action {
         self.fields.clone().into_iter().chain([("do", format!("{:?}", self.kind))])
     }
 
-    /// The arguments of the plugin.
-    pub fn arguments(&self, cluster: &str, namespace: &str) -> Result<Vec<String>, BadField> {
-        let value = |name| {
-            let given = self.field(name).filter(|value| !value.starts_with('-'));
-            given.map(str::to_owned).ok_or(BadField(name))
-        };
-        let flag = |name| self.field(name).map(|value| format!("--{name}={value}"));
-        let in_cluster = format!("--in={cluster}");
-        let (required, optional) = match self.kind {
-            Kind::Repair | Kind::Restore | Kind::Retry => (vec![cluster.to_owned()], None),
-            Kind::Accept => (vec![value("code")?, in_cluster], flag("node")),
-            Kind::Away => (vec![value("node")?, format!("--because={}", value("because")?)], None),
-            Kind::Back => (vec![value("node")?], None),
-            Kind::BeginMaintenance => {
-                (vec![value("node")?, in_cluster], self.field("ha").map(|_| "--ha".to_owned()))
+    /// The command with the same effect, for the journal and for the record of an edit.
+    pub fn command_line(&self, cluster: &str, namespace: &str) -> String {
+        let value = |name| self.field(name).map(quoted);
+        let flag = |name| value(name).map(|value| format!("--{name}={value}"));
+        let in_cluster = Some(format!("--in={cluster}"));
+        let arguments = match self.kind {
+            Kind::Repair | Kind::Restore | Kind::Retry => vec![Some(cluster.to_owned())],
+            Kind::Accept => vec![value("code"), in_cluster, flag("node")],
+            Kind::Away | Kind::Back => {
+                vec![value("node"), flag("because").filter(|_| self.kind == Kind::Away)]
             }
-            Kind::AddLink => (vec![value("network")?, in_cluster], flag("interface")),
+            Kind::BeginMaintenance => {
+                vec![value("node"), in_cluster, value("ha").map(|_| "--ha".into())]
+            }
+            Kind::AddLink => vec![value("network"), in_cluster, flag("interface")],
             Kind::EndMaintenance
             | Kind::KeepEdit
             | Kind::RevertEdit
             | Kind::Undo
-            | Kind::Decline => (vec![in_cluster], None),
+            | Kind::Decline => vec![in_cluster],
         };
-        let command = self.kind.command().split(' ').map(str::to_owned);
-        Ok(command.chain(required).chain(optional).chain(["-n".into(), namespace.into()]).collect())
+        let arguments: Vec<_> = arguments.into_iter().flatten().collect();
+        format!("kubectl pvecm {} {} -n {namespace}", self.kind.command(), arguments.join(" "))
     }
 }
 
@@ -178,16 +173,8 @@ mod tests {
             }
             let parameters: BTreeMap<_, _> = action.parameters().collect();
             assert_eq!(Action::parse(|key| parameters.get(key).cloned()).unwrap(), action);
-            let command = format!("pvecm {}", action.arguments("prod", "pve").unwrap().join(" "));
+            let command = action.command_line("prod", "pve").replace("kubectl ", "");
             assert_eq!(crate::docs_test::parse(&command), None, "{command}");
         }
-    }
-
-    #[test]
-    fn a_field_cannot_add_a_flag() {
-        let link = |network| Action::from(Kind::AddLink).with("network", network);
-        assert_eq!(link(" --yes").arguments("prod", "pve"), Err(BadField("network")));
-        let words = link("a --yes").with("interface", "--yes").arguments("prod", "pve").unwrap();
-        assert_eq!(words[2..5], ["a --yes", "--in=prod", "--interface=--yes"]);
     }
 }

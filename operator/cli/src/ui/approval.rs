@@ -6,7 +6,7 @@ use pvecm_crds::change::Outcome;
 
 use super::page::ClusterId;
 use super::source::forbidden;
-use crate::commands::approve::{Approval, approve_change};
+use crate::dialogue::approval::{Approval, approve_change};
 use crate::failure::describe;
 use crate::source::live;
 

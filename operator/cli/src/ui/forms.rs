@@ -6,8 +6,8 @@ use super::approval::{NotApproved, approve};
 use super::page::{BadAddress, Page, View, parameter};
 use super::run::Input;
 use super::source::Source;
+use crate::dialogue::user;
 use crate::failure::describe;
-use crate::prompt;
 
 /// Why a form has had no effect.
 #[derive(Debug, thiserror::Error)]
@@ -46,7 +46,7 @@ pub async fn submit(source: &Source, page: &Page, form: &str) -> Result<Page, Re
     };
     match (&page.view, visitor) {
         (_, Some(visitor)) if !visitor.may_act => return Err(Refusal::ReadOnly),
-        (View::Change { uid }, None) => approve(client, cluster, uid, &prompt::login()).await?,
+        (View::Change { uid }, None) => approve(client, cluster, uid, &user::name()).await?,
         (View::Change { uid }, Some(visitor)) => {
             approve(client, cluster, uid, visitor.name()).await?;
         }

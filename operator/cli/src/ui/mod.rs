@@ -5,7 +5,7 @@
 //! use. [`updates`] repeats both for every open browser tab. All writes begin in [`forms`].
 //!
 //! [`service`] serves the same pages for pvecm-server, each with the token of its [`visitor`]. There, an
-//! [`action`] is a button, whose command [`mod@run`] starts.
+//! [`action`] is a button. It stands for a [`task`], which [`mod@run`] carries out.
 //!
 //! [`manual`] serves the manual. The style sheet and the script are in `operator/cli/web`.
 
@@ -21,6 +21,7 @@ mod run;
 mod service;
 mod source;
 mod state;
+mod task;
 mod topology;
 mod updates;
 mod view;
@@ -87,7 +88,7 @@ pub fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
 /// The command that brings the page to the user's own machine, from the value of `SSH_CONNECTION`.
 fn tunnel(session: &str, port: u16) -> Option<String> {
     let [_, _, address, ssh_port] = session.split(' ').collect::<Vec<_>>()[..] else { return None };
-    let user = crate::prompt::login();
+    let user = crate::dialogue::user::name();
     Some(format!(
         "You are logged in over SSH. On your own machine, first run: ssh -N -p {ssh_port} -L \
          {port}:127.0.0.1:{port} {user}@{address}"

@@ -26,7 +26,7 @@ pub enum Source {
         client: Client,
         label: String,
         /// Only the service has one.
-        visitor: Option<Visitor>,
+        visitor: Option<Box<Visitor>>,
         /// The namespace of the overview. `None` stands for all.
         namespace: Option<String>,
     },
@@ -135,13 +135,13 @@ impl Source {
     pub fn of_visitor(client: Client, visitor: Visitor) -> Self {
         let label =
             format!("{}{}", visitor.name(), if visitor.may_act { "" } else { " (read-only)" });
-        Self::ApiServer { client, label, visitor: Some(visitor), namespace: None }
+        Self::ApiServer { client, label, visitor: Some(Box::new(visitor)), namespace: None }
     }
 
     /// The user of the service.
-    pub const fn visitor(&self) -> Option<&Visitor> {
+    pub fn visitor(&self) -> Option<&Visitor> {
         match self {
-            Self::ApiServer { visitor, .. } => visitor.as_ref(),
+            Self::ApiServer { visitor, .. } => visitor.as_deref(),
             Self::File { .. } => None,
         }
     }
@@ -192,9 +192,4 @@ impl Source {
 pub fn forbidden(error: &anyhow::Error) -> Option<&Status> {
     let Some(kube::Error::Api(status)) = error.downcast_ref() else { return None };
     (status.code == StatusCode::FORBIDDEN.as_u16()).then_some(status)
-}
-
-/// Whether the API server has refused a token, or a request with it.
-pub fn is_denied(error: &anyhow::Error) -> bool {
-    matches!(error.downcast_ref(), Some(kube::Error::Api(status)) if [401, 403].contains(&status.code))
 }

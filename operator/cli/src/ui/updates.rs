@@ -13,9 +13,10 @@ use futures::Stream;
 use serde_json::{Value, json};
 
 use super::page::Page;
-use super::source::{Source, is_denied};
+use super::source::Source;
 use super::view;
 use crate::failure::describe;
+use crate::failure::is_denied;
 
 const MIN_PAUSE: Duration = Duration::from_secs(1);
 /// The script reports an outage after 15 s without an event.

@@ -6,12 +6,12 @@ use k8s_openapi::api::authorization::v1::{ResourceAttributes, SelfSubjectAccessR
 use kube::api::PostParams;
 use kube::{Api, Client, Resource as _};
 use pvecm_crds::PveCluster;
-use tokio::process::Command;
 
 use super::action::Action;
 use super::page::ClusterId;
-use super::run::{Input, Runs, Transcript};
-use crate::dialogue::{TOKEN_VARIABLE, Token};
+use super::run::{Input, Job, Runs, Transcript};
+use super::task::Task;
+use crate::connection::Connection;
 use crate::output;
 
 /// `pvecm-server login` continues the name of an account with `ID.NAME`.
@@ -22,7 +22,8 @@ pub struct Visitor {
     account: String,
     /// This only decides about the buttons. The API server checks every write.
     pub may_act: bool,
-    token: Token,
+    /// It has the token of the login, and no other credentials.
+    connection: Connection,
     runs: Runs,
 }
 
@@ -30,7 +31,7 @@ impl Visitor {
     /// `None` if the token is not valid, or its login was revoked. The client has that token.
     pub async fn identify(
         client: &Client,
-        token: Token,
+        connection: Connection,
         runs: Runs,
     ) -> anyhow::Result<Option<Self>> {
         let reviews = Api::<SelfSubjectReview>::all(client.clone());
@@ -44,7 +45,7 @@ impl Visitor {
         if !may(client, "list").await? {
             return Ok(None);
         }
-        Ok(Some(Self { account, may_act: may(client, "patch").await?, token, runs }))
+        Ok(Some(Self { account, may_act: may(client, "patch").await?, connection, runs }))
     }
 
     pub fn name(&self) -> &str {
@@ -54,14 +55,20 @@ impl Visitor {
 
     /// Starts the command of a button with this user's token, and returns its ID.
     pub fn start(&self, cluster: &ClusterId, action: &Action) -> anyhow::Result<u64> {
-        let arguments = action.arguments(&cluster.name, &cluster.namespace)?;
-        // This path still leads to the running version during an upgrade.
-        let mut command = Command::new("/proc/self/exe");
-        command.args(&arguments).env(TOKEN_VARIABLE, &self.token.0);
-        command.env("USER", self.name()).env_remove("SUDO_USER");
-        let id =
-            self.runs.start(&self.account, cluster.to_string(), action.kind.label(), command)?;
-        output::note(format!("{} runs: {}", self.name(), arguments.join(" ")));
+        let command = action.command_line(&cluster.name, &cluster.namespace);
+        let job = Job {
+            cluster: cluster.to_string(),
+            title: action.kind.label(),
+            user: self.name().to_owned(),
+            command: command.clone(),
+        };
+        let namespace = Some(cluster.namespace.clone());
+        let connection = Connection { namespace, ..self.connection.clone() };
+        let (task, name) = (Task::of(action)?, cluster.name.clone());
+        let id = self
+            .runs
+            .start(&self.account, job, async move || task.run(&connection, &name).await)?;
+        output::note(format!("{} runs: {command}", self.name()));
         Ok(id)
     }
 

@@ -68,7 +68,7 @@ impl FormerSpec {
         let hosts = enroller.check(sessions, &mut failures).await;
         if hosts.is_empty()
             || !missing_rules(&hosts).is_empty()
-            || enroller.run(hosts).await.is_some()
+            || enroller.run(hosts).await.inspect_err(|why| note(why)).is_err()
         {
             note(format!(
                 "The witness does not report to this server yet. Run `kubectl pvecm host enrol --witness --ssh {login}`."

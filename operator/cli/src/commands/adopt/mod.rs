@@ -16,24 +16,22 @@ use kube::{Api, ResourceExt as _};
 use pvecm_core::ids::HostName;
 use pvecm_crds::PveCluster;
 use pvecm_crds::decode::Decoded;
-use tokio::time::{Instant, sleep};
 
 use self::former::FormerSpec;
 use self::nodes::Cluster;
 use self::spec_file::SpecFileError;
-use super::apply;
-use super::editor::checked;
 use super::import::{Import, use_settings_of_adopt};
 use crate::connection::Connection;
+use crate::dialogue::editor::checked;
+use crate::dialogue::preview::Target;
+use crate::dialogue::{proposal, user, wait};
 use crate::enrolment::SettingsArgs;
 use crate::exit::Verdict;
 use crate::input::Object;
 use crate::output::{self, Text};
-use crate::prompt;
 use crate::provision::{Checked, Enroller, Failures, Inventory, PackageArg, missing_rules};
 use crate::render::problems::faults;
 use crate::source::live;
-use crate::source::preview::Target;
 use crate::ssh::Destination;
 
 /// The first status of a new agent may lack facts that it reports moments later.
@@ -93,21 +91,14 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
     enroller.check_settings().await?;
     let mut failures = Failures::default();
     let checked = check_nodes(&given, &enroller, &mut failures).await;
-    let refusal = failures.verdict("nothing was changed");
-    let (Some((name, hosts)), None) = (checked, refusal) else { return Ok(Verdict::Findings) };
+    failures.require_none("nothing was changed")?;
+    let Some((name, hosts)) = checked else { return Ok(Verdict::Findings) };
     let names: Vec<_> = hosts.iter().map(|host| host.name.clone()).collect();
     let spec = Spec::choose(args, inventory, name, &hosts).await?;
     output::show(&describe(&enroller, &hosts, &spec))?;
     let has_steps = matches!(spec, Spec::New { .. }) || hosts.iter().any(Checked::has_steps);
-    if has_steps
-        && !args.yes
-        && let Some(refusal) = prompt::require_consent("Adopt this cluster?")?
-    {
-        return Ok(refusal);
-    }
-    if let Some(failure) = enroller.run(hosts).await {
-        return Ok(failure);
-    }
+    user::require_consent(args.yes || !has_steps, "Adopt this cluster?")?;
+    enroller.run(hosts).await?;
     let verdict = Box::pin(take_over(&enroller, spec, &names)).await?;
     login_link::print(connection);
     Ok(verdict)
@@ -127,7 +118,7 @@ async fn take_over(
         Spec::New { name, .. } => name.clone(),
         Spec::Existing(cluster) => cluster.name_any(),
     };
-    match Box::pin(spec.apply(inventory, names)).await? {
+    match Box::pin(spec.import_and_store(inventory, names)).await? {
         Some(Verdict::Fine) => {
             let next = format!("kubectl pvecm status {name} -n {}", inventory.namespace);
             output::say(format!("Next: `{next}` shows its risks")).map(|()| Verdict::Fine)
@@ -234,7 +225,7 @@ impl Spec {
     }
 
     /// `None` if the cluster is managed and has problems.
-    async fn apply(
+    async fn import_and_store(
         self,
         inventory: &Inventory,
         hosts: &[HostName],
@@ -250,7 +241,7 @@ impl Spec {
             Self::Existing(cluster) => {
                 let file = &Object { json: serde_json::to_value(&cluster)?, value: *cluster };
                 let target = Target { client, namespace, file };
-                return apply::watch(&target, file.value.clone(), READY_TIMEOUT).await.map(Some);
+                return proposal::watch(&target, file.value.clone(), READY_TIMEOUT).await.map(Some);
             }
         };
         output::note(format!("importing the cluster {name}"));
@@ -280,24 +271,17 @@ impl Spec {
         }
         let target = Target { client, namespace, file: &checked(object.clone())? };
         problems::create_missing_hosts(inventory, &target.file.value).await?;
-        match Box::pin(apply::store(&target, None)).await? {
+        match Box::pin(proposal::store(&target, None)).await? {
             None => Ok(Some(Verdict::refused(
                 "not applied: the cluster has changed; run the command again",
             ))),
             Some(_) if is_broken => Ok(None),
-            Some(stored) => apply::watch(&target, stored, READY_TIMEOUT).await.map(Some),
+            Some(stored) => proposal::watch(&target, stored, READY_TIMEOUT).await.map(Some),
         }
     }
 }
 
 async fn import(inventory: &Inventory, name: &str, hosts: &[HostName]) -> anyhow::Result<Import> {
-    let deadline = Instant::now() + IMPORT_TIMEOUT;
-    loop {
-        let import =
-            Import::live(&inventory.client, &inventory.namespace, name, hosts, false).await?;
-        if import.object().is_some() || Instant::now() >= deadline {
-            return Ok(import);
-        }
-        sleep(Duration::from_secs(1)).await;
-    }
+    let read = || Import::live(&inventory.client, &inventory.namespace, name, hosts, false);
+    wait::until(IMPORT_TIMEOUT, read, |import| import.object().is_some()).await
 }

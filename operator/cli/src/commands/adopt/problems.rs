@@ -8,8 +8,8 @@ use kube::api::PostParams;
 use pvecm_crds::condition::kind;
 use pvecm_crds::host::Role;
 use pvecm_crds::{PveCluster, PveHost, PveHostSpec};
-use tokio::time::{Instant, sleep};
 
+use crate::dialogue::wait;
 use crate::exit::Verdict;
 use crate::output::{self, Text, Tone};
 use crate::provision::Inventory;
@@ -44,29 +44,24 @@ pub(super) async fn show(
     Inventory { client, namespace, .. }: &Inventory,
     name: &str,
 ) -> anyhow::Result<Verdict> {
-    let (deadline, mut text) = (Instant::now() + LISTED_WITHIN, Text::default());
-    loop {
-        let cluster = live::cluster(client, namespace, name).await?;
-        let conditions = || cluster.reported().into_iter().flat_map(|status| &status.conditions);
-        let is = |kind: &&str| conditions().any(|it| it.type_ == *kind && it.status == "True");
-        let is_fine = [kind::READY, kind::HEALTHY].iter().all(is);
-        if is_fine {
-            text.verdict(name, Tone::Good, "Ready");
-        } else if Instant::now() < deadline {
-            sleep(Duration::from_millis(500)).await;
-            continue;
-        } else {
-            text.blank();
-            text.verdict(name, Tone::Bad, "adopted with problems; nothing was changed");
-            problems::add(
-                &mut text,
-                cluster.reported().map(problems::faults).unwrap_or_default(),
-                &problems::now(),
-            );
-            text.blank();
-            text.line(format!("Next: `kubectl pvecm repair {name} -n {namespace}`"));
-        }
-        output::show(&text)?;
-        return Ok(Verdict::when(is_fine));
+    let is_fine = |cluster: &PveCluster| {
+        [kind::READY, kind::HEALTHY]
+            .iter()
+            .all(|kind| live::condition(cluster, kind, "True").is_some())
+    };
+    let cluster =
+        wait::until(LISTED_WITHIN, || live::cluster(client, namespace, name), is_fine).await?;
+    let mut text = Text::default();
+    if is_fine(&cluster) {
+        text.verdict(name, Tone::Good, "Ready");
+    } else {
+        text.blank();
+        text.verdict(name, Tone::Bad, "adopted with problems; nothing was changed");
+        let faults = cluster.reported().map(problems::faults).unwrap_or_default();
+        problems::add(&mut text, faults, &problems::now());
+        text.blank();
+        text.line(format!("Next: `kubectl pvecm repair {name} -n {namespace}`"));
     }
+    output::show(&text)?;
+    Ok(Verdict::when(is_fine(&cluster)))
 }

@@ -6,13 +6,12 @@ use kube::{Client, ResourceExt as _};
 use pvecm_core::health::{Acceptance, Problem};
 use pvecm_crds::host::PveHostStatus;
 use pvecm_crds::{PveCluster, PveHost};
-use tokio::time::{Instant, sleep};
 
 use super::finding::Finding;
+use crate::dialogue::{measure, wait};
 use crate::failure::describe;
 use crate::render::problems::faults;
 use crate::source::live::{self, ClusterSnapshot};
-use crate::source::measure;
 
 /// A node that is booting is awaited for a minute, and a silent port takes half of one.
 const ANSWERED_WITHIN: Duration = Duration::from_secs(100);
@@ -61,13 +60,11 @@ async fn try_cluster(
     let mut hosts = measure::current(&snapshot);
     hosts.retain(|host| host.status.as_ref().and_then(answered).is_some());
     let asked = measure::ask(client, &snapshot, &hosts).await?;
-    let (mut snapshot, late) =
+    let (snapshot, late) =
         measure::wait(client, &snapshot, &asked, ANSWERED_WITHIN, answered).await?;
-    let until = Instant::now() + LISTED_WITHIN;
-    while !is_list_current(&snapshot) && Instant::now() < until {
-        sleep(Duration::from_millis(500)).await;
-        snapshot = live::snapshot(client, namespace, &snapshot.cluster.name_any()).await?;
-    }
+    let name = snapshot.cluster.name_any();
+    wait::until(LISTED_WITHIN, || live::snapshot(client, namespace, &name), is_list_current)
+        .await?;
     Ok((asked.len(), late))
 }
 

@@ -9,6 +9,7 @@ use pvecm_core::conf::{Document, Overview, Valued};
 
 use super::Verdict;
 use super::output::{self, Format};
+use crate::exit::refuse;
 use crate::input::Input;
 
 /// Show the nodes, links, timers and votes of a file, including defaults.
@@ -29,7 +30,7 @@ impl Show {
     pub(super) fn run(self) -> Result<Verdict> {
         let document = Document::parse(&self.file.config()?);
         if document.root().all_sections().next().is_none() && document.problems().is_empty() {
-            return Ok(Verdict::refused(&format!("{} contains no configuration", self.file)));
+            refuse!("{} contains no configuration", self.file);
         }
         let overview = Overview::of(&document);
         output::print(self.output, &overview, || text(&overview).into_bytes())?;

@@ -2,7 +2,7 @@
 
 use anyhow::Context as _;
 use jiff::{SignedDuration, Timestamp};
-use kube::api::{Patch, PatchParams};
+use kube::api::Patch;
 use kube::{Api, Client, ResourceExt as _};
 use pvecm_crds::PveHost;
 use pvecm_crds::decode::{self, Decoded};
@@ -10,13 +10,11 @@ use pvecm_crds::host::{AbsenceKind, Role};
 use serde_json::{Value, json};
 
 use crate::connection::Connection;
-use crate::exit::Verdict;
-use crate::field_owner::{FIELD_MANAGER, owner};
+use crate::dialogue::wait;
+use crate::exit::{Verdict, refuse};
+use crate::field_owner::{own_patch, owner};
 use crate::output::{Text, show};
 use crate::source::live::{self, is_connected, node_name};
-
-/// The agent may update the host's status between the read and the write.
-const TRIES: u32 = 5;
 
 /// The advice for a host that is about to be declared dead, but whose agent is still connected.
 pub const POWER_OFF: &str = "power the machine off first, then wait about two minutes for its \
@@ -45,7 +43,7 @@ pub async fn run(
 ) -> anyhow::Result<Verdict> {
     let (client, namespace) = connection.connect().await?;
     let name = live::host_name(&client, &namespace, name).await?;
-    set(&client, &namespace, &name, statement, Timestamp::now()).await
+    set(&client, &namespace, &name, statement, Timestamp::now()).await.map(|()| Verdict::Fine)
 }
 
 /// Like [`run`], with an existing client.
@@ -55,23 +53,17 @@ pub async fn set(
     name: &str,
     statement: Option<Statement>,
     now: Timestamp,
-) -> anyhow::Result<Verdict> {
+) -> anyhow::Result<()> {
     let api: Api<Decoded<PveHost>> = Api::namespaced(client.clone(), namespace);
-    for _ in 0..TRIES {
-        if let Some(verdict) = try_once(&api, name, statement.as_ref(), now).await? {
-            return Ok(verdict);
-        }
-    }
-    anyhow::bail!("PveHost {name} changed during each of {TRIES} attempts; run the command again")
+    wait::without_conflict(|| try_once(&api, name, statement.as_ref(), now)).await
 }
 
-/// Returns `None` if the object changed between the read and the write.
 async fn try_once(
     api: &Api<Decoded<PveHost>>,
     name: &str,
     statement: Option<&Statement>,
     now: Timestamp,
-) -> anyhow::Result<Option<Verdict>> {
+) -> anyhow::Result<()> {
     let host = api.get(name).await.with_context(|| format!("cannot read PveHost {name}"))?;
     let host = host.or_partial();
     // `host back` does not need the host's state, and it also removes a declaration that cannot be
@@ -80,30 +72,22 @@ async fn try_once(
         decode::check(&host)?;
     }
     if let Some(owner) = owner(&host, &["spec", "absence"]) {
-        return Ok(Some(Verdict::refused(&format!(
+        refuse!(
             "`spec.absence` of {name} is managed by {owner}, which would revert it; change it there"
-        ))));
+        );
     }
     let is_dead = statement.is_some_and(|stated| stated.kind == AbsenceKind::Dead);
     if is_dead && is_connected(&host) {
-        return Ok(Some(Verdict::refused(&format!(
-            "{name} is not dead: its agent is connected; {POWER_OFF}"
-        ))));
+        refuse!("{name} is not dead: its agent is connected; {POWER_OFF}");
     }
     let absence = statement.map_or(Ok(Value::Null), |stated| absence(stated, now))?;
     // The write fails if the object has changed since the checks above.
     let patch = json!({
         "metadata": {"resourceVersion": host.resource_version()}, "spec": {"absence": absence},
     });
-    let params =
-        PatchParams { field_manager: Some(FIELD_MANAGER.to_owned()), ..PatchParams::default() };
-    let applied = api.patch(name, &params, &Patch::Merge(&patch)).await;
-    if matches!(&applied, Err(kube::Error::Api(status)) if status.is_conflict()) {
-        return Ok(None);
-    }
+    let applied = api.patch(name, &own_patch(), &Patch::Merge(&patch)).await;
     applied.with_context(|| format!("cannot set `spec.absence` of {name}"))?;
-    show(&confirmation(&host, statement.map(|stated| stated.kind)))?;
-    Ok(Some(Verdict::Fine))
+    show(&confirmation(&host, statement.map(|stated| stated.kind)))
 }
 
 fn absence(stated: &Statement, now: Timestamp) -> anyhow::Result<Value> {
@@ -165,8 +149,8 @@ mod tests {
     /// The command's result, and the values that were written to `spec.absence`.
     async fn written(object: Value, statement: Option<Statement>) -> (Verdict, Vec<Value>) {
         let server = server(&[object]);
-        let verdict =
-            set(&client(&server), "pve", "n3", statement, Timestamp::UNIX_EPOCH).await.unwrap();
+        let result = set(&client(&server), "pve", "n3", statement, Timestamp::UNIX_EPOCH).await;
+        let verdict = crate::exit::settle(result.map(|()| Verdict::Fine)).unwrap();
         let writes = server.lock().unwrap().writes.clone();
         for (query, body) in &writes {
             assert!(query.contains("fieldManager=pvecm"), "{query}");
@@ -190,7 +174,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_conflict_is_retried_a_limited_number_of_times() {
-        for (conflicts, written) in [(TRIES - 1, 1), (TRIES, 0)] {
+        for (conflicts, written) in [(wait::ATTEMPTS - 1, 1), (wait::ATTEMPTS, 0)] {
             let server = server(&[host("False")]);
             server.lock().unwrap().conflicts = conflicts;
             let set =

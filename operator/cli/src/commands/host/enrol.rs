@@ -6,10 +6,10 @@ use anyhow::{Context as _, ensure};
 use jiff::Timestamp;
 
 use crate::connection::Connection;
+use crate::dialogue::user;
 use crate::enrolment::{Enrolment, Form, Request, SettingsArgs, enrol, expiry_notes, hand_over};
-use crate::exit::Verdict;
+use crate::exit::{Verdict, refuse};
 use crate::output::note;
-use crate::prompt;
 use crate::provision::{Enroller, Failures, Inventory, PackageArg, missing_rules};
 use crate::ssh::Destination;
 
@@ -98,26 +98,17 @@ async fn over_ssh(
     let mut failures = Failures::default();
     let sessions = failures.log_in(given).await;
     let hosts = enroller.check(sessions, &mut failures).await;
-    if let Some(verdict) = failures.verdict("nothing was changed") {
-        return Ok(verdict);
-    }
+    failures.require_none("nothing was changed")?;
     for rule in missing_rules(&hosts) {
         let step = rule.step();
-        if prompt::confirm(
-            &mut prompt::ask,
-            &format!("The firewall blocks the server. May the command {step}?"),
-        )? != Some(true)
-        {
-            return Ok(Verdict::refused(&format!(
-                "nothing was changed: the firewall blocks the server; {step}"
-            )));
+        let question = format!("The firewall blocks the server. May the command {step}?");
+        if user::confirm(&question)? != Some(true) {
+            refuse!("nothing was changed: the firewall blocks the server; {step}");
         }
     }
     let new = hosts.iter().find(|host| host.needs_enrolment && !args.renew);
     let first = new.map(|host| host.name.clone());
-    if let Some(failure) = enroller.run(hosts).await {
-        return Ok(failure);
-    }
+    enroller.run(hosts).await?;
     if let Some(host) = first {
         let (what, namespace) =
             (if args.witness { "qdevice" } else { "node" }, &inventory.namespace);

@@ -7,7 +7,7 @@ use pvecm_crds::{HOST_FINALIZER, PveCluster, PveHost};
 use serde_json::json;
 
 use crate::connection::Connection;
-use crate::exit::Verdict;
+use crate::exit::{Verdict, refuse};
 use crate::output;
 use crate::source::live;
 
@@ -20,7 +20,7 @@ async fn remove(client: &Client, namespace: &str, given: &str) -> anyhow::Result
     let name = live::host_name(client, namespace, given).await?;
     let clusters = live::clusters(client, namespace).await?;
     if let Some(why) = clusters.iter().find_map(|cluster| use_by(cluster, &name)) {
-        return Ok(Verdict::refused(&format!("not removed: {why}")));
+        refuse!("not removed: {why}");
     }
     delete_host(client, namespace, &name).await?;
     output::say(format!(
@@ -81,7 +81,10 @@ mod tests {
         };
         let server = fake::server(&[fake::cluster(), host("n3", "mail"), host("n4", "backup")]);
         let client = fake::client(&server);
-        assert_eq!(remove(&client, "pve", "mail").await.unwrap(), Verdict::Findings);
+        assert_eq!(
+            crate::exit::settle(remove(&client, "pve", "mail").await).unwrap(),
+            Verdict::Findings
+        );
         assert_eq!(remove(&client, "pve", "backup").await.unwrap(), Verdict::Fine);
         let deleted = &server.lock().unwrap().deleted;
         assert!(matches!(&deleted[..], [path] if path.ends_with("/pvehosts/n4")), "{deleted:?}");

@@ -13,14 +13,12 @@ use pvecm_crds::condition::{kind, reason};
 use pvecm_crds::decode::{self, Decoded};
 use pvecm_crds::host::AbsenceKind;
 use pvecm_crds::{PveCluster, PveHost};
-use tokio::time::{Instant, sleep};
 
 use super::absence::{POWER_OFF, Statement, set};
 use crate::connection::Connection;
-use crate::exit::Verdict;
+use crate::dialogue::wait;
+use crate::exit::{Verdict, refuse};
 use crate::source::live::{self, is_connected, unknown_nodelist};
-
-const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Takes the next step. `because` is how the administrator knows that the old host is off.
 pub async fn run(
@@ -31,7 +29,7 @@ pub async fn run(
 ) -> anyhow::Result<Verdict> {
     let (client, namespace) = connection.connect().await?;
     let name = live::host_name(&client, &namespace, name).await?;
-    step(&client, &namespace, &name, because, Instant::now() + timeout).await
+    step(&client, &namespace, &name, because, timeout).await.map(|()| Verdict::Fine)
 }
 
 async fn step(
@@ -39,8 +37,8 @@ async fn step(
     namespace: &str,
     name: &str,
     because: Option<String>,
-    until: Instant,
-) -> anyhow::Result<Verdict> {
+    timeout: Duration,
+) -> anyhow::Result<()> {
     let sight = Snapshot::take(client, namespace, name).await?;
     let now = Timestamp::now();
     if !sight.is_dead(now) {
@@ -49,54 +47,24 @@ async fn step(
             return set(client, namespace, name, None, now).await;
         }
         if is_connected(&sight.host) {
-            let why = format!("cannot replace {name}: its agent is connected; {POWER_OFF}");
-            return Ok(Verdict::refused(&why));
+            refuse!("cannot replace {name}: its agent is connected; {POWER_OFF}");
         }
         let Some(because) = because else {
-            return Ok(Verdict::refused(
-                "use --because to state how you know that the host is powered off",
-            ));
+            refuse!("use --because to state how you know that the host is powered off");
         };
         let dead = Statement { kind: AbsenceKind::Dead, because, holds: None };
-        let stated = set(client, namespace, name, Some(dead), now).await?;
-        if stated != Verdict::Fine {
-            return Ok(stated);
-        }
+        set(client, namespace, name, Some(dead), now).await?;
     }
-    let sight = removed(client, namespace, name, until).await?;
-    match sight.state() {
-        ReplaceState::Listed(why) => {
-            Ok(Verdict::refused(&format!("{name} is still in the nodelist: {why}")))
-        }
-        ReplaceState::OldIsBack => Ok(Verdict::refused(&format!(
+    let read = || Snapshot::take(client, namespace, name);
+    match wait::until(timeout, read, |sight| !sight.is_being_removed()).await?.state() {
+        ReplaceState::Listed(why) => refuse!("{name} is still in the nodelist: {why}"),
+        ReplaceState::OldIsBack => refuse!(
             "{name} has left the nodelist, but the connected agent is on the old machine; power it \
              off. If it is the new machine, enrolled too early, let it join with \
              `kubectl pvecm host back {name} -n {namespace}`"
-        ))),
-        ReplaceState::Away => {
-            crate::output::say(next(name, namespace))?;
-            Ok(Verdict::Fine)
-        }
+        ),
+        ReplaceState::Away => crate::output::say(next(name, namespace)),
         ReplaceState::NewIsHere => set(client, namespace, name, None, Timestamp::now()).await,
-    }
-}
-
-/// Waits until the other nodes have removed the old host, or until the deadline.
-async fn removed(
-    client: &Client,
-    namespace: &str,
-    name: &str,
-    until: Instant,
-) -> anyhow::Result<Snapshot> {
-    loop {
-        let sight = Snapshot::take(client, namespace, name).await?;
-        let waits = matches!(sight.state(), ReplaceState::Listed(_))
-            && !is_connected(&sight.host)
-            && !sight.waits_for_approval();
-        if !waits || Instant::now() >= until {
-            return Ok(sight);
-        }
-        sleep(POLL_INTERVAL).await;
     }
 }
 
@@ -173,6 +141,11 @@ impl Snapshot {
         }
     }
 
+    fn is_being_removed(&self) -> bool {
+        let is_listed = matches!(self.state(), ReplaceState::Listed(_));
+        is_listed && !is_connected(&self.host) && !self.waits_for_approval()
+    }
+
     /// Whether a change waits for approval, perhaps from the user who runs this command.
     fn waits_for_approval(&self) -> bool {
         let statuses = self.clusters.iter().filter_map(|cluster| cluster.status.as_ref());
@@ -247,10 +220,9 @@ mod tests {
     /// The command's result, and the values that were written to `spec.absence`.
     async fn typed(objects: &[Value], because: Option<&str>) -> (Verdict, Vec<Value>) {
         let server = server(objects);
-        let verdict =
-            step(&client(&server), "pve", "n3", because.map(str::to_owned), Instant::now())
-                .await
-                .unwrap();
+        let result =
+            step(&client(&server), "pve", "n3", because.map(str::to_owned), Duration::ZERO).await;
+        let verdict = crate::exit::settle(result.map(|()| Verdict::Fine)).unwrap();
         let writes = server.lock().unwrap().writes.clone();
         (verdict, writes.into_iter().map(|(_, body)| body["spec"]["absence"].clone()).collect())
     }
@@ -284,11 +256,11 @@ mod tests {
             "lastTransitionTime": "1970-01-01T00:00:00Z",
         }]);
         let server = server(&[waits, remembering(), dead(host("n3", false, "old"))]);
-        let timeout = Instant::now() + Duration::from_secs(600);
+        let timeout = Duration::from_secs(600);
         let client = client(&server);
         let answer = step(&client, "pve", "n3", None, timeout);
         let answer = tokio::time::timeout(Duration::from_secs(60), answer).await;
-        assert_eq!(answer.unwrap().unwrap(), Verdict::Findings);
+        assert!(answer.unwrap().unwrap_err().is::<crate::exit::Refusal>());
     }
 
     /// `recover` declares hosts dead only for a limited time.

@@ -8,9 +8,9 @@ use kube::ResourceExt as _;
 use pvecm_crds::PveHost;
 
 use crate::connection::Connection;
+use crate::dialogue::user;
 use crate::exit::Verdict;
 use crate::output::{self, Text};
-use crate::prompt;
 use crate::provision::identity::{enrolled_as, machine_id};
 use crate::provision::{Failures, HostError, Inventory, Package, PackageArg, progress};
 use crate::source::live::{is_connected, management_address, own_addresses};
@@ -54,23 +54,14 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
         failures.log_in(&args.hosts).await
     };
     let candidates = check_all(sessions, &inventory, &package, &mut failures).await;
-    if let Some(verdict) = failures.verdict("nothing was changed; to leave it out, name the others")
-    {
-        return Ok(verdict);
-    }
+    failures.require_none("nothing was changed; to leave it out, name the others")?;
     output::show(&table(&candidates))?;
-    if !args.yes
-        && candidates.iter().any(Candidate::needs_upgrade)
-        && let Some(refusal) = prompt::require_consent("Upgrade these agents, one at a time?")?
-    {
-        return Ok(refusal);
-    }
+    let is_idle = !candidates.iter().any(Candidate::needs_upgrade);
+    user::require_consent(args.yes || is_idle, "Upgrade these agents, one at a time?")?;
     for mut candidate in candidates {
         let result = candidate.upgrade(&inventory).await;
         failures.record(candidate.host.name_any(), result);
-        if let Some(verdict) = failures.verdict("the hosts after it were not upgraded") {
-            return Ok(verdict);
-        }
+        failures.require_none("the hosts after it were not upgraded")?;
     }
     Ok(Verdict::Fine)
 }

@@ -6,10 +6,11 @@ use pvecm_crds::maintenance::MaintenanceState;
 use serde_json::json;
 
 use super::own_node;
-use super::permission::{Answer, Flags, Gate, REMAINING, Refusal};
+use super::permission::{Flags, Gate, REMAINING};
 use super::turn::Turn;
 use crate::commands::spec::nodes::host_of;
 use crate::connection::Connection;
+use crate::exit::{Refusal, refuse};
 use crate::{node_server, output};
 
 /// The arguments of `maintenance each`.
@@ -38,15 +39,12 @@ pub struct Args {
     command: Vec<String>,
 }
 
-pub async fn run(args: &Args, connection: &Connection) -> Answer {
+pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<()> {
     let gate =
         Gate { ignores_ceph: args.ignore_ceph, ..Gate::open(connection, &args.flags).await? };
     let cluster = gate.cluster().await?;
     let stored = cluster.annotations().get(REMAINING);
-    let nodes = match nodes_in_order(args, &cluster) {
-        Ok(nodes) => nodes,
-        Err(why) => return Ok(Err(why)),
-    };
+    let nodes = nodes_in_order(args, &cluster)?;
     let (is_server_here, mut turns) =
         (node_server::local_port(&connection.config()?).is_some(), Vec::new());
     for node in &nodes {
@@ -56,14 +54,12 @@ pub async fn run(args: &Args, connection: &Connection) -> Answer {
     turns.sort_by_key(|turn| turn.is_own);
     let nodes: Vec<String> = turns.iter().map(|turn| turn.node.to_owned()).collect();
     let claimed = gate.annotate(|now| match now.annotations().get(REMAINING) {
-        Some(left) if !args.resume && !args.restart => Err(Refusal(format!(
+        Some(left) if !args.resume && !args.restart => refuse!(
             "another run has not ended (remaining: {left}); if it was interrupted, add --resume or --restart"
-        ))),
+        ),
         _ => Ok(json!({REMAINING: nodes.join(",")})),
     });
-    if let Err(why) = claimed.await? {
-        return Ok(Err(why));
-    }
+    claimed.await?;
     // The interrupted run may have left a node with the permission, or on its way back.
     let held = cluster
         .maintenance_request()
@@ -75,16 +71,13 @@ pub async fn run(args: &Args, connection: &Connection) -> Answer {
     };
     let kept =
         held.filter(|node| nodes.first().is_some_and(|first| first == node) && is_granted(node));
-    if let Some(node) = held.filter(|_| kept.is_none())
-        && let Err(why) = gate.end(node).await?
-    {
-        return Ok(Err(why));
+    if let Some(node) = held.filter(|_| kept.is_none()) {
+        gate.end(node).await?;
     }
     for (at, turn) in turns.iter().enumerate() {
-        if let Err(why) = turn.take(kept == Some(&nodes[at]), args.ha, &nodes[at + 1..]).await? {
-            return Ok(Err(Refusal(format!(
-                "{why}. When that is fixed, run the command again with --resume."
-            ))));
+        if let Err(error) = turn.take(kept == Some(&nodes[at]), args.ha, &nodes[at + 1..]).await {
+            let why: Refusal = error.downcast()?;
+            refuse!("{why}. When that is fixed, run the command again with --resume.");
         }
     }
     if turns.iter().any(|turn| turn.is_own) {
@@ -94,12 +87,10 @@ pub async fn run(args: &Args, connection: &Connection) -> Answer {
     gate.annotate(|_| Ok(json!({REMAINING: null}))).await
 }
 
-fn nodes_in_order(args: &Args, cluster: &PveCluster) -> Result<Vec<String>, Refusal> {
+fn nodes_in_order(args: &Args, cluster: &PveCluster) -> anyhow::Result<Vec<String>> {
     match cluster.annotations().get(REMAINING) {
         Some(left) if args.resume => Ok(left.split_terminator(',').map(str::to_owned).collect()),
-        None if args.resume => {
-            Err(Refusal("no run was interrupted; leave out --resume".to_owned()))
-        }
+        None if args.resume => refuse!("no run was interrupted; leave out --resume"),
         _ if args.nodes.is_empty() => {
             Ok(cluster.spec.nodes.iter().map(|node| node.name.clone()).collect())
         }

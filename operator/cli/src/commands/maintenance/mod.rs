@@ -5,14 +5,9 @@ mod own_node;
 mod permission;
 mod turn;
 
-use std::time::Duration;
-
-use anyhow::Context as _;
-
-use self::permission::{Flags, Gate};
+pub use self::permission::{Flags, Gate};
 use crate::connection::Connection;
 use crate::exit::Verdict;
-use crate::output;
 
 /// The `maintenance` commands.
 #[derive(Debug, clap::Subcommand)]
@@ -47,25 +42,16 @@ pub enum Command {
 
 impl Command {
     pub async fn run(self, connection: &Connection) -> anyhow::Result<Verdict> {
-        let result = match self {
+        match self {
             Self::Begin { node, ha, ignore_ceph, flags } => {
                 let gate =
                     Gate { ignores_ceph: ignore_ceph, ..Gate::open(connection, &flags).await? };
-                let result = gate.begin(&node, ha, Duration::ZERO).await?;
-                let next = format!("{node} may go down. Afterwards run `{}`", gate.end_command());
-                result.iter().try_for_each(|()| output::say(&next))?;
-                result
+                gate.begin_at_once(&node, ha).await?;
             }
-            Self::End(flags) => {
-                let gate = Gate::open(connection, &flags).await?;
-                let cluster = gate.cluster().await?;
-                let node =
-                    cluster.maintenance_request().or_else(|| Some(&cluster.maintenance()?.node));
-                gate.end(node.context("no node is in maintenance")?).await?
-            }
+            Self::End(flags) => Gate::open(connection, &flags).await?.end_current().await?,
             Self::AfterBoot(flags) => own_node::finish(connection, flags).await?,
             Self::Each(args) => each::run(&args, connection).await?,
-        };
-        Ok(result.map_or_else(|why| Verdict::refused(&why.0), |()| Verdict::Fine))
+        }
+        Ok(Verdict::Fine)
     }
 }

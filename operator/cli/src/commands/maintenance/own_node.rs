@@ -11,7 +11,7 @@ use kube::ResourceExt as _;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use super::permission::{Answer, Flags, Gate, REMAINING};
+use super::permission::{Flags, Gate, REMAINING};
 use crate::connection::Connection;
 use crate::output;
 
@@ -59,13 +59,13 @@ pub fn forget() -> anyhow::Result<()> {
 }
 
 /// Ends the run that a reboot has interrupted.
-pub async fn finish(connection: &Connection, mut flags: Flags) -> Answer {
+pub async fn finish(connection: &Connection, mut flags: Flags) -> anyhow::Result<()> {
     let bytes = fs::read(RECORD).with_context(|| format!("cannot read {RECORD}"))?;
     let turn: LastTurn =
         serde_json::from_slice(&bytes).with_context(|| format!("cannot parse {RECORD}"))?;
     // The command has only restarted the server, for example by an upgrade.
     if is_this_boot(&turn.boot_id) {
-        return Ok(Ok(()));
+        return Ok(());
     }
     flags.cluster_name = Some(turn.cluster);
     let gate =
@@ -79,13 +79,13 @@ pub async fn finish(connection: &Connection, mut flags: Flags) -> Answer {
         .is_some_and(|left| left.is_empty() || *left == turn.node)
     {
         gate.withdraw(&turn.node).await?;
-        gate.annotate(|_| Ok(json!({REMAINING: null}))).await??;
+        gate.annotate(|_| Ok(json!({REMAINING: null}))).await?;
         output::say(format!(
             "{} has rebooted; its maintenance ends when it is healthy",
             turn.node
         ))?;
     }
-    forget().map(Ok)
+    forget()
 }
 
 #[cfg(test)]

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use anyhow::{Context as _, bail};
-use kube::api::{Patch, PatchParams};
+use anyhow::Context as _;
+use kube::api::Patch;
 use kube::{Api, ResourceExt as _};
 use pvecm_core::pve::references::ReferenceKind;
 use pvecm_crds::PveCluster;
@@ -11,28 +11,18 @@ use pvecm_crds::maintenance::{
     HA_ANNOTATION, IGNORE_CEPH_ANNOTATION, Maintenance, MaintenanceState, NODE_ANNOTATION,
 };
 use serde_json::{Value, json};
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
-use crate::commands::editor::Editor;
 use crate::commands::spec::nodes::host_of;
 use crate::connection::Connection;
-use crate::field_owner::FIELD_MANAGER;
-use crate::source::live;
+use crate::dialogue::editor::Editor;
+use crate::dialogue::wait;
+use crate::exit::{Refusal, refuse};
+use crate::field_owner::own_patch;
 use crate::{completion, duration, interruption, object_name, output};
 
 /// The annotation with the nodes whose command has not succeeded yet. It exists until the run has ended.
 pub const REMAINING: &str = "pvecm.io/maintenance-remaining";
-pub const POLL_INTERVAL: Duration = Duration::from_millis(500);
-/// The operator's status updates change the resource version too.
-const ATTEMPTS: usize = 10;
-
-/// Why a command stops, although nothing has failed.
-#[derive(Debug, thiserror::Error)]
-#[error("{0}")]
-pub struct Refusal(pub String);
-
-/// The outer error is a failure of the command.
-pub type Answer = anyhow::Result<Result<(), Refusal>>;
 
 /// The flags of all `maintenance` commands.
 #[derive(Debug, clap::Args)]
@@ -56,15 +46,26 @@ pub struct Gate {
 
 impl Gate {
     pub async fn open(connection: &Connection, flags: &Flags) -> anyhow::Result<Self> {
-        Ok(Self {
-            editor: Editor::open(connection, flags.cluster_name.as_deref()).await?,
-            timeout: flags.timeout,
-            ignores_ceph: false,
-        })
+        let editor = Editor::open(connection, flags.cluster_name.as_deref()).await?;
+        // A wrong name or address must fail at once. Later requests outlast an outage.
+        editor.cluster().await?;
+        Ok(Self::new(editor, flags))
+    }
+
+    pub const fn new(editor: Editor, flags: &Flags) -> Self {
+        Self { editor, timeout: flags.timeout, ignores_ceph: false }
+    }
+
+    /// Repeats a request while the API server is down. It may run on the node, or in one of its guests.
+    pub async fn retry<T>(
+        &self,
+        request: impl AsyncFn() -> anyhow::Result<T>,
+    ) -> anyhow::Result<T> {
+        self.editor.follower(self.timeout).on_stderr().retry(request).await
     }
 
     pub async fn cluster(&self) -> anyhow::Result<PveCluster> {
-        live::cluster(&self.editor.client, &self.editor.namespace, &self.editor.name).await
+        self.retry(|| self.editor.cluster()).await
     }
 
     pub fn end_command(&self) -> String {
@@ -75,49 +76,53 @@ impl Gate {
     }
 
     /// Writes annotations, provided that the object from which `edit` has computed them is still current.
-    pub async fn annotate(&self, edit: impl Fn(&PveCluster) -> Result<Value, Refusal>) -> Answer {
+    pub async fn annotate(
+        &self,
+        edit: impl Fn(&PveCluster) -> anyhow::Result<Value>,
+    ) -> anyhow::Result<()> {
         let api: Api<PveCluster> =
             Api::namespaced(self.editor.client.clone(), &self.editor.namespace);
-        let params =
-            PatchParams { field_manager: Some(FIELD_MANAGER.to_owned()), ..PatchParams::default() };
-        for _ in 0..ATTEMPTS {
-            let cluster = self.cluster().await?;
-            let patch = match edit(&cluster) {
-                Ok(annotations) => {
-                    json!({"metadata": {"resourceVersion": cluster.resource_version(), "annotations": annotations}})
-                }
-                Err(why) => return Ok(Err(why)),
-            };
-            match api.patch(&self.editor.name, &params, &Patch::Merge(patch)).await {
-                Err(kube::Error::Api(status)) if status.is_conflict() => {}
-                result => return result.map(|_| Ok(())).context("cannot annotate the PveCluster"),
-            }
-        }
-        bail!("the PveCluster keeps changing; run the command again")
+        let attempt = async || {
+            let cluster = self.editor.cluster().await?;
+            let patch = json!({"metadata": {"resourceVersion": cluster.resource_version(), "annotations": edit(&cluster)?}});
+            let patched = api.patch(&self.editor.name, &own_patch(), &Patch::Merge(patch)).await;
+            patched.map(drop).context("cannot annotate the PveCluster")
+        };
+        self.retry(|| wait::without_conflict(&attempt)).await
+    }
+
+    /// Gets the permission, or ends the command at the first refusal.
+    pub async fn begin_at_once(&self, node: &str, moves_ha_guests: bool) -> anyhow::Result<()> {
+        self.begin(node, moves_ha_guests, Duration::ZERO).await?;
+        output::say(format!("{node} may go down. Afterwards run `{}`", self.end_command()))
     }
 
     /// Requests the permission and waits for it. A refusal counts once it has lasted for `patience`, and
     /// the request is then withdrawn.
-    pub async fn begin(&self, node: &str, moves_ha_guests: bool, patience: Duration) -> Answer {
+    pub async fn begin(
+        &self,
+        node: &str,
+        moves_ha_guests: bool,
+        patience: Duration,
+    ) -> anyhow::Result<()> {
         host_of(&self.cluster().await?.spec, node)?;
-        let requested =
-            self.annotate(|cluster| match (cluster.maintenance_request(), cluster.maintenance()) {
-                (Some(other), _) => Err(Refusal(format!(
-                    "{other} is in maintenance; when that is \
-                over, run `{}`",
+        self.annotate(|cluster| match (cluster.maintenance_request(), cluster.maintenance()) {
+            (Some(other), _) => {
+                refuse!(
+                    "{other} is in maintenance; when that is over, run `{}`",
                     self.end_command()
-                ))),
-                (None, Some(last)) if last.node != node && is_returning(last) => Err(Refusal(
-                    format!("{} is not back from its maintenance: {}", last.node, last.message),
-                )),
-                (None, _) => Ok(
-                    json!({NODE_ANNOTATION: node, HA_ANNOTATION: moves_ha_guests.then_some("true"),
-                IGNORE_CEPH_ANNOTATION: self.ignores_ceph.then_some("true")}),
-                ),
-            });
-        if let Err(why) = requested.await? {
-            return Ok(Err(why));
-        }
+                )
+            }
+            (None, Some(last)) if last.node != node && is_returning(last) => {
+                refuse!("{} is not back from its maintenance: {}", last.node, last.message)
+            }
+            (None, _) => Ok(json!({
+                NODE_ANNOTATION: node,
+                HA_ANNOTATION: moves_ha_guests.then_some("true"),
+                IGNORE_CEPH_ANNOTATION: self.ignores_ceph.then_some("true"),
+            })),
+        })
+        .await?;
         interruption::leaves(format!(
             "{node} keeps its request to go down, and no change starts; end that with `{}`",
             self.end_command()
@@ -128,7 +133,7 @@ impl Gate {
             it => (it.state == MaintenanceState::Refused && began.elapsed() >= patience)
                 .then(|| Err(Refusal(it.message.clone()))),
         });
-        let Err(why) = decided.await? else { return self.mention_noout(node).await.map(Ok) };
+        let Err(why) = decided.await? else { return self.mention_noout(node).await };
         let is_of_ceph = self.is_ceph_objection(&why.0).await?;
         self.withdraw(node).await?;
         // The next request must not find this answer.
@@ -136,12 +141,12 @@ impl Gate {
         let _still_there =
             self.follow(|now| (!now.is_some_and(is_answer)).then_some(Ok(()))).await?;
         let way_out = if is_of_ceph { "; to go on anyway, pass --ignore-ceph" } else { "" };
-        Ok(Err(Refusal(format!("{node} must not go down: {why}{way_out}"))))
+        refuse!("{node} must not go down: {why}{way_out}")
     }
 
     /// Whether the operator has passed on an agent's answer that Ceph objects.
     async fn is_ceph_objection(&self, refusal: &str) -> anyhow::Result<bool> {
-        let snapshot = self.editor.snapshot().await?;
+        let snapshot = self.retry(|| self.editor.snapshot()).await?;
         let reports =
             snapshot.hosts.values().filter_map(|host| host.status.as_ref()?.health.as_ref());
         let mut answers = reports.filter_map(|health| health.maintenance.as_ref());
@@ -149,7 +154,7 @@ impl Gate {
     }
 
     async fn mention_noout(&self, node: &str) -> anyhow::Result<()> {
-        let snapshot = self.editor.snapshot().await?;
+        let snapshot = self.retry(|| self.editor.snapshot()).await?;
         let observed = snapshot.observed();
         let mut references =
             observed.hosts.values().filter(|it| it.hostname == node).flat_map(|it| &it.references);
@@ -163,25 +168,23 @@ impl Gate {
         Ok(())
     }
 
-    /// Gives the permission back, and waits until the node is healthy.
-    pub async fn end(&self, node: &str) -> Answer {
-        self.withdraw(node).await?;
-        self.wait_for_return(node).await
+    /// Like [`Self::end`], for whichever node is in maintenance.
+    pub async fn end_current(&self) -> anyhow::Result<()> {
+        let cluster = self.cluster().await?;
+        let node = cluster.maintenance_request().or_else(|| Some(&cluster.maintenance()?.node));
+        self.end(node.context("no node is in maintenance")?).await
     }
 
-    /// Waits until a node that has given the permission back is healthy.
-    pub async fn wait_for_return(&self, node: &str) -> Answer {
-        let ended =
-            self.follow(|now| now.is_none_or(|it| it.node != node).then_some(Ok(()))).await?;
-        ended
-            .iter()
-            .try_for_each(|()| output::say(format!("the maintenance of {node} has ended")))?;
-        Ok(ended.map_err(|why| {
-            Refusal(format!(
+    /// Gives the permission back, and waits until the node is healthy.
+    pub async fn end(&self, node: &str) -> anyhow::Result<()> {
+        self.withdraw(node).await?;
+        match self.follow(|now| now.is_none_or(|it| it.node != node).then_some(Ok(()))).await? {
+            Ok(()) => output::say(format!("the maintenance of {node} has ended")),
+            Err(why) => refuse!(
                 "{node} is not back: {why}; see `kubectl pvecm status {}`",
                 self.editor.name
-            ))
-        }))
+            ),
+        }
     }
 
     /// Gives the permission back. A request for another node stays.
@@ -195,31 +198,25 @@ impl Gate {
             })
         })
         .await
-        .map(drop)
     }
 
     /// Prints what the operator waits for, until `result` has one or the time is up.
     async fn follow(
         &self,
         result: impl Fn(Option<&Maintenance>) -> Option<Result<(), Refusal>>,
-    ) -> Answer {
-        let (began, mut shown) = (Instant::now(), "the operator has not answered".to_owned());
-        while began.elapsed() < self.timeout {
-            // The API server may run in a guest of the node.
-            if let Ok(cluster) = self.cluster().await {
-                if let Some(result) = result(cluster.maintenance()) {
-                    return Ok(result);
-                }
-                if let Some(now) =
-                    cluster.maintenance().filter(|it| !it.message.is_empty() && it.message != shown)
-                {
-                    output::note(format!("waiting: {}", now.message));
-                    shown.clone_from(&now.message);
-                }
+    ) -> anyhow::Result<Result<(), Refusal>> {
+        let mut follower = self.editor.follower(self.timeout).on_stderr();
+        let mut awaited = "the operator has not answered".to_owned();
+        while let Some(cluster) = follower.next_cluster().await? {
+            if let Some(result) = result(cluster.maintenance()) {
+                return Ok(result);
             }
-            sleep(POLL_INTERVAL).await;
+            if let Some(now) = cluster.maintenance().filter(|it| !it.message.is_empty()) {
+                follower.report(format!("waiting: {}", now.message))?;
+                awaited.clone_from(&now.message);
+            }
         }
-        Ok(Err(Refusal(shown)))
+        Ok(Err(Refusal(awaited)))
     }
 }
 

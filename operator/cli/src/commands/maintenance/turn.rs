@@ -2,13 +2,13 @@
 
 use anyhow::Context as _;
 use kube::Api;
-use pvecm_crds::PveHost;
+use pvecm_crds::{PveCluster, PveHost};
 use serde_json::json;
 use tokio::process::Command;
-use tokio::time::{Instant, sleep};
 
 use super::own_node;
-use super::permission::{Answer, Gate, POLL_INTERVAL, REMAINING, Refusal};
+use super::permission::{Gate, REMAINING};
+use crate::exit::refuse;
 use crate::output;
 use crate::source::live;
 
@@ -57,25 +57,18 @@ impl<'a> Turn<'a> {
         has_permission: bool,
         moves_ha_guests: bool,
         later: &[String],
-    ) -> Answer {
+    ) -> anyhow::Result<()> {
         let Self { gate, node, .. } = *self;
         // Ceph and HA need some time to recover from the node before.
-        if !has_permission && let Err(why) = gate.begin(node, moves_ha_guests, gate.timeout).await?
-        {
-            return Ok(Err(why));
+        if !has_permission {
+            gate.begin(node, moves_ha_guests, gate.timeout).await?;
         }
-        if let Err(why) = self.run_command().await? {
-            return Ok(Err(why));
-        }
-        self.wait_for(async || {
-            gate.annotate(|_| Ok(json!({REMAINING: later.join(",")}))).await.ok()?.ok()?;
-            gate.withdraw(node).await.ok()
-        })
-        .await;
-        gate.wait_for_return(node).await
+        self.run_command().await?;
+        gate.annotate(|_| Ok(json!({REMAINING: later.join(",")}))).await?;
+        gate.end(node).await
     }
 
-    async fn run_command(&self) -> Answer {
+    async fn run_command(&self) -> anyhow::Result<()> {
         let Self { gate, node, command, .. } = self;
         let boot_id = self.boot_id().await?;
         if self.is_own {
@@ -90,15 +83,15 @@ impl<'a> Turn<'a> {
             own_node::forget()?;
         }
         match result {
-            Ok(status) if status.success() => Ok(Ok(())),
+            Ok(status) if status.success() => Ok(()),
             Ok(status) if status.code() == Some(SSH_ERROR) => {
-                Ok(self.expect_boot(boot_id.as_deref()).await)
+                self.expect_boot(boot_id.as_deref()).await
             }
             // The command may have left the node half upgraded.
-            Ok(status) => Ok(Err(Refusal(format!(
+            Ok(status) => refuse!(
                 "the command has failed for {node} ({status}), which stays in maintenance until `{}`",
                 gate.end_command()
-            )))),
+            ),
             Err(error) => {
                 gate.withdraw(node).await?;
                 Err(error).with_context(|| format!("cannot run {}", command[0]))
@@ -108,29 +101,29 @@ impl<'a> Turn<'a> {
 
     /// Tells a reboot from a failure of ssh. Once the permission is given back, the node's agent says
     /// whether it is shutting down. No other node gets the permission until this one is healthy.
-    async fn expect_boot(&self, boot_id: Option<&str>) -> Result<(), Refusal> {
+    async fn expect_boot(&self, boot_id: Option<&str>) -> anyhow::Result<()> {
         let Self { gate, node, .. } = *self;
         output::note(format!("waiting to see whether {node} reboots"));
-        if self.wait_for(async || gate.withdraw(node).await.ok()).await.is_none() {
-            return Err(Refusal(format!(
-                "cannot end the maintenance of {node}; run `{}`",
-                gate.end_command()
-            )));
+        if gate.withdraw(node).await.is_err() {
+            refuse!("cannot end the maintenance of {node}; run `{}`", gate.end_command());
         }
-        match self.wait_for(async || self.has_rebooted(boot_id).await).await {
-            Some(true) => Ok(()),
-            Some(false) => Err(Refusal(format!(
-                "the command has failed for {node} (exit status: {SSH_ERROR}), and {node} does not \
-                 reboot; if ssh cannot resolve the name, use {ADDRESS} in place of {{}}"
-            ))),
-            None => Err(Refusal(format!("{node} has not booted in time; check its console"))),
+        let mut follower = gate.editor.follower(gate.timeout).on_stderr();
+        while let Some(cluster) = follower.next_cluster().await? {
+            match self.has_rebooted(&cluster, boot_id).await {
+                Some(true) => return Ok(()),
+                Some(false) => refuse!(
+                    "the command has failed for {node} (exit status: {SSH_ERROR}), and {node} does not \
+                     reboot; if ssh cannot resolve the name, use {ADDRESS} in place of {{}}"
+                ),
+                None => {}
+            }
         }
+        refuse!("{node} has not booted in time; check its console")
     }
 
     /// `None` while the node is shutting down or silent.
-    async fn has_rebooted(&self, before: Option<&str>) -> Option<bool> {
+    async fn has_rebooted(&self, cluster: &PveCluster, before: Option<&str>) -> Option<bool> {
         // The host is read last, so that its boot ID is not older than the end of the maintenance.
-        let cluster = self.gate.cluster().await.ok()?;
         let status = self.read_host().await.ok()??.status?;
         if status.boot_id.is_some() && status.boot_id.as_deref() != before {
             return Some(true);
@@ -157,19 +150,6 @@ impl<'a> Turn<'a> {
 
     async fn read_host(&self) -> anyhow::Result<Option<PveHost>> {
         let api = Api::namespaced(self.gate.editor.client.clone(), &self.gate.editor.namespace);
-        live::get(&api, &self.host).await
-    }
-
-    /// Repeats an attempt until it has a result or the time is up. The API server may be down together
-    /// with the node.
-    async fn wait_for<T>(&self, attempt: impl AsyncFn() -> Option<T>) -> Option<T> {
-        let began = Instant::now();
-        loop {
-            let result = attempt().await;
-            if result.is_some() || began.elapsed() >= self.gate.timeout {
-                return result;
-            }
-            sleep(POLL_INTERVAL).await;
-        }
+        self.gate.retry(|| live::get(&api, &self.host)).await
     }
 }

@@ -10,7 +10,8 @@ use pvecm_core::situation::observed::ObservedCluster;
 use serde_json::{Value, json};
 
 use crate::commands::spec::links::set_network;
-use crate::{output, prompt};
+use crate::dialogue::user;
+use crate::output;
 
 /// The candidate that a flag names, the evident one, or the user's answer.
 pub(super) fn choose(
@@ -24,7 +25,7 @@ pub(super) fn choose(
     let StaleLink { link, candidates, .. } = stale;
     let names: Vec<String> = candidates.iter().map(IpNet::to_string).collect();
     let question = format!("Which network has replaced that of link {link}?");
-    let chosen = if is_silent { None } else { prompt::choose(&question, &names)? };
+    let chosen = if is_silent { None } else { user::choose(&question, &names)? };
     if chosen.is_none() {
         output::note(format!(
             "if link {link} has moved to {}, name its network with --network; otherwise \

@@ -7,8 +7,8 @@ use pvecm_core::ids::Digest;
 use serde_json::Value;
 
 use crate::commands::import::keep_settings;
+use crate::dialogue::user;
 use crate::output::{self, Text};
-use crate::prompt;
 use crate::render::diff::unified;
 use crate::source::live::ClusterSnapshot;
 use crate::source::present::spec_of;
@@ -54,7 +54,7 @@ pub(super) fn choose(
     output::show(&text)?;
     let nodes: Vec<String> = named.into_iter().map(|(node, _)| node).collect();
     let chosen =
-        if is_silent { None } else { prompt::choose("Whose corosync.conf is right?", &nodes)? };
+        if is_silent { None } else { user::choose("Whose corosync.conf is right?", &nodes)? };
     if chosen.is_none() {
         output::note(format!(
             "the files differ; choose {} with --use-config-of",

@@ -8,8 +8,11 @@ use pvecm_crds::PveChange;
 use pvecm_crds::change::{Action, Outcome, RepairAction};
 use serde_json::{Value, json};
 
+use crate::dialogue::user;
 use crate::output::{self, Text};
-use crate::prompt::Ask;
+
+const LOST: &str = "lost";
+const CURRENT: &str = "current";
 
 /// A lost write of a guest that the spec does not decide, and a host that has it.
 #[derive(Debug)]
@@ -99,17 +102,17 @@ impl Undecided {
 }
 
 /// Shows both sides of each conflict, and asks. A conflict without a valid reply stays.
-pub(super) fn choose(conflicts: &[Undecided], ask: Ask<'_>) -> anyhow::Result<Choices> {
+pub(super) fn choose(conflicts: &[Undecided], is_silent: bool) -> anyhow::Result<Choices> {
     let mut choices = Choices::default();
     for conflict in conflicts {
         output::show(&conflict.describe())?;
         let may_overwrite = conflict.write.conflict == Some(Conflict::BothChanged);
-        let options = if may_overwrite { "lost, current" } else { "current" };
-        match ask(&format!("Which version stays? [{options}, or Enter to decide later]"))?
-            .as_deref()
-        {
-            Some("lost") if may_overwrite => choices.keep_lost.push(conflict.write.id.clone()),
-            Some("current") => choices.keep_current.push(conflict.write.id.clone()),
+        let mut options = [LOST, CURRENT, "decide later"].map(str::to_owned).to_vec();
+        options.retain(|option| may_overwrite || option != LOST);
+        let chosen = if is_silent { None } else { user::choose("Which version stays?", &options)? };
+        match chosen.map(|at| options[at].as_str()) {
+            Some(LOST) => choices.keep_lost.push(conflict.write.id.clone()),
+            Some(CURRENT) => choices.keep_current.push(conflict.write.id.clone()),
             Some(_) | None => output::note(format!(
                 "{} stays undecided; run this command in a terminal and without --yes to choose",
                 conflict.write.item
@@ -121,8 +124,8 @@ pub(super) fn choose(conflicts: &[Undecided], ask: Ask<'_>) -> anyhow::Result<Ch
 
 impl Choices {
     /// Replaces the earlier choices. Their repair has run, because no change is open.
-    pub fn write(self, spec: &mut Value) {
-        for (key, ids) in [("keepLost", self.keep_lost), ("keepCurrent", self.keep_current)] {
+    pub fn write(&self, spec: &mut Value) {
+        for (key, ids) in [("keepLost", &self.keep_lost), ("keepCurrent", &self.keep_current)] {
             spec["repairs"][key] = json!(ids);
             if let Some(repairs) = spec["repairs"].as_object_mut().filter(|_| ids.is_empty()) {
                 repairs.remove(key);
@@ -161,14 +164,15 @@ mod tests {
         assert!(text.contains("n1 had moved guest 100 to n3") && !text.contains("Both"), "{text}");
     }
 
-    #[test]
-    fn only_a_clear_reply_decides_and_an_id_in_use_is_not_overwritten() {
+    #[tokio::test]
+    async fn only_a_clear_reply_decides_and_an_id_in_use_is_not_overwritten() {
         let kinds =
             [Conflict::BothChanged, Conflict::BothChanged, Conflict::IdInUse, Conflict::IdInUse];
         let conflicts: Vec<_> =
             (100..).zip(kinds).map(|(guest, kind)| conflict(guest, kind)).collect();
-        let mut replies = ["lost", "", "lost", "current"].into_iter();
-        let choices = choose(&conflicts, &mut |_| Ok(replies.next().map(str::to_owned))).unwrap();
+        let replies = ["lost", "", "lost", "current"];
+        let (choices, _) =
+            user::tests::replying(&replies, async { choose(&conflicts, false).unwrap() }).await;
         let mut spec = json!({"repairs": {"enabled": true, "keepLost": ["old"]}});
         choices.write(&mut spec);
         assert_eq!(

@@ -13,34 +13,29 @@ pub mod standalone;
 use std::time::Duration;
 
 use ipnet::IpNet;
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::ResourceExt as _;
 use pvecm_core::change::PlanIdentity;
 use pvecm_core::plan::stale_link;
 use pvecm_core::reason::{Cause, is_progress};
-use pvecm_crds::change::Risk;
+use pvecm_crds::PveChange;
 use pvecm_crds::condition::kind;
-use pvecm_crds::{PveChange, PveCluster};
-use serde_json::json;
-use tokio::time::{Instant, sleep};
+use serde_json::{Value, json};
 
 use self::lost_writes::Choices;
 use self::mandate::Mandate;
-use super::apply::progress;
-use super::approve;
 use super::cluster_arg::ClusterArg;
-use super::editor::Editor;
 use crate::connection::Connection;
-use crate::exit::Verdict;
+use crate::dialogue::approval::removes_dead_nodes;
+use crate::dialogue::editor::Editor;
+use crate::dialogue::follower::{Deleted, Follower};
+use crate::dialogue::rollout::{progress, waiting_plan};
+use crate::dialogue::user::{self, Detail};
+use crate::exit::{Verdict, refuse};
 use crate::output::{self, Text, Tone};
-use crate::render::plan_output::PlanOutput;
-use crate::render::plan_text::render;
 use crate::render::problems;
-use crate::source::live::{self, ClusterSnapshot};
-use crate::source::plan;
-use crate::{duration, interruption, prompt};
+use crate::source::live::{self, ClusterSnapshot, condition};
+use crate::{duration, interruption};
 
-const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// A problem is listed after up to 15 s, and a repair is not repeated for 20 s.
 const NOTHING_FOLLOWS: Duration = Duration::from_secs(35);
 /// The trials after a repair may wait for a minute, and a new HA master takes two.
@@ -77,14 +72,13 @@ pub struct Args {
 /// One run of the command.
 struct Session<'a> {
     args: &'a Args,
-    editor: Editor,
+    editor: &'a Editor,
+    follower: Follower<'a>,
     mandate: Mandate,
     /// The plans of the approved changes.
     approved: Vec<Option<PlanIdentity>>,
-    /// What was printed last, which is not repeated.
-    shown: (Vec<String>, String),
-    /// When something last happened.
-    active_at: Instant,
+    /// The problems of the last step, which are not printed again.
+    shown: Vec<String>,
     has_acted: bool,
     /// The conflicts among lost writes were shown. Each run asks once.
     has_shown_conflicts: bool,
@@ -95,70 +89,47 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
     interruption::leaves(
         "a repair that has started ends by itself; run the command again for the others",
     );
-    let editor = Editor::open(connection, args.cluster.name()).await?;
-    let mut mandate = Mandate::default();
-    if !args.standalone.is_empty() {
-        mandate = Mandate::for_standalone(&args.standalone, &editor.snapshot().await?);
-        let request = standalone::Request {
-            nodes: &args.standalone,
-            storages: &args.share_storage,
-            yes: args.yes,
-        };
-        if let Some(verdict) = Box::pin(standalone::request(&editor, &request)).await? {
-            return Ok(verdict);
-        }
+    Box::pin(repair(&Editor::open(connection, args.cluster.name()).await?, args)).await
+}
+
+/// Like [`run`], for a cluster that is known.
+pub async fn repair(editor: &Editor, args: &Args) -> anyhow::Result<Verdict> {
+    let mut snapshot = editor.snapshot().await?;
+    let (mut mandate, has_acted) = (Mandate::default(), !args.standalone.is_empty());
+    if has_acted {
+        mandate = Mandate::for_standalone(&args.standalone, &snapshot);
+        let (nodes, storages) = (&args.standalone, &args.share_storage);
+        Box::pin(standalone::request(editor, &snapshot, nodes, storages, args.yes)).await?;
     }
-    let (began, has_acted) = (Instant::now(), !args.standalone.is_empty());
     let mut session = Session {
         args,
         editor,
+        follower: editor.follower(args.timeout),
         mandate,
         approved: Vec::new(),
-        shown: Default::default(),
-        active_at: began,
+        shown: Vec::new(),
         has_acted,
         has_shown_conflicts: false,
     };
-    while began.elapsed() < args.timeout {
-        let Editor { client, namespace, name } = &session.editor;
-        let api = kube::Api::namespaced(client.clone(), namespace);
-        let Some(cluster) = live::get::<PveCluster>(&api, name).await? else {
-            output::say(format!("{name} is dissolved, and its PveCluster is deleted"))?;
-            return Ok(Verdict::Fine);
+    loop {
+        snapshot = match session.follower.next_snapshot().await {
+            Ok(Some(next)) => next,
+            Ok(None) => break,
+            Err(error) if error.is::<Deleted>() => {
+                output::say(format!(
+                    "{} is dissolved, and its PveCluster is deleted",
+                    editor.name
+                ))?;
+                return Ok(Verdict::Fine);
+            }
+            Err(error) => return Err(error),
         };
-        let snapshot = live::snapshot_of(client, namespace, cluster).await?;
         if let Some(verdict) = Box::pin(session.step(&snapshot)).await? {
             return Ok(verdict);
         }
-        sleep(POLL_INTERVAL).await;
     }
-    session.name_other_change(&session.editor.snapshot().await?)?;
-    Ok(Verdict::refused("the timeout expired; run the command again"))
-}
-
-/// A condition of the current spec, if it has this status.
-fn condition<'a>(cluster: &'a PveCluster, kind: &str, status: &str) -> Option<&'a Condition> {
-    let reported =
-        cluster.reported().filter(|it| it.observed_generation == cluster.metadata.generation)?;
-    reported.conditions.iter().find(|it| it.type_ == kind && it.status == status)
-}
-
-/// The plan of the open change, if that waits for approval.
-fn waiting_plan(
-    snapshot: &ClusterSnapshot,
-    change: &PveChange,
-) -> anyhow::Result<Option<PlanOutput>> {
-    let is_current = Some(change.spec.plan.generation) == snapshot.cluster.metadata.generation;
-    if !is_current || change.spec.approved || live::released(change) > 0 {
-        return Ok(None);
-    }
-    let answer = plan::of_cluster(snapshot)?;
-    Ok(answer.plan.as_ref().is_some_and(|plan| plan.waits.is_some()).then_some(answer))
-}
-
-/// Only `recover` approves such a change.
-fn removes_dead_nodes(change: &PveChange) -> bool {
-    change.spec.plan.risk == Risk::Recovery && !change.spec.plan.reconnects()
+    session.name_other_change(&snapshot)?;
+    refuse!("the timeout expired; run the command again")
 }
 
 impl Session<'_> {
@@ -170,7 +141,7 @@ impl Session<'_> {
         let stalled = condition(cluster, kind::STALLED, "True");
         if is_healthy && !self.has_acted {
             // The planner is blocked for a moment after a node has come back.
-            let is_certain = stalled.is_none() || self.active_at.elapsed() >= STAYS_HEALTHY;
+            let is_certain = stalled.is_none() || self.follower.quiet_time() >= STAYS_HEALTHY;
             return is_certain.then(|| self.end(snapshot, stalled.is_none())).transpose();
         }
         self.show_new(
@@ -178,10 +149,8 @@ impl Session<'_> {
         )?;
         let has_work = self.has_acted || !faults.is_empty();
         if has_work && !cluster.spec.plans_repairs() {
-            let question = "Let the operator plan repairs? Each waits for your approval.";
-            return self
-                .edit(snapshot, question, |spec| spec["repairs"]["enabled"] = json!(true))
-                .await;
+            self.ask("Let the operator plan repairs? Each waits for your approval.")?;
+            return self.store(snapshot, |spec| spec["repairs"]["enabled"] = json!(true)).await;
         }
         let other_waits = self.other_change(snapshot)?.is_some();
         if let Some(change) = self.change_to_follow(snapshot)?.filter(|_| has_work) {
@@ -192,25 +161,27 @@ impl Session<'_> {
             else {
                 return Ok(Some(Verdict::Findings));
             };
-            let question = format!("Follow the new addresses of link {} in {network}?", found.link);
-            let follow =
-                |spec: &mut _| addresses::follow(spec, &snapshot.observed(), found.link, network);
-            return self.edit(snapshot, &question, follow).await;
+            self.ask(&format!("Follow the new addresses of link {} in {network}?", found.link))?;
+            let observed = snapshot.observed();
+            return self
+                .store(snapshot, |spec| addresses::follow(spec, &observed, found.link, network))
+                .await;
         }
         if has_work
             && !self.has_shown_conflicts
             && let Some(choices) = self.ask_about_conflicts(snapshot)?
         {
-            return self.editor.store(snapshot, |spec| choices.write(spec)).await;
+            return self.store(snapshot, |spec| choices.write(spec)).await;
         }
         if stalled.is_some_and(|stalled| stalled.reason == Cause::ConfigChoiceNeeded.reason()) {
             let chosen =
                 choice::choose(snapshot, self.args.use_config_of.as_deref(), self.args.yes)?;
             let Some((node, digest)) = chosen else { return Ok(Some(Verdict::Findings)) };
-            let question =
-                format!("Use the corosync.conf of {node}, and take its settings into the spec?");
             let chosen = choice::spec_with(snapshot, &digest)?;
-            return self.edit(snapshot, &question, |spec| *spec = chosen).await;
+            self.ask(&format!(
+                "Use the corosync.conf of {node}, and take its settings into the spec?"
+            ))?;
+            return self.store(snapshot, |spec| spec.clone_from(&chosen)).await;
         }
         if other_files::are_all_that_is_left(&faults, &snapshot.state()?) {
             output::show(&other_files::advice(&self.editor.name, &faults))?;
@@ -228,7 +199,7 @@ impl Session<'_> {
             (false, true) => SETTLES_WITHIN,
             (false, false) => NOTHING_FOLLOWS,
         };
-        (self.active_at.elapsed() >= patience).then(|| self.end(snapshot, is_done)).transpose()
+        (self.follower.quiet_time() >= patience).then(|| self.end(snapshot, is_done)).transpose()
     }
 
     /// `None` if no lost write has a conflict, or the user decides none.
@@ -238,22 +209,17 @@ impl Session<'_> {
     ) -> anyhow::Result<Option<Choices>> {
         let conflicts = lost_writes::undecided(&snapshot.state()?, snapshot.changes.last());
         self.has_shown_conflicts = !conflicts.is_empty();
-        let mut ask = |question: &str| if self.args.yes { Ok(None) } else { prompt::ask(question) };
-        let choices = lost_writes::choose(&conflicts, &mut ask)?;
-        if choices == Choices::default() {
-            return Ok(None);
-        }
-        (self.active_at, self.has_acted) = (Instant::now(), true);
-        Ok(Some(choices))
+        let choices = lost_writes::choose(&conflicts, self.args.yes)?;
+        Ok(Some(choices).filter(|choices| *choices != Choices::default()))
     }
 
     /// Prints the problems that were not there at the last step.
     fn show_new(&mut self, headlines: Vec<String>) -> anyhow::Result<()> {
-        for line in headlines.iter().filter(|line| !self.shown.0.contains(line)) {
+        for line in headlines.iter().filter(|line| !self.shown.contains(line)) {
             output::say(line)?;
-            self.active_at = Instant::now();
+            self.follower.mark_active();
         }
-        self.shown.0 = headlines;
+        self.shown = headlines;
         Ok(())
     }
 
@@ -279,7 +245,7 @@ impl Session<'_> {
 
     fn name_other_change(&self, snapshot: &ClusterSnapshot) -> anyhow::Result<()> {
         if let Some(change) = self.other_change(snapshot)? {
-            let Editor { name, namespace, .. } = &self.editor;
+            let Editor { name, namespace, .. } = self.editor;
             output::note(format!(
                 "{} waits for approval, but is not a repair: {}",
                 change.name_any(),
@@ -292,27 +258,32 @@ impl Session<'_> {
         Ok(())
     }
 
-    async fn edit(
+    /// Edits the spec. The command goes on afterwards.
+    async fn store(
         &mut self,
         snapshot: &ClusterSnapshot,
-        question: &str,
-        edit: impl FnOnce(&mut serde_json::Value),
+        edit: impl Fn(&mut Value),
     ) -> anyhow::Result<Option<Verdict>> {
-        if let Some(refusal) = self.ask(question)? {
-            return Ok(Some(refusal));
-        }
-        self.editor.store(snapshot, edit).await
+        let edit = |spec: &mut Value| {
+            edit(spec);
+            Ok(())
+        };
+        self.follower.retry(|| self.editor.store(snapshot, edit)).await?;
+        self.note_action();
+        Ok(None)
     }
 
-    /// Returns the command's verdict unless the user agrees.
-    fn ask(&mut self, question: &str) -> anyhow::Result<Option<Verdict>> {
-        let refusal = if self.args.yes {
-            output::say(format!("{question} yes")).map(|()| None)?
-        } else {
-            prompt::require_consent(question)?
-        };
-        (self.active_at, self.has_acted) = (Instant::now(), true);
-        Ok(refusal)
+    const fn note_action(&mut self) {
+        self.has_acted = true;
+        self.follower.mark_active();
+    }
+
+    /// Ends the command unless the user agrees.
+    fn ask(&self, question: &str) -> anyhow::Result<()> {
+        if self.args.yes {
+            output::say(format!("{question} yes"))?;
+        }
+        user::require_consent(self.args.yes, question)
     }
 
     /// Prints the progress of the open change, or asks for its approval.
@@ -323,12 +294,7 @@ impl Session<'_> {
     ) -> anyhow::Result<Option<Verdict>> {
         let name = change.name_any();
         let Some(answer) = waiting_plan(snapshot, change)? else {
-            let line = progress(change);
-            if line != self.shown.1 {
-                output::say(&line)?;
-            }
-            (self.shown.1, self.active_at) = (line, Instant::now());
-            return Ok(None);
+            return self.follower.report(progress(change)).map(|()| None);
         };
         if self.args.yes && self.approved.contains(&change.plan_identity()) {
             output::note(format!(
@@ -336,20 +302,16 @@ impl Session<'_> {
             ));
             return self.end(snapshot, false).map(Some);
         }
-        let mut text = Text::default();
-        text.blank();
-        text.append(render(&answer, false));
-        output::show(&text)?;
+        output::say("")?;
+        user::show_plan(&answer, Detail::Stages { has_diffs: false })?;
         if removes_dead_nodes(change) {
-            return Ok(Some(Verdict::refused(
-                "this removes dead nodes without quorum; see `kubectl pvecm recover --help`",
-            )));
+            refuse!("this removes dead nodes without quorum; see `kubectl pvecm recover --help`");
         }
-        if let Some(refusal) = self.ask(&format!("Approve {name}?"))? {
-            return Ok(Some(refusal));
-        }
+        self.ask(&format!("Approve {name}?"))?;
         self.approved.push(change.plan_identity());
-        approve::grant(&self.editor.client, &self.editor.namespace, change).await.map(|()| None)
+        self.follower.approve(change).await?;
+        self.note_action();
+        Ok(None)
     }
 
     fn end(&self, snapshot: &ClusterSnapshot, is_healthy: bool) -> anyhow::Result<Verdict> {

@@ -7,82 +7,63 @@ use kube::api::DeleteParams;
 use kube::{Api, ResourceExt as _};
 use pvecm_crds::{CLUSTER_FINALIZER, PveCluster};
 use serde_json::json;
-use tokio::time::{Instant, sleep};
 
-use crate::commands::editor::Editor;
 use crate::commands::spec::nodes::{host_of, keep_guests, without};
-use crate::exit::Verdict;
-use crate::prompt;
-use crate::source::live;
-
-/// What the administrator has asked for.
-pub struct Request<'a> {
-    pub nodes: &'a [String],
-    /// The storages that they may keep sharing.
-    pub storages: &'a [String],
-    pub yes: bool,
-}
+use crate::dialogue::editor::Editor;
+use crate::dialogue::{user, wait};
+use crate::source::live::ClusterSnapshot;
 
 /// Takes the nodes out of the spec, or dissolves the cluster if they are all. Each separation still
-/// waits for approval. Returns the command's verdict if it cannot go on.
-pub async fn request(editor: &Editor, request: &Request<'_>) -> anyhow::Result<Option<Verdict>> {
-    let snapshot = editor.snapshot().await?;
+/// waits for approval. `storages` are those that they may keep sharing.
+pub async fn request(
+    editor: &Editor,
+    snapshot: &ClusterSnapshot,
+    nodes: &[String],
+    storages: &[String],
+    is_agreed: bool,
+) -> anyhow::Result<()> {
     let spec = &snapshot.cluster.spec;
     // A second run finds the nodes out of the spec already.
     let is_leaving = |node: &String| snapshot.hosts.keys().any(|host| host.as_str() == node);
     let mut hosts = Vec::new();
-    for node in request.nodes {
+    for node in nodes {
         hosts.push(
             host_of(spec, node)
                 .or_else(|error| is_leaving(node).then(|| node.clone()).ok_or(error))?,
         );
     }
     let are_all = spec.nodes.iter().all(|node| hosts.contains(&node.host()));
-    let nodes = request.nodes.join(", ");
     let question = if are_all {
         format!("Dissolve the cluster {}?", editor.name)
     } else {
-        format!("Take {nodes} out of the cluster?")
+        format!("Take {} out of the cluster?", nodes.join(", "))
     };
-    if !request.yes
-        && let Some(refusal) = prompt::require_consent(&question)?
-    {
-        return Ok(Some(refusal));
-    }
+    user::require_consent(is_agreed, &question)?;
     for host in &hosts {
-        keep_guests(editor, host, request.storages).await?;
+        keep_guests(editor, host, storages).await?;
     }
-    let refusal = editor.store(&snapshot, |spec| {
+    let stored = editor.store(snapshot, |spec| {
         spec["repairs"]["enabled"] = json!(true);
         if are_all {
             spec["deletionPolicy"] = json!("Dissolve");
         } else {
-            for node in request.nodes {
+            for node in nodes {
                 without(spec, node);
             }
         }
+        Ok(())
     });
-    match refusal.await? {
-        None if are_all => delete(editor).await.map(|()| None),
-        refusal => Ok(refusal),
-    }
+    stored.await?;
+    if are_all { delete(editor).await } else { Ok(()) }
 }
 
 /// Without the operator's finalizer, the object would be gone at once and the cluster would stay.
-async fn delete(Editor { client, namespace, name }: &Editor) -> anyhow::Result<()> {
-    let deadline = Instant::now() + Duration::from_secs(30);
-    while !live::cluster(client, namespace, name)
-        .await?
-        .finalizers()
-        .iter()
-        .any(|it| it == CLUSTER_FINALIZER)
-    {
-        ensure!(
-            Instant::now() < deadline,
-            "the operator does not respond; run `kubectl pvecm check`"
-        );
-        sleep(Duration::from_millis(200)).await;
-    }
+async fn delete(editor: &Editor) -> anyhow::Result<()> {
+    let is_held =
+        |cluster: &PveCluster| cluster.finalizers().iter().any(|it| it == CLUSTER_FINALIZER);
+    let cluster = wait::until(Duration::from_secs(30), || editor.cluster(), is_held).await?;
+    ensure!(is_held(&cluster), "the operator does not respond; run `kubectl pvecm check`");
+    let Editor { client, namespace, name } = editor;
     let api: Api<PveCluster> = Api::namespaced(client.clone(), namespace);
     api.delete(name, &DeleteParams::default())
         .await

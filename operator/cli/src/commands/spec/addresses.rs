@@ -8,15 +8,18 @@ use ipnet::IpNet;
 use pvecm_core::conf::Config;
 use pvecm_core::pve::datacenter::{Traffic, Transfer};
 use pvecm_core::situation::observed::ObservedCluster;
+use pvecm_crds::cluster::Node;
 use serde_json::{Value, json};
 
 use super::links;
-use crate::commands::editor::{ApplyFlags, EditFlags, Editor};
 use crate::connection::Connection;
+use crate::dialogue::editor::Editor;
+use crate::dialogue::flags::{ApplyFlags, EditFlags};
+use crate::dialogue::user;
 use crate::exit::Verdict;
+use crate::output;
 use crate::provision::firewall::{self, Rule};
 use crate::source::present::{name_address, transfer};
-use crate::{output, prompt};
 
 /// The `network` commands.
 #[derive(Debug, clap::Subcommand)]
@@ -62,11 +65,8 @@ impl Command {
         let Self::Move { network, gateway, uses, flags } = self;
         let editor = Editor::open(connection, flags.cluster_name.as_deref()).await?;
         let before = editor.snapshot().await?;
-        let rules = match admit_network(&before.observed(), network, &flags.apply)? {
-            Ok(added) => added,
-            Err(refusal) => return Ok(refusal),
-        };
-        let result = Box::pin(editor.apply(&flags.apply, |spec, snapshot| {
+        let rules = admit_network(&before.observed(), network, &flags.apply)?;
+        let result = Box::pin(editor.propose(&flags.apply, |spec, snapshot| {
             uses.write(spec);
             move_network(spec, &snapshot.observed(), network, gateway)
         }))
@@ -88,7 +88,7 @@ fn admit_network(
     observed: &ObservedCluster,
     network: IpNet,
     flags: &ApplyFlags,
-) -> anyhow::Result<Result<Vec<Rule>, Verdict>> {
+) -> anyhow::Result<Vec<Rule>> {
     let addresses: Vec<_> =
         observed.hosts.values().filter_map(name_address).map(|net| net.addr()).collect();
     let rules = firewall::rules_for_move(&addresses, network);
@@ -96,14 +96,10 @@ fn admit_network(
         output::note(format!("firewall: {}", rule.step()));
     }
     if rules.is_empty() || flags.dry_run {
-        return Ok(Ok(Vec::new()));
+        return Ok(Vec::new());
     }
-    if !flags.is_agreed()
-        && let Some(refusal) = prompt::require_consent("Do this first? No address is changed yet.")?
-    {
-        return Ok(Err(refusal));
-    }
-    firewall::add(&rules).map(|()| Ok(rules))
+    user::require_consent(flags.is_agreed(), "Do this first? No address is changed yet.")?;
+    firewall::add(&rules).map(|()| rules)
 }
 
 fn config(observed: &ObservedCluster) -> anyhow::Result<Config> {
@@ -161,23 +157,18 @@ pub(super) fn move_network(
 
 /// Sets a node's management address. Its links on the old one follow.
 pub(super) fn move_node(
-    node: &mut Value,
+    node: &mut Node,
     observed: &ObservedCluster,
     address: IpAddr,
 ) -> anyhow::Result<()> {
-    let name = node["name"].as_str().unwrap_or_default().to_owned();
+    let name = node.name.as_str();
     let view = observed.hosts.values().find(|view| view.hostname == name);
-    let old = view
-        .and_then(name_address)
-        .with_context(|| {
-            format!("{name} has not reported its address; run `kubectl pvecm status`")
-        })?
-        .addr();
-    node["managementAddress"] = address.to_string().into();
-    for stated in node.get_mut("addresses").and_then(Value::as_array_mut).into_iter().flatten() {
-        let text = stated["address"].as_str().unwrap_or_default();
-        if text.parse() == Ok(old) || text.split('.').next() == Some(&name) {
-            stated["address"] = address.to_string().into();
+    let unknown = || format!("{name} has not reported its address; run `kubectl pvecm status`");
+    let old = view.and_then(name_address).with_context(unknown)?.addr();
+    node.management_address = Some(address.to_string());
+    for stated in &mut node.addresses {
+        if stated.address.parse() == Ok(old) || stated.address.split('.').next() == Some(name) {
+            stated.address = address.to_string();
         }
     }
     Ok(())

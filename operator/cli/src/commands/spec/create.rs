@@ -13,12 +13,14 @@ use serde_json::json;
 use super::hosts::EnrolFlags;
 use super::{links, nodes};
 use crate::command_line;
-use crate::commands::editor::{ApplyFlags, checked};
 use crate::commands::import::use_settings_of_adopt;
 use crate::connection::Connection;
+use crate::dialogue::editor::checked;
+use crate::dialogue::flags::ApplyFlags;
+use crate::dialogue::preview::Target;
+use crate::dialogue::proposal::propose_edit;
 use crate::exit::Verdict;
 use crate::source::live;
-use crate::source::preview::Target;
 use crate::ssh::Destination;
 
 /// The arguments of `create`.
@@ -66,10 +68,7 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
     let existing =
         live::get::<PveCluster>(&Api::namespaced(client.clone(), &namespace), name).await?;
     ensure!(existing.is_none(), "the cluster {name} exists; see `kubectl pvecm status {name}`");
-    let hosts = match enrolment.hosts(&args.hosts, Role::Member, &args.apply, connection).await? {
-        Ok(hosts) => hosts,
-        Err(verdict) => return Ok(verdict),
-    };
+    let hosts = enrolment.hosts(&args.hosts, Role::Member, &args.apply, connection).await?;
     let networks =
         if args.network.is_empty() { vec![shared_network(&hosts)?] } else { args.network.clone() };
     let links: Vec<_> = (0..)
@@ -81,7 +80,8 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
     use_settings_of_adopt(&mut spec);
     args.apply.write(&mut spec);
     let file = &object(spec)?;
-    let verdict = Box::pin(args.apply.apply(&Target { client, namespace, file }, None)).await?;
+    let verdict =
+        Box::pin(propose_edit(&Target { client, namespace, file }, None, &args.apply)).await?;
     Ok(verdict.unwrap_or_else(|| {
         Verdict::refused("not applied: the hosts have changed; run the command again")
     }))

@@ -11,41 +11,39 @@ use pvecm_core::conf::Config;
 use pvecm_core::ids::{ClusterName, Digest};
 use serde_json::{Value, json};
 
-use crate::commands::editor::{ApplyFlags, Editor};
+use crate::dialogue::editor::Editor;
+use crate::dialogue::flags::ApplyFlags;
+use crate::dialogue::user;
 use crate::enrolment::apply;
-use crate::exit::Verdict;
+use crate::exit::refuse;
+use crate::interruption;
 use crate::provision::progress;
 use crate::source::live::ClusterSnapshot;
 use crate::source::liveness;
 use crate::ssh::{QnetdCertificates, Session};
-use crate::{interruption, prompt};
 
-/// Returns the spec's entry for the QDevice, or the command's verdict.
+/// Returns the spec's entry for the QDevice.
 pub(super) async fn set_up(
     editor: &Editor,
     snapshot: &ClusterSnapshot,
     session: &mut Session,
     address: IpAddr,
     flags: &ApplyFlags,
-) -> anyhow::Result<Result<Value, Verdict>> {
+) -> anyhow::Result<Value> {
     let (host, cluster) =
         (session.facts.hostname.clone(), snapshot.cluster.effective_name().parse()?);
     if let Some(obstacle) = obstacle(snapshot, session, &cluster, address).await? {
-        return Ok(Err(Verdict::refused(&format!("nothing was changed: {obstacle}"))));
+        refuse!("nothing was changed: {obstacle}");
     }
     let operators = operator_accounts(&editor.client).await?;
     let install = if session.facts.has_qnetd { "" } else { "install corosync-qnetd, " };
     progress(&host, format!("{install}create a certificate for {cluster}, install no agent"));
     if flags.dry_run {
-        return Ok(Err(Verdict::refused(
-            "a plan needs that certificate; leave out --dry-run, and the command asks before each step",
-        )));
+        refuse!(
+            "a plan needs that certificate; leave out --dry-run, and the command asks before each step"
+        );
     }
-    if !flags.is_agreed()
-        && let Some(refusal) = prompt::require_consent("Do this? corosync is not changed yet.")?
-    {
-        return Ok(Err(refusal));
-    }
+    user::require_consent(flags.is_agreed(), "Do this? corosync is not changed yet.")?;
     interruption::leaves("corosync is untouched; run the command again for the rest");
     if !session.facts.has_qnetd {
         progress(&host, "installing corosync-qnetd");
@@ -56,7 +54,7 @@ pub(super) async fn set_up(
     let authority = Digest::of(certificates.authority.as_bytes()).to_string();
     let name = format!("qnetd-{}-{}", editor.name, &authority[..8]);
     store(editor, &name, &certificates, &operators).await?;
-    Ok(Ok(json!({"type": "External", "address": address, "certificatesSecretRef": {"name": name}})))
+    Ok(json!({"type": "External", "address": address, "certificatesSecretRef": {"name": name}}))
 }
 
 async fn obstacle(

@@ -3,25 +3,26 @@
 use std::time::Duration;
 
 use anyhow::{Context as _, bail};
-use kube::api::{Patch, PatchParams};
+use kube::api::Patch;
 use kube::{Api, ResourceExt as _};
 use pvecm_core::ids::NodeName;
 use pvecm_crds::PveHost;
 use pvecm_crds::host::Role;
 use serde_json::{Value, json};
-use tokio::time::{Instant, sleep};
 
-use crate::commands::editor::{ApplyFlags, Editor};
 use crate::connection::Connection;
+use crate::dialogue::editor::Editor;
+use crate::dialogue::flags::ApplyFlags;
+use crate::dialogue::{user, wait};
 use crate::enrolment::{Settings, SettingsArgs};
-use crate::exit::Verdict;
-use crate::field_owner::{FIELD_MANAGER, owner};
+use crate::exit::{Refusal, Verdict, refuse};
+use crate::field_owner::{own_patch, owner};
 use crate::provision::{
     Checked, Enroller, Failures, Inventory, Package, PackageArg, missing_rules,
 };
 use crate::source::live::{self, allows_edits};
 use crate::ssh::{Destination, Facts, Session};
-use crate::{command_line, output, prompt};
+use crate::{command_line, output};
 
 /// How hosts without an agent are enrolled.
 #[derive(Debug, clap::Args)]
@@ -75,7 +76,7 @@ impl Enrolment {
         Self { check: Box::new(check), ..self }
     }
 
-    /// Returns the `PveHost`s of these machines, or the command's verdict. A machine is enrolled over SSH,
+    /// Returns the `PveHost`s of these machines. A machine is enrolled over SSH,
     /// unless it is given by the name of a connected `PveHost`.
     pub async fn hosts(
         self,
@@ -83,7 +84,7 @@ impl Enrolment {
         role: Role,
         flags: &ApplyFlags,
         connection: &Connection,
-    ) -> anyhow::Result<Result<Vec<PveHost>, Verdict>> {
+    ) -> anyhow::Result<Vec<PveHost>> {
         let inventory = &Inventory::read(connection).await?;
         let needs_consent = self.settings.allows_host_edits && role == Role::Member;
         let is_ready =
@@ -96,10 +97,7 @@ impl Enrolment {
         let mut names: Vec<String> =
             enrolled.iter().filter_map(ready_host).map(PveHost::name_any).collect();
         if !others.is_empty() {
-            match Box::pin(self.enrol(inventory, &others, role, flags)).await? {
-                Ok(more) => names.extend(more),
-                Err(verdict) => return Ok(Err(verdict)),
-            }
+            names.extend(Box::pin(self.enrol(inventory, &others, role, flags)).await?);
         }
         let mut hosts = Vec::new();
         for name in names {
@@ -112,7 +110,7 @@ impl Enrolment {
             }
             hosts.push(host);
         }
-        Ok(Ok(hosts))
+        Ok(hosts)
     }
 
     async fn enrol(
@@ -121,7 +119,7 @@ impl Enrolment {
         given: &[Destination],
         role: Role,
         flags: &ApplyFlags,
-    ) -> anyhow::Result<Result<Vec<String>, Verdict>> {
+    ) -> anyhow::Result<Vec<String>> {
         let Self { ref package, ref settings, ref name, check, session } = self;
         let enroller = Enroller {
             inventory,
@@ -146,33 +144,23 @@ impl Enrolment {
         let hindrances: Vec<_> =
             sessions.iter().flat_map(|session| check(&session.facts)).collect();
         if !hindrances.is_empty() {
-            return Ok(Err(refuse(&hindrances)));
+            return Err(refusal(&hindrances).into());
         }
         let hosts = enroller.check(sessions, &mut failures).await;
-        if let Some(verdict) = failures.verdict("nothing was changed") {
-            return Ok(Err(verdict));
-        }
+        failures.require_none("nothing was changed")?;
         print_steps(&hosts);
         if let Some(Checked { session, .. }) = hosts.iter().find(|host| host.has_steps()) {
             if flags.dry_run {
-                let flags = if role == Role::Witness { "--witness --ssh" } else { "--ssh" };
-                let next = format!(
-                    "kubectl pvecm host enrol {}",
-                    format_args!("{flags} {}", session.destination)
+                let witness = if role == Role::Witness { " --witness" } else { "" };
+                let host = &session.destination;
+                refuse!(
+                    "a plan needs the host's agent; run `kubectl pvecm host enrol --ssh {host}{witness}`"
                 );
-                return Ok(Err(Verdict::refused(&format!(
-                    "a plan needs the host's agent; run `{next}`"
-                ))));
             }
-            if !flags.is_agreed()
-                && let Some(refusal) =
-                    prompt::require_consent("Do this? corosync is not changed yet.")?
-            {
-                return Ok(Err(refusal));
-            }
+            user::require_consent(flags.is_agreed(), "Do this? corosync is not changed yet.")?;
         }
         let names = hosts.iter().map(|host| host.name.to_string()).collect();
-        Ok(enroller.run(hosts).await.map_or(Ok(names), Err))
+        enroller.run(hosts).await.map(|()| names)
     }
 }
 
@@ -186,7 +174,7 @@ fn print_steps(hosts: &[Checked]) {
 }
 
 /// Lists the obstacles of a command, and the command with the flags that it lacks.
-pub fn refuse(hindrances: &[Hindrance]) -> Verdict {
+pub fn refusal(hindrances: &[Hindrance]) -> Refusal {
     for (why, _) in hindrances {
         output::note(why);
     }
@@ -194,26 +182,21 @@ pub fn refuse(hindrances: &[Hindrance]) -> Verdict {
     if !flags.is_empty() {
         output::note(format!("Next:   {} {}", command_line::typed(), flags.join(" ")));
     }
-    Verdict::refused("nothing was changed")
+    Refusal("nothing was changed".to_owned())
 }
 
 /// Reads a host. The first status of a new agent lacks facts that it reports moments later.
 async fn reported(inventory: &Inventory, name: &str) -> anyhow::Result<PveHost> {
     let api = Api::namespaced(inventory.client.clone(), &inventory.namespace);
-    let deadline = Instant::now() + Duration::from_secs(10);
-    loop {
-        let host: PveHost = live::get(&api, name)
-            .await?
-            .with_context(|| format!("the PveHost {name} was deleted"))?;
-        let is_complete = host
-            .status
-            .as_ref()
-            .is_some_and(|it| it.name_addresses.is_some() && it.catalog.is_some());
-        if is_complete || host.spec.role == Role::Witness || Instant::now() >= deadline {
-            return Ok(host);
-        }
-        sleep(Duration::from_millis(250)).await;
-    }
+    let is_complete = |host: &PveHost| {
+        let has_facts =
+            host.status.iter().any(|it| it.name_addresses.is_some() && it.catalog.is_some());
+        has_facts || host.spec.role == Role::Witness
+    };
+    let read = || live::get(&api, name);
+    let host =
+        wait::until(Duration::from_secs(10), read, |host| host.as_ref().is_none_or(is_complete));
+    host.await?.with_context(|| format!("the PveHost {name} was deleted"))
 }
 
 /// Runs an edit of the spec that needs these fields of a `PveHost`. They get their old values back unless
@@ -224,14 +207,7 @@ pub async fn with_fields(
     fields: &Value,
     edit: impl Future<Output = anyhow::Result<Verdict>>,
 ) -> anyhow::Result<Verdict> {
-    let generation = async || {
-        anyhow::Ok(
-            live::cluster(&editor.client, &editor.namespace, &editor.name)
-                .await?
-                .metadata
-                .generation,
-        )
-    };
+    let generation = async || anyhow::Ok(editor.cluster().await?.metadata.generation);
     let (before, old) = (generation().await?, set(editor, name, fields).await?);
     let result = Box::pin(edit).await;
     if !matches!(result, Ok(Verdict::Fine)) && generation().await? == before {
@@ -255,9 +231,7 @@ pub async fn set(editor: &Editor, name: &str, fields: &Value) -> anyhow::Result<
             );
         }
     }
-    let params =
-        PatchParams { field_manager: Some(FIELD_MANAGER.to_owned()), ..PatchParams::default() };
-    let patched = api.patch(name, &params, &Patch::Merge(json!({"spec": fields}))).await;
+    let patched = api.patch(name, &own_patch(), &Patch::Merge(json!({"spec": fields}))).await;
     patched.with_context(|| format!("cannot edit the PveHost {name}"))?;
     let keys = fields.as_object().into_iter().flat_map(|all| all.keys());
     Ok(keys.map(|key| (key.clone(), spec[key].clone())).collect())

@@ -8,10 +8,10 @@ pub struct InterfaceFlags {
     /// Give this interface of every node an address in the network, with the host part of the node's
     /// management address.
     #[arg(long, value_name = "NAME", requires = "network")]
-    interface: Option<String>,
+    pub(super) interface: Option<String>,
     /// The interface's MTU.
     #[arg(long, value_name = "BYTES", requires = "interface", value_parser = clap::value_parser!(u16).range(1280..))]
-    mtu: Option<u16>,
+    pub(super) mtu: Option<u16>,
 }
 
 impl InterfaceFlags {

@@ -8,8 +8,9 @@ use ipnet::IpNet;
 use serde_json::{Value, json};
 
 use super::interfaces::InterfaceFlags;
-use crate::commands::editor::{EditFlags, Editor};
 use crate::connection::Connection;
+use crate::dialogue::editor::Editor;
+use crate::dialogue::flags::EditFlags;
 use crate::exit::Verdict;
 use crate::output;
 
@@ -110,6 +111,26 @@ pub struct NetworkArg {
     interface: InterfaceFlags,
 }
 
+impl NetworkArg {
+    pub const fn new(cidr: IpNet, interface: Option<String>) -> Self {
+        Self { cidr, interface: InterfaceFlags { interface, mtu: None } }
+    }
+
+    pub fn add_link(&self, spec: &mut Value) -> anyhow::Result<()> {
+        let (cidr, numbers) = (self.cidr, numbers(spec));
+        self.interface.edit(spec, &cidr.to_string());
+        // A second run follows the change of the first.
+        if let Some(number) = link_in(spec, cidr) {
+            output::note(format!("link {number} uses {cidr} already, so no link is added"));
+            return Ok(());
+        }
+        let free = (0..=LAST).find(|number| !numbers.contains(number));
+        let why = "all eight links are in use; see `kubectl pvecm link remove --help`";
+        set_network(spec, free.context(why)?, cidr);
+        Ok(())
+    }
+}
+
 /// Parses a network. An address with its prefix length stands for its network.
 pub fn network(text: &str) -> Result<IpNet, &'static str> {
     text.parse()
@@ -127,31 +148,16 @@ impl Command {
     }
 
     pub(super) fn edit(&self, spec: &mut Value) -> anyhow::Result<()> {
-        let numbers = numbers(spec);
-        if let Self::Add { network, .. } | Self::Move { network, .. } = self {
-            network.interface.edit(spec, &network.cidr.to_string());
-        }
         match self {
-            Self::Add { network: NetworkArg { cidr, .. }, .. } => {
-                // A second run follows the change of the first.
-                if let Some(number) = link_in(spec, *cidr) {
-                    output::note(format!("link {number} uses {cidr} already, so no link is added"));
-                } else {
-                    let free = (0..=LAST).find(|number| !numbers.contains(number));
-                    set_network(
-                        spec,
-                        free.context(
-                            "all eight links are in use; see `kubectl pvecm link remove --help`",
-                        )?,
-                        *cidr,
-                    );
-                }
+            Self::Add { network, .. } => network.add_link(spec)?,
+            Self::Move { link, network: NetworkArg { cidr, interface }, .. } => {
+                interface.edit(spec, &cidr.to_string());
+                set_network(spec, link.number(spec)?, *cidr);
             }
-            Self::Move { link, network, .. } => set_network(spec, link.number(spec)?, network.cidr),
             Self::Remove { link, .. } => {
                 let number = link.number(spec)?;
                 ensure!(
-                    numbers.len() > 1,
+                    numbers(spec).len() > 1,
                     "link {number} is the only link; see `kubectl pvecm link move --help`"
                 );
                 remove(spec, number);

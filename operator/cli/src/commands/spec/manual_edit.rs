@@ -5,9 +5,11 @@ use pvecm_crds::cluster::Drift;
 use serde_json::Value;
 
 use super::links;
-use crate::commands::editor::{EditFlags, Editor};
 use crate::connection::Connection;
+use crate::dialogue::editor::Editor;
+use crate::dialogue::flags::EditFlags;
 use crate::exit::Verdict;
+use crate::source::live::ClusterSnapshot;
 use crate::source::present::{self, find};
 
 /// These fields ask for an action, and are no setting of the file.
@@ -26,20 +28,27 @@ pub enum Command {
 
 impl Command {
     pub async fn run(self, connection: &Connection) -> anyhow::Result<Verdict> {
-        let (Self::Keep(flags) | Self::Revert(flags)) = &self;
-        Editor::edit(connection, flags, |spec, snapshot| {
-            let cluster = &snapshot.cluster;
-            if matches!(self, Self::Revert(_)) {
-                let reverts = cluster.spec.rollout.drift == Drift::Correct;
-                ensure!(reverts, "the spec only reports manual edits; remove `rollout.drift` with `kubectl pvecm edit`");
-                return Ok(());
-            }
-            let now = present::spec(&snapshot.observed());
-            keep(spec, &now.context("no node with quorum runs a readable corosync.conf; run `kubectl pvecm status`")?);
-            Ok(())
-        })
-        .await
+        match &self {
+            Self::Keep(flags) => Editor::edit(connection, flags, keep_present).await,
+            Self::Revert(flags) => Editor::edit(connection, flags, revert).await,
+        }
     }
+}
+
+pub fn keep_present(spec: &mut Value, snapshot: &ClusterSnapshot) -> anyhow::Result<()> {
+    let why = "no node with quorum runs a readable corosync.conf; run `kubectl pvecm status`";
+    keep(spec, &present::spec(&snapshot.observed()).context(why)?);
+    Ok(())
+}
+
+/// The spec stays as it is, because the operator has planned the correction already.
+pub fn revert(_: &mut Value, snapshot: &ClusterSnapshot) -> anyhow::Result<()> {
+    let reverts = snapshot.cluster.spec.rollout.drift == Drift::Correct;
+    ensure!(
+        reverts,
+        "the spec only reports manual edits; remove `rollout.drift` with `kubectl pvecm edit`"
+    );
+    Ok(())
 }
 
 /// Gives each field that the spec sets its present value. The others stay unmanaged.

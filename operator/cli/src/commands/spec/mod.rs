@@ -1,29 +1,30 @@
 //! The commands that edit the spec. Each computes an edit, which then takes the path of `apply`.
 
-mod accept;
+pub mod accept;
 mod addresses;
 mod create;
 mod external_qnetd;
 mod hosts;
 mod interfaces;
 pub mod links;
-mod manual_edit;
+pub mod manual_edit;
 pub mod nodes;
 mod qdevice;
 mod settings;
 #[cfg(test)]
 mod tests;
 mod text;
-mod undo;
+pub mod undo;
 
 use anyhow::ensure;
 use clap::Subcommand;
 
 use self::text::Args;
 use super::cluster_arg::ClusterArg;
-use super::editor::Editor;
 use super::pause;
 use crate::connection::Connection;
+use crate::dialogue::editor::Editor;
+use crate::dialogue::flags::ApplyFlags;
 use crate::exit::Verdict;
 use crate::interruption;
 
@@ -82,21 +83,21 @@ impl SpecCommand {
             Self::Export(cluster) => text::export(cluster.name(), connection).await,
             Self::Undo(args) => Box::pin(undo::run(&args, connection)).await,
             Self::Accept(args) => Box::pin(accept::run(&args, connection)).await,
-            Self::Retry(args) => Box::pin(retry(&args, connection)).await,
+            Self::Retry(args) => {
+                let editor = Editor::open(connection, args.cluster.name()).await?;
+                Box::pin(retry(&editor, &args.apply)).await
+            }
         }
     }
 }
 
 /// The operator counts failures for each generation of the spec, and a short pause starts a new one.
-async fn retry(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
-    let editor = Editor::open(connection, args.cluster.name()).await?;
-    let Editor { client, namespace, name } = &editor;
-    let is_paused = editor.snapshot().await?.cluster.spec.rollout.paused;
+pub async fn retry(editor: &Editor, flags: &ApplyFlags) -> anyhow::Result<Verdict> {
+    let Editor { client, namespace, name } = editor;
+    let is_paused = editor.cluster().await?.spec.rollout.paused;
     ensure!(!is_paused, "{name} is paused; run `kubectl pvecm resume {name}`");
-    for paused in [true, false].into_iter().filter(|_| !args.apply.dry_run) {
-        if let Some(refusal) = pause::write(client, namespace, name, paused).await? {
-            return Ok(refusal);
-        }
+    for paused in [true, false].into_iter().filter(|_| !flags.dry_run) {
+        pause::write(client, namespace, name, paused).await?;
     }
-    editor.apply(&args.apply, |_, _| Ok(())).await
+    editor.propose(flags, |_, _| Ok(())).await
 }

@@ -8,17 +8,19 @@ use jiff::Timestamp;
 use kube::ResourceExt as _;
 use pvecm_core::ids::NodeName;
 use pvecm_crds::PveHost;
-use pvecm_crds::cluster::PveClusterSpec;
+use pvecm_crds::cluster::{Node, PveClusterSpec};
 use pvecm_crds::host::{AbsenceKind, Role};
+use pvecm_crds::reference::HostRef;
 use serde_json::{Value, json};
 
 use super::addresses::{UseFlags, move_node};
 use super::hosts::{self, EnrolFlags, Hindrance};
-use crate::commands::editor::{EditFlags, Editor};
 use crate::commands::host::absence::{self, Statement};
 use crate::connection::Connection;
+use crate::dialogue::editor::{Editor, edit_typed};
+use crate::dialogue::flags::EditFlags;
+use crate::dialogue::user;
 use crate::exit::Verdict;
-use crate::prompt;
 use crate::source::live::{is_connected, node_name};
 use crate::ssh::{Destination, Facts};
 
@@ -89,40 +91,26 @@ impl Command {
         // The last argument says whether the command edits a `PveHost` before the spec.
         let open = async |flags: &EditFlags, edits_host| {
             let editor = Editor::open(connection, flags.cluster_name.as_deref()).await?;
-            let refusal = editor.refuse_if_foreign(&flags.apply, edits_host).await?;
-            anyhow::Ok(refusal.map_or(Ok(editor), Err))
+            if edits_host {
+                editor.refuse_if_foreign(&flags.apply).await?;
+            }
+            anyhow::Ok(editor)
         };
         match &self {
             Self::Add { host, with_guests, name, enrol, flags } => {
                 let enrolment = enrol.read(connection)?.named(name.as_ref());
-                let editor = match open(flags, *with_guests).await? {
-                    Ok(editor) => editor,
-                    Err(refusal) => return Ok(refusal),
-                };
+                let editor = open(flags, *with_guests).await?;
                 let (spec, with_guests) = (editor.snapshot().await?.cluster.spec, *with_guests);
                 let enrolment =
                     enrolment.checked_by(move |facts| hindrances(&spec, facts, with_guests));
                 let given = std::slice::from_ref(host);
-                match enrolment.hosts(given, Role::Member, &flags.apply, connection).await? {
-                    Ok(hosts) => {
-                        Box::pin(add(&editor, &hosts[0], name.as_ref(), with_guests, flags)).await
-                    }
-                    Err(verdict) => Ok(verdict),
-                }
+                let hosts = enrolment.hosts(given, Role::Member, &flags.apply, connection).await?;
+                Box::pin(add(&editor, &hosts[0], name.as_ref(), with_guests, flags)).await
             }
             Self::Remove { node, dead, standalone, share_storage, flags } => {
-                let editor = match open(flags, dead.is_some() || *standalone).await? {
-                    Ok(editor) => editor,
-                    Err(refusal) => return Ok(refusal),
-                };
-                Box::pin(remove(
-                    &editor,
-                    node,
-                    standalone.then_some(share_storage),
-                    dead.as_deref(),
-                    flags,
-                ))
-                .await
+                let editor = open(flags, dead.is_some() || *standalone).await?;
+                let storages = standalone.then_some(share_storage.as_slice());
+                Box::pin(remove(&editor, node, storages, dead.as_deref(), flags)).await
             }
             Self::Rename { node, name, uses, flags } => {
                 Editor::edit(connection, flags, |spec, _| {
@@ -134,7 +122,9 @@ impl Command {
             Self::Address { node, address, uses, flags } => {
                 Editor::edit(connection, flags, |spec, snapshot| {
                     uses.write(spec);
-                    move_node(find(spec, node)?, &snapshot.observed(), *address)
+                    edit_typed(spec, |spec| {
+                        move_node(find(spec, node)?, &snapshot.observed(), *address)
+                    })
                 })
                 .await
             }
@@ -149,7 +139,7 @@ async fn add(
     with_guests: bool,
     flags: &EditFlags,
 ) -> anyhow::Result<Verdict> {
-    let edit = editor.apply(&flags.apply, |spec, _| with(spec, host, name));
+    let edit = editor.propose(&flags.apply, |spec, _| with(spec, host, name));
     if with_guests {
         Box::pin(hosts::with_fields(editor, &host.name_any(), &json!({"importGuests": true}), edit))
             .await
@@ -198,26 +188,26 @@ pub(super) fn hindrances(
 }
 
 /// A node's entry in the spec.
-fn find<'a>(spec: &'a mut Value, node: &str) -> anyhow::Result<&'a mut Value> {
-    host_of(&serde_json::from_value(spec.clone())?, node)?;
-    let mut nodes = spec["nodes"].as_array_mut().into_iter().flatten();
-    nodes.find(|it| it["name"] == node).context("the spec has no nodes")
+fn find<'a>(spec: &'a mut PveClusterSpec, node: &str) -> anyhow::Result<&'a mut Node> {
+    host_of(spec, node)?;
+    spec.nodes.iter_mut().find(|it| it.name == node).context("the spec has no nodes")
 }
 
 pub(super) fn rename(spec: &mut Value, node: &str, name: &NodeName) -> anyhow::Result<()> {
-    let typed: PveClusterSpec = serde_json::from_value(spec.clone())?;
-    if let Some(known) = typed.nodes.iter().find(|it| it.name == name.as_str()) {
-        // A second run follows the change of the first.
-        ensure!(
-            known.previous_name.as_deref() == Some(node),
-            "the cluster already has a node {name}; choose another name"
-        );
-        return Ok(());
-    }
-    let (host, entry) = (host_of(&typed, node)?, find(spec, node)?);
-    (entry["name"], entry["previousName"], entry["hostRef"]) =
-        (name.as_str().into(), node.into(), json!({"name": host}));
-    Ok(())
+    edit_typed(spec, |spec| {
+        if let Some(known) = spec.nodes.iter().find(|it| it.name == name.as_str()) {
+            // A second run follows the change of the first.
+            ensure!(
+                known.previous_name.as_deref() == Some(node),
+                "the cluster already has a node {name}; choose another name"
+            );
+            return Ok(());
+        }
+        let entry = find(spec, node)?;
+        entry.host_ref = Some(HostRef { name: entry.host() });
+        entry.previous_name = Some(std::mem::replace(&mut entry.name, name.to_string()));
+        Ok(())
+    })
 }
 
 /// `standalone` has the storages that a node which keeps its guests may share.
@@ -244,14 +234,17 @@ async fn remove(
     {
         let why =
             format!("{node} is off, and must run for its removal. If it is gone for good, say so");
-        return Ok(hosts::refuse(&[(why, Some("--dead"))]));
+        return Err(hosts::refusal(&[(why, Some("--dead"))]).into());
     }
-    if let Some(because) = dead
-        && let Some(refusal) = declare_dead(editor, &host, because, flags).await?
-    {
-        return Ok(refusal);
+    if let Some(because) = dead {
+        let question =
+            format!("Is {host} powered off, and will it never start again with its old disk?");
+        user::require_consent(flags.apply.is_agreed(), &question)?;
+        let dead = Statement { kind: AbsenceKind::Dead, because: because.to_owned(), holds: None };
+        absence::set(&editor.client, &editor.namespace, &host, Some(dead), Timestamp::now())
+            .await?;
     }
-    let edit = editor.apply(&flags.apply, |spec, _| {
+    let edit = editor.propose(&flags.apply, |spec, _| {
         without(spec, node);
         Ok(())
     });
@@ -270,30 +263,9 @@ async fn leaving_host(editor: &Editor, node: &str) -> anyhow::Result<String> {
     Ok(host)
 }
 
-/// Returns the command's verdict unless the host is declared dead.
-async fn declare_dead(
-    editor: &Editor,
-    host: &str,
-    because: &str,
-    flags: &EditFlags,
-) -> anyhow::Result<Option<Verdict>> {
-    let question =
-        format!("Is {host} powered off, and will it never start again with its old disk?");
-    if !flags.apply.is_agreed()
-        && let Some(refusal) = prompt::require_consent(&question)?
-    {
-        return Ok(Some(refusal));
-    }
-    let statement =
-        Some(Statement { kind: AbsenceKind::Dead, because: because.to_owned(), holds: None });
-    let verdict =
-        absence::set(&editor.client, &editor.namespace, host, statement, Timestamp::now()).await?;
-    Ok(Some(verdict).filter(|it| *it != Verdict::Fine))
-}
-
 /// The `PveHost` of a node of the spec.
 pub fn host_of(spec: &PveClusterSpec, node: &str) -> anyhow::Result<String> {
-    let found = spec.nodes.iter().find(|it| it.name == node).map(pvecm_crds::cluster::Node::host);
+    let found = spec.nodes.iter().find(|it| it.name == node).map(Node::host);
     found.with_context(|| {
         let names: Vec<_> = spec.nodes.iter().map(|it| it.name.as_str()).collect();
         format!("the cluster has no node {node}; its nodes are {}", names.join(", "))

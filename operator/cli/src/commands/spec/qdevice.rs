@@ -9,15 +9,17 @@ use pvecm_crds::host::Role;
 use serde_json::{Value, json};
 
 use super::external_qnetd;
-use super::hosts::{EnrolFlags, Hindrance, refuse};
-use crate::commands::editor::{EditFlags, Editor};
+use super::hosts::{EnrolFlags, Hindrance, refusal};
 use crate::connection::Connection;
+use crate::dialogue::editor::Editor;
+use crate::dialogue::flags::EditFlags;
+use crate::dialogue::user;
 use crate::exit::Verdict;
+use crate::output;
 use crate::provision::{Failures, Inventory};
 use crate::source::live::{self, own_addresses};
 use crate::source::present::name_address;
 use crate::ssh::{Destination, Facts, Session};
-use crate::{output, prompt};
 
 /// The `qdevice` commands.
 #[derive(Debug, clap::Subcommand)]
@@ -51,10 +53,7 @@ pub struct Add {
 impl Command {
     pub async fn run(self, connection: &Connection) -> anyhow::Result<Verdict> {
         let (flags, device) = match &self {
-            Self::Add(add) => match Box::pin(add.set_up_witness(connection)).await? {
-                Ok(device) => (&add.flags, device),
-                Err(verdict) => return Ok(verdict),
-            },
+            Self::Add(add) => (&add.flags, Box::pin(add.set_up_witness(connection)).await?),
             Self::Remove(flags) => (flags, json!({"type": "None"})),
         };
         Editor::edit(connection, flags, |spec, _| {
@@ -66,44 +65,28 @@ impl Command {
 }
 
 impl Add {
-    /// Returns the spec's entry for the QDevice, or the command's verdict.
-    async fn set_up_witness(
-        &self,
-        connection: &Connection,
-    ) -> anyhow::Result<Result<Value, Verdict>> {
+    /// Returns the spec's entry for the QDevice.
+    async fn set_up_witness(&self, connection: &Connection) -> anyhow::Result<Value> {
         let Self { host, address, flags, .. } = self;
         let enrolment = self.enrol.read(connection)?;
         let editor = Editor::open(connection, flags.cluster_name.as_deref()).await?;
         let snapshot = editor.snapshot().await?;
-        if let Some(refusal) = warn_of_odd_nodes(&snapshot.cluster, flags)? {
-            return Ok(Err(refusal));
-        }
+        warn_of_odd_nodes(&snapshot.cluster, flags)?;
         let networks: Vec<IpNet> =
             snapshot.observed().hosts.values().filter_map(name_address).collect();
-        let mut session = match self.log_in(connection).await? {
-            Ok(session) => session,
-            Err(verdict) => return Ok(Err(verdict)),
-        };
+        let mut session = self.log_in(connection).await?;
         if let Some(session) = &mut session {
-            let address =
-                match address.map_or_else(|| address_for_nodes(&session.facts, &networks), Ok) {
-                    Ok(address) => address,
-                    Err(hindrance) => return Ok(Err(refuse(&[hindrance]))),
-                };
+            let address = address.map_or_else(|| address_for_nodes(&session.facts, &networks), Ok);
+            let address = address.map_err(|hindrance| refusal(&[hindrance]))?;
             if self.without_agent || !can_run_agent(&session.facts) {
                 return external_qnetd::set_up(&editor, &snapshot, session, address, &flags.apply)
                     .await;
             }
         }
         let given = std::slice::from_ref(host);
-        let witness = match enrolment
-            .logged_in(session)
-            .hosts(given, Role::Witness, &flags.apply, connection)
-            .await?
-        {
-            Ok(mut hosts) => hosts.remove(0),
-            Err(verdict) => return Ok(Err(verdict)),
-        };
+        let hosts =
+            enrolment.logged_in(session).hosts(given, Role::Witness, &flags.apply, connection);
+        let witness = hosts.await?.remove(0);
         let mut device = json!({"type": "Managed", "hostRef": {"name": witness.name_any()}});
         let own: Vec<IpAddr> = own_addresses(&witness).filter_map(|it| it.parse().ok()).collect();
         if let Some(address) =
@@ -111,23 +94,20 @@ impl Add {
         {
             device["address"] = address.to_string().into();
         }
-        Ok(Ok(device))
+        Ok(device)
     }
 
     /// A host that is connected needs no login.
-    async fn log_in(
-        &self,
-        connection: &Connection,
-    ) -> anyhow::Result<Result<Option<Session>, Verdict>> {
+    async fn log_in(&self, connection: &Connection) -> anyhow::Result<Option<Session>> {
         let inventory = Inventory::read(connection).await?;
         let enrolled =
             self.host.bare_name().and_then(|name| live::named_host(&inventory.hosts, name));
         if !self.without_agent && enrolled.is_some_and(live::is_connected) {
-            return Ok(Ok(None));
+            return Ok(None);
         }
         let mut failures = Failures::default();
         let session = failures.log_in(std::slice::from_ref(&self.host)).await.pop();
-        Ok(failures.verdict("nothing was changed").map_or(Ok(session), Err))
+        failures.require_none("nothing was changed").map(|()| session)
     }
 }
 
@@ -159,21 +139,17 @@ fn beside_nodes(addresses: &[IpAddr], networks: &[IpNet]) -> Option<IpAddr> {
     inside.next().copied().filter(|_| inside.next().is_none())
 }
 
-/// Returns the command's verdict if the user does not want a witness that cannot vote yet.
-fn warn_of_odd_nodes(cluster: &PveCluster, flags: &EditFlags) -> anyhow::Result<Option<Verdict>> {
+/// Ends the command if the user does not want a witness that cannot vote yet.
+fn warn_of_odd_nodes(cluster: &PveCluster, flags: &EditFlags) -> anyhow::Result<()> {
     let (count, spec) = (cluster.spec.nodes.len(), json!(cluster.spec));
     let algorithm = &spec["quorum"]["device"]["algorithm"];
     if count.is_multiple_of(2) || algorithm.as_str().is_some_and(|it| it != "Auto") {
-        return Ok(None);
+        return Ok(());
     }
     output::note(format!(
         "{count} nodes need no witness. It votes only while the cluster has an even number of nodes."
     ));
-    if flags.apply.is_agreed() || flags.apply.dry_run {
-        Ok(None)
-    } else {
-        prompt::require_consent("Set it up for later?")
-    }
+    user::require_consent(flags.apply.is_agreed() || flags.apply.dry_run, "Set it up for later?")
 }
 
 /// Replaces the QDevice. A new witness keeps the settings of the old one.

@@ -6,8 +6,9 @@ use serde_json::{Value, json};
 
 use super::interfaces::InterfaceFlags;
 use super::links;
-use crate::commands::editor::{EditFlags, Editor};
 use crate::connection::Connection;
+use crate::dialogue::editor::Editor;
+use crate::dialogue::flags::EditFlags;
 use crate::exit::Verdict;
 
 /// The `migration` commands.

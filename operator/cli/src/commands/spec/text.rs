@@ -7,11 +7,11 @@ use std::process::Command;
 use anyhow::{Context as _, ensure};
 use pvecm_crds::yaml;
 
-use crate::commands::apply::Style;
 use crate::commands::cluster_arg::ClusterArg;
-use crate::commands::editor::{ApplyFlags, Editor, exported};
 use crate::connection::Connection;
-use crate::exit::Verdict;
+use crate::dialogue::editor::{Editor, exported};
+use crate::dialogue::flags::{ApplyFlags, Style};
+use crate::exit::{Verdict, settle};
 use crate::input::{Input, Manifests};
 use crate::output;
 use crate::source::live;
@@ -49,7 +49,7 @@ pub async fn edit(args: &Args, connection: &Connection) -> anyhow::Result<Verdic
         let manifests = Manifests::read(&Input::File(path.to_path_buf()))?;
         let edited = &manifests.cluster(Some(&editor.name))?.json["spec"];
         editor
-            .apply(&args.apply.styled(Style::File), |spec, now| {
+            .propose(&args.apply.styled(Style::File), |spec, now| {
                 ensure!(
                     now.cluster.spec == before.spec,
                     "the spec has changed while the editor was open"
@@ -59,7 +59,7 @@ pub async fn edit(args: &Args, connection: &Connection) -> anyhow::Result<Verdic
             })
             .await
     };
-    let result = Box::pin(result).await;
+    let result = settle(Box::pin(result).await);
     if args.apply.dry_run || !matches!(result, Ok(Verdict::Fine)) {
         output::note(format!(
             "your edit is kept; apply it with `kubectl pvecm apply -f {}`",

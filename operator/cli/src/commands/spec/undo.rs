@@ -12,10 +12,11 @@ use pvecm_crds::{PveChange, PveCluster, PveClusterSpec};
 use serde_json::{Value, json};
 
 use super::{links, qdevice};
-use crate::commands::apply::{Earlier, Style, replace_but_pause};
-use crate::commands::editor::{EditFlags, Editor};
 use crate::connection::Connection;
-use crate::exit::Verdict;
+use crate::dialogue::earlier::{Earlier, replace_but_pause};
+use crate::dialogue::editor::Editor;
+use crate::dialogue::flags::{ApplyFlags, EditFlags, Style};
+use crate::exit::{Verdict, refuse};
 use crate::output;
 use crate::source::files;
 use crate::source::live::ClusterSnapshot;
@@ -32,8 +33,17 @@ pub struct Args {
 
 pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
     let editor = Editor::open(connection, args.flags.cluster_name.as_deref()).await?;
+    Box::pin(undo(&editor, args.change.as_deref(), &args.flags.apply)).await
+}
+
+/// Takes back the edit that has led to this change, or else the last one.
+pub async fn undo(
+    editor: &Editor,
+    change: Option<&str>,
+    flags: &ApplyFlags,
+) -> anyhow::Result<Verdict> {
     let snapshot = editor.snapshot().await?;
-    if let Some(last) = Earlier::of(&snapshot.cluster).last().filter(|_| args.change.is_none()) {
+    if let Some(last) = Earlier::of(&snapshot.cluster).last().filter(|_| change.is_none()) {
         output::note(format!("undoing `{}`", last.command));
         let restore = |spec: &mut Value, now: &ClusterSnapshot| {
             ensure!(
@@ -43,9 +53,9 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
             last.restore(spec, now);
             Ok(())
         };
-        return editor.apply(&args.flags.apply.styled(Style::Undo), restore).await;
+        return editor.propose(&flags.styled(Style::Undo), restore).await;
     }
-    if let Some(met) = last_met(&snapshot.cluster).filter(|_| args.change.is_none()) {
+    if let Some(met) = last_met(&snapshot.cluster).filter(|_| change.is_none()) {
         output::note("undoing all edits since the cluster last matched its spec");
         let restore = |spec: &mut Value, now: &ClusterSnapshot| {
             ensure!(
@@ -55,14 +65,14 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
             replace_but_pause(spec, &json!(met));
             Ok(())
         };
-        return editor.apply(&args.flags.apply.styled(Style::Undo), restore).await;
+        return editor.propose(&flags.styled(Style::Undo), restore).await;
     }
-    let undo = match Undo::of(&snapshot, args.change.as_deref()) {
+    let undo = match Undo::of(&snapshot, change) {
         Ok(undo) => undo,
-        Err(why) => return Ok(Verdict::refused(&format!("cannot undo: {why:#}"))),
+        Err(why) => refuse!("cannot undo: {why:#}"),
     };
     undo.summaries.iter().for_each(|summary| output::note(format!("undoing {summary}")));
-    editor.apply(&args.flags.apply, |spec, _| undo.edit(spec)).await
+    editor.propose(flags, |spec, _| undo.edit(spec)).await
 }
 
 /// The last spec that the cluster has matched, if it was edited since. A pause is no edit.

@@ -13,11 +13,11 @@ use pvecm_crds::PveHost;
 use pvecm_crds::host::{HostMeasured, LinkClass, MeasuredWay, PveHostStatus};
 use serde::Serialize;
 
+use crate::dialogue::measure::{self, current, managed_elsewhere};
 use crate::exit::Verdict;
 use crate::output::{Format, GAP, Text, Tone, WIDTH, print};
 use crate::source::live::ClusterSnapshot;
 use crate::source::liveness;
-use crate::source::measure::{self, current, managed_elsewhere};
 
 /// The state of the links.
 #[derive(Debug, Default, Serialize)]

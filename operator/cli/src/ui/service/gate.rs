@@ -14,14 +14,14 @@ use k8s_openapi::api::core::v1::Secret;
 use kube::api::DeleteParams;
 use kube::{Api, Client};
 
-use crate::connection::Connection;
-use crate::dialogue::Token;
+use crate::connection::{Connection, Token};
+use crate::failure::is_denied;
 use crate::output;
 use crate::ui::access::{cookies, with_security_headers};
 use crate::ui::page::Page;
 use crate::ui::routes;
 use crate::ui::run::Runs;
-use crate::ui::source::{REQUEST_TIMEOUT, Source, is_denied};
+use crate::ui::source::{REQUEST_TIMEOUT, Source};
 use crate::ui::view::entrance::{self, Entrance};
 use crate::ui::visitor::Visitor;
 
@@ -98,15 +98,19 @@ async fn log_in(State(gate): State<Gate>, RawQuery(query): RawQuery) -> Response
 }
 
 impl Gate {
+    fn connection(&self, token: &Token) -> Connection {
+        Connection { bearer: Some(token.clone()), ..(*self.connection).clone() }
+    }
+
     async fn client(&self, token: &Token) -> anyhow::Result<Client> {
-        let (bearer, request_timeout) = (Some(token.clone()), Some(REQUEST_TIMEOUT));
-        let connection = Connection { request_timeout, bearer, ..(*self.connection).clone() };
-        Ok(connection.connect().await?.0)
+        let request_timeout = Some(REQUEST_TIMEOUT);
+        Ok(Connection { request_timeout, ..self.connection(token) }.connect().await?.0)
     }
 
     async fn source_for(&self, token: Token) -> anyhow::Result<Option<Source>> {
         let client = self.client(&token).await?;
-        let visitor = Visitor::identify(&client, token, self.runs.clone()).await?;
+        let visitor =
+            Visitor::identify(&client, self.connection(&token), self.runs.clone()).await?;
         Ok(visitor.map(|visitor| Source::of_visitor(client, visitor)))
     }
 

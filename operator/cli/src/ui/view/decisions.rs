@@ -9,7 +9,7 @@ use pvecm_crds::condition::reason;
 use super::buttons::{Buttons, has_waiting_repair};
 use super::changes;
 use super::widgets::{card, plain, prose};
-use crate::commands::apply::Earlier;
+use crate::dialogue::earlier::Earlier;
 use crate::source::live::ClusterSnapshot;
 use crate::ui::action::Kind;
 

@@ -6,9 +6,10 @@ use pvecm_core::ids::Digest;
 use serde_json::{Value, json};
 
 use super::*;
+use crate::dialogue::user::{Question, Replies};
 use crate::fake;
 use crate::ui::action::{Action, Kind};
-use crate::ui::run::Phase;
+use crate::ui::run::{Entry, Phase};
 
 const HOSTILE: &str = "\"><img src=x>";
 
@@ -83,7 +84,7 @@ fn decline_is_offered_only_for_a_change_that_comes_from_the_last_edit() {
     let digest = Digest::of(spec.to_string().as_bytes()).to_string();
     let steps =
         [3, 5].map(|at| json!({"command": "", "generation": at, "before": {}, "wayBack": {}}));
-    cluster["metadata"]["annotations"][crate::commands::apply::EARLIER] =
+    cluster["metadata"]["annotations"][crate::dialogue::earlier::EARLIER] =
         json!({"digest": digest, "steps": steps}).to_string().into();
     for (met, is_offered) in [(2, false), (3, true), (4, true), (5, false)] {
         cluster["status"]["met"] = json!({"generation": met, "configDigest": digest});
@@ -111,9 +112,14 @@ fn text_from_hosts_and_addresses_stays_text() {
     let mut cluster =
         with_problem(HOSTILE, &format!("`kubectl pvecm host back {HOSTILE}` {HOSTILE}"));
     cluster["status"]["problems"][0]["node"] = HOSTILE.into();
-    let lines = vec![HOSTILE.to_owned(), format!("Cause   `{HOSTILE}`")];
-    let phase = Phase::Asking(format!("{HOSTILE} [1: {HOSTILE}]"));
-    let run = crate::ui::run::Transcript { id: 1, cluster: String::new(), title: "", lines, phase };
+    let mut text = crate::output::Text::default();
+    text.line(HOSTILE);
+    text.facts(&[(HOSTILE, format!("`{HOSTILE}`"))]);
+    let replies = Replies::OneOf(vec![HOSTILE.to_owned()]);
+    let (entries, phase) =
+        (vec![Entry::Text(text)], Phase::Asking(Question { text: HOSTILE.to_owned(), replies }));
+    let run =
+        crate::ui::run::Transcript { id: 1, cluster: String::new(), title: "", entries, phase };
     let user = User { powers: Powers::Act, run: Some(run) };
     let accept = Action::from(Kind::Accept).with("code", HOSTILE).with("node", HOSTILE);
     for view in [View::STATUS, View::Run { id: 1 }, View::Action(accept)] {

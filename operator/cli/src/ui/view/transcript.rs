@@ -4,12 +4,14 @@ use maud::{Markup, html};
 
 use super::buttons::Buttons;
 use super::widgets::{icon, notice, plain, prose};
+use crate::dialogue::user::YES;
+use crate::output::label;
 use crate::ui::page::View;
-use crate::ui::run::{Phase, Transcript, split_question};
+use crate::ui::run::{Entry, Phase, Transcript};
 use crate::ui::state::{State, Tone};
 
 /// The facts with these labels only name a command or a flag for what the page offers itself.
-const FOR_TERMINALS: [&str; 3] = ["Approve", "Help", "Stages"];
+const FOR_TERMINALS: [&str; 3] = [label::APPROVE, label::HELP, label::STAGES];
 
 pub fn view(buttons: Buttons<'_>, run: Option<&Transcript>) -> Markup {
     let Some(run) = run else {
@@ -20,17 +22,16 @@ pub fn view(buttons: Buttons<'_>, run: Option<&Transcript>) -> Markup {
     html! {
         section.card #run {
             h2 { (run.title) " " span #phase role="status" { (state(&run.phase).badge()) } }
-            div.transcript role="log" { @for text in &run.lines { (line(text)) } }
+            div.transcript role="log" { @for it in &run.entries { (entry(it)) } }
             @match &run.phase {
                 // With its own ID, a new question does not inherit the focus of the last one.
                 Phase::Asking(question) => {
-                    form.question id={ "question-" (run.lines.len()) } method="post" action=(address) {
-                        @let (text, replies) = split_question(question);
-                        input type="hidden" name="after" value=(run.lines.len());
-                        p.lead { (prose(text)) }
+                    form.question id={ "question-" (run.entries.len()) } method="post" action=(address) {
+                        input type="hidden" name="after" value=(run.entries.len());
+                        p.lead { (prose(&question.text)) }
                         p.buttons {
-                            @for reply in replies {
-                                button.button.act.first[reply == "Yes"] name="reply" value=(reply) { (plain(reply)) }
+                            @for reply in question.options() {
+                                button.button.act.first[reply == YES] name="reply" value=(reply) { (plain(reply)) }
                             }
                         }
                     }
@@ -71,16 +72,15 @@ const fn state(phase: &Phase) -> State {
     }
 }
 
-fn line(text: &str) -> Markup {
-    let is_label = |label: &str| label.starts_with(char::is_alphanumeric) && label.len() < 12;
-    let fact = text.trim_start().split_once("  ").filter(|(label, _)| is_label(label));
+fn entry(entry: &Entry) -> Markup {
+    let text = entry.text();
     html! {
-        @match fact {
-            Some((label, _)) if FOR_TERMINALS.contains(&label) => {},
-            Some((label, value)) => { p.fact { span { (plain(label)) } span { (prose(value)) } } },
-            // This line quotes a command of the past.
-            None if text.starts_with("undoing") => { p { (prose(text)) } },
-            None => { p.continued[text.starts_with("        ")] { (prose(text)) } },
+        @for (label, line) in text.lines() {
+            @match label {
+                Some(label) if FOR_TERMINALS.contains(&label) => {},
+                Some(label) => { p.fact { span { (plain(label)) } span { (prose(&line)) } } },
+                None => { p { (prose(&line)) } },
+            }
         }
     }
 }

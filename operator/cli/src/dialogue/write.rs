@@ -1,6 +1,6 @@
 //! Writes the file's spec by server-side apply, provided that the result is the previewed spec.
 
-use anyhow::{Context as _, bail, ensure};
+use anyhow::{Context as _, ensure};
 use kube::api::{Patch, PatchParams};
 use kube::{Resource as _, ResourceExt as _};
 use pvecm_crds::PveCluster;
@@ -8,18 +8,16 @@ use serde_json::{Value, json};
 
 use super::earlier::{EARLIER, Earlier};
 use super::ownership::{self, MANAGER};
-use crate::source::preview::{Preview, Target};
+use super::preview::{Preview, Target};
+use super::wait;
+use crate::field_owner::LAST_APPLIED;
 use crate::{failure, output};
 
-/// `kubectl apply` keeps its last file in this annotation.
-pub const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
-/// The manager under which `kubectl apply` writes that annotation.
+/// The manager under which `kubectl apply` writes its annotation.
 const CLIENT_SIDE_MANAGER: &str = "kubectl-client-side-apply";
-/// The operator's status updates also change the resource version, so a conflict is retried.
-const ATTEMPTS: usize = 10;
 
 /// Returns the stored object, or `None` if its spec was edited after the preview.
-pub(super) async fn apply(
+pub(super) async fn write_spec(
     target: &Target<'_>,
     preview: &Preview,
     is_undo: bool,
@@ -27,21 +25,15 @@ pub(super) async fn apply(
     let earlier =
         preview.live.as_ref().and_then(|live| Earlier::after(live, &preview.edited, is_undo));
     let revision = |cluster: &PveCluster| (cluster.uid(), cluster.metadata.generation);
-    for _ in 0..ATTEMPTS {
+    let write = async || {
         let live = target.live().await?;
         if live.as_ref().map(revision) != preview.live.as_ref().map(revision) {
             return Ok(None);
         }
-        match attempt(target, live, &preview.edited.cluster, earlier.as_deref()).await {
-            Err(error) if is_conflict(&error) => {}
-            result => return result.map(Some).context("cannot apply the PveCluster"),
-        }
-    }
-    bail!("cannot apply the PveCluster, because it keeps changing; run the command again")
-}
-
-fn is_conflict(error: &anyhow::Error) -> bool {
-    matches!(error.downcast_ref::<kube::Error>(), Some(kube::Error::Api(status)) if status.is_conflict())
+        let written = attempt(target, live, &preview.edited.cluster, earlier.as_deref()).await;
+        written.map(Some).context("cannot apply the PveCluster")
+    };
+    Box::pin(wait::without_conflict(write)).await
 }
 
 async fn attempt(
@@ -54,7 +46,7 @@ async fn attempt(
     let mut version = live.as_ref().and_then(PveCluster::resource_version);
     if let Some(entries) = live.as_ref().and_then(ownership::transferred) {
         let patch = json!({"metadata": {"resourceVersion": version, "managedFields": entries}});
-        let patched = api.patch(&name, &PatchParams::default(), &Patch::Merge(patch)).await?;
+        let patched = api.patch(name, &PatchParams::default(), &Patch::Merge(patch)).await?;
         version = patched.resource_version();
     }
     let mut manifest = manifest(target, live.as_ref());
@@ -63,13 +55,13 @@ async fn attempt(
     }
     let patch = Patch::Apply(with_precondition(manifest.clone(), version));
     let params = PatchParams::apply(MANAGER).force().validation_strict();
-    let result = api.patch(&name, &params.clone().dry_run(), &patch).await?;
+    let result = api.patch(name, &params.clone().dry_run(), &patch).await?;
     ensure!(
         result.spec == expected.spec,
         "the API server would store a different spec than the one that was planned; compare them \
          with `kubectl diff --server-side -f FILE`"
     );
-    let applied = api.patch(&name, &params, &patch).await?;
+    let applied = api.patch(name, &params, &patch).await?;
     record_as_last_applied(target, &manifest).await;
     Ok(applied)
 }
@@ -122,7 +114,7 @@ async fn record_as_last_applied(target: &Target<'_>, manifest: &Value) {
         field_manager: Some(CLIENT_SIDE_MANAGER.to_owned()),
         ..PatchParams::default()
     };
-    if let Err(error) = target.api().patch(&target.name(), &params, &Patch::Merge(patch)).await {
+    if let Err(error) = target.api().patch(target.name(), &params, &Patch::Merge(patch)).await {
         let cause = failure::describe(&error.into());
         output::note(format!(
             "warning: the next `kubectl apply` may keep fields that its file lacks: {cause}"

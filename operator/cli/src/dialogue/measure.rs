@@ -4,17 +4,15 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::{Context as _, bail};
-use kube::api::{Patch, PatchParams};
+use kube::api::Patch;
 use kube::{Api, Client, ResourceExt as _};
 use pvecm_crds::PveHost;
 use pvecm_crds::host::PveHostStatus;
 use serde_json::json;
-use tokio::time::{Instant, sleep};
 
-use super::live::{self, ClusterSnapshot};
-use crate::field_owner::{FIELD_MANAGER, owner};
-
-const POLL_INTERVAL: Duration = Duration::from_millis(250);
+use super::wait;
+use crate::field_owner::{own_patch, owner};
+use crate::source::live::{self, ClusterSnapshot};
 
 /// The value of `spec.measure` that each host is to answer.
 pub type Requests = BTreeMap<String, i64>;
@@ -55,20 +53,18 @@ pub async fn ask(
     }
     let api: Api<PveHost> =
         Api::namespaced(client.clone(), &snapshot.cluster.namespace().unwrap_or_default());
-    let params =
-        PatchParams { field_manager: Some(FIELD_MANAGER.to_owned()), ..PatchParams::default() };
     let mut asked = Requests::new();
     for host in hosts {
         let (name, request) = (host.name_any(), last_request(host) + 1);
         let patch = json!({"spec": {"measure": request}});
-        let applied = api.patch(&name, &params, &Patch::Merge(&patch)).await;
+        let applied = api.patch(&name, &own_patch(), &Patch::Merge(&patch)).await;
         applied.with_context(|| format!("cannot set `spec.measure` of {name}"))?;
         asked.insert(name, request);
     }
     Ok(asked)
 }
 
-/// Polls until every host has answered or the timeout has passed. `answered` finds the request that a
+/// Waits until every host has answered or the timeout has passed. `answered` finds the request that a
 /// status answers. Returns the last snapshot, and the hosts without an answer.
 pub async fn wait(
     client: &Client,
@@ -79,20 +75,17 @@ pub async fn wait(
 ) -> anyhow::Result<(ClusterSnapshot, Vec<String>)> {
     let (namespace, name) =
         (before.cluster.namespace().unwrap_or_default(), before.cluster.name_any());
-    let until = Instant::now() + timeout;
-    loop {
-        let snapshot = live::snapshot(client, &namespace, &name).await?;
+    let late = |snapshot: &ClusterSnapshot| -> Vec<String> {
         let is_late = |(name, request): &(&String, &i64)| {
             let host = snapshot.hosts.values().find(|host| host.name_any() == **name);
             host.and_then(|host| answered(host.status.as_ref()?)) < Some(**request)
         };
-        let late: Vec<String> =
-            asked.iter().filter(is_late).map(|(name, _)| name.clone()).collect();
-        if late.is_empty() || Instant::now() >= until {
-            return Ok((snapshot, late));
-        }
-        sleep(POLL_INTERVAL).await;
-    }
+        asked.iter().filter(is_late).map(|(name, _)| name.clone()).collect()
+    };
+    let read = || live::snapshot(client, &namespace, &name);
+    let snapshot = wait::until(timeout, read, |it| late(it).is_empty()).await?;
+    let late = late(&snapshot);
+    Ok((snapshot, late))
 }
 
 #[cfg(test)]

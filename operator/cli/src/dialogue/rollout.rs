@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use anyhow::Context as _;
 use kube::ResourceExt as _;
 use pvecm_core::change::Risk;
 use pvecm_core::health::Code;
@@ -10,45 +9,31 @@ use pvecm_core::reason::is_hold;
 use pvecm_crds::change::StageResult;
 use pvecm_crds::condition::kind;
 use pvecm_crds::{PveChange, PveCluster};
-use tokio::time::{Instant, sleep, timeout};
 
 use super::consent::{Consent, removes_addresses};
-use crate::commands::approve;
+use super::follower::Follower;
+use super::preview::Target;
+use super::user::{self, Detail};
 use crate::exit::Verdict;
-use crate::failure;
-use crate::output::{self, Text, Tone};
-use crate::prompt::{Ask, confirm};
-use crate::render::plan_text::render;
-use crate::render::{problems, short_plan};
+use crate::output::{self, Text, Tone, label};
+use crate::render::plan_output::PlanOutput;
+use crate::render::problems;
 use crate::source::live::{self, ClusterSnapshot};
 use crate::source::plan;
-use crate::source::preview::Target;
 
-const POLL_INTERVAL: Duration = Duration::from_millis(500);
-const READ_TIMEOUT: Duration = Duration::from_secs(20);
 /// Hosts report a change at different moments, so a cluster can be Stalled briefly between two.
 const STALL_GRACE: Duration = Duration::from_secs(5);
 /// After the last change, links and the QDevice need some time to connect.
 const HEALTH_GRACE: Duration = Duration::from_secs(30);
 
-/// A long stage is named again, so that the command does not seem to hang.
-const REPEATED_AFTER: Duration = Duration::from_secs(30);
-
-/// How to follow a rollout.
-pub(super) struct Options {
-    pub timeout: Duration,
-    /// Show the diffs of a change that was not in the plan.
-    pub diff: bool,
-    /// Show its stages.
-    pub is_verbose: bool,
-    /// Offer to approve such a change.
-    pub may_ask: bool,
-}
-
 /// The rollout of one generation of a spec.
 pub(super) struct Rollout<'a> {
     pub target: &'a Target<'a>,
-    pub options: Options,
+    pub follower: Follower<'a>,
+    /// How to show a change that was not in the plan.
+    pub detail: Detail,
+    /// Offer to approve such a change.
+    pub may_ask: bool,
     /// The object as it was stored.
     pub applied: PveCluster,
     pub consent: Consent,
@@ -131,6 +116,19 @@ fn awaited_hosts(snapshot: &ClusterSnapshot, change: &PveChange) -> String {
     }
 }
 
+/// The plan of the open change, if that waits for approval.
+pub fn waiting_plan(
+    snapshot: &ClusterSnapshot,
+    change: &PveChange,
+) -> anyhow::Result<Option<PlanOutput>> {
+    let is_current = Some(change.spec.plan.generation) == snapshot.cluster.metadata.generation;
+    if !is_current || change.spec.approved || live::released(change) > 0 {
+        return Ok(None);
+    }
+    let answer = plan::of_cluster(snapshot)?;
+    Ok(answer.plan.as_ref().is_some_and(|plan| plan.waits.is_some()).then_some(answer))
+}
+
 /// One line about the stage that a change is in.
 pub fn progress(change: &PveChange) -> String {
     let (name, plan, number) = (change.name_any(), &change.spec.plan, live::released(change));
@@ -145,70 +143,37 @@ pub fn progress(change: &PveChange) -> String {
 
 impl Rollout<'_> {
     /// Prints progress until the cluster is Ready, needs the user, or the timeout expires.
-    pub async fn follow(mut self, ask: Ask<'_>) -> anyhow::Result<Verdict> {
-        let mut started = Instant::now();
-        let mut stuck_since = None;
-        let (mut last_line, mut said_at) = (String::new(), Instant::now());
-        loop {
-            // The API server may run in a guest of this cluster, and be down during an outage.
-            let state = match self.read().await {
-                Ok(snapshot) => {
-                    let before = Instant::now();
-                    let state = self.advance(&snapshot, ask).await?;
-                    // The time spent on a question does not count towards the timeout.
-                    started += before.elapsed();
-                    if state == State::Ready {
-                        output::show(&leftovers(&snapshot.cluster))?;
-                    }
-                    state
+    pub async fn follow(mut self) -> anyhow::Result<Verdict> {
+        let mut last_obstacle = None;
+        while let Some(snapshot) = self.follower.next_snapshot().await? {
+            last_obstacle = None;
+            match self.advance(&snapshot).await? {
+                State::Ready => {
+                    output::show(&leftovers(&snapshot.cluster))?;
+                    return self.end(Verdict::Fine, "Ready", None);
                 }
-                Err(error) => State::Working(format!("retrying: {}", failure::describe(&error))),
-            };
-            let is_overdue = started.elapsed() >= self.options.timeout;
-            match state {
-                State::Ready => return self.end(Verdict::Fine, "Ready", None),
                 State::Stuck { verdict, cause, grace } => {
-                    let since = stuck_since.get_or_insert_with(Instant::now);
-                    if is_overdue || since.elapsed() >= grace {
-                        return self.end(Verdict::Findings, &verdict, Some(cause));
+                    last_obstacle = Some((verdict, cause));
+                    if self.follower.quiet_time() >= grace {
+                        break;
                     }
                 }
-                State::Working(line) => {
-                    stuck_since = None;
-                    if line != last_line || said_at.elapsed() >= REPEATED_AFTER {
-                        output::say(format!("{:>4} s  {line}", started.elapsed().as_secs()))?;
-                        (last_line, said_at) = (line, Instant::now());
-                    }
-                }
+                State::Working(line) => self.follower.report(line)?,
             }
-            if is_overdue {
-                let cause = "the timeout expired; the operator continues with the applied spec";
-                return self.end(Verdict::Findings, "not Ready yet", Some(cause.to_owned()));
-            }
-            sleep(POLL_INTERVAL).await;
         }
-    }
-
-    async fn read(&self) -> anyhow::Result<ClusterSnapshot> {
-        let (Target { client, namespace, .. }, name) = (self.target, self.target.name());
-        let snapshot = timeout(READ_TIMEOUT, live::snapshot(client, namespace, &name)).await;
-        snapshot.context("the API server does not answer")?
+        let (verdict, cause) = last_obstacle.unwrap_or_else(|| {
+            let cause = "the timeout expired; the operator continues with the applied spec";
+            ("not Ready yet".to_owned(), cause.to_owned())
+        });
+        self.end(Verdict::Findings, &verdict, Some(cause))
     }
 
     /// Approves the open change if it waits and the user has accepted it. Returns the new state.
-    async fn advance(&mut self, snapshot: &ClusterSnapshot, ask: Ask<'_>) -> anyhow::Result<State> {
+    async fn advance(&mut self, snapshot: &ClusterSnapshot) -> anyhow::Result<State> {
         let state = State::of(snapshot, &self.applied);
-        let is_waiting = |change: &&PveChange| {
-            matches!(state, State::Working(_))
-                && !change.spec.approved
-                && live::released(change) == 0
-                && Some(change.spec.plan.generation) == self.applied.metadata.generation
-        };
-        let Some(change) = snapshot.open().filter(is_waiting) else { return Ok(state) };
-        let answer = plan::of_cluster(snapshot)?;
-        let Some(shown) = answer.plan.as_ref().filter(|shown| shown.waits.is_some()) else {
-            return Ok(state);
-        };
+        let (State::Working(_), Some(change)) = (&state, snapshot.open()) else { return Ok(state) };
+        let Some(answer) = waiting_plan(snapshot, change)? else { return Ok(state) };
+        let Some(shown) = &answer.plan else { return Ok(state) };
         let (name, command, risk) = (change.name_any(), plan::approve_command(change), shown.risk);
         let unapproved = |cause| State::Stuck {
             verdict: "needs approval".to_owned(),
@@ -226,13 +191,8 @@ impl Rollout<'_> {
             } else {
                 format!("{name} was not in the plan, or is a retry. The plan is now:")
             })?;
-            let Options { diff, is_verbose, .. } = self.options;
-            output::show(&if is_verbose {
-                render(&answer, diff)
-            } else {
-                short_plan::render(&answer, &[])
-            })?;
-            if !self.options.may_ask || confirm(ask, "Approve these changes?")? != Some(true) {
+            user::show_plan(&answer, self.detail.clone())?;
+            if !self.may_ask || user::confirm("Approve these changes?")? != Some(true) {
                 return Ok(unapproved(format!(
                     "{name} is not approved; review it and run `{command}`"
                 )));
@@ -240,17 +200,17 @@ impl Rollout<'_> {
             self.consent = Consent::to(&answer);
             self.consent.take(shown);
         }
-        approve::grant(&self.target.client, &self.target.namespace, change).await?;
+        self.follower.approve(change).await?;
         Ok(State::Working(format!("{name}: approved")))
     }
 
     fn end(&self, verdict: Verdict, state: &str, cause: Option<String>) -> anyhow::Result<Verdict> {
         let (name, namespace) = (self.target.name(), &self.target.namespace);
         let mut text = Text::default();
-        text.verdict(&name, if verdict == Verdict::Fine { Tone::Good } else { Tone::Bad }, state);
+        text.verdict(name, if verdict == Verdict::Fine { Tone::Good } else { Tone::Bad }, state);
         if let Some(cause) = cause {
             let help = format!("`kubectl pvecm explain {name} -n {namespace}`");
-            text.facts(&[("Cause", cause), ("Help", help)]);
+            text.facts(&[("Cause", cause), (label::HELP, help)]);
         }
         output::show(&text)?;
         Ok(verdict)

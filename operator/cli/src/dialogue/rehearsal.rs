@@ -2,16 +2,16 @@
 
 use std::time::Duration;
 
-use kube::api::{Patch, PatchParams};
+use kube::api::Patch;
 use kube::{Api, Client, ResourceExt as _};
 use pvecm_crds::PveHost;
 use pvecm_crds::host::{EditIntent, PveHostStatus};
 use serde_json::{Value, json};
 
-use super::live::ClusterSnapshot;
 use super::measure::{self, Requests};
-use crate::field_owner::FIELD_MANAGER;
+use crate::field_owner::own_patch;
 use crate::output;
+use crate::source::live::ClusterSnapshot;
 
 const ANSWERED_WITHIN: Duration = Duration::from_secs(60);
 
@@ -25,8 +25,6 @@ pub async fn run(client: &Client, snapshot: &ClusterSnapshot) -> anyhow::Result<
     let Some((intent, hosts)) = question(snapshot) else { return Ok(false) };
     let api: Api<PveHost> =
         Api::namespaced(client.clone(), &snapshot.cluster.namespace().unwrap_or_default());
-    let params =
-        PatchParams { field_manager: Some(FIELD_MANAGER.to_owned()), ..PatchParams::default() };
     let mut asked = Requests::new();
     for host in hosts {
         let known = host.spec.rehearsal.as_ref().map(|it| it.request);
@@ -34,7 +32,7 @@ pub async fn run(client: &Client, snapshot: &ClusterSnapshot) -> anyhow::Result<
         let value = json!({"request": request, "intent": intent});
         let patch = json!([{"op": "add", "path": "/spec/rehearsal", "value": value}]);
         let patch = Patch::<Value>::Json(serde_json::from_value(patch)?);
-        match api.patch(&host.name_any(), &params, &patch).await {
+        match api.patch(&host.name_any(), &own_patch(), &patch).await {
             Err(kube::Error::Api(status)) if status.is_forbidden() => return Ok(false),
             result => result?,
         };

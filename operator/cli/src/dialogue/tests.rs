@@ -1,13 +1,23 @@
 //! Tests `apply` against an in-memory API server. The end-to-end test `apply` covers a real one.
 
+use std::time::Duration;
+
 use pvecm_core::ids::Digest;
+use pvecm_crds::PveCluster;
 use serde_json::{Value, json};
 
-use super::*;
+use super::consent::Consent;
+use super::flags::Flags;
+use super::follower::Follower;
+use super::preview::Target;
+use super::proposal::propose_file;
+use super::rollout::{self, Rollout};
+use super::user::tests::replying;
+use super::user::{self, Detail, Question};
+use crate::exit::{Verdict, settle};
 use crate::fake::{self, Shared};
 use crate::input::Object;
-use crate::source::live;
-use crate::source::plan;
+use crate::source::{live, plan};
 
 fn args(yes: bool) -> Flags {
     Flags { yes, diff: false, force_conflicts: false, timeout: Duration::ZERO }
@@ -52,10 +62,14 @@ fn approvals(server: &Shared) -> usize {
     writes(server).iter().filter(|body| body["spec"]["approved"] == true).count()
 }
 
-async fn run_on(server: &Shared, args: &Flags, ask: prompt::Ask<'_>) -> Verdict {
+async fn run_on(
+    server: &Shared,
+    args: &Flags,
+    ask: impl Fn(&Question) -> Option<String> + 'static,
+) -> Verdict {
     let file = file(fake::cluster());
     let target = Target { client: fake::client(server), namespace: "pve".into(), file: &file };
-    Box::pin(apply(&target, args, ask)).await.unwrap()
+    settle(user::serve(ask, Box::pin(propose_file(&target, args.clone()))).await).unwrap()
 }
 
 async fn plan_of(change: Value) -> crate::render::plan_output::PlanOutput {
@@ -68,10 +82,11 @@ async fn follow(shown: Value, actual: Value, reply: Option<&str>) -> usize {
     let (server, file, args) = (waiting(actual), file(fake::cluster()), args(reply.is_none()));
     let target = Target { client: fake::client(&server), namespace: "pve".into(), file: &file };
     let consent = Consent::to(&plan_of(shown).await);
-    let options =
-        Options { timeout: args.timeout, diff: false, is_verbose: true, may_ask: !args.yes };
-    let rollout = Rollout { target: &target, options, applied: file.value.clone(), consent };
-    Box::pin(rollout.follow(&mut |_| Ok(Some(reply.unwrap().to_owned())))).await.unwrap();
+    let follower = Follower::new(&target.client, "pve", "prod", args.timeout);
+    let (detail, applied) = (Detail::Stages { has_diffs: false }, file.value.clone());
+    let rollout =
+        Rollout { target: &target, follower, detail, may_ask: !args.yes, applied, consent };
+    Box::pin(replying(reply.as_slice(), rollout.follow())).await.0.unwrap();
     approvals(&server)
 }
 
@@ -79,7 +94,7 @@ async fn follow(shown: Value, actual: Value, reply: Option<&str>) -> usize {
 async fn nothing_is_written_without_a_yes() {
     for reply in [None, Some(""), Some("n")] {
         let server = waiting(fake::change(7, "Outage"));
-        let verdict = run_on(&server, &args(false), &mut |_| Ok(reply.map(str::to_owned))).await;
+        let verdict = run_on(&server, &args(false), move |_| reply.map(str::to_owned)).await;
         assert_eq!((verdict, writes(&server)), (Verdict::Findings, Vec::new()));
     }
 }
@@ -87,7 +102,7 @@ async fn nothing_is_written_without_a_yes() {
 #[tokio::test]
 async fn a_yes_applies_and_approves_and_a_timeout_is_not_fine() {
     let server = waiting(fake::change(7, "Outage"));
-    let verdict = run_on(&server, &args(false), &mut |_| Ok(Some("y".to_owned()))).await;
+    let verdict = run_on(&server, &args(false), |_| Some("y".to_owned())).await;
     assert_eq!(verdict, Verdict::Findings);
     assert_eq!(writes(&server)[0]["spec"], fake::cluster()["spec"]);
     assert_eq!(approvals(&server), 1);
@@ -96,12 +111,13 @@ async fn a_yes_applies_and_approves_and_a_timeout_is_not_fine() {
 #[tokio::test]
 async fn nothing_is_written_if_the_plan_changes_during_the_question() {
     let server = waiting(fake::change(7, "NodeRestart"));
-    let mut ask = |_: &str| {
+    let shared = server.clone();
+    let ask = move |_: &Question| {
         let other = waiting(fake::change(8, "Outage"));
-        std::mem::swap(&mut *server.lock().unwrap(), &mut *other.lock().unwrap());
-        Ok(Some("y".to_owned()))
+        std::mem::swap(&mut *shared.lock().unwrap(), &mut *other.lock().unwrap());
+        Some("y".to_owned())
     };
-    assert_eq!(run_on(&server, &args(false), &mut ask).await, Verdict::Findings);
+    assert_eq!(run_on(&server, &args(false), ask).await, Verdict::Findings);
     assert_eq!(writes(&server), Vec::<Value>::new());
 }
 
@@ -129,9 +145,8 @@ async fn a_retry_and_a_recovery_are_not_approved() {
 
 #[tokio::test]
 async fn only_ready_for_the_applied_generation_is_fine() {
-    let verdict = async |cluster: Value| {
-        run_on(&fake::server(&[cluster]), &args(true), &mut |_| Ok(None)).await
-    };
+    let verdict =
+        async |cluster: Value| run_on(&fake::server(&[cluster]), &args(true), |_| None).await;
     assert_eq!(verdict(cluster("Ready", "AsWanted")).await, Verdict::Fine);
     assert_eq!(verdict(cluster("Stalled", "HostMissing")).await, Verdict::Findings);
     let mut outdated = cluster("Ready", "AsWanted");
@@ -147,10 +162,10 @@ async fn a_spec_that_another_tool_manages_needs_force() {
         "fieldsV1": {"f:spec": {"f:nodes": {}}},
     }]);
     let server = fake::server(&[managed]);
-    assert_eq!(run_on(&server, &args(true), &mut |_| Ok(None)).await, Verdict::Findings);
+    assert_eq!(run_on(&server, &args(true), |_| None).await, Verdict::Findings);
     assert_eq!(writes(&server), Vec::<Value>::new());
     let forced = Flags { force_conflicts: true, ..args(true) };
-    assert_eq!(run_on(&server, &forced, &mut |_| Ok(None)).await, Verdict::Fine);
+    assert_eq!(run_on(&server, &forced, |_| None).await, Verdict::Fine);
 }
 
 #[test]
@@ -160,6 +175,6 @@ fn the_end_of_a_rollout_names_the_leftovers_and_no_other_risk() {
         {"code": "SingleLink", "severity": "Risk", "headline": "One link"},
         {"code": "SettingLeftover", "severity": "Risk", "headline": "It stays", "evidence": "It is 5.", "next": "set it"},
     ]);
-    let shown = progress::leftovers(&serde_json::from_value(cluster).unwrap()).to_string();
+    let shown = rollout::leftovers(&serde_json::from_value(cluster).unwrap()).to_string();
     assert_eq!(shown, "It stays. It is 5. (SettingLeftover)\n  Next: set it\n");
 }

@@ -10,7 +10,7 @@ use pvecm_crds::change::Outcome;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use crate::command_line;
+use super::user;
 use crate::source::live::{self, ClusterSnapshot};
 use crate::source::present::{self, default_of, find, name_address};
 
@@ -83,7 +83,7 @@ impl Earlier {
         } else if before != after {
             let generation = edited.cluster.metadata.generation.unwrap_or_default();
             let way_back = way_back(before.clone(), &after, edited);
-            steps.push(Step { command: command_line::typed(), generation, before, way_back });
+            steps.push(Step { command: user::command(), generation, before, way_back });
         }
         while steps.len() > MOST_STEPS || json!(steps).to_string().len() > MOST_BYTES {
             steps.remove(0);

@@ -6,13 +6,14 @@ use kube::{Api, Client, Resource as _, ResourceExt as _};
 use pvecm_crds::PveCluster;
 use serde_json::{Value, json};
 
-use super::live::ClusterSnapshot;
-use super::{live, plan, rehearsal};
+use super::rehearsal;
 use crate::connection::Connection;
 use crate::failure;
 use crate::field_owner::FIELD_MANAGER;
 use crate::input::Object;
 use crate::render::plan_output::PlanOutput;
+use crate::source::live::{self, ClusterSnapshot};
+use crate::source::plan;
 
 /// A `PveCluster` from a file, and the namespace that it is meant for.
 pub struct Target<'a> {
@@ -70,8 +71,8 @@ impl<'a> Target<'a> {
     }
 
     /// The cluster's name.
-    pub fn name(&self) -> String {
-        self.file.value.name_any()
+    pub fn name(&self) -> &str {
+        self.file.value.metadata.name.as_deref().unwrap_or_default()
     }
 
     /// The `PveCluster`s of the namespace.
@@ -81,7 +82,7 @@ impl<'a> Target<'a> {
 
     /// Reads the object on the server.
     pub async fn live(&self) -> anyhow::Result<Option<PveCluster>> {
-        live::get(&Api::namespaced(self.client.clone(), &self.namespace), &self.name()).await
+        live::get(&Api::namespaced(self.client.clone(), &self.namespace), self.name()).await
     }
 
     /// Plans the file's spec. Before a move or a rename, the hosts first search for its obstacles.
@@ -131,7 +132,7 @@ impl<'a> Target<'a> {
     fn edited(&self, live: Option<&PveCluster>) -> PveCluster {
         let mut spec = self.file.value.spec.clone();
         let Some(live) = live else {
-            let mut new = PveCluster::new(&self.name(), spec);
+            let mut new = PveCluster::new(self.name(), spec);
             new.metadata.namespace = Some(self.namespace.clone());
             new.metadata.generation = Some(1);
             return new;
@@ -152,7 +153,7 @@ impl<'a> Target<'a> {
         let result = if exists {
             let replace = json!([{"op": "replace", "path": "/spec", "value": edited.spec}]);
             let patch = Patch::<Value>::Json(serde_json::from_value(replace)?);
-            self.api().patch(&self.name(), &PatchParams::default().dry_run(), &patch).await
+            self.api().patch(self.name(), &PatchParams::default().dry_run(), &patch).await
         } else {
             self.api().create(&PostParams { dry_run: true, field_manager: None }, edited).await
         };

@@ -1,0 +1,191 @@
+//! Edits the live spec for a command. The result takes the path of a file: plan, ask, write, follow.
+
+use std::time::Duration;
+
+use anyhow::Context as _;
+use kube::{Client, Resource as _, ResourceExt as _};
+use pvecm_crds::maintenance::NODE_ANNOTATION;
+use pvecm_crds::{PveCluster, PveClusterSpec, yaml};
+use serde_json::{Value, json};
+
+use super::earlier::EARLIER;
+use super::flags::{ApplyFlags, EditFlags};
+use super::follower::Follower;
+use super::ownership::foreign_managers;
+use super::preview::{Target, spec_for_file};
+use super::proposal::{EDITED, propose_edit, store};
+use crate::connection::Connection;
+use crate::exit::{Verdict, refuse};
+use crate::field_owner::LAST_APPLIED;
+use crate::input::{Object, Validator};
+use crate::output::{self, Text};
+use crate::render::diff::unified;
+use crate::source::live::{self, ClusterSnapshot};
+
+/// Another command may write the spec between the read and the write.
+const ATTEMPTS: usize = 5;
+
+/// A cluster whose spec a command edits.
+pub struct Editor {
+    pub client: Client,
+    pub namespace: String,
+    pub name: String,
+}
+
+impl Editor {
+    /// Connects, and finds the cluster.
+    pub async fn open(connection: &Connection, name: Option<&str>) -> anyhow::Result<Self> {
+        let (client, namespace) = connection.connect().await?;
+        let name = live::cluster_name(&client, &namespace, name).await?;
+        Ok(Self { client, namespace, name })
+    }
+
+    /// Connects, and proposes an edit that needs no preparation.
+    pub async fn edit(
+        connection: &Connection,
+        flags: &EditFlags,
+        edit: impl Fn(&mut Value, &ClusterSnapshot) -> anyhow::Result<()>,
+    ) -> anyhow::Result<Verdict> {
+        let editor = Self::open(connection, flags.cluster_name.as_deref()).await?;
+        Box::pin(editor.propose(&flags.apply, edit)).await
+    }
+
+    pub async fn cluster(&self) -> anyhow::Result<PveCluster> {
+        live::cluster(&self.client, &self.namespace, &self.name).await
+    }
+
+    pub fn follower(&self, timeout: Duration) -> Follower<'_> {
+        Follower::new(&self.client, &self.namespace, &self.name, timeout)
+    }
+
+    /// Reads the cluster with its hosts and changes.
+    pub async fn snapshot(&self) -> anyhow::Result<ClusterSnapshot> {
+        live::snapshot(&self.client, &self.namespace, &self.name).await
+    }
+
+    fn target<'a>(&self, file: &'a Object<PveCluster>) -> Target<'a> {
+        Target { client: self.client.clone(), namespace: self.namespace.clone(), file }
+    }
+
+    /// Edits the spec, shows the plan, asks, and follows it. If the spec changes meanwhile, the edit
+    /// is made again on the new one.
+    pub async fn propose(
+        &self,
+        flags: &ApplyFlags,
+        edit: impl Fn(&mut Value, &ClusterSnapshot) -> anyhow::Result<()>,
+    ) -> anyhow::Result<Verdict> {
+        for _ in 0..ATTEMPTS {
+            let snapshot = self.snapshot().await?;
+            let file = edited(&snapshot.cluster, |spec| {
+                edit(spec, &snapshot)?;
+                flags.write(spec);
+                Ok(())
+            })?;
+            if !flags.dry_run && !flags.common.force_conflicts {
+                leave_to_repository(&snapshot.cluster, &file)?;
+            }
+            let base = snapshot.cluster.metadata.generation;
+            if let Some(verdict) = Box::pin(propose_edit(&self.target(&file), base, flags)).await? {
+                return Ok(verdict);
+            }
+            output::note("the cluster has changed meanwhile, so the edit is planned again");
+        }
+        refuse!("not applied: the cluster keeps changing; run the command again")
+    }
+
+    /// Refuses a command that would edit a `PveHost` first, if the spec is another tool's.
+    pub async fn refuse_if_foreign(&self, flags: &ApplyFlags) -> anyhow::Result<()> {
+        if flags.common.force_conflicts { Ok(()) } else { require_own(&self.cluster().await?) }
+    }
+
+    /// Edits the spec of a snapshot, and leaves the changes to the caller.
+    pub async fn store(
+        &self,
+        snapshot: &ClusterSnapshot,
+        edit: impl FnOnce(&mut Value) -> anyhow::Result<()>,
+    ) -> anyhow::Result<()> {
+        let file = edited(&snapshot.cluster, edit)?;
+        leave_to_repository(&snapshot.cluster, &file)?;
+        match Box::pin(store(&self.target(&file), snapshot.cluster.metadata.generation)).await? {
+            Some(_) => Ok(()),
+            None => refuse!("the spec has changed meanwhile; run the command again"),
+        }
+    }
+}
+
+/// Edits a spec through its type. Only the fields that change are written back, because a file must
+/// not gain the defaults of the others.
+pub fn edit_typed(
+    spec: &mut Value,
+    edit: impl FnOnce(&mut PveClusterSpec) -> anyhow::Result<()>,
+) -> anyhow::Result<()> {
+    let mut typed: PveClusterSpec = serde_json::from_value(spec.clone())?;
+    let before = json!(typed);
+    edit(&mut typed)?;
+    let after = json!(typed);
+    let fields = spec.as_object_mut().context("the spec is not an object")?;
+    fields.retain(|key, _| before[key].is_null() || !after[key].is_null());
+    let changed = after.as_object().into_iter().flatten().filter(|(key, new)| before[key] != **new);
+    fields.extend(changed.map(|(key, new)| (key.clone(), new.clone())));
+    Ok(())
+}
+
+/// The object without its status and without what the server maintains.
+pub fn exported(cluster: &PveCluster) -> anyhow::Result<Value> {
+    let mut metadata = json!({"name": cluster.name_any(), "namespace": cluster.namespace()});
+    let mut annotations = cluster.annotations().clone();
+    annotations.retain(|key, _| {
+        ![LAST_APPLIED, EARLIER].contains(&key.as_str()) && !key.starts_with(NODE_ANNOTATION)
+    });
+    for (key, map) in [("labels", cluster.labels()), ("annotations", &annotations)] {
+        if !map.is_empty() {
+            metadata[key] = json!(map);
+        }
+    }
+    Ok(json!({
+        "apiVersion": PveCluster::api_version(&()), "kind": PveCluster::kind(&()),
+        "metadata": metadata, "spec": spec_for_file(cluster)?,
+    }))
+}
+
+/// Checks an object as the API server would.
+pub fn checked(json: Value) -> anyhow::Result<Object<PveCluster>> {
+    let violations = Validator::new("PveCluster")?.validate(&json).violations;
+    if let Some(violation) = violations.first() {
+        anyhow::bail!("the edited spec is invalid: {violation}");
+    }
+    let value = serde_json::from_value(json.clone()).context("the edited spec is invalid")?;
+    Ok(Object { value, json })
+}
+
+fn edited(
+    cluster: &PveCluster,
+    edit: impl FnOnce(&mut Value) -> anyhow::Result<()>,
+) -> anyhow::Result<Object<PveCluster>> {
+    let mut json = exported(cluster)?;
+    let before = json["spec"].clone();
+    edit(&mut json["spec"])?;
+    if json["spec"] != before {
+        let generation = cluster.metadata.generation.unwrap_or_default() + 1;
+        json["metadata"]["annotations"][EDITED] = generation.to_string().into();
+    }
+    checked(json)
+}
+
+/// Prints the edit and refuses it, if another tool such as Flux would revert it.
+fn leave_to_repository(live: &PveCluster, file: &Object<PveCluster>) -> anyhow::Result<()> {
+    let Err(refusal) = require_own(live) else { return Ok(()) };
+    let spec = |cluster: &PveCluster| anyhow::Ok(yaml::write(&json!({"spec": cluster.spec}))?);
+    let mut text = Text::default();
+    text.file(&unified(("live", &spec(live)?), ("edited", &spec(&file.value)?)));
+    output::show(&text)?;
+    Err(refusal)
+}
+
+fn require_own(cluster: &PveCluster) -> anyhow::Result<()> {
+    let managers = foreign_managers(cluster).join(" and ");
+    if !managers.is_empty() {
+        refuse!("not applied: {managers} manages the spec; make this edit in its repository");
+    }
+    Ok(())
+}

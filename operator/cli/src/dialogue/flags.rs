@@ -1,0 +1,107 @@
+//! The flags that say how a spec is proposed.
+
+use std::time::Duration;
+
+use pvecm_crds::PveCluster;
+use serde_json::{Value, json};
+
+use super::user::Detail;
+use crate::{completion, duration, object_name};
+
+/// What has made an edit. That decides how its plan is shown, and whether a blocked one is stored.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Style {
+    /// The user has written the spec.
+    File,
+    /// A short command has computed it.
+    #[default]
+    Command,
+    /// `undo` has restored it.
+    Undo,
+}
+
+/// The flags of every command that applies a spec.
+#[derive(Debug, Clone, clap::Args)]
+pub struct Flags {
+    /// Do not ask. Approves the changes that the plan shows, and no others.
+    #[arg(short, long)]
+    pub yes: bool,
+    /// Show the lines that each stage changes in corosync.conf or datacenter.cfg.
+    #[arg(long)]
+    pub diff: bool,
+    /// Take the spec over from another field manager, such as Flux, Argo CD or Helm.
+    #[arg(long)]
+    pub force_conflicts: bool,
+    /// How long to wait for the cluster to become Ready.
+    #[arg(long, default_value = "15m", value_name = "DURATION")]
+    #[arg(value_parser = duration::parse_timeout)]
+    pub timeout: Duration,
+}
+
+/// The flags of every command that edits the spec.
+#[derive(Debug, clap::Args)]
+pub struct EditFlags {
+    /// The PveCluster [default: the only one in the namespace].
+    #[arg(long = "in", value_name = "CLUSTER")]
+    #[arg(add = completion::clusters(), value_parser = object_name::parse::<PveCluster>)]
+    pub cluster_name: Option<String>,
+    #[command(flatten)]
+    pub apply: ApplyFlags,
+}
+
+/// How a spec that a command has computed is applied.
+#[derive(Debug, Clone, clap::Args)]
+pub struct ApplyFlags {
+    /// Show the plan, and change nothing.
+    #[arg(long)]
+    pub dry_run: bool,
+    /// With --dry-run: print the resulting PveCluster in place of the plan.
+    #[arg(short, long, value_name = "FORMAT", value_parser = ["yaml"], requires = "dry_run")]
+    pub(super) output: Option<String>,
+    /// Show the stages of each change, and the edit of the spec.
+    #[arg(long)]
+    verbose: bool,
+    /// Let this change and later ones disarm HA while they could make it reset a node.
+    #[arg(long)]
+    disarm_ha: bool,
+    #[command(flatten)]
+    pub(super) common: Flags,
+    #[arg(skip)]
+    pub(super) style: Style,
+}
+
+impl ApplyFlags {
+    pub(super) const fn of_file(common: Flags) -> Self {
+        let style = Style::File;
+        Self { dry_run: false, output: None, verbose: false, disarm_ha: false, common, style }
+    }
+
+    /// The same flags for an edit that no short command has computed.
+    pub fn styled(&self, style: Style) -> Self {
+        Self { style, ..self.clone() }
+    }
+
+    /// Writes the flags that are settings of the spec.
+    pub fn write(&self, spec: &mut Value) {
+        if self.disarm_ha {
+            spec["rollout"]["highAvailability"] = json!("Disarm");
+        }
+    }
+
+    /// Whether the command must not ask.
+    pub const fn is_agreed(&self) -> bool {
+        self.common.yes
+    }
+
+    pub(super) fn is_verbose(&self) -> bool {
+        self.verbose || self.common.diff || self.style == Style::File
+    }
+
+    pub(super) fn detail(&self) -> Detail {
+        if self.is_verbose() {
+            Detail::Stages { has_diffs: self.common.diff }
+        } else {
+            Detail::Summary { known: Vec::new() }
+        }
+    }
+}

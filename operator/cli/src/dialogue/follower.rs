@@ -1,0 +1,175 @@
+//! Follows a cluster while the operator works on it.
+//!
+//! The API server may run on a node or in a guest of that cluster, so it may be down for a while.
+
+use std::time::Duration;
+
+use anyhow::Context as _;
+use kube::{Api, Client};
+use pvecm_crds::{PveChange, PveCluster};
+use tokio::time::{Instant, sleep, timeout};
+
+use super::{approval, user};
+use crate::exit::Refusal;
+use crate::failure::{describe, is_denied, is_outage};
+use crate::output;
+use crate::source::live::{self, ClusterSnapshot};
+
+const INTERVAL: Duration = Duration::from_millis(500);
+const READ_TIMEOUT: Duration = Duration::from_secs(20);
+/// A long stage is named again, so that the command does not seem to hang.
+const REPEATED_AFTER: Duration = Duration::from_secs(30);
+
+/// The context of the refusal with which a follower ends if its cluster is gone.
+#[derive(Debug, thiserror::Error)]
+#[error("the cluster cannot be followed")]
+pub struct Deleted;
+
+/// Reads one cluster again and again, and prints the progress.
+pub struct Follower<'a> {
+    client: &'a Client,
+    namespace: &'a str,
+    name: &'a str,
+    timeout: Duration,
+    uses_stderr: bool,
+    /// The follower's clock. It stands still between two calls, so a question takes no time.
+    waited: Duration,
+    has_read: bool,
+    active_at: Duration,
+    last_line: String,
+    printed_at: Duration,
+}
+
+impl<'a> Follower<'a> {
+    pub const fn new(
+        client: &'a Client,
+        namespace: &'a str,
+        name: &'a str,
+        timeout: Duration,
+    ) -> Self {
+        Self {
+            client,
+            namespace,
+            name,
+            timeout,
+            uses_stderr: false,
+            waited: Duration::ZERO,
+            has_read: false,
+            active_at: Duration::ZERO,
+            last_line: String::new(),
+            printed_at: Duration::ZERO,
+        }
+    }
+
+    /// Keeps the progress out of standard output.
+    pub fn on_stderr(self) -> Self {
+        Self { uses_stderr: true, ..self }
+    }
+
+    /// The next state of the cluster's object. `None` once the time is up.
+    pub async fn next_cluster(&mut self) -> anyhow::Result<Option<PveCluster>> {
+        self.next(async |cluster| Ok(cluster)).await
+    }
+
+    /// Like [`Self::next_cluster`], with the hosts and the changes.
+    pub async fn next_snapshot(&mut self) -> anyhow::Result<Option<ClusterSnapshot>> {
+        let Self { client, namespace, .. } = *self;
+        Box::pin(self.next(async |cluster| live::snapshot_of(client, namespace, cluster).await))
+            .await
+    }
+
+    async fn next<T>(
+        &mut self,
+        complete: impl AsyncFn(PveCluster) -> anyhow::Result<T>,
+    ) -> anyhow::Result<Option<T>> {
+        let Self { client, namespace, name, .. } = *self;
+        let api = Api::namespaced(client.clone(), namespace);
+        let read = async || match live::get::<PveCluster>(&api, name).await? {
+            Some(cluster) => complete(cluster).await.map(Some),
+            None => Ok(None),
+        };
+        while !self.has_read || self.pause().await {
+            self.has_read = true;
+            let result = self.timed(timeout(READ_TIMEOUT, read())).await;
+            match result.context("the API server does not answer").flatten() {
+                Ok(Some(state)) => return Ok(Some(state)),
+                Ok(None) => {
+                    let refusal = Refusal(format!("the PveCluster {namespace}/{name} was deleted"));
+                    return Err(refusal).context(Deleted);
+                }
+                Err(error) => self.report_retry(&error)?,
+            }
+        }
+        Ok(None)
+    }
+
+    /// Repeats a request while the API server is down. Sending it twice must do no harm.
+    pub async fn retry<T>(
+        &mut self,
+        request: impl AsyncFn() -> anyhow::Result<T>,
+    ) -> anyhow::Result<T> {
+        let mut was_down = false;
+        loop {
+            let error = match self.timed(Box::pin(request())).await {
+                Ok(value) => return Ok(value),
+                Err(error) => error,
+            };
+            // An API server that has just started does not know its roles yet.
+            was_down = is_outage(&error) || was_down && is_denied(&error);
+            if !was_down || !self.pause().await {
+                return Err(error);
+            }
+            self.report_retry(&error)?;
+        }
+    }
+
+    /// Approves exactly this change.
+    pub async fn approve(&mut self, change: &PveChange) -> anyhow::Result<()> {
+        let Self { client, namespace, .. } = *self;
+        self.retry(async || approval::grant(client, namespace, change, &user::name()).await).await
+    }
+
+    /// Prints what the cluster is doing, unless that was just printed.
+    pub fn report(&mut self, line: String) -> anyhow::Result<()> {
+        self.mark_active();
+        if line == self.last_line && self.waited < self.printed_at + REPEATED_AFTER {
+            return Ok(());
+        }
+        let timed = format!("{:>4} s  {line}", self.waited.as_secs());
+        (self.last_line, self.printed_at) = (line, self.waited);
+        if self.uses_stderr {
+            output::note(timed);
+            return Ok(());
+        }
+        output::say(timed)
+    }
+
+    pub const fn mark_active(&mut self) {
+        self.active_at = self.waited;
+    }
+
+    /// The time since something last happened. An outage of the API server starts it again.
+    pub const fn quiet_time(&self) -> Duration {
+        self.waited.saturating_sub(self.active_at)
+    }
+
+    fn report_retry(&mut self, error: &anyhow::Error) -> anyhow::Result<()> {
+        self.report(format!("retrying: {}", describe(error)))
+    }
+
+    /// Returns whether there was time left.
+    async fn pause(&mut self) -> bool {
+        let has_time = self.waited < self.timeout;
+        if has_time {
+            self.timed(sleep(INTERVAL)).await;
+        }
+        has_time
+    }
+
+    async fn timed<T>(&mut self, work: impl Future<Output = T>) -> T {
+        let began = Instant::now();
+        let result = work.await;
+        self.waited += began.elapsed();
+        result
+    }
+}

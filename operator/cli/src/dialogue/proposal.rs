@@ -1,0 +1,192 @@
+//! Shows the plan for a spec, asks, writes the spec, and follows its rollout.
+
+use std::time::Duration;
+
+use kube::ResourceExt as _;
+use pvecm_crds::condition::reason;
+use pvecm_crds::{PveCluster, yaml};
+
+use super::consent::Consent;
+use super::flags::{ApplyFlags, Flags, Style};
+use super::follower::Follower;
+use super::ownership::foreign_managers;
+use super::preview::{Preview, Target};
+use super::rollout::Rollout;
+use super::short;
+use super::user::{self, Detail};
+use super::write::write_spec;
+use crate::exit::{Verdict, refuse};
+use crate::input::Object;
+use crate::interruption;
+use crate::output::{self, Text};
+use crate::render::diff::unified;
+use crate::source::liveness;
+
+/// The annotation with the generation that a command wrote last. A file that lacks it is older.
+pub const EDITED: &str = "pvecm.io/edited-generation";
+
+/// Proposes a file that the user has written.
+pub async fn propose_file(target: &Target<'_>, flags: Flags) -> anyhow::Result<Verdict> {
+    let shown = target.preview().await?;
+    reverted(&shown, target.file).into_iter().for_each(output::note);
+    match Box::pin(ask_and_roll_out(target, shown, &ApplyFlags::of_file(flags))).await? {
+        Some(verdict) => Ok(verdict),
+        None => refuse!(
+            "not applied: the cluster changed after the plan was shown; run the command again"
+        ),
+    }
+}
+
+/// Proposes a spec that a command has computed from the generation `base`. `None` if the stored spec
+/// no longer has that generation, or the plan has changed.
+pub async fn propose_edit(
+    target: &Target<'_>,
+    base: Option<i64>,
+    flags: &ApplyFlags,
+) -> anyhow::Result<Option<Verdict>> {
+    if flags.output.is_some() {
+        output::print_bytes(yaml::write(&target.file.json)?.as_bytes())?;
+        return Ok(Some(Verdict::Fine));
+    }
+    let mut shown = target.preview().await?;
+    if shown.live.as_ref().and_then(|live| live.metadata.generation) != base {
+        return Ok(None);
+    }
+    if flags.style != Style::File && !shown.keeps_spec() {
+        shown.answer.stop_at_later_obstacle();
+    }
+    if flags.dry_run {
+        return show(&shown, flags).map(|()| Some(Verdict::when(!shown.answer.stopped)));
+    }
+    Box::pin(ask_and_roll_out(target, shown, flags)).await
+}
+
+/// `None` if the cluster has changed since the plan.
+async fn ask_and_roll_out(
+    target: &Target<'_>,
+    shown: Preview,
+    flags: &ApplyFlags,
+) -> anyhow::Result<Option<Verdict>> {
+    interruption::leaves("the spec was not changed");
+    let outage = liveness::outage_if_known(&target.client, shown.live.as_ref()).await;
+    liveness::warn(outage.as_deref(), true)?;
+    show(&shown, flags)?;
+    refuse_if_unfit(&shown, flags)?;
+    let is_idle = shown.keeps_spec() && shown.answer.plan.is_none();
+    if !flags.is_agreed() && !is_idle {
+        match user::confirm(&question(&shown, target))? {
+            Some(true) => {}
+            Some(false) => refuse!("not applied"),
+            None => refuse!("not applied: no terminal to ask on; pass --yes"),
+        }
+    }
+    let consent = Consent::to(&shown.answer);
+    // Changes that need no approval start as soon as the spec is written, so check them now.
+    let current = target.preview_as_reported().await?;
+    if current.edited.cluster.spec != shown.edited.cluster.spec || !consent.covers(&current.answer)
+    {
+        return Ok(None);
+    }
+    let Some(applied) = write_spec(target, &shown, flags.style == Style::Undo).await? else {
+        return Ok(None);
+    };
+    let (name, namespace) = (target.name(), &target.namespace);
+    output::say(format!("PveCluster {namespace}/{name} applied"))?;
+    interruption::leaves(format!(
+        "the spec is stored, and the operator goes on with it. A change that needs approval waits. Follow it with \
+         `kubectl pvecm status {name} -n {namespace} --watch`, or take it back with `kubectl pvecm undo --in {name} -n {namespace}`"
+    ));
+    let follower = Follower::new(&target.client, namespace, name, flags.common.timeout);
+    let (detail, may_ask) = (flags.detail(), !flags.is_agreed());
+    Box::pin(Rollout { target, follower, detail, may_ask, applied, consent }.follow())
+        .await
+        .map(Some)
+}
+
+/// Writes a spec whose changes all wait for approval, without following them. `None` if the stored
+/// spec does not have the generation `base` any more, which is `None` for a new object.
+pub async fn store(target: &Target<'_>, base: Option<i64>) -> anyhow::Result<Option<PveCluster>> {
+    let preview = target.preview_as_reported().await?;
+    if preview.live.as_ref().and_then(|live| live.metadata.generation) != base {
+        return Ok(None);
+    }
+    let applied = write_spec(target, &preview, false).await?;
+    if applied.is_some() {
+        output::say(format!("PveCluster {}/{} applied", target.namespace, target.name()))?;
+    }
+    Ok(applied)
+}
+
+/// Waits until a stored `PveCluster` is Ready. Approves nothing.
+pub async fn watch(
+    target: &Target<'_>,
+    applied: PveCluster,
+    timeout: Duration,
+) -> anyhow::Result<Verdict> {
+    let follower = Follower::new(&target.client, &target.namespace, target.name(), timeout);
+    let (detail, consent) = (Detail::Stages { has_diffs: false }, Consent::default());
+    Box::pin(Rollout { target, follower, detail, may_ask: false, applied, consent }.follow()).await
+}
+
+/// Shows the plan, followed by the edit of the spec. Some edits, such as `maxRisk`, plan no change.
+fn show(preview: &Preview, flags: &ApplyFlags) -> anyhow::Result<()> {
+    let mut text = Text::default();
+    if flags.style != Style::File && (preview.answer.stopped || !flags.is_verbose()) {
+        short::show(preview)?;
+    } else {
+        user::show_plan(&preview.answer, flags.detail())?;
+        if let Some(live) = preview.live.as_ref().filter(|_| !preview.keeps_spec()) {
+            let old = yaml::write(&serde_json::to_value(&live.spec)?)?;
+            let new = yaml::write(&serde_json::to_value(&preview.edited.cluster.spec)?)?;
+            text.blank();
+            text.file(&unified(("spec (live)", &old), ("spec (new)", &new)));
+        }
+    }
+    text.blank();
+    output::show(&text)
+}
+
+/// A warning if a file was written before the last edit by a command.
+fn reverted(preview: &Preview, file: &Object<PveCluster>) -> Option<String> {
+    let live = preview.live.as_ref().filter(|_| !preview.keeps_spec())?;
+    let edited = live.annotations().get(EDITED)?;
+    (file.json["metadata"]["annotations"][EDITED] != **edited).then(|| {
+        format!(
+            "warning: a command has edited the spec since this file was written, and the file may revert \
+             that; `kubectl pvecm export {}` prints the current spec",
+            live.name_any()
+        )
+    })
+}
+
+/// A blocked plan alone is no reason to refuse a file: the edit may be one of several that a repair
+/// needs, or a pause.
+fn refuse_if_unfit(preview: &Preview, flags: &ApplyFlags) -> anyhow::Result<()> {
+    if short::is_refused(preview, flags.style) {
+        refuse!("not applied: the spec is unchanged");
+    }
+    if preview.answer.reason == reason::INVALID_SPEC {
+        refuse!("not applied: the spec is invalid");
+    }
+    let managers = preview.live.as_ref().map(foreign_managers).unwrap_or_default();
+    if !managers.is_empty() && !flags.common.force_conflicts {
+        refuse!(
+            "not applied: the spec is managed by {}, which may revert this edit; change it there, \
+             or pass --force-conflicts",
+            managers.join(" and ")
+        );
+    }
+    Ok(())
+}
+
+fn question(preview: &Preview, target: &Target<'_>) -> String {
+    let verb = if preview.live.is_some() { "Apply" } else { "Create" };
+    let object = format!("{verb} PveCluster {}/{}", target.namespace, target.name());
+    if preview.answer.stopped {
+        format!("{object} although the plan is blocked?")
+    } else if preview.answer.changes().any(|change| change.waits.is_some()) {
+        format!("{object} and approve the changes above?")
+    } else {
+        format!("{object}?")
+    }
+}

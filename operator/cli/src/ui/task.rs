@@ -1,0 +1,154 @@
+//! The checked form of a button, and its call into the code of the command.
+
+use anyhow::{Context as _, anyhow};
+use pvecm_crds::host::AbsenceKind;
+
+use super::action::{Action, Kind};
+use crate::commands::host::absence::{self, Statement};
+use crate::commands::maintenance::{Flags, Gate};
+use crate::commands::repair;
+use crate::commands::spec::links::{self, NetworkArg};
+use crate::commands::spec::nodes::host_of;
+use crate::commands::spec::{accept, manual_edit, retry, undo};
+use crate::connection::Connection;
+use crate::dialogue::editor::Editor;
+use crate::dialogue::flags::ApplyFlags;
+use crate::exit::Verdict;
+
+/// What a button does to its cluster.
+#[derive(Debug)]
+pub enum Task {
+    Repair,
+    Retry,
+    Accept(accept::Args),
+    /// Without a statement, the node is declared back.
+    Declare {
+        node: String,
+        statement: Option<Statement>,
+    },
+    BeginMaintenance {
+        node: String,
+        moves_ha_guests: bool,
+    },
+    EndMaintenance,
+    KeepEdit,
+    RevertEdit,
+    AddLink(NetworkArg),
+    Undo,
+}
+
+impl Task {
+    pub fn of(action: &Action) -> anyhow::Result<Self> {
+        let optional = |name| action.field(name).map(str::to_owned);
+        let required = |name| {
+            optional(name).with_context(|| format!("The field `{name}` is empty. Fill it in."))
+        };
+        let invalid = |name, why| anyhow!("The field `{name}` is invalid: {why}.");
+        Ok(match action.kind {
+            Kind::Repair | Kind::Restore => Self::Repair,
+            Kind::Retry => Self::Retry,
+            Kind::Accept => {
+                let code = accept::code(&required("code")?).map_err(|why| invalid("code", why))?;
+                Self::Accept(accept::Args::new(code, optional("node")))
+            }
+            Kind::Away => {
+                let away = Statement {
+                    kind: AbsenceKind::Away,
+                    because: required("because")?,
+                    holds: None,
+                };
+                Self::Declare { node: required("node")?, statement: Some(away) }
+            }
+            Kind::Back => Self::Declare { node: required("node")?, statement: None },
+            Kind::BeginMaintenance => Self::BeginMaintenance {
+                node: required("node")?,
+                moves_ha_guests: optional("ha").is_some(),
+            },
+            Kind::EndMaintenance => Self::EndMaintenance,
+            Kind::KeepEdit => Self::KeepEdit,
+            Kind::RevertEdit => Self::RevertEdit,
+            Kind::AddLink => {
+                let cidr =
+                    links::network(&required("network")?).map_err(|why| invalid("network", why))?;
+                Self::AddLink(NetworkArg::new(cidr, optional("interface")))
+            }
+            Kind::Undo | Kind::Decline => Self::Undo,
+        })
+    }
+
+    pub async fn run(self, connection: &Connection, cluster: &str) -> anyhow::Result<Verdict> {
+        let editor = Editor::open(connection, Some(cluster)).await?;
+        let flags = &defaults::<ApplyFlags>()?;
+        let gate = |editor| defaults().map(|flags: Flags| Gate::new(editor, &flags));
+        match self {
+            Self::Repair => return Box::pin(repair::repair(&editor, &defaults()?)).await,
+            Self::Retry => return Box::pin(retry(&editor, flags)).await,
+            Self::Accept(args) => return Box::pin(accept::store(&editor, &args)).await,
+            Self::KeepEdit => {
+                return Box::pin(editor.propose(flags, manual_edit::keep_present)).await;
+            }
+            Self::RevertEdit => return Box::pin(editor.propose(flags, manual_edit::revert)).await,
+            Self::AddLink(network) => {
+                return Box::pin(editor.propose(flags, |spec, _| network.add_link(spec))).await;
+            }
+            Self::Undo => return Box::pin(undo::undo(&editor, None, flags)).await,
+            Self::Declare { node, statement } => {
+                // Another cluster of the namespace may have a node of this name.
+                let host = host_of(&editor.cluster().await?.spec, &node)?;
+                let now = jiff::Timestamp::now();
+                absence::set(&editor.client, &editor.namespace, &host, statement, now).await?;
+            }
+            Self::BeginMaintenance { node, moves_ha_guests } => {
+                Box::pin(gate(editor)?.begin_at_once(&node, moves_ha_guests)).await?;
+            }
+            Self::EndMaintenance => Box::pin(gate(editor)?.end_current()).await?,
+        }
+        Ok(Verdict::Fine)
+    }
+}
+
+/// The arguments of a command that was given none.
+fn defaults<A: clap::Args>() -> anyhow::Result<A> {
+    let matches = A::augment_args(clap::Command::new("page")).try_get_matches_from(["page"])?;
+    Ok(A::from_arg_matches(&matches)?)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::connection::GivenClient;
+    use crate::fake;
+
+    #[tokio::test]
+    async fn a_node_is_declared_through_its_host_ref() {
+        let host = |name| {
+            json!({"apiVersion": "pvecm.io/v1alpha1", "kind": "PveHost", "spec": {},
+                   "metadata": {"name": name, "resourceVersion": name}, "status": {"hostname": "n1"}})
+        };
+        let mut cluster = fake::cluster();
+        cluster["spec"]["nodes"][0]["hostRef"] = json!({"name": "prod-n1"});
+        for kind in [Kind::Away, Kind::Back] {
+            let server = fake::server(&[cluster.clone(), host("n1"), host("prod-n1")]);
+            let client = Some(GivenClient(fake::client(&server)));
+            let task = Task::of(&Action::from(kind).with("node", "n1").with("because", "off"));
+            let connection = Connection { client, ..Connection::default() };
+            Box::pin(task.unwrap().run(&connection, "prod")).await.unwrap();
+            let writes = server.lock().unwrap().writes.clone();
+            let [(_, patch)] = &writes[..] else { panic!("{writes:?}") };
+            assert_eq!(patch["metadata"]["resourceVersion"], "prod-n1");
+        }
+    }
+
+    #[test]
+    fn a_bad_field_is_named_before_anything_starts() {
+        let error = |action: Action| Task::of(&action).unwrap_err().to_string();
+        assert!(
+            error(Action::from(Kind::AddLink).with("network", "--yes"))
+                .contains("`network` is invalid")
+        );
+        assert!(error(Action::from(Kind::Accept).with("code", "SplitBrain")).contains("critical"));
+        assert!(error(Action::from(Kind::Away).with("node", "n1")).contains("`because` is empty"));
+    }
+}
