@@ -2,6 +2,7 @@
 
 use pvecm_core::change::{Action, RepairAction, Stage};
 use pvecm_core::ids::HostName;
+use pvecm_crds::cluster::Node;
 
 use crate::source::live::ClusterSnapshot;
 
@@ -18,28 +19,21 @@ pub(super) struct Mandate {
 impl Mandate {
     /// The snapshot is from before these nodes are taken out of the spec.
     pub fn for_standalone(nodes: &[String], snapshot: &ClusterSnapshot) -> Self {
-        let cluster = &snapshot.cluster;
-        let listed = cluster.spec.nodes.iter().filter(|node| nodes.contains(&node.name));
-        let mut leaving = nodes.to_vec();
-        for node in listed {
-            leaving.push(node.host());
-        }
-        let met = cluster.reported().and_then(|status| Some(status.met.as_ref()?.generation));
-        let is_settled = met == cluster.metadata.generation && snapshot.open().is_none();
-        let edits_spec = leaving.len() > nodes.len();
-        Self {
-            leaving,
-            own_generation: met.filter(|_| is_settled && edits_spec).map(|met| met + 1),
-        }
+        let in_spec = snapshot.cluster.spec.nodes.iter().filter(|node| nodes.contains(&node.name));
+        let hosts: Vec<String> = in_spec.map(Node::host).collect();
+        // The spec gets no new generation if it has none of these nodes.
+        let own_generation = match settled_generation(snapshot) {
+            Some(settled) if !hosts.is_empty() => Some(settled + 1),
+            Some(_) | None => None,
+        };
+        Self { leaving: [nodes, &hosts].concat(), own_generation }
     }
 
     /// Whether the open change is a repair, or follows from one or from `--standalone`.
     pub fn covers(&self, snapshot: &ClusterSnapshot) -> anyhow::Result<bool> {
         let state = snapshot.state()?;
         let Some(change) = &state.open else { return Ok(false) };
-        let dissolves =
-            !self.leaving.is_empty() && snapshot.cluster.metadata.deletion_timestamp.is_some();
-        if dissolves || self.own_generation == Some(change.generation) {
+        if self.dissolves_cluster(snapshot) || self.own_generation == Some(change.generation) {
             return Ok(true);
         }
         // A removal cannot be undone, so even that of a dead node has to be asked for.
@@ -49,6 +43,18 @@ impl Mandate {
         }
         Ok(state.has_open_repair())
     }
+
+    /// Making all nodes standalone deletes the PveCluster.
+    fn dissolves_cluster(&self, snapshot: &ClusterSnapshot) -> bool {
+        !self.leaving.is_empty() && snapshot.cluster.metadata.deletion_timestamp.is_some()
+    }
+}
+
+/// The generation of the spec, if the cluster matches it and no change is open.
+fn settled_generation(snapshot: &ClusterSnapshot) -> Option<i64> {
+    let met = snapshot.cluster.reported()?.met.as_ref()?.generation;
+    let is_settled = snapshot.cluster.metadata.generation == Some(met) && snapshot.open().is_none();
+    is_settled.then_some(met)
 }
 
 /// The names of the nodes or hosts that these stages take out of the cluster.

@@ -15,13 +15,16 @@ mod trials;
 
 use std::time::Duration;
 
+use jiff::Timestamp;
 use kube::ResourceExt;
 use pvecm_core::conf::{Config, LinkMode};
 use pvecm_core::reason::RemarkKind;
 use pvecm_core::rollout::maintenance::Standing;
 use pvecm_core::rollout::{NextStep, Status};
 use pvecm_core::situation::observed::{HostView, KeyView};
-use pvecm_crds::cluster::{Authkey, ChangeProgress, PlanReport, PveClusterStatus, SpecMet};
+use pvecm_crds::cluster::{
+    Authkey, ChangeProgress, NodeStatus, PlanReport, PveClusterStatus, SpecMet,
+};
 use pvecm_crds::problem::Problem;
 use pvecm_crds::{PveCluster, limited};
 
@@ -31,6 +34,7 @@ use super::events;
 use super::read::Observation;
 use crate::client::{ApiError, MANAGER, Target};
 use crate::context::Context;
+use crate::metrics::Unshared;
 use crate::object_key::ClusterKey;
 
 /// When the status changes without a watch event.
@@ -170,34 +174,17 @@ fn status(
     decision: &NextStep,
     context: &Context,
 ) -> PveClusterStatus {
-    let (now, margins) = ((context.time)(), &context.margins);
+    let now = (context.time)();
     let active = CurrentConfig::of(seen);
     let config = active.as_ref().map(|active| &active.config);
-    let last_known = config.is_none().then(|| CurrentConfig::last_known(seen)).flatten();
-    let found = problems::find(
-        cluster,
-        seen,
-        &decision.status,
-        config.or(last_known.as_ref().map(|it| &it.config)),
-        now,
-    );
-    let problems = context.onsets.with(&seen.key, |onsets, monotonic| {
-        let problems = Problems::of(cluster, seen, found, onsets, Now { time: now, monotonic });
-        (problems.recheck, problems)
-    });
+    let problems = lasting_problems(cluster, seen, decision, config, now, context);
     let mut nodes = nodes::nodes(&cluster.spec, config, seen);
     let unshared = ssh_keys::unshared(&cluster.spec, seen);
     ssh_keys::mark(&mut nodes, &unshared);
-    let incomplete_join = ssh_keys::incomplete_join(&decision.status, &unshared);
-    let (quorum, device) = quorum::quorum(seen, active.as_ref(), &nodes, margins);
+    let (quorum, device) = quorum::quorum(seen, active.as_ref(), &nodes, &context.margins);
     let links = nodes::links(seen, &nodes);
     let drift = drift::differences(&seen.state);
-    let ready = cluster.spec.nodes.iter().filter(|wanted| {
-        nodes.iter().any(|node| node.name == wanted.name && node.online && node.message.is_none())
-    });
-    let unproven = || trials::unproven_change(cluster, seen, &decision.status, &problems);
-    let leftovers = || changed_settings::with_leftovers(&decision.status, &problems.listed);
-    let qualified = incomplete_join.map(NextStep::from).or_else(unproven).or_else(leftovers);
+    let qualified = qualified_decision(cluster, seen, decision, &unshared, &problems);
     let shown = qualified.as_ref().unwrap_or(decision);
     let facts = conditions::Facts {
         seen,
@@ -217,7 +204,7 @@ fn status(
         config_version: common_version(seen),
         preferred_link: config.and_then(preferred_link),
         authkey: authkey(seen),
-        nodes_ready: Some(format!("{}/{}", ready.count(), cluster.spec.nodes.len())),
+        nodes_ready: Some(nodes_ready(cluster, &nodes)),
         nodes,
         quorum,
         links,
@@ -236,6 +223,46 @@ fn status(
     standing.is_undecided = problems.is_undecided;
     status.maintenance = seen.state.next_permission(&standing, now.as_second()).map(Into::into);
     status
+}
+
+/// Runs the health checks, and keeps the problems that have lasted.
+fn lasting_problems(
+    cluster: &PveCluster,
+    seen: &Observation,
+    decision: &NextStep,
+    config: Option<&Config>,
+    now: Timestamp,
+    context: &Context,
+) -> Problems {
+    let last_known = if config.is_none() { CurrentConfig::last_known(seen) } else { None };
+    let config = config.or(last_known.as_ref().map(|it| &it.config));
+    let found = problems::find(cluster, seen, &decision.status, config, now);
+    context.onsets.with(&seen.key, |onsets, monotonic| {
+        let problems = Problems::of(cluster, seen, found, onsets, Now { time: now, monotonic });
+        (problems.recheck, problems)
+    })
+}
+
+/// The state that the conditions show instead of the decision, because a change has left work behind.
+fn qualified_decision(
+    cluster: &PveCluster,
+    seen: &Observation,
+    decision: &NextStep,
+    unshared: &[Unshared],
+    problems: &Problems,
+) -> Option<NextStep> {
+    if let Some(status) = ssh_keys::incomplete_join(&decision.status, unshared) {
+        return Some(status.into());
+    }
+    trials::unproven_change(cluster, seen, &decision.status, problems)
+        .or_else(|| changed_settings::with_leftovers(&decision.status, &problems.listed))
+}
+
+fn nodes_ready(cluster: &PveCluster, nodes: &[NodeStatus]) -> String {
+    let ready = cluster.spec.nodes.iter().filter(|desired| {
+        nodes.iter().any(|node| node.name == desired.name && node.online && node.message.is_none())
+    });
+    format!("{}/{}", ready.count(), cluster.spec.nodes.len())
 }
 
 fn plan_report(seen: &Observation, decision: &NextStep) -> PlanReport {
