@@ -79,6 +79,9 @@ pub fn host_health(status: &PveHostStatus) -> health::HostHealth {
             Some((path(it.link, it.node_id)?, (it.class.into(), figures)))
         })
         .collect();
+    for fault in status.link_faults.iter().filter(|it| it.class == LinkClass::Broken) {
+        health.link_evidence.extend(path(fault.link, fault.node_id).zip(fault.message.clone()));
+    }
     let Some(reported) = &status.health else { return health };
     health.checks_itself = true;
     health.runs_server = reported.runs_server;

@@ -30,6 +30,7 @@ pub struct Host {
     pub inspection: Inspection,
     pub ledger: Ledger,
     pub tests: BTreeMap<(LinkNumber, NodeId), PathTest>,
+    pub link_evidence: BTreeMap<(LinkNumber, NodeId), String>,
     pub corosync_hangs: bool,
     pub pmxcfs_hangs: bool,
     pub history: HistoryReport,
@@ -71,6 +72,7 @@ impl Host {
         let mut facts = HostFacts::new(&self.state, &self.inspection, &self.ledger, &self.tests);
         facts.corosync_hangs = self.corosync_hangs;
         facts.pmxcfs_hangs = self.pmxcfs_hangs;
+        facts.link_evidence = Some(&self.link_evidence);
         facts.twin = self.twin;
         facts.history = Some(&self.history);
         facts.loss_details = Some(&self.loss_details);
@@ -101,6 +103,11 @@ impl Host {
     pub fn stop_pmxcfs(&mut self) -> &mut UnitState {
         (self.state.mounted, self.state.writable, self.state.pmxcfs_conf) = (false, false, None);
         self.inspection.pmxcfs_unit.insert(UnitState::default())
+    }
+
+    pub fn fail_daemon(&mut self, unit: &str, error: &str) -> &mut UnitState {
+        self.inspection.stopped_daemons.push(unit.to_owned());
+        self.inspection.ended_daemons.entry(unit.to_owned()).or_insert_with(|| failed_unit(error))
     }
 
     pub fn lose(&mut self, item: Item) {
@@ -153,6 +160,12 @@ impl Host {
     pub fn certificates(&mut self) -> &mut NodeCertificates {
         self.trust().certificates.as_mut().unwrap()
     }
+}
+
+pub fn failed_unit(error: &str) -> UnitState {
+    let mut unit = UnitState::default();
+    (unit.failure, unit.log) = (Some("exited with status 1".to_owned()), vec![error.to_owned()]);
+    unit
 }
 
 fn member_state() -> HostState {

@@ -1,7 +1,7 @@
 //! The faults that a host finds by itself.
 
 use pvecm_core::change::StageResult;
-use pvecm_core::health::host::Bond;
+use pvecm_core::health::host::{Bond, Program, ProgramFault};
 use pvecm_core::health::trials::{Function, Report};
 use pvecm_core::health::{Code, PathTest};
 use pvecm_core::ids::{ChangeNumber, ConfigVersion, Digest};
@@ -141,6 +141,9 @@ const COROSYNC: &[Case<Host>] = &[
     (Code::CorosyncStopped, "It was killed by signal 9", |host| {
         host.stop_corosync().failure = Some("was killed by signal 9".to_owned());
     }),
+    (Code::PackageBroken, "`apt install --reinstall corosync && ", |host| {
+        host.inspection.program_faults.insert(Program::Corosync, ProgramFault::Missing);
+    }),
     (Code::CorosyncMasked, "systemctl unmask corosync", |host| {
         host.stop_corosync().is_masked = true;
     }),
@@ -163,6 +166,10 @@ const COROSYNC: &[Case<Host>] = &[
     }),
     (Code::CorosyncHangs, "corosync on n1 does not answer", |host| {
         (host.corosync_hangs, host.pmxcfs_hangs) = (true, true);
+    }),
+    (Code::CorosyncHangs, "no packet leaves eno1. Next: check the card of link 1", |host| {
+        host.corosync_hangs = true;
+        host.link_evidence.insert((link(1), id(2)), "no packet leaves eno1".to_owned());
     }),
     (Code::Retransmits, "corosync on n1 keeps retransmitting", |host| {
         host.inspection.retransmits = true;
@@ -237,6 +244,9 @@ const DAEMONS: &[Case<Host>] = &[
     (Code::DaemonStopped, "HA manages vm:100 on that node", |host| {
         host.inspection.disabled_daemons.push("pve-ha-lrm".to_owned());
         host.add_ha_guest();
+    }),
+    (Code::DaemonFailed, "It exited with status 1 and logged: out of luck.", |host| {
+        host.fail_daemon("pvestatd", "out of luck");
     }),
     (Code::HaStalled, "its status files in /etc/pve cannot be parsed", |host| {
         (host.inspection.is_ha_stalled, host.state.ha.state) = (true, HaState::Unknown);
@@ -321,7 +331,7 @@ const TRIALS: &[Case<Host>] = &[
             "ssh: connect to host 10.0.0.2 port 22: Connection timed out",
         );
     }),
-    (Code::LoginFails, "fails: Too many authentication failures. The cause is unknown", |host| {
+    (Code::LoginFails, "fails: Too many authentication failures.", |host| {
         host.fail(2, Function::Login, "Too many authentication failures");
     }),
     (Code::ProxyFails, "The web interface of n1 cannot reach n2", |host| {

@@ -7,6 +7,7 @@
 
 mod cluster;
 mod cluster_cases;
+mod evidence;
 mod host;
 mod host_cases;
 mod leftovers;

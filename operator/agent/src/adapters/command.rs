@@ -85,7 +85,9 @@ fn finish(mut command: Command, timeout: Duration) -> Result<Child, CommandError
         match child.try_wait()? {
             Some(status) if status.success() => return Ok(child),
             Some(status) => {
-                return Err(CommandError::Failed { status, stderr: stderr_cause(&mut child) });
+                let output = error_output(&mut child).unwrap_or_default();
+                let stderr = cause(&output).map(str::to_owned);
+                return Err(CommandError::Failed { status, stderr, output });
             }
             None if Instant::now() >= end => {
                 // This kills only the client. A job that it queued in systemd continues.
@@ -96,11 +98,6 @@ fn finish(mut command: Command, timeout: Duration) -> Result<Child, CommandError
             None => std::thread::sleep(Duration::from_millis(10)),
         }
     }
-}
-
-fn stderr_cause(child: &mut Child) -> Option<String> {
-    let text = child.stderr.take().and_then(|pipe| std::io::read_to_string(pipe).ok())?;
-    cause(&text).map(str::to_owned)
 }
 
 /// The line of a program's error output that names the cause. Most programs print it last. corosync

@@ -79,7 +79,7 @@ impl Host {
             ha: Arc::new(HaManager::new("/etc/pve", HostName::Current)),
             disk: Arc::new(RealDisk),
             services: Arc::new(Systemd),
-            inspector: Arc::new(inspector::RealInspector(files.clone())),
+            inspector: Arc::new(inspector::RealInspector::new(files.clone())),
             trials: Arc::new(trials::RealTrials(files.clone())),
             boot_log: Arc::new(boot_log::RealBootLog),
             notifier: Arc::new(notifier::HostNotifier),

@@ -68,9 +68,16 @@ enum Command {
         #[arg(long, default_value = BOOTSTRAP_PATH)]
         bootstrap: PathBuf,
     },
-    /// Try port 8006 and root's login at another node. That node runs this during its move.
-    #[command(hide = true)]
-    Try { node: NodeName, address: IpAddr },
+    /// Try port 8006 and root's login at another node, as the agent's trials do.
+    Try {
+        /// The other node.
+        node: NodeName,
+        /// Its address.
+        address: IpAddr,
+        /// Try only the login. pveproxy need not listen in the network for migration.
+        #[arg(long)]
+        login: bool,
+    },
     /// Print what the agent sees of this host, as the status of its `PveHost`.
     Observe {
         /// Observe once and exit.
@@ -112,7 +119,9 @@ impl Cli {
                 let examine = || block_on(doctor::run(&bootstrap));
                 return Ok(detached::run(doctor::COULD_NOT_RUN, examine));
             }
-            Command::Try { node, address } => block_on(async { try_node(node.as_str(), address) }),
+            Command::Try { node, address, login } => {
+                block_on(async { try_node(node.as_str(), address, login) })
+            }
             Command::Gate { bootstrap } => block_on(boot_check::run(&bootstrap)),
             Command::Run(run) => block_on(serve(run)),
         }
@@ -132,12 +141,14 @@ impl Command {
     }
 }
 
-fn try_node(node: &str, address: IpAddr) -> anyhow::Result<()> {
+fn try_node(node: &str, address: IpAddr, is_only_login: bool) -> anyhow::Result<()> {
     let trials = Host::real()?.trials;
     let failed = |what: &str, it: Failure| {
         anyhow::anyhow!("{what} of {address} fails from there: {}", it.error)
     };
-    trials.shake_hands(node, address).map_err(|it| failed("port 8006", it))?;
+    if !is_only_login {
+        trials.shake_hands(node, address).map_err(|it| failed("port 8006", it))?;
+    }
     trials.log_in(node, address, &[], true).map(drop).map_err(|it| failed("SSH", it))
 }
 

@@ -7,7 +7,7 @@ use std::net::IpAddr;
 use ipnet::IpNet;
 use pvecm_core::conf::{Config, Node};
 use pvecm_core::health::PathTest;
-use pvecm_core::health::host::{Inspection, Route, Unreadable};
+use pvecm_core::health::host::{Inspection, Program, Route, Unreadable};
 use pvecm_core::ids::{LinkNumber, NodeId};
 use pvecm_core::net::host_files::{INTERFACES, MissingCard, NetworkFiles, RENAMING, renaming};
 use pvecm_core::net::link_quality::{Limits, Measured};
@@ -76,6 +76,7 @@ pub fn inspect(host: &Host, state: &HostState) -> Reading {
     if state.corosync.is_none() && (state.disk_conf.is_some() || state.pmxcfs_conf.is_some()) {
         found.corosync_unit = ended(Unit::Corosync);
     }
+    inspect_daemons(host, state, found);
     if state.mounted {
         let name = state.hostname.clone();
         let files = host.ask(Source::Pmxcfs, move |host| {
@@ -109,6 +110,29 @@ pub fn inspect(host: &Host, state: &HostState) -> Reading {
         reading.retransmits = retransmits;
     }
     reading
+}
+
+/// Reads the daemons' preconditions, and the evidence of those that do not run.
+fn inspect_daemons(host: &Host, state: &HostState, found: &mut Inspection) {
+    let mut programs = vec![(Program::Pmxcfs, state.mounted)];
+    if state.disk_conf.is_some() || state.pmxcfs_conf.is_some() {
+        programs.push((Program::Corosync, state.corosync.is_some()));
+    }
+    // Without /etc/pve they all fail, and none of them is reported.
+    let mut ended = if state.writable { found.stopped_daemons.clone() } else { Vec::new() };
+    if state.lacks_ssh {
+        programs.push((Program::Sshd, false));
+        ended.push(Program::Sshd.unit().to_owned());
+    }
+    for (program, is_running) in programs {
+        let fault = host.inspector.program_fault(program, is_running);
+        found.program_faults.extend(fault.map(|fault| (program, fault)));
+    }
+    for daemon in ended {
+        let ending = host.inspector.ended_daemon(&daemon);
+        found.ended_daemons.extend(ending.map(|ending| (daemon, ending)));
+    }
+    found.is_disk_shared = host.inspector.is_disk_shared();
 }
 
 /// A member's pmxcfs also reports no cluster until it has reached corosync, but is read-only then.
@@ -209,7 +233,7 @@ fn config(state: &HostState) -> Option<&Config> {
 }
 
 /// The values of all `ringX_addr`.
-fn listed_addresses(state: &HostState) -> impl Iterator<Item = &String> {
+pub fn listed_addresses(state: &HostState) -> impl Iterator<Item = &String> {
     let nodes = config(state).into_iter().flat_map(|it| &it.nodes);
     nodes.flat_map(|node: &Node| node.addresses.values())
 }
@@ -256,7 +280,7 @@ pub fn unloaded_file(state: &HostState) -> Option<&ConfFile> {
 /// corosync's reason to refuse a file. Runs a program.
 pub fn refusal(host: &Host, file: &ConfFile) -> Option<String> {
     match host.corosync.check(&String::from_utf8_lossy(file)) {
-        Err(HostError::ConfigRejected(CommandError::Failed { status, stderr })) => {
+        Err(HostError::ConfigRejected(CommandError::Failed { status, stderr, .. })) => {
             Some(stderr.unwrap_or_else(|| status.to_string()))
         }
         Ok(()) | Err(_) => None,

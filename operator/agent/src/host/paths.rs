@@ -76,7 +76,7 @@ impl PathRequest {
         Ok(NetworkPath { nic: &nic.interface, from, address: peer, limits })
     }
 
-    fn nic<'a>(&self, nics: &'a [InterfaceAddress]) -> Option<&'a InterfaceAddress> {
+    pub(crate) fn nic<'a>(&self, nics: &'a [InterfaceAddress]) -> Option<&'a InterfaceAddress> {
         let own = resolved(&self.own)?;
         nics.iter().find(|nic| network(nic).is_some_and(|network| network.addr() == own))
     }

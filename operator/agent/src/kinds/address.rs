@@ -202,7 +202,7 @@ async fn reaches_servers(host: &Host) -> Result<(), StageError> {
             any_answers(host, addresses).await.map_err(|(at, source)| StageError::CutOff {
                 what,
                 at,
-                source,
+                source: Box::new(source),
             })
         })
         .await?;

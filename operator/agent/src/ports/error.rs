@@ -135,6 +135,8 @@ pub enum CommandError {
         status: ExitStatus,
         /// The line of its error output that names the cause.
         stderr: Option<String>,
+        /// All of its error output.
+        output: String,
     },
     /// It was killed after this time.
     #[error("timed out after {} s", .0.as_secs())]

@@ -3,7 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
-use pvecm_core::health::host::{DiskSpace, Interface, Route, TrustFiles, UnitState};
+use pvecm_core::health::evidence::{LogLine, Server};
+use pvecm_core::health::host::{
+    DiskSpace, Interface, Program, ProgramFault, Route, TrustFiles, UnitState,
+};
 
 use super::services::Unit;
 
@@ -19,6 +22,15 @@ pub trait Inspector: Send + Sync {
     fn database_disk(&self) -> Option<DiskSpace>;
     /// Whether that file system is mounted read-only.
     fn is_disk_read_only(&self) -> bool;
+    /// Whether corosync keeps its state on that file system too.
+    fn is_disk_shared(&self) -> bool {
+        false
+    }
+    /// Why a daemon's program cannot start. Runs a program only if the daemon does not run, or after
+    /// a package of a library has changed.
+    fn program_fault(&self, _program: Program, _is_running: bool) -> Option<ProgramFault> {
+        None
+    }
     /// Whether the directory /etc/pve has files. Call it only while nothing is mounted there.
     fn has_files_below_mount(&self) -> bool;
     /// Whether pmxcfs reports no cluster. Reads /etc/pve.
@@ -40,6 +52,22 @@ pub trait Inspector: Send + Sync {
     fn ceph_objection(&self, kind: &str, ids: &[&str]) -> Option<String>;
     /// How an installed unit has ended. `None` while it starts or runs. Runs programs.
     fn ended_unit(&self, unit: Unit) -> Option<UnitState>;
+    /// The same for a daemon that the agent never touches, such as `pveproxy`.
+    fn ended_daemon(&self, _daemon: &str) -> Option<UnitState> {
+        None
+    }
+    /// What a server has logged in the last minute. Runs programs.
+    fn server_log(&self, _server: Server) -> Vec<LogLine> {
+        Vec::new()
+    }
+    /// The kernel's warnings of the last hour. Runs a program.
+    fn kernel_warnings(&self) -> Vec<String> {
+        Vec::new()
+    }
+    /// How many packets an interface has sent, and how many it has received.
+    fn packets(&self, _interface: &str) -> Option<[u64; 2]> {
+        None
+    }
     /// The SSH keys and certificates. Reads /etc/pve.
     fn trust_files(&self) -> Option<TrustFiles>;
     /// When each guest's configuration was written, in seconds since 1970. Reads /etc/pve.

@@ -254,7 +254,7 @@ pub enum StageError {
         /// Its address.
         at: SocketAddr,
         /// The cause.
-        source: HostError,
+        source: Box<HostError>,
     },
     /// The rename would mix up two nodes.
     #[error("{0} cannot be renamed to {1}: {2}")]

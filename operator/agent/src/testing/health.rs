@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use ipnet::IpNet;
+use pvecm_core::health::evidence::{LogLine, Server};
 use pvecm_core::health::host::{DiskSpace, Interface, Route, TrustFiles, UnitState};
 use pvecm_core::health::last_boot::{JournalEnd, Record};
 use pvecm_core::health::trials::{Failure, Outcome};
@@ -26,6 +27,8 @@ pub struct Health {
     /// The host has the tools for trials, and its logins fail at these nodes.
     pub can_try: bool,
     pub refusing_nodes: BTreeSet<String>,
+    pub sshd_log: Vec<String>,
+    pub sshd_log_reads: u32,
     pub database_version: Option<u64>,
     pub boot: Option<Record>,
     pub maintenance_commands: Vec<String>,
@@ -79,6 +82,15 @@ impl Inspector for FakeHost {
     }
     fn ended_unit(&self, _: Unit) -> Option<UnitState> {
         Some(UnitState::default())
+    }
+    fn server_log(&self, _: Server) -> Vec<LogLine> {
+        let health = &mut self.world().health;
+        health.sshd_log_reads += 1;
+        health
+            .sshd_log
+            .iter()
+            .map(|text| LogLine { process: 7, secs: 0, text: text.clone() })
+            .collect()
     }
     fn trust_files(&self) -> Option<TrustFiles> {
         self.world().health.trust.clone()

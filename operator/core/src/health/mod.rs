@@ -5,6 +5,8 @@
 //! holds a problem back until it has lasted, and [`notify`] decides what to send.
 
 mod cluster;
+#[doc(hidden)]
+pub mod evidence;
 pub mod host;
 #[doc(hidden)]
 pub mod last_boot;

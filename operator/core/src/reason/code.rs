@@ -173,8 +173,8 @@ codes! {
         "A node has no route to another node's address on a link.";
     PathMtu: Warning, Link, [], [LinkLossy, Retransmits, CorosyncHangs, PmxcfsHangs, PmxcfsOutdated],
         "Small packets pass, but packets that fill the interface's MTU are dropped.";
-    RingNameMoved: Warning, Other, [AddressMissing], [],
-        "A name in `ringX_addr` resolves to another address than corosync uses.";
+    RingNameMoved: Warning, Other, [AddressMissing, CorosyncStopped], [],
+        "A name in `ringX_addr` does not resolve, or resolves to another address than corosync uses.";
 
     NodeOffline: Warning, Absence, [], [],
         "A node answers on no link, and its agent does not report.";
@@ -344,9 +344,9 @@ codes! {
     PortUnreachable: Warning, Other, [], [],
         "A member gets no answer from the port for SSH or for the web interface of another member.";
     LoginFails: Warning, Other, [], [],
-        "Root's SSH login from one node to another was tried and failed. No check knows the cause.";
+        "Root's SSH login from one node to another was tried and failed. The problem quotes both ends.";
     ProxyFails: Warning, Other, [], [],
-        "The web interface's connection to another node was tried and failed. No check knows the cause.";
+        "The web interface's connection to another node was tried and failed. The problem quotes both ends.";
     HaStalled: Warning, Other, [], [],
         "A node has HA guests, but its LRM writes no status, or HA's status or resources cannot be read.";
     GuestsNotStarted: Warning, Other, [], [],
@@ -377,4 +377,8 @@ codes! {
         "A setting that switched encryption off has left the spec, but the traffic is still unencrypted.";
     RemovalUnfinished: Warning, Other, [], [],
         "A node has left the nodelist, but its machine may still have the cluster's authkey.";
+    PackageBroken: Warning, Other, [], [],
+        "The program of corosync or pmxcfs is missing, is not executable, or lacks a library.";
+    DaemonFailed: Warning, Other, [], [HaWithoutMaster],
+        "One of Proxmox VE's daemons has failed. The problem quotes its errors, and those of the units that it needs.";
 }

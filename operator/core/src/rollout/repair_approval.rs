@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use super::state::ManagedCluster;
 use crate::change::{Kind, PlanIdentity, Stage};
 use crate::conf::Config;
-use crate::ids::{LinkNumber, NodeId};
+use crate::ids::{HostName, LinkNumber, NodeId};
 use crate::plan::planned_repair;
 use crate::situation::{NoSpec, Situation};
 
@@ -17,11 +17,25 @@ impl ManagedCluster {
         let Some(change) = &self.open else { return false };
         let repairs = |stage: &Stage| stage.repairs() || stage.repair_actions().next().is_some();
         change.stages.iter().any(repairs)
+            || corrects_drift(&change.stages, self.situation_of_hosts())
             || follows_addresses(&change.stages, self.situation_of_hosts())
             || self.situation().and_then(planned_repair).is_some_and(|repair| {
                 PlanIdentity::of(&repair.stages) == PlanIdentity::of(&change.stages)
             })
     }
+}
+
+/// Whether these stages only refresh hosts that have drifted. The planner cannot confirm such a change
+/// once that drift has locked another member out.
+fn corrects_drift(stages: &[Stage], situation: Situation<'_, NoSpec>) -> bool {
+    let has_drifted = |host: &HostName| {
+        situation.observed.hosts.get(host).is_some_and(|view| !view.drift.is_empty())
+    };
+    stages.iter().all(|stage| {
+        stage.change_kind() == Kind::Refresh
+            && !stage.actions.is_empty()
+            && stage.actions.keys().all(has_drifted)
+    })
 }
 
 /// Whether these stages only move links whose addresses are gone, or remove the temporary link of such

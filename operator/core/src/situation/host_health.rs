@@ -23,6 +23,9 @@ pub struct HostHealth {
     pub tests: BTreeMap<(LinkNumber, NodeId), PathTest>,
     /// The links that are slow or lossy, with their figures.
     pub degraded: BTreeMap<(LinkNumber, NodeId), (LinkClass, String)>,
+    /// What the agent says about each path that is down.
+    #[doc(hidden)]
+    pub link_evidence: BTreeMap<(LinkNumber, NodeId), String>,
     /// The links that have gone down repeatedly.
     pub outages: BTreeMap<(LinkNumber, NodeId), Outages>,
     /// While the host misses other nodes: when its newest guest configurations were written, in
@@ -46,6 +49,11 @@ pub struct HostHealth {
 }
 
 impl HostHealth {
+    /// Whether corosync has exited only because another member ran a higher version.
+    pub(crate) fn is_outrun(&self) -> bool {
+        self.findings.iter().any(|finding| finding.code == Code::CorosyncOutdated)
+    }
+
     /// Whether a write on this host goes into the database that the cluster will keep.
     pub(crate) fn has_the_clusters_files(&self, view: &HostView) -> bool {
         let is_forced = self.findings.iter().any(|finding| finding.code == Code::QuorumForced);

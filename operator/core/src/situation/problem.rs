@@ -75,7 +75,15 @@ impl Problem {
 
     /// The unit whose daemon does not run, if that is the problem.
     pub(crate) fn stopped_unit(&self) -> Option<&str> {
-        self.subject.component.as_deref().filter(|_| self.code == Code::DaemonStopped)
+        let is_down = matches!(self.code, Code::DaemonStopped | Code::DaemonFailed);
+        self.subject.component.as_deref().filter(|_| is_down)
+    }
+
+    /// Whether it is a precondition of corosync that a running daemon can do without.
+    pub(crate) fn prevents_corosync_start(&self) -> bool {
+        let is_of_corosync = self.subject.component.as_deref() == Some("corosync");
+        matches!(self.code, Code::RingNameMoved | Code::DiskFull | Code::DiskReadOnly)
+            || self.code == Code::PackageBroken && is_of_corosync
     }
 
     pub(crate) fn is_of_ha_daemon(&self) -> bool {

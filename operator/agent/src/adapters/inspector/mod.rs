@@ -1,8 +1,12 @@
 //! Reads the facts for the health checks from sysfs, systemd and the files of Proxmox VE.
 
 mod interfaces;
+mod journal;
 mod kernel;
+mod mounts;
+mod programs;
 mod trust;
+mod units;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -12,10 +16,14 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
-use nix::sys::statvfs::{FsFlags, statvfs};
-use pvecm_core::health::host::{DiskSpace, Interface, Route, TrustFiles, UnitState};
+use nix::sys::statvfs::statvfs;
+use pvecm_core::health::evidence::{LogLine, Server};
+use pvecm_core::health::host::{
+    DiskSpace, Interface, Program, ProgramFault, Route, TrustFiles, UnitState,
+};
 use pvecm_core::net::host_files::{INTERFACES, NetworkFiles};
 
+use self::programs::Programs;
 use super::command::{output_within, run_within};
 use super::netlink;
 use super::pmxcfs::RealPmxcfs;
@@ -31,7 +39,16 @@ const OVERLOAD_PER_CORE: u32 = 4;
 
 /// Implements [`Inspector`] for the local machine.
 #[derive(Debug)]
-pub struct RealInspector(pub RealPmxcfs);
+pub struct RealInspector {
+    files: RealPmxcfs,
+    programs: Programs,
+}
+
+impl RealInspector {
+    pub fn new(files: RealPmxcfs) -> Self {
+        Self { files, programs: Programs::default() }
+    }
+}
 
 /// The file system that has a directory.
 pub(super) fn disk_space(directory: &Path) -> Option<DiskSpace> {
@@ -64,11 +81,11 @@ impl Inspector for RealInspector {
     }
 
     fn is_in_local_mode(&self) -> bool {
-        self.0.generated(".members").is_some_and(|members| members.get("cluster").is_none())
+        self.files.generated(".members").is_some_and(|members| members.get("cluster").is_none())
     }
 
     fn has_files_below_mount(&self) -> bool {
-        fs::read_dir(self.0.root())
+        fs::read_dir(self.files.root())
             .is_ok_and(|mut entries| entries.next().is_some_and(|it| it.is_ok()))
     }
 
@@ -97,7 +114,21 @@ impl Inspector for RealInspector {
     }
 
     fn is_disk_read_only(&self) -> bool {
-        statvfs(DATABASE_DIRECTORY).is_ok_and(|found| found.flags().contains(FsFlags::ST_RDONLY))
+        let mountinfo = fs::read_to_string(mounts::OF_HOST).unwrap_or_default();
+        fs::canonicalize(DATABASE_DIRECTORY).is_ok_and(|it| mounts::is_read_only(&mountinfo, &it))
+    }
+
+    fn is_disk_shared(&self) -> bool {
+        let device = |path| fs::metadata(path).ok().map(|directory| directory.dev());
+        device(DATABASE_DIRECTORY).is_some_and(|it| device("/var/lib/corosync") == Some(it))
+    }
+
+    fn program_fault(&self, program: Program, is_running: bool) -> Option<ProgramFault> {
+        // A host with plain corosync has no database.
+        if program == Program::Pmxcfs && !Path::new(DATABASE_DIRECTORY).join("config.db").exists() {
+            return None;
+        }
+        self.programs.fault(program, is_running)
     }
 
     fn has_guest_start_failed(&self) -> bool {
@@ -136,39 +167,61 @@ impl Inspector for RealInspector {
     }
 
     fn ended_unit(&self, unit: Unit) -> Option<UnitState> {
-        let mut command = Command::new("systemctl");
-        command.args([
-            "show",
-            "--property=LoadState,ActiveState,Result,ExecMainStatus",
-            name(unit),
-        ]);
-        let mut state = unit_state(&output_within(command, Source::DEADLINE).ok()?)?;
-        if state.failure.is_some() {
-            let log = journalctl(&["--unit", name(unit), "--lines=60", "--output=cat", "--quiet"]);
-            state.log = last_run(&log.unwrap_or_default());
+        units::ended(name(unit))
+    }
+
+    fn ended_daemon(&self, daemon: &str) -> Option<UnitState> {
+        units::ended(&format!("{daemon}.service"))
+    }
+
+    fn server_log(&self, server: Server) -> Vec<LogLine> {
+        // The latest entries may not be on disk yet.
+        let _ = journalctl(&["--sync"]);
+        match server {
+            // A session leaves the unit of sshd. Any user can log under these names.
+            Server::Sshd => journal::read(&[
+                "--since=-60s",
+                "--identifier=sshd",
+                "--identifier=sshd-session",
+                "--identifier=sshd-auth",
+                "_UID=0",
+            ]),
+            Server::Pveproxy => journal::read(&["--since=-60s", "--unit=pveproxy.service"]),
         }
-        Some(state)
+    }
+
+    fn kernel_warnings(&self) -> Vec<String> {
+        let log = journal::read(&["--since=-1h", "--priority=warning", "_TRANSPORT=kernel"]);
+        log.into_iter().map(|line| line.text).collect()
+    }
+
+    fn packets(&self, interface: &str) -> Option<[u64; 2]> {
+        let count = |direction: &str| {
+            let path = format!("/sys/class/net/{interface}/statistics/{direction}_packets");
+            fs::read_to_string(path).ok()?.trim().parse().ok()
+        };
+        Some([count("tx")?, count("rx")?])
     }
 
     fn trust_files(&self) -> Option<TrustFiles> {
-        trust::read(&self.0).ok()
+        trust::read(&self.files).ok()
     }
 
     fn guests_written(&self) -> Option<BTreeMap<u32, i64>> {
         let written = |(id, node): (u32, String)| {
-            let path = |kind| self.0.root().join(format!("nodes/{node}/{kind}/{id}.conf"));
+            let path = |kind| self.files.root().join(format!("nodes/{node}/{kind}/{id}.conf"));
             let file = ["qemu-server", "lxc"]
                 .into_iter()
                 .find_map(|kind| fs::metadata(path(kind)).ok())?;
             Some((id, file.mtime()))
         };
-        Some(super::vmlist::read(self.0.root()).ok()?.into_iter().filter_map(written).collect())
+        Some(super::vmlist::read(self.files.root()).ok()?.into_iter().filter_map(written).collect())
     }
 
     fn status_rounds(&self) -> Option<u64> {
         // pvestatd begins each round by publishing the node's task list.
-        let versions = is_active("pvestatd").then(|| self.0.generated(".version"))??;
-        Some(versions["kvstore"][self.0.hostname()]["tasklist"].as_u64().unwrap_or_default())
+        let versions = is_active("pvestatd").then(|| self.files.generated(".version"))??;
+        Some(versions["kvstore"][self.files.hostname()]["tasklist"].as_u64().unwrap_or_default())
     }
 }
 
@@ -180,59 +233,4 @@ fn is_active(daemon: &str) -> bool {
 /// Whether the output of `systemctl list-jobs` has a job for a daemon.
 fn has_job(jobs: &str, daemon: &str) -> bool {
     jobs.split_whitespace().any(|word| word.strip_suffix(".service") == Some(daemon))
-}
-
-/// Parses the output of `systemctl show`.
-fn unit_state(shown: &str) -> Option<UnitState> {
-    let value =
-        |key: &str| shown.lines().find_map(|line| line.strip_prefix(key)?.strip_prefix('='));
-    if value("LoadState")? == "not-found"
-        || !["inactive", "failed"].contains(&value("ActiveState")?)
-    {
-        return None;
-    }
-    let mut state = UnitState::default();
-    state.is_masked = value("LoadState") == Some("masked");
-    state.failure = match (value("Result")?, value("ExecMainStatus")?) {
-        ("success", _) => None,
-        ("signal" | "core-dump", signal) => Some(format!("was killed by signal {signal}")),
-        ("exit-code", status) if status != "0" => Some(format!("exited with status {status}")),
-        (result, _) => Some(format!("failed with the result `{result}`")),
-    };
-    Some(state)
-}
-
-/// The lines since systemd last started the unit.
-fn last_run(log: &str) -> Vec<String> {
-    let lines: Vec<&str> = log.lines().collect();
-    let start = lines.iter().rposition(|line| line.starts_with("Starting ")).unwrap_or(0);
-    lines[start..].iter().map(|line| line.chars().take(256).collect()).collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn shown(load: &str, active: &str, result: &str, status: u8) -> Option<UnitState> {
-        unit_state(&format!(
-            "Result={result}\nExecMainStatus={status}\nLoadState={load}\nActiveState={active}\n"
-        ))
-    }
-
-    #[test]
-    fn only_an_installed_unit_that_has_ended_has_a_state() {
-        assert_eq!(shown("not-found", "inactive", "success", 0), None);
-        assert_eq!(shown("loaded", "activating", "exit-code", 1), None);
-        assert_eq!(shown("loaded", "inactive", "success", 0), Some(UnitState::default()));
-        assert!(shown("masked", "inactive", "success", 0).unwrap().is_masked);
-        assert_eq!(
-            shown("loaded", "failed", "signal", 9).unwrap().failure.unwrap(),
-            "was killed by signal 9"
-        );
-    }
-
-    #[test]
-    fn an_error_of_an_earlier_run_is_left_out() {
-        assert_eq!(last_run("Starting a...\nold\nStarting a...\nnew\n"), ["Starting a...", "new"]);
-    }
 }

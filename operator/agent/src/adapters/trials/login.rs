@@ -62,7 +62,7 @@ pub(super) fn run(
     command.args(options.iter().map(String::as_str).chain(OWN_OPTIONS).flat_map(|it| ["-o", it]));
     command.arg(format!("root@{address}")).arg(script);
     outputs_within(command, TIMEOUT).map_err(|error| match error {
-        CommandError::Failed { stderr: Some(line), .. } => Failure::of_ssh(&line),
+        CommandError::Failed { stderr: Some(_), output, .. } => Failure::of_ssh(&output),
         other => Failure::other(other.to_string()),
     })
 }

@@ -99,6 +99,7 @@ impl Trials for RealTrials {
         if may_ban && node != self.0.hostname() {
             Refusals::of(node).limit(log_in)
         } else {
+            Refusals::of(node).forget();
             log_in()
         }
     }

@@ -22,6 +22,11 @@ impl Refusals {
         Self(PathBuf::from(DIRECTORY).join(node))
     }
 
+    /// Call for a node that bans nobody, so that `doctor` and `try` do not repeat an old failure.
+    pub fn forget(&self) {
+        let _there_was_none = fs::remove_file(&self.0);
+    }
+
     /// Logs in, unless that has failed too often. Then returns the last failure.
     pub fn limit(&self, log_in: impl FnOnce() -> Outcome) -> Outcome {
         self.limit_at(UNIX_EPOCH.elapsed().unwrap_or_default().as_secs(), log_in)

@@ -98,3 +98,41 @@ async fn after_a_change_the_trials_wait_a_minute_for_a_node_that_is_not_ready() 
     let health = after(&mut agent, 35).await;
     assert_eq!((codes(&health), health.trials.unwrap().change), (vec![Code::LoginFails], 3));
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_failed_login_quotes_the_log_of_its_far_end() {
+    let (fake, mut agent) = Box::pin(tried()).await;
+    fake.world().health.refusing_nodes.insert("n2".to_owned());
+    announce(&mut agent, "other files", 7);
+    after(&mut agent, 5).await;
+    assert_eq!(last_of_far_ends(&fake)["failing"], json!([["n2", "sshd"]]));
+    let answer = json!({"farEnds": {"failing": [], "logs": {"sshd": "root is not allowed"}}});
+    agent.monitors.receive(node(2), answer.to_string().as_bytes());
+    let findings = after(&mut agent, 5).await.findings;
+    let evidence = &findings.iter().find(|it| it.code == "LoginFails").unwrap().evidence;
+    assert!(evidence.ends_with("sshd on n2 logged: root is not allowed."), "{evidence}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_own_log_is_read_once_for_a_failure_and_is_sent_without_secrets() {
+    let (fake, mut agent) = Box::pin(tried()).await;
+    fake.world().health.sshd_log = vec!["pam_exec failed: password=hunter2".to_owned()];
+    assert_eq!(fake.world().health.sshd_log_reads, 0);
+    for (failing, logs) in [
+        (json!([["n1", "sshd"]]), json!({"sshd": "pam_exec failed: password= [hidden]"})),
+        (json!([["n3", "sshd"]]), json!({})),
+    ] {
+        let question = json!({"farEnds": {"failing": failing, "logs": {}}});
+        agent.monitors.receive(node(2), question.to_string().as_bytes());
+        after(&mut agent, 30).await;
+        assert_eq!(last_of_far_ends(&fake)["logs"], logs);
+        assert_eq!(fake.world().health.sshd_log_reads, 1);
+    }
+}
+
+fn last_of_far_ends(fake: &FakeHost) -> serde_json::Value {
+    let parse = |bytes: &Vec<u8>| {
+        serde_json::from_slice::<serde_json::Value>(bytes).ok()?.get("farEnds").cloned()
+    };
+    fake.world().sent.iter().rev().find_map(parse).unwrap()
+}

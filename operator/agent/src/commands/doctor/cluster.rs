@@ -3,7 +3,6 @@
 use pvecm_core::health::host::{HostFacts, findings};
 use pvecm_core::health::last_boot::{Ending, LastBoot};
 use pvecm_core::health::{Problem, Scope, Severity};
-use pvecm_core::node::conf_file::ConfFile;
 use pvecm_core::node::ledger::Ledger;
 use pvecm_core::node::state::HostState;
 use pvecm_core::plan::adopt::read_alone;
@@ -12,19 +11,17 @@ use pvecm_crds::PveHost;
 use pvecm_crds::host::{HostHealth, PveHostStatus};
 
 use super::line::Line;
+use super::probes;
 use crate::components::status::{build, own_view};
 use crate::history::recorder::Recorder;
 use crate::host::identity::Identity;
-use crate::host::inspect::{
-    PathTests, duplicates, inspect, refusal, stray_arrivals, test_paths, unloaded_file,
-};
+use crate::host::inspect::{duplicates, inspect, refusal, stray_arrivals, unloaded_file};
 use crate::host::observe::Observation;
-use crate::host::paths::asks;
 use crate::host::trials::try_members;
 use crate::ports::{Host, Source};
 
 /// Runs all checks and tests once. `object` is the host's PveHost, if it could be read.
-pub(super) fn diagnose(
+pub(super) async fn diagnose(
     host: &Host,
     Observation { state, silent }: &Observation,
     ledger: &Ledger,
@@ -37,10 +34,11 @@ pub(super) fn diagnose(
     inspection.stray_arrivals = stray_arrivals(host, state);
     // One look cannot tell whether HA is stuck in any other state.
     inspection.unreached_resources.retain(Unreached::has_failed);
-    let tests = test_all_paths(host, state);
+    let (tests, link_evidence) = probes::test_all_paths(host, state);
     let mut facts = HostFacts::new(state, &inspection, ledger, &tests);
     (facts.corosync_hangs, facts.pmxcfs_hangs) =
         (silent.contains(&Source::Corosync), silent.contains(&Source::Pmxcfs));
+    facts.link_evidence = Some(link_evidence.by_path());
     let history = Recorder::read_report(host);
     let details = Recorder::read_details(host);
     (facts.history, facts.loss_details) = (Some(&history), Some(&details));
@@ -54,27 +52,26 @@ pub(super) fn diagnose(
     scope.namespace = object.and_then(|object| object.metadata.namespace.clone());
     scope.cluster = stored.and_then(|status| Some(status.cluster.as_ref()?.name.clone()));
     scope.may_be_managed = object.is_none() && ledger.digest.is_some();
-    let status = PveHostStatus {
-        device: build::qdevice(state, &*host.machine),
+    scope.answering = probes::answering_peers(host, state, ledger, &tests);
+    scope.relayed = probes::failures_here(host, state, trials.as_ref());
+    let mut status = PveHostStatus {
+        device: probes::qdevice(host, state).await,
         health: Some(HostHealth::new(&found, &tests)),
         ..build::status(state, &Identity::default(), None)
     };
+    link_evidence.add_to(&mut status.link_faults);
     own_view::problems(&name, state, status, &scope)
-}
-
-fn test_all_paths(host: &Host, state: &HostState) -> PathTests {
-    let paths = || {
-        let config = state.disk_conf.as_ref().and_then(ConfFile::config)?;
-        let me = config.nodes.iter().find(|node| node.name.as_str() == state.hostname)?;
-        Some(asks(config, None, me.id))
-    };
-    test_paths(host, &paths().unwrap_or_default(), &state.addresses)
 }
 
 /// One line for each problem, and for each reason why the product cannot read corosync.conf.
 pub(super) fn lines(state: &HostState, problems: &[Problem]) -> Vec<Line> {
     let line = |problem: &Problem| {
-        let text = format!("{}\n  Next: {}", problem.description(), problem.next);
+        let code = if problem.code.is_event() {
+            String::new()
+        } else {
+            format!(" ({})", problem.code.name())
+        };
+        let text = format!("{}{code}\n  Next: {}", problem.description(), problem.next);
         let text = text.replace("\n  ", &format!("\n{:17}", ""));
         if problem.code.is_event() {
             Line::note("last boot", text)

@@ -131,7 +131,7 @@ impl Facts {
         let ledger = held.ledger.as_ref().cloned().unwrap_or_default();
         let object = reach.as_ref().and_then(|reach| Some(&reach.as_ref().ok()?.host));
         let last_boot = current_record(&host).before;
-        let problems = diagnose(&host, &observation, &ledger, object, last_boot.as_ref());
+        let problems = diagnose(&host, &observation, &ledger, object, last_boot.as_ref()).await;
         let packages = PACKAGES.into_iter();
         let packages =
             packages.filter_map(|package| Some((package, host.machine.package_version(package)?)));

@@ -7,6 +7,7 @@ mod checks;
 mod cluster;
 mod facts;
 mod line;
+mod probes;
 #[cfg(test)]
 mod tests;
 

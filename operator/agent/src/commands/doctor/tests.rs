@@ -271,8 +271,12 @@ fn reports_a_file_that_cannot_be_parsed() {
 #[test]
 fn a_problem_fails_the_check_and_a_risk_does_not() {
     let problem = |code| Problem::new(code, Subject::default(), "It").because("So.").then("act");
-    one(Wrong, "health: It. So.\n", |facts| facts.problems = vec![problem(Code::NodeOffline)]);
-    one(Note, "risk: It. So.\n", |facts| facts.problems = vec![problem(Code::SingleLink)]);
+    one(Wrong, "health: It. So. (NodeOffline)\n", |facts| {
+        facts.problems = vec![problem(Code::NodeOffline)]
+    });
+    one(Note, "risk: It. So. (SingleLink)\n", |facts| {
+        facts.problems = vec![problem(Code::SingleLink)]
+    });
 }
 
 #[test]

@@ -173,6 +173,7 @@ impl Inspections {
         let judged = file.as_ref().and(basis.file);
         let verdict = (std::mem::replace(&mut self.judged, judged) == judged)
             .then(|| self.current.config_refusal.clone());
+        let judged_with = (self.current.resolved.clone(), self.current.program_faults.clone());
         let arrivals =
             (!self.are_arrivals_due(env, &basis)).then(|| self.current.stray_arrivals.clone());
         self.has_booted |= self.first_started.get_or_insert(now).elapsed() >= LONGEST_BOOT;
@@ -181,6 +182,10 @@ impl Inspections {
         self.job.start(&env.host, async move {
             let mut reading = inspect(&host, &state);
             reading.inspection.duplicates = known.unwrap_or_else(|| duplicates(&host, &state));
+            // corosync also refuses a file for lack of a name or a library.
+            let Inspection { resolved, program_faults, .. } = &reading.inspection;
+            let verdict = verdict
+                .filter(|_| judged_with.0 == *resolved && judged_with.1 == *program_faults);
             reading.inspection.config_refusal = verdict.unwrap_or_else(|| refusal(&host, &file?));
             reading.inspection.stray_arrivals =
                 arrivals.unwrap_or_else(|| stray_arrivals(&host, &state));

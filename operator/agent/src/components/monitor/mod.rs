@@ -5,6 +5,7 @@ pub(crate) mod cluster_log;
 mod database_versions;
 mod drift;
 mod exit_reason;
+mod far_ends;
 mod guests;
 mod history;
 mod inspection;
@@ -39,6 +40,7 @@ use crate::ports::{Clock, Source};
 use catalog::CatalogReader;
 use drift::DriftDebouncer;
 use exit_reason::ExitReasonSearch;
+use far_ends::FarEnds;
 use guests::GuestMonitor;
 use history::HistoryMonitor;
 use inspection::Inspections;
@@ -77,6 +79,7 @@ pub(crate) struct Monitors {
     history: HistoryMonitor,
     guests: GuestMonitor,
     trials: TrialMonitor,
+    far_ends: FarEnds,
     boot: BootMonitor,
     rehearsals: Rehearsals,
 }
@@ -140,6 +143,7 @@ impl Monitors {
                 self.tests.results(),
             );
             self.trials.update(env, &facts, &self.inspections);
+            self.far_ends.update(env, self.trials.report());
             self.guests.update(env, &self.inspections);
             self.rehearsals.update(env, in_stage);
             self.boot.update(env, &self.link_faults(env));
@@ -151,6 +155,7 @@ impl Monitors {
         self.history.exchange.receive(from, bytes);
         self.guests.exchange.receive(from, bytes);
         self.trials.exchange.receive(from, bytes);
+        self.far_ends.exchange.receive(from, bytes);
     }
 
     /// Call when an agent has joined or left the group.
@@ -158,6 +163,7 @@ impl Monitors {
         self.history.exchange.on_group_change();
         self.guests.exchange.on_group_change();
         self.trials.exchange.on_group_change();
+        self.far_ends.exchange.on_group_change();
     }
 
     /// Stores the host's addresses, so that a new one can be told from them after a boot.
@@ -190,6 +196,8 @@ impl Monitors {
         facts.twin = self.twin.twin().map(|other| (env.name.as_str(), other));
         facts.history = Some(self.history.report());
         facts.loss_details = Some(self.history.details());
+        facts.link_evidence = Some(self.tests.evidence().by_path());
+        facts.server_logs = Some(self.far_ends.logs());
         facts.running_elsewhere = Some(self.guests.running_elsewhere());
         (facts.trials, facts.last_boot) = (self.trials.report(), self.boot.last_boot());
         findings(&facts)
@@ -242,6 +250,7 @@ impl Monitors {
             () = self.tests.ended() => {}
             () = self.maintenance.ended() => {}
             () = self.trials.ended() => {}
+            () = self.far_ends.ended() => {}
             () = self.boot.ended() => {}
             () = self.rehearsals.ended() => {}
             () = self.guests.ended() => {}

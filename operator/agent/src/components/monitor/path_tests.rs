@@ -15,7 +15,8 @@ use tokio::time::Instant;
 use crate::base::backoff::Backoff;
 use crate::base::job::Job;
 use crate::components::env::Env;
-use crate::host::inspect::{PathTests, test_paths};
+use crate::host::inspect::PathTests;
+use crate::host::link_evidence::{LinkEvidence, test_and_watch};
 use crate::host::paths::asks;
 use crate::ports::{CorosyncView, Source};
 
@@ -33,7 +34,8 @@ type At = (LinkNumber, NodeId);
 #[derive(Debug)]
 pub(super) struct PathTester {
     results: PathTests,
-    job: Job<PathTests>,
+    evidence: LinkEvidence,
+    job: Job<(PathTests, LinkEvidence)>,
     down_since: BTreeMap<At, Instant>,
     /// The paths of the current series of tests.
     suspects: BTreeSet<At>,
@@ -46,6 +48,7 @@ impl Default for PathTester {
     fn default() -> Self {
         Self {
             results: PathTests::new(),
+            evidence: LinkEvidence::default(),
             job: Job::default(),
             down_since: BTreeMap::new(),
             suspects: BTreeSet::new(),
@@ -60,6 +63,10 @@ impl PathTester {
         &self.results
     }
 
+    pub const fn evidence(&self) -> &LinkEvidence {
+        &self.evidence
+    }
+
     pub async fn ended(&self) {
         self.job.ended().await;
     }
@@ -67,7 +74,7 @@ impl PathTester {
     /// Collects a result, and starts the next test if one is due. None starts during a stage.
     pub fn update(&mut self, env: &Env, inspection: &Inspection, in_stage: bool) {
         if let Some(results) = self.job.collect() {
-            self.results = results;
+            (self.results, self.evidence) = results;
         }
         let links = env.state.corosync.iter().filter(|it| it.has_links()).flat_map(|it| &it.links);
         let links: BTreeMap<At, bool> =
@@ -96,6 +103,9 @@ impl PathTester {
             self.retry.reset();
         }
         self.suspects = suspects;
+        if self.suspects.is_empty() {
+            self.evidence = LinkEvidence::default();
+        }
         if !self.suspects.is_empty() && self.retry.try_now() {
             self.start(env);
         }
@@ -119,13 +129,14 @@ impl PathTester {
         let mut paths = asks(config, None, me);
         paths.retain(|path| self.suspects.contains(&(path.link, path.node)));
         let (host, addresses) = (env.host.clone(), env.state.addresses.clone());
-        self.job.start(&env.host, async move { test_paths(&host, &paths, &addresses) });
+        self.job.start(&env.host, async move { test_and_watch(&host, &paths, &addresses) });
     }
 
     /// Gives each link that is down the cause that its test shows.
     pub fn explain(&self, faults: &mut [HostLinkFault], env: &Env, corosync: &CorosyncView) {
         let known = env.config().zip(env.node_id()).filter(|_| !self.results.is_empty());
         let Some((config, me)) = known else { return };
+        self.evidence.add_to(faults);
         for path in asks(config, None, me) {
             let message = match self.results.get(&(path.link, path.node)) {
                 Some(PathTest::Answers) => {

@@ -201,7 +201,7 @@ pub(super) fn drift(drift: &[HostDrift]) -> Vec<HostDriftStatus> {
 }
 
 /// The address of QNetd in the running configuration, unless it is given as a host name.
-fn qnetd_address(CorosyncView { values, .. }: &CorosyncView) -> Option<SocketAddr> {
+pub(crate) fn qnetd_address(CorosyncView { values, .. }: &CorosyncView) -> Option<SocketAddr> {
     let host = values.get("quorum.device.net.host")?.parse().ok()?;
     let port = values.get("quorum.device.net.port");
     Some(SocketAddr::new(host, port.map_or(Some(QNETD_PORT), |port| port.parse().ok())?))

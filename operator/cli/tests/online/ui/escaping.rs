@@ -67,6 +67,16 @@ fn html_in_objects_and_addresses_is_shown_as_text() {
 }
 
 #[test]
+fn html_in_the_evidence_of_a_problem_is_shown_as_text() {
+    let setup = Setup::new(fixture::objects(3, 2));
+    setup.edit("prod", |cluster| {
+        cluster["status"]["problems"] = json!([{"code": "DaemonFailed", "severity": "Warning",
+            "headline": "pvestatd has failed on n1", "evidence": hostile("evidence")}]);
+    });
+    assert_shown_as_text(&setup.ui, STATUS, &["evidence"]);
+}
+
+#[test]
 fn html_in_a_file_is_shown_as_text() {
     let plugin = Plugin::new("");
     let text = plugin.read("corosync.conf");

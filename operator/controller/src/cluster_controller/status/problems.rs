@@ -151,7 +151,7 @@ fn onset_key(problem: &health::Problem) -> String {
 fn is_planned(cluster: &PveCluster, problem: &Problem) -> bool {
     let code = Code::named(&problem.code);
     let is_down = matches!(code.effect(), Effect::Absence | Effect::Files)
-        || matches!(code, Code::AgentSilent | Code::DaemonStopped);
+        || matches!(code, Code::AgentSilent | Code::DaemonStopped | Code::DaemonFailed);
     let has_permission = |it: &&Maintenance| {
         matches!(it.state, MaintenanceState::Granted | MaintenanceState::Returning)
     };

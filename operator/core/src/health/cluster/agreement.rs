@@ -4,11 +4,12 @@ use std::cmp::Reverse;
 
 use super::view::{Cluster, Member};
 use crate::conf::host_drift::HostDrift;
-use crate::health::host::copy_authkey;
-use crate::reason::STEP;
+use crate::health::host::{START_COROSYNC, copy_authkey};
 use crate::reason::code::Code;
+use crate::reason::{Means, STEP, Step};
+use crate::situation::host_health::HostHealth;
 use crate::situation::observed::HostView;
-use crate::situation::problem::{Problem, Subject};
+use crate::situation::problem::{Problem, Subject, listed};
 
 const COPY: &str = "cp /etc/pve/corosync.conf /etc/corosync/";
 /// A smaller offset does no harm, and a slow API server can feign one.
@@ -135,7 +136,11 @@ fn files(member: Member<'_>, view: &HostView) -> Option<Problem> {
             version(disk),
             version(shared)
         );
-        return Some(problem.because(evidence).then_run(COPY).tentative(true));
+        let runs_other = view.running_version.is_some_and(|it| Some(it) != shared.version);
+        let reload = if runs_other { " && corosync-cfgtool -R" } else { "" };
+        return Some(
+            problem.because(evidence).then_run(&format!("{COPY}{reload}")).tentative(true),
+        );
     }
     let running = view.running_version.filter(|running| *running != version(disk))?;
     let problem = Problem::new(
@@ -147,6 +152,42 @@ fn files(member: Member<'_>, view: &HostView) -> Option<Problem> {
         format!("It runs version {running}, and the file has version {}.", version(disk));
     // The agent repeats a missed reload by itself.
     Some(problem.because(evidence).then_run("corosync-cfgtool -R").tentative(true))
+}
+
+/// A corosync exits at its start if any member runs a higher version. If its own file is the cluster's,
+/// that member is the cause.
+pub(super) fn explain_exits(cluster: &mut Cluster<'_>) {
+    let main = cluster.main_partition().filter(|main| main.quorate);
+    let Some(shared) = main.and_then(|main| main.pmxcfs_file.as_ref()) else { return };
+    let ahead =
+        cluster.running().filter(|(_, it)| it.quorate && it.running_version > shared.version);
+    let ahead: Vec<&str> = ahead.map(|(member, _)| member.name()).collect();
+    let is_wrongly_outrun = |member: &&Member<'_>| {
+        let disk = member.view.and_then(|view| view.disk_file.as_ref());
+        disk.is_some_and(|file| file.digest == shared.digest)
+            && member.health.is_some_and(HostHealth::is_outrun)
+    };
+    let nodes: Vec<String> =
+        cluster.members.iter().filter(is_wrongly_outrun).map(|it| it.name().to_owned()).collect();
+    let is_cause = |it: &&mut Problem| {
+        matches!(it.code, Code::ConfigDiffers | Code::ConfigNotLoaded)
+            && ahead.iter().any(|node| it.subject.concerns(node))
+    };
+    // The nodes can start only after the last of those members has reloaded.
+    let Some(cause) = cluster.found.iter_mut().rfind(is_cause).filter(|_| !nodes.is_empty()) else {
+        return;
+    };
+    let (exited, member) = (listed(&nodes), cause.subject.node.as_deref().unwrap_or_default());
+    cause.evidence = format!(
+        "{} corosync has exited on {exited}, because {member} runs the higher version.",
+        cause.evidence
+    );
+    let start = Means::Shell { command: START_COROSYNC.to_owned(), nodes: nodes.clone() };
+    cause.add_steps(vec![Step::new(", and then ", start)]);
+    cause.is_tentative = false;
+    cluster.found.retain(|it| {
+        it.code != Code::CorosyncOutdated || !nodes.iter().any(|node| it.subject.concerns(node))
+    });
 }
 
 fn clock(cluster: &Cluster<'_>, member: Member<'_>) -> Option<Problem> {

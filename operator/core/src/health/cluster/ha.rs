@@ -9,7 +9,9 @@ use crate::situation::problem::{Problem, Subject};
 pub(super) fn check(cluster: &mut Cluster<'_>) {
     let Some(main) = cluster.main_partition() else { return };
     let is_stopped_on = |name: &str| {
-        let is_lrm = |it: &Problem| it.stopped_unit() == Some("pve-ha-lrm");
+        let is_lrm = |it: &Problem| {
+            it.code == Code::DaemonStopped && it.stopped_unit() == Some("pve-ha-lrm")
+        };
         cluster.found.iter().any(|it| is_lrm(it) && it.subject.concerns(name))
     };
     let mut inside = cluster.members.iter().filter(|it| main.members.contains(&it.node.id));
@@ -23,7 +25,7 @@ pub(super) fn check(cluster: &mut Cluster<'_>) {
         return;
     }
     // That is how an administrator closes every watchdog before work on the network.
-    cluster.found.retain(|it| !it.is_of_ha_daemon());
+    cluster.found.retain(|it| it.code == Code::DaemonFailed || !it.is_of_ha_daemon());
     cluster.found.push(
         Problem::new(Code::HaStopped, Subject::default(), "HA is stopped on all nodes")
             .because("No guest is recovered if its node fails.")

@@ -13,6 +13,7 @@ use crate::ids::LinkNumber;
 use crate::net::link_quality::{Large, LinkClass, Passage};
 use crate::reason::code::{Code, Severity};
 use crate::reason::compat::counts_outages;
+use crate::reason::{Means, STEP};
 use crate::situation::host_health::{HostHealth, PathTest};
 use crate::situation::problem::{Problem, Subject, listed};
 
@@ -97,7 +98,9 @@ fn places<'a, T: Clone>(
 pub(super) fn check(cluster: &Cluster<'_>) -> Vec<Problem> {
     let mut found = Vec::new();
     for link in cluster.config.links() {
-        let runs = |it: &Member<'_>| it.running().is_some() || cluster.is_seen(it.node.id);
+        let runs = |it: &Member<'_>| {
+            it.running().is_some() || cluster.is_seen(it.node.id) || cluster.answers_elsewhere(*it)
+        };
         let nodes = cluster.members.iter().copied().filter(runs);
         let nodes: Vec<_> = nodes
             .filter(|it| !cluster.is_broken(*it, link) && !is_locked_out(cluster, *it))
@@ -133,48 +136,94 @@ fn disconnected(cluster: &Cluster<'_>, nodes: &[Member<'_>], link: LinkNumber) -
     let is_down = |from: Member<'_>, to: Member<'_>| {
         from.is_down(link, to) && !(to.running().is_some() && may_have_died(to, from))
     };
-    let tests = |a: Member<'_>, b: Member<'_>| [a.test(link, b.node.id), b.test(link, a.node.id)];
-    let answers = |a: Member<'_>, b: Member<'_>| tests(a, b).contains(&Some(PathTest::Answers));
-    let silent = places(nodes, link, |a, b| {
-        (is_down(a, b) && !answers(a, b)).then(|| tests(a, b) != [None; 2])
-    });
-    let silent = silent.into_iter().map(|place| {
-        let (one, other) = place.pair;
-        let evidence = if place.detail {
-            "No packet gets through."
+    // A filter for corosync's port lets the tests of both ends through.
+    let is_blocked = |a: Member<'_>, b: Member<'_>| {
+        let tests = [a.test(link, b.node.id), b.test(link, a.node.id)];
+        tests.contains(&Some(PathTest::Answers)) && !tests.contains(&Some(PathTest::Silent))
+    };
+    let down = places(nodes, link, |a, b| (is_down(a, b) && !is_blocked(a, b)).then_some(()));
+    let blocked = places(nodes, link, |a, b| (is_down(a, b) && is_blocked(a, b)).then_some(()));
+    let down = down.iter().map(|place| link_down(place, link));
+    down.chain(blocked.iter().map(|place| link_blocked(cluster, place, link))).collect()
+}
+
+impl<'a, T> Place<'a, T> {
+    /// The pair, beginning with a node whose test is answered if there is one.
+    fn answered_first(&self, link: LinkNumber) -> (Member<'a>, Member<'a>) {
+        let (one, other) = self.pair;
+        if one.test(link, other.node.id) == Some(PathTest::Answers) {
+            self.pair
         } else {
-            "corosync's packets do not get through."
-        };
-        let next =
-            format!("check the cables, switch ports and VLANs of {} on link {link}", place.ends);
-        place
-            .problem(Code::LinkDown, "is down")
-            .because(evidence)
-            .then(next)
-            .tentative(!place.detail || may_have_died(one, other) || may_have_died(other, one))
-    });
-    let blocked = places(nodes, link, |a, b| (is_down(a, b) && answers(a, b)).then_some(()));
-    let blocked = blocked.into_iter().map(|place| {
-        let address = |it: Member<'_>| it.node.addresses.get(&link).cloned().unwrap_or_default();
-        let (one, other) = place.pair;
-        let port = cluster.config.port(link);
-        let network = network_of(one, link).or_else(|| network_of(other, link));
-        let [enters, leaves] =
-            Passage { port, own: address(one), other: address(other), network }.rules();
-        // knet needs some seconds to use a path again, and a test in that time is answered too.
-        place
-            .problem(Code::LinkBlocked, "is blocked")
-            .because(format!(
-                "The nodes reach each other and corosync runs on both ends, but \
-                its packets to UDP port {port} do not arrive."
-            ))
-            .then(format!(
-                "allow them in the firewall of {}, with the rules `{enters}` and `{leaves}`",
-                place.ends
-            ))
-            .tentative(true)
-    });
-    silent.chain(blocked).collect()
+            (other, one)
+        }
+    }
+}
+
+fn link_down(place: &Place<'_, ()>, link: LinkNumber) -> Problem {
+    let (one, other) = place.answered_first(link);
+    let tests = [one.test(link, other.node.id), other.test(link, one.node.id)];
+    let is_one_way = tests[0] == Some(PathTest::Answers);
+    let (a, b) = (one.name(), other.name());
+    let mut sentences = vec![match tests {
+        _ if is_one_way => {
+            format!(
+                "Only one direction works: {a} gets answers from {b}, but {b} gets none from {a}."
+            )
+        }
+        [None, None] => "corosync's packets do not get through.".to_owned(),
+        _silent => "No packet gets through.".to_owned(),
+    }];
+    for (from, to) in [(one, other), (other, one)] {
+        let is_silent = from.test(link, to.node.id) == Some(PathTest::Silent);
+        let evidence = from.health.and_then(|it| it.link_evidence.get(&(link, to.node.id)));
+        sentences
+            .extend(evidence.filter(|_| is_silent).map(|it| format!("On {}, {it}.", from.name())));
+    }
+    let next = if is_one_way {
+        format!("check the bridges, VLANs and routes of {b} on link {link}")
+    } else {
+        format!("check the cards, cables, switch ports and VLANs of {} on link {link}", place.ends)
+    };
+    // One end of a path that has just come back may have been tested before the other.
+    let may_change = is_one_way || tests == [None; 2];
+    place
+        .problem(Code::LinkDown, "is down")
+        .because(sentences.join(" "))
+        .then(next)
+        .tentative(may_change || may_have_died(one, other) || may_have_died(other, one))
+}
+
+fn link_blocked(cluster: &Cluster<'_>, place: &Place<'_, ()>, link: LinkNumber) -> Problem {
+    let address = |it: Member<'_>| it.node.addresses.get(&link).cloned().unwrap_or_default();
+    let (one, other) = place.pair;
+    let port = cluster.config.port(link);
+    let network = network_of(one, link).or_else(|| network_of(other, link));
+    let [enters, leaves] =
+        Passage { port, own: address(one), other: address(other), network }.rules();
+    let allow = format!(
+        "allow them in the firewall of {}, with the rules `{enters}` and `{leaves}`",
+        place.ends
+    );
+    // knet needs some seconds to use a path again, and a test in that time is answered too.
+    let problem = place.problem(Code::LinkBlocked, "is blocked").tentative(true);
+    let (tester, peer) = place.answered_first(link);
+    if peer.test(link, tester.node.id).is_some() {
+        let evidence = format!(
+            "The nodes reach each other and corosync runs on both ends, but its packets to UDP port \
+             {port} do not arrive."
+        );
+        return problem.because(evidence).then(allow);
+    }
+    let (a, b) = (tester.name(), peer.name());
+    let evidence = format!(
+        "{a} gets answers from {b}, but corosync's packets to UDP port {port} do not arrive. Only \
+         {b} can tell whether the other direction works."
+    );
+    let doctor =
+        Means::Shell { command: "pvecm-agent doctor".to_owned(), nodes: vec![b.to_owned()] };
+    problem
+        .because(evidence)
+        .then_use(format!("run {STEP}. If {b} gets answers too, {allow}"), [doctor])
 }
 
 fn degraded(nodes: &[Member<'_>], link: LinkNumber) -> Vec<Problem> {
@@ -230,14 +279,15 @@ fn merge_cut_off(cluster: &Cluster<'_>, mut found: Vec<Problem>) -> Vec<Problem>
         };
         if found.iter().filter(|it| is_own(it)).count() == cluster.config.links().len() {
             let is_tentative = found.iter().any(|it| is_own(it) && it.is_tentative);
+            let of_links = found.iter().filter(|it| is_own(it)).map(|it| it.evidence.clone());
+            let of_links = Vec::from_iter(of_links.collect::<BTreeSet<_>>()).join(" ");
             found.retain(|it| !is_own(it));
-            let problem = Problem::new(
-                Code::NodeCutOff,
-                Subject::node(name),
-                format!("{name} is cut off"),
-            )
-            .because("It runs and its interfaces have carrier, but no packet passes on any link.")
-            .then(format!("check the switch ports and VLANs of {name}"));
+            let problem =
+                Problem::new(Code::NodeCutOff, Subject::node(name), format!("{name} is cut off"))
+                    .because(format!(
+                        "It runs and its interfaces have carrier, but no link works. {of_links}"
+                    ))
+                    .then(format!("check the bridges, switch ports and VLANs of {name}"));
             found.push(problem.tentative(is_tentative));
         }
     }

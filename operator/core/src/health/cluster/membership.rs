@@ -19,6 +19,8 @@ pub(super) fn check(cluster: &Cluster<'_>) -> Vec<Problem> {
             None if is_seen || cluster.running().next().is_none() => {
                 without_agent(cluster, *member)
             }
+            // The problems of its links say more.
+            None if cluster.answers_elsewhere(*member) => None,
             None => absent(cluster, *member),
         });
     }

@@ -41,6 +41,7 @@ pub fn find_problems(
     cluster.found.extend(qdevice::check(&cluster));
     ha::check(&mut cluster);
     trials::reduce(&mut cluster);
+    agreement::explain_exits(&mut cluster);
     boots::merge(&mut cluster);
     renames::explain(&mut cluster);
     cluster.found.extend(risks::check(&cluster));

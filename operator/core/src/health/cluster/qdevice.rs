@@ -69,7 +69,7 @@ fn unreachable(cluster: &Cluster<'_>, nodes: &[&str], is_all: bool) -> Option<Pr
         None if is_all => {
             problem(Subject::default(), format!("The witness {address} gives no vote"))
                 .because(evidence)
-                .then("switch the witness on, and check that corosync-qnetd runs there")
+                .then("switch the witness on, and check that corosync-qnetd runs there and that no firewall drops that port")
         }
         Some(true) | None => {
             let subject = if let [only] = nodes { Subject::node(only) } else { Subject::default() };

@@ -9,8 +9,10 @@ use crate::situation::freshness::split_brain;
 use crate::situation::problem::{Problem, Subject, listed};
 
 pub(super) fn rate(cluster: &Cluster<'_>, problems: &mut Vec<Problem>) {
-    let is_cause =
-        |it: &Problem| matches!(it.code.effect(), Effect::Absence | Effect::Link | Effect::Vote);
+    let is_cause = |it: &Problem| {
+        matches!(it.code.effect(), Effect::Absence | Effect::Link | Effect::Vote)
+            || cluster.keeps_corosync_down(it)
+    };
     let unexplained = !problems.iter().any(is_cause);
     let partitions = partitions(cluster);
     if split_brain(cluster.running().map(|(_, view)| view)).is_some() {

@@ -37,7 +37,9 @@ fn explains(cause: &Problem, failure: &Problem, from: &str, to: &str) -> bool {
         | Code::HostKeyChanged
         | Code::ClusterKeysRefused => at_target && is_login,
         Code::RootKeyUnknown => at_origin && is_login,
-        Code::DaemonStopped => at_target && !is_login && cause.stopped_unit() == Some("pveproxy"),
+        Code::DaemonStopped | Code::DaemonFailed => {
+            at_target && !is_login && cause.stopped_unit() == Some("pveproxy")
+        }
         Code::HostNameWrong | Code::MembersAddressStale => at_target,
         Code::CertificateMissing
         | Code::NodeRenamed

@@ -36,6 +36,9 @@ pub struct Scope {
     pub plans_repairs: bool,
     /// A change has begun and has not ended.
     pub is_changing: bool,
+    /// The nodes without a report that answer at their management address.
+    #[doc(hidden)]
+    pub answering: BTreeSet<String>,
 }
 
 /// A repair that the operator has planned.
@@ -175,10 +178,28 @@ impl<'a> Cluster<'a> {
         })
     }
 
+    /// Whether a problem is a failed precondition of a corosync that does not run.
+    pub fn keeps_corosync_down(&self, problem: &Problem) -> bool {
+        let is_down = |member: &Member<'_>| {
+            problem.subject.concerns(member.name())
+                && member
+                    .view
+                    .is_some_and(|view| view.running_version.is_none() && !view.is_empty())
+        };
+        problem.prevents_corosync_start() && self.members.iter().any(is_down)
+    }
+
+    /// Whether a node is known to run although it is in no known membership.
+    pub fn answers_elsewhere(&self, member: Member<'_>) -> bool {
+        self.scope.answering.contains(member.name())
+    }
+
     /// Whether a known problem keeps this node out of the membership.
     pub fn is_explained(&self, member: Member<'_>) -> bool {
         let keeps_out = |it: &Problem| {
-            it.code.effect() == Effect::Absence || it.code == Code::DuplicateIdentity
+            it.code.effect() == Effect::Absence
+                || it.code == Code::DuplicateIdentity
+                || self.keeps_corosync_down(it)
         };
         self.found.iter().any(|it| keeps_out(it) && it.subject.concerns(member.name()))
             || member.node.addresses.keys().all(|link| self.is_broken(member, *link))

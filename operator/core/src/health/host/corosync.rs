@@ -1,67 +1,101 @@
 //! Why corosync does not work on this host.
 
+use std::collections::BTreeMap;
+
 use super::facts::{HostFacts, UnitState};
+use crate::health::evidence::quote;
 use crate::node::boot_check::Idle;
+use crate::reason::STEP;
 use crate::reason::code::Code;
 use crate::situation::problem::Problem;
 
-const START: &str = "systemctl reset-failed corosync; systemctl start corosync";
+pub(in crate::health) const START: &str =
+    "systemctl reset-failed corosync; systemctl start corosync";
+const FETCH_AND_START: &str = "pvecm-agent gate && systemctl start corosync";
 
-pub(super) fn check(facts: &HostFacts<'_>) -> Vec<Problem> {
-    let name = facts.name();
-    if facts.corosync_hangs {
-        let problem =
-            facts.problem(Code::CorosyncHangs, format!("corosync on {name} does not answer"));
-        let command = "systemctl kill --signal=SIGKILL corosync; systemctl restart corosync";
-        return vec![
-            problem.because("Its process exists, but answers no query.").then_run(command),
-        ];
+/// knet repeats a packet for as long as a card does not take it, and corosync waits for that.
+pub(super) fn hang(facts: &HostFacts<'_>) -> Option<Problem> {
+    const SILENT: &str = "Its process exists, but answers no query.";
+    const RESTART: &str = "systemctl kill --signal=SIGKILL corosync; systemctl restart corosync";
+    if !facts.corosync_hangs {
+        return None;
     }
-    let retransmits = facts.inspection.retransmits.then(|| {
-        let problem =
-            facts.problem(Code::Retransmits, format!("corosync on {name} keeps retransmitting"));
-        problem
-            .because("Other nodes miss its messages. That slows down every write to /etc/pve.")
-            .then("move backup and storage traffic off the network of corosync's active link")
-    });
-    [stopped(facts), refusal(facts), authkey(facts), retransmits].into_iter().flatten().collect()
+    let headline = format!("corosync on {} does not answer", facts.name());
+    let problem = facts.problem(Code::CorosyncHangs, headline);
+    let Some(((link, _), evidence)) = facts.link_evidence.and_then(BTreeMap::first_key_value)
+    else {
+        return Some(problem.because(SILENT).then_run(RESTART));
+    };
+    let next = format!("check the card of link {link}. If corosync still hangs, run {STEP}");
+    let problem = problem.because(format!("{SILENT} On link {link}, {evidence}."));
+    Some(problem.then_use(next, [facts.shell(RESTART)]))
 }
 
-fn stopped(facts: &HostFacts<'_>) -> Option<Problem> {
-    let (name, state) = (facts.name(), facts.state);
-    let unit = facts.inspection.corosync_unit.as_ref().filter(|_| state.corosync.is_none())?;
-    let problem = |code, what: &str| facts.problem(code, format!("corosync {what} on {name}"));
-    Some(match &state.idle {
-        _ if unit.is_masked => problem(Code::CorosyncMasked, "is masked")
-            .because("systemd does not start a masked unit.")
-            .then_run("systemctl unmask corosync && systemctl start corosync"),
-        Some(Idle::Held(held)) => problem(Code::CorosyncHeld, "is blocked")
-            .because(format!("The boot check found that {}.", held.because))
-            .then(format!("if the cluster lists it again, run `pvecm-agent gate && systemctl start corosync` on {name}")),
-        Some(Idle::Outrun { theirs, mine }) => problem(Code::CorosyncOutdated, "has exited")
-            .because(format!("Its corosync.conf has version {mine}, and the other members run version {theirs}."))
-            .then_run("pvecm-agent gate && systemctl start corosync"),
-        None if state.disk_conf.is_none() => problem(Code::CorosyncStopped, "is stopped")
-            .because("/etc/corosync/corosync.conf is missing.")
-            .then_run("cp /etc/pve/corosync.conf /etc/corosync/ && systemctl start corosync"),
-        None => problem(Code::CorosyncStopped, "is stopped").because(ending(unit)).then_run(START),
+pub(super) fn retransmits(facts: &HostFacts<'_>) -> Option<Problem> {
+    (facts.inspection.retransmits && !facts.corosync_hangs).then(|| {
+        let headline = format!("corosync on {} keeps retransmitting", facts.name());
+        facts
+            .problem(Code::Retransmits, headline)
+            .because("Other nodes miss its messages. That slows down every write to /etc/pve.")
+            .then("move backup and storage traffic off the network of corosync's active link")
     })
 }
 
-/// How a daemon's last run ended, with its last error.
-pub(super) fn ending(unit: &UnitState) -> String {
-    let Some(failure) = &unit.failure else {
-        return "It was stopped, and did not fail.".to_owned();
-    };
-    let error = unit.log.iter().rfind(|line| line.contains("crit:") || line.contains("rror"));
-    let error =
-        error.map(|line| format!(" Its last error was: {}.", line.trim().trim_end_matches('.')));
-    format!("It {failure}.{}", error.unwrap_or_default())
+fn ended_unit<'a>(facts: &HostFacts<'a>) -> Option<&'a UnitState> {
+    facts.inspection.corosync_unit.as_ref().filter(|_| facts.state.corosync.is_none())
 }
 
-fn refusal(facts: &HostFacts<'_>) -> Option<Problem> {
+fn not_running(facts: &HostFacts<'_>, code: Code, state: &str) -> Problem {
+    facts.problem(code, format!("corosync {state} on {}", facts.name()))
+}
+
+pub(super) fn mask(facts: &HostFacts<'_>) -> Option<Problem> {
+    ended_unit(facts)?.is_masked.then(|| {
+        not_running(facts, Code::CorosyncMasked, "is masked")
+            .because("systemd does not start a masked unit.")
+            .then_run("systemctl unmask corosync && systemctl start corosync")
+    })
+}
+
+pub(super) fn block(facts: &HostFacts<'_>) -> Option<Problem> {
+    let Idle::Held(held) = ended_unit(facts).and(facts.state.idle.as_ref())? else { return None };
+    let problem = not_running(facts, Code::CorosyncHeld, "is blocked")
+        .because(format!("The boot check found that {}.", held.because));
+    let next = format!("if the cluster lists it again, run {STEP}");
+    Some(problem.then_use(next, [facts.shell(FETCH_AND_START)]))
+}
+
+pub(super) fn newer_peers(facts: &HostFacts<'_>) -> Option<Problem> {
+    let Idle::Outrun { theirs, mine } = ended_unit(facts).and(facts.state.idle.as_ref())? else {
+        return None;
+    };
+    let evidence = format!(
+        "Its corosync.conf has version {mine}, and the other members run version {theirs}."
+    );
+    let problem = not_running(facts, Code::CorosyncOutdated, "has exited").because(evidence);
+    let next = format!(
+        "run {STEP}. If it exits again, another member runs a corosync.conf of its own, which \
+         `pvecm-agent doctor` shows there"
+    );
+    Some(problem.then_use(next, [facts.shell(FETCH_AND_START)]))
+}
+
+pub(super) fn stop(facts: &HostFacts<'_>) -> Option<Problem> {
+    let unit = ended_unit(facts)?;
+    let problem = not_running(facts, Code::CorosyncStopped, "is stopped");
+    if facts.state.disk_conf.is_some() {
+        return Some(unit.explain(facts, problem, START));
+    }
+    Some(
+        problem
+            .because("/etc/corosync/corosync.conf is missing.")
+            .then_run("cp /etc/pve/corosync.conf /etc/corosync/ && systemctl start corosync"),
+    )
+}
+
+pub(super) fn refusal(facts: &HostFacts<'_>) -> Option<Problem> {
     let (name, state) = (facts.name(), facts.state);
-    let reason = facts.inspection.config_refusal.as_ref()?.trim_end_matches('.');
+    let reason = quote(facts.inspection.config_refusal.as_ref()?);
     let is_own_edit = state.pmxcfs_conf.is_some() && state.pmxcfs_conf != state.disk_conf;
     let problem =
         facts.problem(Code::ConfigRefused, format!("corosync on {name} refuses its corosync.conf"));
@@ -83,7 +117,7 @@ fn refusal(facts: &HostFacts<'_>) -> Option<Problem> {
     })
 }
 
-fn authkey(facts: &HostFacts<'_>) -> Option<Problem> {
+pub(super) fn authkey(facts: &HostFacts<'_>) -> Option<Problem> {
     let (name, config) = (facts.name(), facts.config()?);
     let is_missing = config.secauth && !config.key_elsewhere && facts.state.authkey.is_none();
     let peer = config.nodes.iter().find(|node| is_missing && node.name.as_str() != name)?;

@@ -1,6 +1,7 @@
 //! Proxmox VE's own daemons, and its kernel.
 
 use super::facts::{HostFacts, Unreadable};
+use super::units::start_command;
 use crate::pve::ha::HaState;
 use crate::pve::references::ReferenceKind;
 use crate::reason::code::Code;
@@ -16,22 +17,7 @@ pub(super) fn check(facts: &HostFacts<'_>) -> Vec<Problem> {
         return Vec::new();
     }
     let name = facts.name();
-    let stopped = facts.inspection.stopped_daemons.iter().map(|unit| {
-        let evidence = match unit.as_str() {
-            "pvestatd" => GREY,
-            "pveproxy" | "pvedaemon" => "The node's web interface and API do not work.",
-            "pvescheduler" => "The node runs no backup and replication jobs.",
-            "pve-ha-lrm" => "HA starts and recovers no guest on the node.",
-            _other => "Its unit is enabled.",
-        };
-        Problem::new(
-            Code::DaemonStopped,
-            Subject::node(name).part(unit),
-            format!("{unit} is stopped on {name}"),
-        )
-        .because(evidence)
-        .then_run(&format!("systemctl start {unit}"))
-    });
+    let stopped = facts.inspection.stopped_daemons.iter().map(|unit| not_running(facts, unit));
     let stuck = facts.inspection.is_status_stuck.then(|| {
         let problem =
             facts.problem(Code::StatusDaemonStuck, format!("pvestatd is stuck on {name}"));
@@ -49,6 +35,32 @@ pub(super) fn check(facts: &HostFacts<'_>) -> Vec<Problem> {
     });
     let others = [disabled_lrm(facts), stalled_ha(facts), unstarted_guests(facts), overload(facts)];
     stopped.chain(others.into_iter().flatten()).chain(stuck).chain(reboot).collect()
+}
+
+fn not_running(facts: &HostFacts<'_>, unit: &str) -> Problem {
+    let effect = match unit {
+        "pvestatd" => GREY,
+        "pveproxy" | "pvedaemon" => "The node's web interface and API do not work.",
+        "pvescheduler" => "The node runs no backup and replication jobs.",
+        "pve-ha-lrm" => "HA starts and recovers no guest on the node.",
+        _other => "Its unit is enabled.",
+    };
+    let (name, ending) = (facts.name(), facts.inspection.ended_daemons.get(unit));
+    let problem = |code, state: &str| {
+        Problem::new(code, Subject::node(name).part(unit), format!("{unit} {state} on {name}"))
+    };
+    let stopped = problem(Code::DaemonStopped, "is stopped");
+    let explained = match ending {
+        Some(ending) if ending.failure.is_some() => {
+            ending.explain(facts, problem(Code::DaemonFailed, "has failed"), &start_command(unit))
+        }
+        Some(ending) if !ending.failed_needs.is_empty() => {
+            ending.explain(facts, stopped, &format!("systemctl start {unit}"))
+        }
+        Some(_) | None => stopped.then_run(&format!("systemctl start {unit}")),
+    };
+    let evidence = format!("{} {effect}", explained.evidence);
+    explained.because(evidence.trim_start())
 }
 
 /// The resources that HA manages on this node, if there are any.

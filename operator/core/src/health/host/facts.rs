@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use crate::conf::{Config, Node};
+use crate::health::evidence::ServerLogs;
 use crate::health::last_boot::LastBoot;
 use crate::health::trials;
 use crate::ids::{LinkNumber, NodeId, NodeName};
@@ -15,6 +16,7 @@ use crate::node::state::{HostState, InterfaceAddress};
 use crate::pve::ha::Unreached;
 use crate::pve::history::HistoryReport;
 use crate::pve::history::loss::LossDetails;
+use crate::reason::Means;
 use crate::reason::code::Code;
 use crate::situation::host_health::PathTest;
 use crate::situation::problem::{Problem, Subject};
@@ -49,6 +51,12 @@ pub struct HostFacts<'a> {
     /// What the trials have shown. `None` on a host that cannot run them.
     #[doc(hidden)]
     pub trials: Option<&'a trials::Report>,
+    /// What the other nodes have logged about the trials that fail.
+    #[doc(hidden)]
+    pub server_logs: Option<&'a ServerLogs>,
+    /// What the host has noticed at its own end of the paths on which nothing answers.
+    #[doc(hidden)]
+    pub link_evidence: Option<&'a BTreeMap<(LinkNumber, NodeId), String>>,
     /// How the previous boot ended.
     #[doc(hidden)]
     pub last_boot: Option<&'a LastBoot>,
@@ -76,6 +84,8 @@ impl<'a> HostFacts<'a> {
             loss_details: None,
             running_elsewhere: None,
             trials: None,
+            server_logs: None,
+            link_evidence: None,
             last_boot: None,
         }
     }
@@ -119,6 +129,11 @@ impl<'a> HostFacts<'a> {
 
     pub(super) fn problem(&self, code: Code, headline: String) -> Problem {
         Problem::new(code, Subject::node(self.name()), headline)
+    }
+
+    /// A command on this host.
+    pub(super) fn shell(&self, command: &str) -> Means {
+        Means::Shell { command: command.to_owned(), nodes: vec![self.name().to_owned()] }
     }
 
     /// Whether the files in /etc/pve are the cluster's current ones.
@@ -171,6 +186,15 @@ pub struct Inspection {
     pub disk: Option<DiskSpace>,
     /// That file system is mounted read-only.
     pub is_disk_read_only: bool,
+    /// corosync keeps its state on that file system too.
+    #[doc(hidden)]
+    pub is_disk_shared: bool,
+    /// The programs that would not start.
+    #[doc(hidden)]
+    pub program_faults: BTreeMap<Program, ProgramFault>,
+    /// The units of [`Self::stopped_daemons`], and that of an sshd which does not listen.
+    #[doc(hidden)]
+    pub ended_daemons: BTreeMap<String, UnitState>,
     /// This node's address in /etc/pve/.members.
     pub announced_address: Option<IpAddr>,
     /// The SSH keys and certificates.
@@ -273,8 +297,62 @@ pub struct UnitState {
     pub is_masked: bool,
     /// How its last run ended, such as `was killed by signal 9`. `None` after a normal stop.
     pub failure: Option<String>,
-    /// The log lines of that run, if it failed.
+    /// The last log lines of that run, if it failed.
     pub log: Vec<String>,
+    /// The failed units that it needs, by name.
+    #[doc(hidden)]
+    pub failed_needs: BTreeMap<String, Self>,
+}
+
+/// The program of a daemon that a cluster needs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+#[doc(hidden)]
+pub enum Program {
+    Corosync,
+    Pmxcfs,
+    Sshd,
+}
+
+impl Program {
+    /// The name of its file.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Corosync => "corosync",
+            Self::Pmxcfs => "pmxcfs",
+            Self::Sshd => "sshd",
+        }
+    }
+
+    /// The name of its unit.
+    #[must_use]
+    pub const fn unit(self) -> &'static str {
+        match self {
+            Self::Corosync => "corosync",
+            Self::Pmxcfs => "pve-cluster",
+            Self::Sshd => "ssh",
+        }
+    }
+
+    pub(super) const fn package(self) -> &'static str {
+        match self {
+            Self::Corosync | Self::Pmxcfs => self.unit(),
+            Self::Sshd => "openssh-server",
+        }
+    }
+}
+
+/// Why a program would not start.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+#[doc(hidden)]
+pub enum ProgramFault {
+    Missing,
+    /// With its path.
+    NotExecutable(String),
+    /// With the name of the library.
+    LacksLibrary(String),
 }
 
 impl TrustFiles {

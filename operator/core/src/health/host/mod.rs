@@ -9,15 +9,19 @@ mod last_boot;
 mod names;
 mod network;
 mod pmxcfs;
+mod preconditions;
 mod trials;
 mod trust;
+mod units;
 
 pub use facts::{
-    Bond, Certificate, DiskSpace, HostFacts, Inspection, Interface, NodeCertificates, Route,
-    TrustFiles, UnitState, Unreadable,
+    Bond, Certificate, DiskSpace, HostFacts, Inspection, Interface, NodeCertificates, Program,
+    ProgramFault, Route, TrustFiles, UnitState, Unreadable,
 };
+#[doc(hidden)]
+pub use trials::failed_trial;
 
-pub(super) use corosync::copy_authkey;
+pub(super) use corosync::{START as START_COROSYNC, copy_authkey};
 pub(super) use network::missing_address;
 pub(super) use trials::headline as trial_headline;
 
@@ -28,8 +32,9 @@ use crate::situation::problem::{Problem, without_symptoms};
 pub fn findings(facts: &HostFacts<'_>) -> Vec<Problem> {
     let mut found = network::check(facts);
     found.extend(names::check(facts));
-    found.extend(corosync::check(facts));
-    found.extend(pmxcfs::check(facts));
+    found.extend(preconditions::check(facts));
+    found.extend(corosync::retransmits(facts));
+    found.extend(pmxcfs::nearly_full_disk(facts));
     found.extend(history::check(facts));
     found.extend(trust::check(facts));
     found.extend(daemons::check(facts));

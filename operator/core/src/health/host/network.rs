@@ -10,6 +10,7 @@ use crate::conf::Node;
 use crate::ids::LinkNumber;
 use crate::net::host_files::MissingCard;
 use crate::node::state::InterfaceAddress;
+use crate::reason::STEP;
 use crate::reason::code::Code;
 use crate::situation::host_health::PathTest;
 use crate::situation::problem::{Problem, Subject, listed};
@@ -200,10 +201,11 @@ impl End<'_> {
         self.facts.inspection.rejected_addresses.get(&self.ip)?;
         let name = &self.node.name;
         let evidence = format!("The kernel of {name} has marked the address as dadfailed.");
-        Some(self.used_twice().because(evidence).then(format!(
-            "give that machine another address, and then run `ip address del {cidr} dev {interface} \
-             && ip address add {cidr} dev {interface}` on {name}"
-        )))
+        let command = format!(
+            "ip address del {cidr} dev {interface} && ip address add {cidr} dev {interface}"
+        );
+        let next = format!("give that machine another address, and then run {STEP}");
+        Some(self.used_twice().because(evidence).then_use(next, [self.facts.shell(&command)]))
     }
 
     /// A silent peer in the link's subnet, whose packets leave through an interface outside that
@@ -232,10 +234,10 @@ impl End<'_> {
         let network = address.cidr.parse::<IpNet>().ok()?.trunc();
         let ip = if far.is_ipv4() { "ip" } else { "ip -6" };
         let evidence = format!("A policy rule looks up {far} in the routing table {table}.");
-        Some(problem.because(evidence).then(format!(
-            "take {network} out of the routes of {interface}. Until then, run \
-             `{ip} rule add to {network} lookup main priority 1` on {name}"
-        )))
+        let command = format!("{ip} rule add to {network} lookup main priority 1");
+        let next =
+            format!("take {network} out of the routes of {interface}. Until then, run {STEP}");
+        Some(problem.because(evidence).then_use(next, [facts.shell(&command)]))
     }
 
     fn route(&self, address: &InterfaceAddress) -> Option<Problem> {

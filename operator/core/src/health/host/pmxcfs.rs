@@ -1,7 +1,7 @@
 //! Why /etc/pve does not work on this host, and the disk below it.
 
-use super::corosync::ending;
 use super::facts::{DiskSpace, HostFacts, UnitState};
+use crate::reason::STEP;
 use crate::reason::code::Code;
 use crate::situation::problem::Problem;
 
@@ -9,9 +9,12 @@ const MIB: u64 = 1 << 20;
 const RESTART: &str = "systemctl restart pve-cluster";
 const START: &str = "systemctl reset-failed pve-cluster; systemctl start pve-cluster";
 
-pub(super) fn check(facts: &HostFacts<'_>) -> Vec<Problem> {
-    let disk = facts.inspection.disk.and_then(|space| disk(facts, space));
-    disk.into_iter().chain(read_only_disk(facts)).chain(daemon(facts)).collect()
+pub(super) fn unwritable_disk(facts: &HostFacts<'_>) -> Option<Problem> {
+    read_only_disk(facts).or_else(|| disk(facts).filter(|it| it.code == Code::DiskFull))
+}
+
+pub(super) fn nearly_full_disk(facts: &HostFacts<'_>) -> Option<Problem> {
+    disk(facts).filter(|it| it.code == Code::DiskNearlyFull)
 }
 
 fn read_only_disk(facts: &HostFacts<'_>) -> Option<Problem> {
@@ -20,14 +23,17 @@ fn read_only_disk(facts: &HostFacts<'_>) -> Option<Problem> {
         facts
             .problem(Code::DiskReadOnly, format!("The disk of config.db on {name} is read-only"))
             .because("pmxcfs cannot store changes. The kernel makes a file system read-only after an error of it or of its disk.")
-            .then(format!(
-                "read the error with `journalctl -k -p err` on {name}, and repair the file system of \
-                 /var/lib/pve-cluster or replace its disk"
-            ))
+            .then_use(
+                format!(
+                    "read the error with {STEP}, and repair the file system of /var/lib/pve-cluster \
+                     or replace its disk. Then run {STEP}"
+                ),
+                ["journalctl -k -p err", RESTART].map(|command| facts.shell(command)),
+            )
     })
 }
 
-fn daemon(facts: &HostFacts<'_>) -> Option<Problem> {
+pub(super) fn daemon(facts: &HostFacts<'_>) -> Option<Problem> {
     let name = facts.name();
     let is_outdated = facts.inspection.has_left_group && facts.state.quorate();
     // A pmxcfs that leaves its group after a failed write stays writable, and the next write hangs.
@@ -58,43 +64,51 @@ fn daemon(facts: &HostFacts<'_>) -> Option<Problem> {
     })
 }
 
-fn not_mounted(facts: &HostFacts<'_>, unit: &UnitState) -> Problem {
+fn ended_unit<'a>(facts: &HostFacts<'a>) -> Option<&'a UnitState> {
+    facts.inspection.pmxcfs_unit.as_ref().filter(|_| !facts.state.mounted && !facts.pmxcfs_hangs)
+}
+
+pub(super) fn damaged_database(facts: &HostFacts<'_>) -> Option<Problem> {
+    ended_unit(facts).filter(|unit| unit.cannot_open_database())?;
     let name = facts.name();
-    if unit.cannot_open_database() {
-        let problem = facts.problem(
-            Code::DatabaseDamaged,
-            format!("The database of /etc/pve on {name} is damaged"),
+    let problem = facts
+        .problem(Code::DatabaseDamaged, format!("The database of /etc/pve on {name} is damaged"))
+        .because("pmxcfs cannot open /var/lib/pve-cluster/config.db.");
+    if facts.config().is_none_or(|config| config.nodes.len() < 2) {
+        return Some(
+            problem.then(format!("restore /var/lib/pve-cluster/config.db from a backup of {name}")),
         );
-        let next = if facts.config().is_some_and(|config| config.nodes.len() > 1) {
-            format!(
-                "if the other nodes have quorum, run `mv --backup=numbered \
-                 /var/lib/pve-cluster/config.db* /root/ && {START}` on {name}, which fetches their copy"
-            )
-        } else {
-            format!("restore /var/lib/pve-cluster/config.db from a backup of {name}")
-        };
-        return problem.because("pmxcfs cannot open /var/lib/pve-cluster/config.db.").then(next);
     }
-    if facts.inspection.has_files_below_mount {
-        let problem = facts
-            .problem(Code::MountPointNotEmpty, format!("pmxcfs on {name} cannot mount /etc/pve"));
-        let command = format!("mv -T --backup=numbered /etc/pve /root/pve-unmounted && {START}");
-        return problem
+    let command = format!("mv --backup=numbered /var/lib/pve-cluster/config.db* /root/ && {START}");
+    let next = format!("if the other nodes have quorum, run {STEP}, which fetches their copy");
+    Some(problem.then_use(next, [facts.shell(&command)]))
+}
+
+pub(super) fn occupied_mount_point(facts: &HostFacts<'_>) -> Option<Problem> {
+    ended_unit(facts).filter(|_| facts.inspection.has_files_below_mount)?;
+    let headline = format!("pmxcfs on {} cannot mount /etc/pve", facts.name());
+    Some(
+        facts
+            .problem(Code::MountPointNotEmpty, headline)
             .because("The directory has files that were written while it was not mounted.")
-            .then_run(&command);
-    }
-    let problem = facts.problem(Code::PmxcfsStopped, format!("pve-cluster is stopped on {name}"));
+            .then_run(&format!("mv -T --backup=numbered /etc/pve /root/pve-unmounted && {START}")),
+    )
+}
+
+fn not_mounted(facts: &HostFacts<'_>, unit: &UnitState) -> Problem {
+    let problem =
+        facts.problem(Code::PmxcfsStopped, format!("pve-cluster is stopped on {}", facts.name()));
     if unit.is_masked {
         return problem
             .because("Its unit is masked.")
             .then_run(&format!("systemctl unmask pve-cluster && {START}"));
     }
-    problem.because(ending(unit)).then_run(START)
+    unit.explain(facts, problem, START)
 }
 
 /// The texts have no free space in them, because the status would be written whenever it changes.
-fn disk(facts: &HostFacts<'_>, DiskSpace { size, free }: DiskSpace) -> Option<Problem> {
-    let name = facts.name();
+fn disk(facts: &HostFacts<'_>) -> Option<Problem> {
+    let (name, DiskSpace { size, free }) = (facts.name(), facts.inspection.disk?);
     let free_up = format!("free space on the file system of /var/lib/pve-cluster on {name}");
     // ext4 keeps up to 16 MiB that it counts as free and gives to no file.
     if free < (size / 100).min(32 * MIB) {
@@ -103,7 +117,8 @@ fn disk(facts: &HostFacts<'_>, DiskSpace { size, free }: DiskSpace) -> Option<Pr
         let evidence = format!(
             "pmxcfs cannot store changes, so /etc/pve on {name} becomes outdated and writes hang."
         );
-        Some(problem.because(evidence).then(format!("{free_up}, then run `{RESTART}` on {name}")))
+        let next = format!("{free_up}, then run {STEP}");
+        Some(problem.because(evidence).then_use(next, [facts.shell(RESTART)]))
     } else if free < (size / 10).min(1024 * MIB) {
         let problem = facts.problem(
             Code::DiskNearlyFull,

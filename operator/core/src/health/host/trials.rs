@@ -8,6 +8,7 @@ use crate::health::trials::{Failure, Function, PROXY_PORT, Stop, Trial};
 use crate::node::state::InterfaceAddress;
 use crate::pve::datacenter::{Document, Traffic};
 use crate::reason::code::Code;
+use crate::reason::{Means, STEP};
 use crate::situation::problem::{Problem, Subject, listed};
 
 pub(super) fn check(facts: &HostFacts<'_>) -> Vec<Problem> {
@@ -16,7 +17,11 @@ pub(super) fn check(facts: &HostFacts<'_>) -> Vec<Problem> {
     let own = facts.name();
     // The login to itself only confirms a node's own checks. sshd may admit just the other nodes.
     let of_peers = report.failures.iter().filter(|(trial, _)| trial.node != own);
-    found.extend(of_peers.map(|(trial, failure)| failed(own, trial, failure)));
+    for (trial, failure) in of_peers {
+        let far_end = (trial.node.clone(), trial.function.server());
+        let log = facts.server_logs.and_then(|logs| logs.get(&far_end));
+        found.push(failed_trial(own, trial, failure, log.map_or("", String::as_str)));
+    }
     found.extend(report.is_behind.iter().map(|other| {
         facts
             .problem(Code::PmxcfsOutdated, format!("/etc/pve on {own} is outdated"))
@@ -35,8 +40,10 @@ pub(in crate::health) fn headline(code: Code, port: &str, from: &str, to: &str) 
     }
 }
 
-fn failed(own: &str, trial: &Trial, Failure { stop, error }: &Failure) -> Problem {
-    let Trial { node, function, address } = trial;
+/// The problem of a trial of the node `own`. `log` is what the far end has logged about it.
+#[must_use]
+pub fn failed_trial(own: &str, trial: &Trial, failure: &Failure, log: &str) -> Problem {
+    let (Trial { node, function, address }, Failure { stop, error }) = (trial, failure);
     let problem = |code, port: Option<String>| {
         let headline = headline(code, port.as_deref().unwrap_or_default(), own, node);
         let subject = Subject { peer: Some(node.clone()), component: port, ..Subject::node(own) };
@@ -47,32 +54,36 @@ fn failed(own: &str, trial: &Trial, Failure { stop, error }: &Failure) -> Proble
         Function::Login => "Migrations, replication and consoles need it.",
         Function::Transfer => "That is its address for migration or replication.",
     };
-    match (stop, function) {
-        (Stop::NoAnswer(port), _) => problem(Code::PortUnreachable, Some(port.to_string()))
-            .because(format!(
-                "A connection from {own} to {address} gets no answer, although both nodes are members. {needs}"
-            ))
-            .then(format!(
-                "allow TCP port {port} between the nodes in the firewalls of {own} and {node}, and \
-                 check the route with `ip route get {address}` on {own}"
-            )),
-        (_, Function::Proxy) => problem(Code::ProxyFails, None)
-            .because(format!(
-                "A TLS handshake of {own} with port {PROXY_PORT} of {address} fails: {error}. The cause is unknown."
-            ))
-            .then(format!(
-                "read /etc/default/pveproxy and the output of `journalctl -u pveproxy -n 20` on {node}"
-            )),
-        (_, Function::Login | Function::Transfer) => problem(Code::LoginFails, None)
-            .because(format!(
-                "Root's SSH login from {own} to {address} fails: {error}. The cause is unknown."
-            ))
-            .then(format!(
-                "read `journalctl -u ssh -n 20` on {node}, and repeat the login with `ssh -v -o \
-                 BatchMode=yes -o HostKeyAlias={node} -o \
-                 UserKnownHostsFile=/etc/pve/nodes/{node}/ssh_known_hosts root@{address} true` on {own}"
-            )),
+    let on = |node: &str, command| Means::Shell { command, nodes: vec![node.to_owned()] };
+    let test = on(own, trial.command());
+    if let Stop::NoAnswer(port) = stop {
+        let evidence = format!(
+            "A connection from {own} to {address} gets no answer, although both nodes are members. {needs}"
+        );
+        let next = format!(
+            "allow TCP port {port} between the nodes in the firewalls of {own} and {node}, and test \
+             it with {STEP}. If that fails, check the route with {STEP}"
+        );
+        let problem = problem(Code::PortUnreachable, Some(port.to_string())).because(evidence);
+        return problem.then_use(next, [test, on(own, format!("ip route get {address}"))]);
     }
+    let (code, attempt, server, unit) = match function {
+        Function::Proxy => {
+            let attempt = format!("A TLS handshake of {own} with port {PROXY_PORT} of {address}");
+            (Code::ProxyFails, attempt, "pveproxy", "pveproxy")
+        }
+        Function::Login | Function::Transfer => {
+            (Code::LoginFails, format!("Root's SSH login from {own} to {address}"), "sshd", "ssh")
+        }
+    };
+    let logged =
+        if log.is_empty() { String::new() } else { format!(" {server} on {node} logged: {log}.") };
+    let next = format!(
+        "remove the cause that this error names, and test it with {STEP}. If it names none, read {STEP}"
+    );
+    problem(code, None)
+        .because(format!("{attempt} fails: {error}.{logged}"))
+        .then_use(next, [test, on(node, format!("journalctl -u {unit} -n 20"))])
 }
 
 /// Proxmox VE asks the target of a migration for its address in the network, and needs exactly one.

@@ -1,6 +1,7 @@
 //! The known causes of a failed SSH login, and the certificates.
 
-use super::facts::{Certificate, HostFacts, NodeCertificates, TrustFiles};
+use super::facts::{Certificate, HostFacts, NodeCertificates, Program, TrustFiles};
+use super::units::broken_package;
 use crate::health::trials::Stop;
 use crate::node::root_keys::key_data;
 use crate::reason::code::Code;
@@ -60,14 +61,29 @@ fn migrations_fail(facts: &HostFacts<'_>, code: Code) -> Problem {
 
 fn sshd(facts: &HostFacts<'_>) -> Option<Problem> {
     if facts.state.lacks_ssh {
-        let problem =
-            migrations_fail(facts, Code::SshStopped).because("Nothing listens on its port 22.");
-        return Some(problem.then_run("systemctl enable --now ssh"));
+        return Some(stopped_sshd(facts));
     }
     let refusal = facts.state.root_login_refusal.as_ref()?;
     let (cause, fix) = cause_and_fix(refusal).unwrap_or((refusal, "correct that setting"));
     let problem = migrations_fail(facts, Code::RootLoginRefused).because(format!("Its {cause}."));
     Some(problem.then(format!("{fix} on {}", facts.name())))
+}
+
+fn stopped_sshd(facts: &HostFacts<'_>) -> Problem {
+    const START: &str = "systemctl enable --now ssh";
+    const SILENT: &str = "Nothing listens on its port 22.";
+    let problem = migrations_fail(facts, Code::SshStopped);
+    if let Some(Problem { evidence, steps, .. }) = broken_package(facts, Program::Sshd) {
+        let mut problem = problem.because(format!("{SILENT} {evidence}"));
+        problem.set_steps(steps);
+        return problem;
+    }
+    match facts.inspection.ended_daemons.get(Program::Sshd.unit()) {
+        Some(unit) => {
+            unit.explain(facts, problem.because(format!("{SILENT} sshd does not run.")), START)
+        }
+        None => problem.because(SILENT).then_run(START),
+    }
 }
 
 fn has_key(keys: &str, key: &str) -> bool {

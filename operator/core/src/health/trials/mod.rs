@@ -12,6 +12,8 @@ use std::net::IpAddr;
 
 pub use schedule::{Node, Schedule};
 
+use super::evidence::{Server, quote};
+
 /// The port of pveproxy.
 pub const PROXY_PORT: u16 = 8006;
 
@@ -26,6 +28,17 @@ pub enum Function {
     Transfer,
 }
 
+impl Function {
+    /// The daemon that answers.
+    #[must_use]
+    pub const fn server(self) -> Server {
+        match self {
+            Self::Proxy => Server::Pveproxy,
+            Self::Login | Self::Transfer => Server::Sshd,
+        }
+    }
+}
+
 /// One function at one address of a node.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Trial {
@@ -35,6 +48,14 @@ pub struct Trial {
     pub function: Function,
     /// The node's address.
     pub address: IpAddr,
+}
+
+impl Trial {
+    /// The command that runs the trial itself. A plain `ssh` passes where a migration would fail.
+    pub(super) fn command(&self) -> String {
+        let only_login = if self.function == Function::Proxy { "" } else { " --login" };
+        format!("pvecm-agent try {} {}{only_login}", self.node, self.address)
+    }
 }
 
 /// How far a failed trial came.
@@ -67,20 +88,20 @@ impl Failure {
         Self { stop: Stop::Other, error: error.into() }
     }
 
-    /// Reads the last error line of OpenSSH's client.
+    /// Quotes all that OpenSSH's client has printed. Its last line says how far it came.
     #[must_use]
-    pub fn of_ssh(line: &str) -> Self {
-        let error: String = line.trim().trim_end_matches('.').chars().take(200).collect();
-        let connection = error.strip_prefix("ssh: connect to host ");
+    pub fn of_ssh(output: &str) -> Self {
+        let last = output.trim_end().lines().last().unwrap_or_default();
+        let connection = last.strip_prefix("ssh: connect to host ");
         let port_and_reason = connection.and_then(|it| it.split_once(" port ")?.1.split_once(": "));
         let stop = match port_and_reason {
             Some((_, "Connection refused")) => Stop::Refused,
             Some((port, _)) => port.parse().map_or(Stop::Other, Stop::NoAnswer),
-            None if error.starts_with("Host key verification failed") => Stop::HostKey,
-            None if error.contains("Permission denied (") => Stop::Denied,
+            None if last.contains("Host key verification failed") => Stop::HostKey,
+            None if last.contains("Permission denied (") => Stop::Denied,
             None => Stop::Other,
         };
-        Self { stop, error }
+        Self { stop, error: quote(output) }
     }
 
     /// Whether sshd has seen the login. It then logs the failure, and fail2ban may count it.

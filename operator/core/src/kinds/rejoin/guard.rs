@@ -7,9 +7,12 @@ use crate::change::{Action, Risk};
 use crate::conf::{Config, Node};
 use crate::ids::HostName;
 use crate::kinds::common::guard::input::{GuardInput, ParsedConfig, Step};
-use crate::kinds::common::guard::repairs::{check_common, first_fault, listed, only_action};
+use crate::kinds::common::guard::repairs::{
+    check_all, check_common, first_fault, listed, only_action,
+};
 use crate::reason::refusal::Refusal;
-use crate::situation::observed::HostView;
+use crate::situation::host_health::HostHealth;
+use crate::situation::observed::{FileView, HostView};
 
 /// Prevents a removed node from getting the authkey or a place in the cluster, and a member with
 /// quorum from being restarted without the usual checks.
@@ -31,6 +34,7 @@ pub(crate) fn check_rejoin(case: &GuardInput<'_>) -> Result<(), Refusal> {
     check_addresses(host, node, view, is_alone)?;
     match (before, generation) {
         ([], None) => Ok(()),
+        ([disks, reload], None) if !is_alone => check_version_reset(case, parent, disks, reload),
         ([seal], Some(_)) if !is_alone => check_sealed_for(case, parent, seal, host, view),
         _other => Err(Refusal::ActionMisplaced { stage: last.number, host: host.clone() }),
     }
@@ -71,15 +75,57 @@ fn check_locked_out(
     let was_removed = case.situation.observed.tombstones().any(|gone| gone.node_id == node.id);
     let mut members = case.situation.observed.hosts.values().filter(|other| runs(other, parent));
     let is_missed = members.any(|member| !member.members.contains(&node.id));
+    let is_outrun = case.situation.health.get(host).is_some_and(HostHealth::is_outrun);
+    let may_be_held =
+        view.idle.is_some() && !(is_outrun && is_parent(view.disk_file.as_ref(), parent));
     first_fault(
         host,
         &[
             (!is_wanted || was_removed, "was removed from the cluster"),
-            (view.idle.is_some(), "must not start corosync before its boot check has passed"),
+            (may_be_held, "must not start corosync before its boot check has passed"),
             (view.quorate || view.pmxcfs_writable, "is not locked out"),
             (!is_missed, "is not missing from a quorate cluster that runs this corosync.conf"),
         ],
     )
+}
+
+/// Prevents a reload from changing anything but the version in a daemon that has quorum. A reload makes
+/// every member read its own disk.
+fn check_version_reset(
+    case: &GuardInput<'_>,
+    parent: &ParsedConfig,
+    disks: &Step<'_>,
+    reload: &Step<'_>,
+) -> Result<(), Refusal> {
+    check_all(disks, |action| *action == Action::RefreshStaleConfig {})?;
+    check_all(reload, |action| *action == Action::Reload {})?;
+    for host in disks.stage.actions.keys().chain(reload.stage.actions.keys()) {
+        first_fault(host, &[(!listed(case, parent, host)?.1.quorate, "is not quorate")])?;
+    }
+    let is_member = |view: &HostView| {
+        let name = case.situation.node_name(view);
+        view.quorate && parent.config.nodes.iter().any(|node| node.name.as_str() == name)
+    };
+    for (host, view) in case.situation.observed.hosts.iter().filter(|(_, view)| is_member(view)) {
+        let has_file =
+            is_parent(view.disk_file.as_ref(), parent) || disks.stage.actions.contains_key(host);
+        let runs_other = view.drift.iter().any(|drift| drift.key != "totem.config_version");
+        first_fault(
+            host,
+            &[
+                (
+                    !is_parent(view.pmxcfs_file.as_ref(), parent),
+                    "has a different corosync.conf in /etc/pve",
+                ),
+                (!has_file || runs_other, "would reload more than the version"),
+            ],
+        )?;
+    }
+    Ok(())
+}
+
+fn is_parent(file: Option<&FileView>, parent: &ParsedConfig) -> bool {
+    file.is_some_and(|file| file.digest == parent.conf.digest)
 }
 
 /// Checks that a quorate member encrypts the authkey for this host alone.

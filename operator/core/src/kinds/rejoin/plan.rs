@@ -1,5 +1,6 @@
 //! Brings back a member that its own corosync.conf or authkey locks out, while the others have
-//! quorum (ADR 0022). Nothing changes on the others.
+//! quorum (ADR 0022). Nothing changes on the others, unless one of them locks it out with a
+//! `config_version` that was raised in its local file.
 
 use super::addresses;
 use crate::change::feature::Feature;
@@ -9,7 +10,9 @@ use crate::kinds::common::plan::baseline::{Member, present};
 use crate::kinds::common::plan::repair_stage::local;
 use crate::situation::Situation;
 use crate::situation::desired::DesiredCluster;
+use crate::situation::host_health::HostHealth;
 use crate::situation::observed::{Claim, FileView, HostView, KeyView};
+use crate::situation::problem::{Problem, listed};
 
 /// The members that have quorum, and what they all run.
 #[derive(Debug)]
@@ -18,6 +21,8 @@ struct Quorate<'a> {
     conf: ConfText,
     config: Config,
     authkey: Option<KeyView>,
+    /// Those that run the same file with a higher version.
+    ahead: Vec<Member<'a>>,
 }
 
 /// Plans the return of the first member that is locked out. Without a plan, the baseline names the
@@ -35,10 +40,17 @@ pub(crate) fn plan(situation: Situation<'_>) -> Option<Plan<Proposed>> {
     outside.find_map(|member| {
         let listed = quorate.config.nodes.iter().find(|node| node.name == member.node.name)?;
         let was_removed = observed.tombstones().any(|gone| gone.node_id == listed.id);
-        if was_removed || !quorate.admits(listed, member.view) {
+        let health = situation.health.get(&member.node.host);
+        let cannot_start =
+            health.is_some_and(|it| it.findings.iter().any(Problem::prevents_corosync_start));
+        if was_removed || cannot_start || !quorate.admits(listed, member.view) {
             return None;
         }
-        quorate.plan(desired, *member, listed)
+        if health.is_some_and(HostHealth::is_outrun) {
+            return quorate.plan_after_exit(desired, *member, listed);
+        }
+        let is_free = member.view.idle.is_none() && quorate.ahead.is_empty();
+        is_free.then(|| quorate.plan(desired, *member, listed))?
     })
 }
 
@@ -46,21 +58,38 @@ fn read(file: Option<&FileView>) -> Option<Config> {
     Config::parse(file?.text.as_deref()?).ok()
 }
 
+/// Whether a member's disk and daemon differ from the cluster's file only in a higher version.
+fn is_only_ahead(view: &HostView, file: &FileView) -> bool {
+    let is_file =
+        |other: &Option<FileView>| other.as_ref().is_some_and(|it| it.digest == file.digest);
+    // The agent reports drift only once that has lasted.
+    let is_drift_known = is_file(&view.disk_file) || !view.drift.is_empty();
+    is_file(&view.pmxcfs_file)
+        && view.running_version > file.version
+        && is_drift_known
+        && view.drift.iter().all(|drift| drift.key == "totem.config_version")
+}
+
 impl<'a> Quorate<'a> {
     fn find(desired: &DesiredCluster, connected: &[Member<'a>]) -> Option<Self> {
         let members = || connected.iter().filter(|member| member.view.quorate);
         // An agent that restarted during the edit may know only the running version.
-        let first = *members().find(|member| member.view.loaded_file().is_some())?;
+        let informed = members().filter(|member| member.view.loaded_file().is_some());
+        let first = *informed.min_by_key(|member| member.view.running_version)?;
         let (file, authkey) = (first.view.loaded_file()?, first.view.authkey);
+        let runs_file = |view: &HostView| {
+            view.running_version == file.version
+                && view.loaded_file().is_none_or(|other| other.digest == file.digest)
+        };
         let agrees = |Member { view, .. }: &Member<'_>| {
             view.ring == first.view.ring
-                && view.running_version == file.version
-                && view.loaded_file().is_none_or(|other| other.digest == file.digest)
+                && (runs_file(view) || is_only_ahead(view, file))
                 && view.authkey.map(|key| key.fingerprint) == authkey.map(|key| key.fingerprint)
         };
         let config = read(Some(file)).filter(|config| config.cluster_name == desired.name)?;
         let conf = ConfText::new(config.version, file.text.clone()?);
-        members().all(agrees).then_some(Self { first, conf, config, authkey })
+        let ahead = members().filter(|member| !runs_file(member.view)).copied().collect();
+        members().all(agrees).then_some(Self { first, conf, config, authkey, ahead })
     }
 
     /// Whether a host outside the membership is this node, and can safely come back.
@@ -82,7 +111,6 @@ impl<'a> Quorate<'a> {
             && !is_ahead
             && !is_in_stage
             && view.claim == Claim::Ours
-            && view.idle.is_none()
             && !view.pmxcfs_writable
             && view.fitness.supports(Feature::MemberRejoin)
             && !self.first.view.members.contains(&listed.id)
@@ -107,6 +135,39 @@ impl<'a> Quorate<'a> {
             return nodelist.any(|drift| drift.running.is_some() && drift.running != drift.disk);
         }
         read(view.disk_file.as_ref()).is_none_or(|own| own.version >= self.conf.version)
+    }
+
+    /// Starts a member that has exited although it has the cluster's file, after the others have
+    /// returned to that file's version. The agent fetches a newer file by itself.
+    fn plan_after_exit(
+        &self,
+        desired: &DesiredCluster,
+        Member { node, view }: Member<'_>,
+        entry: &Node,
+    ) -> Option<Plan<Proposed>> {
+        let ConfText { version, digest, .. } = self.conf;
+        let has_file = view.disk_file.as_ref().is_some_and(|file| file.digest == digest);
+        if !has_file || !addresses::has_all(view, entry) {
+            return None;
+        }
+        let (host, mut stages) = (&node.host, Vec::new());
+        let ahead = || self.ahead.iter().map(|member| &member.node.host);
+        let mut summary = format!("Start corosync on {host}");
+        let rejoin = Action::RejoinCluster { generation: None };
+        let start = local(desired, summary.clone(), &self.conf, [host], &rejoin);
+        if !self.ahead.is_empty() {
+            let names = listed(ahead());
+            let disks =
+                format!("Restore version {version} of corosync.conf on the disk of {names}");
+            stages.push(local(desired, disks, &self.conf, ahead(), &Action::RefreshStaleConfig {}));
+            let reload = format!("Reload corosync on {names}");
+            stages.push(local(desired, reload, &self.conf, ahead(), &Action::Reload {}));
+            summary = format!(
+                "Take back the raised config_version of {names}, and start corosync on {host}"
+            );
+        }
+        stages.push(Stage { risk: Risk::NodeRestart, ..start });
+        Some(Plan::proposed(Some(Parent { version, digest }), desired.generation, summary, stages))
     }
 
     fn plan(

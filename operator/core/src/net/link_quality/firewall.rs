@@ -41,7 +41,11 @@ impl Passage {
     #[must_use]
     pub fn blocked(&self, name: &str, is_member: bool) -> String {
         let other = &self.other;
-        let or = if is_member { "" } else { "corosync is not running there, or " };
+        let or = if is_member {
+            "only one direction works, or "
+        } else {
+            "corosync is not running there, or "
+        };
         format!("{name} is reachable at {other}, but corosync receives nothing from it: {or}{self}")
     }
 }
@@ -75,7 +79,10 @@ mod tests {
                      -source 10.1.0.0/24` and `OUT ACCEPT -p udp -dport 5405:5412 -dest \
                      10.1.0.0/24` on both hosts";
         let answers = "n3 is reachable at 10.1.0.3, but corosync receives nothing from it:";
-        assert_eq!(path.blocked("n3", true), format!("{answers} {needs}"));
+        assert_eq!(
+            path.blocked("n3", true),
+            format!("{answers} only one direction works, or {needs}")
+        );
         let or = "corosync is not running there, or";
         assert_eq!(path.blocked("n3", false), format!("{answers} {or} {needs}"));
         (path.port, path.network) = (6000, None);

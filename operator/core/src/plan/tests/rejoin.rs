@@ -1,16 +1,20 @@
 //! Plans and guards for a member that is locked out.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::goldens::{proven, settles};
 use super::restore::{ADDRESS, BRACE, bumped, cluster, edited, file, refusal};
 use super::world::{World, host, id};
 use crate::change::feature::Feature;
 use crate::change::{Action, Probe, Risk, Stage, Tombstone};
-use crate::ids::{ConfigVersion, Fingerprint};
-use crate::plan::{State, plan, projection};
+use crate::conf::host_drift::HostDrift;
+use crate::guard::prove;
+use crate::health::{Code, HostHealth, Problem, Subject};
+use crate::ids::{ConfigVersion, Fingerprint, HostName};
+use crate::plan::{State, plan, projection, propose};
 use crate::reason::refusal::Refusal;
 use crate::rollout::approval::{Need, need_of_stages};
+use crate::situation::Situation;
 use crate::situation::desired::{Drift, MaxRisk};
 
 /// n3 runs alone, while n1 and n2 have quorum.
@@ -190,4 +194,74 @@ fn the_guards_refuse_a_removed_node_a_quorate_member_and_another_recipient() {
     assert_eq!(reason(|world, _| world.host(3).sealing_key = None), "WrongRecipient");
     assert_eq!(reason(|_, stages| stages[1].risk = Risk::Live), "RiskHidden");
     assert_eq!(reason(|_, stages| drop(stages.remove(0))), "ActionMisplaced");
+}
+
+fn finding_of_n3(code: Code) -> BTreeMap<HostName, HostHealth> {
+    let findings = vec![Problem::new(code, Subject::node("n3"), "the headline")];
+    [(host(3), HostHealth { checks_itself: true, findings, ..HostHealth::default() })].into()
+}
+
+fn with_health<'a>(world: &'a World, health: &'a BTreeMap<HostName, HostHealth>) -> Situation<'a> {
+    Situation { health, ..Situation::new(&world.desired, &world.observed) }
+}
+
+#[test]
+fn corosync_is_not_restarted_while_an_earlier_precondition_fails() {
+    let world = with_other_key();
+    for (code, is_planned) in
+        [(Code::SshStopped, true), (Code::RingNameMoved, false), (Code::DiskReadOnly, false)]
+    {
+        let planned = propose(with_health(&world, &finding_of_n3(code))).planned;
+        assert_eq!(planned.plan.is_some(), is_planned, "{code:?}");
+    }
+}
+
+fn drift_of(key: &str) -> HostDrift {
+    let [pmxcfs, disk, running] = ["7", "8", "8"].map(|value| Some(value.to_owned()));
+    HostDrift { key: key.to_owned(), pmxcfs, disk, running }
+}
+
+/// n3 has exited, because n1 was restarted with a higher version in its local file.
+fn outrun_by_n1() -> World {
+    let mut world = apart(cluster());
+    let view = world.host(3);
+    (view.running_version, view.ring, view.idle) = (None, None, Some("it has exited".to_owned()));
+    view.members.clear();
+    let view = world.host(1);
+    let raised = file(&bumped(&view.disk_file.take().unwrap().text.unwrap()));
+    (view.running_version, view.disk_file) = (raised.version, Some(raised));
+    view.drift.push(drift_of("totem.config_version"));
+    world
+}
+
+#[test]
+fn a_raised_version_is_taken_back_before_the_member_that_it_has_locked_out_starts() {
+    let (mut world, health) = (outrun_by_n1(), finding_of_n3(Code::CorosyncOutdated));
+    let rejoin = (host(3), Action::RejoinCluster { generation: None });
+    let all = [(host(1), Action::RefreshStaleConfig {}), (host(1), Action::Reload {}), rejoin];
+    for expected in [&all[..], &all[2..]] {
+        let planned = propose(with_health(&world, &health)).planned;
+        let plan = planned.plan.expect(&planned.report.sentence);
+        let actions = plan.stages.iter().flat_map(|stage| &stage.actions);
+        let actions: Vec<_> = actions.map(|(host, own)| (host.clone(), own[0].clone())).collect();
+        assert_eq!(actions, expected);
+        prove(plan, with_health(&world, &health)).unwrap();
+        let other = world.host(2).clone();
+        let view = world.host(1);
+        (view.running_version, view.disk_file) = (other.running_version, other.disk_file);
+        view.drift.clear();
+    }
+}
+
+#[test]
+fn a_version_is_not_taken_back_with_another_edit_or_for_a_member_that_is_blocked() {
+    let (world, outrun) = (outrun_by_n1(), finding_of_n3(Code::CorosyncOutdated));
+    let plan = propose(with_health(&world, &outrun)).planned.plan.unwrap();
+    let mut edited = world.clone();
+    edited.host(1).drift.push(drift_of("nodelist.node[n1].quorum_votes"));
+    let held = finding_of_n3(Code::CorosyncHeld);
+    for situation in [with_health(&edited, &outrun), with_health(&world, &held)] {
+        assert_eq!(propose(situation).planned.plan, None);
+        prove(plan.clone(), situation).unwrap_err();
+    }
 }
