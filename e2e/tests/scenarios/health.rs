@@ -1,15 +1,21 @@
 //! Injects each fault of a table into a healthy cluster. The status must name its cause and nothing
-//! else, and its next step must make the cluster healthy again.
+//! else, the other screens must agree, and its steps must make the cluster work again.
+//!
+//! `PVECM_FAULT=WORDS` selects the rows that have these words in their causes or their text.
 
+mod advice;
 mod fail2ban;
 pub mod faults;
 mod idle;
 mod last_boot;
 mod notifications;
+mod screens;
 
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, bail, ensure};
+use pvecm_core::health::Code;
+use pvecm_crds::problem::Problem;
 use pvecm_e2e::hosts::Layout;
 use pvecm_e2e::network::Network;
 use pvecm_e2e::{Lab, Options, wait_until};
@@ -18,8 +24,8 @@ use serde_json::{Value, json};
 use crate::approval::plugin;
 use crate::qdevice::with_qdevice;
 use crate::support::{
-    CLUSTER, HOSTS, apply, apply_editable, assert_no_alarm, condition, faults as listed,
-    for_own_kernels, judge, kubectl, lab, two_links, wait_ready, with_links,
+    CLUSTER, apply, apply_editable, assert_no_alarm, condition, faults as listed, for_own_kernels,
+    get, judge, kubectl, lab, two_links, wait_ready, with_links,
 };
 
 /// A cause must be named within this time, or within [`SLOW`] for a check that runs rarely.
@@ -27,6 +33,8 @@ const PROMPT: Duration = Duration::from_secs(30);
 const SLOW: Duration = Duration::from_secs(120);
 /// A symptom that is listed a little later is wrong too.
 const STAYS: Duration = Duration::from_secs(4);
+/// The agent inspects a daemon that has just restarted, and the status lists the result after 5 s.
+const STAYS_AFTER_RESTART: Duration = Duration::from_secs(8);
 
 /// One action of a fault or a repair.
 #[derive(Clone, Copy)]
@@ -38,7 +46,7 @@ pub enum Step {
     Crash(&'static str),
     Boot(&'static str),
     Call(fn(&Lab) -> Result<()>),
-    /// The last command in the problem's next step, as it is printed.
+    /// All commands among the steps of the first problem, in their order.
     Next,
 }
 
@@ -64,7 +72,12 @@ fn two_unrelated_faults_are_two_problems_and_a_hanging_pmxcfs_is_not_ready() -> 
     // Every installation has this line. Following it must not wait for /etc/pve.
     lab.host("n2")?.sh("echo 'source /etc/network/interfaces.d/*' >> /etc/network/interfaces
         pvecm-agent host-edits allow")?;
-    check_all(&lab, faults::BRIEF)?;
+    for fault in faults::BRIEF {
+        run(&lab, fault.inject)?;
+        let problem = is_named(&lab, fault, STAYS)?;
+        run_for(&lab, fault.repair, Some(&problem))?;
+        wait_healthy(&lab)?;
+    }
     let history = say(&lab, &["status", CLUSTER, "--history"])?;
     ensure!(history.contains("/etc/pve on n2 does not answer"), "{history}");
     let events = kubectl(&lab, &["get", "events", "-o", "custom-columns=:reason"])?;
@@ -119,22 +132,20 @@ fn faults_without_a_check_of_their_own_fail_a_trial() -> Result<()> {
 fn what_works_in_an_unusual_way_is_no_alarm_and_what_only_seems_to_work_is() -> Result<()> {
     let lab = three_nodes("health-works")?;
     for setup in faults::trials::UNUSUAL {
-        run(&lab, setup, "")?;
+        run(&lab, setup)?;
         let printed = say(&lab, &["check"])?;
         ensure!(printed.contains("3 nodes have just tried each other"), "{printed}");
         assert_no_alarm(&lab)?;
     }
-    check_all(&lab, faults::trials::HIDDEN)?;
     // The judge trusts only the cluster's authority.
-    lab.host("n3")?.sh("pvecm updatecerts --force; systemctl reload pveproxy").map(drop)
+    lab.host("n3")?.sh("pvecm updatecerts --force; systemctl reload pveproxy")?;
+    check_all(&lab, faults::trials::HIDDEN)
 }
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
 fn the_next_steps_work_without_quorum() -> Result<()> {
-    let lab = three_nodes("health-quorum")?;
-    check_all(&lab, faults::without_quorum::ALL)?;
-    judge(&lab, &HOSTS)
+    check_all(&three_nodes("health-quorum")?, faults::without_quorum::ALL)
 }
 
 #[test]
@@ -147,8 +158,7 @@ fn faults_of_a_host_are_named_and_slow_guests_are_none() -> Result<()> {
     wait_healthy(&lab)?;
     lab.host("n1")?.sh(faults::host::SLOW_GUESTS)?;
     assert_no_alarm(&lab)?;
-    check_all(&lab, faults::host::ALL)?;
-    lab.host("n2")?.sh("systemctl start ssh").map(drop)
+    check_all(&lab, faults::host::ALL)
 }
 
 #[test]
@@ -184,6 +194,34 @@ fn faults_of_two_nodes_with_one_link_and_a_witness_are_named() -> Result<()> {
     check_all(&lab, faults::pair::ALL)
 }
 
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn the_first_precondition_that_fails_is_the_cause() -> Result<()> {
+    check_all(&three_nodes("health-first")?, faults::evidence::CAUSES)
+}
+
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn doctor_needs_no_other_report_for_a_dropped_port_and_a_one_way_link() -> Result<()> {
+    let lab = Lab::up(Options { witnesses: 1, ..Options::scenario("health-way") }, &mut |_| ())?;
+    let mut spec = with_qdevice(&lab, &["n1", "n2"], "w1", "Auto")?;
+    spec["spec"]["links"] = json!([{"number": 0, "network": "10.51.0.0/24"}]);
+    form(&lab, spec)?;
+    check_all(&lab, faults::evidence::OF_A_PAIR)
+}
+
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn unforeseen_faults_of_units_and_cards_bring_their_evidence() -> Result<()> {
+    check_all(&three_nodes("health-units")?, faults::evidence::OF_UNITS_AND_CARDS)
+}
+
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn unforeseen_faults_of_sshd_bring_their_evidence() -> Result<()> {
+    check_all(&three_nodes("health-sshd")?, faults::evidence::OF_SSHD)
+}
+
 /// A cluster of three nodes with two links, and w1 as a machine outside it.
 pub fn three_nodes(name: &str) -> Result<Lab> {
     let lab = Lab::up(Options { witnesses: 1, ..Options::scenario(name) }, &mut |_| ())?;
@@ -202,28 +240,66 @@ fn form(lab: &Lab, mut spec: Value) -> Result<()> {
     assert_no_alarm(lab)
 }
 
+/// A row that fails does not end the run, unless it leaves the cluster broken.
 fn check_all(lab: &Lab, table: &[Fault]) -> Result<()> {
-    let mut failures = Vec::new();
-    for fault in table {
-        let name = fault.causes.join(", ");
-        run(lab, fault.inject, "").with_context(|| format!("injecting {name}"))?;
-        let named = is_named(lab, fault);
-        let next =
-            listed(lab, "problems")?.first().and_then(|it| it["next"].as_str().map(str::to_owned));
-        match named {
-            Ok(after) => println!("{name}: named after {after:.1?}"),
-            Err(error) => {
-                println!("{name}: FAILED: {error:#}");
-                failures.push(format!("{name}: {error:#}"));
-            }
+    let (words, mut failures) = (std::env::var("PVECM_FAULT").unwrap_or_default(), Vec::new());
+    let name = |fault: &Fault| format!("{}: {}", fault.causes.join(", "), fault.says);
+    let selected: Vec<_> = table.iter().filter(|fault| name(fault).contains(&words)).collect();
+    ensure!(!selected.is_empty(), "no row of this scenario has `{words}`");
+    for fault in selected {
+        let (name, began) = (name(fault), Instant::now());
+        run(lab, fault.inject).with_context(|| format!("injecting {name}"))?;
+        let results = [diagnose(lab, fault), repair(lab, fault)];
+        let errors: Vec<_> = results.into_iter().filter_map(Result::err).collect();
+        println!(
+            "{} {name} ({:.0?})",
+            if errors.is_empty() { "ok" } else { "FAILED" },
+            began.elapsed()
+        );
+        for error in errors {
+            println!("{error:#}");
+            failures.push(format!("{name}: {error:#}"));
         }
-        let repaired =
-            run(lab, fault.repair, &next.unwrap_or_default()).and_then(|()| wait_healthy(lab));
-        repaired
-            .with_context(|| format!("repairing {name}, after {failures:#?}\n{}", logs(lab)))?;
+        wait_healthy(lab).with_context(|| format!("after {failures:#?}\n{}", logs(lab)))?;
     }
     ensure!(failures.is_empty(), "{failures:#?}");
     Ok(())
+}
+
+/// All screens name the cause, and it stays after a restart of its daemon.
+fn diagnose(lab: &Lab, fault: &Fault) -> Result<()> {
+    let problem = is_named(lab, fault, STAYS)?;
+    screens::agree(lab, &problem, fault.causes)?;
+    if Code::named(&problem.code).is_trial() {
+        ensure!(advice::repeat_trial(lab, &problem).is_err(), "the printed test passes");
+    }
+    if let Some((node, unit)) = problem.node.as_deref().zip(advice::affected_unit(&problem)) {
+        lab.host(node)?.exec(&["systemctl", "restart", unit])?;
+        is_named(lab, fault, STAYS_AFTER_RESTART).context("after a restart")?;
+    }
+    Ok(())
+}
+
+/// The steps make the cluster work, in the eyes of the product and of the judge.
+fn repair(lab: &Lab, fault: &Fault) -> Result<()> {
+    let problem = problems(lab)?.into_iter().next();
+    // The later steps of a row clean up, so they run after a failure too.
+    let results: Vec<_> =
+        fault.repair.chunks(1).map(|step| run_for(lab, step, problem.as_ref())).collect();
+    results.into_iter().collect::<Result<()>>()?;
+    wait_healthy(lab)?;
+    if let Some(problem) = problem.filter(|it| Code::named(&it.code).is_trial()) {
+        wait_until(PROMPT, "the printed test to pass", || {
+            advice::follow(lab, &problem).map_err(|error| format!("{error:#}"))
+        })?;
+    }
+    let cluster = get(lab, &["pvecluster", CLUSTER])?;
+    let nodes = cluster["spec"]["nodes"].as_array().into_iter().flatten();
+    judge(lab, &nodes.filter_map(|node| node["name"].as_str()).collect::<Vec<_>>())
+}
+
+fn problems(lab: &Lab) -> Result<Vec<Problem>> {
+    Ok(serde_json::from_value(json!(listed(lab, "problems")?))?)
 }
 
 /// corosync's state and the latest messages, which tell whether corosync or an agent is stuck.
@@ -233,10 +309,10 @@ fn logs(lab: &Lab) -> String {
     lab.hosts().into_iter().filter_map(|host| host.sh(read).ok()).collect()
 }
 
-/// Returns how long the status took to name the fault.
-fn is_named(lab: &Lab, fault: &Fault) -> Result<Duration> {
+/// Waits until the status has named the fault for some time, and returns its first problem.
+fn is_named(lab: &Lab, fault: &Fault, stays: Duration) -> Result<Problem> {
     let (began, mut named_after, mut wrong) = (Instant::now(), None, None);
-    let problems = wait_until(fault.within + STAYS, "the cause to be named", || {
+    let problems = wait_until(fault.within + stays, "the cause to be named", || {
         let problems = listed(lab, "problems").map_err(|error| format!("{error:#}"))?;
         let causes: Vec<String> = problems.iter().map(cause).collect();
         if causes.iter().any(|cause| !fault.causes.contains(&cause.as_str())) {
@@ -244,7 +320,7 @@ fn is_named(lab: &Lab, fault: &Fault) -> Result<Duration> {
         }
         named_after =
             (causes == fault.causes).then(|| named_after.unwrap_or_else(|| began.elapsed()));
-        let has_stayed = named_after.is_some_and(|after| began.elapsed() >= after + STAYS);
+        let has_stayed = named_after.is_some_and(|after| began.elapsed() >= after + stays);
         if has_stayed { Ok(problems) } else { Err(json!(problems).to_string()) }
     })?;
     if let Some(wrong) = wrong {
@@ -258,7 +334,8 @@ fn is_named(lab: &Lab, fault: &Fault) -> Result<Duration> {
     let is_about_files =
         faults::pmxcfs::BREAK_FILES.iter().any(|code| problems[0]["code"] == *code);
     ensure!(!is_about_files || condition(lab, "Ready")?.0 == "False", "the cluster is Ready");
-    named_after.context("the cause was named")
+    println!("named after {:.1?}", named_after.unwrap_or_default());
+    Ok(serde_json::from_value(problems[0].clone())?)
 }
 
 fn cause(problem: &Value) -> String {
@@ -279,7 +356,11 @@ fn say(lab: &Lab, arguments: &[&str]) -> Result<String> {
     Ok(output.stdout + &output.stderr)
 }
 
-pub fn run(lab: &Lab, steps: &[Step], next: &str) -> Result<()> {
+pub fn run(lab: &Lab, steps: &[Step]) -> Result<()> {
+    run_for(lab, steps, None)
+}
+
+fn run_for(lab: &Lab, steps: &[Step], problem: Option<&Problem>) -> Result<()> {
     steps.iter().try_for_each(|step| match *step {
         Step::Sh(hosts, script) => {
             hosts.split(' ').try_for_each(|it| lab.host(it)?.sh(script).map(drop))
@@ -289,7 +370,7 @@ pub fn run(lab: &Lab, steps: &[Step], next: &str) -> Result<()> {
         Step::Crash(host) => crash(lab, host),
         Step::Boot(host) => boot(lab, host),
         Step::Call(function) => function(lab),
-        Step::Next => follow(lab, next).with_context(|| format!("following: {next}")),
+        Step::Next => advice::follow(lab, problem.context("no problem is listed")?),
     })
 }
 
@@ -304,18 +385,4 @@ pub fn boot(lab: &Lab, name: &str) -> Result<()> {
     let host = lab.host(name)?;
     Network::ALL.into_iter().try_for_each(|network| host.heal(network))?;
     host.boot()
-}
-
-fn follow(lab: &Lab, next: &str) -> Result<()> {
-    let mut parts = next.rsplit('`');
-    let (place, command) = parts.next().zip(parts.next()).context("it has no command")?;
-    if let Some(words) = command.strip_prefix("kubectl pvecm ") {
-        let output =
-            plugin(lab, &lab.control_plane()?.kubeconfig(), &words.split(' ').collect::<Vec<_>>())?;
-        ensure!(output.success(), "{}", output.stderr);
-        return Ok(());
-    }
-    let place = place.replace("the witness", "w1");
-    let host = place.strip_prefix(" on ").and_then(|it| it.split(',').next());
-    lab.host(host.context("it names no host")?)?.run(&["sh", "-c", command]).map(drop)
 }

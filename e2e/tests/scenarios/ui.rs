@@ -212,20 +212,39 @@ fn without_reload(
 }
 
 /// A running `kubectl pvecm ui`. It is killed on drop.
-struct Page {
+pub(crate) struct Page {
     process: Child,
     /// The address that it printed.
     url: String,
 }
 
 impl Page {
-    fn serve(lab: &Lab, kubeconfig: &Path) -> Result<Self> {
+    pub(crate) fn serve(lab: &Lab, kubeconfig: &Path) -> Result<Self> {
         Self::of_cluster(lab, kubeconfig, CLUSTER)
     }
 
     fn of_cluster(lab: &Lab, kubeconfig: &Path, cluster: &str) -> Result<Self> {
         let mut command = in_lab(lab, binaries::find("kubectl-pvecm")?);
         Self::start(command.args(["ui", cluster]).env("KUBECONFIG", kubeconfig))
+    }
+
+    /// Signs in without a browser, and returns the response with the first page.
+    pub(crate) fn html(&self, lab: &Lab) -> Result<String> {
+        let (host, query) =
+            self.url.trim_start_matches("http://").split_once('/').context("no path")?;
+        let get = |path: &str, cookie: &str| {
+            let mut connection =
+                lab.supervisor().within_network(|| Ok(TcpStream::connect(host)?))?;
+            connection.set_read_timeout(Some(SOON))?;
+            write!(connection, "GET {path} HTTP/1.0\r\nHost: {host}\r\nCookie: {cookie}\r\n\r\n")?;
+            anyhow::Ok(std::io::read_to_string(connection)?)
+        };
+        let signed_in = get(&format!("/{query}"), "")?;
+        let header = |name: &str| {
+            let value = signed_in.lines().find_map(|line| line.strip_prefix(name));
+            value.and_then(|it| it.split(';').next()).with_context(|| signed_in.clone())
+        };
+        get(header("location: ")?, header("set-cookie: ")?)
     }
 
     fn start(command: &mut Command) -> Result<Self> {

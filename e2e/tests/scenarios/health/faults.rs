@@ -2,6 +2,7 @@
 //! /etc/network/interfaces.
 
 pub mod corosync;
+pub mod evidence;
 pub mod host;
 pub mod kernel;
 pub mod network;

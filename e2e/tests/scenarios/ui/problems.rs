@@ -16,7 +16,7 @@ fn the_first_screen_has_the_problem_and_its_next_step() -> Result<()> {
     browser.window(1200, 680, "light")?;
     browser.open(&page.url)?;
 
-    health::run(&lab, pmxcfs::FILL_DISK, "")?;
+    health::run(&lab, pmxcfs::FILL_DISK)?;
     first_screen(&mut browser, "The disk of config.db on n2 is full", "full-disk")?;
     lab.host("n2")?.sh("rm /var/lib/pve-cluster/filler; systemctl restart pve-cluster")?;
     browser.sees("#verdict", "Ready", SOON)?;

@@ -5,7 +5,7 @@ use pvecm_e2e::Lab;
 
 use super::pmxcfs::SMALL_DISK;
 use crate::health::Step::{Call, Next, Sh};
-use crate::health::{Fault, SLOW, USUAL, say};
+use crate::health::{Fault, SLOW, USUAL, say, wait_healthy};
 
 /// The start of pvescheduler waits for the guests, as at a boot. The script ends when it runs.
 pub const SLOW_GUESTS: &str = "systemctl stop pvescheduler
@@ -46,12 +46,12 @@ pub const ALL: &[Fault] = &[
         causes: &["SshStopped n2"],
         says: "Nothing listens on its port 22",
         within: SLOW,
-        repair: &[Call(accept)],
+        repair: &[Call(accept), Sh("n2", "systemctl start ssh")],
     },
 ];
 
 fn accept(lab: &Lab) -> Result<()> {
     let printed = say(lab, &["accept", "SshStopped", "--node", "n2"])?;
     ensure!(printed.contains("SshStopped is accepted for n2"), "{printed}");
-    Ok(())
+    wait_healthy(lab)
 }

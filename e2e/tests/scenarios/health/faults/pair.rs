@@ -12,6 +12,7 @@ pub const ALL: &[Fault] = &[
         inject: &[Sh("w1", "systemctl mask --now corosync-qnetd")],
         causes: &["QnetdUnreachable"],
         says: "corosync-qnetd is stopped on the witness",
+        repair: &[Sh("w1", "systemctl unmask corosync-qnetd; systemctl start corosync-qnetd")],
         ..USUAL
     },
     Fault {

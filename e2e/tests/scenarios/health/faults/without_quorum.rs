@@ -1,11 +1,11 @@
 //! Faults that cost the cluster its quorum, so that no next step can write to /etc/pve.
 
-use anyhow::{Context as _, Result, ensure};
+use anyhow::{Result, ensure};
 use pvecm_e2e::Lab;
 
 use crate::health::Step::{Call, Sh};
-use crate::health::{Fault, USUAL, follow, say};
-use crate::support::{CLUSTER, faults, kubectl};
+use crate::health::{Fault, USUAL, advice, problems, say};
+use crate::support::{CLUSTER, kubectl};
 
 /// Takes the last brace out of the cluster's file, and waits until pmxcfs has copied that file.
 pub const DROP_BRACE: &str = r"cd /etc/pve
@@ -42,11 +42,7 @@ pub const ALL: &[Fault] = &[
 ];
 
 fn follow_all(lab: &Lab) -> Result<()> {
-    for problem in faults(lab, "problems")? {
-        let next = problem["next"].as_str().context("a problem has no next step")?;
-        follow(lab, next).with_context(|| format!("following: {next}"))?;
-    }
-    Ok(())
+    problems(lab)?.iter().try_for_each(|problem| advice::follow(lab, problem))
 }
 
 fn repair(lab: &Lab) -> Result<()> {
