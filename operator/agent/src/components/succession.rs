@@ -48,10 +48,15 @@ impl Succession {
             "the agent ignores its server; run `kubectl pvecm adopt` on the new one"
         );
         self.is_replaced = true;
-        if env.identity.runs_server {
+        if self.is_installed_here() {
             self.retire(env, reason);
         }
         true
+    }
+
+    /// The server may have been purged and installed again since the agent started. It is another one then.
+    fn is_installed_here(&self) -> bool {
+        self.local.id().as_ref() == Some(&self.own.id)
     }
 
     fn retire(&self, env: &Env, reason: String) {
@@ -72,7 +77,7 @@ impl Succession {
         }
         // A removed node hears no other agent, and a server never removes its own node.
         let was_removed = matches!(env.state.idle, Some(Idle::Held(_)));
-        (was_removed && env.identity.runs_server && env.identity.has_server_on_node).then(|| {
+        (was_removed && env.identity.has_server_on_node && self.is_installed_here()).then(|| {
             format!(
                 "this server has stopped, because the cluster has removed {}, on which it runs",
                 env.state.hostname
