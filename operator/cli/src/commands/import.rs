@@ -258,6 +258,7 @@ pub fn keep_settings(spec: &mut Value, stored: &Value) {
         "repairs",
         "acceptedRisks",
         "acceptedProblems",
+        "acceptedUses",
         "fileHistory",
         "quorum",
     ] {

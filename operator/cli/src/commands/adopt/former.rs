@@ -36,6 +36,13 @@ impl FormerSpec {
                 None => drop(spec.as_object_mut().and_then(|spec| spec.remove(key))),
             }
         }
+        // Without its exceptions, a node would get the default interface of each of the `networks`.
+        for node in spec["nodes"].as_array_mut().into_iter().flatten() {
+            let known = self.0.spec.nodes.iter().find(|known| node["name"] == known.name);
+            if let Some(known) = known.filter(|known| !known.interfaces.is_empty()) {
+                node["interfaces"] = json!(known.interfaces);
+            }
+        }
         keep_settings(spec, &former);
         spec["rollout"]["approval"] = json!("Manual");
         if let Some(rollout) = spec["rollout"].as_object_mut() {
@@ -79,6 +86,7 @@ impl FormerSpec {
 
 #[cfg(test)]
 mod tests {
+    use kube::CustomResourceExt as _;
     use pvecm_compat::{HISTORY_RELEASES, stored};
     use pvecm_crds::cases::lost;
 
@@ -114,6 +122,29 @@ mod tests {
         assert_eq!(spec["nodes"][1]["name"], "n2");
         assert_eq!(spec["rollout"]["confirmTimeoutSeconds"], 40);
         assert_eq!(spec["rollout"]["approval"], "Manual");
+    }
+
+    #[test]
+    fn every_part_of_a_spec_is_restored_or_comes_from_the_running_cluster() {
+        let running =
+            ["clusterName", "links", "management", "totem", "logging", "migration", "replication"];
+        let network = "10.1.0.0/24";
+        let former = json!({
+            "nodes": [{"name": "n1", "interfaces": [{"network": network, "name": "eth7"}]}],
+            "networks": [{"network": network, "interface": "eth1"}], "quorum": {}, "rollout": {"approval": "Manual"},
+            "deletionPolicy": "Dissolve", "notifications": {"enabled": true}, "repairs": {"enabled": true},
+            "acceptedRisks": ["SingleLink"], "acceptedProblems": [{"code": "ClockSkew"}],
+            "acceptedUses": ["/etc/fstab"], "fileHistory": {},
+        });
+        let kept = json!({"metadata": {}, "spec": former});
+        let mut spec = json!({"nodes": [{"name": "n1"}]});
+        FormerSpec(serde_json::from_value(kept).unwrap()).restore(&mut spec);
+        assert_eq!(lost(&former, &spec), [""; 0]);
+        let crd = json!(PveCluster::crd());
+        let schema = &crd["spec"]["versions"][0]["schema"]["openAPIV3Schema"];
+        for field in schema["properties"]["spec"]["properties"].as_object().unwrap().keys() {
+            assert!(spec.get(field).is_some() || running.contains(&field.as_str()), "{field}");
+        }
     }
 
     #[test]

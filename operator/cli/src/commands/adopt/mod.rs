@@ -156,6 +156,9 @@ fn describe(enroller: &Enroller<'_>, hosts: &[Checked], spec: &Spec) -> Text {
     let mut facts = vec![("API server", enroller.settings.server.clone())];
     if let Some(former) = hosts.iter().find_map(|host| host.former_server.as_ref()) {
         facts.push(("Replaces", format!("the server at {former}, which stops for good")));
+        let others =
+            "that it manages lose their server; run `kubectl pvecm adopt root@NODE` for each";
+        facts.push(("Other clusters", others.to_owned()));
     }
     facts.extend(missing_rules(hosts).into_iter().map(|rule| ("Firewall", rule.step())));
     match spec {
