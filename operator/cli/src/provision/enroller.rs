@@ -12,7 +12,7 @@ use pvecm_crds::host::Role;
 
 use super::firewall::{self, Rule};
 use super::identity::{Identity, identify};
-use super::{Failures, HostError, Inventory, Package, progress};
+use super::{Failures, HostError, Inventory, Package, progress, spare_package};
 use crate::dialogue::wait;
 use crate::enrolment::{Enrolment, Request, Settings, enrol, lifetime_warning};
 use crate::exit::refuse;
@@ -55,6 +55,8 @@ pub struct Checked {
     /// The `PveHost` belongs to the machine before its reinstallation.
     replaces: bool,
     needs_consent: bool,
+    /// A node gets the package of a server on a node, if it has room.
+    wants_spare: bool,
     /// The server that this one replaces.
     pub former_server: Option<String>,
     /// The rule without which the firewall of the server's node blocks the host.
@@ -91,7 +93,8 @@ impl Checked {
         };
         let consent =
             self.needs_consent.then(|| "allow edits of its addresses and name".to_owned());
-        let steps = [qnetd, agent, qdevice, Some(enrolment.to_owned()), consent];
+        let spare = self.wants_spare.then(|| "store the server's package".to_owned());
+        let steps = [qnetd, agent, qdevice, Some(enrolment.to_owned()), consent, spare];
         steps.into_iter().flatten().collect::<Vec<_>>().join(", ")
     }
 
@@ -145,21 +148,21 @@ impl Enroller<'_> {
     }
 
     /// Carries out the steps. Ends the command if a host fails.
-    pub async fn run(&self, hosts: Vec<Checked>) -> anyhow::Result<()> {
+    pub async fn run(&self, mut hosts: Vec<Checked>) -> anyhow::Result<()> {
         interruption::leaves(
             "corosync is untouched. A package installation that has begun ends by itself; run the command again for the rest",
         );
         if let Err(error) = firewall::add(&missing_rules(&hosts)) {
             refuse!("nothing was changed: {error:#}");
         }
-        let runs = hosts.into_iter().map(|mut host| async move {
-            let result = Box::pin(self.run_one(&mut host)).await;
-            (host.name, result)
-        });
-        let mut failures = Failures::default();
-        for (name, result) in join_all(runs).await {
-            failures.record(name, result);
+        let results = join_all(hosts.iter_mut().map(|host| Box::pin(self.run_one(host)))).await;
+        let (mut failures, mut without_spare) = (Failures::default(), Vec::new());
+        for (host, result) in hosts.iter_mut().zip(results) {
+            if failures.record(&host.name, result).is_some() && host.wants_spare {
+                without_spare.push(&mut host.session);
+            }
         }
+        spare_package::copy_to(without_spare).await;
         failures.require_none("corosync is untouched; fix the cause and run the command again")
     }
 
@@ -206,6 +209,9 @@ impl Enroller<'_> {
             !is_witness && needs_enrolment && !self.renew && session.facts.lacks_qdevice;
         let has_consent = identity.is_connected && identity.object.is_some_and(allows_edits);
         let needs_consent = self.settings.allows_host_edits && !is_witness && !has_consent;
+        let wants_spare = self.settings.is_server_here
+            && !is_witness
+            && spare_package::is_missing(&session.facts);
         let name = identity.name;
         Ok(Checked {
             session,
@@ -216,6 +222,7 @@ impl Enroller<'_> {
             needs_enrolment,
             replaces,
             needs_consent,
+            wants_spare,
             former_server: identity.former_server,
             rule: missing_rule,
         })

@@ -8,6 +8,7 @@ mod error;
 pub mod firewall;
 pub mod identity;
 mod package;
+pub mod spare_package;
 
 use std::fmt::Display;
 use std::time::Duration;

@@ -40,6 +40,8 @@ pub struct Facts {
     pub agent_version: Option<String>,
     /// Whether the agent's unit is active.
     pub agent_runs: bool,
+    /// The version of the server's package that the host keeps for a replacement of the server.
+    pub spare_version: Option<String>,
     /// Whether corosync-qnetd is installed.
     pub has_qnetd: bool,
     /// Whether corosync is installed without corosync-qdevice.
@@ -110,6 +112,7 @@ impl Facts {
             architecture: reply.get("architecture"),
             agent_version: reply.get("agent"),
             agent_runs: reply.get("agent-state").as_deref() == Some("active"),
+            spare_version: reply.get("spare"),
             has_qnetd: reply.get("qnetd").is_some(),
             lacks_qdevice: reply.get("corosync").is_some() && reply.get("qdevice").is_none(),
             conf: reply.file("conf").or_else(|| reply.file("own-conf")),

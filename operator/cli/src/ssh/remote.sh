@@ -10,6 +10,9 @@ export LC_ALL=C PATH=/usr/sbin:/usr/bin:/sbin:/bin DEBIAN_FRONTEND=noninteractiv
 # needrestart, if it is installed, could restart corosync after apt has run.
 export NEEDRESTART_SUSPEND=1
 
+# The agent's messages name this file.
+SPARE=/var/lib/pvecm-agent/pvecm-server.deb
+
 directory=''
 trap 'rm -rf "$directory"' EXIT
 trap 'exit 1' HUP INT PIPE TERM
@@ -41,6 +44,7 @@ facts() {
     reply architecture "$(dpkg --print-architecture 2>/dev/null)"
     reply agent "$(installed_version pvecm-agent)"
     reply agent-state "$(systemctl is-active pvecm-agent 2>/dev/null)"
+    reply spare "$(dpkg-deb --field $SPARE Version 2>/dev/null)"
     reply corosync "$(installed_version corosync)"
     reply qdevice "$(installed_version corosync-qdevice)"
     reply qnetd "$(if command -v dpkg >/dev/null; then installed_version corosync-qnetd; else command -v corosync-qnetd; fi)"
@@ -86,6 +90,22 @@ upload() {
     else
         reply installed outdated
     fi
+}
+
+# Stores the server's package of $1 bytes from standard input. A full disk would make /etc/pve read-only.
+store_spare() {
+    rm -f $SPARE.new
+    if [ "$(df --output=avail --block-size=1 ${SPARE%/*} | tail -n1)" -lt $(($1 + (1 << 30))) ]; then
+        head --bytes="$1" >/dev/null
+        reply failed "it would leave less than 1 GiB free in ${SPARE%/*}"
+        return
+    fi
+    if ! head --bytes="$1" >$SPARE.new || [ "$(wc -c <$SPARE.new)" -ne "$1" ]; then
+        rm -f $SPARE.new
+        fail 'the package arrived incomplete'
+    fi
+    sync $SPARE.new
+    mv $SPARE.new $SPARE
 }
 
 # Two builds can have the same version number.
@@ -204,6 +224,7 @@ serve() {
         case $request in
         reach) reach "$first" "$second" ;;
         upload) upload "$first" ;;
+        store-spare) store_spare "$first" ;;
         install-agent) install_agent ;;
         install-qdevice) install_qdevice ;;
         install-qnetd) install_package corosync-qnetd ;;

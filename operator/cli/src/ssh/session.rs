@@ -97,6 +97,12 @@ impl Session {
         self.request("install pvecm-agent", "install-agent", &[]).await.map(drop)
     }
 
+    /// Leaves the server's package on the host. Returns why the host has refused it.
+    pub async fn store_spare(&mut self, package: &[u8]) -> Result<Option<String>, SshError> {
+        let request = format!("store-spare {}", package.len());
+        Ok(self.request("write the file", &request, package).await?.get("failed"))
+    }
+
     /// Installs corosync-qnetd from the host's repositories.
     pub async fn install_qnetd(&mut self) -> Result<(), SshError> {
         self.request("install corosync-qnetd", "install-qnetd", &[]).await.map(drop)

@@ -39,6 +39,7 @@ pub fn stage(build: Build) -> Result<Staging> {
     }
     staging.notices(&notices)?;
     staging.copy("kubectl_complete-pvecm", "usr/bin/kubectl_complete-pvecm", 0o755)?;
+    staging.copy("repack", "usr/lib/pvecm-server/repack", 0o755)?;
     let agent = path::absolute(Package::Agent.path())?;
     staging.copy(agent, &format!("{SHARE}/pvecm-agent.deb"), 0o644)?;
     staging.write(&format!("{SHARE}/manifests.yaml"), manifests()?.as_bytes(), 0o644)?;

@@ -6,15 +6,18 @@ use anyhow::{Context as _, ensure};
 use futures::future::join_all;
 use kube::ResourceExt as _;
 use pvecm_crds::PveHost;
+use pvecm_crds::host::Role;
 
 use crate::connection::Connection;
 use crate::dialogue::user;
 use crate::exit::Verdict;
 use crate::output::{self, Text};
 use crate::provision::identity::{enrolled_as, machine_id};
-use crate::provision::{Failures, HostError, Inventory, Package, PackageArg, progress};
+use crate::provision::{
+    Failures, HostError, Inventory, Package, PackageArg, progress, spare_package,
+};
 use crate::source::live::{is_connected, management_address, own_addresses};
-use crate::ssh::{Destination, Installed, Session, Upload};
+use crate::ssh::{Destination, Enrolled, Installed, Session, Upload};
 
 /// The arguments of `host upgrade`.
 #[derive(Debug, clap::Args)]
@@ -53,16 +56,18 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
     } else {
         failures.log_in(&args.hosts).await
     };
-    let candidates = check_all(sessions, &inventory, &package, &mut failures).await;
+    let mut candidates = check_all(sessions, &inventory, &package, &mut failures).await;
     failures.require_none("nothing was changed; to leave it out, name the others")?;
     output::show(&table(&candidates))?;
     let is_idle = !candidates.iter().any(Candidate::needs_upgrade);
     user::require_consent(args.yes || is_idle, "Upgrade these agents, one at a time?")?;
-    for mut candidate in candidates {
+    for candidate in &mut candidates {
         let result = candidate.upgrade(&inventory).await;
         failures.record(candidate.host.name_any(), result);
         failures.require_none("the hosts after it were not upgraded")?;
     }
+    candidates.retain(Candidate::wants_spare);
+    spare_package::copy_to(candidates.iter_mut().map(|it| &mut it.session).collect()).await;
     Ok(Verdict::Fine)
 }
 
@@ -140,6 +145,13 @@ fn table(candidates: &[Candidate<'_>]) -> Text {
 impl Candidate<'_> {
     const fn needs_upgrade(&self) -> bool {
         matches!(self.upload.installed, Installed::Missing | Installed::Outdated)
+    }
+
+    fn wants_spare(&self) -> bool {
+        let facts = &self.session.facts;
+        self.host.spec.role == Role::Member
+            && facts.enrolment.iter().any(Enrolled::has_server_on_node)
+            && spare_package::is_missing(facts)
     }
 
     async fn upgrade(&mut self, inventory: &Inventory) -> Result<(), HostError> {
