@@ -4,8 +4,10 @@
 mod access;
 mod backup;
 mod certificates;
+mod keys;
 mod on_node;
 mod package;
+mod ports;
 mod replacement;
 mod upgrade;
 
@@ -71,11 +73,7 @@ impl Site {
 
     /// Runs a command of the server's manual on the server, and returns both output streams.
     fn types(&self, line: &str) -> Result<String> {
-        let pages = ["server.md", "guides/upgrade.md", "kubernetes.md"];
-        let read = |page| fs::read_to_string(repository().join("operator/docs").join(page));
-        let manual: String = pages.into_iter().map(read).collect::<Result<_, _>>()?;
-        ensure!(manual.contains(line), "none of {pages:?} has the command `{line}`");
-        self.server()?.sh(&format!("exec 2>&1; {}", line.replace("prod", CLUSTER)))
+        self.server()?.sh(&format!("exec 2>&1; {}", documented(line)?.replace("prod", CLUSTER)))
     }
 
     fn apply(&self, priority: u8) -> Result<()> {
@@ -110,6 +108,15 @@ impl Site {
         }
         Ok(())
     }
+}
+
+/// Returns a command if the server's manual has it.
+fn documented(line: &str) -> Result<&str> {
+    let pages = ["server.md", "guides/upgrade.md", "kubernetes.md"];
+    let read = |page| fs::read_to_string(repository().join("operator/docs").join(page));
+    let manual: String = pages.into_iter().map(read).collect::<Result<_, _>>()?;
+    ensure!(manual.contains(line), "none of {pages:?} has the command `{line}`");
+    Ok(line)
 }
 
 /// Runs a script that must fail with this message.

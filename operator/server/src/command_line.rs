@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use crate::{Component, Config, OPERATOR_NAMESPACE, etcd};
+use crate::{Component, Config, METRICS_PORT, OPERATOR_NAMESPACE, etcd};
 
 /// Without pods, Kubernetes only has to delete dependent objects and namespaces, create default
 /// accounts, publish its CA for the agents, and extend the built-in roles.
@@ -35,7 +35,7 @@ pub fn arguments(
             "--secure-port=0".to_owned(),
         ],
         Component::Operator => vec![
-            "--listen=127.0.0.1:12381".to_owned(),
+            format!("--listen=127.0.0.1:{METRICS_PORT}"),
             format!("--lease-namespace={OPERATOR_NAMESPACE}"),
         ],
     };
@@ -97,6 +97,10 @@ fn api_server_arguments(config: &Config, file: impl Fn(&str, &str) -> String) ->
         "--shutdown-watch-termination-grace-period=2s",
     ];
     arguments.extend(fixed.map(str::to_owned));
+    if config.listen_address.is_some() {
+        // pvecm-server-forward.service listens on that address.
+        arguments.push("--bind-address=127.0.0.1".to_owned());
+    }
     arguments
 }
 

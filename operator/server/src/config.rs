@@ -79,6 +79,8 @@ pub struct Config {
     /// The API server's port.
     #[serde(default = "default_port")]
     pub port: NonZeroU16,
+    /// The only address at which other machines can connect. By default, they can at all addresses.
+    pub listen_address: Option<IpAddr>,
     /// More addresses for the API server's certificate.
     #[serde(default)]
     pub extra_addresses: Vec<Address>,
@@ -108,6 +110,7 @@ impl Config {
         Self {
             address: Some(address),
             port: DEFAULT_PORT,
+            listen_address: None,
             extra_addresses: Vec::new(),
             keep_backups: DEFAULT_BACKUPS,
             extra_arguments: BTreeMap::new(),
@@ -122,7 +125,12 @@ impl Config {
         if enabled && (port < 1024 || port == config.port.get()) {
             return Err(ConfigError::PagePort(port));
         }
-        Ok(config)
+        match config.listen_address {
+            Some(ip) if ip.is_loopback() || ip.is_unspecified() => {
+                Err(ConfigError::Local(ip.to_string()))
+            }
+            Some(_) | None => Ok(config),
+        }
     }
 
     /// Returns a commented `config.yaml` with the default settings.
@@ -140,6 +148,9 @@ impl Config {
 # and the hosts then follow the node's management address.
 {address}
 #port: {DEFAULT_PORT}
+
+# Accept connections from other machines only at this IP address, which the hosts must use.
+#listenAddress: 192.0.2.1
 
 # More addresses or names for the certificate. It already has all addresses of this machine.
 #extraAddresses: [pvecm.example.net]
@@ -235,6 +246,9 @@ mod tests {
             ("address: localhost", "hosts cannot reach"),
             ("address: https://a:6443", "without scheme and port"),
             ("address: 192.0.2.300", "neither an IP address"),
+            ("listenAddress: 127.0.0.1", "hosts cannot reach"),
+            ("listenAddress: 0.0.0.0", "hosts cannot reach"),
+            ("listenAddress: pve1", "listenAddress: invalid IP address"),
             ("address: a\nkeepBackups: 0", "keepBackups"),
             ("address: a\nprot: 1", "unknown field `prot`"),
             ("address: a\nextraArguments: {kubelet: []}", "unknown variant `kubelet`"),

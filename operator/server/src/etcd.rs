@@ -12,6 +12,9 @@ pub const URL: &str = "https://127.0.0.1:12379";
 /// etcd's peer URL.
 pub const PEER_URL: &str = "https://127.0.0.1:12380";
 
+/// The ports of [`URL`] and [`PEER_URL`].
+pub const PORTS: [u16; 2] = [12379, 12380];
+
 const TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Why there is no client.

@@ -25,5 +25,8 @@ pub const PVE_NAMESPACE: &str = "pve";
 /// agents and the plugin recognise such a server by it.
 pub const NODE_SERVER_NAME: &str = "pvecm-server";
 
+/// The port on 127.0.0.1 with the operator's metrics.
+pub const METRICS_PORT: u16 = 12381;
+
 /// The namespace of the operator's ServiceAccount and Lease.
 pub const OPERATOR_NAMESPACE: &str = "pvecm-system";

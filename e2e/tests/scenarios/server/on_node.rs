@@ -15,14 +15,21 @@ use crate::support::{CLUSTER, HOSTS, judge, now_ms, undisturbed, wait_for};
 pub const FOUR: [&str; 4] = ["n1", "n2", "n3", "n4"];
 const IDLE_SECONDS: u64 = 120;
 
-/// Forms a cluster of these nodes as `pvecm` would, and runs the README's commands on n1.
-pub fn adopted(options: Options, nodes: &[&str]) -> Result<Lab> {
+/// Forms a cluster of these nodes as `pvecm` would, and switches its firewall on.
+pub fn formed(options: Options, nodes: &[&str]) -> Result<Lab> {
     let lab = Lab::up(Options { level: Level::Hosts, ..options }, &mut |_| ())?;
     lab.on_every_host(|host| if host.is_witness() { Ok(()) } else { interfaces::install(host) })?;
     form(&lab, nodes, &plain(nodes.len().try_into()?, |n| format!("10.49.0.{n}"), ""))?;
     let n1 = lab.host("n1")?;
     n1.sh("printf '[OPTIONS]\\nenable: 1\\n' > /etc/pve/firewall/cluster.fw")?;
     wait_for(&lab, "n1", "iptables-save | grep PVEFW-HOST-IN")?;
+    Ok(lab)
+}
+
+/// Forms a cluster, and runs the README's commands on n1.
+pub fn adopted(options: Options, nodes: &[&str]) -> Result<Lab> {
+    let lab = formed(options, nodes)?;
+    let n1 = lab.host("n1")?;
     let (before, began) = (footprint(&lab, nodes)?, now_ms());
     let output = install_and_adopt(&n1)?;
     ensure!(output.matches("exit code 0").count() == 2, "a command has failed");

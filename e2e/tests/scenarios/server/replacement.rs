@@ -4,11 +4,11 @@ use anyhow::{Result, ensure};
 use pvecm_e2e::{Host, Lab, Options};
 
 use super::on_node::{FOUR, adopted, allow_login, install_and_adopt};
-use super::refuses;
+use super::{documented, refuses};
 use crate::ssh::workstation::expect_on;
 use crate::support::{CLUSTER, HOSTS, judge, wait_for};
 
-const SETTINGS: &str = "kubectl get pvecluster -o jsonpath='{..spec.notifications}{..acceptedRisks}{..acceptedProblems}{..spec.quorum}'";
+const SETTINGS: &str = "kubectl get pvecluster -o jsonpath='{..spec.notifications}{..acceptedRisks}{..acceptedProblems}{..acceptedUses}{..spec.quorum}'";
 const READY: &str = "kubectl pvecm status | grep ': Ready'";
 
 #[test]
@@ -17,7 +17,8 @@ fn a_survivor_without_quorum_replaces_the_server_and_recovers() -> Result<()> {
     let (n1, n3) = (lab.host("n1")?, lab.host("n3")?);
     // A stand-in for a mail server.
     n3.write_file("/usr/sbin/sendmail", b"#!/bin/sh\ncat >> /var/mail/sent\n", 0o755)?;
-    let delay = r#"{"spec": {"notifications": {"delaySeconds": 77}}}"#;
+    let delay =
+        r#"{"spec": {"notifications": {"delaySeconds": 77}, "acceptedUses": ["/etc/fstab"]}}"#;
     n1.sh(&format!("kubectl patch pvecluster {CLUSTER} --type merge --patch '{delay}'"))?;
     expect_on(&n1, "accept SingleLink", 0, &[])?;
     wait_for(&lab, "n3", "grep SingleLink /var/lib/pvecm-agent/cluster.json")?;
@@ -29,7 +30,9 @@ fn a_survivor_without_quorum_replaces_the_server_and_recovers() -> Result<()> {
     wait_for(&lab, "n3", "grep 'kubectl pvecm adopt' /var/mail/sent")?;
     println!("{}", n3.sh("cat /var/mail/sent")?);
     refuses(&n3, "pvecm-agent doctor", "kubectl pvecm adopt")?;
-    ensure!(install_and_adopt(&n3)?.contains("the server at https://10.49.0.1:6443"), "not named");
+    let install = documented("apt install /var/lib/pvecm-agent/pvecm-server.deb")?;
+    n3.sh(&format!("grep -F '{install}' /var/mail/sent; {install} --yes"))?;
+    expect_on(&n3, "adopt --yes", 1, &["the server at https://10.49.0.1:6443", "Other clusters"])?;
     let nodes = "--survivors n3 --dead n1,n2 --because fire --yes-they-are-off n1,n2";
     expect_on(&n3, &format!("recover {CLUSTER} {nodes}"), 0, &[])?;
     wait_for(&lab, "n3", "! grep 'name: n1' /etc/pve/corosync.conf && mkdir /etc/pve/writable")?;

@@ -27,7 +27,7 @@ mod updates;
 mod view;
 mod visitor;
 
-use std::net::Ipv4Addr;
+use std::net::{IpAddr, Ipv4Addr};
 use std::path::PathBuf;
 
 use anyhow::Context as _;
@@ -54,9 +54,12 @@ pub struct Args {
     /// The port on 127.0.0.1 [default: a free one].
     #[arg(long)]
     port: Option<u16>,
-    /// Serve HTTPS with logins on all addresses, with the certificate from systemd. For pvecm-server.
+    /// Serve HTTPS with logins, with the certificate from systemd. For pvecm-server.
     #[arg(long, hide = true, requires = "port", conflicts_with_all = ["cluster", "conf"])]
     service: bool,
+    /// The only address of the service [default: all].
+    #[arg(long, hide = true, requires = "service", value_name = "ADDRESS")]
+    listen: Option<IpAddr>,
 }
 
 /// Prints the address of the page, and serves it until the process is interrupted.
@@ -64,7 +67,7 @@ pub fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
     if let (true, Some(port)) = (args.service, args.port) {
         let credentials = std::env::var_os("CREDENTIALS_DIRECTORY")
             .context("only pvecm-server-page.service can use --service")?;
-        return online(service::run(&PathBuf::from(credentials), port, connection));
+        return online(service::run(&PathBuf::from(credentials), args.listen, port, connection));
     }
     online(async {
         let (source, start) = match &args.conf {

@@ -38,13 +38,22 @@ pub fn tls(directory: &Path) -> anyhow::Result<TlsAcceptor> {
     Ok(Arc::new(config.with_context(|| unusable("the certificate does not fit the key"))?).into())
 }
 
-/// Serves on all addresses. A machine may have no IPv6.
-pub async fn serve(port: u16, tls: TlsAcceptor, router: Router) -> anyhow::Result<Infallible> {
-    let choices: [SocketAddr; 2] =
-        [(Ipv6Addr::UNSPECIFIED, port).into(), (Ipv4Addr::UNSPECIFIED, port).into()];
-    let mut listener = TcpListener::bind(&choices[..]).await.with_context(|| {
-        format!("cannot listen on port {port}; set `page.port` in /etc/pvecm-server/config.yaml")
-    })?;
+/// Listens on one address, or else on all. A machine may have no IPv6.
+pub async fn bind(address: Option<IpAddr>, port: u16) -> anyhow::Result<TcpListener> {
+    let choices: Vec<SocketAddr> = match address {
+        Some(address) => vec![(address, port).into()],
+        None => vec![(Ipv6Addr::UNSPECIFIED, port).into(), (Ipv4Addr::UNSPECIFIED, port).into()],
+    };
+    TcpListener::bind(&choices[..]).await.with_context(|| {
+        format!(
+            "cannot listen on port {port}; check `page.port` and `listenAddress` in \
+             /etc/pvecm-server/config.yaml"
+        )
+    })
+}
+
+/// Serves until the process is stopped.
+pub async fn serve(mut listener: TcpListener, tls: TlsAcceptor, router: Router) -> Infallible {
     let mut open = OpenConnections::default();
     loop {
         let (stream, peer) = Listener::accept(&mut listener).await;

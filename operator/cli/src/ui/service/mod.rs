@@ -3,13 +3,20 @@
 mod gate;
 mod listener;
 
+use std::net::IpAddr;
 use std::path::Path;
 
 use crate::connection::Connection;
 use crate::exit::Verdict;
 
 /// Serves until the process is stopped. `directory` has `tls.crt` and `tls.key`.
-pub async fn run(directory: &Path, port: u16, connection: &Connection) -> anyhow::Result<Verdict> {
+pub async fn run(
+    directory: &Path,
+    address: Option<IpAddr>,
+    port: u16,
+    connection: &Connection,
+) -> anyhow::Result<Verdict> {
     let tls = listener::tls(directory)?;
-    match listener::serve(port, tls, gate::router(connection)).await? {}
+    let listener = listener::bind(address, port).await?;
+    match listener::serve(listener, tls, gate::router(connection)).await {}
 }

@@ -13,7 +13,9 @@ use clap::{Parser, Subcommand};
 use jiff::Timestamp;
 use pvecm_server::{Component, kubeconfig};
 
-use crate::{backup, init, installation, logins, manifests, page, restore, services, status};
+use crate::{
+    backup, forward, init, installation, logins, manifests, page, restore, services, status,
+};
 
 /// Manage the Kubernetes API server and the operator on this machine.
 ///
@@ -55,11 +57,11 @@ enum Command {
     },
     /// Print a link that logs one browser in to the web page.
     Login(logins::Args),
-    /// List the logins of the web page.
+    /// List the logins of the web page, and all other bootstrap tokens.
     Logins,
     /// End logins of the web page at once.
     Revoke {
-        /// The ID of one login, or a name for all of its logins.
+        /// The ID of one login or bootstrap token, or a name for all of its logins.
         login: String,
     },
     /// Save the objects, keys and settings in one file, and print its path.
@@ -85,6 +87,9 @@ enum Command {
     /// Serve the web page. For the units.
     #[command(hide = true)]
     Page,
+    /// Pass the connections to `listenAddress` on to the API server. For the units.
+    #[command(hide = true)]
+    Forward,
     /// Apply the operator's CRDs, roles and policies, and request its token. For the units.
     #[command(hide = true)]
     Apply,
@@ -95,7 +100,8 @@ impl Cli {
         // /proc/self belongs to the effective user.
         let is_root = fs::metadata("/proc/self")?.uid() == 0;
         ensure!(
-            is_root || matches!(self.command, Command::Run { .. } | Command::Page),
+            is_root
+                || matches!(self.command, Command::Run { .. } | Command::Page | Command::Forward),
             "run this command as root"
         );
         match self.command {
@@ -106,6 +112,7 @@ impl Cli {
             Command::Logins => logins::list()?,
             Command::Revoke { login } => logins::revoke(&login)?,
             Command::Page => match page::exec()? {},
+            Command::Forward => forward::run()?,
             Command::Backup { file } => println!("{}", backup::run(file)?.display()),
             Command::Restore { file, yes } => return restore::run(&file, yes),
             Command::Renew => renew()?,

@@ -89,6 +89,14 @@ pub fn output(command: &mut Command, input: &str) -> Result<String> {
 
 /// Runs requests to etcd.
 pub fn with_etcd<T>(work: impl AsyncFnOnce(etcd_client::Client) -> Result<T>) -> Result<T> {
+    with_etcd_as(&pki(), work)
+}
+
+/// Like [`with_etcd`], for a service that has only its own copies of the credentials.
+pub fn with_etcd_as<T>(
+    credentials: &Pki,
+    work: impl AsyncFnOnce(etcd_client::Client) -> Result<T>,
+) -> Result<T> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-    runtime.block_on(async { work(pvecm_server::etcd::connect(&pki()).await?).await })
+    runtime.block_on(async { work(pvecm_server::etcd::connect(credentials).await?).await })
 }

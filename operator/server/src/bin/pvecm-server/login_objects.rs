@@ -14,6 +14,10 @@ pub const KEY: &str = "pvecm.io/login";
 /// The kinds of a login's objects. Deleting the first ends it at once, whereas the API server
 /// remembers a valid token for ten seconds.
 pub const KINDS: &str = "clusterrolebindings,secrets,rolebindings,roles,serviceaccounts";
+/// The names of a login's objects begin with this, except for its Secret.
+pub const ACCOUNT_PREFIX: &str = "pvecm-login.";
+/// The API server finds a bootstrap token in the Secret that has this name and the token's ID.
+pub const TOKEN_PREFIX: &str = "bootstrap-token-";
 
 const RBAC: &str = "rbac.authorization.k8s.io/v1";
 
@@ -31,11 +35,11 @@ pub struct Login {
 impl Login {
     /// The page takes the user's name from the name of the account.
     pub fn account(&self) -> String {
-        format!("pvecm-login.{}.{}", self.id, self.name)
+        format!("{ACCOUNT_PREFIX}{}.{}", self.id, self.name)
     }
 
     pub fn secret(&self) -> String {
-        format!("bootstrap-token-{}", self.id)
+        format!("{TOKEN_PREFIX}{}", self.id)
     }
 
     fn metadata(&self, name: &str) -> Value {

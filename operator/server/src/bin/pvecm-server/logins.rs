@@ -8,7 +8,7 @@ use jiff::{SignedDuration, Timestamp};
 use serde_json::Value;
 
 use crate::installation::{self, ADMIN_KUBECONFIG, CONFIG};
-use crate::login_objects::{KEY, KINDS, Login, NAMESPACE};
+use crate::login_objects::{KEY, KINDS, Login, NAMESPACE, TOKEN_PREFIX};
 use crate::{page, services};
 
 /// The arguments of `login`.
@@ -115,11 +115,23 @@ pub fn list() -> Result<()> {
         let ends = stored.ends().to_zoned(TimeZone::system()).strftime("%F %H:%M");
         writeln!(out, "{id}  {name:width$}  {access:9}  {state:11}  {ends}")?;
     }
+    for id in foreign_tokens(&logins)? {
+        writeln!(out, "{id}  {:width$}  unknown    foreign      unknown", "-")?;
+        eprintln!(
+            "Warning: the bootstrap token {id} belongs to no login. If you did not create it, run \
+             `pvecm-server revoke {id}`."
+        );
+    }
     Ok(())
 }
 
 pub fn revoke(wanted: &str) -> Result<()> {
     let mut logins = without_ended()?;
+    if foreign_tokens(&logins)?.iter().any(|id| id == wanted) {
+        kubectl(&["delete", "secret", &format!("{TOKEN_PREFIX}{wanted}"), "--wait=false"], "")?;
+        eprintln!("The bootstrap token {wanted} is revoked.");
+        return Ok(());
+    }
     logins.retain(|Stored { login, .. }| login.id == wanted || login.name == wanted);
     ensure!(
         !logins.is_empty(),
@@ -145,6 +157,18 @@ fn without_ended() -> Result<Vec<Stored>> {
         }
     }
     Ok(current)
+}
+
+/// The IDs of the bootstrap tokens that `login` did not create. The API server accepts them too.
+fn foreign_tokens(logins: &[Stored]) -> Result<Vec<String>> {
+    let names = kubectl(&["get", "secrets", "--output=jsonpath={.items[*].metadata.name}"], "");
+    Ok(foreign_ids(&names.context("cannot read the bootstrap tokens")?, logins))
+}
+
+fn foreign_ids(secrets: &str, logins: &[Stored]) -> Vec<String> {
+    let is_link = |id: &str| logins.iter().any(|it| it.has_unused_link && it.login.id == id);
+    let ids = secrets.split_whitespace().filter_map(|name| name.strip_prefix(TOKEN_PREFIX));
+    ids.filter(|id| !is_link(id)).map(str::to_owned).collect()
 }
 
 fn parse(list: &Value) -> Vec<Stored> {
@@ -199,6 +223,18 @@ mod tests {
         assert_eq!(read(&list), [ends]);
         list["items"].as_array_mut().unwrap().push(login.link("password", "token"));
         assert_eq!(read(&list), [link_ends]);
+    }
+
+    #[test]
+    fn a_bootstrap_token_is_foreign_unless_it_is_the_unused_link_of_a_login() {
+        let stored = |id: &str, has_unused_link| {
+            let (id, name, ends) = (id.to_owned(), "anna".to_owned(), Timestamp::MAX);
+            let login = Login { id, name, read_only: false, link_ends: ends, ends };
+            Stored { login, has_unused_link }
+        };
+        let secrets = "bootstrap-token-aaaaaa bootstrap-token-bbbbbb bootstrap-token-cccccc other";
+        let logins = [stored("aaaaaa", true), stored("bbbbbb", false)];
+        assert_eq!(foreign_ids(secrets, &logins), ["bbbbbb", "cccccc"]);
     }
 
     #[test]

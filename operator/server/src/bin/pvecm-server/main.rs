@@ -3,13 +3,16 @@
 mod archive;
 mod backup;
 mod cli;
+mod forward;
 mod init;
 mod installation;
+mod key_change;
 mod login_objects;
 mod logins;
 mod manifests;
 mod network;
 mod page;
+mod ports;
 mod restore;
 mod services;
 mod status;

@@ -47,7 +47,9 @@ pub fn check_certificate(config: &Config) -> Result<()> {
 
 /// Replaces this process with the service.
 pub fn exec() -> Result<Infallible> {
-    let port = installation::config()?.page.port.to_string();
-    let error = Command::new(PLUGIN).args(["ui", "--port", &port, "--service"]).exec();
+    let config = installation::config()?;
+    let mut plugin = Command::new(PLUGIN);
+    plugin.args(["ui", "--port", &config.page.port.to_string(), "--service"]);
+    let error = plugin.args(config.listen_address.map(|ip| format!("--listen={ip}"))).exec();
     Err(error).with_context(|| format!("cannot start {PLUGIN}"))
 }

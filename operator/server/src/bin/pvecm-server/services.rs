@@ -7,10 +7,10 @@ use std::path::Path;
 use std::process::Command;
 
 use anyhow::{Context as _, Result};
-use pvecm_server::Component;
+use pvecm_server::{Component, Pki};
 
 use crate::installation::{self, BINARIES, ETCD_DATA, output};
-use crate::tuning;
+use crate::{key_change, tuning};
 
 /// Starts, stops and restarts all other units.
 pub const SERVER: &str = "pvecm-server.service";
@@ -42,6 +42,9 @@ pub fn exec(component: Component) -> Result<Infallible> {
     let credentials = env::var_os("CREDENTIALS_DIRECTORY")
         .with_context(|| format!("only {} can run this command", unit(component)))?;
     let config = installation::config()?;
+    if component == Component::ApiServer {
+        key_change::delete_outdated_objects(&Pki::at(&credentials))?;
+    }
     let arguments =
         pvecm_server::arguments(component, &config, Path::new(&credentials), Path::new(ETCD_DATA));
     let binary = Path::new(BINARIES).join(component.binary());

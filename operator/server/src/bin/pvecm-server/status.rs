@@ -13,7 +13,7 @@ use pvecm_server::{Component, Config, OPERATOR_NAMESPACE, kubeconfig};
 use serde_json::Value;
 
 use crate::installation::{self, ADMIN_KUBECONFIG, BACKUPS, CONFIG};
-use crate::{backup, page, services};
+use crate::{backup, forward, page, ports, services};
 
 /// Prints one line per check, as soon as all pass or `patience` has run out.
 pub fn run(patience: Duration) -> Result<ExitCode> {
@@ -24,6 +24,18 @@ pub fn run(patience: Duration) -> Result<ExitCode> {
     let config = installation::config()?;
     installation::ensure_data_is_complete()?;
     let end = Instant::now() + patience;
+    // The other checks would only show the symptoms.
+    let conflicts = ports::conflicts(&config)?;
+    if !conflicts.is_empty() {
+        // The next step is a restart, and an etcd that is stopped while it creates its database never
+        // becomes ready.
+        while Instant::now() < end && services::state(services::unit(Component::Etcd))? != "active"
+        {
+            sleep(Duration::from_secs(1));
+        }
+        println!("FAILED  {}", conflicts.join("\nFAILED  "));
+        return Ok(ExitCode::FAILURE);
+    }
     let mut results = check(&config);
     while results.iter().any(|(_, result)| result.is_err()) && Instant::now() < end {
         sleep(Duration::from_secs(1));
@@ -86,9 +98,15 @@ fn get(url: &str, path: &str) -> Result<String> {
 
 fn api_server(config: &Config) -> Result<String> {
     get(&config.local_url(), "/readyz").context("not ready")?;
+    let setting = if config.listen_address.is_some() {
+        ensure_active(forward::UNIT)?;
+        "`address` and `listenAddress`"
+    } else {
+        "`address`"
+    };
     let url = config.url();
     let version = get(&url, "/version")
-        .with_context(|| format!("not reachable at {url}; check `address` in {CONFIG}"))?;
+        .with_context(|| format!("not reachable at {url}; check {setting} in {CONFIG}"))?;
     let version: Value = serde_json::from_str(&version)?;
     Ok(format!("{} at {url}", version["gitVersion"].as_str().unwrap_or("unknown version")))
 }
@@ -116,7 +134,8 @@ fn web_page(config: &Config) -> Result<String> {
     let Some(url) = config.page_url() else { return Ok("switched off".to_owned()) };
     page::check_certificate(config)?;
     ensure_active(page::UNIT)?;
-    TcpStream::connect((Ipv4Addr::LOCALHOST, config.page.port))
+    let address = config.listen_address.unwrap_or(Ipv4Addr::LOCALHOST.into());
+    TcpStream::connect((address, config.page.port))
         .with_context(|| format!("{url} does not answer; see `journalctl -u {}`", page::UNIT))?;
     Ok(format!("{url} (log in with `pvecm-server login`)"))
 }

@@ -1,0 +1,49 @@
+//! The ports of a server on the node `n1`. The scenario in `keys` runs these steps, which saves a lab.
+
+use anyhow::{Result, ensure};
+use pvecm_e2e::{Host, server};
+
+use super::{documented, refuses};
+use crate::ssh::workstation::expect_on;
+
+const MANAGEMENT: &str = "10.49.0.1";
+/// The ports of the API server and of the page, once they are confined.
+const PORTS: [u16; 2] = [7443, 8016];
+
+pub fn the_installation_names_a_taken_port(node: &Host<'_>) -> Result<()> {
+    node.sh("systemd-run /usr/sbin/sshd -D -p 6443 -o PidFile=none")?;
+    node.sh(&format!("echo LISTEN_IP={MANAGEMENT} > /etc/default/pveproxy"))?;
+    server::upload(node)?;
+    let output = node.sh(documented("apt install --yes ./pvecm-server_*.deb")?)?;
+    for phrase in ["port 6443 is in use by sshd", "set `port`", "set listenAddress"] {
+        ensure!(output.contains(phrase), "no `{phrase}` in:\n{output}");
+    }
+    ensure!(!output.contains("adopt"), "the installation advises a step that fails:\n{output}");
+    // A restart would otherwise interrupt etcd's first start.
+    node.sh("systemctl is-active pvecm-server-etcd").map(drop)
+}
+
+pub fn a_confined_server_adopts_the_cluster(node: &Host<'_>, other: &Host<'_>) -> Result<()> {
+    node.sh(&format!(
+        "printf 'port: 7443\\nlistenAddress: {MANAGEMENT}\\n' >> /etc/pvecm-server/config.yaml
+         systemctl restart pvecm-server; pvecm-server status --wait 120 ||
+             {{ journalctl --unit 'pvecm-server*' --lines 60; false; }}"
+    ))?;
+    expect_on(node, "adopt --yes", 0, &["Ready"])?;
+    let connect = |address, port| format!("timeout 5 bash -c ': < /dev/tcp/{address}/{port}'");
+    for port in PORTS {
+        other.sh(&connect(MANAGEMENT, port))?;
+        // The firewall does not keep a node from its own addresses.
+        refuses(node, &connect("127.0.0.2", port), "Connection refused")?;
+    }
+    Ok(())
+}
+
+pub fn a_purge_lists_the_firewall_rules(node: &Host<'_>) -> Result<()> {
+    let output = node.sh(documented("apt purge --yes pvecm-server")?)?;
+    for port in PORTS {
+        let rule = format!("IN ACCEPT -source 10.49.0.0/24 -p tcp -dport {port}");
+        ensure!(output.contains(&rule), "{output}");
+    }
+    Ok(())
+}
