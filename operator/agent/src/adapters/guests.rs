@@ -1,9 +1,11 @@
 //! Finds the running guests by the same signs as `qm` and `pct`, and takes their locks.
 
-use std::collections::BTreeSet;
-use std::fs::File;
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs::{self, File};
 use std::io::{self, BufRead as _, BufReader};
-use std::path::PathBuf;
+use std::os::unix::fs::MetadataExt as _;
+use std::path::{Path, PathBuf};
+use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
 
 use nix::fcntl::Flock;
@@ -15,40 +17,72 @@ use super::lock_directory::{create_if_missing, with_path};
 use super::pmxcfs::lock_file;
 use crate::ports::{ConfLock, Guests};
 
-/// Implements [`Guests`] for the machine whose root directory this is.
+/// Implements [`Guests`] for one machine.
 #[derive(Debug)]
-pub(super) struct RealGuests(pub PathBuf);
+pub(super) struct RealGuests {
+    root: PathBuf,
+    /// The processes that the last search found, by guest. To ask whether one still exists costs a
+    /// tenth of finding it again, which matters on a node with a thousand guests.
+    found: Mutex<BTreeMap<u32, Process>>,
+}
+
+/// A process of QEMU. A later process with its PID has a directory with another inode in /proc.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+struct Process {
+    pid: u32,
+    inode: u64,
+}
 
 impl RealGuests {
+    pub fn new(root: PathBuf) -> Self {
+        Self { root, found: Mutex::default() }
+    }
+
     fn virtual_machines(&self) -> io::Result<BTreeSet<u32>> {
-        let mut running = BTreeSet::new();
-        for entry in entries(&self.0.join("run/qemu-server"))? {
+        // A search can hang on a process's memory, so it does not hold the lock.
+        let earlier = self.found.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        let mut found = BTreeMap::new();
+        for entry in entries(&self.root.join("run/qemu-server"))? {
             let name = entry.file_name();
             let id = name.to_str().and_then(|name| name.strip_suffix(".pid")?.parse().ok());
-            if let Some(id) = id
-                && self.has_process(id, &read_optional(&entry.path())?.unwrap_or_default())?
-            {
-                running.insert(id);
-            }
+            let Some(id) = id else { continue };
+            let process = match earlier.get(&id) {
+                Some(known) if self.process(known.pid)? == Some(*known) => Some(*known),
+                _ => self.process_of_guest(id, &entry.path())?,
+            };
+            found.extend(process.map(|process| (id, process)));
         }
+        let running = found.keys().copied().collect();
+        *self.found.lock().unwrap_or_else(PoisonError::into_inner) = found;
         Ok(running)
+    }
+
+    fn process(&self, pid: u32) -> io::Result<Option<Process>> {
+        match fs::metadata(self.root.join(format!("proc/{pid}"))) {
+            Ok(directory) => Ok(Some(Process { pid, inode: directory.ino() })),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+            Err(error) => Err(error),
+        }
     }
 
     /// A PID file outlives a killed QEMU, and another process may get its PID. So the process has to
     /// name that file in its arguments.
-    fn has_process(&self, id: u32, pid_file: &[u8]) -> io::Result<bool> {
-        let Ok(pid) = String::from_utf8_lossy(pid_file).trim().parse::<u32>() else {
-            return Ok(false);
+    fn process_of_guest(&self, id: u32, pid_file: &Path) -> io::Result<Option<Process>> {
+        let text = read_optional(pid_file)?.unwrap_or_default();
+        let Ok(pid) = String::from_utf8_lossy(&text).trim().parse::<u32>() else {
+            return Ok(None);
         };
-        let arguments = read_optional(&self.0.join(format!("proc/{pid}/cmdline")))?;
+        let process = self.process(pid)?;
+        let arguments = read_optional(&self.root.join(format!("proc/{pid}/cmdline")))?;
         let own = format!("/run/qemu-server/{id}.pid\0");
-        Ok(String::from_utf8_lossy(&arguments.unwrap_or_default()).contains(&own))
+        let is_own = String::from_utf8_lossy(&arguments.unwrap_or_default()).contains(&own);
+        Ok(process.filter(|_| is_own))
     }
 
     /// The monitor of each running container listens on an abstract socket that is named after it.
     fn containers(&self) -> io::Result<BTreeSet<u32>> {
         let mut running = BTreeSet::new();
-        for line in BufReader::new(File::open(self.0.join("proc/net/unix"))?).split(b'\n') {
+        for line in BufReader::new(File::open(self.root.join("proc/net/unix"))?).split(b'\n') {
             running.extend(container_of(&String::from_utf8_lossy(&line?)));
         }
         Ok(running)
@@ -72,8 +106,8 @@ impl Guests for RealGuests {
         } else {
             ("run/lock/qemu-server", format!("lock-{id}.conf"))
         };
-        create_if_missing(&self.0.join(directory))?;
-        let path = self.0.join(directory).join(name);
+        create_if_missing(&self.root.join(directory))?;
+        let path = self.root.join(directory).join(name);
         match lock_file(&path.to_string_lossy(), Instant::now()) {
             Ok(lock) => Ok(Box::new(lock)),
             Err(error) => Err(with_path(&path, &error)),
@@ -89,8 +123,6 @@ impl ConfLock for Flock<File> {
 
 #[cfg(test)]
 mod tests {
-    use std::fs;
-
     use super::*;
 
     fn machine(files: &[(&str, &str)]) -> (tempfile::TempDir, RealGuests) {
@@ -100,7 +132,7 @@ mod tests {
             fs::create_dir_all(path.parent().unwrap()).unwrap();
             fs::write(path, text).unwrap();
         }
-        let guests = RealGuests(root.path().to_owned());
+        let guests = RealGuests::new(root.path().to_owned());
         (root, guests)
     }
 
@@ -120,6 +152,28 @@ mod tests {
         assert_eq!(guests.running_guests(), Some([100, 200].into()));
         assert_eq!(machine(&[("proc/net/unix", "")]).1.running_guests(), Some([].into()));
         assert_eq!(machine(&[]).1.running_guests(), None);
+    }
+
+    #[test]
+    fn a_found_process_is_not_read_again_until_another_has_its_pid() {
+        let (root, guests) = machine(&[
+            ("proc/net/unix", ""),
+            ("run/qemu-server/100.pid", "7\n"),
+            ("proc/7/cmdline", "/usr/bin/kvm\0-pidfile\0/var/run/qemu-server/100.pid\0"),
+            ("proc/8/cmdline", "/usr/bin/kvm\0-pidfile\0/var/run/qemu-server/100.pid\0"),
+            ("next/cmdline", "/usr/bin/sleep\0"),
+        ]);
+        let path = |path: &str| root.path().join(path);
+        assert_eq!(guests.running_guests(), Some([100].into()));
+        fs::remove_file(path("proc/7/cmdline")).unwrap();
+        assert_eq!(guests.running_guests(), Some([100].into()));
+
+        fs::rename(path("next"), path("proc/7")).unwrap();
+        assert_eq!(guests.running_guests(), Some([].into()), "another program has the PID");
+        fs::write(path("run/qemu-server/100.pid"), "8\n").unwrap();
+        assert_eq!(guests.running_guests(), Some([100].into()), "the guest has started again");
+        fs::remove_dir_all(path("proc/8")).unwrap();
+        assert_eq!(guests.running_guests(), Some([].into()), "its process has ended");
     }
 
     #[test]

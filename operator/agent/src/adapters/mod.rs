@@ -73,7 +73,7 @@ impl Host {
             datacenter: Arc::new(files.clone()),
             node_files: Arc::new(files.clone()),
             guest_files: Arc::new(guest_files::RealGuestFiles::new(files.clone())),
-            guests: Arc::new(guests::RealGuests("/".into())),
+            guests: Arc::new(guests::RealGuests::new("/".into())),
             notes: Arc::new(notes::RealNotes),
             history: Arc::new(file_history::RealFileHistory::new(files.clone())),
             ha: Arc::new(HaManager::new("/etc/pve", HostName::Current)),

@@ -16,6 +16,8 @@ use crate::host::catalog::read_catalog;
 /// A standalone host is probably being prepared for its join. A member is idle for years.
 const STANDALONE_INTERVAL: Duration = Duration::from_secs(5);
 const MEMBER_INTERVAL: Duration = Duration::from_secs(30);
+/// A read opens each guest's file, so a member with many guests waits this long for each.
+const INTERVAL_PER_GUEST: Duration = Duration::from_millis(200);
 
 /// The parts of an observation that a catalog has to agree with.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -28,6 +30,11 @@ impl Database {
     fn is_current(&self, state: &HostState) -> bool {
         self.is_clustered == state.pmxcfs_conf.is_some()
             && Some(&self.inventory) == state.inventory.as_ref()
+    }
+
+    fn idle_interval(&self) -> Duration {
+        let guests = u32::try_from(self.inventory.guests.len()).unwrap_or(u32::MAX);
+        MEMBER_INTERVAL.max(INTERVAL_PER_GUEST * guests)
     }
 }
 
@@ -70,7 +77,7 @@ impl CatalogReader {
     fn is_due(&self, state: &HostState) -> bool {
         let is_outdated = |(database, catalog, read_at): &(Database, HostCatalog, Instant)| {
             let is_idle = database.is_clustered && catalog.complete;
-            let interval = if is_idle { MEMBER_INTERVAL } else { STANDALONE_INTERVAL };
+            let interval = if is_idle { database.idle_interval() } else { STANDALONE_INTERVAL };
             !database.is_current(state) || read_at.elapsed() >= interval
         };
         !self.job.is_running() && self.last.as_ref().is_none_or(is_outdated)
@@ -84,5 +91,19 @@ impl CatalogReader {
         };
         let last = self.last.as_ref().filter(|(database, ..)| applies(database));
         last.map(|(_, catalog, _)| catalog.clone()).unwrap_or_default()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_member_with_many_guests_reads_its_catalog_less_often() {
+        for (guests, seconds) in [(0, 30), (150, 30), (1000, 200)] {
+            let inventory = Inventory { guests: (0..guests).collect(), ..Inventory::default() };
+            let database = Database { is_clustered: true, inventory };
+            assert_eq!(database.idle_interval(), Duration::from_secs(seconds));
+        }
     }
 }
