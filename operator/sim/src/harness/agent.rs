@@ -29,7 +29,9 @@ pub async fn keep_running(shared: Shared, keys: Arc<Vec<Vec<u8>>>) {
         let missing = shared.with(|world| {
             let hosts = world.hosts.iter().enumerate();
             let is_missing = |host: &Host| {
-                host.up && host.boot_check.is_none() && host.agent.is_none() && !host.renames
+                let must_wait =
+                    host.boot_check.is_some() || host.renames || host.stall.delays_agent;
+                host.up && host.agent.is_none() && !must_wait
             };
             hosts.filter(|(_, host)| is_missing(host)).map(|(at, _)| at).collect::<Vec<_>>()
         });

@@ -33,6 +33,9 @@ pub enum Cause {
 /// The last time of each cause.
 pub type Causes = BTreeMap<Cause, u64>;
 
+/// By host: the members of its ring that exit at once. An entry lasts until the host's next ring.
+pub type PassingMembers = BTreeMap<usize, BTreeSet<usize>>;
+
 impl World {
     /// Records a cause.
     pub fn record_cause(&mut self, cause: Cause) {
@@ -53,6 +56,35 @@ impl World {
         if differs && self.is_recent(Cause::Reload(at)) {
             self.record_cause(Cause::MissedReload(at));
         }
+    }
+
+    /// Lets a network failure between two hosts count from now, because a write has just removed the
+    /// link that hid it. An agent cannot withdraw a rename, so the failure counts only if it still
+    /// lasts, and was recent or yet to come when the write `began`. The lower index is first.
+    pub(crate) fn renew_path_failures(&mut self, a: usize, b: usize, began: u64) {
+        let now = self.now();
+        for (cause, at) in &mut self.checks.causes {
+            let Cause::Path(network, one, other) = *cause else { continue };
+            let is_cut = (one, other) == (a, b) && !self.network.connects(network, a, b);
+            if is_cut && began < *at + EXPLAINS_MS {
+                *at = now;
+            }
+        }
+    }
+
+    /// For each host of a new ring: the `outdated` members that may give it quorum for a moment.
+    ///
+    /// corosync compares `config_version` only after it has joined, and then exits by itself
+    /// (`cmap_sync_activate` in exec/cmap.c). That is no loss for a host that had no quorum before.
+    /// A network must have brought the member back, because no agent may start an outdated corosync.
+    pub(crate) fn passing_members(&self, ring: &[usize], outdated: &[usize]) -> PassingMembers {
+        let members: BTreeSet<usize> = ring.iter().copied().collect();
+        let is_reconnected = |at: &usize| self.has_path_changed(&[*at].into(), &members);
+        let passing: BTreeSet<usize> = outdated.iter().copied().filter(is_reconnected).collect();
+        let of_host = |at: &usize| {
+            (*at, if self.hosts[*at].quorate() { BTreeSet::new() } else { passing.clone() })
+        };
+        ring.iter().map(of_host).collect()
     }
 
     fn recent_causes(&self) -> impl Iterator<Item = Cause> {
@@ -104,10 +136,16 @@ impl World {
 
     /// The votes of a configuration that this host lacks because of a fault.
     pub(crate) fn votes_lost_to_faults(&self, at: usize, config: &Config) -> u32 {
+        self.lost_votes(at, config, &BTreeSet::new())
+    }
+
+    /// Like [`Self::votes_lost_to_faults`], but the `passing` members count too once they are gone.
+    fn lost_votes(&self, at: usize, config: &Config, passing: &BTreeSet<usize>) -> u32 {
         let ring = self.ring_of(at);
         let is_lost = |other: &usize| {
             !ring.contains(other)
                 && (self.is_recent(Cause::Daemon(*other))
+                    || passing.contains(other)
                     || [at, *other].iter().any(|host| self.is_recent(Cause::MissedReload(*host)))
                     || self.has_path_changed(&ring, &self.ring_of(*other)))
         };
@@ -140,7 +178,8 @@ impl World {
     pub(crate) fn explains_lost_quorum(&self, at: usize) -> bool {
         let config = self.hosts[at].daemon.as_ref().and_then(Daemon::config);
         let Some((config, (present, _, needed))) = config.zip(self.votes(at)) else { return false };
-        present + self.votes_lost_to_faults(at, config) >= needed
+        let passing = self.checks.passing_members.get(&at).cloned().unwrap_or_default();
+        present + self.lost_votes(at, config, &passing) >= needed
             || self.ring_of(at).iter().any(|member| self.is_recent(Cause::RecoveryEnded(*member)))
     }
 }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use pvecm_core::ids::Digest;
 
-use crate::invariants::causes::Causes;
+use crate::invariants::causes::{Causes, PassingMembers};
 use crate::invariants::health::HealthCheck;
 use crate::invariants::removed_nodes::Tombstones;
 use crate::invariants::status_check::StatusCheck;
@@ -21,6 +21,8 @@ pub struct Checks {
     pub disturbed_at: u64,
     /// The events that can explain a loss of quorum.
     pub causes: Causes,
+    /// The members whose exit ends a quorum that only their arrival had brought.
+    pub passing_members: PassingMembers,
     /// The time of the last restore of the API server.
     pub restored_at: Option<u64>,
     /// The time at which the simulation stopped slowing API requests. Updates still arrive late for

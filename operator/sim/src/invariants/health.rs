@@ -94,7 +94,9 @@ impl World {
         cluster.and_then(|it| it.value["status"][list].as_array()).into_iter().flatten()
     }
 
-    fn listed_faults(&self) -> Vec<Value> {
+    /// The problems in the cluster's status, without the risks.
+    #[must_use]
+    pub fn listed_faults(&self) -> Vec<Value> {
         self.cluster_status("problems").filter(|it| it["severity"] != "Risk").cloned().collect()
     }
 

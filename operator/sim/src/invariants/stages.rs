@@ -131,6 +131,13 @@ impl KnownStage {
         self.course == Some(Course::Write)
     }
 
+    /// The hosts that have recorded it as confirmed.
+    #[must_use]
+    pub fn confirmed_by(&self) -> Vec<usize> {
+        let confirmed = self.phases.iter().filter(|(_, phase)| **phase == Phase::Confirmed);
+        confirmed.map(|(at, _)| *at).collect()
+    }
+
     fn others(&self, at: usize) -> impl Iterator<Item = usize> + '_ {
         self.group.iter().chain(&self.joining).copied().filter(move |other| *other != at)
     }
@@ -259,6 +266,12 @@ impl Stages {
             }
         }
         Ok(())
+    }
+
+    /// Whether dead hosts have kept the others from deciding some stage.
+    #[must_use]
+    pub fn has_undecidable(&self) -> bool {
+        self.known.values().any(|stage| stage.is_undecidable)
     }
 
     /// The stage that writes this configuration.

@@ -1,8 +1,11 @@
 //! Scripted runs. They show what the invariants excuse, and cover what random seeds rarely reach.
 
+use pvecm_agent::ports::DiskFile;
+use pvecm_core::conf::{Document, LinkOptions, edit};
+use pvecm_core::ids::LinkNumber;
 use serde_json::json;
 
-use crate::model::{Shared, World, runtime};
+use crate::model::{Host, Shared, World, runtime};
 use crate::run::{converge, keep_all_running, pause};
 use crate::trace::Trace;
 use crate::workload::faults::Rates;
@@ -70,6 +73,76 @@ fn a_fault_that_takes_the_missing_vote_excuses_the_loss() {
     assert_eq!(violation(&[(30_000, POWER_OFF_N3), (5_000, STOP_N2)]), None);
     assert_eq!(violation(&[(30_000, STOP_N2), (30_000, POWER_OFF_N3)]), None);
     assert_eq!(violation(&[(30_000, |world| cut_off(world, 2, 0..4))]), None);
+}
+
+/// Gives n1 a higher `config_version` than the others have, and leaves only its corosync running.
+const LEAVE_N1_AHEAD: Step = |world| {
+    (0..3).for_each(|at| world.kill_corosync(at));
+    let file = Document::parse(&world.hosts[0].disk[&DiskFile::Conf]);
+    world.hosts[0].disk.insert(DiskFile::Conf, edit::bump(&file).unwrap().to_bytes());
+    world.start_corosync(0).unwrap();
+};
+const START_N2: Step = |world| world.start_corosync(1).unwrap();
+const START_N2_CUT_OFF: Step = |world| {
+    cut_off(world, 1, 0..4);
+    START_N2(world);
+};
+const RECONNECT: Step = |world| {
+    world.network.reconnect_all();
+    world.settle();
+};
+
+#[test]
+fn an_outdated_node_excuses_a_moment_of_quorum_only_if_a_network_brought_it_back() {
+    let ahead = (30_000, LEAVE_N1_AHEAD);
+    assert_eq!(violation(&[ahead, (0, START_N2_CUT_OFF), (30_000, RECONNECT)]), None);
+
+    let found = violation(&[ahead, (30_000, START_N2)]);
+    assert!(found.is_some_and(|why| why.starts_with("n1 lost quorum")));
+}
+
+#[test]
+fn an_outdated_node_excuses_no_later_loss_of_quorum() {
+    let start_n3: Step = |world| {
+        assert_eq!((world.hosts[1].daemon.is_some(), &world.checks.broken), (false, &None));
+        world.hosts[2].disk = world.hosts[0].disk.clone();
+        world.start_corosync(2).unwrap();
+    };
+    let stop_n3: Step = |world| world.end_corosync(2);
+    let found = violation(&[
+        (30_000, LEAVE_N1_AHEAD),
+        (0, START_N2_CUT_OFF),
+        (30_000, RECONNECT),
+        (6_000, start_n3),
+        (6_000, stop_n3),
+    ]);
+    assert!(found.is_some_and(|why| why.starts_with("n1 lost quorum")));
+}
+
+/// At second 30, n3 loses all links but one. At second 60, a write that began at `BEGAN_MS` removes it.
+fn violation_of_a_write<const BEGAN_MS: u64>() -> Option<String> {
+    let add_link: Step = |world| {
+        let file = Document::parse(&world.hosts[0].disk[&DiskFile::Conf]);
+        let link = LinkNumber::try_from(2).unwrap();
+        let address = |host: &Host| (host.daemon.as_ref().unwrap().id, host.addresses[&2].clone());
+        let addresses = world.hosts.iter().map(address).collect();
+        let file = edit::add_link(&file, link, &addresses, &LinkOptions::default()).unwrap();
+        world.land(0, Some(&edit::bump(&file).unwrap().to_bytes()));
+        world.reload(0).unwrap();
+    };
+    let remove_link: Step = |world| {
+        let file = Document::parse(&world.hosts[0].disk[&DiskFile::Conf]);
+        let file = edit::remove_link(&file, LinkNumber::try_from(2).unwrap()).unwrap();
+        world.check_act(0, &file.to_bytes(), BEGAN_MS);
+    };
+    violation(&[(0, add_link), (30_000, |world| cut_off(world, 2, 0..2)), (30_000, remove_link)])
+}
+
+#[test]
+fn a_failed_link_excuses_a_slow_write_only_if_the_agent_could_not_have_known() {
+    assert_eq!(violation_of_a_write::<29_000>(), None);
+    let found = violation_of_a_write::<55_000>();
+    assert!(found.is_some_and(|why| why.starts_with("a stage removes the last connected link")));
 }
 
 #[test]
@@ -145,13 +218,5 @@ fn a_joining_host_leaves_only_after_the_members_stop_expecting_its_vote() {
 
 #[test]
 fn a_joining_host_stays_if_the_needed_member_is_declared_dead() {
-    fail_during_join(2, World::power_off, |world, at| {
-        // A declaration may be drawn with an end.
-        for _ in 0..20 {
-            world.declare(at, Some(true));
-            if world.hosts[at].declaration.is_some_and(|it| it.until.is_none()) {
-                break;
-            }
-        }
-    });
+    fail_during_join(2, World::power_off, World::declare_permanently_dead);
 }

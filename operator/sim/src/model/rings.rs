@@ -152,9 +152,12 @@ impl World {
             let at = *at;
             self.later(wait, move |world| world.synchronise(at));
         }
-        self.compare_versions(part);
+        let outdated = self.compare_versions(part);
+        let passing = self.passing_members(part, &outdated);
         self.update_device_vote();
         self.count_ring(part[0]);
+        // The count above still needed the entries of the previous ring.
+        self.checks.passing_members.extend(passing);
         self.announce_agents(part[0]);
         for (from, bytes) in again {
             self.broadcast(from, &bytes);
@@ -166,10 +169,11 @@ impl World {
     }
 
     /// Makes a corosync with an outdated `config_version` exit, but only on its first join
-    /// (facts/corosync.md 9.2).
-    fn compare_versions(&mut self, part: &[usize]) {
+    /// (facts/corosync.md 9.2). Returns the hosts that are about to exit.
+    fn compare_versions(&mut self, part: &[usize]) -> Vec<usize> {
+        let mut outdated = Vec::new();
         if part.len() < 2 {
-            return;
+            return outdated;
         }
         let versions = part.iter().filter_map(|at| self.hosts[*at].daemon.as_ref());
         let highest = versions.map(super::Daemon::version).max().unwrap_or(0);
@@ -178,6 +182,7 @@ impl World {
             let first = !std::mem::replace(&mut daemon.joined, true);
             let (at, own, ring) = (*at, daemon.version(), daemon.ring);
             if first && own != 0 && own < highest {
+                outdated.push(at);
                 self.later(200, move |world| {
                     if world.hosts[at].daemon.as_ref().is_some_and(|d| d.ring == ring) {
                         let exit_reason = Idle::Outrun { theirs: highest, mine: own };
@@ -187,6 +192,7 @@ impl World {
                 });
             }
         }
+        outdated
     }
 
     fn reload_waiting(&mut self, part: &[usize]) {

@@ -13,6 +13,10 @@ pub struct Stall {
     pub pmxcfs_in_boot: Option<u64>,
     /// The number of the agent's echoes that the ring has delivered.
     pub echoes: u64,
+    /// Whether pmxcfs delays a rename onto corosync.conf, until a scripted run lets it go on.
+    pub delays_rename: bool,
+    /// Whether systemd delays the agent's start in the same way.
+    pub delays_agent: bool,
 }
 
 impl World {

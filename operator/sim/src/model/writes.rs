@@ -56,8 +56,8 @@ impl World {
     }
 
     /// Invariant: with the current network, a stage's configuration costs no host its quorum, and
-    /// no pair of hosts its last connected link.
-    pub fn check_act(&mut self, at: usize, bytes: &[u8]) {
+    /// no pair of hosts its last connected link. The agent started the write at the time `began`.
+    pub fn check_act(&mut self, at: usize, bytes: &[u8], began: u64) {
         if self.stages.ends_recovery(Digest::of(bytes)) {
             self.record_cause(Cause::RecoveryEnded(at));
             return self.disturb("a recovery is undone", at);
@@ -73,8 +73,16 @@ impl World {
             daemon.config().is_none_or(|old| self.lost_majority(&members, old, 0).is_none());
         let excused = self.votes_lost_to_faults(at, new);
         let lost_majority = self.lost_majority(&members, new, excused).filter(|_| had_majority);
-        let found = self.lost_pair(&members, new).or(lost_majority);
-        if let Some(why) = found {
+        for (a, b) in self.lost_pairs(&members, new) {
+            self.renew_path_failures(a, b, began);
+            if !self.explains_missing_link(a, b) {
+                let (a, b) = (a + 1, b + 1);
+                return self.broken(format!(
+                    "a stage removes the last connected link between n{a} and n{b}"
+                ));
+            }
+        }
+        if let Some(why) = lost_majority {
             self.broken(why);
         }
     }
@@ -94,7 +102,9 @@ impl World {
         stage.group.iter().copied().find(differs).filter(|_| parent != bytes)
     }
 
-    fn lost_pair(&self, members: &[usize], new: &Config) -> Option<String> {
+    /// The pairs of members that lose their last connected link under the new configuration.
+    fn lost_pairs(&self, members: &[usize], new: &Config) -> Vec<(usize, usize)> {
+        let mut lost = Vec::new();
         for (index, a) in members.iter().enumerate() {
             for b in &members[index + 1..] {
                 if !self.passes(*a, *b) || !self.lists(new, *a) || !self.lists(new, *b) {
@@ -104,16 +114,12 @@ impl World {
                     let same = self.same_addresses(*a, *b, link, new);
                     same && self.link(*a, *b, link.get()).is_some_and(|l| l.up && l.wanted)
                 });
-                if !stays && !self.explains_missing_link(*a, *b) {
-                    return Some(format!(
-                        "a stage removes the last connected link between n{} and n{}",
-                        a + 1,
-                        b + 1
-                    ));
+                if !stays {
+                    lost.push((*a, *b));
                 }
             }
         }
-        None
+        lost
     }
 
     /// Whether the nodelist contains this host. A removed host needs no links.

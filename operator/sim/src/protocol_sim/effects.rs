@@ -36,6 +36,7 @@ impl World {
             }
             Effect::Write => {
                 self.checks.writes(at);
+                self.note_ring_at_write(at);
                 self.job(at, delay, Work::Write);
             }
             Effect::StartProbing => {
@@ -46,6 +47,7 @@ impl World {
             Effect::Act => self.job(at, delay, Work::Act),
             Effect::WriteBack { over_parent } => {
                 self.checks.writes_back();
+                self.note_ring_at_write(at);
                 self.job(at, delay, Work::WriteBack { over_parent });
             }
             // In an authkey rotation, a host that has regained quorum restores nothing.

@@ -23,6 +23,10 @@ impl World {
         self.broadcast(ring, &Item::Agents(agents));
     }
 
+    pub(super) fn note_ring_at_write(&mut self, at: usize) {
+        self.hosts[at].ring_at_write = self.in_ring(self.hosts[at].ring, |_, _| true);
+    }
+
     fn in_ring(&self, ring: u64, such: fn(&Self, usize) -> bool) -> BTreeSet<NodeId> {
         let inside = |at: &usize| {
             let host = &self.hosts[*at];

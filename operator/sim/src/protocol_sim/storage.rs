@@ -1,6 +1,6 @@
 //! A model of pmxcfs and the disks, which tracks the configuration and version in each.
 
-use super::world::{Host, Lock, Work, World};
+use super::world::{Host, Lock, Work, World, id};
 use pvecm_core::change::Course;
 use pvecm_core::protocol::{Event, Key, WhichConfig};
 
@@ -105,15 +105,20 @@ impl World {
 
     /// The hosts whose authkey could have been checked before host `at` wrote corosync.conf.
     ///
-    /// Hosts that just joined the ring are excluded, because a slow write may have started before
-    /// they joined. They drop out of the ring again until their own timeouts bring them back. For a
-    /// manual edit, hosts without an agent are excluded too.
+    /// Hosts that have just joined the ring are excluded, because the writer may not know of them
+    /// yet. So are those that joined during the write, because nothing stops its reload. They drop
+    /// out of the ring again until their own timeouts bring them back. For a manual edit, hosts
+    /// without an agent are excluded too.
     fn asked(&self, at: usize, edit: bool) -> Vec<usize> {
         const NEW_MS: u64 = 15_000;
         let from = |at: usize| self.hosts[at].came.filter(|(came, _)| self.now < came + NEW_MS);
         let own = from(at).map(|(_, ring)| ring);
         let is_known = |other: &usize| {
-            let asked = !edit || self.hosts[*other].agent.is_some();
+            let asked = if edit {
+                self.hosts[*other].agent.is_some()
+            } else {
+                self.hosts[at].ring_at_write.contains(&id(*other))
+            };
             asked && from(*other).is_none_or(|(_, ring)| Some(ring) == own)
         };
         (0..self.hosts.len()).filter(is_known).collect()
@@ -302,5 +307,37 @@ impl World {
             at: self.now + delay,
             work: Work::Answer(event),
         });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Host 1 of five writes the rollback of an authkey, while host 4 has the new key on its disk.
+    /// Hosts 4 and 5 join one after the other, before or during that write.
+    fn violation(join_during_write: bool) -> Option<String> {
+        let mut worlds = (0..1_000).map(|seed| World::new(seed, false));
+        let fits = |it: &World| it.traits.exchanges && !it.traits.cuts_off && it.hosts.len() == 5;
+        let mut world = worlds.find(fits).unwrap();
+        world.hosts[3].key = Key::New;
+        (world.hosts[3].side, world.hosts[4].side) = (1, 2);
+        world.reform();
+        world.note_ring_at_write(0);
+        for at in [3, 4] {
+            world.hosts[at].side = 0;
+            world.reform();
+        }
+        if !join_during_write {
+            world.note_ring_at_write(0);
+        }
+        world.land(0, File::BACK);
+        world.checks.broken
+    }
+
+    #[test]
+    fn a_host_may_read_another_authkey_only_if_it_joined_during_the_write() {
+        assert_eq!(violation(true), None);
+        assert!(violation(false).is_some_and(|why| why.contains("different authkeys")));
     }
 }

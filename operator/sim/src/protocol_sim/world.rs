@@ -67,6 +67,8 @@ pub(super) struct Host {
     pub(super) daemon_key: Key,
     /// The time at which it joined its ring, and its previous ring.
     pub(super) came: Option<(u64, u64)>,
+    /// The members of its ring when its agent last asked for a write of corosync.conf.
+    pub(super) ring_at_write: BTreeSet<NodeId>,
     /// The configuration that its corosync was started with.
     pub(super) started: Text,
 }
@@ -207,7 +209,7 @@ pub fn simulate(seed: u64, traced: bool) -> Report {
 }
 
 impl World {
-    fn new(seed: u64, traced: bool) -> Self {
+    pub(super) fn new(seed: u64, traced: bool) -> Self {
         let mut rng = Rng::new(seed);
         let voters = 1 + rng.index(5);
         let outage = rng.chance(300);
@@ -499,6 +501,7 @@ impl Host {
             key: Key::Old,
             daemon_key: Key::Old,
             came: None,
+            ring_at_write: BTreeSet::new(),
             started: file.text,
         }
     }

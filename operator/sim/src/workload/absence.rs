@@ -333,6 +333,16 @@ impl World {
         debug_assert!(declaration.is_ok(), "every PveHost exists from the start");
     }
 
+    /// Repeats [`Self::declare`] until it draws a declaration without an end.
+    pub fn declare_permanently_dead(&mut self, at: usize) {
+        for _ in 0..20 {
+            self.declare(at, Some(true));
+            if self.is_permanently_dead(at) {
+                return;
+            }
+        }
+    }
+
     fn cut_api(&mut self, absent: &[usize], cut: bool) {
         for at in absent {
             self.hosts[*at].api_cut = cut;

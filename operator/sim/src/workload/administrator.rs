@@ -4,6 +4,7 @@
 
 use std::collections::BTreeSet;
 
+use pvecm_agent::ports::DiskFile;
 use pvecm_core::conf::{Document, edit};
 use pvecm_core::node::ledger::Ledger;
 
@@ -209,6 +210,7 @@ impl World {
         }
         self.evacuate_guests(desired);
         self.evacuate_for_rename(desired);
+        self.copy_authkey();
         let would_run_twice = self.stalled().as_deref() == Some("GuestWouldRunTwice");
         if let Some(at) = self.detached.filter(|_| would_run_twice) {
             self.remove_outdated_copies(at);
@@ -235,6 +237,29 @@ impl World {
                 self.start_pmxcfs(at);
             }
             self.clean_unclaimed(at);
+        }
+    }
+
+    /// Follows the step of `AuthkeyDiffers`, if hosts that were declared dead during a rotation have
+    /// returned and no node has quorum. In any other case the product must cope without that.
+    fn copy_authkey(&mut self) {
+        if !self.stages.has_undecidable() || self.hosts.iter().any(Host::quorate) {
+            return;
+        }
+        let problems = self.listed_faults();
+        let is_named = |at: &usize| {
+            let name = &self.hosts[*at].name;
+            problems.iter().any(|it| it["code"] == "AuthkeyDiffers" && it["node"] == *name)
+        };
+        let running = (0..self.hosts.len()).filter(|at| self.hosts[*at].daemon.is_some());
+        let (wrong, right): (Vec<usize>, Vec<usize>) = running.partition(is_named);
+        let key = right.first().and_then(|at| self.hosts[*at].disk.get(&DiskFile::Authkey));
+        let Some(key) = key.cloned() else { return };
+        for at in wrong {
+            self.disturb("authkey copied", at);
+            self.hosts[at].disk.insert(DiskFile::Authkey, key.clone());
+            self.kill_corosync(at);
+            let _refused = self.start_corosync(at);
         }
     }
 

@@ -112,7 +112,9 @@ impl World {
         self.hosts[at].keeps_guest = made.is_ok();
     }
 
-    pub(crate) fn has_open_change(&self) -> bool {
+    /// Whether a change has no outcome yet.
+    #[must_use]
+    pub fn has_open_change(&self) -> bool {
         let mut changes = self.api.all(Kind::Change);
         changes.any(|(_, change)| change.value["status"]["outcome"].is_null())
     }

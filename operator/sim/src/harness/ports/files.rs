@@ -177,20 +177,21 @@ pub async fn rename(
     text: Option<Vec<u8>>,
     by_agent: bool,
 ) -> io::Result<()> {
-    let (boot, wait) = shared.with(|world| {
+    let (boot, began, wait) = shared.with(|world| {
         if let Some(bytes) = text.as_ref().filter(|_| by_agent) {
             world.check_disks(at, bytes);
             world.watch_dead_left_out(at, bytes);
         }
         let slow = world.hosts[at].slow;
         let wait = if slow { world.rng.below(25_000) } else { world.rng.between(1, 12) };
-        (world.hosts[at].boot, wait)
+        (world.hosts[at].boot, world.now(), wait)
     });
     wait_ms(wait).await;
     loop {
         let stuck = shared.with(|world| {
             let host = &world.hosts[at];
-            (host.up && host.boot == boot).then(|| host.writable() && world.is_stuck(at))
+            let is_blocked = world.is_stuck(at) || host.stall.delays_rename;
+            (host.up && host.boot == boot).then(|| host.writable() && is_blocked)
         });
         match stuck {
             None => return std::future::pending().await,
@@ -204,7 +205,7 @@ pub async fn rename(
         }
         if let Some(bytes) = text.as_ref().filter(|_| by_agent) {
             if world.hosts[at].mode == Mode::Cluster {
-                world.check_act(at, bytes);
+                world.check_act(at, bytes, began);
             }
             world.check_agent_write(at, bytes, "/etc/pve");
         }

@@ -4,6 +4,7 @@
 mod guests;
 mod health;
 mod host_edits;
+mod limits;
 mod rescue;
 mod script;
 mod taken_back;
