@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 
 use crate::support::{
     HOSTS, apply, assert_all_followed_or_one_was_late, assert_undisturbed, changes, cmap, formed,
-    get, kubectl, now_ms, wait_ready, wait_stalled_with, with_links,
+    get, knet, kubectl, now_ms, wait_ready, wait_stalled_with, with_links,
 };
 
 /// Long enough for a rollback and a retry.
@@ -109,28 +109,54 @@ fn a_different_authkey_on_one_disk_blocks_reloads() -> Result<()> {
     assert_undisturbed(&lab, began)
 }
 
+/// Delays every reload by 0.3 s, however busy the machine is. corosync opens the files in uidgid.d
+/// before it reads the key, and `open` waits for the holder of a lease.
+const DELAY_RELOADS: &str = r#"mkdir -p /etc/corosync/uidgid.d
+    systemd-run chrt --rr 1 perl -MFcntl=F_SETLEASE,F_GETLEASE,F_WRLCK,F_UNLCK -e '
+        sub pause { select undef, undef, undef, shift }
+        @SIG{IO} = "IGNORE";
+        open FILE, ">", "/etc/corosync/uidgid.d/empty" or die;
+        for (1 .. 100) {
+            pause 0.01 until fcntl FILE, F_SETLEASE, F_WRLCK;
+            pause 0.01 while fcntl(FILE, F_GETLEASE, 0) == F_WRLCK;
+            pause 0.3;
+            fcntl FILE, F_SETLEASE, F_UNLCK;
+            pause 0.05;
+        }'"#;
+
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
 fn a_node_that_reloads_late_stays_a_member() -> Result<()> {
     let lab = formed("keylate")?;
-    // corosync parses this file before it reads the key.
-    lab.host("n1")?.sh("mkdir -p /etc/corosync/uidgid.d
-        seq -f '# %g' 1000000 > /etc/corosync/uidgid.d/comments")?;
+    let n1 = lab.host("n1")?;
+    n1.sh(DELAY_RELOADS)?;
     // The main thread now switches the key before knet's thread has sent the last messages.
     for host in ["n2", "n3"] {
         lab.host(host)?.sh("pid=$(pidof corosync); core=$(cut -d' ' -f39 /proc/$pid/stat)
             taskset --all-tasks --cpu-list --pid $core $pid && chrt --rr --pid 1 $pid")?;
     }
-    let began = now_ms();
-    for generation in 1..=3 {
-        want_generation(&lab, generation)?;
-        assert_undisturbed(&lab, began)?;
-    }
-    let rejected = lab.host("n1")?.sh("journalctl -u corosync | grep 'Unable to decrypt'");
-    rejected.context("n1 was never late")?;
+    // In its first nine seconds, a link has a longer ping timeout (corosync.md 5.5).
+    wait_until(SOON, "links with the usual ping timeout", || {
+        let is_old = n1.sh("test $(ps -o etimes= -C corosync) -ge 8");
+        is_old.map(drop).map_err(|error| format!("{error:#}"))
+    })?;
+    let (began, before) = (now_ms(), link_failures(&lab)?);
+    want_generation(&lab, 1)?;
+
+    assert_undisturbed(&lab, began)?;
+    let after = link_failures(&lab)?;
+    ensure!(before == after, "a link went down: the counts were {before:?}, and are {after:?}");
+    n1.sh("journalctl -u corosync | grep 'Unable to decrypt'").context("n1 was never late")?;
     let miss_count = cmap(&lab, "n1", "runtime.config.totem.miss_count_const")?;
     ensure!(miss_count == "5", "miss_count_const is still {miss_count}");
+    let interval = cmap(&lab, "n1", "totem.interface.0.knet_ping_interval")?;
+    ensure!(interval.is_empty(), "knet_ping_interval is still {interval}");
     Ok(())
+}
+
+/// How often each host has marked its link to each peer as down.
+fn link_failures(lab: &Lab) -> Result<Vec<Vec<(u32, u64)>>> {
+    HOSTS.iter().map(|host| knet(lab, host, 0, "down_count")).collect()
 }
 
 /// Edits the spec and waits until the cluster has rotated its authkey to this generation.

@@ -5,12 +5,11 @@
 //! (corosync.md 5.4).
 
 use crate::change::{Plan, Proposed};
-use crate::conf::{Config, Crypto, TotemOptions, edit, token_growth_millis};
+use crate::conf::{Config, Crypto, Document, TotemOptions, edit, token_growth_millis};
 use crate::ids::LinkNumber;
 use crate::kinds::common::plan::baseline::Baseline;
 use crate::kinds::common::plan::builder::PlanBuilder;
 use crate::kinds::common::plan::context::PlanContext;
-use crate::kinds::common::plan::miss_count;
 use crate::reason::Obstacle;
 use crate::situation::desired::DesiredCluster;
 
@@ -57,12 +56,13 @@ pub fn plan(context: PlanContext<'_>, goal: TotemOptions) -> Result<Plan<Propose
     let links = builder.links().clone();
     for (description, group) in groups(goal) {
         let before = builder.config().token_in_force_millis();
-        builder.write(format!("Set {description}"), &links, |document| {
-            let edited = edit::set_totem(document, &group)?;
-            let changes_crypto = group.cipher.is_some() || group.hash.is_some();
-            if changes_crypto { miss_count::lower(&edited) } else { Ok(edited) }
-        })?;
-        builder.restore_miss_count()?;
+        let summary = format!("Set {description}");
+        let change = |document: &Document| edit::set_totem(document, &group);
+        if group.cipher.is_some() || group.hash.is_some() {
+            builder.switch_encryption(summary, &links, change)?;
+        } else {
+            builder.write(summary, &links, change)?;
+        }
         builder.follow_token(before, &links)?;
     }
     let members = context.baseline.hosts_up();

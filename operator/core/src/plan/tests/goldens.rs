@@ -3,9 +3,9 @@
 use std::fmt::Write as _;
 
 use super::world::{World, id, link, moved, read, wanted_link};
-use crate::change::{Plan, Proposed};
+use crate::change::{Plan, Proposed, Stage};
 use crate::conf::{
-    Cipher, Compression, Debugging, Hash, IP_VERSION, IpVersion, LINK_MODE, LinkMode,
+    Cipher, Compression, Config, Debugging, Hash, IP_VERSION, IpVersion, LINK_MODE, LinkMode,
     LoggingOptions, Priority, Switch, TotemOptions,
 };
 use crate::guard::guard;
@@ -125,7 +125,7 @@ fn the_miss_count_is_lowered_only_while_the_authkey_changes() {
     for (nodes, line, expected) in [
         (2, "", &[None, Some(1), None][..]),
         (3, "  miss_count_const: 8\n", &[Some(8), Some(1), Some(8)]),
-        (3, "  miss_count_const: 1\n", &[Some(1), Some(1)]),
+        (3, "  miss_count_const: 1\n", &[Some(1), Some(1), Some(1)]),
         (1, "", &[None, None]),
     ] {
         let mut world = World::running(nodes, &[0]);
@@ -142,6 +142,32 @@ fn the_miss_count_is_lowered_only_while_the_cipher_changes() {
     world.desired.totem.cipher = Some(Cipher::Aes128);
     world.desired.totem.hash = Some(Hash::Sha256);
     assert_eq!(miss_counts(&world), [None, Some(1), None]);
+}
+
+/// A longer ping timeout would delay a failover.
+#[test]
+fn a_key_switch_shortens_only_the_ping_intervals_that_the_file_does_not_state() {
+    let mut world = World::running(3, &[0, 1]);
+    let stated = "    knet_ping_interval: 500\n    linknumber: 1\n";
+    world.rewrite(|text| text.replace("    linknumber: 1\n", stated));
+    world.desired.key_generation = 1;
+    let pings = |stage: &Stage| {
+        let config = Config::parse(&stage.config.text).unwrap();
+        [0, 1].map(|number| config.pings_millis(link(number)))
+    };
+    let pings: Vec<_> = proven(&world).stages.iter().map(pings).collect();
+    let (usual, quick, stated) = ((781, 1562), (199, 1562), (500, 1562));
+    assert_eq!(pings, [[usual, stated], [quick, stated], [usual, stated]]);
+}
+
+#[test]
+fn a_key_switch_leaves_no_interface_section_in_a_file_that_had_none() {
+    let mut world = World::running(3, &[0]);
+    world.rewrite(|text| text.replace("  interface {\n    linknumber: 0\n  }\n", ""));
+    world.desired.key_generation = 1;
+    let has_section = |stage: &Stage| stage.config.text.contains("interface");
+    let sections: Vec<_> = proven(&world).stages.iter().map(has_section).collect();
+    assert_eq!(sections, [false, true, false]);
 }
 
 #[test]

@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use super::context::PlanContext;
-use super::miss_count;
+use super::temporary_timers;
 use crate::change::{
     Action, ConfText, Course, Parent, Plan, Probe, Proposed, Risk, Stage, Tombstone,
 };
@@ -222,7 +222,8 @@ impl<'a> PlanBuilder<'a> {
         links: &BTreeSet<LinkNumber>,
         generation: u32,
     ) -> Result<(), Obstacle> {
-        self.write(summary, links, miss_count::lower)?;
+        let switch = self.stages.len();
+        self.switch_encryption(summary, links, |document| Ok(document.clone()))?;
         let actions = self.group.values().map(|host| {
             let exchange = Action::ExchangeAuthkey { generation };
             (host.clone(), vec![exchange])
@@ -230,24 +231,30 @@ impl<'a> PlanBuilder<'a> {
         // Allow time for the write, and for knet's ping timeout, which must pass before the links
         // count as verified.
         let needed_secs = 10 + ping_timeout_millis(&self.config).div_ceil(1000);
-        if let Some(stage) = self.stages.last_mut() {
+        if let Some(stage) = self.stages.get_mut(switch) {
             stage.risk = Risk::of_reload(&self.config, &self.config, true);
             stage.actions = actions.collect();
             stage.probes.push(Probe::AuthkeyTaken {});
             stage.confirm_timeout_secs = stage.confirm_timeout_secs.max(needed_secs);
         }
-        self.restore_miss_count()
+        Ok(())
     }
 
-    /// Adds a stage that restores `miss_count_const`, if an earlier stage has lowered it.
-    pub fn restore_miss_count(&mut self) -> Result<(), Obstacle> {
-        let original = &self.context.baseline.document;
-        if miss_count::written_value(&self.document) == miss_count::written_value(original) {
+    /// Like [`Self::write`], for a reload that changes the authkey or the cipher. Its file has timers
+    /// that tolerate a late node, and a further stage removes them.
+    pub fn switch_encryption(
+        &mut self,
+        summary: String,
+        links: &BTreeSet<LinkNumber>,
+        change: impl FnOnce(&Document) -> Result<Document, EditError>,
+    ) -> Result<(), Obstacle> {
+        let lasting = change(&self.document).map_err(|error| not_editable(&error))?;
+        self.write(summary, links, |_| temporary_timers::for_key_switch(&lasting))?;
+        if edit::same_apart_from_version(self.document.as_bytes(), lasting.as_bytes()) {
             return Ok(());
         }
-        let summary = "Restore `miss_count_const`, which was lowered for the switch".to_owned();
-        let links = self.connected.clone();
-        self.write(summary, &links, |document| miss_count::restore(document, original))
+        let summary = "Restore the timers, which were shortened for the switch".to_owned();
+        self.write(summary, links, |_| Ok(lasting))
     }
 
     /// Adds a stage that stops corosync on all members and starts it with an edited configuration.

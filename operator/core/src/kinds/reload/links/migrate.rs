@@ -19,13 +19,9 @@ use crate::kinds::common::plan::addresses;
 use crate::kinds::common::plan::addresses::Owners;
 use crate::kinds::common::plan::baseline::{Baseline, Member};
 use crate::kinds::common::plan::builder::PlanBuilder;
+use crate::kinds::common::plan::temporary_timers::{QUICK_MILLIS, with_fast_pings};
 use crate::reason::Obstacle;
 use crate::situation::desired::DesiredCluster;
-
-/// The ping interval while a move waits for a link. knet needs `knet_pong_count` pongs to mark it
-/// connected, about two seconds at the default interval. The value is not 200, so that a later plan
-/// can tell a leftover of a move from an administrator's setting.
-const QUICK_MILLIS: u32 = 199;
 
 /// The destination of a link.
 #[derive(Debug)]
@@ -164,6 +160,7 @@ pub fn stages(
         let summary = format!("Re-add link {link} with {to}");
         return builder.write(summary, &with(&[link]), |_| moved);
     };
+    // knet needs `knet_pong_count` pongs to mark a link connected, which by default takes 2 s.
     let (interval, _) = builder.config().pings_millis(link);
     let options = LinkOptions {
         port: temporary_port(builder.config(), temporary, to),
@@ -193,21 +190,6 @@ fn moved(document: &Document, link: LinkNumber, to: &Move) -> Result<Document, E
     let document = edit::set_addresses(document, link, &to.addresses)?;
     let port = LinkOptions { port: to.port, ..LinkOptions::default() };
     if to.port.is_some() { edit::set_link_options(&document, link, &port) } else { Ok(document) }
-}
-
-/// Shortens a link's ping interval. An explicit interval is kept, because an interrupted move would
-/// lose it.
-fn with_fast_pings(
-    document: Document,
-    config: &Config,
-    link: LinkNumber,
-) -> Result<Document, EditError> {
-    let is_stated = config.link_options(link).ping_interval_millis.is_some();
-    if is_stated || config.pings_millis(link).0 <= QUICK_MILLIS {
-        return Ok(document);
-    }
-    let quick = LinkOptions { ping_interval_millis: Some(QUICK_MILLIS), ..LinkOptions::default() };
-    edit::set_link_options(&document, link, &quick)
 }
 
 /// Returns the links that kept the short ping interval from an interrupted move, if its temporary
