@@ -9,7 +9,7 @@ use pvecm_core::conf::Config;
 use pvecm_core::ids::NodeName;
 use pvecm_core::net::host_files::{EditRefusal, Files, RENAMING, renaming};
 use pvecm_core::node::rename::{
-    CARRIED_OVER, DEPENDENTS, PATHS, changes, check_dependents, check_resolves, obstacles,
+    CARRIED_OVER, DEPENDENTS, PATHS, changes, check_name_unused, check_resolves, obstacles,
 };
 use pvecm_core::pve::history::guest::{Operation, Timeline, permit};
 use pvecm_core::pve::history::paths::configured_guest;
@@ -65,9 +65,10 @@ fn check(host: &Host, from: &NodeName, to: &NodeName, only_checks: bool) -> Resu
         return Err(StageError::NotRenamable(from.clone(), to.clone(), why));
     }
     let inventory = read_inventory(host, from.as_str())?;
-    check_dependents(
+    check_name_unused(
         &Files::new(),
         from,
+        to.as_str(),
         obstacles(&inventory.references, &inventory.node_settings),
     )?;
     refusals(host, from, to)?.into_iter().next().map_or(Ok(()), Err)
@@ -100,7 +101,7 @@ pub fn refusals(
     let guests = read_inventory(host, from.as_str())?.guests;
     found.extend(check_carried(host, from.as_str(), &guests).err());
     found.extend(
-        check_dependents(&host.settings.read_files(DEPENDENTS)?, from, Vec::new())
+        check_name_unused(&host.settings.read_files(DEPENDENTS)?, from, to.as_str(), Vec::new())
             .err()
             .map(Into::into),
     );

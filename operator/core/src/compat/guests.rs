@@ -1,5 +1,8 @@
 //! The checks that imports and renames had before the rule for guests.
 
+use crate::ids::NodeName;
+use crate::kinds::rename::host::check_name_unused;
+use crate::net::host_files::{EditRefusal, Files};
 use crate::pve::guest_config::GuestConfig;
 use crate::pve::guest_import::files::{GuestConflict, GuestContents, Placement};
 
@@ -38,6 +41,16 @@ pub fn is_locked(config: &str) -> bool {
     GuestConfig::new(config.as_bytes()).lock().is_some()
 }
 
+/// Refuses a rename that a permission, a notification matcher, a task or one of `users` would not follow.
+#[deprecated(note = "use `check_name_unused`, which accepts a matcher that selects the new name")]
+pub fn check_dependents(
+    files: &Files,
+    from: &NodeName,
+    users: Vec<String>,
+) -> Result<(), EditRefusal> {
+    check_name_unused(files, from, "", users)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -46,6 +59,9 @@ mod tests {
     fn the_released_checks_keep_their_answers() {
         assert!(has_running_task(b"lock: backup\n") && !has_running_task(b"lock: suspended\n"));
         assert!(is_locked("lock: suspended\n") && !is_locked("name: a\n[snap]\nlock: snapshot\n"));
+        let matcher = "matcher: m\n\tmatch-field exact:hostname=n3".to_owned();
+        let files = [("/etc/pve/notifications.cfg", matcher)].into();
+        check_dependents(&files, &"n3".parse().unwrap(), Vec::new()).unwrap_err();
         let none = GuestContents::default();
         let guest = GuestContents { config: Some(Vec::new()), firewall: None };
         let rules = GuestContents { config: None, firewall: Some(Vec::new()) };

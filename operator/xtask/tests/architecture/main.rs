@@ -54,7 +54,7 @@ const USE_ADAPTERS: &[&str] = &["api", "commands"];
 
 /// The crates that the core may use. None of them does I/O, reads a clock or draws random numbers.
 const PURE_CRATES: &[&str] =
-    &["compact_str", "ipnet", "memchr", "serde", "serde_json", "sha2", "thiserror"];
+    &["compact_str", "ipnet", "memchr", "regex-lite", "serde", "serde_json", "sha2", "thiserror"];
 
 /// The parts of `std` that reach outside the process or differ from run to run. A `HashMap` seeds
 /// its order randomly.

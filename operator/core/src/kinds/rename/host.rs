@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
+use super::matchers;
 use crate::ids::NodeName;
 use crate::net::host_files::{
     Changes, EditRefusal, Files, HOSTNAME, HOSTS, KernelStep, OldName, name_address, renamed_hosts,
@@ -12,7 +13,7 @@ use crate::pve::references::{Reference, ReferenceKind};
 use crate::situation::join_requirements::foreign_address;
 
 #[allow(deprecated, reason = "keeps the paths of earlier releases")]
-pub use crate::compat::guests::is_locked;
+pub use crate::compat::guests::{check_dependents, is_locked};
 
 const POSTFIX: &str = "/etc/postfix/main.cf";
 /// The files on the host's own disk that have its name.
@@ -43,9 +44,11 @@ pub fn obstacles(
 }
 
 /// Refuses a rename that a permission, a notification matcher, a task or one of `users` would not follow.
-pub fn check_dependents(
+#[doc(hidden)]
+pub fn check_name_unused(
     files: &Files,
     from: &NodeName,
+    to: &str,
     mut users: Vec<String>,
 ) -> Result<(), EditRefusal> {
     let lines = |path| files.get(path).into_iter().flat_map(|text| text.lines());
@@ -53,15 +56,10 @@ pub fn check_dependents(
     let acls = lines(USERS)
         .filter(|line| line.starts_with("acl:") && line.split([':', ',']).any(|it| it == path));
     users.extend(acls.take(1).map(|_| format!("a permission on {path}")));
-    let matches = |line: &&str| {
-        let hosts = line.split_once("hostname=").map(|(_, hosts)| hosts).unwrap_or_default();
-        hosts.split(',').any(|host| host.trim() == from.as_str())
-    };
-    users.extend(
-        lines(NOTIFICATIONS)
-            .filter(matches)
-            .map(|line| format!("`{}` in {NOTIFICATIONS}", line.trim())),
-    );
+    let notifications = files.get(NOTIFICATIONS).map(String::as_str).unwrap_or_default();
+    for matcher in matchers::missing_new_name(notifications, from.as_str(), to) {
+        users.push(format!("the matcher {matcher} in {NOTIFICATIONS}"));
+    }
     // A task that has ended has its end time and its result after the second word.
     let running = lines(TASKS).filter(|line| line.split_whitespace().count() == 2);
     users.extend(
@@ -223,11 +221,12 @@ mod tests {
     #[test]
     fn permissions_matchers_and_running_tasks_are_named() {
         let check = |path, text: &str| {
-            check_dependents(&[(path, text.to_owned())].into(), &name("n3"), Vec::new())
+            check_name_unused(&[(path, text.to_owned())].into(), &name("n3"), "b1", Vec::new())
         };
         for (path, text) in [
             (USERS, "acl:1:/nodes/n3:anna@pve:PVEAuditor:"),
             (NOTIFICATIONS, "matcher: m\n\tmatch-field exact:hostname=n1,n3"),
+            (NOTIFICATIONS, "matcher: m\n\tmatch-field regex:hostname=^(n1|n3)$"),
             (TASKS, "UPID:n3:1:2:3:vzdump::root@pam: 0"),
         ] {
             check(path, text).unwrap_err();

@@ -2,6 +2,7 @@
 
 pub(crate) mod guard;
 pub mod host;
+mod matchers;
 pub(crate) mod plan;
 
 use super::definition::{Approval, ArmedHa, Definition, Interrupts, Rollback, guards, no_problem};
