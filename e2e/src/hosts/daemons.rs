@@ -4,10 +4,12 @@
 const GUEST_COMMANDS: &str = include_str!("../../guests/qm");
 
 /// The scripts, by their path below the root.
-pub(super) const SCRIPTS: [(&str, &str); 16] = [
+pub(super) const SCRIPTS: [(&str, &str); 18] = [
     ("usr/bin/pvecm", include_str!("pvecm")),
     ("usr/bin/pveproxy", include_str!("../../daemons/pveproxy")),
     ("usr/bin/pvestatd", include_str!("../../daemons/pvestatd")),
+    ("usr/bin/pve-notify-worker", include_str!("../../daemons/pve-notify-worker")),
+    ("usr/local/bin/perl", include_str!("../../daemons/perl")),
     ("usr/sbin/pve-firewall", include_str!("../../daemons/pve-firewall")),
     ("usr/sbin/ha-manager", include_str!("../../ha/ha-manager")),
     ("usr/sbin/pve-ha-crm", include_str!("../../ha/pve-ha-crm")),
@@ -24,10 +26,11 @@ pub(super) const SCRIPTS: [(&str, &str); 16] = [
 ];
 
 /// The units that start at boot, by their name.
-pub(super) const UNITS: [(&str, &str); 9] = [
+pub(super) const UNITS: [(&str, &str); 10] = [
     ("pvedaemon.service", include_str!("../../daemons/pvedaemon.service")),
     ("pveproxy.service", include_str!("../../daemons/pveproxy.service")),
     ("pvestatd.service", include_str!("../../daemons/pvestatd.service")),
+    ("pve-notify-worker.service", include_str!("../../daemons/pve-notify-worker.service")),
     ("pve-firewall.service", include_str!("../../daemons/pve-firewall.service")),
     ("watchdog-mux.service", include_str!("../../ha/watchdog-mux.service")),
     ("pve-ha-crm.service", include_str!("../../ha/pve-ha-crm.service")),

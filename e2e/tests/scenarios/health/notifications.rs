@@ -47,6 +47,28 @@ fn a_crash_its_end_and_lost_quorum_are_each_announced_once() -> Result<()> {
     Ok(())
 }
 
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn a_test_message_gets_the_result_of_the_queues_worker() -> Result<()> {
+    let lab = three_nodes("notify-queue")?;
+    let n1 = lab.host("n1")?;
+    let test_says = |text: &str| -> Result<()> {
+        let printed = say(&lab, &["notify", "test", CLUSTER])?;
+        let words = printed.split_whitespace().collect::<Vec<_>>().join(" ");
+        ensure!(words.contains(text), "`{text}` is missing in: {printed}");
+        Ok(())
+    };
+    test_says("n1 cannot send: no notification target has accepted it: could not notify via")?;
+    n1.write_file("/usr/sbin/sendmail", b"#!/bin/sh\ncat >> /root/mail\n", 0o755)?;
+    test_says("notified via target `mail-to-root`")?;
+    n1.sh("grep -c 'Subject: .*test notification' /root/mail | grep -x 1")?;
+    n1.sh("systemctl stop pve-notify-worker")?;
+    test_says("n1 cannot send: pve-notify-worker has not sent")?;
+    let left = n1.sh("ls /var/lib/pve-manager/notifications/queue")?;
+    ensure!(left.is_empty(), "the queue still has {left}");
+    Ok(())
+}
+
 /// Root's mail on the running hosts, each as its host and the start of its subject.
 struct Inbox<'a> {
     lab: &'a Lab,

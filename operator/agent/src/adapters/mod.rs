@@ -22,6 +22,7 @@ mod netlink;
 mod network;
 mod node_references;
 mod notes;
+mod notification_queue;
 mod notifier;
 mod nss;
 mod pmxcfs;

@@ -10,6 +10,7 @@ use serde_json::json;
 
 use super::atomic_file::replace_file;
 use super::command::{feed_within, transient_unit};
+use super::notification_queue::{Queue, submitted_id};
 use super::system_info::hostname;
 use crate::ports::{Channel, HostError, Notification, Notifier};
 
@@ -33,11 +34,13 @@ pub struct HostNotifier;
 
 impl Notifier for HostNotifier {
     fn notify(&self, notification: &Notification) -> Result<Channel, HostError> {
-        if notification.can_read_targets && Path::new(OWN_TEMPLATE).exists() {
+        let queue = Queue::real();
+        let has_targets = queue.directory.exists() || Path::new(OWN_TEMPLATE).exists();
+        if notification.can_read_targets && has_targets {
             let perl = ["perl", "-MJSON::PP", "-MPVE::Notify", "-e", PERL];
             match run(&perl, &arguments(notification, &hostname())) {
                 // Root's mail would go to the same targets.
-                Ok(log) => return results(&log),
+                Ok(log) => return outcome(&log, &queue),
                 Err(error) => tracing::warn!(%error, "the notification is sent as mail instead"),
             }
         }
@@ -69,6 +72,25 @@ fn address_of_root(users: &str) -> Option<&str> {
 fn is_address(text: &str) -> bool {
     let is_plain = |c: char| c.is_ascii_alphanumeric() || "@.+-_".contains(c);
     text.contains('@') && !text.starts_with('-') && text.chars().all(is_plain)
+}
+
+/// Proxmox VE 9.2 sends a notification at once, and 9.3 leaves that to the worker of its queue.
+fn outcome(log: &str, queue: &Queue<'_>) -> Result<Channel, HostError> {
+    let is_silent = |channel: &Channel| *channel == Channel::Proxmox(Vec::new());
+    let Some(id) = submitted_id(log) else {
+        let channel = results(log)?;
+        let may_be_queued = is_silent(&channel) && queue.directory.exists();
+        return Ok(if may_be_queued { Channel::Queue } else { channel });
+    };
+    let is_finished = queue.wait(id)?;
+    let channel = match queue.log_of(id) {
+        Some(log) => results(&log)?,
+        None => Channel::Queue,
+    };
+    if !is_finished && (channel == Channel::Queue || is_silent(&channel)) {
+        return Err(HostError::QueueStuck);
+    }
+    Ok(channel)
 }
 
 /// Proxmox VE only logs the result of each target, and reports success even if all have failed.
@@ -159,6 +181,59 @@ mod tests {
         assert!(error.ends_with("target `mail-to-root`: no recipients provided"), "{error}");
         let both = results(&format!("{failed}INFO: notified via target `phone`\n")).unwrap();
         assert!(both.to_string().ends_with("provided; notified via target `phone`"), "{both}");
+    }
+
+    const SUBMITTED: &str = "INFO: submitted notification 0a-1 to notification queue\n";
+
+    /// The outcome, and the number of files that stay in a queue with this one.
+    fn queued(log: &str, file: &str, journal: &str) -> (Result<String, String>, usize) {
+        let directory = tempfile::tempdir().unwrap();
+        fs::write(directory.path().join(file), "{}").unwrap();
+        let journal = || journal.to_owned();
+        let queue =
+            Queue { directory: directory.path(), journal: &journal, timeout: Duration::ZERO };
+        let result = outcome(log, &queue).map(|it| it.to_string()).map_err(|it| it.to_string());
+        (result, fs::read_dir(directory.path()).unwrap().count())
+    }
+
+    #[test]
+    fn a_queued_notification_has_the_result_that_the_worker_logs_for_it() {
+        let handled = |line: &str| {
+            let other = |id| format!("handling notification {id}\nnotified via target `other`\n");
+            let journal =
+                format!("{}handling notification 0a-1\n{line}\n{}", other("b"), other("c"));
+            queued(SUBMITTED, "notification-d", &journal).0
+        };
+        let sent = handled("notified via target `phone`").unwrap();
+        assert!(sent.ends_with("system: notified via target `phone`"), "{sent}");
+        let failed = handled("could not notify via target `phone`: status 400").unwrap_err();
+        assert!(failed.ends_with("status 400"), "{failed}");
+        let unmatched = handled("notification was not matched by any matcher").unwrap();
+        assert!(unmatched.contains("no matcher"), "{unmatched}");
+    }
+
+    #[test]
+    fn a_notification_that_stays_in_the_queue_is_not_sent_and_leaves_no_copy() {
+        let stuck = Err(HostError::QueueStuck.to_string());
+        for (suffix, left) in
+            [("", 0), (".attempt-0", 0), (".attempt-1", 1), (".attempt-1.broken", 1)]
+        {
+            let file = format!("notification-0a-1{suffix}");
+            assert_eq!(queued(SUBMITTED, &file, ""), (stuck.clone(), left), "{file}");
+        }
+        let sending = |journal| queued(SUBMITTED, "notification-0a-1.attempt-1", journal).0;
+        assert_eq!(sending("handling notification 0a-1\n"), stuck);
+        sending("handling notification 0a-1\nnotified via target `phone`\n").unwrap();
+    }
+
+    #[test]
+    fn a_queued_notification_without_a_readable_result_is_called_queued() {
+        for log in ["", SUBMITTED] {
+            assert_eq!(queued(log, "notification-d", ""), (Ok(Channel::Queue.to_string()), 1));
+        }
+        let directory = tempfile::tempdir().unwrap();
+        let before_9_3 = Queue { directory: &directory.path().join("missing"), ..Queue::real() };
+        assert_eq!(outcome("", &before_9_3).unwrap(), Channel::Proxmox(Vec::new()));
     }
 
     #[test]

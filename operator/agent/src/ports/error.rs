@@ -72,6 +72,11 @@ pub enum HostError {
     /// Proxmox VE has tried its notification targets, with these results.
     #[error("no notification target has accepted it: {}", .0.join("; "))]
     TargetsFailed(Vec<String>),
+    /// A notification has stayed in Proxmox VE's queue.
+    #[error(
+        "pve-notify-worker has not sent the notification in time; see `systemctl status pve-notify-worker`"
+    )]
+    QueueStuck,
 
     // QDevice
     /// A certificate or a request is invalid.

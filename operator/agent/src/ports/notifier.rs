@@ -25,6 +25,8 @@ pub enum Channel {
     /// Proxmox VE's notification system, with the result of each target. There is none if no matcher
     /// has passed the notification on.
     Proxmox(Vec<String>),
+    /// Proxmox VE's queue of notifications, whose worker has logged no result that can be read.
+    Queue,
     /// The local mail server, for this recipient.
     Mail(String),
 }
@@ -38,6 +40,9 @@ impl fmt::Display for Channel {
             Self::Proxmox(results) => {
                 write!(f, "Proxmox VE's notification system: {}", results.join("; "))
             }
+            Self::Queue => f.write_str(
+                "Proxmox VE's queue of notifications; `journalctl -u pve-notify-worker` shows its result",
+            ),
             Self::Mail(recipient) => write!(f, "the local mail server, as mail to {recipient}"),
         }
     }
