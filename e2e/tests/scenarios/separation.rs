@@ -140,6 +140,8 @@ fn state(lab: &Lab, host: &str, spec: &Value) -> Result<()> {
 fn both_sides_write(lab: &Lab) -> Result<()> {
     assert_standalone_with_guest(lab, "n3", 103)?;
     let (n1, n3) = (lab.host("n1")?, lab.host("n3")?);
+    let id = "grep -xE '[a-z2-7]{20}' /etc/pve/cluster-id";
+    ensure!(n1.sh(id)? != n3.sh(id)?, "n3 has kept the cluster's ID");
     n3.sh("touch /etc/pve/own-n3")?;
     let kept = n3.sh(&format!("cat {ARCHIVE}/n1/node/qemu-server/101.conf"))?;
     ensure!(kept == "name: of-n1\n", "{kept}");

@@ -2,6 +2,7 @@
 //! nodes.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::io::Read as _;
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
@@ -217,6 +218,9 @@ fn archive_other_nodes(
             fs::rename(&path, free_name(&archive.join("ha").join(name)))?;
         }
     }
+    if peers.iter().any(|name| name.as_str() != files.hostname()) {
+        renew_cluster_id(files, &archive)?;
+    }
     // The cluster's HA locks would keep this host's own HA daemons waiting.
     for lock in entries(&files.root().join("priv/lock"))? {
         if lock.file_name().to_string_lossy().starts_with("ha_") {
@@ -237,6 +241,21 @@ fn archive_other_nodes(
         archive_node(files, &archive.join(name.as_str()), &node)?;
     }
     Ok(())
+}
+
+/// Two clusters must not have one ID, by which backup providers tell their guests apart. Before
+/// Proxmox VE 9.3 there is none (facts/pve.md 8.3).
+fn renew_cluster_id(files: &RealPmxcfs, archive: &Path) -> io::Result<()> {
+    const NAME: &str = "cluster-id";
+    const BASE32: &[u8; 32] = b"abcdefghijklmnopqrstuvwxyz234567";
+    let path = files.root().join(NAME);
+    let Some(shared) = read_cluster_file(&path)? else { return Ok(()) };
+    append(archive, NAME, &shared)?;
+    let mut random = [0; 20];
+    fs::File::open("/dev/urandom")?.read_exact(&mut random)?;
+    let mut id = random.map(|byte| BASE32[usize::from(byte) % BASE32.len()]).to_vec();
+    id.push(b'\n');
+    files.put(&path, &id)
 }
 
 /// What to do with one line of a file during archiving.
@@ -592,5 +611,24 @@ pub(super) mod tests {
             (left, keys.as_str()),
             (vec!["file-storage_cfg".into()], "ssh-rsa AAAAone root@n1\n")
         );
+    }
+
+    #[test]
+    fn a_separating_host_gets_its_own_cluster_id_unless_it_is_the_last_node() {
+        const SHARED: &str = "abcdefghijklmnopqrst\n";
+        let separate = |peers: &[&str]| {
+            let (directory, real) = files(&[("cluster-id", SHARED)]);
+            let peers = peers.iter().map(|name| name.parse().unwrap()).collect();
+            real.archive_other_nodes(&peers, &[]).unwrap();
+            let text = |path| fs::read_to_string(directory.path().join(path)).unwrap_or_default();
+            (text("cluster-id"), text("priv/pvecm-removed/cluster-id"))
+        };
+        let (own, archived) = separate(&["n1", "n2"]);
+        assert_ne!(own, SHARED);
+        assert_ne!(own, separate(&["n1", "n2"]).0);
+        let id = own.strip_suffix('\n').unwrap();
+        assert!(id.len() == 20 && id.chars().all(|c| matches!(c, 'a'..='z' | '2'..='7')), "{id}");
+        assert_eq!(archived, SHARED);
+        assert_eq!(separate(&["n1"]), (SHARED.to_owned(), String::new()));
     }
 }

@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 
 use pvecm_core::pve::history::guest::{Sight, Timeline};
-use pvecm_core::pve::history::paths::configured_guest;
+use pvecm_core::pve::history::paths::{USED_GUEST_IDS, configured_guest};
 
 use super::coverage::Coverage;
 use super::store::{Cause, Kind, Store, Version};
+use crate::host::used_ids::UsedIds;
 use crate::ports::Content;
 
 /// The paths that each guest ID has had.
@@ -15,6 +16,7 @@ pub(crate) struct GuestIndex<'a> {
     pub store: &'a Store,
     pub coverage: Coverage,
     paths: BTreeMap<u32, Vec<String>>,
+    used: UsedIds,
 }
 
 impl<'a> GuestIndex<'a> {
@@ -25,13 +27,19 @@ impl<'a> GuestIndex<'a> {
                 paths.entry(id).or_default().push(path);
             }
         }
-        Ok(Self { store, coverage: store.state()?.coverage(), paths })
+        let used = match store.content(store.current(USED_GUEST_IDS)?.as_ref())? {
+            Content::File(list) => UsedIds::of(&[&list]),
+            Content::Absent | Content::Directory => UsedIds::default(),
+        };
+        Ok(Self { store, coverage: store.state()?.coverage(), paths, used })
     }
 
-    /// An ID that no guest in the history has had.
+    /// An ID that no guest has had, by the history and by Proxmox VE's own list.
     pub fn free_id(&self) -> u32 {
         const LOWEST: u32 = 100;
-        (LOWEST..u32::MAX).find(|id| !self.paths.contains_key(id)).unwrap_or(LOWEST)
+        (LOWEST..u32::MAX)
+            .find(|id| !self.paths.contains_key(id) && !self.used.contains(*id))
+            .unwrap_or(LOWEST)
     }
 
     /// The versions of an ID's configuration on all nodes, the oldest first.

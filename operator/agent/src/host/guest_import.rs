@@ -14,17 +14,23 @@ use pvecm_core::pve::guest_import::{GuestImport, listed};
 use pvecm_core::pve::history::guest::{
     Arrival, ImportRefusal, Operation, Refusal, Timeline, Whereabouts, permit,
 };
+use pvecm_core::pve::history::paths::{USED_GUEST_IDS, cluster_lock};
 use pvecm_core::pve::references::ReferenceKind;
 use pvecm_core::situation::catalog::{self, Catalog, NODE_FILES};
 
 use crate::host::catalog::read_catalog;
 use crate::host::guest_rule;
-use crate::ports::Host;
+use crate::host::used_ids::UsedIds;
+use crate::ports::{Content, Host};
 
 const LOCK_TIMEOUT_MS: u64 = 5_000;
 
 /// The staged catalog of the host's own database.
 const CATALOG: &str = "catalog.json";
+/// The staged list of the IDs that the host's guests have had.
+const USED_IDS: &str = "used-guest-ids";
+/// pmxcfs refuses a larger file.
+const MOST_BYTES: usize = 1 << 20;
 
 /// Why guests cannot be imported.
 #[derive(Debug, thiserror::Error)]
@@ -72,8 +78,8 @@ pub enum ImportError {
     #[error("storage.cfg is not valid UTF-8: {0}")]
     NotUtf8(#[from] FromUtf8Error),
     /// Another host took the lock.
-    #[error("lost the lock on /etc/pve/storage.cfg")]
-    LostLock,
+    #[error("lost the lock on /etc/pve/{0}")]
+    LostLock(&'static str),
     /// A write did not last.
     #[error("a file differs in /etc/pve after it was written")]
     NotVerified,
@@ -126,6 +132,9 @@ fn stage_node_files(host: &Host) -> io::Result<()> {
         if let Some(bytes) = host.guest_files.read_path(&node_path(host, name))? {
             host.guest_files.stage_named(name, Some(&bytes))?;
         }
+    }
+    if let Some(used) = host.guest_files.read_path(USED_GUEST_IDS)? {
+        host.guest_files.stage_named(USED_IDS, Some(&used))?;
     }
     let catalog = serde_json::to_vec(&read_catalog(host, &BTreeSet::new())?)?;
     host.guest_files.stage_named(CATALOG, Some(&catalog))
@@ -197,6 +206,7 @@ pub fn check_references(
 pub async fn import(host: &Host) -> Result<(), ImportError> {
     host.guest_files.flush()?;
     import_node_files(host)?;
+    import_used_ids(host)?;
     merged_storages(host)?;
     let conflicts = import_guests(host)?;
     import_storages(host).await?;
@@ -220,6 +230,25 @@ fn import_node_files(host: &Host) -> Result<(), ImportError> {
         host.guest_files.stage_named(name, None)?;
     }
     Ok(())
+}
+
+/// With `next-id: unique=1`, no new guest gets one of these IDs, under which old backups may exist.
+fn import_used_ids(host: &Host) -> Result<(), ImportError> {
+    let Some(own) = host.guest_files.read_staged_named(USED_IDS)? else { return Ok(()) };
+    let name = cluster_lock(USED_GUEST_IDS).unwrap_or_default();
+    let lock = host.history.lock_cluster(&name, LOCK_TIMEOUT_MS)?;
+    let cluster = host.guest_files.read_path(USED_GUEST_IDS)?.unwrap_or_default();
+    let all = UsedIds::of(&[&cluster, &own]).to_bytes();
+    if all.len() > MOST_BYTES {
+        tracing::warn!("the used guest IDs are not imported, because the list would exceed 1 MiB");
+    } else if all != cluster {
+        if !lock.is_own() {
+            return Err(ImportError::LostLock(USED_GUEST_IDS));
+        }
+        host.history.write_path(USED_GUEST_IDS, &Content::File(all))?;
+        host.guest_files.flush()?;
+    }
+    Ok(host.guest_files.stage_named(USED_IDS, None)?)
 }
 
 fn import_guests(host: &Host) -> Result<Vec<ImportRefusal>, ImportError> {
@@ -254,7 +283,7 @@ async fn import_storages(host: &Host) -> Result<(), ImportError> {
         let lock = host.node_files.lock_references(ReferenceKind::Storage, LOCK_TIMEOUT_MS).await?;
         if let Some(merged) = merged_storages(host)? {
             if !lock.is_own() {
-                return Err(ImportError::LostLock);
+                return Err(ImportError::LostLock("storage.cfg"));
             }
             host.guest_files.write_guest_file(ImportFile::Storages, merged.as_bytes())?;
         }

@@ -15,3 +15,4 @@ pub mod paths;
 pub(crate) mod server_log;
 pub(crate) mod silence;
 pub(crate) mod trials;
+pub(crate) mod used_ids;

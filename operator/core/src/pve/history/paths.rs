@@ -3,6 +3,10 @@
 
 use std::fmt;
 
+/// The IDs that guests have had, since Proxmox VE 9.3 (facts/pve.md 8.3).
+#[doc(hidden)]
+pub const USED_GUEST_IDS: &str = "virtual-guest/used-guest-ids";
+
 /// What the administrator restores as a whole.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Item {
@@ -76,8 +80,9 @@ pub fn cluster_lock(path: &str) -> Option<String> {
         [domain @ ("ha" | "sdn"), _, ..] => Some(format!("domain-{domain}")),
         ["authkey.pub" | "authkey.pub.old"] | ["priv", "authkey.key"] => Some("authkey".to_owned()),
         _other => {
-            let (_, extension) = path.rsplit_once('.')?;
-            let is_registered = ["cfg", "conf", "cron"].contains(&extension);
+            let extension = path.rsplit_once('.').map(|(_, extension)| extension);
+            let is_registered =
+                matches!(extension, Some("cfg" | "conf" | "cron")) || path == USED_GUEST_IDS;
             is_registered.then(|| format!("file-{}", path.replace(['.', '/'], "_")))
         }
     }
@@ -103,12 +108,13 @@ pub fn is_recorded(path: &str) -> bool {
 }
 
 /// Whether it is a problem if a merge undoes a write to this file. The operator keeps corosync.conf
-/// as declared, and Proxmox VE replaces the key of its tickets every day.
+/// as declared, and Proxmox VE replaces the key of its tickets every day. A lost list of used guest IDs
+/// would replace the other side's, which is as valuable.
 #[must_use]
 pub fn is_missed_when_lost(path: &str) -> bool {
     const RENEWED: [&str; 4] =
         ["corosync.conf", "authkey.pub", "authkey.pub.old", "priv/authkey.key"];
-    is_recorded(path) && !RENEWED.contains(&path)
+    is_recorded(path) && !RENEWED.contains(&path) && path != USED_GUEST_IDS
 }
 
 #[cfg(test)]
@@ -135,6 +141,7 @@ mod tests {
             ("sdn/firewall/dmz.fw", Some("firewall-vnet-dmz")),
             ("sdn/vnets.cfg", Some("domain-sdn")),
             ("nodes/n1/qemu-server/100.conf", None),
+            (USED_GUEST_IDS, Some("file-virtual-guest_used-guest-ids")),
             ("pve-root-ca.pem", None),
         ] {
             assert_eq!(cluster_lock(path).as_deref(), lock, "{path}");
@@ -149,5 +156,6 @@ mod tests {
         let kept = ["priv/lock", "priv/shadow.cfg", "ha/resources.cfg", "corosync.conf"];
         assert!(kept.into_iter().all(is_recorded));
         assert!(!is_missed_when_lost("corosync.conf"));
+        assert!(is_recorded(USED_GUEST_IDS) && !is_missed_when_lost(USED_GUEST_IDS));
     }
 }

@@ -46,10 +46,11 @@ const DEFINITIONS: [(&str, &str); 11] = [
 ];
 
 /// The names directly in /etc/pve that every host has, or whose contents are listed by entry.
-const KNOWN_NAMES: [&str; 26] = [
+const KNOWN_NAMES: [&str; 27] = [
     "authkey.pub",
     "authkey.pub.old",
     "ceph",
+    "cluster-id",
     "corosync.conf",
     "datacenter.cfg",
     "domains.cfg",

@@ -200,3 +200,14 @@ fn snapshots_and_disks_that_no_longer_fit_are_named_before_the_question() {
         assert!(output.contains(part), "{output}");
     }
 }
+
+#[test]
+fn the_free_id_for_an_old_guest_is_none_that_proxmox_lists_as_used() {
+    let mut node = Node::new();
+    node.write("virtual-guest/used-guest-ids", "100-104\n105\n300\n");
+    let then = node.save(GUEST, &vm("old", 1));
+    node.destroy(GUEST);
+    node.save(GUEST, &vm("new", 2));
+    let output = run(&node, &format!("restore 100 --at {then}"));
+    assert!(output.contains("--as-id 106`"), "{output}");
+}

@@ -3,11 +3,13 @@
 use pvecm_core::pve::guest_import::GuestImport;
 use pvecm_core::pve::guest_import::files::{ImportFile, ImportFiles};
 use pvecm_core::pve::guest_import::storage::storages;
+use pvecm_core::pve::history::paths::USED_GUEST_IDS;
 use pvecm_core::pve::references::ReferenceKind;
 
 use super::*;
 use crate::host::guest_import::{check_references, check_staged, import};
 use crate::kinds::join::{check_import, check_import_requested};
+use crate::ports::Content;
 
 const TANK: &str = "zfspool: tank\n\tpool tank\n";
 const NAS: &str = "nfs: nas\n\tserver s\n";
@@ -77,6 +79,23 @@ fn an_import_that_is_interrupted_at_any_write_finishes_on_the_next_attempt() {
         is_done
     };
     assert!((0..50).find(finishes_within).is_some_and(|writes| writes > 10));
+}
+
+#[test]
+fn the_used_ids_of_the_joiner_are_added_to_the_clusters_under_their_lock() {
+    let (fake, pending) = joiner();
+    let set = |ids: &str| fake.world().other_files.insert(USED_GUEST_IDS.to_owned(), ids.into());
+    set("100-103\n900\n");
+    run_join(&fake, &pending).unwrap();
+    set_storages(&fake, NAS);
+    set("104\n200-210\n");
+    fake.world().history.held_locks.insert("file-virtual-guest_used-guest-ids");
+    block_on(import(&fake.host())).unwrap_err();
+    fake.world().history.held_locks.clear();
+    block_on(import(&fake.host())).unwrap();
+    assert_imported(&fake);
+    let written = fake.host().history.snapshot().unwrap().unwrap().content(USED_GUEST_IDS).unwrap();
+    assert_eq!(written, Content::File(b"100-104\n200-210\n900\n".into()));
 }
 
 #[test]

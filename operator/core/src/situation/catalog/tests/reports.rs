@@ -24,8 +24,12 @@ fn a_join_without_guests_lists_what_this_host_loses() {
         "Start corosync and pmxcfs on n3; n3 loses its storages (nas); its node files (host.fw); \
          its users (ann@pve)",
     );
-    let new =
-        [("user.cfg", "user:root@pam:1:0::::::\n"), ("datacenter.cfg", "keyboard: de\n"), NAS];
+    let new = [
+        ("user.cfg", "user:root@pam:1:0::::::\n"),
+        ("datacenter.cfg", "keyboard: de\n"),
+        ("cluster-id", "abcdefghijklmnopqrst\n"),
+        NAS,
+    ];
     assert!(!without_guests(&new, &[NAS]).summaries().contains("loses"));
 }
 
