@@ -167,7 +167,11 @@ impl Store {
     /// Flushes the latest writes to disk. `save` need not, because pmxcfs does not flush every
     /// change either.
     pub fn sync(&self) -> io::Result<()> {
-        File::open(format!("{}-wal", self.file.display()))?.sync_all()
+        match File::open(format!("{}-wal", self.file.display())) {
+            // pmxcfs does not notice that another program has deleted the log.
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+            log => log?.sync_all(),
+        }
     }
 
     /// Moves the latest writes into the file and removes the write-ahead log, as pmxcfs does when

@@ -109,6 +109,27 @@ fn a_full_disk_or_the_spec_stops_the_history_and_nothing_else() -> Result<()> {
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
+fn the_history_outlasts_a_backup_with_sqlite3_and_repair_restarts_pmxcfs() -> Result<()> {
+    // The stand-in holds SQLite's locks, so the last line does what SQLite does beside the real pmxcfs.
+    const BACKUP: &str = r#"cd /var/lib/pve-cluster
+        python3 -c 'import sqlite3; sqlite3.connect("config.db").execute("PRAGMA wal_checkpoint")'
+        rm -f config.db-wal config.db-shm"#;
+    let lab = cluster(Options::scenario("history-log"))?;
+    let n2 = lab.host("n2")?;
+    create_guest(&lab, "n2", 100)?;
+    n2.sh(BACKUP)?;
+    wait_reported(&lab, "DatabaseLogDeleted", "on n2 was deleted")?;
+    // SQLite makes a checkpoint after 1,000 pages.
+    lab.host("n1")?.sh("echo 'memory: 101' > /etc/pve/local/qemu-server/101.conf")?;
+    write_status(&lab, "n1", 150)?;
+    wait_for(&lab, "n2", "grep -aq 'memory: 101' /var/lib/pvecm-agent/history.db")?;
+    expect(&lab, &["repair", CLUSTER, "--yes"], "three-nodes: Healthy")?;
+    n2.sh("test -e /var/lib/pve-cluster/config.db-wal; pvecm-agent files status")?;
+    assert_no_lost_write(&lab)
+}
+
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
 fn a_power_cut_leaves_the_history_readable() -> Result<()> {
     let own_kernel = vec![("n1".to_owned(), Layout::Bond)];
     let lab = cluster(Options { hosts: 1, own_kernel, ..Options::scenario("history-cut") })?;

@@ -312,6 +312,10 @@ const HISTORY: &[Case<Host>] = &[
     (Code::HistoryStopped, "the disk is full", |host| {
         host.history.failure = Some("the disk is full".to_owned());
     }),
+    (Code::DatabaseLogDeleted, "The write-ahead log of config.db on n1 was deleted", |host| {
+        host.inspection.is_log_deleted = true;
+        host.history.failure = Some("the log was deleted".to_owned());
+    }),
     (Code::PmxcfsLocal, "pmxcfs on n1 runs in local mode", |host| {
         (host.inspection.is_in_local_mode, host.inspection.has_left_group) = (true, true);
     }),

@@ -22,11 +22,28 @@ use super::inspector::disk_space;
 use super::lock_directory::{create_if_missing, take, with_path};
 use super::pmxcfs::RealPmxcfs;
 use crate::STATE_FOLDER;
-use crate::ports::{ConfLock, Content, FileHistory, Pmxcfs as _, Snapshot};
+use crate::ports::{ConfLock, Content, FileHistory, Pmxcfs as _, Snapshot, UnknownLayout};
 
 const HISTORY: &str = "history.db";
-/// The value of the column `type` for a directory.
+/// The values of the column `type`.
 const DIRECTORY: u8 = 4;
+const FILE: u8 = 8;
+/// The name of the row with inode 0, which has the last write.
+const TIP: &str = "__version__";
+/// Every column of the known layout, with its table.
+const COLUMNS: [&str; 8] = [
+    "tree.data",
+    "tree.inode",
+    "tree.mtime",
+    "tree.name",
+    "tree.parent",
+    "tree.type",
+    "tree.version",
+    "tree.writer",
+];
+
+/// An error of `SQLite`, or an [`UnknownLayout`].
+type ReadError = Box<dyn std::error::Error + Send + Sync>;
 
 /// Implements [`FileHistory`] for the local machine.
 #[derive(Debug)]
@@ -40,38 +57,88 @@ impl RealFileHistory {
     pub fn new(pmxcfs: RealPmxcfs) -> Self {
         Self { pmxcfs, database: DATABASE.into(), directory: STATE_FOLDER.into() }
     }
+
+    fn read(&self, before: Option<Generation>) -> io::Result<Option<Box<dyn Snapshot + '_>>> {
+        let Some(before) = before else { return Ok(None) };
+        let read = RealSnapshot::read(&self.database, before);
+        if generation(&self.database) != Some(before) {
+            return Ok(None);
+        }
+        Ok(Some(Box::new(read.map_err(io::Error::other)?)))
+    }
 }
 
 fn log_of(database: &Path) -> PathBuf {
     database.with_extension("db-wal")
 }
 
-/// The inode and the modification time of the database, and the header of its write-ahead log.
-type Generation = (u64, i64, i64, [u8; 32]);
-
 /// Changes when pmxcfs overwrites pages: a checkpoint writes to the database, and a restart of the
 /// write-ahead log gives that a new header. Other writes only append to the log.
-fn generation(database: &Path) -> io::Result<Generation> {
-    let (file, mut header) = (fs::metadata(database)?, [0; 32]);
-    let _shorter_while_empty = File::open(log_of(database))?.read(&mut header)?;
-    Ok((file.ino(), file.mtime(), file.mtime_nsec(), header))
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+struct Generation {
+    inode: u64,
+    modified: (i64, i64),
+    /// `None` if there is no log.
+    log_header: Option<[u8; 32]>,
 }
 
-fn begin_reading(database: &Path) -> rusqlite::Result<Connection> {
-    let flags = OpenFlags::SQLITE_OPEN_READ_ONLY;
-    let connection = Connection::open_with_flags_and_vfs(database, flags, "unix-none")?;
+fn generation(database: &Path) -> Option<Generation> {
+    let (file, mut header) = (fs::metadata(database).ok()?, [0; 32]);
+    let log_header = match File::open(log_of(database)) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => None,
+        log => {
+            let _shorter_while_empty = log.ok()?.read(&mut header).ok()?;
+            Some(header)
+        }
+    };
+    Some(Generation { inode: file.ino(), modified: (file.mtime(), file.mtime_nsec()), log_header })
+}
+
+fn generation_with_log(database: &Path) -> Option<Generation> {
+    generation(database).filter(|it| it.log_header.is_some())
+}
+
+/// `None` also for a database whose header says that it works without a log.
+fn generation_without_log(database: &Path) -> Option<Generation> {
+    let generation = generation(database).filter(|it| it.log_header.is_none())?;
+    let mut header = [0; 20];
+    File::open(database).ok()?.read_exact(&mut header).ok()?;
+    (header.starts_with(b"SQLite format 3") && header.ends_with(&[2, 2])).then_some(generation)
+}
+
+fn begin_reading(database: &Path, generation: Generation) -> Result<Connection, ReadError> {
+    let flags = OpenFlags::SQLITE_OPEN_READ_ONLY | OpenFlags::SQLITE_OPEN_URI;
+    // SQLite would create a missing log, even for a reader.
+    let option = if generation.log_header.is_some() { "" } else { "?immutable=1" };
+    let uri = format!("file:{}{option}", database.display());
+    let connection = Connection::open_with_flags_and_vfs(uri, flags, "unix-none")?;
     connection.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, true)?;
     connection.execute_batch("PRAGMA locking_mode = EXCLUSIVE; PRAGMA cache_size = -256; BEGIN")?;
+    check_tables(&connection)?;
     Ok(connection)
+}
+
+/// A further column or table may have a part of the files, or change the meaning of the others.
+fn check_tables(connection: &Connection) -> Result<(), ReadError> {
+    if connection.query_row("PRAGMA user_version", [], |it| it.get::<_, i64>(0))? != 0 {
+        return Err(UnknownLayout("a later format number").into());
+    }
+    let mut query = connection.prepare(
+        "SELECT t.name || '.' || c.name FROM sqlite_master t, pragma_table_info(t.name) c \
+         WHERE t.type = 'table' AND t.name NOT GLOB 'sqlite_*' ORDER BY 1",
+    )?;
+    let columns: Vec<String> = query.query_map([], |row| row.get(0))?.collect::<Result<_, _>>()?;
+    if columns == COLUMNS { Ok(()) } else { Err(UnknownLayout("other tables or columns").into()) }
 }
 
 /// The number of the last write. `None` if pmxcfs has overwritten the database meanwhile.
 pub(super) fn database_version() -> Option<u64> {
     let database = Path::new(DATABASE);
-    let (before, connection) = (generation(database).ok()?, begin_reading(database).ok()?);
+    let before = generation_with_log(database)?;
+    let connection = begin_reading(database, before).ok()?;
     let version =
         connection.query_row("SELECT version FROM tree WHERE inode = 0", [], |it| it.get(0));
-    version.ok().filter(|_| generation(database).ok() == Some(before)).map(i64::cast_unsigned)
+    version.ok().filter(|_| generation(database) == Some(before)).map(i64::cast_unsigned)
 }
 
 impl FileHistory for RealFileHistory {
@@ -85,12 +152,15 @@ impl FileHistory for RealFileHistory {
     }
 
     fn snapshot(&self) -> io::Result<Option<Box<dyn Snapshot + '_>>> {
-        let Ok(before) = generation(&self.database) else { return Ok(None) };
-        let read = RealSnapshot::read(&self.database, before);
-        if generation(&self.database).ok() != Some(before) {
-            return Ok(None);
-        }
-        Ok(Some(Box::new(read.map_err(io::Error::other)?)))
+        self.read(generation_with_log(&self.database))
+    }
+
+    fn activity_without_log(&self) -> Option<String> {
+        generation_without_log(&self.database).map(|it| format!("{it:?}"))
+    }
+
+    fn snapshot_without_log(&self) -> io::Result<Option<Box<dyn Snapshot + '_>>> {
+        self.read(generation_without_log(&self.database))
     }
 
     fn has_history(&self) -> bool {
@@ -144,26 +214,29 @@ struct RealSnapshot<'a> {
 }
 
 impl<'a> RealSnapshot<'a> {
-    fn read(database: &'a Path, generation: Generation) -> rusqlite::Result<Self> {
-        let connection = begin_reading(database)?;
+    fn read(database: &'a Path, generation: Generation) -> Result<Self, ReadError> {
+        let connection = begin_reading(database, generation)?;
         let mut children: BTreeMap<i64, Vec<(i64, String, Stamp)>> = BTreeMap::new();
         // A new file may get the inode of a deleted one.
         let created = fs::metadata(database).and_then(|file| file.created()).ok();
         let file = format!(
             "{} {:?}",
-            generation.0,
+            generation.inode,
             created.and_then(|it| it.duration_since(UNIX_EPOCH).ok())
         );
         let (mut listing, mut inodes) = (Listing { file, ..Listing::default() }, BTreeMap::new());
-        let mut query =
-            connection.prepare("SELECT inode, parent, name, version, writer, mtime FROM tree")?;
-        let mut rows = query.query([])?;
+        let mut query = connection
+            .prepare("SELECT inode, parent, name, version, writer, mtime, type FROM tree")?;
+        let (mut rows, mut tip) = (query.query([])?, None);
         while let Some(row) = rows.next()? {
             let version = row.get(3).map(i64::cast_unsigned)?;
             let stamp = Stamp { version, writer: row.get(4)?, mtime: row.get(5)? };
+            if !matches!(row.get(6), Ok(DIRECTORY | FILE)) {
+                return Err(UnknownLayout("an entry that is no file and no directory").into());
+            }
             // The history has no name for a file whose name is not UTF-8.
-            match (row.get(0)?, row.get(2)) {
-                (0, _) => listing.tip = stamp,
+            match (row.get(0)?, row.get::<_, String>(2)) {
+                (0, Ok(name)) if name == TIP => tip = Some(stamp),
                 (inode, Ok(name)) => {
                     children.entry(row.get(1)?).or_default().push((inode, name, stamp));
                 }
@@ -172,6 +245,11 @@ impl<'a> RealSnapshot<'a> {
         }
         drop(rows);
         drop(query);
+        // A new database has no row at all.
+        if tip.is_none() && !children.is_empty() {
+            return Err(UnknownLayout("no number of the last write").into());
+        }
+        listing.tip = tip.unwrap_or_default();
         let mut directories = vec![(0, String::new())];
         while let Some((directory, prefix)) = directories.pop() {
             for (inode, name, stamp) in children.remove(&directory).unwrap_or_default() {
@@ -209,7 +287,7 @@ impl Snapshot for RealSnapshot<'_> {
     }
 
     fn is_intact(&self) -> bool {
-        generation(self.database).ok() == Some(self.generation)
+        generation(self.database) == Some(self.generation)
     }
 }
 
@@ -263,6 +341,59 @@ mod tests {
         assert!(!is_blocked && !snapshot.is_intact());
         drop(writer);
         assert_eq!(real.database_activity(), None, "the writer has removed its log");
+    }
+
+    #[test]
+    fn without_its_log_the_last_checkpoint_is_read_and_no_log_is_created() {
+        let (_directory, writer, real) = running();
+        let checkpoint = || writer.query_row("PRAGMA wal_checkpoint", [], |_| Ok(())).unwrap();
+        let token = || real.snapshot_without_log().unwrap().unwrap().content("priv/token.cfg");
+        assert_eq!(real.activity_without_log(), None);
+        checkpoint();
+        fs::remove_file(log_of(&real.database)).unwrap();
+        File::open(&real.database).unwrap().set_modified(UNIX_EPOCH).unwrap();
+        let before = real.activity_without_log().unwrap();
+        writer.execute_batch("UPDATE tree SET data = 'new' WHERE inode = 2").unwrap();
+        assert!(real.snapshot().unwrap().is_none());
+        assert_eq!(token().unwrap(), Content::File(b"key".into()));
+        assert_eq!(real.activity_without_log().unwrap(), before);
+        checkpoint();
+        assert_ne!(real.activity_without_log().unwrap(), before);
+        assert_eq!(token().unwrap(), Content::File(b"new".into()));
+        assert!(!log_of(&real.database).exists());
+    }
+
+    #[test]
+    fn a_database_that_needs_no_log_has_not_lost_one() {
+        let (_directory, writer, real) = running();
+        writer.query_row("PRAGMA journal_mode = DELETE", [], |_| Ok(())).unwrap();
+        assert_eq!((real.database_activity(), real.activity_without_log()), (None, None));
+    }
+
+    #[test]
+    fn an_unknown_layout_is_not_read() {
+        let error_after = |change| {
+            let (_directory, writer, real) = running();
+            writer.execute_batch(change).unwrap();
+            real.snapshot().err().map(|error| error.to_string()).unwrap_or_default()
+        };
+        for change in [
+            "ALTER TABLE tree ADD COLUMN compression",
+            "ALTER TABLE tree RENAME TO entries",
+            "CREATE TABLE chunks (inode, data)",
+            "PRAGMA user_version = 1",
+            "UPDATE tree SET type = 10 WHERE inode = 7",
+            "DELETE FROM tree WHERE inode = 0",
+            "UPDATE tree SET name = '' WHERE inode = 0",
+        ] {
+            assert!(
+                error_after(change).contains("a layout that this agent does not know"),
+                "{change}"
+            );
+        }
+        for harmless in ["CREATE INDEX parents ON tree (parent); ANALYZE", "DELETE FROM tree"] {
+            assert_eq!(error_after(harmless), "");
+        }
     }
 
     #[test]

@@ -1,5 +1,7 @@
 //! Compares the database of pmxcfs with the store, and decides whether there is something to record.
 
+use std::io;
+
 use pvecm_core::node::conf_file::ConfFile;
 use pvecm_core::pve::history::HistoryReport;
 use pvecm_core::pve::history::lineage::{
@@ -16,7 +18,7 @@ use super::store::{Cause, Store};
 use super::surroundings::{Announcement, Surroundings};
 use super::transaction::{CONF, Known, Observed, check_space, recorded_conf};
 use crate::host::observe::observe_without_files;
-use crate::ports::{Content, Host, Snapshot, Source};
+use crate::ports::{Content, Host, Snapshot, Source, UnknownLayout};
 
 const EXPIRY_INTERVAL_SECS: u64 = 3_600;
 /// Each read takes all rows of the database. While the cluster is calm, the pause between two reads grows
@@ -97,7 +99,8 @@ impl Recorder {
         }
         let losses =
             Store::open_existing(host).map_or(Ok(Vec::new()), |store| Ok(store?.losses()?));
-        let obstacle = check_space(host).and_then(|()| check_log(host)).err();
+        let read = || host.history.snapshot().map(drop).map_err(HistoryError::Database);
+        let obstacle = check_space(host).and_then(|()| check_log(host)).and_then(|()| read()).err();
         let failure = losses.as_ref().err().or(obstacle.as_ref()).map(HistoryError::to_string);
         let lost = losses.into_iter().flatten().map(|loss| loss.write).collect();
         HistoryReport { lost, failure, database: None }
@@ -136,7 +139,13 @@ impl Recorder {
             return Ok(false);
         }
         let Some(activity) = host.history.database_activity() else {
-            return check_log(host).map(|()| false);
+            match check_log(host) {
+                Err(HistoryError::LogDeleted) => {
+                    self.record_checkpoint(host, surroundings, bounds)?;
+                }
+                other => other?,
+            }
+            return Ok(false);
         };
         if self.may_wait(host, surroundings) {
             note_seen(host);
@@ -161,18 +170,61 @@ impl Recorder {
         Ok(is_current)
     }
 
+    /// Goes on after the write-ahead log was deleted. pmxcfs still moves its writes into config.db from
+    /// time to time. A merge could hide between two such checkpoints, so this ends as soon as the members
+    /// change, and needs a recorder that has watched them since before the deletion.
+    fn record_checkpoint(
+        &mut self,
+        host: &Host,
+        surroundings: &Surroundings,
+        bounds: Bounds,
+    ) -> Result<(), HistoryError> {
+        if self.activity.is_none()
+            || !surroundings.is_writable
+            || !self.confirm_peers(host, surroundings)
+        {
+            self.activity = None;
+            return Err(HistoryError::LogDeleted);
+        }
+        let Some(activity) = host.history.activity_without_log() else { return Ok(()) };
+        if self.activity.as_ref().is_some_and(|(known, _)| *known == activity) {
+            return Ok(());
+        }
+        // config.db is inconsistent during a checkpoint, and pmxcfs lists no directory until its end.
+        let has_ended = |host: &Host| host.guest_files.list_directory("nodes").is_ok();
+        if host.ask(Source::Pmxcfs, has_ended) != Ok(true) {
+            return Ok(());
+        }
+        let snapshot = host.history.snapshot_without_log().map_err(HistoryError::Database)?;
+        let is_same = host.history.activity_without_log().as_ref() == Some(&activity);
+        let Some(snapshot) = snapshot.filter(|_| is_same) else { return Ok(()) };
+        let known_version = self.known.as_ref().map_or(0, |known| known.listing.tip.version);
+        if snapshot.listing().tip.version <= known_version
+            || self.compare(host, surroundings, Some(&*snapshot), Cause::Write, bounds)?
+        {
+            self.activity = Some((activity, false));
+        }
+        Ok(())
+    }
+
     /// Whether a large database can be read later. The members are still watched, because a pause in
     /// that would make each change look like a merge, whose versions never expire.
     fn may_wait(&mut self, host: &Host, surroundings: &Surroundings) -> bool {
-        let Some(known) = self.known.as_mut().filter(|it| it.lost.is_empty()) else { return false };
+        let Some(known) = self.known.as_ref().filter(|it| it.lost.is_empty()) else { return false };
         let pauses = u64::try_from(known.listing.rows.len() / ROWS_PER_PAUSE).unwrap_or(u64::MAX);
         let pause_ms = PAUSE_MS.saturating_mul(pauses.saturating_add(1)).min(LONGEST_PAUSE_MS);
         let now_ms = host.clock.now().millis;
         if !surroundings.is_calm || pauses == 0 || now_ms >= self.read_ms + pause_ms {
             return false;
         }
+        self.confirm_peers(host, surroundings)
+    }
+
+    /// Whether no merge can have happened since the last observation.
+    fn confirm_peers(&mut self, host: &Host, surroundings: &Surroundings) -> bool {
+        let Some(known) = &mut self.known else { return false };
         let is_standalone = !known.listing.rows.contains_key(CONF);
-        let lineage = &mut known.state.lineage;
+        let (lineage, now_ms) = (&mut known.state.lineage, host.clock.now().millis);
         is_standalone
             || lineage.confirm_peers(&surroundings.peers(host).unwrap_or_default(), now_ms)
     }
@@ -281,13 +333,20 @@ fn has_joined(
     Ok(configs.is_some_and(|(old, new)| is_other_cluster(old, new, &surroundings.hostname)))
 }
 
-/// pmxcfs has a write-ahead log for as long as it is mounted, unless another program has deleted that.
-fn check_log(host: &Host) -> Result<(), HistoryError> {
-    let is_mounted = host.ask(Source::Pmxcfs, |host| host.pmxcfs.mounted()) == Ok(true);
-    if is_mounted && host.history.database_activity().is_none() {
+/// Fails if pmxcfs runs without a write-ahead log that can be read.
+pub(crate) fn check_log(host: &Host) -> Result<(), HistoryError> {
+    let is_mounted = || host.ask(Source::Pmxcfs, |host| host.pmxcfs.mounted()) == Ok(true);
+    if host.history.database_activity().is_some() || !is_mounted() {
+        return Ok(());
+    }
+    if host.history.activity_without_log().is_some() {
         return Err(HistoryError::LogDeleted);
     }
-    Ok(())
+    // pmxcfs may have started since the first look.
+    match host.history.database_activity() {
+        Some(_) => Ok(()),
+        None => Err(HistoryError::Database(io::Error::other(UnknownLayout("no write-ahead log")))),
+    }
 }
 
 /// The recorded paths that were written or deleted. The deletions come first, as in a migration.

@@ -7,6 +7,7 @@ use pvecm_core::health::host::DiskSpace;
 use pvecm_core::ids::NodeId;
 use pvecm_core::pve::history::HistoryReport;
 use pvecm_core::pve::history::loss::{Conflict, LossDetails};
+use pvecm_core::situation::rehearsal::Intent;
 use pvecm_crds::cases::lost;
 use serde_json::{Value, json};
 
@@ -16,8 +17,10 @@ use super::restore::{dismiss, restore_guests};
 use super::settings;
 use super::store::{Cause, Kind, Store};
 use super::surroundings::{Announcement, Surroundings};
+use crate::host::inspect::inspect;
 use crate::host::observe::observe;
-use crate::ports::{Content, DiskFile, FileHistory as _};
+use crate::kinds::rehearsal::rehearse;
+use crate::ports::{Content, DiskFile, FileHistory as _, Host};
 use crate::testing::{Database, FakeHost};
 
 const CONF: &str = "totem {\ncluster_name: c\nconfig_version: 1\nversion: 2\n}\n\
@@ -74,6 +77,12 @@ impl Node {
         surroundings.is_calm = self.is_calm;
         surroundings.heard.insert(2, self.heard.clone());
         self.recorder.poll(&host, &surroundings)
+    }
+
+    /// Deletes the write-ahead log, or moves the writes of the deleted one into the database.
+    fn checkpoint_without_log(&self) {
+        let history = &mut self.fake.world().history;
+        history.without_log.clone_from(&history.database);
     }
 
     fn set_peer(&mut self, is_present: bool) -> HistoryReport {
@@ -336,10 +345,64 @@ fn a_full_disk_or_the_setting_stops_the_history_until_that_ends() {
 #[test]
 fn a_deleted_write_ahead_log_is_reported_and_a_stopped_pmxcfs_is_not() {
     let mut node = Node::new();
-    node.fake.world().history.is_log_deleted = true;
-    assert!(node.poll().failure.unwrap().ends_with("run `systemctl restart pve-cluster`"));
+    let is_reported = |host: &Host| inspect(host, &observe(host)).inspection.is_log_deleted;
+    assert!(!is_reported(&node.fake.host()));
+    node.checkpoint_without_log();
+    assert!(is_reported(&node.fake.host()));
     node.fake.world().pmxcfs_runs = false;
+    assert!(!is_reported(&node.fake.host()));
     assert_eq!(node.poll().failure, None);
+}
+
+#[test]
+fn without_the_log_each_checkpoint_is_recorded_and_a_deleted_secret_expires() {
+    const SECRET: &str = "priv/token.cfg";
+    let mut node = Node::new();
+    let wait = |node: &mut Node| (0..14).for_each(|_| assert_eq!(node.poll().failure, None));
+    node.checkpoint_without_log();
+    node.write(SECRET, "s3cret");
+    wait(&mut node);
+    assert_eq!(node.store().versions(SECRET).unwrap(), []);
+    node.checkpoint_without_log();
+    wait(&mut node);
+    node.delete(SECRET);
+    node.checkpoint_without_log();
+    wait(&mut node);
+    assert_eq!(node.store().versions(SECRET).unwrap().len(), 2);
+    assert_eq!(node.store().state().unwrap().gaps.len(), 2, "versions between them are missing");
+
+    node.fake.world().history.without_log = None;
+    node.fake.world().millis += 31 * DAY_MS;
+    wait(&mut node);
+    assert_eq!(node.store().versions(SECRET).unwrap(), []);
+}
+
+/// A merge could hide between two checkpoints.
+#[test]
+fn without_the_log_the_history_stops_once_a_member_has_been_away() {
+    let mut node = Node::new();
+    node.checkpoint_without_log();
+    node.fake.world().others.clear();
+    node.poll();
+    node.write(GUEST, "own");
+    node.checkpoint_without_log();
+    let failure = node.set_peer(true).failure.unwrap();
+    assert!(failure.ends_with("run `systemctl restart pve-cluster`"), "{failure}");
+    assert_eq!(node.store().versions(GUEST).unwrap(), []);
+    node.fake.world().history.without_log = None;
+    assert_eq!(node.poll(), HistoryReport::default());
+    assert_eq!(node.store().versions(GUEST).unwrap().len(), 1);
+}
+
+#[test]
+fn without_the_log_a_restore_and_a_move_are_refused_with_the_cause() {
+    let node = Node::new();
+    node.checkpoint_without_log();
+    let host = node.fake.host();
+    let recorded = Recorder::record_now(&host, Cause::Write);
+    assert!(matches!(recorded, Err(HistoryError::LogDeleted)), "{recorded:?}");
+    let refusals = rehearse(&host, Intent::default()).refusals.concat();
+    assert!(refusals.ends_with("run `systemctl restart pve-cluster`"), "{refusals}");
 }
 
 #[test]

@@ -94,6 +94,7 @@ pub fn inspect(host: &Host, state: &HostState) -> Reading {
         found.unstarted_guests = unstarted_guests(host, state);
         reading.running_guests = inspect_guests(host, state, found);
         found.is_in_local_mode = is_in_local_mode(host, state);
+        found.is_log_deleted = is_log_deleted(host);
         found.newest_guests = newest_guests(host, state);
     } else {
         found.pmxcfs_unit = ended(Unit::PveCluster);
@@ -139,6 +140,12 @@ fn inspect_daemons(host: &Host, state: &HostState, found: &mut Inspection) {
 pub fn is_in_local_mode(host: &Host, state: &HostState) -> bool {
     let is_local = |host: &Host| host.inspector.is_in_local_mode() && host.pmxcfs.writable();
     state.pmxcfs_conf.is_some() && state.writable && host.ask(Source::Pmxcfs, is_local) == Ok(true)
+}
+
+/// pmxcfs has a write-ahead log for as long as it is mounted, unless another program has deleted that.
+fn is_log_deleted(host: &Host) -> bool {
+    host.history.activity_without_log().is_some()
+        && host.ask(Source::Pmxcfs, |host| host.pmxcfs.mounted()) == Ok(true)
 }
 
 /// The guests with `onboot: 1`, if pve-guests has failed.

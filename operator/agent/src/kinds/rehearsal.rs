@@ -7,6 +7,7 @@ use std::io;
 use pvecm_core::situation::rehearsal::{Intent, Rehearsal, Use};
 use pvecm_core::situation::uses::{self, CLUSTER_FIREWALL, Table};
 
+use crate::history::recorder::check_log;
 use crate::kinds::{address, rename};
 use crate::ports::{Content, Host};
 
@@ -52,6 +53,7 @@ fn in_cluster_files(
     if !host.history.has_database() {
         return Ok(BTreeSet::new());
     }
+    check_log(host).map_err(io::Error::other)?;
     for _ in 0..READINGS {
         let Some(snapshot) = host.history.snapshot()? else { continue };
         let mut found = BTreeSet::new();

@@ -29,6 +29,11 @@ impl std::fmt::Debug for Content {
     }
 }
 
+/// Another release of pmxcfs may store its files in a way that would be misread.
+#[derive(Debug, thiserror::Error)]
+#[error("it has a layout that this agent does not know ({0}); upgrade pvecm-agent")]
+pub struct UnknownLayout(pub &'static str);
+
 /// The database of pmxcfs at one moment.
 pub trait Snapshot {
     /// Its files and directories.
@@ -49,6 +54,11 @@ pub trait FileHistory: Send + Sync {
     fn database_activity(&self) -> Option<String>;
     /// Reads the database without /etc/pve. `None` if pmxcfs has overwritten it meanwhile.
     fn snapshot(&self) -> io::Result<Option<Box<dyn Snapshot + '_>>>;
+    /// If the database needs a write-ahead log and has none: a text that changes with each checkpoint.
+    /// That is so while pmxcfs is stopped, and after another program has deleted the log.
+    fn activity_without_log(&self) -> Option<String>;
+    /// Reads such a database, which lacks the writes since its last checkpoint.
+    fn snapshot_without_log(&self) -> io::Result<Option<Box<dyn Snapshot + '_>>>;
     /// Whether the history's own database exists.
     fn has_history(&self) -> bool;
     /// Opens the history's own database, which only root can read. Creates it if necessary.

@@ -50,7 +50,7 @@ pub use corosync::{Corosync, CorosyncError, CorosyncEvent};
 pub use datacenter_file::DatacenterFile;
 pub use disk::{Disk, DiskFile, Rejected};
 pub use error::{CommandError, FileOperation, HostError};
-pub use file_history::{Content, FileHistory, Snapshot};
+pub use file_history::{Content, FileHistory, Snapshot, UnknownLayout};
 pub use guest_files::GuestFiles;
 pub use guests::Guests;
 pub use ha::HighAvailability;

@@ -50,7 +50,8 @@ pub struct History {
     /// The directory of the store, once it was opened.
     pub directory: Option<tempfile::TempDir>,
     pub disk: Option<DiskSpace>,
-    pub is_log_deleted: bool,
+    /// The last checkpoint, once the write-ahead log is deleted.
+    pub without_log: Option<Database>,
     /// The cluster-wide locks that another program holds.
     pub held_locks: BTreeSet<&'static str>,
 }
@@ -64,11 +65,19 @@ impl FileHistory for FakeHost {
         history
             .database
             .as_ref()
-            .filter(|_| !history.is_log_deleted)
+            .filter(|_| history.without_log.is_none())
             .map(|it| format!("{:?}", it.listing.tip))
     }
     fn snapshot(&self) -> io::Result<Option<Box<dyn Snapshot + '_>>> {
-        Ok(self.world().history.database.clone().map(|it| Box::new(it) as _))
+        let history = &self.world().history;
+        let database = history.database.clone().filter(|_| history.without_log.is_none());
+        Ok(database.map(|it| Box::new(it) as _))
+    }
+    fn activity_without_log(&self) -> Option<String> {
+        self.world().history.without_log.as_ref().map(|it| format!("{:?}", it.listing.tip))
+    }
+    fn snapshot_without_log(&self) -> io::Result<Option<Box<dyn Snapshot + '_>>> {
+        Ok(self.world().history.without_log.clone().map(|it| Box::new(it) as _))
     }
     fn has_history(&self) -> bool {
         self.world().history.directory.is_some()

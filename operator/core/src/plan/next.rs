@@ -123,8 +123,12 @@ fn health_repair(
     if !is_repair && let Some(plan) = restore_guests::plan::plan(situation, symptoms) {
         return Ok(Some(plan));
     }
-    // Keys and certificates come last, so that their approval delays nothing.
-    Ok(if planned.is_none() { trust::plan::plan(situation, symptoms) } else { None })
+    // Keys, certificates and a deleted log come last, so that their approval delays nothing.
+    if planned.is_some() {
+        return Ok(None);
+    }
+    let of_trust = trust::plan::plan(situation, symptoms);
+    Ok(of_trust.or_else(|| pmxcfs::plan::renew_log(situation, symptoms)))
 }
 
 /// Plans a repair after which there is a consistent baseline again. A member that is locked out

@@ -381,4 +381,6 @@ codes! {
         "The program of corosync or pmxcfs is missing, is not executable, or lacks a library.";
     DaemonFailed: Warning, Other, [], [HaWithoutMaster],
         "One of Proxmox VE's daemons has failed. The problem quotes its errors, and those of the units that it needs.";
+    DatabaseLogDeleted: Warning, Other, [HistoryStopped], [],
+        "A program such as `sqlite3` has deleted the write-ahead log of config.db, so a crash would lose a node's latest changes.";
 }

@@ -162,5 +162,5 @@ pub(super) fn status(
         writeln!(out, "Bounds          {} days, {max_size_mib} MiB", max_age_secs / 86_400)?;
     }
     writeln!(out, "Lost writes     {}", store.losses()?.len())?;
-    recorded.map_err(|error| anyhow::anyhow!("the history records nothing: {error}"))
+    recorded.map_err(|error| anyhow::anyhow!("the history is not up to date: {error}"))
 }

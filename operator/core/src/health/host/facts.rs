@@ -182,6 +182,9 @@ pub struct Inspection {
     pub has_left_group: bool,
     /// pmxcfs was started with `-l`, although its database has a corosync.conf.
     pub is_in_local_mode: bool,
+    /// pmxcfs runs, and the write-ahead log of its database no longer exists.
+    #[doc(hidden)]
+    pub is_log_deleted: bool,
     /// The file system of config.db.
     pub disk: Option<DiskSpace>,
     /// That file system is mounted read-only.

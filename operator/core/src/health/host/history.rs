@@ -8,6 +8,7 @@ use crate::situation::problem::{Problem, Subject, listed};
 
 pub(super) fn check(facts: &HostFacts<'_>) -> Vec<Problem> {
     let mut found = Vec::from_iter(forced_quorum(facts));
+    found.extend(deleted_log(facts));
     let Some(history) = facts.history else { return found };
     let deletion = facts.loss_details.and_then(|details| details.deletion.as_ref());
     found.extend(deletion.map(|deletion| deleted_files(facts, deletion)));
@@ -25,6 +26,19 @@ pub(super) fn check(facts: &HostFacts<'_>) -> Vec<Problem> {
         found.push(problem.because(evidence).then_run("pvecm-agent files status"));
     }
     found
+}
+
+/// pmxcfs holds no lock on its database, so another program believes that the log is its own.
+fn deleted_log(facts: &HostFacts<'_>) -> Option<Problem> {
+    let name = facts.name();
+    facts.inspection.is_log_deleted.then(|| {
+        let headline = format!("The write-ahead log of config.db on {name} was deleted");
+        let evidence = "`sqlite3 config.db` does that, as in some backup scripts. They should copy \
+                        /etc/pve instead. A crash would lose the node's latest changes, and the \
+                        history of /etc/pve records late or not at all.";
+        let problem = facts.problem(Code::DatabaseLogDeleted, headline);
+        problem.because(evidence).then_run("systemctl restart pve-cluster")
+    })
 }
 
 /// Every node has seen the deletion, so the problem is about no single node.

@@ -15,22 +15,12 @@ use crate::situation::symptoms::Symptoms;
 pub(crate) fn plan(situation: Situation<'_>, symptoms: &Symptoms) -> Option<Plan<Proposed>> {
     let Situation { desired, observed, .. } = situation;
     let members = available(&desired.nodes, situation);
-    let plan = |member: &Member<'_>, file: KnownFile, summary: String, action| {
-        let stage =
-            file.stage(desired, summary.clone(), Risk::NodeRestart, [&member.node.host], action);
-        file.plan(desired, summary, vec![stage])
-    };
-    let restart = members.iter().find_map(|member| {
-        let why = symptoms.of(&member.node.name).into_iter().find_map(|code| match code {
-            Code::PmxcfsHangs => Some("does not answer"),
-            Code::PmxcfsOutdated => Some("has stopped following the cluster"),
-            Code::PmxcfsLocal => Some("runs in local mode"),
-            Code::PmxcfsStopped => Some("is stopped"),
-            _other => None,
-        })?;
-        let summary = format!("Restart pve-cluster on {}, where it {why}", member.node.host);
-        let file = KnownFile::of(desired, observed, *member)?;
-        Some(plan(member, file, summary, RepairAction::RestartPmxcfs {}))
+    let restart = restart(situation, symptoms, |code| match code {
+        Code::PmxcfsHangs => Some("does not answer"),
+        Code::PmxcfsOutdated => Some("has stopped following the cluster"),
+        Code::PmxcfsLocal => Some("runs in local mode"),
+        Code::PmxcfsStopped => Some("is stopped"),
+        _other => None,
     });
     let is_damaged = |it: &&Member<'_>| symptoms.of(&it.node.name).contains(&Code::DatabaseDamaged);
     restart.or_else(|| {
@@ -41,10 +31,45 @@ pub(crate) fn plan(situation: Situation<'_>, symptoms: &Symptoms) -> Option<Plan
                 member.node.host,
                 missing_writes(*member, &members, &file, situation)
             );
-            has_other_copies(*member, &members, &file, situation)
-                .then(|| plan(member, file, summary, RepairAction::ReplaceDatabase {}))
+            has_other_copies(*member, &members, &file, situation).then(|| {
+                on_member(situation, *member, &file, summary, RepairAction::ReplaceDatabase {})
+            })
         })
     })
+}
+
+/// A pmxcfs that is stopped moves its deleted write-ahead log into config.db, so nothing is lost.
+pub(crate) fn renew_log(situation: Situation<'_>, symptoms: &Symptoms) -> Option<Plan<Proposed>> {
+    restart(situation, symptoms, |code| {
+        (code == Code::DatabaseLogDeleted).then_some("has lost its write-ahead log")
+    })
+}
+
+/// Restarts pve-cluster on the first member that has a problem for which `reason` gives one.
+fn restart(
+    situation: Situation<'_>,
+    symptoms: &Symptoms,
+    reason: fn(Code) -> Option<&'static str>,
+) -> Option<Plan<Proposed>> {
+    let Situation { desired, observed, .. } = situation;
+    available(&desired.nodes, situation).into_iter().find_map(|member| {
+        let why = symptoms.of(&member.node.name).into_iter().find_map(reason)?;
+        let summary = format!("Restart pve-cluster on {}, where it {why}", member.node.host);
+        let file = KnownFile::of(desired, observed, member)?;
+        Some(on_member(situation, member, &file, summary, RepairAction::RestartPmxcfs {}))
+    })
+}
+
+fn on_member(
+    Situation { desired, .. }: Situation<'_>,
+    member: Member<'_>,
+    file: &KnownFile,
+    summary: String,
+    action: RepairAction,
+) -> Plan<Proposed> {
+    let stage =
+        file.stage(desired, summary.clone(), Risk::NodeRestart, [&member.node.host], action);
+    file.plan(desired, summary, vec![stage])
 }
 
 /// The end of the summary, which says what the other members' copy lacks.

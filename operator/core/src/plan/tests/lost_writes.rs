@@ -160,3 +160,13 @@ fn a_pmxcfs_in_local_mode_is_restarted() {
     let summary = next(&cluster(), &Reports::new(), Some(&symptoms(Code::PmxcfsLocal, &["n3"])));
     assert_eq!(summary.unwrap(), "Restart pve-cluster on n3, where it runs in local mode");
 }
+
+#[test]
+fn a_pmxcfs_without_its_log_is_restarted_after_the_changes_of_the_spec() {
+    let (mut world, deleted) = (cluster(), symptoms(Code::DatabaseLogDeleted, &["n3"]));
+    let summary = next(&world, &Reports::new(), Some(&deleted)).unwrap();
+    assert_eq!(summary, "Restart pve-cluster on n3, where it has lost its write-ahead log");
+    world.desired.totem.token_millis = Some(5_000);
+    let ordinary = next(&world, &Reports::new(), None).unwrap();
+    assert_eq!(next(&world, &Reports::new(), Some(&deleted)), Ok(ordinary));
+}

@@ -71,6 +71,13 @@ impl FileHistory for Port {
     fn snapshot(&self) -> io::Result<Option<Box<dyn Snapshot + '_>>> {
         Ok(Some(Box::new(self.inspect(|world| Files::of(&world.hosts[self.at].db)))))
     }
+    /// No simulated program deletes the log.
+    fn activity_without_log(&self) -> Option<String> {
+        None
+    }
+    fn snapshot_without_log(&self) -> io::Result<Option<Box<dyn Snapshot + '_>>> {
+        Ok(None)
+    }
     fn has_history(&self) -> bool {
         self.inspect(|world| world.hosts[self.at].history.is_some())
     }
