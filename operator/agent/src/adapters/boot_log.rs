@@ -18,6 +18,12 @@ fn path() -> PathBuf {
     Path::new(STATE_FOLDER).join("boot.json")
 }
 
+/// Whether the agent's unit has written this boot's ID when it was stopped for a shutdown. If /var or
+/// /var/log is a file system of its own, the stored journal ends before shutdown.target.
+fn has_noted_shutdown(state_folder: &Path, boot_id: &str) -> bool {
+    fs::read_to_string(state_folder.join("shutdown")).is_ok_and(|noted| noted.trim() == boot_id)
+}
+
 impl BootLog for RealBootLog {
     fn load_boot(&self) -> Option<Record> {
         serde_json::from_slice(&fs::read(path()).ok()?).ok()
@@ -36,7 +42,8 @@ impl BootLog for RealBootLog {
         JournalEnd {
             last_secs: last("--lines=1", &[]).pop().map(|(secs, _)| secs),
             // A user's systemd reaches a target of that name at each logout.
-            has_shutdown: !last("--lines=1", &["_PID=1", "UNIT=shutdown.target"]).is_empty(),
+            has_shutdown: has_noted_shutdown(Path::new(STATE_FOLDER), boot_id)
+                || !last("--lines=1", &["_PID=1", "UNIT=shutdown.target"]).is_empty(),
             watchdog: last("--lines=8", &["_SYSTEMD_UNIT=watchdog-mux.service"]),
         }
     }
@@ -53,6 +60,15 @@ fn entries(output: &str) -> Vec<(i64, String)> {
 
 #[cfg(test)]
 mod tests {
+    #[test]
+    fn a_noted_shutdown_counts_only_for_its_own_boot() {
+        let folder = tempfile::tempdir().unwrap();
+        let is_noted = |boot_id| super::has_noted_shutdown(folder.path(), boot_id);
+        assert!(!is_noted("b-1"));
+        std::fs::write(folder.path().join("shutdown"), "b-1\n").unwrap();
+        assert_eq!([is_noted("b-1"), is_noted("b-2")], [true, false]);
+    }
+
     #[test]
     fn an_entry_has_its_second_and_its_message() {
         let output = "1798700000.123456 n3 watchdog-mux[7]: watchdog expired: a\n    continued\n";

@@ -1,14 +1,11 @@
 //! Tells the administrator of a boot that ended without a shutdown.
 
 use super::facts::HostFacts;
-use crate::health::last_boot::{Ending, LastBoot, Trouble};
+use crate::health::last_boot::{Ending, LISTED_SECS, LastBoot, Trouble};
 use crate::reason::code::Code;
 use crate::reason::compat::AT;
 use crate::reason::{Means, Step};
 use crate::situation::problem::{Problem, Subject};
-
-/// It stays in the status over a weekend, and is in the history afterwards.
-const LISTED_SECS: i64 = 3 * 86_400;
 
 pub(super) fn check(facts: &HostFacts<'_>) -> Option<Problem> {
     let (boot, name) = (facts.last_boot?, facts.name());

@@ -14,6 +14,8 @@ use crate::ids::LinkNumber;
 use crate::node::state::HostState;
 use crate::pve::ha::HaState;
 
+/// A reboot stays in the status over a weekend, and is in the history afterwards.
+pub const LISTED_SECS: i64 = 3 * 86_400;
 /// Boots that are closer together than this are one incident.
 pub(super) const TOGETHER_SECS: i64 = 300;
 const MOST_SPELLS: usize = 16;
@@ -96,6 +98,20 @@ impl Trouble {
             Self::CorosyncStopped => "corosync stopped".to_owned(),
         }
     }
+
+    /// The words for a trouble that the host has had since it started.
+    fn describe_state(&self) -> String {
+        match self {
+            Self::LinkLossy(link) => format!("link {link} lost packets"),
+            Self::LinkDown(link) => format!("link {link} was down"),
+            Self::NodeMissing(node) => format!("{node} was missing"),
+            Self::NoQuorum => "it had no quorum".to_owned(),
+            Self::PmxcfsHangs => "/etc/pve did not answer".to_owned(),
+            Self::PmxcfsStopped => "pve-cluster did not run".to_owned(),
+            Self::CorosyncHangs => "corosync did not answer".to_owned(),
+            Self::CorosyncStopped => "corosync did not run".to_owned(),
+        }
+    }
 }
 
 /// The time of one trouble, in seconds since 1970.
@@ -107,6 +123,23 @@ struct Spell {
     until_secs: Option<i64>,
     /// HA's watchdog was open when it began.
     had_watchdog: bool,
+    /// It began while the host was starting, when nothing is connected yet.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    is_of_start: bool,
+}
+
+impl Spell {
+    /// Its line in the timeline. `when` gives the words for a moment.
+    fn line(&self, links: usize, when: impl Fn(i64) -> [String; 2]) -> String {
+        let [time, day] = when(self.since_secs);
+        let what = if self.is_of_start {
+            format!("{} from the start", self.trouble.describe_state())
+        } else {
+            self.trouble.describe(links)
+        };
+        let until = self.until_secs.map(|secs| format!(", until {}", when(secs).concat()));
+        format!("{time}  {what}{day}{}", until.unwrap_or_default())
+    }
 }
 
 /// What the agent keeps on disk about one boot. The serialized form is `boot.json`.
@@ -120,6 +153,9 @@ pub struct Record {
     /// The number of links at the last trouble.
     links: usize,
     spells: Vec<Spell>,
+    /// The host has not had quorum and /etc/pve in this boot.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    is_starting: bool,
 }
 
 /// How a boot ended.
@@ -159,7 +195,7 @@ pub struct LastBoot {
 pub struct JournalEnd {
     /// The time of its last entry. `None` if the journal has no entry of that boot.
     pub last_secs: Option<i64>,
-    /// systemd has reached shutdown.target.
+    /// systemd has reached shutdown.target, or has stopped the agent for a shutdown.
     pub has_shutdown: bool,
     /// The last entries of watchdog-mux.
     pub watchdog: Vec<(i64, String)>,
@@ -185,7 +221,7 @@ impl Record {
     /// The record of a boot without an earlier one.
     #[must_use]
     pub fn first(boot_id: String) -> Self {
-        Self { boot_id, ..Self::default() }
+        Self { boot_id, is_starting: true, ..Self::default() }
     }
 
     /// Notes the troubles that have begun or ended. `before` is the host's last state without them.
@@ -196,6 +232,8 @@ impl Record {
                 spell.until_secs = Some(now_secs);
             }
         }
+        // Every boot has these for some seconds.
+        self.spells.retain(|spell| !spell.is_of_start || spell.until_secs.is_none());
         let config = before.disk_conf.as_ref().and_then(|file| file.config());
         for trouble in new {
             self.links = config.map_or(0, |config| config.links().len());
@@ -205,12 +243,20 @@ impl Record {
                 since_secs: now_secs,
                 until_secs: None,
                 had_watchdog,
+                is_of_start: self.is_starting,
             });
         }
+        self.is_starting &= troubles.iter().any(Trouble::starves_watchdog);
         while self.spells.len() > MOST_SPELLS {
             let ended = self.spells.iter().position(|spell| spell.until_secs.is_some());
             self.spells.remove(ended.unwrap_or(0));
         }
+    }
+
+    /// The last moment at which the host is known to have run. A crash loses the journal's last seconds.
+    fn last_sign_secs(&self, journal: &JournalEnd) -> Option<i64> {
+        let noted = self.spells.iter().map(|spell| spell.until_secs.unwrap_or(spell.since_secs));
+        noted.chain(journal.last_secs).max()
     }
 
     /// Judges how this record's boot ended, and begins the record of the next one. `local` gives the
@@ -241,12 +287,15 @@ impl Record {
         let is_relevant = |it: &&Spell| it.until_secs.is_none_or(|until| until > outlived);
         let spells = self.spells.iter().filter(is_relevant);
         let [time, date] = local(at_secs);
-        let line = |spell: &Spell| {
-            let [began, day] = local(spell.since_secs);
-            let day = if day == date { String::new() } else { format!(" on {day}") };
-            format!("{began}  {}{day}", spell.trouble.describe(self.links))
+        let when = |secs: i64| {
+            let [time, day] = local(secs);
+            [time, if day == date { String::new() } else { format!(" on {day}") }]
         };
-        let timeline = spells.clone().map(line).collect();
+        let mut timeline: Vec<_> = spells.clone().map(|it| it.line(self.links, when)).collect();
+        let lacks_time = matches!(ending, Ending::MaybeWatchdog | Ending::Abrupt);
+        if let Some([time, day]) = self.last_sign_secs(journal).filter(|_| lacks_time).map(when) {
+            timeline.push(format!("{time}  its last sign of life{day}"));
+        }
         let causes = spells.filter(|spell| onset.is_none() || spell.until_secs.is_none());
         let cause = causes.map(|spell| spell.trouble.clone()).max();
         let at = format!("{time} on {date}");

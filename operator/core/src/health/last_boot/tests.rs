@@ -68,6 +68,33 @@ fn a_flapping_link_neither_grows_the_record_nor_pushes_out_a_lasting_trouble() {
     );
 }
 
+/// A boot that had no link and no quorum at second 1000, and was a member without n2 at second 1010.
+fn started() -> Record {
+    let (mut record, state) = (Record::first(String::new()), HostState::default());
+    record.note(&[Trouble::LinkDown(link(0)), Trouble::NoQuorum].into(), &state, 1000);
+    record.note(&[Trouble::NodeMissing("n2".to_owned())].into(), &state, 1010);
+    record
+}
+
+#[test]
+fn a_crash_soon_after_the_boot_leaves_out_the_start_and_has_the_last_sign_of_life() {
+    let (mut record, state) = (started(), HostState::default());
+    record.note(&BTreeSet::new(), &state, 1020);
+    let boot = judged(&record, &journal(false, &[]));
+    assert_eq!((boot.timeline, boot.cause), (vec!["1070  its last sign of life".to_owned()], None));
+
+    record.note(&[Trouble::LinkDown(link(0))].into(), &state, 1030);
+    record.note(&BTreeSet::new(), &state, 1080);
+    let expected = ["1030  link 0 lost all other nodes, until 1080", "1080  its last sign of life"];
+    assert_eq!(judged(&record, &journal(false, &[])).timeline, expected);
+}
+
+#[test]
+fn what_never_came_up_after_the_boot_is_not_called_lost() {
+    let timeline = judged(&started(), &journal(false, &[])).timeline;
+    assert_eq!(timeline[0], "1010  n2 was missing from the start");
+}
+
 #[test]
 fn the_stored_form_stays_readable() {
     let stored = r#"{"bootId":"b","before":{"ending":"watchdog","atSecs":9,"at":"t","timeline":["l"],"cause":"noQuorum"},"links":1,"spells":[{"trouble":{"linkDown":0},"sinceSecs":1,"untilSecs":null,"hadWatchdog":true}]}"#;
