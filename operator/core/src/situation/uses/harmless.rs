@@ -53,6 +53,8 @@ const WITHOUT_NAMES: [&str; 17] = [
     "/etc/pve/notifications.cfg",
     "/etc/pve/mapping/",
 ];
+/// A name for a machine is no use of it. Each step of a move checks that the API server answers.
+const WITHOUT_NEIGHBOURS: [&str; 2] = [HOSTS, "/etc/pvecm-agent/"];
 /// The options of an interface that a move changes.
 const ADDRESS_OPTIONS: [&str; 6] =
     ["address", "netmask", "network", "broadcast", "gateway", "pointopoint"];
@@ -97,6 +99,8 @@ pub(super) fn wanted_in_file(intent: &Intent, path: &str, line: &str) -> Wanted 
     let name = path.rsplit('/').next().unwrap_or_default();
     let is_of_guest =
         path.starts_with("/etc/pve/") && name.starts_with(|c: char| c.is_ascii_digit());
+    // Its rules admit the node's clients.
+    let is_firewall = name.rsplit('.').next() == Some("fw");
     let is_of_interfaces = path.starts_with(INTERFACES);
     let is_moved = match path {
         HOSTS => {
@@ -117,7 +121,7 @@ pub(super) fn wanted_in_file(intent: &Intent, path: &str, line: &str) -> Wanted 
         addresses: !is_moved,
         // A guest's rule for the network is meant for its clients.
         networks: !is_of_guest,
-        neighbours: is_of_interfaces || path == "/etc/pve/storage.cfg",
+        neighbours: !is_of_guest && !is_firewall && !is_among(&WITHOUT_NEIGHBOURS, path),
     }
 }
 

@@ -53,7 +53,10 @@ fn an_address_is_found_in_any_syntax_and_only_as_a_whole() {
     for line in ["listen [fd50::3]:80", "from FD50:0::3", "IP:fd50::3", "allow fd50::/64"] {
         assert!(is_used(&ipv6, "/etc/unheard-of.conf", line), "{line}");
     }
-    assert!(!is_used(&ipv6, "/etc/unheard-of.conf", "fd50::33 fd00::/8 ::/0 0.0.0.0/0"));
+    assert!(!is_used(&ipv6, "/etc/unheard-of.conf", "fd00::/8 ::/0 0.0.0.0/0"));
+    let in_subnet = moving("fd50::3/64", "fd50::4/64");
+    let is_neighbour_used = [&in_subnet, &ipv6].map(|it| is_used(it, "/etc/a.conf", "fd50::33"));
+    assert_eq!(is_neighbour_used, [false, true]);
 }
 
 #[test]
@@ -67,7 +70,8 @@ fn a_rule_for_both_networks_does_not_hide_an_alias_for_the_old_one() {
 }
 
 #[test]
-fn commands_of_interfaces_and_storage_servers_are_uses_and_the_edited_lines_are_not() {
+fn commands_of_interfaces_and_servers_in_the_former_network_are_uses_and_the_edited_lines_are_not()
+{
     let in_subnet = moving("10.50.0.3/24", "10.50.0.33/24");
     let stanza = "iface vmbr0\n\taddress 10.50.0.3/24\n\tgateway 10.50.0.254\n";
     let (interfaces, storages) = ("/etc/network/interfaces", "/etc/pve/storage.cfg");
@@ -83,7 +87,16 @@ fn commands_of_interfaces_and_storage_servers_are_uses_and_the_edited_lines_are_
         ),
         ("/etc/pve/nodes/n1/host.fw", "IN ACCEPT -source 10.50.0.3", true, true),
         (storages, "nfs: nas\n\tserver 10.50.0.200", true, false),
-        ("/etc/resolv.conf", "nameserver 10.50.0.200", false, false),
+        ("/etc/resolv.conf", "nameserver 10.50.0.200", true, false),
+        ("/etc/resolv.conf", "nameserver 10.7.0.200", false, false),
+        ("/etc/chrony/sources.d/site.sources", "server 10.50.0.200 iburst", true, false),
+        ("/etc/fstab", "10.50.0.200:/backup /mnt nfs", true, false),
+        ("/etc/pve/datacenter.cfg", "http_proxy: http://10.50.0.200:3128", true, false),
+        ("/etc/pve/status.cfg", "influxdb: metrics\n\tserver 10.50.0.200", true, false),
+        ("/etc/hosts", "10.50.0.2 n2", false, false),
+        ("/etc/pvecm-agent/bootstrap.yaml", "server: https://10.50.0.200:6443", false, false),
+        (CLUSTER_FIREWALL, "IN ACCEPT -source 10.50.0.200", false, false),
+        ("/etc/pve/nodes/n1/lxc/100.conf", "nameserver: 10.50.0.200", false, false),
         ("/etc/hosts", "10.50.0.3 n3.example.com n3", false, false),
         ("/etc/hosts", "10.50.0.3 backup", true, true),
         ("/etc/pve/nodes/n1/lxc/100.conf", "net0: ip=10.50.0.9/24,gw=10.50.0.3", true, true),
