@@ -150,6 +150,20 @@ impl Heartbeats {
         }
     }
 
+    /// Call when the API server answers again. No agent could renew its Lease since `outage_began`,
+    /// so each that was connected then and has missed a renewal is `Unknown`, as after a start.
+    pub fn excuse(&self, outage_began: Instant) {
+        let now = Instant::now();
+        for beat in self.0.lock().values_mut().filter_map(|host| host.beat.as_mut()) {
+            // A Lease lasts for three renewals.
+            let has_missed_one =
+                now.duration_since(beat.since.max(outage_began)) > beat.duration / 3;
+            if has_missed_one && beat.heard(outage_began) != Liveness::Silent {
+                *beat = Beat { since: now, moved: false, prompt: false, ..*beat };
+            }
+        }
+    }
+
     /// Forgets a host whose Lease is gone.
     pub fn forget(&self, key: &HostKey) {
         self.0.lock().remove(key);
@@ -235,6 +249,23 @@ mod tests {
         assert_eq!(beats.heard(&n1()), Liveness::Fresh);
         tokio::time::advance(Duration::from_secs(7)).await;
         assert_eq!(beats.heard(&n1()), Liveness::Silent);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn an_outage_of_the_api_server_is_not_blamed_on_an_agent() {
+        let (beats, n2) = (Heartbeats::default(), HostKey::new("pve", "n2"));
+        beats.saw(&n2, &lease(1), false);
+        tokio::time::advance(Duration::from_secs(7)).await;
+        beats.saw(&n1(), &lease(8), false);
+        let outage_began = Instant::now();
+        tokio::time::advance(Duration::from_secs(1)).await;
+        beats.excuse(outage_began);
+        assert_eq!(beats.heard(&n1()), Liveness::Fresh, "it has missed no renewal");
+        tokio::time::advance(Duration::from_secs(600)).await;
+        beats.excuse(outage_began);
+        assert_eq!([beats.heard(&n1()), beats.heard(&n2)], [Liveness::Unknown, Liveness::Silent]);
+        tokio::time::advance(Duration::from_secs(7)).await;
+        assert_eq!(beats.heard(&n1()), Liveness::Silent, "it has not come back");
     }
 
     #[tokio::test(start_paused = true)]

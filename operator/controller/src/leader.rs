@@ -5,6 +5,7 @@
 //! leads when it resumes. The agents stop a stale leader: each records the highest change number in
 //! its state file (ledger), and refuses older changes.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use jiff::Timestamp;
@@ -16,6 +17,8 @@ use pvecm_crds::decode::Decoded;
 use pvecm_crds::restore_detection::Revision;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
+
+use crate::heartbeat::Heartbeats;
 
 /// The name of the lease. The chart's Role refers to it.
 pub const LEASE: &str = pvecm_crds::LEADER_LEASE;
@@ -124,6 +127,9 @@ pub struct Claim {
     held: watch::Sender<LeaseState>,
     revision: Revision,
     restores: watch::Sender<u64>,
+    /// The lease is polled constantly, so it shows first when the API server fails and returns.
+    outage_began: Option<Instant>,
+    beats: Arc<Heartbeats>,
 }
 
 impl Claim {
@@ -138,8 +144,16 @@ impl Claim {
         let (held, leadership) = watch::channel(LeaseState::default());
         let api = Api::namespaced(client, namespace);
         let (revision, restores) = (Revision::default(), watch::Sender::new(0));
-        let claim = Self { api, identity, times, seen: None, held, revision, restores };
+        let (seen, outage_began, beats) = (None, None, Arc::default());
+        let claim =
+            Self { api, identity, times, seen, held, revision, restores, outage_began, beats };
         (claim, Leadership::new(leadership))
+    }
+
+    /// Returns the agents' heartbeats, which are not blamed for an outage of the API server.
+    #[must_use]
+    pub fn heartbeats(&self) -> Arc<Heartbeats> {
+        self.beats.clone()
     }
 
     /// Returns a counter of detected restores of etcd from a backup. They show as a lower
@@ -187,7 +201,13 @@ impl Claim {
         let tried = timeout(self.times.renew_deadline / 2, self.try_once()).await;
         let had = self.held.borrow().until;
         let tried = tried.map_err(|_| "no answer".to_owned());
-        let now = match tried.and_then(|tried| tried.map_err(|error| crate::chain(&error))) {
+        let tried = tried.and_then(|tried| tried.map_err(|error| crate::chain(&error)));
+        if tried.is_err() {
+            self.outage_began.get_or_insert(started);
+        } else if let Some(began) = self.outage_began.take() {
+            self.beats.excuse(began);
+        }
+        let now = match tried {
             Ok(true) => Some(deadline),
             Ok(false) => None,
             Err(why) => {

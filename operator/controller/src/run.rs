@@ -16,7 +16,6 @@ use crate::cache::{Notifiers, Source, watch_all};
 use crate::client::MANAGER;
 use crate::context::Context;
 use crate::flags::Flags;
-use crate::heartbeat::Heartbeats;
 use crate::leader::{Claim, Leadership};
 use crate::queue::Queue;
 use crate::{cluster_controller, host_controller, http};
@@ -45,7 +44,7 @@ pub async fn run(flags: Flags) -> anyhow::Result<()> {
     let stop = shutdown_signal()?;
     let (cluster_queue, clusters) = Queue::new();
     let (host_queue, host_triggers) = Queue::new();
-    let beats = Arc::new(Heartbeats::default());
+    let beats = claim.heartbeats();
     let news = Notifiers { clusters: clusters.clone(), hosts: host_triggers, beats: beats.clone() };
     let (warm, is_warm) = watch::channel(false);
     let source = Source { client: client.clone(), restores: claim.restores() };

@@ -3,7 +3,6 @@
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
-use std::sync::Arc;
 use std::time::Duration;
 
 use futures::FutureExt as _;
@@ -14,7 +13,6 @@ use kube::runtime::watcher::Event;
 use pvecm_operator::cache::{Intake, Notifiers, intakes};
 use pvecm_operator::client::MANAGER;
 use pvecm_operator::context::Context;
-use pvecm_operator::heartbeat::Heartbeats;
 use pvecm_operator::leader::{Claim, LEASE, LeaseTimes};
 use pvecm_operator::queue::{IMMINENT, Queue, REST};
 use pvecm_operator::run::start_over;
@@ -93,7 +91,7 @@ fn start(shared: &Shared, index: usize) {
     let (mut claim, leadership) = Claim::new(client.clone(), "pve", identity.clone(), TIMES);
     let (cluster_queue, clusters) = Queue::new();
     let (host_queue, host_triggers) = Queue::new();
-    let beats = Arc::new(Heartbeats::default());
+    let beats = claim.heartbeats();
     let notifiers =
         Notifiers { clusters: clusters.clone(), hosts: host_triggers, beats: beats.clone() };
     let (stores, intakes) = intakes(1, &notifiers);
