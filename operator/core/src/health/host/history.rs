@@ -6,6 +6,9 @@ use crate::pve::history::loss::{Deletion, LostWrite};
 use crate::reason::code::Code;
 use crate::situation::problem::{Problem, Subject, listed};
 
+/// In bytes. The status has room for 256, and a mail's subject should be shorter.
+const LONGEST_HEADLINE: usize = 160;
+
 pub(super) fn check(facts: &HostFacts<'_>) -> Vec<Problem> {
     let mut found = Vec::from_iter(forced_quorum(facts));
     found.extend(deleted_log(facts));
@@ -64,11 +67,18 @@ fn deleted_files(facts: &HostFacts<'_>, deletion: &Deletion) -> Problem {
 /// All nodes of the losing side report the same writes, so the problem is about no single node.
 fn lost_writes(facts: &HostFacts<'_>, code: Code, lost: &[&LostWrite]) -> Option<Problem> {
     let (name, subject) = (facts.name(), Subject::default().part(&lost.first()?.id));
-    let headline = format!("Changes to {} were lost", listed(lost.iter().map(|it| &it.item)));
+    let items = listed(lost.iter().map(|it| &it.item));
+    let mut headline = format!("Changes to {items} were lost");
     let mut evidence = format!(
         "The nodes changed /etc/pve while they were apart, and pmxcfs kept only the database with \
          more writes. The history on {name} has the lost versions."
     );
+    if headline.len() > LONGEST_HEADLINE {
+        let files =
+            if lost.len() == 1 { "a file".to_owned() } else { format!("{} files", lost.len()) };
+        headline = format!("Changes to {files} in /etc/pve were lost");
+        evidence += &format!(" They are those of {items}.");
+    }
     let conflicts: Vec<_> =
         lost.iter().filter(|it| it.conflict.is_some()).map(|it| &it.item).collect();
     if !conflicts.is_empty() {

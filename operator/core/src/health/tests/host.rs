@@ -11,6 +11,9 @@ use crate::node::conf_file::ConfFile;
 use crate::node::ledger::Ledger;
 use crate::node::state::{HostState, InterfaceAddress};
 use crate::plan::tests::world::World;
+use crate::pve::history::HistoryReport;
+use crate::pve::history::loss::{LostWrite, Writing};
+use crate::pve::history::paths::Item;
 use crate::situation::problem::Problem;
 
 fn codes(edit: impl FnOnce(&mut Inspection)) -> Vec<Code> {
@@ -108,4 +111,23 @@ fn an_expiring_authority_is_the_cause_of_an_expired_certificate() {
     assert_eq!(with(900, 10), []);
     assert_eq!(with(900, -1), [Code::CertificateExpired]);
     assert_eq!(with(10, -1), [Code::AuthorityExpires]);
+}
+
+#[test]
+fn the_headline_of_lost_files_with_long_paths_is_whole() {
+    let write = |number| LostWrite {
+        id: format!("{number}"),
+        item: Item::File(format!("nodes/a-node-with-a-long-name/priv/storage/{number}.pw")),
+        conflict: None,
+        lost: Writing { time_secs: 0, node: None },
+        current: None,
+    };
+    let history = HistoryReport { lost: (0..6).map(write).collect(), ..HistoryReport::default() };
+    let (state, inspection) = (HostState::default(), Inspection::default());
+    let (ledger, tests) = (Ledger::default(), BTreeMap::new());
+    let mut facts = HostFacts::new(&state, &inspection, &ledger, &tests);
+    facts.history = Some(&history);
+    let lost = findings(&facts).into_iter().find(|it| it.code == Code::FileChangesLost).unwrap();
+    assert_eq!(lost.headline, "Changes to 6 files in /etc/pve were lost");
+    assert!(lost.evidence.contains("/priv/storage/0.pw"), "{}", lost.evidence);
 }

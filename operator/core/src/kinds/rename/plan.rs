@@ -40,7 +40,12 @@ pub(crate) fn plan(
     } else {
         stages.rename_host(vec![(&node.host, stages.edit())]);
     }
-    Ok(Some(stages.builder.finish(format!("Rename {from} to {to}"))))
+    let summary = if progress == Progress::PeersLeft {
+        format!("Correct /etc/hosts: {from} is now called {to}")
+    } else {
+        format!("Rename {from} to {to}")
+    };
+    Ok(Some(stages.builder.finish(summary)))
 }
 
 /// The stages of one rename.

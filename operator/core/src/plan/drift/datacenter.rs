@@ -15,7 +15,8 @@ pub(super) fn of_view<'a>(
     observed: &'a ObservedCluster,
     view: &'a HostView,
 ) -> impl Iterator<Item = (HostDrift, String)> + 'a {
-    let file = view.datacenter.as_ref();
+    // A host that was reinstalled or has yet to join has a file of its own, and not the cluster's.
+    let file = view.datacenter.as_ref().filter(|_| !view.is_empty());
     desired.datacenter.iter().filter_map(move |(traffic, target)| {
         let found = file?.line(*traffic);
         let edited = matched_before(desired, observed, *traffic, *target)

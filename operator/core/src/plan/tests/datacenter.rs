@@ -217,3 +217,10 @@ fn a_removed_or_invalid_line_is_shown_with_the_desired_value() {
     assert!(found.unwrap().starts_with("an invalid line"));
     assert!(differences(&on_lan("").desired, &on_lan("").observed).is_empty(), "never set");
 }
+
+#[test]
+fn the_file_of_a_reinstalled_host_is_no_manual_edit() {
+    let mut world = edited("migration: secure,network=10.1.2.0/24\n").unstarted(3);
+    world.host(3).datacenter = edited("").host(3).datacenter.clone();
+    assert_eq!(differences(&world.desired, &world.observed), []);
+}

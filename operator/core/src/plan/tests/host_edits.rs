@@ -284,7 +284,9 @@ fn a_peer_gets_a_missed_name_and_keeps_an_alias() {
             names.iter().map(|&name| (name.to_owned(), ip(address))).collect();
         case
     };
-    assert_eq!(peer_knows(&["n3"], "10.0.0.3").verbs(), "Replace");
+    let missed = peer_knows(&["n3"], "10.0.0.3");
+    assert_eq!(missed.verbs(), "Replace");
+    assert_eq!(missed.changes().unwrap()[0].summary, "Correct /etc/hosts: n3 is now called b1");
     peer_knows(&["n3", "b1"], "10.0.0.3").assert_refused("matches the spec");
     peer_knows(&["n3"], "10.7.0.3").assert_refused("matches the spec");
 }

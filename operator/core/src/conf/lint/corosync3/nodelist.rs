@@ -385,7 +385,14 @@ fn check_addresses(node: &Node<'_>, facts: &Facts<'_, '_>, report: &mut Report) 
                     node.label(),
                     quoted(address.text)
                 );
-                report.advises(&ADDRESS_IS_LOOPBACK, line, message);
+                // A cluster for tests may run on one machine.
+                let all = facts.nodes.all.iter().flat_map(|node| &node.addresses);
+                let mut of_link = all.filter(|(number, _)| number == link);
+                if of_link.all(|(_, it)| Host::read(it.text).is_loopback()) {
+                    report.advises(&ADDRESS_IS_LOOPBACK, line, message);
+                } else {
+                    report.breaks(&ADDRESS_IS_LOOPBACK, line, message);
+                }
             }
             Some(Host::V4(_) | Host::V6(_) | Host::Impossible) => {}
         }

@@ -136,7 +136,7 @@ pub(super) const CASES: &[Case] = &[
     case("10.1.0.2", "fd00::2", "families-mixed", Refuses, 24),
     case("10.0.0.2", "10.0.0.1", "address-twice", Breaks, 23),
     case("10.1.0.2", "10.0.0.2", "links-share-address", Advice, 24),
-    case("10.1.0.2", "127.0.1.1", "address-is-loopback", Advice, 24),
+    case("10.1.0.2", "127.0.1.1", "address-is-loopback", Breaks, 24),
     case("10.1.0.2", "n2.example", "address-is-name", Advice, 24),
     case("ring0_addr", "link0_addr", "link-addr-ignored", Misreads, 17),
     // Links and transports.
