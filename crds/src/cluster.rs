@@ -187,7 +187,7 @@ pub struct PveClusterSpec {
     #[x_kube(merge_strategy = ListMerge::Set)]
     pub accepted_risks: Vec<String>,
     /// The warnings and risks that are neither listed, nor sent, nor repaired. A critical problem is
-    /// always listed.
+    /// always listed, and so is a node that does not work and is not declared away.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 128))]
     pub accepted_problems: Vec<crate::problem::AcceptedProblem>,

@@ -22,6 +22,7 @@ pub mod problem;
 pub mod reference;
 pub mod restore_detection;
 mod transfer_type;
+pub mod trials;
 pub mod yaml;
 
 pub use change::{PveChange, PveChangeSpec, PveChangeStatus};

@@ -1,7 +1,12 @@
 //! A problem of a cluster or of one host, as it appears in a status.
 
+use std::fmt;
+
+use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use kube::KubeSchema;
+use pvecm_core::health::Code;
+use pvecm_core::health::last_boot::LISTED_SECS;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -110,7 +115,7 @@ impl Problem {
     /// Whether it tells of a reboot in the past.
     #[must_use]
     pub fn is_event(&self) -> bool {
-        pvecm_core::health::Code::named(&self.code).is_event()
+        Code::named(&self.code).is_event()
     }
 }
 
@@ -125,4 +130,39 @@ pub struct AcceptedProblem {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 64))]
     pub node: Option<String>,
+    /// For a reboot, such as `NodeCrashed`: its `since` in `status.problems`. Only that reboot is
+    /// dismissed. Without it, all later ones are hidden too.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub at: Option<Time>,
+}
+
+impl AcceptedProblem {
+    /// Whether it has dismissed a reboot that would no longer be listed anyway.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn has_expired(&self, now: Timestamp) -> bool {
+        self.at.as_ref().is_some_and(|Time(at)| now.as_second() - at.as_second() > LISTED_SECS)
+    }
+
+    /// The command that lists the problem again, without the program's name.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn withdrawal(&self, cluster: &str, namespace: &str) -> String {
+        let node = self.node.as_ref().map(|node| format!(" --node {node}")).unwrap_or_default();
+        format!("accept {}{node} --withdraw --in {cluster} -n {namespace}", self.code)
+    }
+}
+
+impl fmt::Display for AcceptedProblem {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.code)?;
+        if let Some(node) = &self.node {
+            write!(f, " on {node}")?;
+        }
+        match &self.at {
+            Some(Time(at)) => write!(f, " at {at}"),
+            None if Code::named(&self.code).is_event() => f.write_str(", every time"),
+            None => Ok(()),
+        }
+    }
 }

@@ -20,7 +20,7 @@ pub enum RepairAction {
     },
     /// Restart pve-cluster, which reads the node's address at its start, and renew its certificate.
     AnnounceAddress {},
-    /// Run `pvecm updatecerts`.
+    /// Run `pvecm updatecerts`, and reload a pveproxy that serves another certificate.
     UpdateTrust {
         /// Also replace the node's certificate.
         renews_certificate: bool,

@@ -88,6 +88,11 @@ pub struct PveClusterStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 100))]
     pub problem_history: Vec<Problem>,
+    /// What works between the nodes, by function and node. A failure stays here even if a problem
+    /// explains it or is accepted. Absent if no agent runs trials.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 192))]
+    pub trials: Vec<crate::trials::TrialRow>,
     /// The permission for one node to go down, which the annotation `pvecm.io/maintenance=NODE` requests.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub maintenance: Option<crate::maintenance::Maintenance>,

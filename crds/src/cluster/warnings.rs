@@ -5,6 +5,7 @@ use pvecm_core::health::{Code, Severity};
 use pvecm_core::situation::desired::InvalidSpec;
 
 use super::{Link, PveClusterSpec};
+use crate::problem::AcceptedProblem;
 
 impl PveClusterSpec {
     /// The entries that are valid but probably mistaken. Each field's path has list indexes, as in
@@ -22,6 +23,7 @@ impl PveClusterSpec {
         for (index, accepted) in self.accepted_problems.iter().enumerate() {
             let field = format!("spec.acceptedProblems[{index}]");
             warn(format!("{field}.code"), ignored_code(&accepted.code, Severity::Warning));
+            warn(format!("{field}.at"), unfitting_time(accepted));
             let node = accepted.node.as_deref();
             warn(format!("{field}.node"), node.and_then(|node| self.unknown_node(node)));
         }
@@ -29,6 +31,21 @@ impl PveClusterSpec {
             warn(format!("spec.acceptedRisks[{index}]"), ignored_code(code, Severity::Risk));
         }
         warnings
+    }
+
+    /// The entries of `acceptedProblems` and `acceptedRisks` that can hide something.
+    /// [`Self::warnings`] names the others.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn accepted(&self) -> Vec<AcceptedProblem> {
+        let risks = self.accepted_risks.iter();
+        let risks = risks.filter(|code| Code::named(code).severity() == Severity::Risk);
+        let risks = risks.map(|code| AcceptedProblem { code: code.clone(), node: None, at: None });
+        let has_effect = |it: &AcceptedProblem| {
+            let code = Code::named(&it.code);
+            code.name() == it.code && code.can_be_accepted() && (it.at.is_none() || code.is_event())
+        };
+        self.accepted_problems.iter().cloned().chain(risks).filter(has_effect).collect()
     }
 
     fn unknown_node(&self, name: &str) -> Option<String> {
@@ -50,6 +67,19 @@ fn unpaired_ping_option(link: &Link) -> Option<String> {
     ))
 }
 
+fn unfitting_time(AcceptedProblem { code, at, .. }: &AcceptedProblem) -> Option<String> {
+    match (Code::named(code).is_event(), at) {
+        (true, None) => Some(format!(
+            "without a time, this entry also hides every later `{code}`; remove it, or copy the \
+             `since` of one reboot from status.problemHistory"
+        )),
+        (false, Some(_)) => {
+            Some(format!("`{code}` is no reboot, so this entry has no effect; remove the time"))
+        }
+        (true, Some(_)) | (false, None) => None,
+    }
+}
+
 /// Why a code has no effect in a list that hides problems up to the severity `most_urgent`.
 fn ignored_code(name: &str, most_urgent: Severity) -> Option<String> {
     let code = Code::named(name);
@@ -63,6 +93,9 @@ fn ignored_code(name: &str, most_urgent: Severity) -> Option<String> {
         Severity::Critical => {
             Some(format!("`{name}` is critical and cannot be accepted; remove this entry"))
         }
+        Severity::Warning if !code.can_be_accepted() => Some(format!(
+            "`{name}` means that a node does not work, and cannot be accepted; remove this entry"
+        )),
         Severity::Warning if most_urgent == Severity::Risk => Some(format!(
             "`{name}` is a warning, and this list hides only risks; move it to spec.acceptedProblems"
         )),
@@ -99,6 +132,18 @@ mod tests {
                 "spec.acceptedProblems[1].node: `N1` is not in spec.nodes",
             ),
             (
+                accepted(json!({"code": "DatabaseDamaged"})),
+                "spec.acceptedProblems[1].code: `DatabaseDamaged` means that a node does not work",
+            ),
+            (
+                accepted(json!({"code": "NodeCrashed"})),
+                "spec.acceptedProblems[1].at: without a time, this entry also hides every later",
+            ),
+            (
+                accepted(json!({"code": "SshStopped", "at": "2026-01-01T00:00:00Z"})),
+                "spec.acceptedProblems[1].at: `SshStopped` is no reboot",
+            ),
+            (
                 json!({"acceptedRisks": ["singlelink"]}),
                 "spec.acceptedRisks[0]: no problem has the code `singlelink`",
             ),
@@ -118,6 +163,24 @@ mod tests {
             let found = warnings(spec);
             assert!(matches!(&found[..], [one] if one.starts_with(start)), "{start}: {found:?}");
         }
+    }
+
+    #[test]
+    fn only_entries_that_can_hide_something_count_as_accepted() {
+        let problems = json!([
+            {"code": "DatabaseDamaged"}, {"code": "SshStoped"}, {"code": "NodeAway", "node": "n1"},
+            {"code": "NodeReset"}, {"code": "NodeCrashed", "at": "2026-01-01T00:00:00Z"},
+        ]);
+        let risks = ["SingleLink", "SshStopped"];
+        let spec = json!({"nodes": [], "acceptedProblems": problems, "acceptedRisks": risks});
+        let accepted = serde_json::from_value::<PveClusterSpec>(spec).unwrap().accepted();
+        let expected = [
+            "NodeAway on n1",
+            "NodeReset, every time",
+            "NodeCrashed at 2026-01-01T00:00:00Z",
+            "SingleLink",
+        ];
+        assert_eq!(accepted.iter().map(ToString::to_string).collect::<Vec<_>>(), expected);
     }
 
     #[test]

@@ -15,6 +15,7 @@ use crate::change::StageResult;
 use crate::cluster::PveCluster;
 use crate::host::{AppliedStage, HostCluster, MissedRollback, PveHost};
 use crate::maintenance::MaintenanceTask;
+use crate::trials::TrialRow;
 
 /// The claims that the hosts of one cluster should have.
 #[derive(Debug)]
@@ -25,6 +26,8 @@ pub struct Claims<'a> {
     missed_rollbacks: BTreeMap<String, MissedRollback>,
     /// The host in maintenance, and its task.
     maintenance: Option<(String, MaintenanceTask)>,
+    /// The rows of the table of trials that have a failure.
+    failing_rows: Vec<TrialRow>,
     observed: &'a ObservedCluster,
 }
 
@@ -53,7 +56,10 @@ impl<'a> Claims<'a> {
             maintenance: None,
             file_history: cluster.spec.file_history,
             rehearsal: None,
+            failed_trials: Vec::new(),
+            accepted: cluster.spec.accepted(),
         };
+        let rows = cluster.status.iter().flat_map(|status| &status.trials);
         let maintenance = cluster.maintenance().and_then(|it| {
             Some((cluster.spec.nodes.iter().find(|node| node.name == it.node)?.host(), it.task()?))
         });
@@ -62,6 +68,7 @@ impl<'a> Claims<'a> {
             common,
             missed_rollbacks: hosts.iter().filter_map(missed).collect(),
             maintenance,
+            failing_rows: rows.filter(|row| !row.failed.is_empty()).cloned().collect(),
             observed,
         }
     }
@@ -80,6 +87,7 @@ impl<'a> Claims<'a> {
             removed_as_dead: self.was_dead(host),
             missed_rollback: self.missed_rollbacks.get(host.as_str()).cloned(),
             maintenance: self.task(host),
+            failed_trials: self.failed_trials(host),
             ..self.common.clone()
         }
     }
@@ -99,12 +107,16 @@ impl<'a> Claims<'a> {
             maintenance,
             file_history,
             rehearsal,
+            failed_trials,
+            accepted,
         } = stored;
         let common = &self.common;
         (name, uid, limits, root_keys)
             == (&common.name, &common.uid, &common.limits, &common.root_keys)
             && *notifications == common.notifications
             && *rehearsal == common.rehearsal
+            && *accepted == common.accepted
+            && *failed_trials == self.failed_trials(host)
             && *file_history == common.file_history
             && *maintenance == self.task(host)
             && *removed_as_dead == self.was_dead(host)
@@ -113,6 +125,11 @@ impl<'a> Claims<'a> {
 
     fn task(&self, host: &HostName) -> Option<MaintenanceTask> {
         self.maintenance.as_ref().filter(|(name, _)| name == host.as_str()).map(|(_, task)| *task)
+    }
+
+    fn failed_trials(&self, host: &HostName) -> Vec<TrialRow> {
+        let Some(view) = self.observed.hosts.get(host) else { return Vec::new() };
+        self.failing_rows.iter().filter_map(|row| row.failure_at(&view.hostname)).collect()
     }
 
     fn was_dead(&self, host: &HostName) -> bool {

@@ -55,8 +55,10 @@ impl From<&Problem> for health::Problem {
 }
 
 impl From<&AcceptedProblem> for health::Acceptance {
-    fn from(AcceptedProblem { code, node }: &AcceptedProblem) -> Self {
-        Self::new(code.clone(), node.clone())
+    fn from(AcceptedProblem { code, node, at }: &AcceptedProblem) -> Self {
+        let mut acceptance = Self::new(code.clone(), node.clone());
+        acceptance.happened_secs = at.as_ref().map(|time| time.0.as_second());
+        acceptance
     }
 }
 
@@ -185,7 +187,9 @@ impl PveCluster {
 /// they send none.
 pub(super) fn notifications(cluster: &PveCluster) -> Option<HostNotifications> {
     let delay_seconds = cluster.spec.notifications.as_ref()?.active_delay_seconds()?;
-    let accepted = cluster.spec.accepted_problems.clone();
+    // An older agent would hide a node that does not work, and take one reboot for all of its kind.
+    let mut accepted = cluster.spec.accepted_problems.clone();
+    accepted.retain(|it| it.at.is_none() && Code::named(&it.code).can_be_accepted());
     let mut notifications =
         HostNotifications { delay_seconds, accepted, ..HostNotifications::default() };
     let Some(status) = &cluster.status else { return Some(notifications) };

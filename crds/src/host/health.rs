@@ -48,6 +48,10 @@ pub struct HostHealth {
     /// the findings. Absent on a host without Proxmox VE's tools.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trials: Option<HostTrials>,
+    /// This node's rows of the cluster's `status.trials`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 3))]
+    pub trial_results: Vec<crate::trials::TrialRow>,
     /// What the agent has found before a move or a rename.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rehearsals: Option<super::HostRehearsals>,
@@ -70,13 +74,16 @@ pub struct HostTrials {
     /// A trial that passed before a change has failed ever since.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_broken_by_change: bool,
+    /// A trial is due and has no result yet.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_running: bool,
 }
 
 impl HostTrials {
     /// The answer of a host on which no change has broken anything.
     #[must_use]
     pub const fn new(request: i64, change: i64) -> Self {
-        Self { request, change, is_broken_by_change: false }
+        Self { request, change, is_broken_by_change: false, is_running: false }
     }
 }
 
@@ -167,7 +174,7 @@ pub struct HostNotifications {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 32))]
     pub problems: Vec<Problem>,
-    /// The cluster's `spec.acceptedProblems`.
+    /// The entries of the cluster's `spec.acceptedProblems` that hide a kind of problem.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 128))]
     pub accepted: Vec<AcceptedProblem>,

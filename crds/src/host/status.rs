@@ -280,6 +280,14 @@ pub struct HostCluster {
     /// for `spec.rehearsal`, and repeats that while the question stands.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rehearsal: Option<super::EditIntent>,
+    /// The other nodes' trials that fail at this node, for `pvecm-agent doctor`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 192))]
+    pub failed_trials: Vec<crate::trials::TrialRow>,
+    /// The cluster's accepted problems and risks, for `pvecm-agent doctor`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 160))]
+    pub accepted: Vec<crate::problem::AcceptedProblem>,
 }
 
 /// The rollback of a stage on other hosts.

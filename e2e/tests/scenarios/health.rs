@@ -10,6 +10,7 @@ mod idle;
 mod last_boot;
 mod notifications;
 mod screens;
+mod verdict;
 
 use std::time::{Duration, Instant};
 

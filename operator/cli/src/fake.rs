@@ -162,3 +162,14 @@ pub fn change(number: i64, risk: &str) -> Value {
                     "plan": {"generation": 1, "summary": "Add link 1", "risk": risk,
                              "stages": [stage]}}})
 }
+
+/// A healthy cluster that has accepted the stopped sshd of n2, and has dismissed a crash long ago.
+pub fn with_accepted_failure() -> Value {
+    let mut cluster = reported("AsWanted", "Quorate");
+    cluster["spec"]["acceptedProblems"] = json!([
+        {"code": "SshStopped", "node": "n2"}, {"code": "NodeCrashed", "at": "2020-01-01T00:00:00Z"},
+    ]);
+    cluster["status"]["trials"] =
+        json!([{"function": "Login", "from": "n1", "passed": 1, "failed": ["n2"]}]);
+    cluster
+}

@@ -232,6 +232,11 @@ const TRUST: &[Case<Host>] = &[
     (Code::CertificateExpired, "The certificate of n1 expires soon", |host| {
         host.certificates().node.as_mut().unwrap().expires_secs = DAY_SECS;
     }),
+    (Code::CertificateNotLoaded, "`systemctl reload-or-restart pveproxy` on n1", |host| {
+        host.fail(1, Function::Proxy, "the server has another certificate");
+        let failures = host.trials.iter_mut().flat_map(|it| it.failures.values_mut());
+        failures.for_each(|it| it.stop = pvecm_core::health::trials::Stop::OtherCertificate);
+    }),
     (Code::AuthorityExpires, "is valid only until 1971-01-01", |host| {
         host.inspection.now_secs = 360 * DAY_SECS;
     }),

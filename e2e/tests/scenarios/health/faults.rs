@@ -10,6 +10,7 @@ pub mod pair;
 pub mod pmxcfs;
 pub mod trials;
 pub mod trust;
+pub mod verdict;
 pub mod without_quorum;
 
 use pvecm_e2e::network::Network::Net1;

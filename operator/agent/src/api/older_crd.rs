@@ -22,6 +22,10 @@ fn to_071cf263(status: &mut PveHostStatus) {
     if let Some(health) = &mut status.health {
         health.findings.iter_mut().for_each(|finding| finding.steps.clear());
         health.maintenance.iter_mut().for_each(|answer| answer.ceph_objects = None);
+        health.trial_results.clear();
+        if let Some(trials) = &mut health.trials {
+            trials.is_running = false;
+        }
     }
 }
 

@@ -9,6 +9,7 @@ use pvecm_core::health::host::HostFacts;
 use pvecm_core::health::trials::{Function, Outcome, Report, Trial};
 use pvecm_core::node::state::HostState;
 use pvecm_core::pve::datacenter::{Document, Traffic};
+use pvecm_crds::trials::TrialRow;
 
 use crate::ports::Host;
 
@@ -58,11 +59,12 @@ pub(crate) fn try_members(host: &Host, facts: &HostFacts<'_>) -> Option<Report> 
     }
     let trial =
         |node: &str, function, address: IpAddr| Trial { node: node.to_owned(), function, address };
-    let mut first =
-        vec![trial(&state.hostname, Function::Login, facts.inspection.announced_address?)];
+    let (own, functions) =
+        (facts.inspection.announced_address?, [Function::Proxy, Function::Login]);
+    let mut first = Vec::from(functions.map(|function| trial(&state.hostname, function, own)));
     for node in config.nodes.iter().filter(|node| corosync.members.contains(&node.id)) {
         let address = state.others.get(node.name.as_str());
-        for function in [Function::Proxy, Function::Login] {
+        for function in functions {
             first.extend(address.map(|address| trial(node.name.as_str(), function, *address)));
         }
     }
@@ -73,6 +75,14 @@ pub(crate) fn try_members(host: &Host, facts: &HostFacts<'_>) -> Option<Report> 
         transfers.extend(others.map(|address| trial(&login.node, Function::Transfer, *address)));
     }
     results.extend(run_all(host, transfers, &[], &BTreeSet::new()));
+    let has_passed = results.iter().map(|(trial, it)| (trial.clone(), it.is_ok())).collect();
     let failures = results.into_iter().filter_map(|(trial, it)| Some((trial, it.err()?)));
-    Some(Report { failures: failures.collect(), is_behind: None })
+    Some(Report { failures: failures.collect(), has_passed, is_behind: None })
+}
+
+/// This node's rows of the table of trials.
+pub(crate) fn table_rows(state: &HostState, report: Option<&Report>) -> Vec<TrialRow> {
+    let config = state.disk_conf.as_ref().and_then(|file| file.config());
+    let rows = |(config, report)| TrialRow::of_node(&state.hostname, config, report);
+    config.zip(report).map(rows).unwrap_or_default()
 }

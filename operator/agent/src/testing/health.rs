@@ -7,7 +7,7 @@ use ipnet::IpNet;
 use pvecm_core::health::evidence::{LogLine, Server};
 use pvecm_core::health::host::{DiskSpace, Interface, Route, TrustFiles, UnitState};
 use pvecm_core::health::last_boot::{JournalEnd, Record};
-use pvecm_core::health::trials::{Failure, Outcome};
+use pvecm_core::health::trials::{Failure, Outcome, Stop};
 
 use super::{FakeHost, failure};
 use crate::ports::{BootLog, Channel, HostError, Inspector, Notification, Notifier, Trials, Unit};
@@ -29,6 +29,8 @@ pub struct Health {
     pub refusing_nodes: BTreeSet<String>,
     pub sshd_log: Vec<String>,
     pub sshd_log_reads: u32,
+    /// Every pveproxy serves an outdated certificate until the daemons are reloaded.
+    pub has_outdated_certificate: bool,
     pub database_version: Option<u64>,
     pub boot: Option<Record>,
     pub maintenance_commands: Vec<String>,
@@ -125,6 +127,10 @@ impl Trials for FakeHost {
         false
     }
     fn shake_hands(&self, _: &str, _: IpAddr) -> Result<(), Failure> {
+        let world = self.world();
+        if world.health.has_outdated_certificate && world.daemon_reloads == 0 {
+            return Err(Failure { stop: Stop::OtherCertificate, error: "outdated".to_owned() });
+        }
         Ok(())
     }
     fn log_in(&self, node: &str, _: IpAddr, _: &[IpNet], _: bool) -> Outcome {

@@ -8,3 +8,4 @@ pub mod plan_output;
 pub mod plan_text;
 pub mod problems;
 pub mod short_plan;
+pub mod verdict;

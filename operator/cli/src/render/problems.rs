@@ -68,12 +68,17 @@ pub fn add<'a>(text: &mut Text, problems: impl IntoIterator<Item = &'a Problem>,
 
 /// Adds each reboot with the events that led to it.
 pub fn add_reboots<'a>(text: &mut Text, problems: impl IntoIterator<Item = &'a Problem>) {
-    for Problem { headline, evidence, next, .. } in problems.into_iter().filter(|it| it.is_event())
-    {
+    for reboot in problems.into_iter().filter(|it| it.is_event()) {
+        let Problem { code, node, headline, evidence, next, until, .. } = reboot;
         text.blank();
         text.line(format!("{headline}."));
         evidence.lines().for_each(|line| text.indented(line));
         text.indented(format!("Next: {next}"));
+        if until.is_none() {
+            let node = node.as_ref().map(|node| format!(" --node {node}")).unwrap_or_default();
+            let words = format!("accept {code}{node}");
+            text.indented(format!("To dismiss it: `kubectl pvecm {words}`"));
+        }
     }
 }
 
@@ -154,6 +159,18 @@ mod tests {
             assert_eq!(cause_of(kept), kept);
         }
         assert_eq!(cause_of("Link 0 is down"), "link 0 is down");
+    }
+
+    #[test]
+    fn a_reboot_has_the_command_that_dismisses_it() {
+        let crash =
+            json!({"code": "NodeCrashed", "severity": "Risk", "node": "n3", "headline": ""});
+        let (crash, mut text) =
+            (serde_json::from_value::<Problem>(crash).unwrap(), Text::default());
+        add_reboots(&mut text, [&crash]);
+        let command = "kubectl pvecm accept NodeCrashed --node n3";
+        assert!(text.to_string().contains(command), "{text}");
+        assert_eq!(crate::docs_test::parse(command), None);
     }
 
     #[test]

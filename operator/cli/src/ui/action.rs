@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::command_line::quoted;
 
-const FIELDS: [&str; 6] = ["because", "code", "ha", "interface", "network", "node"];
+const FIELDS: [&str; 7] = ["at", "because", "code", "ha", "interface", "network", "node"];
 
 /// The kinds of button.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -13,6 +13,8 @@ pub enum Kind {
     Restore,
     Retry,
     Accept,
+    Dismiss,
+    Withdraw,
     Away,
     Back,
     BeginMaintenance,
@@ -25,11 +27,13 @@ pub enum Kind {
 }
 
 impl Kind {
-    const ALL: [Self; 13] = [
+    const ALL: [Self; 15] = [
         Self::Repair,
         Self::Restore,
         Self::Retry,
         Self::Accept,
+        Self::Dismiss,
+        Self::Withdraw,
         Self::Away,
         Self::Back,
         Self::BeginMaintenance,
@@ -48,6 +52,8 @@ impl Kind {
             Self::Restore => "Restore",
             Self::Retry => "Retry",
             Self::Accept => "Accept and hide",
+            Self::Dismiss => "Dismiss",
+            Self::Withdraw => "List again",
             Self::Away => "Declare away",
             Self::Back => "Declare back",
             Self::BeginMaintenance => "Begin maintenance",
@@ -64,7 +70,7 @@ impl Kind {
         match self {
             Self::Repair | Self::Restore => "repair",
             Self::Retry => "retry",
-            Self::Accept => "accept",
+            Self::Accept | Self::Dismiss | Self::Withdraw => "accept",
             Self::Away => "host away",
             Self::Back => "host back",
             Self::BeginMaintenance => "maintenance begin",
@@ -140,7 +146,12 @@ impl Action {
         let in_cluster = Some(format!("--in={cluster}"));
         let arguments = match self.kind {
             Kind::Repair | Kind::Restore | Kind::Retry => vec![Some(cluster.to_owned())],
-            Kind::Accept => vec![value("code"), in_cluster, flag("node")],
+            Kind::Accept | Kind::Dismiss => {
+                vec![value("code"), in_cluster, flag("node"), flag("at")]
+            }
+            Kind::Withdraw => {
+                vec![value("code"), in_cluster, flag("node"), Some("--withdraw".into())]
+            }
             Kind::Away | Kind::Back => {
                 vec![value("node"), flag("because").filter(|_| self.kind == Kind::Away)]
             }
@@ -166,7 +177,8 @@ mod tests {
     #[test]
     fn every_button_has_an_address_and_a_command_that_parses() {
         for kind in Kind::ALL {
-            let values = ["off", "SingleLink", "on", "eno2", "10.1.0.0/24", "n1"];
+            let values =
+                ["2026-01-01T00:00:00Z", "off", "SingleLink", "on", "eno2", "10.1.0.0/24", "n1"];
             let mut action = Action::from(kind);
             for (field, value) in FIELDS.into_iter().zip(values) {
                 action = action.with(field, value);

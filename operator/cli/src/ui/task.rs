@@ -47,9 +47,12 @@ impl Task {
         Ok(match action.kind {
             Kind::Repair | Kind::Restore => Self::Repair,
             Kind::Retry => Self::Retry,
-            Kind::Accept => {
+            Kind::Accept | Kind::Dismiss | Kind::Withdraw => {
                 let code = accept::code(&required("code")?).map_err(|why| invalid("code", why))?;
-                Self::Accept(accept::Args::new(code, optional("node")))
+                let at = optional("at").map(|time| time.parse::<jiff::Timestamp>()).transpose();
+                let at = at.context("The field `at` is not a time.")?;
+                let withdraws = action.kind == Kind::Withdraw;
+                Self::Accept(accept::Args::new(code, optional("node"), at, withdraws))
             }
             Kind::Away => {
                 let away = Statement {

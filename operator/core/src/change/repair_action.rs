@@ -23,7 +23,7 @@ pub enum RepairAction {
     CorrectHosts { moves: Vec<MovedName> },
     /// Restart pve-cluster, which reads the node's address at its start, and renew its certificate.
     AnnounceAddress {},
-    /// Run `pvecm updatecerts`.
+    /// Run `pvecm updatecerts`, and reload a pveproxy that serves another certificate.
     UpdateTrust { renews_certificate: bool },
     /// Check that corosync accepts `config`, and that the other nodes answer at its addresses.
     CheckReunion {},

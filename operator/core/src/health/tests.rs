@@ -242,3 +242,18 @@ fn loss_on_one_path_is_not_listed_before_the_other_paths_can_have_been_measured(
     assert_eq!(delay_secs(3, &[1, 2]), 5, "all paths of n3 lose packets");
     assert_eq!(delay_secs(2, &[1]), 5, "there is no other path");
 }
+
+#[test]
+fn the_cause_for_which_a_node_does_not_work_cannot_be_accepted() {
+    let is_hidden = |world: &World, code: Code| {
+        let finding = Problem::new(code, Subject::node("n3"), "the headline");
+        let found = problems(world, &report(3, |it| it.findings = vec![finding]));
+        let problem = found.iter().find(|it| it.code == code).unwrap();
+        super::Acceptance::new(code.name().to_owned(), None).covers(problem)
+    };
+    let mut world = World::running(3, &[0, 1]);
+    assert!(is_hidden(&world, Code::HostNameUnresolved));
+    world.host(3).pmxcfs_writable = false;
+    assert!(!is_hidden(&world, Code::HostNameUnresolved), "it hides that pmxcfs is stopped");
+    assert!(is_hidden(&world, Code::SshStopped), "it is no cause of that");
+}

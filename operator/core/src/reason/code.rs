@@ -116,6 +116,15 @@ impl Code {
         matches!(self, Self::NodeReset | Self::NodeCrashed | Self::ClusterReset)
     }
 
+    /// Whether a spec can hide it. A node that does not work stays listed, unless it is declared away.
+    #[must_use]
+    pub const fn can_be_accepted(self) -> bool {
+        let stops_node = matches!(self.effect(), Effect::Absence | Effect::Files)
+            || matches!(self, Self::DuplicateIdentity | Self::PackageBroken);
+        matches!(self, Self::NodeAway)
+            || !stops_node && !matches!(self.severity(), Severity::Critical)
+    }
+
     /// Whether it is a failed trial between two nodes, which no other check explains.
     #[must_use]
     pub const fn is_trial(self) -> bool {
@@ -153,7 +162,7 @@ codes! {
         "Two machines report as the same host, as after a disk was cloned.";
     NodeRenamed: Warning, Other,
         [HostNameUnresolved, PmxcfsStopped, CertificateMissing, HostKeyChanged, NotEnrolled,
-            GuestWithoutConfig], [],
+            GuestWithoutConfig, CertificateNotLoaded], [],
         "A member has another host name than its entry in the nodelist, or its rename is unfinished.";
 
     AddressMissing: Warning, Link,
@@ -254,9 +263,9 @@ codes! {
     QdeviceNoVote: Warning, Vote, [], [],
         "corosync-qdevice runs on a node, but gets no vote.";
 
-    HostNameWrong: Warning, Other, [MembersAddressStale], [],
+    HostNameWrong: Warning, Other, [MembersAddressStale, CertificateNotLoaded], [],
         "A node's own name resolves to an address that it does not have.";
-    MembersAddressStale: Warning, Other, [], [],
+    MembersAddressStale: Warning, Other, [CertificateNotLoaded], [],
         "pmxcfs announces an address for a node that its name no longer resolves to.";
     ClockOffset: Warning, Other, [CertificateExpired], [],
         "A node's clock differs from the others by a minute or more.";
@@ -383,4 +392,6 @@ codes! {
         "One of Proxmox VE's daemons has failed. The problem quotes its errors, and those of the units that it needs.";
     DatabaseLogDeleted: Warning, Other, [HistoryStopped], [],
         "A program such as `sqlite3` has deleted the write-ahead log of config.db, so a crash would lose a node's latest changes.";
+    CertificateNotLoaded: Warning, Other, [], [],
+        "A node's pveproxy serves another certificate than /etc/pve has for that node.";
 }

@@ -65,6 +65,9 @@ pub struct Problem {
     /// A report or a test that may name another cause is still missing.
     #[serde(skip)]
     pub is_tentative: bool,
+    /// It keeps a node from working now, although its kind can be accepted.
+    #[serde(skip)]
+    pub(crate) stops_node: bool,
 }
 
 impl Problem {
@@ -110,8 +113,8 @@ impl Problem {
     #[must_use]
     pub fn new(code: Code, subject: Subject, headline: impl Into<String>) -> Self {
         let (severity, headline) = (code.severity(), headline.into());
-        let (evidence, next, steps) = Default::default();
-        Self { code, subject, severity, headline, evidence, next, steps, is_tentative: false }
+        let (evidence, next, steps, is_tentative, stops_node) = Default::default();
+        Self { code, subject, severity, headline, evidence, next, steps, is_tentative, stops_node }
     }
 
     /// Sets the evidence.
@@ -205,20 +208,26 @@ pub struct Acceptance {
     pub code: String,
     /// The node, or `None` for all.
     pub node: Option<String>,
+    /// The time of the one event that is dismissed, in seconds since 1970.
+    #[serde(skip)]
+    pub happened_secs: Option<i64>,
 }
 
 impl Acceptance {
     /// Accepts a code for one node or for all.
     #[must_use]
     pub const fn new(code: String, node: Option<String>) -> Self {
-        Self { code, node }
+        Self { code, node, happened_secs: None }
     }
 
     /// Whether it hides a problem. A warning that has cost the cluster its quorum is critical, and stays.
     #[must_use]
     pub fn covers(&self, problem: &Problem) -> bool {
         problem.severity != Severity::Critical
+            && problem.code.can_be_accepted()
+            && !problem.stops_node
             && problem.code.name() == self.code
+            && self.happened_secs.is_none_or(|secs| problem.happened_secs() == Some(secs))
             && self.node.as_ref().is_none_or(|node| problem.subject.concerns(node))
     }
 }

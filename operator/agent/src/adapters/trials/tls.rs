@@ -31,10 +31,13 @@ pub(super) fn shake_hands(address: SocketAddr, stored: &[u8]) -> Result<(), Fail
         }
         _ => Failure::other(error.to_string()),
     })?;
-    if served.is_some() && served == CertificateDer::from_pem_slice(stored).ok() {
-        return Ok(());
-    }
-    Err(Failure::other("the server has another certificate than /etc/pve has for that node"))
+    let stop = match served.zip(CertificateDer::from_pem_slice(stored).ok()) {
+        Some((served, stored)) if served == stored => return Ok(()),
+        Some(_) => Stop::OtherCertificate,
+        None => Stop::Other,
+    };
+    let error = "the server has another certificate than /etc/pve has for that node".to_owned();
+    Err(Failure { stop, error })
 }
 
 fn served_certificate(

@@ -130,9 +130,24 @@ async fn the_own_log_is_read_once_for_a_failure_and_is_sent_without_secrets() {
     }
 }
 
-fn last_of_far_ends(fake: &FakeHost) -> serde_json::Value {
+fn last_of_far_ends(fake: &FakeHost) -> Value {
     let parse = |bytes: &Vec<u8>| {
-        serde_json::from_slice::<serde_json::Value>(bytes).ok()?.get("farEnds").cloned()
+        serde_json::from_slice::<Value>(bytes).ok()?.get("farEnds").cloned()
     };
     fake.world().sent.iter().rev().find_map(parse).unwrap()
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_table_has_a_trial_as_unknown_between_a_changed_file_and_its_result() {
+    let (fake, mut agent) = Box::pin(tried()).await;
+    let of_n2 = |health: &HostHealth| {
+        let row = &health.trial_results[0];
+        let lists = [&row.failed, &row.unknown].map(|nodes| nodes.iter().any(|it| it == "n2"));
+        (row.passed, lists, health.trials.unwrap().is_running)
+    };
+    assert_eq!(of_n2(&after(&mut agent, 1).await), (1, [false, false], false));
+    fake.world().health.has_outdated_certificate = true;
+    announce(&mut agent, "other files", 7);
+    assert_eq!(of_n2(&after(&mut agent, 3).await), (0, [false, true], true));
+    assert_eq!(of_n2(&after(&mut agent, 20).await), (0, [true, false], false));
 }

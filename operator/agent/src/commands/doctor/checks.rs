@@ -7,9 +7,9 @@ use pvecm_core::node::succession::REPLACEMENT_STEPS;
 use pvecm_crds::bootstrap::BOOTSTRAP_PATH;
 use pvecm_crds::host::Role;
 
-use super::cluster;
 use super::facts::{BootstrapFile, Facts, PROGRAMS, Units};
 use super::line::Line;
+use super::{cluster, verdict};
 use crate::STATE_FOLDER;
 use crate::api::ConnectivityError;
 
@@ -30,6 +30,7 @@ pub fn all(facts: &Facts) -> Vec<Line> {
     } else {
         lines.push(packages(facts));
         lines.extend(cluster::lines(&facts.seen, &facts.problems));
+        lines.extend(verdict::lines(facts));
         lines.extend(facts.last_boot.as_ref().and_then(cluster::boot_line));
         lines.extend(programs(facts));
     }

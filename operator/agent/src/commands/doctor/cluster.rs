@@ -9,6 +9,7 @@ use pvecm_core::plan::adopt::read_alone;
 use pvecm_core::pve::ha::Unreached;
 use pvecm_crds::PveHost;
 use pvecm_crds::host::{HostHealth, PveHostStatus};
+use pvecm_crds::trials::TrialRow;
 
 use super::line::Line;
 use super::probes;
@@ -17,7 +18,7 @@ use crate::history::recorder::Recorder;
 use crate::host::identity::Identity;
 use crate::host::inspect::{duplicates, inspect, refusal, stray_arrivals, unloaded_file};
 use crate::host::observe::Observation;
-use crate::host::trials::try_members;
+use crate::host::trials::{table_rows, try_members};
 use crate::ports::{Host, Source};
 
 /// Runs all checks and tests once. `object` is the host's PveHost, if it could be read.
@@ -27,7 +28,7 @@ pub(super) async fn diagnose(
     ledger: &Ledger,
     object: Option<&PveHost>,
     last_boot: Option<&LastBoot>,
-) -> Vec<Problem> {
+) -> (Vec<Problem>, Vec<TrialRow>) {
     let mut inspection = inspect(host, state).inspection;
     inspection.duplicates = duplicates(host, state);
     inspection.config_refusal = unloaded_file(state).and_then(|file| refusal(host, file));
@@ -44,9 +45,9 @@ pub(super) async fn diagnose(
     (facts.history, facts.loss_details) = (Some(&history), Some(&details));
     let trials = try_members(host, &facts);
     (facts.trials, facts.last_boot) = (trials.as_ref(), last_boot);
-    let found = findings(&facts);
+    let (found, rows) = (findings(&facts), table_rows(state, trials.as_ref()));
     let name = facts.node().map_or(state.hostname.as_str(), |node| node.name.as_str());
-    let Ok(name) = name.to_lowercase().parse() else { return found };
+    let Ok(name) = name.to_lowercase().parse() else { return (found, rows) };
     let stored = object.and_then(|object| object.status.as_ref());
     let mut scope = Scope::default();
     scope.namespace = object.and_then(|object| object.metadata.namespace.clone());
@@ -60,7 +61,7 @@ pub(super) async fn diagnose(
         ..build::status(state, &Identity::default(), None)
     };
     link_evidence.add_to(&mut status.link_faults);
-    own_view::problems(&name, state, status, &scope)
+    (own_view::problems(&name, state, status, &scope), rows)
 }
 
 /// One line for each problem, and for each reason why the product cannot read corosync.conf.

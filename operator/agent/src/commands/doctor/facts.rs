@@ -14,6 +14,7 @@ use pvecm_core::ids::Fingerprint;
 use pvecm_core::node::ledger::Ledger;
 use pvecm_core::node::state::HostState;
 use pvecm_crds::bootstrap::Bootstrap;
+use pvecm_crds::trials::TrialRow;
 use tokio::sync::mpsc;
 
 use super::cluster::diagnose;
@@ -91,6 +92,8 @@ pub struct Facts {
     pub seen: HostState,
     /// The result of the health checks.
     pub problems: Vec<Problem>,
+    /// This node's rows of the table of trials, which it has just run.
+    pub trials: Vec<TrialRow>,
     /// How the previous boot ended.
     pub last_boot: Option<LastBoot>,
     /// The agent's units; `None` without systemd.
@@ -131,7 +134,8 @@ impl Facts {
         let ledger = held.ledger.as_ref().cloned().unwrap_or_default();
         let object = reach.as_ref().and_then(|reach| Some(&reach.as_ref().ok()?.host));
         let last_boot = current_record(&host).before;
-        let problems = diagnose(&host, &observation, &ledger, object, last_boot.as_ref()).await;
+        let (problems, trials) =
+            diagnose(&host, &observation, &ledger, object, last_boot.as_ref()).await;
         let packages = PACKAGES.into_iter();
         let packages =
             packages.filter_map(|package| Some((package, host.machine.package_version(package)?)));
@@ -145,6 +149,7 @@ impl Facts {
             missing: missing(),
             seen: observation.state,
             problems,
+            trials,
             last_boot,
             units: units(),
             serves: host.issuer.serves(),

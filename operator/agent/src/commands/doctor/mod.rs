@@ -10,6 +10,7 @@ mod line;
 mod probes;
 #[cfg(test)]
 mod tests;
+mod verdict;
 
 use std::path::Path;
 

@@ -72,6 +72,7 @@ fn healthy() -> Facts {
         units: Some(Units { agent_runs: true, boot_check_enabled: true }),
         serves: false,
         problems: Vec::new(),
+        trials: Vec::new(),
         last_boot: None,
         held: StoredState { ledger: Ok(Ledger::default()), writable: Ok(()) },
         machine_id: Some("m-1".to_owned()),
@@ -287,4 +288,21 @@ fn a_machine_that_was_removed_and_has_joined_again_is_fine() {
         findings(|facts| facts.held.ledger = Ok(Ledger { tombstones, ..Ledger::default() })),
         []
     );
+}
+
+#[test]
+fn reports_the_trials_that_fail_at_this_node_and_what_is_accepted() {
+    let claimed = |key: &'static str, entry: serde_json::Value| {
+        move |facts: &mut Facts| {
+            let status =
+                json!({"status": {"cluster": {"name": "prod", "uid": "u-1", key: [entry]}}});
+            facts.reach = Some(Ok(ConnectivityInfo { host: host(&status), lacks: Vec::new() }));
+        }
+    };
+    let row = json!({"function": "Login", "from": "n2", "passed": 0, "failed": ["n1"]});
+    let failure = "trials: SSH for migrations and consoles fails from n2 to n1";
+    one(Wrong, failure, claimed("failedTrials", row));
+    let accepted = "accepted: SshStopped on n1; to list it again, run `kubectl pvecm accept \
+                    SshStopped --node n1 --withdraw --in prod -n pve`";
+    one(Note, accepted, claimed("accepted", json!({"code": "SshStopped", "node": "n1"})));
 }

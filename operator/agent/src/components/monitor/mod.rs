@@ -210,6 +210,7 @@ impl Monitors {
         health.add_history(self.history.report());
         health.add_loss_details(self.history.details());
         health.trials = self.trials.answer();
+        health.trial_results = crate::host::trials::table_rows(&env.state, self.trials.report());
         health.rehearsals = Some(self.rehearsals.report());
         health.maintenance = self.maintenance.answer();
         let written = |(id, at): (&u32, &i64)| GuestWritten {

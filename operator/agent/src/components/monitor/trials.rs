@@ -122,7 +122,12 @@ impl TrialMonitor {
         }
         let is_member = env.config().is_some_and(|config| config.nodes.len() > 1);
         let (failures, is_behind) = (self.schedule.failures(), self.versions.is_behind().cloned());
-        self.report = is_member.then_some(Report { failures, is_behind });
+        let mut has_passed = self.schedule.has_passed();
+        // A change may break what has passed. The status then also stays the same from stage to stage.
+        if env.api.has_running_change() {
+            has_passed.clear();
+        }
+        self.report = is_member.then_some(Report { failures, has_passed, is_behind });
         self.answer_question(env, &readiness);
     }
 
@@ -227,6 +232,8 @@ impl TrialMonitor {
             self.unrelated = &failing - &self.caused;
         }
         answer.is_broken_by_change = !self.caused.is_empty();
+        answer.is_running =
+            env.api.has_running_change() || !(are_settled && self.schedule.is_settled());
     }
 }
 

@@ -5,7 +5,7 @@ use pvecm_crds::PveCluster;
 use pvecm_crds::problem::Severity;
 
 use super::finding::Finding;
-use crate::render::problems;
+use crate::render::{problems, verdict};
 
 /// Names the first problem of each cluster. Only a critical one fails the check.
 pub fn health(clusters: &[PveCluster]) -> Finding {
@@ -24,10 +24,26 @@ pub fn health(clusters: &[PveCluster]) -> Finding {
     }
 }
 
+/// Lists what the clusters hide. That is no warning, because the administrator has chosen it.
+pub fn accepted(clusters: &[PveCluster]) -> Finding {
+    let entries = clusters.iter().flat_map(verdict::accepted);
+    let lines: Vec<_> =
+        entries.map(|(entry, command)| format!("{entry} (to list it again: {command})")).collect();
+    Finding::ok(if lines.is_empty() { "nothing".to_owned() } else { lines.join("; ") })
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::fake;
+
+    #[test]
+    fn what_is_accepted_is_listed_with_its_way_back() {
+        let cluster = serde_json::from_value(fake::with_accepted_failure()).unwrap();
+        let expected = "SshStopped on n2 (to list it again: `kubectl pvecm accept SshStopped \
+                        --node n2 --withdraw --in prod -n pve`)";
+        assert_eq!(accepted(&[cluster]), Finding::ok(expected));
+    }
 
     #[test]
     fn a_problem_is_named_with_its_next_step() {

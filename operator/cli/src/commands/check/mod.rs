@@ -4,7 +4,7 @@ mod clusters;
 mod finding;
 mod hosts;
 mod installation;
-mod trials;
+pub mod trials;
 
 use anyhow::{Context as _, ensure};
 use jiff::Timestamp;
@@ -25,6 +25,9 @@ use crate::source::{live, liveness};
 /// The arguments of `check`.
 #[derive(Debug, clap::Args)]
 pub struct Args {
+    /// Also exit with 1 for a warning, such as a failed trial.
+    #[arg(long)]
+    strict: bool,
     /// The output format.
     #[arg(short, long, value_enum, default_value_t)]
     output: Format,
@@ -43,6 +46,7 @@ enum Subject {
     Tokens,
     Health,
     Trials,
+    Accepted,
 }
 
 #[derive(Debug, Serialize)]
@@ -72,14 +76,18 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
         Err(error) => report.add_unreachable(&error),
     }
     output::print(args.output, &report, || report.text())?;
-    if report.has(Status::Failed) {
-        return Ok(Verdict::Findings);
-    }
-    ensure!(!report.has(Status::Unknown), "some checks could not run");
-    Ok(Verdict::Fine)
+    report.verdict(args.strict)
 }
 
 impl Report {
+    fn verdict(&self, is_strict: bool) -> anyhow::Result<Verdict> {
+        if self.has(Status::Failed) || is_strict && self.has(Status::Warning) {
+            return Ok(Verdict::Findings);
+        }
+        ensure!(!self.has(Status::Unknown), "some checks could not run");
+        Ok(Verdict::Fine)
+    }
+
     async fn check_installation(&mut self, client: &Client, namespace: &str) {
         self.add(Subject::Crds, installation::crds(client).await);
         self.add(Subject::Policies, installation::policies(client).await);
@@ -98,6 +106,7 @@ impl Report {
                         Subject::Tokens,
                         Subject::Health,
                         Subject::Trials,
+                        Subject::Accepted,
                     ],
                     &error,
                 );
@@ -115,20 +124,27 @@ impl Report {
         };
         let trials = Box::pin(trials).await;
         let found = live::clusters(client, namespace).await;
+        let accepted = found.as_deref().map_or_else(Finding::unknown, clusters::accepted);
         let health = found.map(|found| (!lacks_operator).then(|| clusters::health(&found)));
         self.add(
             Subject::Health,
             health.and_then(|it| it.context("only a running operator can tell")),
         );
         self.add(Subject::Trials, trials);
+        self.add(Subject::Accepted, Ok(accepted));
     }
 
     fn add_unreachable(&mut self, error: &anyhow::Error) {
-        use Subject::{Crds, Health, Hosts, Operator, Policies, Tokens, Trials, Versions};
+        use Subject::{
+            Accepted, Crds, Health, Hosts, Operator, Policies, Tokens, Trials, Versions,
+        };
         let fix = "on a standalone server, `pvecm-server status` shows what is down";
         self.add(Subject::ApiServer, Ok(Finding::failed(describe(error), fix)));
         let reason = anyhow::anyhow!("needs the API server");
-        self.skip(&[Crds, Policies, Operator, Versions, Hosts, Tokens, Health, Trials], &reason);
+        self.skip(
+            &[Crds, Policies, Operator, Versions, Hosts, Tokens, Health, Trials, Accepted],
+            &reason,
+        );
     }
 
     fn add(&mut self, name: Subject, result: anyhow::Result<Finding>) {
@@ -177,6 +193,24 @@ impl Subject {
             Self::Tokens => "Tokens",
             Self::Health => "Health",
             Self::Trials => "Trials",
+            Self::Accepted => "Accepted",
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_warning_fails_only_a_strict_check() {
+        let verdicts = |finding| {
+            let mut report = Report::default();
+            report.add(Subject::Trials, Ok(finding));
+            [false, true].map(|is_strict| report.verdict(is_strict).unwrap())
+        };
+        assert_eq!(verdicts(Finding::ok("")), [Verdict::Fine; 2]);
+        assert_eq!(verdicts(Finding::warning("", "")), [Verdict::Fine, Verdict::Findings]);
+        assert_eq!(verdicts(Finding::failed("", "")), [Verdict::Findings; 2]);
     }
 }

@@ -5,6 +5,7 @@
 
 mod addresses;
 mod choice;
+mod healthy;
 mod lost_writes;
 mod mandate;
 mod other_files;
@@ -32,7 +33,7 @@ use crate::dialogue::rollout::{progress, waiting_plan};
 use crate::dialogue::user::{self, Detail};
 use crate::exit::{Verdict, refuse};
 use crate::output::{self, Text, Tone};
-use crate::render::problems;
+use crate::render::{problems, verdict};
 use crate::source::live::{self, ClusterSnapshot, condition};
 use crate::{duration, interruption};
 
@@ -80,6 +81,8 @@ struct Session<'a> {
     /// The problems of the last step, which are not printed again.
     shown: Vec<String>,
     has_acted: bool,
+    /// All trials were requested after the last action.
+    has_tried: bool,
     /// The conflicts among lost writes were shown. Each run asks once.
     has_shown_conflicts: bool,
 }
@@ -109,6 +112,7 @@ pub async fn repair(editor: &Editor, args: &Args) -> anyhow::Result<Verdict> {
         approved: Vec::new(),
         shown: Vec::new(),
         has_acted,
+        has_tried: false,
         has_shown_conflicts: false,
     };
     loop {
@@ -141,8 +145,8 @@ impl Session<'_> {
         let stalled = condition(cluster, kind::STALLED, "True");
         if is_healthy && !self.has_acted {
             // The planner is blocked for a moment after a node has come back.
-            let is_certain = stalled.is_none() || self.follower.quiet_time() >= STAYS_HEALTHY;
-            return is_certain.then(|| self.end(snapshot, stalled.is_none())).transpose();
+            let patience = if stalled.is_none() { Duration::ZERO } else { STAYS_HEALTHY };
+            return self.end_after(patience, snapshot, stalled.is_none()).await;
         }
         self.show_new(
             faults.iter().map(|it| format!("{}. {}", it.headline, it.evidence)).collect(),
@@ -199,7 +203,25 @@ impl Session<'_> {
             (false, true) => SETTLES_WITHIN,
             (false, false) => NOTHING_FOLLOWS,
         };
-        (self.follower.quiet_time() >= patience).then(|| self.end(snapshot, is_done)).transpose()
+        self.end_after(patience, snapshot, is_done).await
+    }
+
+    /// Ends the command once nothing has happened for a time. The trials may first find more to do.
+    async fn end_after(
+        &mut self,
+        patience: Duration,
+        snapshot: &ClusterSnapshot,
+        is_healthy: bool,
+    ) -> anyhow::Result<Option<Verdict>> {
+        if self.follower.quiet_time() < patience {
+            return Ok(None);
+        }
+        if is_healthy && !self.has_tried {
+            self.has_tried = true;
+            Box::pin(healthy::run_trials(self.editor, &snapshot.cluster)).await?;
+            return Ok(None);
+        }
+        self.end(snapshot, is_healthy).map(Some)
     }
 
     /// `None` if no lost write has a conflict, or the user decides none.
@@ -274,7 +296,7 @@ impl Session<'_> {
     }
 
     const fn note_action(&mut self) {
-        self.has_acted = true;
+        (self.has_acted, self.has_tried) = (true, false);
         self.follower.mark_active();
     }
 
@@ -316,8 +338,10 @@ impl Session<'_> {
 
     fn end(&self, snapshot: &ClusterSnapshot, is_healthy: bool) -> anyhow::Result<Verdict> {
         let (cluster, mut text) = (&snapshot.cluster, Text::default());
-        if is_healthy {
-            text.verdict(&self.editor.name, Tone::Good, "Healthy");
+        let healthy = healthy::verdict(cluster).filter(|_| is_healthy);
+        let is_healthy = healthy.is_some();
+        if let Some(healthy) = healthy {
+            text = healthy;
         } else {
             text.blank();
             text.verdict(&self.editor.name, Tone::Bad, "no further repair is known");
@@ -330,7 +354,10 @@ impl Session<'_> {
             let failure = failure.and_then(|it| it.status.as_ref()?.message.as_deref());
             let stalled = condition(cluster, kind::STALLED, "True");
             let cause = stalled.map(|stalled| stalled.message.as_str()).or(failure);
-            text.facts(&Vec::from_iter(cause.map(|cause| ("Blocked", cause.to_owned()))));
+            let mut facts = verdict::trial_facts(cluster);
+            facts.extend(cause.map(|cause| ("Blocked", cause.to_owned())));
+            text.facts(&facts);
+            verdict::add_accepted(&mut text, cluster);
         }
         output::show(&text)?;
         self.name_other_change(snapshot)?;

@@ -18,7 +18,9 @@ fn after(mut spec: Value, line: &str) -> Result<Value, String> {
     match parsed.map_err(|error| error.to_string())?.command {
         SpecCommand::Link(command) => command.edit(&mut spec).map_err(|error| error.to_string())?,
         SpecCommand::Migration(command) => command.edit(&mut spec),
-        SpecCommand::Accept(args) => args.edit(&mut spec).map_err(|error| error.to_string())?,
+        SpecCommand::Accept(args) => {
+            args.edit(&mut spec, &crashes()).map_err(|error| error.to_string())?;
+        }
         other => panic!("{other:?}"),
     }
     Ok(spec)
@@ -200,4 +202,33 @@ fn all_obstacles_of_a_new_node_are_found_before_its_agent_is_installed() {
     let flags: Vec<_> =
         nodes::hindrances(&spec, &facts, false).into_iter().map(|it| it.1).collect();
     assert_eq!(flags, [Some("--with-guests"), Some("--name NAME --allow-host-edits"), None]);
+}
+
+/// n1 has a crash of the future, so that its entry never expires.
+fn crashes() -> Vec<pvecm_crds::problem::Problem> {
+    let crash = json!({"code": "NodeCrashed", "severity": "Risk", "node": "n1", "headline": "",
+        "since": "2200-01-01T00:00:00Z"});
+    vec![serde_json::from_value(crash).unwrap()]
+}
+
+#[test]
+fn a_reboot_is_dismissed_with_its_time_and_old_dismissals_go() {
+    let mut spec = by_addresses();
+    spec["acceptedProblems"] = json!([{"code": "NodeReset", "at": "2020-01-01T00:00:00Z"}]);
+    let spec = after(spec, "accept NodeCrashed").unwrap();
+    let entry = json!({"code": "NodeCrashed", "node": "n1", "at": "2200-01-01T00:00:00Z"});
+    assert_eq!(spec["acceptedProblems"], json!([entry]));
+    let by_time = "accept NodeCrashed --node n1 --at 2200-01-01T00:00:00Z";
+    assert_eq!(after(by_addresses(), by_time).unwrap(), spec);
+    assert_eq!(after(spec, "accept NodeCrashed --node n1 --withdraw").unwrap(), by_addresses());
+    assert!(after(by_addresses(), "accept NodeReset").unwrap_err().starts_with("no NodeReset is"));
+}
+
+#[test]
+fn a_node_that_does_not_work_is_not_accepted_but_an_old_entry_can_be_withdrawn() {
+    let error = after(by_addresses(), "accept DatabaseDamaged --node n1").unwrap_err();
+    assert!(error.starts_with("DatabaseDamaged means that a node does not work"), "{error}");
+    let mut spec = by_addresses();
+    spec["acceptedProblems"] = json!([{"code": "DatabaseDamaged"}]);
+    assert_eq!(after(spec, "accept DatabaseDamaged --withdraw").unwrap(), by_addresses());
 }

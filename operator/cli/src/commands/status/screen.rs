@@ -11,6 +11,7 @@ use pvecm_crds::problem::Problem;
 
 use super::health::{self, Health, condition, offline_members};
 use crate::output::{Text, Tone};
+use crate::render::verdict::{add_accepted, trial_facts};
 use crate::render::{absence, problems};
 
 /// The state of a cluster in a few words, and their colour.
@@ -43,6 +44,7 @@ pub fn screen(cluster: &PveCluster, outage: Option<&str>) -> Text {
     problems::add_reboots(&mut text, &status.problems);
     facts.extend(progress(cluster, status));
     facts.extend(state(status));
+    facts.extend(trial_facts(cluster));
     text.blank();
     text.facts(&facts);
     if !status.nodes.is_empty() {
@@ -52,6 +54,7 @@ pub fn screen(cluster: &PveCluster, outage: Option<&str>) -> Text {
     }
     add_details(&mut text, status);
     problems::add_risks(&mut text, &status.problems);
+    add_accepted(&mut text, cluster);
     text
 }
 
@@ -349,6 +352,15 @@ quorum.expected_votes   -      -          -      9         n2
             "{screen}"
         );
         assert!(screen.contains("(SettingLeftover). The values.\n  Next: the edit"), "{screen}");
+    }
+
+    #[test]
+    fn a_failed_trial_and_what_is_accepted_are_shown() {
+        let screen = shown(fake::with_accepted_failure(), None);
+        let trials = "Trials   1 passed, 1 failed\n         SSH for migrations and consoles fails from n1 to n2\n";
+        assert!(screen.contains(trials) && screen.contains("\nSshStopped on n2\n"), "{screen}");
+        assert!(screen.contains("accept SshStopped --node n2 --withdraw --in prod"), "{screen}");
+        assert!(!screen.contains("NodeCrashed"), "that crash is too old to be listed: {screen}");
     }
 
     #[test]

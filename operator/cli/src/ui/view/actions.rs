@@ -8,6 +8,7 @@ use pvecm_core::whatif::Asked;
 use super::buttons::Buttons;
 use super::widgets::{bullets, card, plain, prose};
 use crate::commands::host::absence::AWAY_EFFECT;
+use crate::commands::spec::accept::STILL_LISTED;
 use crate::commands::whatif::{Cluster, predict};
 use crate::failure::describe;
 use crate::source::live::ClusterSnapshot;
@@ -92,7 +93,13 @@ fn effect(snapshot: &ClusterSnapshot, action: &Action) -> Markup {
             @let code = action.field("code").unwrap_or_default();
             p.lead { (plain(code)) " will no longer be listed or sent for " (node) "." }
             p { (prose(Code::named(code).page().means)) }
-            p { "No node changes. The problem is still listed if it costs the cluster its quorum." }
+            p { "No node changes. " (STILL_LISTED) }
+        },
+        Kind::Dismiss => html! {
+            p.lead { "This reboot of " (node) " will move to the history. The next one will be listed again." }
+        },
+        Kind::Withdraw => html! {
+            p.lead { (plain(action.field("code").unwrap_or_default())) " will be listed and sent again for " (node) "." }
         },
         Kind::Away => html! {
             p.lead { (node) " will count as switched off until you declare it back." }

@@ -82,10 +82,15 @@ impl Buttons<'_> {
     /// The ways to live with a problem.
     pub fn alternatives(self, problem: &Problem) -> Markup {
         let node = problem.node.as_deref().unwrap_or_default();
-        let action = if Code::named(&problem.code) == Code::NodeOffline {
+        let code = Code::named(&problem.code);
+        let action = if code == Code::NodeOffline {
             Some(Action::from(Kind::Away))
-        } else if problem.severity == Severity::Critical {
+        } else if problem.severity == Severity::Critical || !code.can_be_accepted() {
             None
+        } else if code.is_event() {
+            // The time keeps the button from dismissing a later reboot that nobody has seen.
+            let dismiss = Action::from(Kind::Dismiss).with("code", &problem.code);
+            problem.since.as_ref().map(|since| dismiss.with("at", &since.0.to_string()))
         } else {
             Some(Action::from(Kind::Accept).with("code", &problem.code))
         };

@@ -7,7 +7,7 @@ use pvecm_crds::cluster::{Drifted, LinkFault, PveClusterStatus};
 use super::buttons::Buttons;
 use super::votes::Votes;
 use super::widgets::{bullets, card, plain, prose, table};
-use super::{changes, decisions, diagram, matrix, problems};
+use super::{changes, decisions, diagram, matrix, problems, verdict};
 use crate::commands::status::health::offline_members;
 use crate::commands::status::screen::{margin, qdevice};
 use crate::source::live::ClusterSnapshot;
@@ -33,7 +33,9 @@ pub fn view(buttons: Buttons<'_>, snapshot: &ClusterSnapshot, link: Option<i32>)
                 (card("quorum", "Quorum", &quorum(status)))
                 @if !is_change_on_top { (open_change(id, snapshot)) }
                 (problems::attention(buttons, cluster))
+                (verdict::trials(cluster))
                 (problems::risks(buttons, status))
+                (verdict::accepted(buttons, cluster))
             }
             div.wide {
                 (card("topology", "Nodes and links", &diagram::view(&topology, None)))

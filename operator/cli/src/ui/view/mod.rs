@@ -15,6 +15,7 @@ mod problems;
 #[cfg(test)]
 mod tests;
 mod transcript;
+mod verdict;
 mod votes;
 mod whatif;
 mod widgets;

@@ -127,3 +127,22 @@ fn text_from_hosts_and_addresses_stays_text() {
         assert!(html.contains("&lt;img") && !html.contains("<img"), "{html}");
     }
 }
+
+#[test]
+fn a_crash_is_dismissed_with_its_time_and_a_broken_node_is_not_offered() {
+    let mut cluster = with_problem("NodeCrashed", "");
+    cluster["status"]["problems"][0]["since"] = json!("2026-01-01T03:12:20Z");
+    let html = status(&cluster, Powers::Act);
+    assert!(html.contains("at=2026-01-01T03") && html.contains("do=Dismiss"), "{html}");
+    assert!(!html.contains("do=Accept"), "{html}");
+    assert!(!status(&with_problem("DatabaseDamaged", ""), Powers::Act).contains("do=Accept"));
+    assert!(status(&with_problem("SshStopped", ""), Powers::Act).contains("do=Accept"));
+}
+
+#[test]
+fn failed_trials_and_what_is_accepted_are_on_the_page() {
+    let cluster = fake::with_accepted_failure();
+    let html = status(&cluster, Powers::Act);
+    assert!(html.contains("fails from n1 to n2") && html.contains("do=Withdraw"), "{html}");
+    assert!(status(&cluster, Powers::Read).contains("accept SshStopped --node n2 --withdraw"));
+}

@@ -53,7 +53,7 @@ pub fn conditions(cluster: &PveCluster, facts: &Facts<'_>) -> Vec<Condition> {
         links_healthy(facts),
         drifted(facts),
         paused(cluster),
-        healthy(cluster, facts.problems),
+        healthy(cluster, facts.problems, super::trials::are_running(facts.seen)),
     ];
     with_times(cluster, drafts, facts.now)
 }
@@ -295,8 +295,9 @@ fn drifted(facts: &Facts<'_>) -> Draft {
     Draft::new(kind::DRIFTED, "True", Reason::EditedElsewhere, sentence)
 }
 
-/// A finding that has not lasted yet leaves a healthy cluster healthy, but does not make one so.
-fn healthy(cluster: &PveCluster, problems: &Problems) -> Draft {
+/// A finding that has not lasted yet leaves a healthy cluster healthy, but does not make one so. The
+/// same holds for a trial without a result.
+fn healthy(cluster: &PveCluster, problems: &Problems, awaits_trials: bool) -> Draft {
     let mut stored = cluster.status.iter().flat_map(|status| &status.conditions);
     let was_healthy = stored.any(|it| it.type_ == kind::HEALTHY && it.status == "True");
     let faults: Vec<_> = problems.listed.iter().filter(|it| it.is_fault()).collect();
@@ -304,7 +305,9 @@ fn healthy(cluster: &PveCluster, problems: &Problems) -> Draft {
         let message = named(faults.iter().take(NAMED).map(|it| it.headline.clone()), faults.len());
         let reason = Code::named(&first.code).name();
         Draft { kind: kind::HEALTHY, status: "False", reason, message }
-    } else if problems.is_undecided && !(was_healthy && problems.recheck.is_some()) {
+    } else if problems.is_undecided && !(was_healthy && problems.recheck.is_some())
+        || awaits_trials && !was_healthy
+    {
         Draft::new(
             kind::HEALTHY,
             "Unknown",
@@ -312,7 +315,13 @@ fn healthy(cluster: &PveCluster, problems: &Problems) -> Draft {
             "the health checks have no result yet",
         )
     } else {
-        Draft::new(kind::HEALTHY, "True", Reason::AsWanted, "the health checks find no problem")
+        let mut message = "the health checks find no problem".to_owned();
+        let accepted = cluster.spec.accepted();
+        if !accepted.is_empty() {
+            let first = accepted.iter().take(NAMED).map(ToString::to_string);
+            message += &format!(", apart from what is accepted: {}", named(first, accepted.len()));
+        }
+        Draft::new(kind::HEALTHY, "True", Reason::AsWanted, limited(&message))
     }
 }
 

@@ -215,6 +215,7 @@ fn status(
         plan: Some(plan_report(seen, decision)),
         problems: problems.listed,
         problem_history: problems.history,
+        trials: trials::table(seen, config),
         warnings: warnings(cluster),
         page_url: context.page_url.get().cloned(),
         maintenance: None,

@@ -1,15 +1,45 @@
-//! A change counts as done only after the nodes have tried each other (ADR 30).
+//! The table of trials. A change counts as done only after the nodes have tried each other (ADR 30).
 
 use std::time::Duration;
 
 use kube::ResourceExt as _;
+use pvecm_core::conf::Config;
 use pvecm_core::health::Code;
+use pvecm_core::health::trials::Report;
 use pvecm_core::reason::{Cause, Obstacle};
 use pvecm_core::rollout::{NextStep, Status};
 use pvecm_crds::PveCluster;
+use pvecm_crds::host::HostHealth;
+use pvecm_crds::trials::TrialRow;
 
 use super::problems::Problems;
 use crate::cluster_controller::read::Observation;
+
+/// The host name and the health of each host whose report is current.
+fn reports(seen: &Observation) -> impl Iterator<Item = (&str, &HostHealth)> {
+    seen.state.observed.current().filter_map(|(host, view)| {
+        Some((view.hostname.as_str(), seen.hosts.get(host)?.status.as_ref()?.health.as_ref()?))
+    })
+}
+
+/// The rows of all nodes. Those of a node without a current report are unknown.
+pub fn table(seen: &Observation, config: Option<&Config>) -> Vec<TrialRow> {
+    let with_rows = || reports(seen).filter(|(_, health)| !health.trial_results.is_empty());
+    let Some(config) = config.filter(|_| with_rows().next().is_some()) else { return Vec::new() };
+    let mut table = Vec::new();
+    for node in config.nodes.iter().map(|node| node.name.as_str()) {
+        match with_rows().find(|(name, _)| *name == node) {
+            Some((_, health)) => table.extend(health.trial_results.iter().cloned()),
+            None => table.extend(TrialRow::of_node(node, config, &Report::default())),
+        }
+    }
+    table
+}
+
+/// Whether an agent is about to add a result to the table.
+pub fn are_running(seen: &Observation) -> bool {
+    reports(seen).any(|(_, health)| health.trials.is_some_and(|trials| trials.is_running))
+}
 
 /// The state to report if the cluster matches its spec, but its last change has not passed the trials.
 /// It stops no change, because the next one may be the cure.
@@ -23,12 +53,7 @@ pub fn unproven_change(
         seen.changes.iter().filter(|it| Some(&it.spec.cluster_ref.uid) == cluster.uid().as_ref());
     let last = own.filter(|change| change.outcome().is_some()).max_by_key(|it| it.spec.number);
     let last = last.filter(|_| decided.is_settled())?;
-    let answers = seen
-        .state
-        .observed
-        .current()
-        .filter_map(|(host, _)| seen.hosts.get(host)?.status.as_ref()?.health.as_ref()?.trials);
-    let answers: Vec<_> = answers.collect();
+    let answers: Vec<_> = reports(seen).filter_map(|(_, health)| health.trials).collect();
     let is_broken = answers.iter().any(|answer| answer.is_broken_by_change);
     let name = last.name_any();
     let listed = problems.listed.iter().find(|it| Code::named(&it.code).is_trial());

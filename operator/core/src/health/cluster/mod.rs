@@ -10,6 +10,7 @@ mod qdevice;
 mod quorum;
 mod renames;
 mod risks;
+mod stopped_nodes;
 mod trials;
 mod view;
 mod without_quorum;
@@ -47,6 +48,7 @@ pub fn find_problems(
     cluster.found.extend(risks::check(&cluster));
     let mut problems = without_symptoms(std::mem::take(&mut cluster.found));
     quorum::rate(&cluster, &mut problems);
+    stopped_nodes::mark_causes(&cluster, &mut problems);
     if let Some(name) = &scope.cluster {
         for problem in &mut problems {
             advise_repair(&cluster, name, problem);

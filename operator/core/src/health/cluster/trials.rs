@@ -1,4 +1,5 @@
-//! Drops the failed trials that another problem explains, and reduces the other pairs to their node.
+//! Drops the problem of a failed trial that another problem explains, and reduces the other pairs to
+//! their node. The table of trials keeps every failure.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -40,6 +41,7 @@ fn explains(cause: &Problem, failure: &Problem, from: &str, to: &str) -> bool {
         Code::DaemonStopped | Code::DaemonFailed => {
             at_target && !is_login && cause.stopped_unit() == Some("pveproxy")
         }
+        Code::CertificateNotLoaded => at_target && failure.code == Code::ProxyFails,
         Code::HostNameWrong | Code::MembersAddressStale => at_target,
         Code::CertificateMissing
         | Code::NodeRenamed

@@ -2,7 +2,7 @@
 
 use super::facts::{Certificate, HostFacts, NodeCertificates, Program, TrustFiles};
 use super::units::broken_package;
-use crate::health::trials::Stop;
+use crate::health::trials::{Function, Stop};
 use crate::node::root_keys::key_data;
 use crate::reason::code::Code;
 use crate::reason::compat::cause_and_fix;
@@ -30,7 +30,22 @@ pub(super) fn check(facts: &HostFacts<'_>) -> Vec<Problem> {
         found.extend(trust.certificates.iter().flat_map(|files| certificates(facts, trust, files)));
     }
     found.retain(|problem| is_confirmed(facts, problem.code));
+    found.extend(unloaded_certificate(facts));
     found
+}
+
+/// pveproxy reads its certificate only when it starts or reloads.
+fn unloaded_certificate(facts: &HostFacts<'_>) -> Option<Problem> {
+    let name = facts.name();
+    (facts.trials?.stop(name, Function::Proxy)? == Stop::OtherCertificate).then(|| {
+        let headline = format!("The web interface of {name} serves an outdated certificate");
+        facts
+            .problem(Code::CertificateNotLoaded, headline)
+            .because(format!(
+                "/etc/pve/nodes/{name} has another one, so the other nodes do not trust {name}."
+            ))
+            .then_run("systemctl reload-or-restart pveproxy")
+    })
 }
 
 /// A cause counts only if the node's login to itself fails in the way that it predicts. sshd may use
@@ -43,7 +58,7 @@ fn is_confirmed(facts: &HostFacts<'_>, code: Code) -> bool {
         Code::ClusterKeysRefused if !accepts_own_key(facts) => Stop::Denied,
         _other => return true,
     };
-    facts.trials.is_none_or(|report| report.failed_login(facts.name()) == Some(predicted))
+    facts.trials.is_none_or(|report| report.stop(facts.name(), Function::Login) == Some(predicted))
 }
 
 /// With its own key in root's file, the node's login to itself says nothing about the others' keys.

@@ -101,13 +101,22 @@ fn the_problem_of_an_agent_that_is_not_heard_has_not_ended() {
 #[test]
 fn an_accepted_warning_is_not_sent_unless_it_is_another_nodes_or_critical() {
     let sent = |node: &str, problems: &[Problem]| {
-        let accepted = vec![Acceptance::new("NodeOffline".to_owned(), Some(node.to_owned()))];
+        let accepted = vec![Acceptance::new("SshStopped".to_owned(), Some(node.to_owned()))];
         Sender { accepted, ..Sender::default() }.during(60, problems).len()
     };
-    let mut offline = of_n3(Code::NodeOffline);
-    assert_eq!((sent("n3", &offline), sent("n2", &offline)), (0, 1));
-    offline[0].severity = crate::health::Severity::Critical;
-    assert_eq!(sent("n3", &offline), 1);
+    let mut stopped = of_n3(Code::SshStopped);
+    assert_eq!((sent("n3", &stopped), sent("n2", &stopped)), (0, 1));
+    stopped[0].severity = crate::health::Severity::Critical;
+    assert_eq!(sent("n3", &stopped), 1);
+}
+
+#[test]
+fn a_node_that_does_not_work_is_announced_although_its_problem_is_accepted() {
+    for code in [Code::DatabaseDamaged, Code::CorosyncStopped, Code::NodeOffline] {
+        let accepted = vec![Acceptance::new(code.name().to_owned(), None)];
+        let sent = Sender { accepted, ..Sender::default() }.during(60, &of_n3(code));
+        assert_eq!(sent.len(), 1, "{code:?}");
+    }
 }
 
 #[test]

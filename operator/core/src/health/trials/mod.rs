@@ -69,6 +69,8 @@ pub enum Stop {
     HostKey,
     /// The node does not accept root's key.
     Denied,
+    /// pveproxy serves another certificate than /etc/pve has for its node.
+    OtherCertificate,
     /// Anything else.
     Other,
 }
@@ -119,14 +121,17 @@ pub type Outcome = Result<Vec<IpAddr>, Failure>;
 pub struct Report {
     /// The failures that have lasted, also that of the node's login to itself.
     pub failures: BTreeMap<Trial, Failure>,
+    /// Every known trial, and whether it has passed. One that is due again has not.
+    pub has_passed: BTreeMap<Trial, bool>,
     /// A node whose database has a write that this node has not received.
     pub is_behind: Option<String>,
 }
 
 impl Report {
-    /// How a node's login at its management address has failed.
-    pub(super) fn failed_login(&self, node: &str) -> Option<Stop> {
-        let is_meant = |trial: &Trial| trial.node == node && trial.function == Function::Login;
+    /// How a trial of a node has failed.
+    #[must_use]
+    pub fn stop(&self, node: &str, function: Function) -> Option<Stop> {
+        let is_meant = |trial: &Trial| trial.node == node && trial.function == function;
         self.failures.iter().find(|(trial, _)| is_meant(trial)).map(|(_, failure)| failure.stop)
     }
 }

@@ -34,6 +34,7 @@ struct Entry {
     next: Option<Duration>,
     /// Something has changed since the last result that counts.
     is_owed: bool,
+    has_passed: bool,
     failure: Option<Failing>,
 }
 
@@ -46,7 +47,7 @@ struct Failing {
 
 impl Entry {
     const fn owe(&mut self) {
-        (self.next, self.is_owed) = (Some(Duration::ZERO), true);
+        (self.next, self.is_owed, self.has_passed) = (Some(Duration::ZERO), true, false);
     }
 }
 
@@ -90,9 +91,7 @@ impl Schedule {
         if place <= NEIGHBOURS || has_failed {
             login.owe();
         }
-        if place > 0 {
-            self.entries.entry(trial(Function::Proxy)).or_default().owe();
-        }
+        self.entries.entry(trial(Function::Proxy)).or_default().owe();
     }
 
     /// Forgets the failures, because their cause may have ended, and repeats those trials and the
@@ -146,7 +145,7 @@ impl Schedule {
         let has_lasted = match outcome {
             Ok(addresses) => {
                 let next = (trial.function == Function::Proxy).then_some(now + PROXY_INTERVAL);
-                *entry = Entry { next, is_owed: false, failure: None };
+                *entry = Entry { next, is_owed: false, has_passed: true, failure: None };
                 self.learn_transfers(trial, &addresses);
                 false
             }
@@ -161,7 +160,8 @@ impl Schedule {
                     (false, false) => SOON,
                 };
                 let failure = Some(Failing { failure, since, has_lasted });
-                *entry = Entry { next: Some(now + pause), is_owed: !has_lasted, failure };
+                let next = Some(now + pause);
+                *entry = Entry { next, is_owed: !has_lasted, has_passed: false, failure };
                 has_lasted
             }
         };
@@ -192,6 +192,12 @@ impl Schedule {
     #[must_use]
     pub fn is_settled(&self) -> bool {
         self.current().all(|(_, entry)| !entry.is_owed)
+    }
+
+    /// The trials with the nodes that are ready, and whether each has passed.
+    #[must_use]
+    pub fn has_passed(&self) -> BTreeMap<Trial, bool> {
+        self.current().map(|(trial, entry)| (trial.clone(), entry.has_passed)).collect()
     }
 
     /// The failures that have lasted, with the nodes that are ready.

@@ -119,6 +119,24 @@ fn a_failure_is_forgotten_when_its_node_was_not_ready_in_between() {
 }
 
 #[test]
+fn a_trial_has_passed_only_until_it_is_due_again() {
+    let mut agent = Agent::of(1, 6);
+    let open = |agent: &Agent| {
+        let trials = agent.schedule.has_passed().into_iter().filter(|(_, has_passed)| !has_passed);
+        trials.map(|(it, _)| format!("{:?} {}", it.function, it.node)).collect::<Vec<_>>()
+    };
+    assert_eq!(open(&agent), ["Login n5", "Login n6"], "they wait for their hour");
+    agent.nodes[1].inputs = "new certificate".to_owned();
+    agent.answer = |_| Err(Failure::other("no"));
+    agent.logins_during(1);
+    assert_eq!(open(&agent), ["Proxy n2", "Login n2", "Login n5", "Login n6"]);
+    agent.answer = |_| Ok(Vec::new());
+    agent.schedule.request_all();
+    agent.logins_during(1);
+    assert_eq!(open(&agent), [""; 0]);
+}
+
+#[test]
 fn a_login_teaches_the_address_for_migrations() {
     let mut agent = Agent::of(1, 2);
     agent.answer = |trial| match trial.function {

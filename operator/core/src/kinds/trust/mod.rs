@@ -30,5 +30,6 @@ fn is_trust_problem(code: Code) -> bool {
             | Code::ClusterKeysRefused
             | Code::CertificateMissing
             | Code::CertificateExpired
+            | Code::CertificateNotLoaded
     )
 }

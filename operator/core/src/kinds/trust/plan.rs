@@ -55,6 +55,12 @@ pub(crate) fn plan(situation: Situation<'_>, symptoms: &Symptoms) -> Option<Plan
             (announcement(*member), Risk::NodeRestart, RepairAction::AnnounceAddress {})
         } else if has(&[Code::CertificateMissing, Code::CertificateExpired]) {
             (format!("Renew the certificate of {host}"), Risk::Live, trust(true))
+        } else if has(&[Code::CertificateNotLoaded]) {
+            (
+                format!("Run pvecm updatecerts on {host}, and reload pveproxy"),
+                Risk::Live,
+                trust(false),
+            )
         } else if has(&[Code::HostKeyChanged, Code::RootKeyUnknown, Code::ClusterKeysRefused]) {
             (
                 format!("Exchange the present SSH keys of {host} with the cluster"),

@@ -80,6 +80,12 @@ fn keys_wait_for_a_pmxcfs_that_hangs() {
 }
 
 #[test]
+fn a_certificate_that_pveproxy_has_not_loaded_is_not_renewed() {
+    let summary = next(&cluster(), &symptoms(Code::CertificateNotLoaded, &["n2"]));
+    assert_eq!(summary.unwrap(), "Run pvecm updatecerts on n2, and reload pveproxy");
+}
+
+#[test]
 fn renumbered_nodes_restart_with_their_new_addresses() {
     let summary =
         next(&renumbered(), &symptoms(Code::AddressMissing, &["n1", "n2", "n3"])).unwrap();

@@ -7,7 +7,8 @@ use pvecm_core::node::reunion::has_regained_quorum;
 use pvecm_core::node::state::HostState;
 
 use super::*;
-use crate::ports::{InterfaceAddress, Rejected};
+use crate::ports::{Host, InterfaceAddress, Rejected};
+use crate::testing::Inline;
 
 const BROKEN: &str = "totem {\n  config_version: 2\n";
 
@@ -23,7 +24,8 @@ fn run_with(
 ) -> Result<(), ActionError> {
     let stage = Stage { config, probes, back: None, ..stage(Course::Local) };
     let pending = Pending { parent: Some(text(1)), ..pending(fake, stage, Some(parent())) };
-    with_task(fake, &pending, |task| block_on(run_actions(&fake.host(), task, &[action])).map(drop))
+    let host = Host { workers: Arc::new(Inline), ..fake.host() };
+    with_task(fake, &pending, |task| block_on(run_actions(&host, task, &[action])).map(drop))
 }
 
 /// corosync runs version 1, and both files are broken.
@@ -184,4 +186,16 @@ fn a_writable_etc_pve_stands_for_quorum_only_while_corosync_is_silent() {
     };
     assert!(has_quorum(true, true));
     assert!(!has_quorum(false, true) && !has_quorum(true, false));
+}
+
+#[test]
+fn an_update_of_the_keys_reloads_only_a_pveproxy_with_another_certificate() {
+    for is_outdated in [false, true] {
+        let fake = FakeHost::member(&text(1));
+        fake.world().node_addresses = [("n1".to_owned(), [10, 0, 0, 1].into())].into();
+        fake.world().health.has_outdated_certificate = is_outdated;
+        let update = RepairAction::UpdateTrust { renews_certificate: false };
+        run(&fake, conf(1), Action::Repair(update)).unwrap();
+        assert_eq!(fake.world().daemon_reloads, u32::from(is_outdated));
+    }
 }

@@ -1,0 +1,38 @@
+//! The table of trials, and what is accepted.
+
+use maud::{Markup, html};
+use pvecm_crds::PveCluster;
+
+use super::buttons::Buttons;
+use super::widgets::{bullets, card, plain, prose};
+use crate::render::verdict as words;
+use crate::ui::action::{Action, Kind};
+
+pub fn trials(cluster: &PveCluster) -> Markup {
+    let table = words::trials(cluster);
+    let Some(summary) = table.summary() else { return html! {} };
+    let failures = table.failures();
+    let content = html! {
+        p { "SSH and the web interface between the nodes: " (summary) }
+        @if !failures.is_empty() { (bullets(&failures)) }
+    };
+    card("trials", "Trials", &content)
+}
+
+pub fn accepted(buttons: Buttons<'_>, cluster: &PveCluster) -> Markup {
+    let accepted = words::accepted(cluster);
+    let content = html! {
+        @for (entry, command) in &accepted {
+            article.problem {
+                h3 { (plain(&entry.to_string())) }
+                @if buttons.are_shown() {
+                    @let action = Action::from(Kind::Withdraw).with("code", &entry.code);
+                    p.buttons { (buttons.one(action.with("node", entry.node.as_deref().unwrap_or_default()))) }
+                } @else {
+                    p { "To list it again: " (prose(command)) }
+                }
+            }
+        }
+    };
+    html! { @if !accepted.is_empty() { (card("accepted", "Accepted, and therefore not listed", &content)) } }
+}
