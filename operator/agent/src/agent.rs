@@ -21,7 +21,6 @@ use tokio::time::Instant;
 
 use crate::api::ApiUpdate;
 use crate::api::cache::ApiCache;
-use crate::base::encryption::SealingKey;
 use crate::base::watchdog::LoopHeartbeat;
 use crate::components::env::Env;
 use crate::components::execute::executor::{Executor, JobResult};
@@ -33,6 +32,7 @@ use crate::components::status::build::applied;
 use crate::components::status::publisher::{Sources, StatusPublisher};
 use crate::components::succession::Succession;
 use crate::components::telemetry::metrics::MetricsExporter;
+use crate::host::encryption::SealingKey;
 use crate::host::identity::Identity;
 use crate::host::ledger_file::{LedgerError, LedgerFile};
 use crate::host::observe::Observation;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use pvecm_agent::base::encryption::SealingKey;
+use pvecm_agent::host::encryption::SealingKey;
 use pvecm_agent::ports::LedgerStore;
 use pvecm_core::situation::watchdog::MAX_CONFIRM_TIMEOUT_SECS;
 use tokio::task::JoinHandle;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use pvecm_core::node::repair::Retry;
 
-use crate::base::backoff::Backoff;
+use crate::host::backoff::Backoff;
 
 /// The timeout of one API call.
 pub(super) const CALL_TIMEOUT: Duration = Duration::from_secs(10);

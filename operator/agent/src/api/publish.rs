@@ -20,7 +20,7 @@ use tokio::sync::watch;
 
 use super::call::{RETRY, in_time, wait_to_retry};
 use super::older_crd;
-use crate::base::backoff::Backoff;
+use crate::host::backoff::Backoff;
 
 /// The name under which the agent owns fields.
 const FIELD_MANAGER: &str = "pvecm-agent";

@@ -19,7 +19,7 @@ use super::call::{RETRY, in_time, wait_to_retry};
 use super::connect::{AUTHORITY, client_trusting};
 use crate::STATE_FOLDER;
 use crate::adapters::replace_file;
-use crate::base::backoff::Backoff;
+use crate::host::backoff::Backoff;
 
 /// During a CA rotation, both CAs may be published for only a few hours, while a tenth of a token's
 /// lifetime can be nine days.

@@ -20,12 +20,12 @@ use crate::adapters::{FileStore, PublicFile, remove_unfinished, watch as watch_c
 use crate::agent::{Agent, Inputs};
 use crate::api::AgentChannels;
 use crate::base::detached::{self, Answer};
-use crate::base::encryption::SealingKey;
 use crate::base::watchdog::{LoopHeartbeat, supervise};
 use crate::base::{memory, systemd};
 use crate::commands::enrol::Enrol;
 use crate::commands::{boot_check, doctor, files, host_edits};
 use crate::components::status::build::status;
+use crate::host::encryption::SealingKey;
 use crate::host::identity::{Identity, Installed};
 use crate::host::ledger_file::LedgerFile;
 use crate::host::observe::Observation;

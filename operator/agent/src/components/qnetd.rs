@@ -12,9 +12,9 @@ use pvecm_core::node::ledger::Ledger;
 use pvecm_core::node::repair::{Retry, Work};
 use pvecm_crds::host::{ConnectedNodes, HostWitness, IssuedCertificate, ServedCluster};
 
-use crate::base::backoff::Backoff;
 use crate::base::certificate::fingerprint;
 use crate::components::env::Env;
+use crate::host::backoff::Backoff;
 use crate::host::ledger_file::{LedgerError, LedgerFile};
 use crate::ports::{Host, HostError, QnetdClients, Unit};
 

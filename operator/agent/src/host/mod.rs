@@ -1,12 +1,15 @@
 //! Reads and changes this host through the ports. Stages, self-repairs and commands share it.
 
+pub(crate) mod backoff;
 pub(crate) mod catalog;
+pub mod encryption;
 pub mod guest_import;
 pub(crate) mod guest_rule;
 pub mod host_edit;
 pub mod identity;
 pub(crate) mod inspect;
 pub mod inventory;
+pub(crate) mod job;
 pub mod ledger_file;
 pub(crate) mod link_evidence;
 pub mod observe;

@@ -12,7 +12,7 @@ use pvecm_core::node::precheck::{check_pinned_key, may_be_listed};
 use pvecm_core::protocol::{Key, Keys};
 use zeroize::Zeroizing;
 
-use crate::base::encryption::seal;
+use crate::host::encryption::seal;
 use crate::host::observe::{fingerprint, observe};
 use crate::host::operations::remove_authkey_copies;
 use crate::ports::{ConfLock, DiskFile, FileOperation, Host};

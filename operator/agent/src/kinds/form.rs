@@ -16,7 +16,7 @@ use pvecm_core::protocol::Attempt;
 
 use super::authkey;
 use super::join::{may_join, roll_back_join};
-use crate::base::encryption::seal;
+use crate::host::encryption::seal;
 use crate::host::inventory::read_inventory;
 use crate::host::observe::observe;
 use crate::kinds::authkey::receive_authkey;

@@ -56,7 +56,7 @@ mod tests {
     use pvecm_core::protocol::Attempt;
 
     use super::*;
-    use crate::base::encryption::SealingKey;
+    use crate::host::encryption::SealingKey;
     use crate::ports::{Clock as _, Votes};
     use crate::testing::{Device, FakeHost, Fault, MemoryStore};
 

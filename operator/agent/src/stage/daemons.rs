@@ -4,8 +4,8 @@ use pvecm_core::node::removal::check_daemons_stopped;
 
 use super::error::StageError;
 use super::task::Task;
-use crate::base::job::Job;
 use crate::host::inspect::is_in_local_mode;
+use crate::host::job::Job;
 use crate::host::observe::{observe, observe_known};
 use crate::ports::{Host, Source, Unit};
 

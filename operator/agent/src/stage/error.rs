@@ -15,7 +15,7 @@ use pvecm_core::pve::history::guest::Refusal;
 use pvecm_core::pve::references::OnlyNode;
 
 use super::path_check::PathFault;
-use crate::base::encryption::SealError;
+use crate::host::encryption::SealError;
 use crate::host::guest_import::ImportError;
 use crate::host::inventory::InventoryError;
 use crate::ports::{CorosyncError, HostError, NoAnswer};

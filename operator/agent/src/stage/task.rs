@@ -11,7 +11,7 @@ use zeroize::Zeroizing;
 
 use super::daemon_lock::DaemonTicket;
 use super::error::{ActionError, StageError, not_started};
-use crate::base::encryption::SealingKey;
+use crate::host::encryption::SealingKey;
 use crate::host::observe::observe;
 use crate::ports::Host;
 

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use pvecm_agent::adapters::{FileStore, StartBlock, server};
 use pvecm_agent::api::read_bootstrap;
-use pvecm_agent::base::encryption::SealingKey;
+use pvecm_agent::host::encryption::SealingKey;
 use pvecm_agent::host::ledger_file::LedgerFile;
 use pvecm_agent::ports::BlockRecord as _;
 use pvecm_compat::{HISTORY_RELEASES, HOST_EDIT_RELEASES, RELEASES, stored, stored_path};

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use pvecm_agent::agent::{Agent, Inputs};
 use pvecm_agent::api::ApiUpdate;
-use pvecm_agent::base::encryption::SealingKey;
+use pvecm_agent::host::encryption::SealingKey;
 use pvecm_agent::host::identity::Identity;
 use pvecm_agent::host::ledger_file::LedgerFile;
 use pvecm_agent::ports::LedgerStore;

@@ -41,9 +41,8 @@ const AGENT_LAYERS: [&str; 11] = [
 
 /// The modules of `components`, from the bottom up. A module may use those in earlier rows only.
 const COMPONENTS: &[&[&str]] = &[
-    &["telemetry"],
     &["env"],
-    &["exchange"],
+    &["exchange", "telemetry"],
     &["execute", "monitor", "qnetd", "repair", "succession"],
     &["status"],
     &["notify"],

@@ -131,9 +131,8 @@ async fn the_own_log_is_read_once_for_a_failure_and_is_sent_without_secrets() {
 }
 
 fn last_of_far_ends(fake: &FakeHost) -> Value {
-    let parse = |bytes: &Vec<u8>| {
-        serde_json::from_slice::<Value>(bytes).ok()?.get("farEnds").cloned()
-    };
+    let parse =
+        |bytes: &Vec<u8>| serde_json::from_slice::<Value>(bytes).ok()?.get("farEnds").cloned();
     fake.world().sent.iter().rev().find_map(parse).unwrap()
 }
 

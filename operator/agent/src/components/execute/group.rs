@@ -23,8 +23,8 @@ use tokio::sync::mpsc::UnboundedSender;
 use tracing::{Instrument as _, Span};
 
 use super::job::Job;
-use crate::base::encryption::SealingKey;
 use crate::components::telemetry::spans::{Step, step};
+use crate::host::encryption::SealingKey;
 use crate::host::guest_import;
 use crate::host::ledger_file::{LedgerError, LedgerFile};
 use crate::host::observe::observe;

@@ -15,7 +15,7 @@ use pvecm_core::node::precheck::check_member;
 use pvecm_core::node::verify::must_stay;
 use pvecm_core::protocol::{Effect, Event, WhichConfig};
 
-use crate::base::encryption::SealingKey;
+use crate::host::encryption::SealingKey;
 use crate::host::observe::observe;
 use crate::kinds::authkey::Exchange;
 use crate::kinds::form::roll_back_form;

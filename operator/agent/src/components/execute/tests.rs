@@ -17,7 +17,7 @@ use tokio::sync::mpsc::UnboundedReceiver;
 
 use super::group::{GroupRun, JobEvent, Jobs};
 use super::local::run as run_actions;
-use crate::base::encryption::{SealingKey, seal};
+use crate::host::encryption::{SealingKey, seal};
 use crate::host::ledger_file::LedgerFile;
 use crate::host::observe::observe;
 use crate::kinds::authkey;

@@ -9,9 +9,9 @@ use pvecm_core::node::state::HostState;
 use pvecm_crds::host::HostCatalog;
 use tokio::time::Instant;
 
-use crate::base::job::Job;
 use crate::components::env::Env;
 use crate::host::catalog::read_catalog;
+use crate::host::job::Job;
 
 /// A standalone host is probably being prepared for its join. A member is idle for years.
 const STANDALONE_INTERVAL: Duration = Duration::from_secs(5);

@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use crate::base::job::Job;
 use crate::components::env::Env;
+use crate::host::job::Job;
 
 const INTERVAL: Duration = Duration::from_secs(60);
 /// The pause between two readings while a write is awaited.

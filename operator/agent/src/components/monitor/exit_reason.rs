@@ -6,8 +6,8 @@ use pvecm_core::node::ledger::{Ledger, Pending};
 use pvecm_core::node::repair::Retry;
 use pvecm_core::node::state::HostState;
 
-use crate::base::backoff::Backoff;
 use crate::components::env::Env;
+use crate::host::backoff::Backoff;
 use crate::ports::Source;
 
 /// How often the journal is searched for a reason. The journal may lag, and a corosync that starts

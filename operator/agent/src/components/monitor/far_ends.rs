@@ -8,9 +8,9 @@ use pvecm_core::health::trials::Report;
 use pvecm_core::ids::NodeId;
 use serde::{Deserialize, Serialize};
 
-use crate::base::job::Job;
 use crate::components::env::Env;
 use crate::components::exchange::{Exchange, Topic};
+use crate::host::job::Job;
 use crate::host::server_log::server_log;
 
 /// What an agent tells the others.

@@ -9,12 +9,12 @@ use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
 use super::inspection::Inspections;
-use crate::base::job::Job;
 use crate::components::env::Env;
 use crate::components::exchange::{Exchange, Topic};
 use crate::history::survey::{
     ANSWERED_WITHIN_MS, Answer, Answers, GuestLocks, QUESTION_LASTS_MS, Question,
 };
+use crate::host::job::Job;
 use crate::ports::Note;
 
 /// One agent's state on this topic.

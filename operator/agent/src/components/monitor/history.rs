@@ -6,12 +6,12 @@ use pvecm_core::pve::history::HistoryReport;
 use pvecm_core::pve::history::loss::LossDetails;
 use tokio::time::Instant;
 
-use crate::base::job::Job;
 use crate::components::env::Env;
 use crate::components::exchange::{Exchange, Topic};
 use crate::history::recorder::Recorder;
 use crate::history::settings;
 use crate::history::surroundings::{Announcement, Surroundings};
+use crate::host::job::Job;
 
 /// A little less than the pause of an idle loop, so that each of its turns polls.
 const INTERVAL: Duration = Duration::from_millis(1_800);

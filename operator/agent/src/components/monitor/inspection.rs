@@ -11,11 +11,11 @@ use pvecm_core::node::ledger::Ledger;
 use pvecm_core::node::state::{HostState, InterfaceAddress};
 use tokio::time::Instant;
 
-use crate::base::job::Job;
 use crate::components::env::Env;
 use crate::host::inspect::{
     Reading, duplicates, inspect, link_addresses, refusal, stray_arrivals, unloaded_file,
 };
+use crate::host::job::Job;
 use crate::ports::Source;
 
 const INTERVAL: Duration = Duration::from_secs(10);
@@ -184,8 +184,8 @@ impl Inspections {
             reading.inspection.duplicates = known.unwrap_or_else(|| duplicates(&host, &state));
             // corosync also refuses a file for lack of a name or a library.
             let Inspection { resolved, program_faults, .. } = &reading.inspection;
-            let verdict = verdict
-                .filter(|_| judged_with.0 == *resolved && judged_with.1 == *program_faults);
+            let verdict =
+                verdict.filter(|_| judged_with.0 == *resolved && judged_with.1 == *program_faults);
             reading.inspection.config_refusal = verdict.unwrap_or_else(|| refusal(&host, &file?));
             reading.inspection.stray_arrivals =
                 arrivals.unwrap_or_else(|| stray_arrivals(&host, &state));

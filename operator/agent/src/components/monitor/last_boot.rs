@@ -11,8 +11,8 @@ use pvecm_core::node::state::HostState;
 use pvecm_crds::host::{HostLinkFault, LinkClass};
 use tokio::time::Instant;
 
-use crate::base::job::Job;
 use crate::components::env::Env;
+use crate::host::job::Job;
 use crate::ports::{Host, Source};
 
 /// The pause after a write that has failed, as on a full disk.

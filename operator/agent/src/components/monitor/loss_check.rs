@@ -11,8 +11,8 @@ use pvecm_core::net::link_quality::{Limits, Pings};
 use pvecm_crds::host::{HostLinkFault, LinkClass};
 use tokio::time::Instant;
 
-use crate::base::job::Job;
 use crate::components::env::Env;
+use crate::host::job::Job;
 use crate::host::paths::{PathRequest, asks, measured};
 use crate::ports::{CorosyncView, Host, InterfaceAddress, Source};
 

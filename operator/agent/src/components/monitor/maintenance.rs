@@ -6,8 +6,8 @@ use pvecm_core::pve::ha::Evacuation;
 use pvecm_crds::maintenance::{CEPH_OBJECTS, MaintenanceAnswer, MaintenanceTask};
 use tokio::time::Instant;
 
-use crate::base::job::Job;
 use crate::components::env::Env;
+use crate::host::job::Job;
 use crate::ports::{Host, Source};
 
 const INTERVAL: Duration = Duration::from_secs(3);

@@ -8,8 +8,8 @@ use pvecm_core::net::link_quality::{Limits, LinkClass, Measured};
 use pvecm_crds::host::{DuplicateAddress, HostMeasured, MeasuredWay};
 use pvecm_crds::limited;
 
-use crate::base::job::Job;
 use crate::components::env::Env;
+use crate::host::job::Job;
 use crate::host::paths::{PathError, PathRequest, asks, measured, own_new};
 use crate::ports::{CorosyncView, Host, InterfaceAddress, Reach};
 

@@ -12,10 +12,10 @@ use pvecm_crds::host::{HostLinkFault, LinkClass};
 use pvecm_crds::limited;
 use tokio::time::Instant;
 
-use crate::base::backoff::Backoff;
-use crate::base::job::Job;
 use crate::components::env::Env;
+use crate::host::backoff::Backoff;
 use crate::host::inspect::PathTests;
+use crate::host::job::Job;
 use crate::host::link_evidence::{LinkEvidence, test_and_watch};
 use crate::host::paths::asks;
 use crate::ports::{CorosyncView, Source};

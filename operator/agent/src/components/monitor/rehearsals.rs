@@ -6,8 +6,8 @@ use pvecm_core::situation::rehearsal::{Intent, Rehearsal};
 use pvecm_crds::host::HostRehearsals;
 use tokio::time::Instant;
 
-use crate::base::job::Job;
 use crate::components::env::Env;
+use crate::host::job::Job;
 use crate::kinds::rehearsal::rehearse;
 
 /// The operator's question is answered again after this time, because an approval may take days.

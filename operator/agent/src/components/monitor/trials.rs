@@ -12,9 +12,9 @@ use tokio::time::Instant;
 
 use super::database_versions::DatabaseVersions;
 use super::inspection::Inspections;
-use crate::base::job::Job;
 use crate::components::env::Env;
 use crate::components::exchange::{Exchange, Topic};
+use crate::host::job::Job;
 use crate::host::trials::{run_all, transfer_networks};
 
 /// How long an answer waits for nodes that are about to be ready.

@@ -15,11 +15,11 @@ use pvecm_crds::host::{NotificationTest, PveHostStatus};
 use tokio::time::Instant;
 
 use self::test_message::TestMessage;
-use crate::base::job::Job;
 use crate::components::env::Env;
 use crate::components::exchange::{Exchange, Topic};
 use crate::components::monitor::Monitors;
 use crate::components::status::{build, own_view};
+use crate::host::job::Job;
 use crate::host::ledger_file::LedgerFile;
 use crate::host::paths::any_answers;
 use crate::ports::{Notification, Source};

@@ -3,8 +3,8 @@
 use pvecm_crds::host::NotificationTest;
 use pvecm_crds::limited;
 
-use crate::base::job::Job;
 use crate::components::env::Env;
+use crate::host::job::Job;
 use crate::ports::{Channel, Notification};
 
 /// The last test and the running one.

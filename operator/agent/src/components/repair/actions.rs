@@ -7,8 +7,8 @@ use pvecm_core::node::ledger::Ledger;
 use pvecm_core::node::state::CorosyncView;
 
 use crate::api::left_for;
-use crate::base::backoff::Backoff;
 use crate::components::env::Env;
+use crate::host::backoff::Backoff;
 use crate::host::ledger_file::{LedgerError, LedgerFile};
 use crate::host::observe::observe;
 use crate::host::operations::{

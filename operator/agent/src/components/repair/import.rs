@@ -6,7 +6,7 @@ use futures::FutureExt;
 use tokio::sync::oneshot::error::TryRecvError;
 use tokio::sync::{Notify, oneshot};
 
-use crate::base::backoff::Backoff;
+use crate::host::backoff::Backoff;
 use crate::host::guest_import::{ImportError, import};
 use crate::ports::Host;
 

@@ -10,8 +10,8 @@ use std::time::Duration;
 use pvecm_core::node::repair::{REARM_AFTER, Repair, Retry, Situation, Verdict, verdict};
 use tokio::time::Instant;
 
-use crate::base::backoff::Backoff;
 use crate::components::env::Env;
+use crate::host::backoff::Backoff;
 use crate::host::ledger_file::{LedgerError, LedgerFile};
 use crate::ports::Source;
 use import::ImportJob;

@@ -8,7 +8,7 @@ use pvecm_core::node::ledger::Arrival;
 use tokio::sync::oneshot::error::TryRecvError;
 use tokio::sync::{Notify, oneshot};
 
-use crate::base::backoff::Backoff;
+use crate::host::backoff::Backoff;
 use crate::host::ledger_file::{LedgerError, LedgerFile};
 use crate::ports::{Host, HostError, Source, SshTrust};
 
