@@ -61,17 +61,25 @@ impl Server {
     }
 }
 
-/// Makes a host's stored measurements and trials the answer to a patch of its `spec.measure`.
+/// Answers a patch that asks a host to measure or to rehearse, for which the plugin would wait a minute.
+/// The host's stored measurements and trials are the answer, and a rehearsal finds nothing.
 fn answer_as_agent(request: &Request, objects: &mut [Value]) {
     let patch: Value = serde_json::from_slice(&request.body).unwrap_or_default();
-    let Some(number) = patch.pointer("/spec/measure") else { return };
     let name = request.path.rsplit('/').next().unwrap();
-    for host in objects.iter_mut().filter(|object| object["metadata"]["name"] == name) {
+    let Some(host) = objects.iter_mut().find(|object| object["metadata"]["name"] == name) else {
+        return;
+    };
+    if let Some(number) = patch.pointer("/spec/measure") {
         for field in ["/status/measured/request", "/status/health/trials/request"] {
             if let Some(answered) = host.pointer_mut(field) {
                 answered.clone_from(number);
             }
         }
+    }
+    if patch[0]["path"] == "/spec/rehearsal"
+        && let Some(health) = host.pointer_mut("/status/health")
+    {
+        health["rehearsals"] = json!({"request": patch[0]["value"]["request"]});
     }
 }
 
