@@ -23,12 +23,12 @@ use crate::{
 /// The fuzzing time per parser, which is enough to rediscover earlier findings.
 const FUZZ_SECONDS: u32 = 10;
 
-/// The unit tests, and the test targets that need root but no lab. The manifests of those say
-/// `test = false`.
-const UNIT_TARGETS: [&str; 3] = ["--tests", "--test=standin", "--test=recorder"];
-
-/// The name of the unit tests in the record of what has passed.
-const UNIT_TESTS: &str = "unit tests";
+/// The tests that need no lab, by name. The manifests of those that need root say `test = false`.
+/// They have a build of their own, because cargo ignores `--test` beside `--tests`.
+const UNIT_TARGETS: [(&str, &[&str]); 2] = [
+    ("unit tests", &["--tests"]),
+    ("tests that need root", &["--test=standin", "--test=recorder"]),
+];
 
 /// The options of `cargo xtask test`.
 #[derive(Debug, clap::Args)]
@@ -170,7 +170,14 @@ impl Run<'_> {
             results.add(|count| self.scenarios.run(Group::OneLab, count));
             results.add(|count| self.scenarios.run(Group::TwoLabs, count));
             let unit_tests = unit_tests.join().unwrap_or_else(|_| Err(anyhow!("a build panicked")));
-            results.add(|count| unit_tests?.map_or(Ok(()), |tests| self.unit_tests(&tests, count)));
+            match unit_tests {
+                Ok(built) => {
+                    for (name, tests) in built {
+                        results.add(|count| self.unit_tests(name, &tests, count));
+                    }
+                }
+                Err(error) => results.errors.push(error),
+            }
             results.wait_for(simulation);
             results.wait_for(lints);
             let under_load =
@@ -181,19 +188,22 @@ impl Run<'_> {
         results
     }
 
-    /// `None` if this run does not need them.
-    fn build_unit_tests(&self) -> Result<Option<Tests>> {
-        if !self.args.has(Part::UnitTests) || self.passed.earlier().any(|name| name == UNIT_TESTS) {
-            return Ok(None);
+    /// Builds those that this run needs.
+    fn build_unit_tests(&self) -> Result<Vec<(&'static str, Tests)>> {
+        let mut built = Vec::new();
+        for (name, targets) in UNIT_TARGETS {
+            if self.args.has(Part::UnitTests) && !self.passed.earlier().any(|it| it == name) {
+                built.push((name, Tests::build(&format!("the {name}"), Priority::Idle, targets)?));
+            }
         }
-        Tests::build("the unit tests", Priority::Idle, &UNIT_TARGETS).map(Some)
+        Ok(built)
     }
 
-    fn unit_tests(&self, tests: &Tests, count: &mut Count) -> Result<()> {
+    fn unit_tests(&self, name: &str, tests: &Tests, count: &mut Count) -> Result<()> {
         let mut run = tests.run(Priority::Normal, "not binary(=sim)")?;
         run.env_remove(check::MAY_SKIP).args(self.args.runner_options());
-        step(UNIT_TESTS, || count.add(run))?;
-        self.passed.add(UNIT_TESTS)
+        step(name, || count.add(run))?;
+        self.passed.add(name)
     }
 
     /// Runs the simulation's tests. They only compute, and the optimised build repays its time.
