@@ -74,8 +74,10 @@ fn a_precondition_that_costs_the_quorum_is_critical() {
     assert_eq!(found, [(Code::RingNameMoved, Severity::Critical); 3]);
 }
 
+type Fault = fn(&mut Host);
+
 /// Adds the faults from the last to the first. Each must replace the one before it.
-fn assert_order(faults: &[(Code, fn(&mut Host))]) {
+fn assert_order(faults: &[(Code, Fault)]) {
     let mut host = Host::healthy();
     for (code, fault) in faults.iter().rev() {
         fault(&mut host);
@@ -94,7 +96,7 @@ fn the_first_precondition_of_corosync_that_fails_is_the_cause() {
         (Code::AuthkeyMissing, |host| host.state.authkey = None),
         (Code::ConfigRefused, |host| host.inspection.config_refusal = Some("no".to_owned())),
         (Code::CorosyncOutdated, |host| {
-            host.state.idle = Some(Idle::Outrun { theirs: 9, mine: 7 })
+            host.state.idle = Some(Idle::Outrun { theirs: 9, mine: 7 });
         }),
         (Code::CorosyncStopped, |host| _ = host.stop_corosync()),
     ]);
@@ -110,7 +112,7 @@ fn the_first_precondition_of_pmxcfs_that_fails_is_the_cause() {
         (Code::DiskFull, |host| host.set_free_mib(1)),
         (Code::HostNameUnresolved, |host| host.resolve("n1", "127.0.1.1")),
         (Code::DatabaseDamaged, |host| {
-            *host.stop_pmxcfs() = failed_unit("unable to open database")
+            *host.stop_pmxcfs() = failed_unit("unable to open database");
         }),
         (Code::MountPointNotEmpty, |host| host.inspection.has_files_below_mount = true),
         (Code::PmxcfsStopped, |host| _ = host.stop_pmxcfs()),

@@ -14,6 +14,7 @@ use crate::ports::{BootLog, Channel, HostError, Inspector, Notification, Notifie
 
 /// The part of the host that only the health checks read.
 #[derive(Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "each is an independent fault")]
 pub struct Health {
     /// The MTU of every interface. With `None`, nothing is known about them.
     pub mtu: Option<u32>,

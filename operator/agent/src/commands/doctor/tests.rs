@@ -273,10 +273,10 @@ fn reports_a_file_that_cannot_be_parsed() {
 fn a_problem_fails_the_check_and_a_risk_does_not() {
     let problem = |code| Problem::new(code, Subject::default(), "It").because("So.").then("act");
     one(Wrong, "health: It. So. (NodeOffline)\n", |facts| {
-        facts.problems = vec![problem(Code::NodeOffline)]
+        facts.problems = vec![problem(Code::NodeOffline)];
     });
     one(Note, "risk: It. So. (SingleLink)\n", |facts| {
-        facts.problems = vec![problem(Code::SingleLink)]
+        facts.problems = vec![problem(Code::SingleLink)];
     });
 }
 
