@@ -886,7 +886,9 @@ spec:
                                           - recipient
                                           type: object
                                         updateTrust:
-                                          description: Run `pvecm updatecerts`.
+                                          description: Run `pvecm updatecerts`, and
+                                            reload a pveproxy that serves another
+                                            certificate.
                                           properties:
                                             renewsCertificate:
                                               description: Also replace the node's
@@ -1729,11 +1731,19 @@ spec:
             properties:
               acceptedProblems:
                 description: The warnings and risks that are neither listed, nor sent,
-                  nor repaired. A critical problem is always listed.
+                  nor repaired. A critical problem is always listed, and so is a node
+                  that does not work and is not declared away.
                 items:
                   description: A kind of warning or risk that the administrator wants
                     to live with.
                   properties:
+                    at:
+                      description: 'For a reboot, such as `NodeCrashed`: its `since`
+                        in `status.problems`. Only that reboot is dismissed. Without
+                        it, all later ones are hidden too.'
+                      format: date-time
+                      nullable: true
+                      type: string
                     code:
                       description: The problem's code, such as `SshStopped`.
                       maxLength: 64
@@ -3166,6 +3176,14 @@ spec:
                 description: The next planned change, and what it waits for.
                 nullable: true
                 properties:
+                  notes:
+                    description: The entries of `waiting` that only inform, and stand
+                      for no work.
+                    items:
+                      maxLength: 1024
+                      type: string
+                    maxItems: 64
+                    type: array
                   sentence:
                     description: A summary of the next change.
                     maxLength: 1024
@@ -3256,6 +3274,48 @@ spec:
                       format: date-time
                       nullable: true
                       type: string
+                    steps:
+                      description: The parts of `next`, for programs. Absent if an
+                        earlier release has found the problem.
+                      items:
+                        description: A part of a problem's next step. Without a command,
+                          it is work that its text describes.
+                        properties:
+                          command:
+                            description: The arguments of a `kubectl pvecm` command.
+                            items:
+                              maxLength: 1024
+                              type: string
+                            maxItems: 64
+                            type: array
+                          nodes:
+                            description: The nodes on which to run the shell command.
+                              Absent if any member will do.
+                            items:
+                              maxLength: 1024
+                              type: string
+                            maxItems: 64
+                            type: array
+                          preconditions:
+                            description: 'What has to hold first: `Quorum`, `NoRunningChange`,
+                              or `WritableDisk` on the problem''s node.'
+                            items:
+                              maxLength: 64
+                              type: string
+                            maxItems: 8
+                            type: array
+                          shellCommand:
+                            description: A shell command.
+                            maxLength: 1024
+                            nullable: true
+                            type: string
+                          text:
+                            description: The words before the command.
+                            maxLength: 1024
+                            type: string
+                        type: object
+                      maxItems: 16
+                      type: array
                     until:
                       description: When it ended. Present only in the history.
                       format: date-time
@@ -3334,6 +3394,48 @@ spec:
                       format: date-time
                       nullable: true
                       type: string
+                    steps:
+                      description: The parts of `next`, for programs. Absent if an
+                        earlier release has found the problem.
+                      items:
+                        description: A part of a problem's next step. Without a command,
+                          it is work that its text describes.
+                        properties:
+                          command:
+                            description: The arguments of a `kubectl pvecm` command.
+                            items:
+                              maxLength: 1024
+                              type: string
+                            maxItems: 64
+                            type: array
+                          nodes:
+                            description: The nodes on which to run the shell command.
+                              Absent if any member will do.
+                            items:
+                              maxLength: 1024
+                              type: string
+                            maxItems: 64
+                            type: array
+                          preconditions:
+                            description: 'What has to hold first: `Quorum`, `NoRunningChange`,
+                              or `WritableDisk` on the problem''s node.'
+                            items:
+                              maxLength: 64
+                              type: string
+                            maxItems: 8
+                            type: array
+                          shellCommand:
+                            description: A shell command.
+                            maxLength: 1024
+                            nullable: true
+                            type: string
+                          text:
+                            description: The words before the command.
+                            maxLength: 1024
+                            type: string
+                        type: object
+                      maxItems: 16
+                      type: array
                     until:
                       description: When it ended. Present only in the history.
                       format: date-time
@@ -3407,6 +3509,56 @@ spec:
                 - present
                 type: object
                 x-kubernetes-map-type: atomic
+              trials:
+                description: What works between the nodes, by function and node. A
+                  failure stays here even if a problem explains it or is accepted.
+                  Absent if no agent runs trials.
+                items:
+                  description: The results of one function from one node to the others.
+                  properties:
+                    failed:
+                      description: The nodes at which it has failed.
+                      items:
+                        maxLength: 64
+                        minLength: 1
+                        type: string
+                      maxItems: 64
+                      type: array
+                    from:
+                      description: The node that has tried the others.
+                      maxLength: 64
+                      minLength: 1
+                      type: string
+                    function:
+                      description: '`Proxy`: the web interface''s TLS handshake with
+                        port 8006. `Login`: root''s SSH login at the management address.
+                        `Transfer`: that login on the network for migration or replication.'
+                      enum:
+                      - Proxy
+                      - Login
+                      - Transfer
+                      type: string
+                    passed:
+                      description: The number of nodes at which the trial has passed.
+                      format: int32
+                      maximum: 64
+                      minimum: 0
+                      type: integer
+                    unknown:
+                      description: The nodes without a current result.
+                      items:
+                        maxLength: 64
+                        minLength: 1
+                        type: string
+                      maxItems: 64
+                      type: array
+                  required:
+                  - from
+                  - function
+                  - passed
+                  type: object
+                maxItems: 192
+                type: array
               warnings:
                 description: Entries of the spec that are valid but probably mistaken,
                   such as an accepted problem with an unknown code. They stop no change.
@@ -3896,6 +4048,37 @@ spec:
                   it releases the claim.
                 nullable: true
                 properties:
+                  accepted:
+                    description: The cluster's accepted problems and risks, for `pvecm-agent
+                      doctor`.
+                    items:
+                      description: A kind of warning or risk that the administrator
+                        wants to live with.
+                      properties:
+                        at:
+                          description: 'For a reboot, such as `NodeCrashed`: its `since`
+                            in `status.problems`. Only that reboot is dismissed. Without
+                            it, all later ones are hidden too.'
+                          format: date-time
+                          nullable: true
+                          type: string
+                        code:
+                          description: The problem's code, such as `SshStopped`.
+                          maxLength: 64
+                          minLength: 1
+                          type: string
+                        node:
+                          description: The node for which it is accepted. If unset,
+                            it is accepted for all.
+                          maxLength: 64
+                          minLength: 1
+                          nullable: true
+                          type: string
+                      required:
+                      - code
+                      type: object
+                    maxItems: 160
+                    type: array
                   configDigest:
                     description: Digest of the corosync.conf that the operator already
                       has. The agent omits that file's contents from its status.
@@ -3903,6 +4086,58 @@ spec:
                     minLength: 64
                     nullable: true
                     type: string
+                  failedTrials:
+                    description: The other nodes' trials that fail at this node, for
+                      `pvecm-agent doctor`.
+                    items:
+                      description: The results of one function from one node to the
+                        others.
+                      properties:
+                        failed:
+                          description: The nodes at which it has failed.
+                          items:
+                            maxLength: 64
+                            minLength: 1
+                            type: string
+                          maxItems: 64
+                          type: array
+                        from:
+                          description: The node that has tried the others.
+                          maxLength: 64
+                          minLength: 1
+                          type: string
+                        function:
+                          description: '`Proxy`: the web interface''s TLS handshake
+                            with port 8006. `Login`: root''s SSH login at the management
+                            address. `Transfer`: that login on the network for migration
+                            or replication.'
+                          enum:
+                          - Proxy
+                          - Login
+                          - Transfer
+                          type: string
+                        passed:
+                          description: The number of nodes at which the trial has
+                            passed.
+                          format: int32
+                          maximum: 64
+                          minimum: 0
+                          type: integer
+                        unknown:
+                          description: The nodes without a current result.
+                          items:
+                            maxLength: 64
+                            minLength: 1
+                            type: string
+                          maxItems: 64
+                          type: array
+                      required:
+                      - from
+                      - function
+                      - passed
+                      type: object
+                    maxItems: 192
+                    type: array
                   fileHistory:
                     description: The cluster's `spec.fileHistory`.
                     nullable: true
@@ -4043,11 +4278,19 @@ spec:
                     nullable: true
                     properties:
                       accepted:
-                        description: The cluster's `spec.acceptedProblems`.
+                        description: The entries of the cluster's `spec.acceptedProblems`
+                          that hide a kind of problem.
                         items:
                           description: A kind of warning or risk that the administrator
                             wants to live with.
                           properties:
+                            at:
+                              description: 'For a reboot, such as `NodeCrashed`: its
+                                `since` in `status.problems`. Only that reboot is
+                                dismissed. Without it, all later ones are hidden too.'
+                              format: date-time
+                              nullable: true
+                              type: string
                             code:
                               description: The problem's code, such as `SshStopped`.
                               maxLength: 64
@@ -4144,6 +4387,50 @@ spec:
                               format: date-time
                               nullable: true
                               type: string
+                            steps:
+                              description: The parts of `next`, for programs. Absent
+                                if an earlier release has found the problem.
+                              items:
+                                description: A part of a problem's next step. Without
+                                  a command, it is work that its text describes.
+                                properties:
+                                  command:
+                                    description: The arguments of a `kubectl pvecm`
+                                      command.
+                                    items:
+                                      maxLength: 1024
+                                      type: string
+                                    maxItems: 64
+                                    type: array
+                                  nodes:
+                                    description: The nodes on which to run the shell
+                                      command. Absent if any member will do.
+                                    items:
+                                      maxLength: 1024
+                                      type: string
+                                    maxItems: 64
+                                    type: array
+                                  preconditions:
+                                    description: 'What has to hold first: `Quorum`,
+                                      `NoRunningChange`, or `WritableDisk` on the
+                                      problem''s node.'
+                                    items:
+                                      maxLength: 64
+                                      type: string
+                                    maxItems: 8
+                                    type: array
+                                  shellCommand:
+                                    description: A shell command.
+                                    maxLength: 1024
+                                    nullable: true
+                                    type: string
+                                  text:
+                                    description: The words before the command.
+                                    maxLength: 1024
+                                    type: string
+                                type: object
+                              maxItems: 16
+                              type: array
                             until:
                               description: When it ended. Present only in the history.
                               format: date-time
@@ -4852,6 +5139,48 @@ spec:
                           format: date-time
                           nullable: true
                           type: string
+                        steps:
+                          description: The parts of `next`, for programs. Absent if
+                            an earlier release has found the problem.
+                          items:
+                            description: A part of a problem's next step. Without
+                              a command, it is work that its text describes.
+                            properties:
+                              command:
+                                description: The arguments of a `kubectl pvecm` command.
+                                items:
+                                  maxLength: 1024
+                                  type: string
+                                maxItems: 64
+                                type: array
+                              nodes:
+                                description: The nodes on which to run the shell command.
+                                  Absent if any member will do.
+                                items:
+                                  maxLength: 1024
+                                  type: string
+                                maxItems: 64
+                                type: array
+                              preconditions:
+                                description: 'What has to hold first: `Quorum`, `NoRunningChange`,
+                                  or `WritableDisk` on the problem''s node.'
+                                items:
+                                  maxLength: 64
+                                  type: string
+                                maxItems: 8
+                                type: array
+                              shellCommand:
+                                description: A shell command.
+                                maxLength: 1024
+                                nullable: true
+                                type: string
+                              text:
+                                description: The words before the command.
+                                maxLength: 1024
+                                type: string
+                            type: object
+                          maxItems: 16
+                          type: array
                         until:
                           description: When it ended. Present only in the history.
                           format: date-time
@@ -4954,6 +5283,11 @@ spec:
                     description: The answer to `status.cluster.maintenance`.
                     nullable: true
                     properties:
+                      cephObjects:
+                        description: Whether the obstacle is an objection of Ceph.
+                          An agent of an earlier release does not report it.
+                        nullable: true
+                        type: boolean
                       obstacle:
                         description: Why the task is not done. Absent if it is.
                         maxLength: 1024
@@ -5248,6 +5582,57 @@ spec:
                     description: The pvecm-server to which the agent reports runs
                       on this host.
                     type: boolean
+                  trialResults:
+                    description: This node's rows of the cluster's `status.trials`.
+                    items:
+                      description: The results of one function from one node to the
+                        others.
+                      properties:
+                        failed:
+                          description: The nodes at which it has failed.
+                          items:
+                            maxLength: 64
+                            minLength: 1
+                            type: string
+                          maxItems: 64
+                          type: array
+                        from:
+                          description: The node that has tried the others.
+                          maxLength: 64
+                          minLength: 1
+                          type: string
+                        function:
+                          description: '`Proxy`: the web interface''s TLS handshake
+                            with port 8006. `Login`: root''s SSH login at the management
+                            address. `Transfer`: that login on the network for migration
+                            or replication.'
+                          enum:
+                          - Proxy
+                          - Login
+                          - Transfer
+                          type: string
+                        passed:
+                          description: The number of nodes at which the trial has
+                            passed.
+                          format: int32
+                          maximum: 64
+                          minimum: 0
+                          type: integer
+                        unknown:
+                          description: The nodes without a current result.
+                          items:
+                            maxLength: 64
+                            minLength: 1
+                            type: string
+                          maxItems: 64
+                          type: array
+                      required:
+                      - from
+                      - function
+                      - passed
+                      type: object
+                    maxItems: 3
+                    type: array
                   trials:
                     description: How far the agent has come with trying SSH and port
                       8006 of the other nodes. Failures are among the findings. Absent
@@ -5263,6 +5648,9 @@ spec:
                       isBrokenByChange:
                         description: A trial that passed before a change has failed
                           ever since.
+                        type: boolean
+                      isRunning:
+                        description: A trial is due and has no result yet.
                         type: boolean
                       request:
                         description: The value of `spec.measure`.

@@ -408,12 +408,84 @@ spec:
                 description: The `PveCluster` that manages this host. Written by the operator. The first `PveCluster` to claim a host keeps it until it releases the claim.
                 nullable: true
                 properties:
+                  accepted:
+                    description: The cluster's accepted problems and risks, for `pvecm-agent doctor`.
+                    items:
+                      description: A kind of warning or risk that the administrator wants to live with.
+                      properties:
+                        at:
+                          description: 'For a reboot, such as `NodeCrashed`: its `since` in `status.problems`. Only that reboot is dismissed. Without it, all later ones are hidden too.'
+                          format: date-time
+                          nullable: true
+                          type: string
+                        code:
+                          description: The problem's code, such as `SshStopped`.
+                          maxLength: 64
+                          minLength: 1
+                          type: string
+                        node:
+                          description: The node for which it is accepted. If unset, it is accepted for all.
+                          maxLength: 64
+                          minLength: 1
+                          nullable: true
+                          type: string
+                      required:
+                      - code
+                      type: object
+                    maxItems: 160
+                    type: array
                   configDigest:
                     description: Digest of the corosync.conf that the operator already has. The agent omits that file's contents from its status.
                     maxLength: 64
                     minLength: 64
                     nullable: true
                     type: string
+                  failedTrials:
+                    description: The other nodes' trials that fail at this node, for `pvecm-agent doctor`.
+                    items:
+                      description: The results of one function from one node to the others.
+                      properties:
+                        failed:
+                          description: The nodes at which it has failed.
+                          items:
+                            maxLength: 64
+                            minLength: 1
+                            type: string
+                          maxItems: 64
+                          type: array
+                        from:
+                          description: The node that has tried the others.
+                          maxLength: 64
+                          minLength: 1
+                          type: string
+                        function:
+                          description: '`Proxy`: the web interface''s TLS handshake with port 8006. `Login`: root''s SSH login at the management address. `Transfer`: that login on the network for migration or replication.'
+                          enum:
+                          - Proxy
+                          - Login
+                          - Transfer
+                          type: string
+                        passed:
+                          description: The number of nodes at which the trial has passed.
+                          format: int32
+                          maximum: 64.0
+                          minimum: 0.0
+                          type: integer
+                        unknown:
+                          description: The nodes without a current result.
+                          items:
+                            maxLength: 64
+                            minLength: 1
+                            type: string
+                          maxItems: 64
+                          type: array
+                      required:
+                      - from
+                      - function
+                      - passed
+                      type: object
+                    maxItems: 192
+                    type: array
                   fileHistory:
                     description: The cluster's `spec.fileHistory`.
                     nullable: true
@@ -543,10 +615,15 @@ spec:
                     nullable: true
                     properties:
                       accepted:
-                        description: The cluster's `spec.acceptedProblems`.
+                        description: The entries of the cluster's `spec.acceptedProblems` that hide a kind of problem.
                         items:
                           description: A kind of warning or risk that the administrator wants to live with.
                           properties:
+                            at:
+                              description: 'For a reboot, such as `NodeCrashed`: its `since` in `status.problems`. Only that reboot is dismissed. Without it, all later ones are hidden too.'
+                              format: date-time
+                              nullable: true
+                              type: string
                             code:
                               description: The problem's code, such as `SshStopped`.
                               maxLength: 64
@@ -630,6 +707,44 @@ spec:
                               format: date-time
                               nullable: true
                               type: string
+                            steps:
+                              description: The parts of `next`, for programs. Absent if an earlier release has found the problem.
+                              items:
+                                description: A part of a problem's next step. Without a command, it is work that its text describes.
+                                properties:
+                                  command:
+                                    description: The arguments of a `kubectl pvecm` command.
+                                    items:
+                                      maxLength: 1024
+                                      type: string
+                                    maxItems: 64
+                                    type: array
+                                  nodes:
+                                    description: The nodes on which to run the shell command. Absent if any member will do.
+                                    items:
+                                      maxLength: 1024
+                                      type: string
+                                    maxItems: 64
+                                    type: array
+                                  preconditions:
+                                    description: 'What has to hold first: `Quorum`, `NoRunningChange`, or `WritableDisk` on the problem''s node.'
+                                    items:
+                                      maxLength: 64
+                                      type: string
+                                    maxItems: 8
+                                    type: array
+                                  shellCommand:
+                                    description: A shell command.
+                                    maxLength: 1024
+                                    nullable: true
+                                    type: string
+                                  text:
+                                    description: The words before the command.
+                                    maxLength: 1024
+                                    type: string
+                                type: object
+                              maxItems: 16
+                              type: array
                             until:
                               description: When it ended. Present only in the history.
                               format: date-time
@@ -1260,6 +1375,44 @@ spec:
                           format: date-time
                           nullable: true
                           type: string
+                        steps:
+                          description: The parts of `next`, for programs. Absent if an earlier release has found the problem.
+                          items:
+                            description: A part of a problem's next step. Without a command, it is work that its text describes.
+                            properties:
+                              command:
+                                description: The arguments of a `kubectl pvecm` command.
+                                items:
+                                  maxLength: 1024
+                                  type: string
+                                maxItems: 64
+                                type: array
+                              nodes:
+                                description: The nodes on which to run the shell command. Absent if any member will do.
+                                items:
+                                  maxLength: 1024
+                                  type: string
+                                maxItems: 64
+                                type: array
+                              preconditions:
+                                description: 'What has to hold first: `Quorum`, `NoRunningChange`, or `WritableDisk` on the problem''s node.'
+                                items:
+                                  maxLength: 64
+                                  type: string
+                                maxItems: 8
+                                type: array
+                              shellCommand:
+                                description: A shell command.
+                                maxLength: 1024
+                                nullable: true
+                                type: string
+                              text:
+                                description: The words before the command.
+                                maxLength: 1024
+                                type: string
+                            type: object
+                          maxItems: 16
+                          type: array
                         until:
                           description: When it ended. Present only in the history.
                           format: date-time
@@ -1356,6 +1509,10 @@ spec:
                     description: The answer to `status.cluster.maintenance`.
                     nullable: true
                     properties:
+                      cephObjects:
+                        description: Whether the obstacle is an objection of Ceph. An agent of an earlier release does not report it.
+                        nullable: true
+                        type: boolean
                       obstacle:
                         description: Why the task is not done. Absent if it is.
                         maxLength: 1024
@@ -1630,6 +1787,52 @@ spec:
                   runsServer:
                     description: The pvecm-server to which the agent reports runs on this host.
                     type: boolean
+                  trialResults:
+                    description: This node's rows of the cluster's `status.trials`.
+                    items:
+                      description: The results of one function from one node to the others.
+                      properties:
+                        failed:
+                          description: The nodes at which it has failed.
+                          items:
+                            maxLength: 64
+                            minLength: 1
+                            type: string
+                          maxItems: 64
+                          type: array
+                        from:
+                          description: The node that has tried the others.
+                          maxLength: 64
+                          minLength: 1
+                          type: string
+                        function:
+                          description: '`Proxy`: the web interface''s TLS handshake with port 8006. `Login`: root''s SSH login at the management address. `Transfer`: that login on the network for migration or replication.'
+                          enum:
+                          - Proxy
+                          - Login
+                          - Transfer
+                          type: string
+                        passed:
+                          description: The number of nodes at which the trial has passed.
+                          format: int32
+                          maximum: 64.0
+                          minimum: 0.0
+                          type: integer
+                        unknown:
+                          description: The nodes without a current result.
+                          items:
+                            maxLength: 64
+                            minLength: 1
+                            type: string
+                          maxItems: 64
+                          type: array
+                      required:
+                      - from
+                      - function
+                      - passed
+                      type: object
+                    maxItems: 3
+                    type: array
                   trials:
                     description: How far the agent has come with trying SSH and port 8006 of the other nodes. Failures are among the findings. Absent on a host without Proxmox VE's tools.
                     nullable: true
@@ -1642,6 +1845,9 @@ spec:
                         type: integer
                       isBrokenByChange:
                         description: A trial that passed before a change has failed ever since.
+                        type: boolean
+                      isRunning:
+                        description: A trial is due and has no result yet.
                         type: boolean
                       request:
                         description: The value of `spec.measure`.

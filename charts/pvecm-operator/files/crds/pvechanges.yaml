@@ -763,7 +763,7 @@ spec:
                                           - recipient
                                           type: object
                                         updateTrust:
-                                          description: Run `pvecm updatecerts`.
+                                          description: Run `pvecm updatecerts`, and reload a pveproxy that serves another certificate.
                                           properties:
                                             renewsCertificate:
                                               description: Also replace the node's certificate.

@@ -57,10 +57,15 @@ spec:
             description: 'The desired state of the cluster. An unset setting is not managed: it keeps its current value on the hosts. `rollout.removedSettings` decides about a setting that you remove.'
             properties:
               acceptedProblems:
-                description: The warnings and risks that are neither listed, nor sent, nor repaired. A critical problem is always listed.
+                description: The warnings and risks that are neither listed, nor sent, nor repaired. A critical problem is always listed, and so is a node that does not work and is not declared away.
                 items:
                   description: A kind of warning or risk that the administrator wants to live with.
                   properties:
+                    at:
+                      description: 'For a reboot, such as `NodeCrashed`: its `since` in `status.problems`. Only that reboot is dismissed. Without it, all later ones are hidden too.'
+                      format: date-time
+                      nullable: true
+                      type: string
                     code:
                       description: The problem's code, such as `SshStopped`.
                       maxLength: 64
@@ -1230,6 +1235,13 @@ spec:
                 description: The next planned change, and what it waits for.
                 nullable: true
                 properties:
+                  notes:
+                    description: The entries of `waiting` that only inform, and stand for no work.
+                    items:
+                      maxLength: 1024
+                      type: string
+                    maxItems: 64
+                    type: array
                   sentence:
                     description: A summary of the next change.
                     maxLength: 1024
@@ -1308,6 +1320,44 @@ spec:
                       format: date-time
                       nullable: true
                       type: string
+                    steps:
+                      description: The parts of `next`, for programs. Absent if an earlier release has found the problem.
+                      items:
+                        description: A part of a problem's next step. Without a command, it is work that its text describes.
+                        properties:
+                          command:
+                            description: The arguments of a `kubectl pvecm` command.
+                            items:
+                              maxLength: 1024
+                              type: string
+                            maxItems: 64
+                            type: array
+                          nodes:
+                            description: The nodes on which to run the shell command. Absent if any member will do.
+                            items:
+                              maxLength: 1024
+                              type: string
+                            maxItems: 64
+                            type: array
+                          preconditions:
+                            description: 'What has to hold first: `Quorum`, `NoRunningChange`, or `WritableDisk` on the problem''s node.'
+                            items:
+                              maxLength: 64
+                              type: string
+                            maxItems: 8
+                            type: array
+                          shellCommand:
+                            description: A shell command.
+                            maxLength: 1024
+                            nullable: true
+                            type: string
+                          text:
+                            description: The words before the command.
+                            maxLength: 1024
+                            type: string
+                        type: object
+                      maxItems: 16
+                      type: array
                     until:
                       description: When it ended. Present only in the history.
                       format: date-time
@@ -1376,6 +1426,44 @@ spec:
                       format: date-time
                       nullable: true
                       type: string
+                    steps:
+                      description: The parts of `next`, for programs. Absent if an earlier release has found the problem.
+                      items:
+                        description: A part of a problem's next step. Without a command, it is work that its text describes.
+                        properties:
+                          command:
+                            description: The arguments of a `kubectl pvecm` command.
+                            items:
+                              maxLength: 1024
+                              type: string
+                            maxItems: 64
+                            type: array
+                          nodes:
+                            description: The nodes on which to run the shell command. Absent if any member will do.
+                            items:
+                              maxLength: 1024
+                              type: string
+                            maxItems: 64
+                            type: array
+                          preconditions:
+                            description: 'What has to hold first: `Quorum`, `NoRunningChange`, or `WritableDisk` on the problem''s node.'
+                            items:
+                              maxLength: 64
+                              type: string
+                            maxItems: 8
+                            type: array
+                          shellCommand:
+                            description: A shell command.
+                            maxLength: 1024
+                            nullable: true
+                            type: string
+                          text:
+                            description: The words before the command.
+                            maxLength: 1024
+                            type: string
+                        type: object
+                      maxItems: 16
+                      type: array
                     until:
                       description: When it ended. Present only in the history.
                       format: date-time
@@ -1445,6 +1533,52 @@ spec:
                 - present
                 type: object
                 x-kubernetes-map-type: atomic
+              trials:
+                description: What works between the nodes, by function and node. A failure stays here even if a problem explains it or is accepted. Absent if no agent runs trials.
+                items:
+                  description: The results of one function from one node to the others.
+                  properties:
+                    failed:
+                      description: The nodes at which it has failed.
+                      items:
+                        maxLength: 64
+                        minLength: 1
+                        type: string
+                      maxItems: 64
+                      type: array
+                    from:
+                      description: The node that has tried the others.
+                      maxLength: 64
+                      minLength: 1
+                      type: string
+                    function:
+                      description: '`Proxy`: the web interface''s TLS handshake with port 8006. `Login`: root''s SSH login at the management address. `Transfer`: that login on the network for migration or replication.'
+                      enum:
+                      - Proxy
+                      - Login
+                      - Transfer
+                      type: string
+                    passed:
+                      description: The number of nodes at which the trial has passed.
+                      format: int32
+                      maximum: 64.0
+                      minimum: 0.0
+                      type: integer
+                    unknown:
+                      description: The nodes without a current result.
+                      items:
+                        maxLength: 64
+                        minLength: 1
+                        type: string
+                      maxItems: 64
+                      type: array
+                  required:
+                  - from
+                  - function
+                  - passed
+                  type: object
+                maxItems: 192
+                type: array
               warnings:
                 description: Entries of the spec that are valid but probably mistaken, such as an accepted problem with an unknown code. They stop no change.
                 items:

@@ -963,7 +963,7 @@ _pvecm__agent() {
             return 0
             ;;
         pvecm__subcmd__agent__subcmd__try)
-            opts="-h --json --help"
+            opts="-h --login --json --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
