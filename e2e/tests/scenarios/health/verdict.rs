@@ -1,4 +1,4 @@
-//! Healthy means that the trials have passed, and nothing is hidden for good.
+//! Healthy means that the trials have passed, and nothing is hidden permanently.
 
 use anyhow::{Context as _, Result, ensure};
 use pvecm_e2e::{Lab, wait_until};

@@ -183,7 +183,7 @@ impl Transaction<'_> {
         if (earliest..=self.now_secs).contains(&row.mtime) { row.mtime } else { self.now_secs }
     }
 
-    /// Keeps the versions that a merge may have undone, until a peer proves that merge.
+    /// Keeps the versions that a merge may have dropped, until a peer proves that merge.
     fn note_possible_merge(&mut self) -> rusqlite::Result<()> {
         let Some(merge) = &self.observed.merge else { return Ok(()) };
         let batch = self.batch();

@@ -48,7 +48,8 @@ impl Layer {
         Some(sum)
     }
 
-    /// The cards below an interface, and then the interface. A bridge counts what a card drops.
+    /// The physical interfaces below an interface, and then that interface itself. A bridge also
+    /// counts the packets that its port drops.
     fn all_of(host: &Host, interface: &str) -> Vec<Self> {
         let cards = host.inspector.interface(interface).map(|it| it.cards).unwrap_or_default();
         let layers = [cards, [interface.to_owned()].into()].into_iter().filter(|it| !it.is_empty());

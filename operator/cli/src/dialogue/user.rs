@@ -94,7 +94,7 @@ pub trait User {
         output::show(&plan.text())
     }
 
-    /// Blocks until the user has replied. `None` if nobody can be asked.
+    /// Blocks until the user has replied. `None` if there is no user to ask.
     fn ask(&self, question: Question) -> anyhow::Result<Option<String>>;
 }
 
@@ -141,7 +141,7 @@ fn ask(text: &str, replies: Replies) -> anyhow::Result<Option<String>> {
     current().ask(Question { text: text.to_owned(), replies })
 }
 
-/// Asks a question whose default is no. `None` if nobody can be asked.
+/// Asks a question whose default is no. `None` if there is no user to ask.
 pub fn confirm(question: &str) -> anyhow::Result<Option<bool>> {
     let reply = ask(question, Replies::YesOrNo)?;
     Ok(reply.map(|reply| ["y", YES].iter().any(|yes| reply.eq_ignore_ascii_case(yes))))

@@ -146,7 +146,7 @@ pub const OF_A_PAIR: &[Fault] = &[
         ..USUAL
     },
     Fault {
-        // A guest's bridge takes the packets that arrive, as it does with a VLAN of the card.
+        // A guest's bridge takes the packets that arrive, as it does with a VLAN of the interface.
         inject: &[Sh(
             "n2",
             "ip link add vmbr9 up type bridge; ip link set net1 master vmbr9; ip neighbour flush dev net1",
@@ -209,7 +209,7 @@ pub const OF_UNITS_AND_CARDS: &[Fault] = &[
         ..USUAL
     },
     Fault {
-        // knet keeps repeating a packet that the card does not take.
+        // knet keeps repeating a packet that the interface does not take.
         inject: &[Sh("n2", "tc qdisc add dev net1 root pfifo limit 0")],
         causes: &["CorosyncHangs n2"],
         says: "no packet leaves net1",

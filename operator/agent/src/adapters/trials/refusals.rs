@@ -22,7 +22,7 @@ impl Refusals {
         Self(PathBuf::from(DIRECTORY).join(node))
     }
 
-    /// Call for a node that bans nobody, so that `doctor` and `try` do not repeat an old failure.
+    /// Call for a node that bans no address, so that `doctor` and `try` do not repeat an old failure.
     pub fn forget(&self) {
         let _there_was_none = fs::remove_file(&self.0);
     }

@@ -88,7 +88,7 @@ impl Buttons<'_> {
         } else if problem.severity == Severity::Critical || !code.can_be_accepted() {
             None
         } else if code.is_event() {
-            // The time keeps the button from dismissing a later reboot that nobody has seen.
+            // The time keeps the button from dismissing a later reboot that the user has not seen.
             let dismiss = Action::from(Kind::Dismiss).with("code", &problem.code);
             problem.since.as_ref().map(|since| dismiss.with("at", &since.0.to_string()))
         } else {
