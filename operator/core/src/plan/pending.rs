@@ -221,7 +221,7 @@ impl PendingChange<'_> {
         match self {
             Self::Datacenter(goal) => is_only_edited(desired, observed, goal),
             // The authkey is not part of corosync.conf, and obsolete keys have no value to revert.
-            // A key is only unset after an edit of the spec.
+            // A key is only unset after an edit of the spec, or after an interrupted change.
             Self::Key(_) | Self::ObsoleteKeys | Self::Unset(_) => false,
             Self::Links(_)
             | Self::Totem(_)

@@ -1,4 +1,5 @@
-//! Removes the keys of settings that have left the spec, and were not set before (ADR 34).
+//! Removes the keys of settings that have left the spec, and were not set before (ADR 34). It also
+//! removes the ping intervals of an interrupted key switch.
 //!
 //! corosync checks timers against each other. So the same reload also writes the pending values of the
 //! timers that belong to a removed one.
@@ -11,6 +12,7 @@ use crate::conf::{Config, Document, EditError, LinkOptions, TotemOptions, UnsetK
 use crate::ids::LinkNumber;
 use crate::kinds::common::plan::builder::PlanBuilder;
 use crate::kinds::common::plan::context::PlanContext;
+use crate::kinds::common::plan::temporary_timers;
 use crate::reason::Obstacle;
 
 /// The keys to remove, and the values that change with them.
@@ -25,7 +27,8 @@ pub struct Goal {
 pub fn goal(PlanContext { situation, baseline }: PlanContext<'_>) -> Option<Goal> {
     let (desired, config) = (situation.desired, &baseline.config);
     let mut goal = Goal::default();
-    for key in situation.unset_keys.iter().filter(|key| key.is_set_in(config)) {
+    let left_over = temporary_timers::left_by_key_switch(desired, &baseline.document, config);
+    for key in situation.unset_keys.iter().filter(|key| key.is_set_in(config)).chain(&left_over) {
         goal.keys.insert(*key);
         match *key {
             UnsetKey::Token | UnsetKey::TokenCoefficient | UnsetKey::Consensus => {

@@ -3,7 +3,7 @@
 
 use super::goldens::{proven, round, settles};
 use super::world::{World, link, moved, read, wanted_link};
-use crate::conf::LinkOptions;
+use crate::conf::{Cipher, Hash, LinkOptions};
 use crate::guard::{Refusal, guard};
 use crate::plan::plan;
 
@@ -122,4 +122,31 @@ fn an_interrupted_move_restores_the_ping_interval() {
         settles(&world);
         assert_eq!(world.text().link_options(link(0)).ping_interval_millis, by_hand);
     }
+}
+
+#[test]
+fn an_interrupted_key_switch_restores_the_ping_intervals() {
+    let mut world = World::running(3, &[0, 1]);
+    let stated = "    knet_ping_interval: 500\n    linknumber: 1\n";
+    world.rewrite(|text| text.replace("    linknumber: 1\n", stated));
+    world.desired.totem.cipher = Some(Cipher::Aes128);
+    world.desired.totem.hash = Some(Hash::Sha512);
+    let intervals = |world: &World| {
+        [0, 1].map(|number| world.text().link_options(link(number)).ping_interval_millis)
+    };
+    let mut halfway = proven(&world);
+    halfway.stages.truncate(1);
+    world.apply(&halfway);
+    assert_eq!(intervals(&world), [Some(199), Some(500)]);
+    round(&mut world);
+    settles(&world);
+    assert_eq!(intervals(&world), [None, Some(500)]);
+}
+
+#[test]
+fn a_ping_interval_of_199_ms_that_no_key_switch_has_written_stays() {
+    let mut world = World::running(3, &[0]);
+    let stated = "    knet_ping_interval: 199\n    linknumber: 0\n";
+    world.rewrite(|text| text.replace("    linknumber: 0\n", stated));
+    settles(&world);
 }

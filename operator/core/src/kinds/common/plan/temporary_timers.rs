@@ -1,11 +1,20 @@
 //! Settings that make corosync react sooner during one stage. A later stage removes them.
 
-use crate::conf::{Config, Document, EditError, LinkOptions, SectionPath, edit};
+use crate::conf::{Config, Document, EditError, LinkOptions, SectionPath, UnsetKey, edit};
 use crate::ids::LinkNumber;
+use crate::situation::desired::DesiredCluster;
 
 /// The shortest useful ping interval, because knet checks its links every 200 ms. The value is not
 /// 200, so that a later plan can tell a leftover from an administrator's setting.
 pub(crate) const QUICK_MILLIS: u32 = 199;
+const MISS_COUNT: &str = "miss_count_const";
+
+/// Whether a link has the short ping interval of a stage, which the spec does not ask for. Left in the
+/// file, that interval would no longer follow the token timeout.
+pub(crate) fn has_fast_pings(desired: &DesiredCluster, config: &Config, link: LinkNumber) -> bool {
+    config.link_options(link).ping_interval_millis == Some(QUICK_MILLIS)
+        && desired.link_options(link).ping_interval_millis.is_none()
+}
 
 /// Shortens a link's ping interval. An explicit interval is kept, because an interrupted change
 /// would lose it.
@@ -33,9 +42,24 @@ pub(crate) fn for_key_switch(document: &Document) -> Result<Document, EditError>
     if config.nodes.len() == 1 {
         return Ok(document.clone());
     }
-    let mut edited = edit::set(document, &SectionPath::top("totem"), "miss_count_const", "1")?;
+    let mut edited = edit::set(document, &SectionPath::top("totem"), MISS_COUNT, "1")?;
     for link in config.links() {
         edited = with_fast_pings(edited, &config, link)?;
     }
     Ok(edited)
+}
+
+/// Returns the ping intervals that an interrupted [`for_key_switch`] has left in the file. Its miss
+/// count stays, because the file no longer shows the value from before.
+pub(crate) fn left_by_key_switch(
+    desired: &DesiredCluster,
+    document: &Document,
+    config: &Config,
+) -> Vec<UnsetKey> {
+    let miss_count = document.value(&SectionPath::top("totem"), MISS_COUNT);
+    if miss_count.is_none_or(|value| value.bytes != b"1") {
+        return Vec::new();
+    }
+    let links = config.links().into_iter().filter(|link| has_fast_pings(desired, config, *link));
+    links.map(|link| UnsetKey::Link(link, "knet_ping_interval")).collect()
 }

@@ -19,7 +19,7 @@ use crate::kinds::common::plan::addresses;
 use crate::kinds::common::plan::addresses::Owners;
 use crate::kinds::common::plan::baseline::{Baseline, Member};
 use crate::kinds::common::plan::builder::PlanBuilder;
-use crate::kinds::common::plan::temporary_timers::{QUICK_MILLIS, with_fast_pings};
+use crate::kinds::common::plan::temporary_timers::{QUICK_MILLIS, has_fast_pings, with_fast_pings};
 use crate::reason::Obstacle;
 use crate::situation::desired::DesiredCluster;
 
@@ -193,16 +193,13 @@ fn moved(document: &Document, link: LinkNumber, to: &Move) -> Result<Document, E
 }
 
 /// Returns the links that kept the short ping interval from an interrupted move, if its temporary
-/// link is being removed. Left in the file, the interval would no longer follow the token timeout.
+/// link is being removed.
 pub fn left_quick(
     desired: &DesiredCluster,
     config: &Config,
     removed: &BTreeSet<LinkNumber>,
 ) -> Vec<LinkNumber> {
-    let is_quick = |link: &LinkNumber| {
-        config.link_options(*link).ping_interval_millis == Some(QUICK_MILLIS)
-            && desired.link_options(*link).ping_interval_millis.is_none()
-    };
+    let is_quick = |link: &LinkNumber| has_fast_pings(desired, config, *link);
     if !removed.iter().any(is_quick) {
         return Vec::new();
     }
