@@ -30,6 +30,12 @@ fn a_crash_its_end_and_lost_quorum_are_each_announced_once() -> Result<()> {
 
     lab.control_plane()?.stop_api_server()?;
     inbox.after(|| crash(&lab, "n1"), 60, &["n2: n1 is offline"])?;
+    // The mail arrives before its sender learns that, and a sender that stops in between repeats it.
+    let n3 = lab.host("n3")?;
+    wait_until(Duration::from_secs(40), "n3 to learn that the mail was sent", || {
+        let entry = n3.sh("grep -c node/n1 /var/lib/pvecm-agent/ledger.json");
+        entry.map_err(|error| error.to_string())
+    })?;
     lab.host("n2")?.sh("systemctl restart pvecm-agent")?;
     inbox.stays_quiet()?;
     inbox.after(|| boot(&lab, "n1"), 60, &["n1: n1 went down without a shutdown"])?;
