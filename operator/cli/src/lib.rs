@@ -25,6 +25,7 @@ mod interruption;
 mod node_server;
 mod object_name;
 mod output;
+mod program;
 mod provision;
 mod render;
 mod source;

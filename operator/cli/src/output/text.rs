@@ -1,14 +1,17 @@
 //! Builds output for humans. Every method escapes the control characters in its arguments.
+//! Outside the contents of a file, a command gets the name of the program that the user has called.
 
 use std::fmt::{self, Display};
 
 use anstream::adapter::strip_str;
 use anstyle::{AnsiColor, Style};
 use comfy_table::{Table, presets};
+use pvecm_core::reason::compat;
 use textwrap::core::{Word, display_width};
 use textwrap::{Options, WordSeparator, WordSplitter};
 
 use super::escape;
+use crate::program;
 
 /// The width at which lines wrap.
 pub const WIDTH: usize = 100;
@@ -204,7 +207,7 @@ impl From<Vec<u8>> for Text {
 }
 
 fn escaped(value: impl Display) -> String {
-    escape::line(&value.to_string())
+    escape::line(&compat::for_reader(program::current(), &value.to_string()))
 }
 
 fn cells(header: &[&str], rows: &[impl AsRef<[String]>]) -> Vec<Vec<String>> {

@@ -3,6 +3,7 @@
 //! A released agent or operator sends some facts only as a sentence, and some released formats have no
 //! other room for them. The phrases here are therefore a part of those formats, and never change.
 
+use super::program::Program;
 use super::step::{Means, Precondition, Step};
 use crate::change::{Plan, Proposed, Stage};
 use crate::net::link_quality::{KEEPS_GOING_DOWN, UNFIT};
@@ -38,6 +39,13 @@ pub fn steps(next: &str) -> Vec<Step> {
         first.preconditions.extend(precondition);
     }
     steps
+}
+
+/// A text without steps, such as a condition's message, for a reader who has this program. Every
+/// release writes our commands there with the plugin's name.
+#[must_use]
+pub fn for_reader(program: Program, text: &str) -> String {
+    text.replace(Program::Plugin.name(), program.name())
 }
 
 fn precondition(next: &str) -> Option<(Precondition, &str)> {
