@@ -56,6 +56,15 @@ pub fn put(host: &Host<'_>, package: &Path) -> Result<()> {
     host.run(&["dpkg", "--install", "/root/pvecm-agent.deb"]).map(|_| ())
 }
 
+/// Like [`put`], but the agent starts only with its enrolment. It would slow down the start of the
+/// control plane.
+pub(crate) fn put_stopped(host: &Host<'_>, package: &Path) -> Result<()> {
+    const POLICY: &str = "/usr/sbin/policy-rc.d";
+    host.write_file(POLICY, b"#!/bin/sh\nexit 101\n", 0o755)?;
+    put(host, package)?;
+    host.run(&["rm", POLICY]).map(drop)
+}
+
 /// Like [`install`], for the previous release.
 pub fn install_previous(
     supervisor: &Supervisor,

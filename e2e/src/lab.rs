@@ -212,7 +212,7 @@ impl Lab {
         if self.options.witnesses > 0 {
             self.install_qdevice_packages()?;
         }
-        self.on_every_host(|host| agents::put(host, &binaries::package()?))
+        self.on_every_host(|host| agents::put_stopped(host, &binaries::package()?))
     }
 
     /// Starts the control plane and the operator, as far as the lab's level has them.

@@ -1,6 +1,7 @@
 //! Notifications about a cluster's problems.
 
 use kube::KubeSchema;
+use pvecm_core::health::notify::Settings;
 use serde::{Deserialize, Serialize};
 
 /// Notifications about the cluster's problems.
@@ -21,6 +22,6 @@ impl Notifications {
     /// The delay, if the agents send notifications.
     #[must_use]
     pub fn active_delay_seconds(&self) -> Option<i32> {
-        self.enabled.then(|| self.delay_seconds.unwrap_or(30))
+        self.enabled.then(|| self.delay_seconds.unwrap_or(Settings::DEFAULT_DELAY_SECS.into()))
     }
 }

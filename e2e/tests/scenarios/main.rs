@@ -52,6 +52,7 @@ mod membership;
 mod migration_network;
 mod monitoring;
 mod networks;
+mod no_server;
 mod offline_validation;
 mod own_kernel;
 mod plugin_output;

@@ -144,6 +144,13 @@ impl Agent {
         Self { succession: Some(Succession::new(server, local)), ..self }
     }
 
+    /// Makes the agent of a host that is not enrolled only observe, record and notify.
+    #[must_use]
+    pub(crate) fn without_server(mut self) -> Self {
+        self.env.api = ApiCache::without_server();
+        self
+    }
+
     /// Runs the loop. Returns only if the agent's state file (ledger) cannot be written.
     pub async fn work(
         &mut self,

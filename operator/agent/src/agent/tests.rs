@@ -14,6 +14,7 @@ mod isolation;
 mod late_peers;
 mod links;
 mod metrics;
+mod no_server;
 mod outdated_config;
 mod path_probe;
 mod pause;

@@ -19,7 +19,7 @@ use super::call::in_time;
 use crate::adapters::replace_file;
 
 /// The state file with the current token.
-pub(super) const TOKEN: &str = "token";
+pub(crate) const TOKEN: &str = "token";
 /// The state file with the UID of the Secret that the agent deleted last.
 const REVOKED: &str = "revoked-bootstrap";
 

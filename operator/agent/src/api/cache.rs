@@ -32,17 +32,33 @@ pub(crate) struct ApiCache {
     host: Option<Box<PveHost>>,
     changes: Changes,
     knows_changes: bool,
+    has_server: bool,
     /// The agent's start.
     created: Instant,
 }
 
 impl Default for ApiCache {
     fn default() -> Self {
-        Self { host: None, changes: Changes::new(), knows_changes: false, created: Instant::now() }
+        Self {
+            host: None,
+            changes: Changes::new(),
+            knows_changes: false,
+            has_server: true,
+            created: Instant::now(),
+        }
     }
 }
 
 impl ApiCache {
+    /// The cache of a host that is not enrolled. It stays empty.
+    pub fn without_server() -> Self {
+        Self { has_server: false, ..Self::default() }
+    }
+
+    pub const fn has_server(&self) -> bool {
+        self.has_server
+    }
+
     /// Stores an update. Returns whether it may release a stage to this host. Most updates of the
     /// PveHost only echo the agent's own status.
     pub fn update(&mut self, update: ApiUpdate) -> bool {
@@ -86,12 +102,14 @@ impl ApiCache {
         self.cluster().and_then(|cluster| limits_to_core(&cluster.limits).ok()).unwrap_or_default()
     }
 
-    /// What is known about `spec.paused`.
+    /// What is known about `spec.paused`. A host that is not enrolled counts as paused, because the
+    /// administrator has not agreed to any repair there.
     pub fn pause(&self, ledger: &Ledger) -> Pause {
         match self.host() {
             Some(host) if host.spec.paused => Pause::Paused,
             Some(host) if decode::check(host).is_err() => Pause::Unreadable,
             Some(_) => Pause::Active,
+            None if !self.has_server => Pause::Paused,
             None => Pause::Unknown { was_paused: ledger.paused, waited: self.created.elapsed() },
         }
     }

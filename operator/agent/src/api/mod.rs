@@ -15,6 +15,7 @@ mod serve;
 mod token;
 mod watch;
 
+pub(crate) use bootstrap_token::TOKEN;
 pub use bootstrap_token::usable_token;
 pub use cache::ApiUpdate;
 pub use change_history::{left_by_changes, left_for};

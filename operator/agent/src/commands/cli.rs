@@ -9,8 +9,8 @@ use std::time::Duration;
 use anyhow::Context;
 use clap::{Parser, Subcommand};
 use pvecm_core::health::trials::Failure;
-use pvecm_core::ids::NodeName;
-use pvecm_crds::bootstrap::BOOTSTRAP_PATH;
+use pvecm_core::ids::{HostName, NodeName};
+use pvecm_crds::bootstrap::{BOOTSTRAP_PATH, Bootstrap};
 use pvecm_crds::host::PveHostStatus;
 use pvecm_telemetry::{Format, traces};
 use tokio::sync::{mpsc, oneshot, watch};
@@ -28,6 +28,7 @@ use crate::components::status::build::status;
 use crate::host::encryption::SealingKey;
 use crate::host::identity::{Identity, Installed};
 use crate::host::ledger_file::LedgerFile;
+use crate::host::no_server;
 use crate::host::observe::Observation;
 use crate::ports::{Host, NoAnswer};
 use crate::{STATE_FOLDER, api};
@@ -185,16 +186,20 @@ fn block_on<T>(work: impl Future<Output = anyhow::Result<T>>) -> anyhow::Result<
 }
 
 async fn serve(run: Run) -> anyhow::Result<()> {
-    let bootstrap_path = run.bootstrap.as_path();
     std::fs::create_dir_all(STATE_FOLDER).context("cannot create the state directory")?;
-    let state = |name: &str| FileStore(Path::new(STATE_FOLDER).join(name));
-    let bootstrap = Arc::new(api::read_bootstrap(bootstrap_path)?);
-    let own = format!("{}/{}", bootstrap.namespace, bootstrap.host);
-    traces::start(run.otlp_endpoint.as_deref(), "pvecm-agent", Some(own));
+    let bootstrap = if no_server::applies(&run.bootstrap) {
+        None
+    } else {
+        let bootstrap = api::read_bootstrap(&run.bootstrap)?;
+        let own = format!("{}/{}", bootstrap.namespace, bootstrap.host);
+        traces::start(run.otlp_endpoint.as_deref(), "pvecm-agent", Some(own));
+        Some(Arc::new(bootstrap))
+    };
     remove_temporary_files(run.metrics_file.as_deref().and_then(Path::parent));
-    let host = Host::real()?;
-    let key = SealingKey::open(&state("sealing.key"))?;
-    let ledger_file = LedgerFile::open(Arc::new(state("ledger.json")))?;
+    let mut agent = new_agent(bootstrap.as_deref())?;
+    if let Some(file) = run.metrics_file {
+        agent = agent.with_metrics(Arc::new(PublicFile(file)));
+    }
 
     let (corosync_in, corosync) = mpsc::unbounded_channel();
     let (wanted_in, wanted) = mpsc::unbounded_channel();
@@ -202,16 +207,6 @@ async fn serve(run: Run) -> anyhow::Result<()> {
     watch_corosync(corosync_in);
     let (expiry_in, token_expiry) = watch::channel(None);
     let outlets = AgentChannels { wanted: wanted_in, status, token_expiry: Arc::new(expiry_in) };
-    let identity = Identity {
-        has_server_on_node: bootstrap.has_server_on_node(),
-        ..identity(&host, key.public())
-    };
-    let mut agent = Agent::new(host, bootstrap.host.clone(), identity, key, ledger_file)
-        .with_server(server::enrolled(&bootstrap), Arc::new(InstalledServer))
-        .arming_after(Duration::from_secs(bootstrap.arm_after_seconds.into()));
-    if let Some(file) = run.metrics_file.clone() {
-        agent = agent.with_metrics(Arc::new(PublicFile(file)));
-    }
     let beat = LoopHeartbeat::default();
     tokio::spawn(supervise(beat.clone(), status_in.clone()));
     let (end_in, end) = oneshot::channel();
@@ -221,10 +216,31 @@ async fn serve(run: Run) -> anyhow::Result<()> {
         let _ = end_in.send(run_loop(agent, inputs, &status_in));
     })?;
     systemd::notify("READY=1");
+    let loop_ended = async { end.await.context("the agent's loop stopped unexpectedly")? };
+    let Some(bootstrap) = bootstrap else { return loop_ended.await };
     tokio::select! {
-        ended = end => ended.context("the agent's loop stopped unexpectedly")?,
-        ended = api::serve(bootstrap, bootstrap_path.to_owned(), outlets) => ended,
+        ended = loop_ended => ended,
+        ended = api::serve(bootstrap, run.bootstrap, outlets) => ended,
     }
+}
+
+/// The agent of this machine. `bootstrap` is `None` if the host is not enrolled.
+fn new_agent(bootstrap: Option<&Bootstrap>) -> anyhow::Result<Agent> {
+    let state = |name: &str| FileStore(Path::new(STATE_FOLDER).join(name));
+    let host = Host::real()?;
+    let key = SealingKey::open(&state("sealing.key"))?;
+    let ledger_file = LedgerFile::open(Arc::new(state("ledger.json")))?;
+    let mut identity = identity(&host, key.public());
+    let Some(bootstrap) = bootstrap else {
+        tracing::info!("not enrolled; keeping the history of /etc/pve and sending notifications");
+        let hostname = host.machine.hostname().to_lowercase();
+        let name = hostname.parse::<HostName>().context("the host name is invalid")?;
+        return Ok(Agent::new(host, name, identity, key, ledger_file).without_server());
+    };
+    identity.has_server_on_node = bootstrap.has_server_on_node();
+    Ok(Agent::new(host, bootstrap.host.clone(), identity, key, ledger_file)
+        .with_server(server::enrolled(bootstrap), Arc::new(InstalledServer))
+        .arming_after(Duration::from_secs(bootstrap.arm_after_seconds.into())))
 }
 
 /// Removes temporary files that a killed agent left behind. They may contain a key.

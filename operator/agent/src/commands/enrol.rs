@@ -19,6 +19,7 @@ use crate::adapters::server::{self, InstalledServer};
 use crate::adapters::{hostname, replace_file, run_within};
 use crate::api::{self, ConnectivityError, ConnectivityInfo};
 use crate::components::succession::replaced_by;
+use crate::host::no_server;
 use crate::ports::LocalServer as _;
 
 /// Far larger than a bootstrap file. Input that is piped in by mistake may be endless.
@@ -65,7 +66,9 @@ impl Enrol {
         println!(
             "installed {BOOTSTRAP_PATH}: this machine is PveHost {namespace}/{host} at {server}"
         );
-        start().and(recorded)
+        let unmarked =
+            no_server::end().with_context(|| format!("cannot remove {}", no_server::MARKER));
+        start().and(recorded).and(unmarked)
     }
 }
 

@@ -12,6 +12,7 @@ use super::last_boot::TOGETHER_SECS;
 use super::onsets::Onsets;
 use crate::node::ledger::notifications::Entry;
 pub use crate::node::ledger::notifications::{Journal, Settings};
+use crate::reason::Program;
 use crate::reason::code::{Code, Effect, Severity};
 use crate::situation::problem::Problem;
 
@@ -218,15 +219,18 @@ impl<'a> Situation<'a> {
             has_lost_quorum.then(|| format!("NO QUORUM on {}", self.node)).into_iter().collect();
         subject.extend(lines.first().cloned());
         subject.extend(lines.len().checked_sub(2).map(|more| format!("and {} more", more + 1)));
-        let begun = problems.iter().map(|it| format!("{}\n  Next: {}", it.description(), it.next));
+        let begun = problems
+            .iter()
+            .map(|it| format!("{}\n  Next: {}", it.description(), it.next_for(Program::Front)));
         let mut parts: Vec<String> =
             begun.chain(endings.iter().map(|line| format!("{line}."))).collect();
         let Settings { namespace, cluster, .. } = self.settings;
-        parts.push(format!(
-            "Sent by {}. For the current state, run `kubectl pvecm status \
-            {cluster} -n {namespace}`.",
-            self.node
-        ));
+        let command = if self.settings.is_managed() {
+            format!("`pvecmctl status {cluster} -n {namespace}`")
+        } else {
+            "`pvecmctl doctor` there".to_owned()
+        };
+        parts.push(format!("Sent by {}. For the current state, run {command}.", self.node));
         let worst = problems.iter().map(|it| it.severity).min();
         Message {
             severity: if has_lost_quorum { Some(Severity::Critical) } else { worst },

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::ids::LinkNumber;
 use crate::reason::code::{Code, Severity};
-use crate::reason::{Means, Precondition, Step, compat};
+use crate::reason::{Means, Precondition, Program, Step, compat};
 
 /// What a problem is about. With no field set, it is the whole cluster.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -107,6 +107,12 @@ impl Problem {
             return format!("{}.\n  {}", self.headline, self.evidence.replace('\n', "\n  "));
         }
         format!("{}. {}", self.headline, self.evidence)
+    }
+
+    /// The next step for a reader who has this program.
+    #[must_use]
+    pub fn next_for(&self, program: Program) -> String {
+        compat::for_reader(program, &self.next)
     }
 
     /// A problem with the usual severity of its code.

@@ -23,6 +23,7 @@ use pvecm_core::node::boot_check::{Own, Peer, Said, Verdict, Weight};
 use crate::adapters::{FileStore, StartBlock};
 use crate::history::recorder::Recorder;
 use crate::host::ledger_file::LedgerFile;
+use crate::host::no_server;
 use crate::kinds::rename;
 use crate::ports::{BlockRecord, DiskFile, Host};
 use crate::stage::conf_file;
@@ -34,11 +35,17 @@ pub use retry::{NoAnswer, Sources, answers};
 const CARRIER: Duration = Duration::from_secs(30);
 const CARRIER_POLL: Duration = Duration::from_millis(100);
 
-/// Runs the boot check.
+/// Runs the boot check. Without a server, it only serves the history.
 pub async fn run(bootstrap: &Path) -> anyhow::Result<()> {
-    let stored = stored_addresses();
-    let ask = |peers| answers(Remote { bootstrap }, with_management_addresses(peers, &stored));
-    let outcome = pass(&Host::real()?, &StartBlock::here(), ask).await?;
+    let host = Host::real()?;
+    let outcome = if no_server::applies(bootstrap) {
+        Recorder::record_before_merge(&host);
+        "this host is not enrolled, so corosync.conf is not checked".to_owned()
+    } else {
+        let stored = stored_addresses();
+        let ask = |peers| answers(Remote { bootstrap }, with_management_addresses(peers, &stored));
+        pass(&host, &StartBlock::here(), ask).await?
+    };
     tracing::info!(outcome, "boot check finished");
     Ok(())
 }

@@ -8,30 +8,40 @@ use pvecm_crds::bootstrap::BOOTSTRAP_PATH;
 use pvecm_crds::host::Role;
 
 use super::facts::{BootstrapFile, Facts, PROGRAMS, Units};
-use super::line::Line;
+use super::line::{Grade, Line};
 use super::{cluster, verdict};
 use crate::STATE_FOLDER;
 use crate::api::ConnectivityError;
+use crate::host::no_server::MARKER;
 
 /// A token is renewed after a tenth of its lifetime, so this little time left means that renewals
 /// fail.
 /// Managed Kubernetes services grant as little as 24 hours.
 const ENDS_SOON: SignedDuration = SignedDuration::from_hours(12);
 
-/// Runs all checks, starting with the connection to the API server.
+/// Runs all checks. The cluster's problems come first, and the agent's own last.
 pub fn all(facts: &Facts) -> Vec<Line> {
-    let mut lines = vec![bootstrap(facts)];
-    lines.extend(api_server(facts));
-    lines.extend(token(facts));
-    lines.extend(facts.sealing_key.map(|key| Line::fine("sealing key", key.to_string())));
-    lines.push(clock(facts));
+    let mut lines = Vec::new();
     if is_witness(facts) {
         lines.push(witness(facts));
     } else {
-        lines.push(packages(facts));
         lines.extend(cluster::lines(&facts.seen, &facts.problems));
         lines.extend(verdict::lines(facts));
         lines.extend(facts.last_boot.as_ref().and_then(cluster::boot_line));
+        lines.push(packages(facts));
+    }
+    lines.push(clock(facts));
+    lines.push(bootstrap(facts));
+    if matches!(facts.bootstrap, BootstrapFile::NotEnrolled) {
+        lines.extend(facts.units.map(agent_without_server));
+        // The other lines about the state concern changes, which need a server.
+        lines.extend(state(facts).into_iter().filter(|line| line.grade == Grade::Wrong));
+        return lines;
+    }
+    lines.extend(api_server(facts));
+    lines.extend(token(facts));
+    lines.extend(facts.sealing_key.map(|key| Line::fine("sealing key", key.to_string())));
+    if !is_witness(facts) {
         lines.extend(programs(facts));
     }
     lines.extend(units(facts));
@@ -50,11 +60,15 @@ fn is_witness(facts: &Facts) -> bool {
 fn bootstrap(facts: &Facts) -> Line {
     let what = "bootstrap";
     match &facts.bootstrap {
+        BootstrapFile::NotEnrolled => Line::note(
+            "server",
+            "none; changes and repairs need one, and `pvecmctl adopt` says how to get it",
+        ),
         BootstrapFile::Missing => Line::wrong(
             what,
             format!(
-                "this host is not enrolled ({BOOTSTRAP_PATH} is missing); run `kubectl pvecm host \
-                 enrol --one-line {}` on your workstation and paste its output here",
+                "this host is not enrolled any more ({BOOTSTRAP_PATH} is missing); run `pvecmctl \
+                 host enrol --one-line {}` on the server and paste its output here",
                 facts.seen.hostname.to_lowercase()
             ),
         ),
@@ -63,7 +77,7 @@ fn bootstrap(facts: &Facts) -> Line {
             what,
             format!(
                 "the token in {BOOTSTRAP_PATH} is not restricted to root (mode {mode:o}); run \
-                 `chmod 600 {BOOTSTRAP_PATH}`, and `kubectl pvecm host enrol --renew NAME` if it may \
+                 `chmod 600 {BOOTSTRAP_PATH}`, and `pvecmctl host enrol --renew NAME` if it may \
                  have leaked"
             ),
         ),
@@ -90,7 +104,7 @@ fn api_server(facts: &Facts) -> Vec<Line> {
         lines.push(Line::wrong(
             "RBAC",
             format!(
-                "the host's ServiceAccount may not {}; run `kubectl pvecm host enrol {}` to \
+                "the host's ServiceAccount may not {}; run `pvecmctl host enrol {}` to \
                  recreate its Role",
                 reached.lacks.join(", "),
                 bootstrap.host
@@ -130,7 +144,7 @@ fn crds(reported_version: Option<&str>) -> Option<Line> {
 fn token(facts: &Facts) -> Option<Line> {
     let end = facts.token_end?;
     let left = end.duration_since(facts.now);
-    let renew = "run `kubectl pvecm host enrol --renew NAME` and paste its output here";
+    let renew = "run `pvecmctl host enrol --renew NAME` and paste its output here";
     Some(if left <= SignedDuration::ZERO {
         Line::wrong("token", format!("expired at {end}; {renew}"))
     } else if left < ENDS_SOON {
@@ -206,6 +220,20 @@ fn programs(facts: &Facts) -> Vec<Line> {
     } else {
         lines
     }
+}
+
+/// Such a host is healthy without the agent too.
+fn agent_without_server(units: Units) -> Line {
+    if units.agent_runs {
+        return Line::fine("agent", "keeps the history of /etc/pve and sends notifications");
+    }
+    Line::note(
+        "agent",
+        format!(
+            "not running, so this host has no history of /etc/pve and sends no notifications; run \
+             `touch {MARKER} && systemctl enable --now pvecm-agent`"
+        ),
+    )
 }
 
 fn units(facts: &Facts) -> Vec<Line> {

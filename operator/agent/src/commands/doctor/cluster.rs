@@ -5,8 +5,9 @@ use pvecm_core::health::last_boot::{Ending, LastBoot};
 use pvecm_core::health::{Problem, Scope, Severity};
 use pvecm_core::node::ledger::Ledger;
 use pvecm_core::node::state::HostState;
-use pvecm_core::plan::adopt::read_alone;
+use pvecm_core::plan::adopt::{Kind, read_alone};
 use pvecm_core::pve::ha::Unreached;
+use pvecm_core::reason::{Program, compat};
 use pvecm_crds::PveHost;
 use pvecm_crds::host::{HostHealth, PveHostStatus};
 use pvecm_crds::trials::TrialRow;
@@ -64,7 +65,7 @@ pub(super) async fn diagnose(
     (own_view::problems(&name, state, status, &scope), rows)
 }
 
-/// One line for each problem, and for each reason why the product cannot read corosync.conf.
+/// One line for each problem, followed by the lint of corosync.conf.
 pub(super) fn lines(state: &HostState, problems: &[Problem]) -> Vec<Line> {
     let line = |problem: &Problem| {
         let code = if problem.code.is_event() {
@@ -72,7 +73,11 @@ pub(super) fn lines(state: &HostState, problems: &[Problem]) -> Vec<Line> {
         } else {
             format!(" ({})", problem.code.name())
         };
-        let text = format!("{}{code}\n  Next: {}", problem.description(), problem.next);
+        let text = format!(
+            "{}{code}\n  Next: {}",
+            problem.description(),
+            problem.next_for(Program::Front)
+        );
         let text = text.replace("\n  ", &format!("\n{:17}", ""));
         if problem.code.is_event() {
             Line::note("last boot", text)
@@ -91,8 +96,24 @@ pub(super) fn lines(state: &HostState, problems: &[Problem]) -> Vec<Line> {
         lines.insert(0, Line::fine("health", format!("no problem found; {place}")));
     }
     let file = state.pmxcfs_conf.as_ref().or(state.disk_conf.as_ref());
-    let found = file.into_iter().flat_map(|file| read_alone(&String::from_utf8_lossy(file)));
-    lines.extend(found.filter(|it| it.kind.refuses()).map(|it| Line::wrong("conf", it.sentence)));
+    lines.extend(file.into_iter().flat_map(|file| lint(&String::from_utf8_lossy(file))));
+    lines
+}
+
+/// A finding fails the check only if corosync or the product cannot read the file.
+fn lint(text: &str) -> Vec<Line> {
+    let mut lines = Vec::new();
+    for finding in read_alone(text) {
+        let sentence = compat::for_reader(Program::Front, &finding.sentence);
+        if finding.kind.refuses() {
+            lines.push(Line::wrong("conf", sentence));
+        } else if finding.kind == Kind::Trap {
+            lines.push(Line::note("conf", sentence));
+        }
+    }
+    if lines.is_empty() {
+        lines.push(Line::fine("conf", "the lint of corosync.conf finds nothing"));
+    }
     lines
 }
 

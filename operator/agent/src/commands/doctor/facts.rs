@@ -40,7 +40,9 @@ pub const PACKAGES: [&str; 4] = ["corosync", "pve-cluster", "corosync-qdevice", 
 /// The state of the bootstrap file.
 #[derive(Debug)]
 pub enum BootstrapFile {
-    /// The file does not exist.
+    /// The host was never enrolled.
+    NotEnrolled,
+    /// The file does not exist, although the agent has had a server.
     Missing,
     /// The file is unreadable or invalid.
     Bad(anyhow::Error),
@@ -112,10 +114,10 @@ pub struct Facts {
 impl Facts {
     /// Gathers the data about this host.
     pub async fn gather(path: &Path) -> anyhow::Result<Self> {
-        let bootstrap = read_bootstrap_file(path);
+        let bootstrap = read_bootstrap_file(path, Path::new(STATE_FOLDER));
         let renewed = match &bootstrap {
             BootstrapFile::Read { bootstrap, .. } => Some(api::renewed(bootstrap, path)),
-            BootstrapFile::Missing | BootstrapFile::Bad(_) => None,
+            BootstrapFile::NotEnrolled | BootstrapFile::Missing | BootstrapFile::Bad(_) => None,
         };
         let reach = match &renewed {
             Some(bootstrap) => Some(api::reach(bootstrap).await),
@@ -160,11 +162,12 @@ impl Facts {
     }
 }
 
-fn read_bootstrap_file(path: &Path) -> BootstrapFile {
+fn read_bootstrap_file(path: &Path, state: &Path) -> BootstrapFile {
     let mode = match fs::metadata(path) {
         Ok(metadata) => metadata.permissions().mode() & 0o777,
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => {
-            return BootstrapFile::Missing;
+            let had_server = state.join(api::TOKEN).exists();
+            return if had_server { BootstrapFile::Missing } else { BootstrapFile::NotEnrolled };
         }
         Err(error) => return BootstrapFile::Bad(error.into()),
     };
@@ -232,7 +235,7 @@ fn held(state: &Path) -> StoredState {
     let store = FileStore(state.join("ledger.json"));
     let ledger = LedgerFile::open(std::sync::Arc::new(store))
         .map(|ledger_file| ledger_file.ledger().clone());
-    // systemd creates the directory when the agent first starts, which is after the enrolment.
+    // systemd creates the directory when the agent first starts.
     let existing = state.ancestors().find(|directory| directory.exists()).unwrap_or(state);
     let probe = tempfile::Builder::new().prefix(".doctor-").tempfile_in(existing);
     StoredState { ledger: ledger.map_err(anyhow::Error::from), writable: probe.map(drop) }
@@ -241,6 +244,15 @@ fn held(state: &Path) -> StoredState {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_bootstrap_file_is_missing_only_after_the_agent_has_had_a_token() {
+        let state = tempfile::tempdir().unwrap();
+        let read = || read_bootstrap_file(&state.path().join("bootstrap.yaml"), state.path());
+        assert!(matches!(read(), BootstrapFile::NotEnrolled));
+        fs::write(state.path().join("token"), "t").unwrap();
+        assert!(matches!(read(), BootstrapFile::Missing));
+    }
 
     #[test]
     fn a_state_directory_that_does_not_exist_yet_is_not_a_full_disk() {

@@ -102,8 +102,45 @@ use Grade::{Note, Wrong};
 fn a_healthy_member_has_only_ok_lines() {
     assert_eq!(findings(|_| ()), []);
     let lines: Vec<_> = checks::all(&healthy()).iter().map(ToString::to_string).collect();
-    assert_eq!(lines[0], "ok    bootstrap  PveHost pve/n1");
-    assert!(lines.contains(&"ok    health     no problem found; quorate, members: 0".to_owned()));
+    assert_eq!(lines[0], "ok    health     no problem found; quorate, members: 0");
+    assert!(lines.contains(&"ok    bootstrap  PveHost pve/n1".to_owned()));
+}
+
+#[test]
+fn a_healthy_host_that_was_never_enrolled_fails_no_check() {
+    let never_enrolled = |facts: &mut Facts| {
+        facts.bootstrap = BootstrapFile::NotEnrolled;
+        (facts.reach, facts.token_end) = (None, None);
+        facts.missing.insert("corosync-qdevice");
+    };
+    one(Note, "server: none", never_enrolled);
+    let stopped = findings(|facts| {
+        never_enrolled(facts);
+        facts.units = Some(Units { agent_runs: false, boot_check_enabled: false });
+    });
+    assert!(matches!(&stopped[..], [(Note, _), (Note, it)] if it.contains("no-server && system")));
+}
+
+#[test]
+fn the_problems_lead_and_name_the_command_that_a_node_has() {
+    let problem = Problem::new(Code::NodeOffline, Subject::default(), "It").because("So.");
+    let problems = vec![problem.then("run `kubectl pvecm repair`")];
+    let facts = Facts { problems, bootstrap: BootstrapFile::Missing, ..healthy() };
+    let first = checks::all(&facts)[0].to_string();
+    assert!(first.starts_with("WRONG health") && first.ends_with("`pvecmctl repair`"), "{first}");
+}
+
+#[test]
+fn a_lint_finding_is_a_note_unless_corosync_refuses_the_file() {
+    let grade_of = |code: &str| {
+        let found = findings(|facts| {
+            let commented = CONF.replace("debug: off", "debug: off # for now");
+            facts.seen.pmxcfs_conf = Some(ConfFile::from(commented.into_bytes()));
+        });
+        found.iter().find(|(_, line)| line.ends_with(code)).map(|(grade, _)| *grade)
+    };
+    assert_eq!(grade_of("[pve-comment-cut]"), Some(Note));
+    assert_eq!(grade_of("[word-refused]"), Some(Wrong));
 }
 
 #[test]
@@ -113,7 +150,7 @@ fn reports_a_missing_invalid_or_exposed_bootstrap_file() {
         (facts.reach, facts.token_end) = (None, None);
     });
     let typed = findings(|facts| facts.bootstrap = BootstrapFile::Missing);
-    assert!(typed[0].1.contains("`kubectl pvecm host enrol --one-line n1`"), "{typed:?}");
+    assert!(typed[0].1.contains("`pvecmctl host enrol --one-line n1`"), "{typed:?}");
     one(Wrong, "bootstrap: it is not understood; enrol this host again", |facts| {
         facts.bootstrap = BootstrapFile::Bad(anyhow::anyhow!("it is not understood"));
     });
@@ -302,7 +339,7 @@ fn reports_the_trials_that_fail_at_this_node_and_what_is_accepted() {
     let row = json!({"function": "Login", "from": "n2", "passed": 0, "failed": ["n1"]});
     let failure = "trials: SSH for migrations and consoles fails from n2 to n1";
     one(Wrong, failure, claimed("failedTrials", row));
-    let accepted = "accepted: SshStopped on n1; to list it again, run `kubectl pvecm accept \
+    let accepted = "accepted: SshStopped on n1; to list it again, run `pvecmctl accept \
                     SshStopped --node n1 --withdraw --in prod -n pve`";
     one(Note, accepted, claimed("accepted", json!({"code": "SshStopped", "node": "n1"})));
 }

@@ -20,12 +20,12 @@ pub(super) fn lines(facts: &Facts) -> Vec<Line> {
     let namespace = reached.host.metadata.namespace.as_deref().unwrap_or_default();
     // Only another node can try to reach this one.
     for failure in TrialTable(&claim.failed_trials).failures() {
-        let again = format!("`kubectl pvecm check -n {namespace}` tries again");
+        let again = format!("`pvecmctl check -n {namespace}` tries again");
         lines.push(Line::wrong("trials", format!("{failure}, as last reported; {again}")));
     }
     for accepted in claim.accepted.iter().filter(|it| !it.has_expired(facts.now)) {
         let command = accepted.withdrawal(&claim.name, namespace);
-        let text = format!("{accepted}; to list it again, run `kubectl pvecm {command}`");
+        let text = format!("{accepted}; to list it again, run `pvecmctl {command}`");
         lines.push(Line::note("accepted", text));
     }
     lines

@@ -227,14 +227,19 @@ impl Monitors {
     pub fn measure(&mut self, env: &Env) {
         if env.state.corosync.is_none() {
             self.links = None;
+        } else if !env.api.has_server() {
+            self.links.get_or_insert_default();
         } else if self.links.is_none() {
             self.links = env.api.host().map(LinkMonitor::resume);
         }
         if let Some((links, corosync)) = self.links.as_mut().zip(env.state.corosync.as_ref()) {
             links.update(env, corosync);
         }
-        self.paths.update(env);
-        self.catalog.update(env);
+        // Only the operator reads these.
+        if env.api.has_server() {
+            self.paths.update(env);
+            self.catalog.update(env);
+        }
     }
 
     /// What /etc/pve defines, and what this host's guests refer to.

@@ -64,8 +64,10 @@ struct Diagnosis {
 impl Diagnosis {
     fn new(env: &Env, settings: &Settings, status: PveHostStatus, relayed: Vec<Problem>) -> Self {
         let mut scope = Scope::default();
-        (scope.namespace, scope.cluster) =
-            (Some(settings.namespace.clone()), Some(settings.cluster.clone()));
+        if settings.is_managed() {
+            (scope.namespace, scope.cluster) =
+                (Some(settings.namespace.clone()), Some(settings.cluster.clone()));
+        }
         scope.relayed = relayed;
         let problems = own_view::problems(&env.name, &env.state, status.clone(), &scope);
         Self { settings: settings.clone(), status, relayed: scope.relayed, problems }
@@ -124,7 +126,11 @@ impl Notifications {
             Some(None) => self.failed_at = Some(Instant::now()),
             None => {}
         }
-        self.follow_claim(env);
+        if env.api.has_server() {
+            self.follow_claim(env);
+        } else {
+            self.settings = settings_without_server(env);
+        }
         self.store(ledger_file);
         if self.settings.is_none() {
             self.schedule = Schedule::default();
@@ -192,7 +198,8 @@ impl Notifications {
         in_stage: bool,
     ) -> Option<Message> {
         // A host that has left its cluster has nothing to report about it.
-        let (settings, config) = self.settings.as_ref().zip(env.state.disk_conf.as_ref())?;
+        let has_left = |it: &Settings| it.is_managed() && env.state.disk_conf.is_none();
+        let settings = self.settings.as_ref().filter(|it| !has_left(it))?;
         let of_operator = env.api.cluster().and_then(|claim| claim.notifications.as_ref());
         let mut relayed: Vec<_> =
             of_operator.iter().flat_map(|it| &it.problems).map(Problem::from).collect();
@@ -207,7 +214,7 @@ impl Notifications {
             .take_if(|it| it.settings != *settings || it.status != status || it.relayed != relayed);
         let Diagnosis { problems, .. } =
             self.diagnosis.get_or_insert_with(|| Diagnosis::new(env, settings, status, relayed));
-        let nodes = config.config().iter().flat_map(|config| &config.nodes).collect::<Vec<_>>();
+        let nodes = env.config().iter().flat_map(|config| &config.nodes).collect::<Vec<_>>();
         let peers = nodes
             .iter()
             .filter(|node| self.exchange.heard().contains_key(&node.id))
@@ -244,7 +251,7 @@ impl Notifications {
                 && let Err((at, _)) = any_answers(&host, &host.settings.api_server()).await
             {
                 notification.body.push_str(&format!(
-                    "\nThe server at {at} does not answer, so `kubectl pvecm` does not work. {REPLACEMENT_STEPS}.\n"
+                    "\nThe server at {at} does not answer, so the commands that need it fail. {REPLACEMENT_STEPS}.\n"
                 ));
             }
             let sent = host.notifier.notify(&notification);
@@ -253,6 +260,13 @@ impl Notifications {
             sent.ok().map(|_| entries)
         });
     }
+}
+
+/// `None` on a machine that is no Proxmox VE host, such as a future witness.
+fn settings_without_server(env: &Env) -> Option<Settings> {
+    let is_node = env.state.disk_conf.is_some() || env.host.history.has_database();
+    let name = env.config().map_or(env.state.hostname.as_str(), |it| it.cluster_name.as_str());
+    is_node.then(|| Settings::without_server(name))
 }
 
 #[cfg(test)]

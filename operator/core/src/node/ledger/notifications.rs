@@ -13,7 +13,7 @@ const MOST_ENTRIES: usize = 64;
 #[serde(rename_all = "camelCase", default)]
 #[non_exhaustive]
 pub struct Settings {
-    /// The namespace of the PveCluster.
+    /// The namespace of the PveCluster. Empty on a host that is not enrolled.
     pub namespace: String,
     /// Its name.
     pub cluster: String,
@@ -24,6 +24,24 @@ pub struct Settings {
     /// The problems about which nothing is sent.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub accepted: Vec<Acceptance>,
+}
+
+impl Settings {
+    /// The delay unless a spec sets another.
+    pub const DEFAULT_DELAY_SECS: u16 = 30;
+
+    /// The settings of a host that is not enrolled. `name` begins each subject.
+    #[must_use]
+    pub fn without_server(name: &str) -> Self {
+        let delay_secs = Self::DEFAULT_DELAY_SECS.into();
+        Self { cluster: name.to_owned(), delay_secs, ..Self::default() }
+    }
+
+    /// Whether they are those of a PveCluster.
+    #[must_use]
+    pub fn is_managed(&self) -> bool {
+        !self.namespace.is_empty()
+    }
 }
 
 /// The last message on each topic. A topic is a problem, a missing node or the quorum.
