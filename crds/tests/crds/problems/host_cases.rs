@@ -167,7 +167,7 @@ const COROSYNC: &[Case<Host>] = &[
     (Code::CorosyncHangs, "corosync on n1 does not answer", |host| {
         (host.corosync_hangs, host.pmxcfs_hangs) = (true, true);
     }),
-    (Code::CorosyncHangs, "no packet leaves eno1. Next: check the card of link 1", |host| {
+    (Code::CorosyncHangs, "no packet leaves eno1. Next: check the network interface", |host| {
         host.corosync_hangs = true;
         host.link_evidence.insert((link(1), id(2)), "no packet leaves eno1".to_owned());
     }),

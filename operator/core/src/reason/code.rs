@@ -169,7 +169,7 @@ codes! {
         [HostNameWrong, MembersAddressStale, TransferAddress, NoRoute, CorosyncStopped, QdeviceNoVote, QnetdUnreachable], [],
         "corosync.conf lists an address for a node that none of its interfaces has.";
     BridgeWithoutPort: Warning, Link, [NoCarrier, InterfaceDown, QdeviceNoVote, QnetdUnreachable], [],
-        "The bridge of a link has no network card. A card may have got a new name.";
+        "The bridge of a link has no physical interface. That may have got a new name.";
     InterfaceDown: Warning, Link, [NoRoute, NoCarrier, TransferAddress], [],
         "The interface of a link is switched off.";
     NoCarrier: Warning, Link, [NoRoute], [],
@@ -309,7 +309,7 @@ codes! {
     SingleLink: Risk, Other, [], [],
         "The cluster has only one link.";
     SharedCard: Risk, Other, [], [],
-        "Two links of a node use the same network card.";
+        "Two links of a node use the same network interface.";
     BondMode: Risk, Other, [], [],
         "A link runs over a bond whose mode or LACP rate Proxmox advises against.";
     OldTransport: Risk, Other, [], [],
@@ -343,11 +343,11 @@ codes! {
         [DiskFull, DiskNearlyFull, DatabaseDamaged, PmxcfsStopped, PmxcfsHangs, PmxcfsOutdated, HistoryStopped], [],
         "The file system with a node's config.db is read-only, so pmxcfs cannot store changes.";
     BondDegraded: Warning, Other, [], [],
-        "A card of the bond below a link has no signal. The link works through another card.";
+        "An interface of the bond below a link has no signal. The link works through another one.";
     WrongRoute: Warning, Link, [], [],
         "A node sends the packets of a link through another interface, such as that of a VPN.";
     LinksCrossed: Warning, Other, [], [],
-        "A node has the addresses of two links on each other's cards, so both links need both cables.";
+        "A node has the addresses of two links on each other's interfaces, so both links need both cables.";
     TransferAddress: Warning, Other, [], [],
         "A node has no address, or several, in the network for migration or replication.";
     PortUnreachable: Warning, Other, [], [],

@@ -182,7 +182,10 @@ fn link_down(place: &Place<'_, ()>, link: LinkNumber) -> Problem {
     let next = if is_one_way {
         format!("check the bridges, VLANs and routes of {b} on link {link}")
     } else {
-        format!("check the cards, cables, switch ports and VLANs of {} on link {link}", place.ends)
+        format!(
+            "check the network interfaces, cables, switch ports and VLANs of {} on link {link}",
+            place.ends
+        )
     };
     // One end of a path that has just come back may have been tested before the other.
     let may_change = is_one_way || tests == [None; 2];

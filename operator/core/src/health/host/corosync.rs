@@ -13,7 +13,7 @@ pub(in crate::health) const START: &str =
     "systemctl reset-failed corosync; systemctl start corosync";
 const FETCH_AND_START: &str = "pvecm-agent gate && systemctl start corosync";
 
-/// knet repeats a packet for as long as a card does not take it, and corosync waits for that.
+/// knet repeats a packet for as long as an interface does not take it, and corosync waits for that.
 pub(super) fn hang(facts: &HostFacts<'_>) -> Option<Problem> {
     const SILENT: &str = "Its process exists, but answers no query.";
     const RESTART: &str = "systemctl kill --signal=SIGKILL corosync; systemctl restart corosync";
@@ -26,7 +26,8 @@ pub(super) fn hang(facts: &HostFacts<'_>) -> Option<Problem> {
     else {
         return Some(problem.because(SILENT).then_run(RESTART));
     };
-    let next = format!("check the card of link {link}. If corosync still hangs, run {STEP}");
+    let next =
+        format!("check the network interface of link {link}. If corosync still hangs, run {STEP}");
     let problem = problem.because(format!("{SILENT} On link {link}, {evidence}."));
     Some(problem.then_use(next, [facts.shell(RESTART)]))
 }

@@ -68,7 +68,7 @@ fn after_reset(facts: &HostFacts<'_>, boot: &LastBoot) -> Step {
             Step::new("add a second link: ", Means::command("link add NETWORK"))
         }
         Some(Trouble::NoQuorum) => Step::new(
-            "look for a switch or a card that all links share, and read ",
+            "look for a switch or a network interface that all links share, and read ",
             journal("-u corosync"),
         ),
         Some(Trouble::CorosyncHangs | Trouble::CorosyncStopped) => read("-u corosync"),

@@ -54,11 +54,12 @@ pub(super) fn check(facts: &HostFacts<'_>) -> Vec<Problem> {
     found.extend(crossed_links(facts, node));
     let shared = cards.iter().find(|(_, links)| links.len() == node.addresses.len().max(2));
     found.extend(shared.map(|(card, links)| {
-        let headline = format!("Links {} of {} use the same card", listed(links), node.name);
+        let headline =
+            format!("Links {} of {} use the same network interface", listed(links), node.name);
         let problem = facts.problem(Code::SharedCard, headline);
         problem
             .because(format!("If {card} or its cable fails, {} loses all of them.", node.name))
-            .then("move one link to a network on another card")
+            .then("move one link to a network on another interface")
     }));
     found
 }
@@ -77,7 +78,7 @@ fn degraded_bonds(facts: &HostFacts<'_>) -> Vec<Problem> {
         let headline = format!("{bond} on {name} has no carrier on {cards}");
         // The cards of a bond do not get their signal at the same moment.
         let problem = Problem::new(Code::BondDegraded, subject, headline)
-            .because("The bond still works through another card.")
+            .because("The bond still works through another interface.")
             .then(format!("check the cable and the switch port of {cards} on {name}"))
             .tentative(true);
         found.insert(bond, problem);
@@ -104,7 +105,7 @@ fn crossed_links(facts: &HostFacts<'_>, node: &Node) -> Option<Problem> {
             ))
             .then(format!("swap the cables or the addresses of {own} and {arrival} on {name}")));
     }
-    let headline = format!("Links {link} and {other} of {name} use the same card");
+    let headline = format!("Links {link} and {other} of {name} use the same network interface");
     Some(facts.problem(Code::SharedCard, headline)
         .because(format!(
             "The packets of link {link} arrive on {arrival} and not on {own}, so both are in one Ethernet segment."
@@ -181,8 +182,8 @@ impl End<'_> {
         let MissingCard { name: card, path } = self.facts.inspection.missing_cards.get(&self.ip)?;
         let (name, link) = (&self.node.name, self.link);
         let problem =
-            self.problem(code, format!("{name} has no card {card}, which link {link} needs"));
-        Some(problem.because("An upgrade or new hardware can rename a network card.").then(
+            self.problem(code, format!("{name} has no interface {card}, which link {link} needs"));
+        Some(problem.because("An upgrade or new hardware can rename a network interface.").then(
             format!(
                 "replace {card} in {path} with its present name from `ip -brief link`, and run \
              `ifreload -a` on {name}"
@@ -265,8 +266,8 @@ impl End<'_> {
         } else if state.lacks_port {
             let problem =
                 self.problem(Code::BridgeWithoutPort, format!("{interface} on {name} has no port"));
-            Some(problem.because(format!("{down}. An upgrade or new hardware can rename a network card.")).then(format!(
-                "write the card's present name into `bridge-ports` in /etc/network/interfaces, \
+            Some(problem.because(format!("{down}. An upgrade or new hardware can rename a network interface.")).then(format!(
+                "write the interface's present name into `bridge-ports` in /etc/network/interfaces, \
                  and run `ifreload -a` on {name}"
             )))
         } else if !state.is_up {
@@ -288,11 +289,11 @@ impl End<'_> {
     fn bond(&self, Bond { name: bond, mode, is_lacp_slow }: &Bond) -> Option<Problem> {
         let (name, link) = (&self.node.name, self.link);
         let (setting, evidence, fix) = if BALANCING_MODES.contains(&mode.as_str()) {
-            let evidence = "If one card fails silently, only some nodes reach each other, and HA may fence the wrong ones.";
+            let evidence = "If one interface fails silently, only some nodes reach each other, and HA may fence the wrong ones.";
             (format!("the mode {mode}"), evidence, "bond-mode active-backup")
         } else if mode == "802.3ad" && *is_lacp_slow {
             let evidence =
-                "It takes 90 s to give up a failed card, and HA fences a node after 60 s.";
+                "It takes 90 s to give up a failed interface, and HA fences a node after 60 s.";
             ("the slow LACP rate".to_owned(), evidence, "bond-lacp-rate fast")
         } else {
             return None;
