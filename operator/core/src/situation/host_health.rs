@@ -54,6 +54,11 @@ impl HostHealth {
         self.findings.iter().any(|finding| finding.code == Code::CorosyncOutdated)
     }
 
+    /// Whether a precondition of corosync fails, so that a restart would leave it stopped.
+    pub(crate) fn cannot_start_corosync(&self) -> bool {
+        self.findings.iter().any(Problem::prevents_corosync_start)
+    }
+
     /// Whether a write on this host goes into the database that the cluster will keep.
     pub(crate) fn has_the_clusters_files(&self, view: &HostView) -> bool {
         let is_forced = self.findings.iter().any(|finding| finding.code == Code::QuorumForced);

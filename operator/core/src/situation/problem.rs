@@ -85,7 +85,10 @@ impl Problem {
     /// Whether it is a precondition of corosync that a running daemon can do without.
     pub(crate) fn prevents_corosync_start(&self) -> bool {
         let is_of_corosync = self.subject.component.as_deref() == Some("corosync");
-        matches!(self.code, Code::RingNameMoved | Code::DiskFull | Code::DiskReadOnly)
+        // With a link, the name resolves, although to another address than before.
+        let lacks_name = self.code == Code::RingNameMoved && self.subject.link.is_none();
+        matches!(self.code, Code::DiskFull | Code::DiskReadOnly)
+            || lacks_name
             || self.code == Code::PackageBroken && is_of_corosync
     }
 

@@ -12,7 +12,7 @@ use crate::situation::Situation;
 use crate::situation::desired::DesiredCluster;
 use crate::situation::host_health::HostHealth;
 use crate::situation::observed::{Claim, FileView, HostView, KeyView};
-use crate::situation::problem::{Problem, listed};
+use crate::situation::problem::listed;
 
 /// The members that have quorum, and what they all run.
 #[derive(Debug)]
@@ -41,8 +41,7 @@ pub(crate) fn plan(situation: Situation<'_>) -> Option<Plan<Proposed>> {
         let listed = quorate.config.nodes.iter().find(|node| node.name == member.node.name)?;
         let was_removed = observed.tombstones().any(|gone| gone.node_id == listed.id);
         let health = situation.health.get(&member.node.host);
-        let cannot_start =
-            health.is_some_and(|it| it.findings.iter().any(Problem::prevents_corosync_start));
+        let cannot_start = health.is_some_and(HostHealth::cannot_start_corosync);
         if was_removed || cannot_start || !quorate.admits(listed, member.view) {
             return None;
         }

@@ -14,6 +14,7 @@ use crate::kinds::common::plan::baseline::present;
 use crate::situation::Situation;
 use crate::situation::desired::DesiredNode;
 use crate::situation::freshness::{Freshness, split_brain};
+use crate::situation::host_health::HostHealth;
 use crate::situation::observed::{FileView, HostView, ObservedCluster};
 
 /// A valid corosync.conf.
@@ -109,6 +110,10 @@ impl<'a> Members<'a> {
             let (node, view) = (host.node, host.view);
             let mut listed = newest.config.nodes.iter();
             let Some(listed) = listed.find(|listed| listed.name == node.name) else { continue };
+            // A rescue reloads corosync there, and may restart it.
+            if situation.health.get(&node.host).is_some_and(HostHealth::cannot_start_corosync) {
+                return None;
+            }
             let in_cluster = files.get(view.pmxcfs_file.as_ref())?;
             let on_disk = files.get(view.disk_file.as_ref())?;
             by_id.insert(listed.id, Member { node, view, in_cluster, on_disk });

@@ -196,7 +196,7 @@ fn the_guards_refuse_a_removed_node_a_quorate_member_and_another_recipient() {
     assert_eq!(reason(|_, stages| drop(stages.remove(0))), "ActionMisplaced");
 }
 
-fn finding_of_n3(code: Code) -> BTreeMap<HostName, HostHealth> {
+pub(super) fn finding_of_n3(code: Code) -> BTreeMap<HostName, HostHealth> {
     let findings = vec![Problem::new(code, Subject::node("n3"), "the headline")];
     [(host(3), HostHealth { checks_itself: true, findings, ..HostHealth::default() })].into()
 }

@@ -1,6 +1,7 @@
 //! The repairs that the health checks lead to (ADR 27).
 
-use super::rescue::cut;
+use super::rejoin::finding_of_n3;
+use super::rescue::{adding, cut};
 use super::restore::{cluster, file};
 use super::world::{World, host, link};
 use crate::change::ConfText;
@@ -94,6 +95,25 @@ fn renumbered_nodes_restart_with_their_new_addresses() {
             && summary.contains(".104 for n3"),
         "{summary}"
     );
+}
+
+#[test]
+fn no_rescue_or_reunion_is_planned_while_a_precondition_of_corosync_fails() {
+    let of_rescue = (cut(adding()), symptoms(Code::LinkDown, &["n1"]));
+    let of_reunion = (renumbered(), symptoms(Code::AddressMissing, &["n1", "n2", "n3"]));
+    for (world, found) in [of_rescue, of_reunion] {
+        let is_planned = |code, link| {
+            let mut health = finding_of_n3(code);
+            health.get_mut(&host(3)).unwrap().findings[0].subject.link = link;
+            let situation =
+                Situation { symptoms: Some(&found), health: &health, ..world.situation() };
+            propose(situation).planned.plan.is_some()
+        };
+        assert!(is_planned(Code::SshStopped, None));
+        assert!(is_planned(Code::RingNameMoved, Some(link(0))), "that name resolves");
+        assert!(!is_planned(Code::RingNameMoved, None));
+        assert!(!is_planned(Code::DiskReadOnly, None));
+    }
 }
 
 #[test]
