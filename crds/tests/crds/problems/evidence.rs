@@ -227,3 +227,38 @@ fn a_member_with_a_raised_version_is_the_cause_of_the_exit_of_another() {
     ];
     assert_eq!(commands(&problem), expected);
 }
+
+#[test]
+fn the_first_precondition_of_corosync_qdevice_that_fails_is_the_cause() {
+    let with = |has_certificate: bool, fault: Fault| {
+        let mut cluster = Cluster::with_qdevice();
+        let device = &mut cluster.host(1).device;
+        (device.alive, device.casts) = (false, false);
+        if !has_certificate {
+            device.certificate = None;
+        }
+        let text = cluster.text.clone();
+        cluster.report(1, |host| {
+            host.install(&text);
+            fault(host);
+        });
+        only(cluster.problems())
+    };
+    let fail: Fault = |host| {
+        let unit = failed_unit("Can't init nss");
+        host.inspection.ended_daemons.insert("corosync-qdevice".to_owned(), unit);
+    };
+    let failed = with(true, fail);
+    assert_eq!((failed.code, failed.is_tentative), (Code::QdeviceStopped, true));
+    assert!(failed.evidence.ends_with("and logged: Can't init nss."), "{}", failed.evidence);
+    let masked = with(true, |host| {
+        let unit = host.inspection.ended_daemons.entry("corosync-qdevice".to_owned());
+        unit.or_default().is_masked = true;
+    });
+    assert!(commands(&masked)[0].starts_with("n1: systemctl unmask corosync-qdevice"));
+    assert_eq!(with(false, fail).code, Code::QdeviceNoCertificate);
+    let missing = with(false, |host| {
+        host.inspection.program_faults.insert(Program::Qdevice, ProgramFault::Missing);
+    });
+    assert!(commands(&missing)[0].starts_with("n1: apt install --reinstall corosync-qdevice"));
+}

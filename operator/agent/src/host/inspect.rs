@@ -13,7 +13,7 @@ use pvecm_core::net::host_files::{INTERFACES, MissingCard, NetworkFiles, RENAMIN
 use pvecm_core::net::link_quality::{Limits, Measured};
 use pvecm_core::node::conf_file::ConfFile;
 use pvecm_core::node::inventory::Inventory;
-use pvecm_core::node::state::HostState;
+use pvecm_core::node::state::{HostState, QDEVICE_MODEL};
 use pvecm_core::plan::Symptoms;
 use pvecm_core::pve::guest_config::GuestConfig;
 use pvecm_core::pve::guest_import::files::ImportFile;
@@ -124,6 +124,14 @@ fn inspect_daemons(host: &Host, state: &HostState, found: &mut Inspection) {
     if state.lacks_ssh {
         programs.push((Program::Sshd, false));
         ended.push(Program::Sshd.unit().to_owned());
+    }
+    if let Some(corosync) = &state.corosync
+        && corosync.values.contains_key(QDEVICE_MODEL)
+    {
+        programs.push((Program::Qdevice, corosync.device.alive));
+        if !corosync.device.alive {
+            ended.push(Program::Qdevice.unit().to_owned());
+        }
     }
     for (program, is_running) in programs {
         let fault = host.inspector.program_fault(program, is_running);

@@ -387,7 +387,7 @@ codes! {
     RemovalUnfinished: Warning, Other, [], [],
         "A node has left the nodelist, but its machine may still have the cluster's authkey.";
     PackageBroken: Warning, Other, [], [],
-        "The program of corosync or pmxcfs is missing, is not executable, or lacks a library.";
+        "The program of corosync, pmxcfs or corosync-qdevice is missing, is not executable, or lacks a library.";
     DaemonFailed: Warning, Other, [], [HaWithoutMaster],
         "One of Proxmox VE's daemons has failed. The problem quotes its errors, and those of the units that it needs.";
     DatabaseLogDeleted: Warning, Other, [HistoryStopped], [],

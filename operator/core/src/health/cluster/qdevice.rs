@@ -20,6 +20,9 @@ pub(super) fn check(cluster: &Cluster<'_>) -> Vec<Problem> {
 
 fn of_node(cluster: &Cluster<'_>, member: Member<'_>, view: &HostView) -> Option<Problem> {
     let name = member.name();
+    if cluster.found.iter().any(|it| it.subject.concerns(name) && cluster.keeps_qdevice_down(it)) {
+        return None;
+    }
     let problem = |code, headline: String| Problem::new(code, Subject::node(name), headline);
     Some(match QdeviceFault::of(cluster.config.quorum.device.is_some(), &view.device)? {
         QdeviceFault::NoCertificate => problem(Code::QdeviceNoCertificate, format!("{name} has no certificate for the QDevice"))
@@ -28,10 +31,8 @@ fn of_node(cluster: &Cluster<'_>, member: Member<'_>, view: &HostView) -> Option
                 Some(_) => "raise `quorum.device.certificateGeneration` in the spec",
                 None => "run `pvecm qdevice remove` while all nodes are online, and set it up again if you need it",
             }),
-        QdeviceFault::Stopped => problem(Code::QdeviceStopped, format!("corosync-qdevice is stopped or disabled on {name}"))
-            .because("The node does not count the QDevice's vote.")
-            .then_run("systemctl enable --now corosync-qdevice")
-            .tentative(view.device.enabled),
+        // The agent restarts an enabled daemon.
+        QdeviceFault::Stopped => stopped(member).tentative(view.device.enabled),
         // It has no vote for some seconds after each change of the membership.
         QdeviceFault::NoVote => problem(Code::QdeviceNoVote, format!("The QDevice gives no vote to {name}"))
             .because("corosync-qdevice runs there. QNetd may refuse its certificate, or vote for another partition.")
@@ -47,6 +48,19 @@ fn of_node(cluster: &Cluster<'_>, member: Member<'_>, view: &HostView) -> Option
             .because("It would get in the way of `pvecm qdevice setup`.")
             .then_run("rm -rf /etc/corosync/qdevice"),
     })
+}
+
+/// The node's own finding has the evidence, if there is any.
+fn stopped(member: Member<'_>) -> Problem {
+    let (name, subject) = (member.name(), Subject::node(member.name()));
+    let mut findings = member.health.into_iter().flat_map(|health| &health.findings);
+    if let Some(finding) = findings.find(|it| it.code == Code::QdeviceStopped) {
+        return Problem { subject, ..finding.clone() };
+    }
+    let headline = format!("corosync-qdevice is stopped or disabled on {name}");
+    Problem::new(Code::QdeviceStopped, subject, headline)
+        .because("The node does not count the QDevice's vote.")
+        .then_run("systemctl enable --now corosync-qdevice")
 }
 
 fn unreachable(cluster: &Cluster<'_>, nodes: &[&str], is_all: bool) -> Option<Problem> {

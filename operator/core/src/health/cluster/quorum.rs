@@ -12,6 +12,7 @@ pub(super) fn rate(cluster: &Cluster<'_>, problems: &mut Vec<Problem>) {
     let is_cause = |it: &Problem| {
         matches!(it.code.effect(), Effect::Absence | Effect::Link | Effect::Vote)
             || cluster.keeps_corosync_down(it)
+            || cluster.keeps_qdevice_down(it)
     };
     let unexplained = !problems.iter().any(is_cause);
     let partitions = partitions(cluster);

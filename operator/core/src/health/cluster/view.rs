@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::conf::{Config, Node};
+use crate::health::host::Program;
 use crate::ids::{HostName, LinkNumber, NodeId};
 use crate::reason::Means;
 use crate::reason::code::{Code, Effect};
@@ -142,7 +143,10 @@ impl<'a> Cluster<'a> {
             problem.subject.node = problem.subject.node.map(|_| member.name().to_owned());
             problem
         };
-        findings.map(named).collect()
+        // The check of the QDevice decides whether such a finding is the cause.
+        let is_of_qdevice =
+            |it: &Problem| it.code == Code::QdeviceStopped && self.config.quorum.device.is_some();
+        findings.filter(|it| !is_of_qdevice(it)).map(named).collect()
     }
 
     /// The nodes that have a current report and are in some membership.
@@ -187,6 +191,16 @@ impl<'a> Cluster<'a> {
                     .is_some_and(|view| view.running_version.is_none() && !view.is_empty())
         };
         problem.prevents_corosync_start() && self.members.iter().any(is_down)
+    }
+
+    /// Whether a problem is the broken package of a corosync-qdevice that does not run.
+    pub fn keeps_qdevice_down(&self, problem: &Problem) -> bool {
+        let is_down = |(member, view): (Member<'_>, &HostView)| {
+            problem.subject.concerns(member.name()) && !view.device.alive
+        };
+        problem.code == Code::PackageBroken
+            && problem.subject.component.as_deref() == Some(Program::Qdevice.unit())
+            && self.running().any(is_down)
     }
 
     /// Whether a node is known to run although it is in no known membership.

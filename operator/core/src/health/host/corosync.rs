@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::facts::{HostFacts, UnitState};
+use super::facts::{HostFacts, Program, UnitState};
 use crate::health::evidence::quote;
 use crate::node::boot_check::Idle;
 use crate::reason::STEP;
@@ -92,6 +92,25 @@ pub(super) fn stop(facts: &HostFacts<'_>) -> Option<Problem> {
             .because("/etc/corosync/corosync.conf is missing.")
             .then_run("cp /etc/pve/corosync.conf /etc/corosync/ && systemctl start corosync"),
     )
+}
+
+/// Why corosync-qdevice does not run, unless it was only stopped.
+pub(super) fn ended_qdevice(facts: &HostFacts<'_>) -> Option<Problem> {
+    const ENABLE: &str = "systemctl enable --now corosync-qdevice";
+    facts.config()?.quorum.device.as_ref()?;
+    let unit = facts.inspection.ended_daemons.get(Program::Qdevice.unit())?;
+    let problem = |state: &str| {
+        facts
+            .problem(Code::QdeviceStopped, format!("corosync-qdevice {state} on {}", facts.name()))
+            .because("The node does not count the QDevice's vote.")
+    };
+    if unit.is_masked {
+        let command = format!("systemctl unmask corosync-qdevice && {ENABLE}");
+        return Some(problem("is masked").then_run(&command));
+    }
+    let start = format!("systemctl reset-failed corosync-qdevice; {ENABLE}");
+    let has_failed = unit.failure.is_some() || !unit.failed_needs.is_empty();
+    has_failed.then(|| unit.explain(facts, problem("has failed"), &start))
 }
 
 pub(super) fn refusal(facts: &HostFacts<'_>) -> Option<Problem> {

@@ -195,7 +195,8 @@ pub struct Inspection {
     /// The programs that would not start.
     #[doc(hidden)]
     pub program_faults: BTreeMap<Program, ProgramFault>,
-    /// The units of [`Self::stopped_daemons`], and that of an sshd which does not listen.
+    /// The units of [`Self::stopped_daemons`], and those of an sshd or a corosync-qdevice that
+    /// does not work.
     #[doc(hidden)]
     pub ended_daemons: BTreeMap<String, UnitState>,
     /// This node's address in /etc/pve/.members.
@@ -315,6 +316,7 @@ pub enum Program {
     Corosync,
     Pmxcfs,
     Sshd,
+    Qdevice,
 }
 
 impl Program {
@@ -325,6 +327,7 @@ impl Program {
             Self::Corosync => "corosync",
             Self::Pmxcfs => "pmxcfs",
             Self::Sshd => "sshd",
+            Self::Qdevice => "corosync-qdevice",
         }
     }
 
@@ -335,12 +338,13 @@ impl Program {
             Self::Corosync => "corosync",
             Self::Pmxcfs => "pve-cluster",
             Self::Sshd => "ssh",
+            Self::Qdevice => "corosync-qdevice",
         }
     }
 
     pub(super) const fn package(self) -> &'static str {
         match self {
-            Self::Corosync | Self::Pmxcfs => self.unit(),
+            Self::Corosync | Self::Pmxcfs | Self::Qdevice => self.unit(),
             Self::Sshd => "openssh-server",
         }
     }

@@ -1,4 +1,4 @@
-//! What corosync and pmxcfs need, in the order in which they need it.
+//! What corosync, pmxcfs and corosync-qdevice need, in the order in which they need it.
 //!
 //! The first check that fails is the cause. The later ones would only name its symptoms, such as a
 //! file that corosync refuses because a name in it is unknown. All run whether the daemon does or not,
@@ -35,7 +35,11 @@ const PMXCFS: &[Check] = &[
     pmxcfs::daemon,
 ];
 
+/// Its certificate and QNetd are judged with the reports of the other nodes.
+const QDEVICE: &[Check] =
+    &[|facts| units::broken_package(facts, Program::Qdevice), corosync::ended_qdevice];
+
 pub(super) fn check(facts: &HostFacts<'_>) -> Vec<Problem> {
     let first_failure = |checks: &[Check]| checks.iter().find_map(|check| check(facts));
-    [COROSYNC, PMXCFS].into_iter().filter_map(first_failure).collect()
+    [COROSYNC, PMXCFS, QDEVICE].into_iter().filter_map(first_failure).collect()
 }
