@@ -120,6 +120,16 @@ fn the_first_precondition_of_pmxcfs_that_fails_is_the_cause() {
 }
 
 #[test]
+fn unknown_mounts_are_no_alarm_but_a_stopped_pmxcfs_names_that_doubt() {
+    let mut host = Host::healthy();
+    host.inspection.is_mount_unknown = true;
+    assert!(host.problems().is_empty());
+    host.stop_pmxcfs();
+    let problem = only(host.problems());
+    assert!(problem.evidence.contains("cannot tell whether"), "{}", problem.evidence);
+}
+
+#[test]
 fn a_full_disk_explains_a_stopped_corosync_only_if_that_uses_it() {
     let mut host = Host::healthy();
     host.stop_corosync();

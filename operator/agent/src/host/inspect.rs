@@ -68,7 +68,6 @@ pub fn inspect(host: &Host, state: &HostState) -> Reading {
     found.disk = host.inspector.database_disk();
     found.stopped_daemons = host.inspector.stopped_daemons();
     found.disabled_daemons = host.inspector.disabled_daemons();
-    found.is_disk_read_only = host.inspector.is_disk_read_only();
     found.overload = host.inspector.overload();
     found.kernels = host.inspector.kernels();
     found.now_secs = host.clock.time().as_second();
@@ -140,6 +139,10 @@ fn inspect_daemons(host: &Host, state: &HostState, found: &mut Inspection) {
     for daemon in ended {
         let ending = host.inspector.ended_daemon(&daemon);
         found.ended_daemons.extend(ending.map(|ending| (daemon, ending)));
+    }
+    match host.inspector.is_disk_read_only() {
+        Some(is_read_only) => found.is_disk_read_only = is_read_only,
+        None => found.is_mount_unknown = true,
     }
     found.is_disk_shared = host.inspector.is_disk_shared();
 }

@@ -21,7 +21,7 @@ pub trait Inspector: Send + Sync {
     /// The file system of config.db.
     fn database_disk(&self) -> Option<DiskSpace>;
     /// Whether that file system is mounted read-only.
-    fn is_disk_read_only(&self) -> bool;
+    fn is_disk_read_only(&self) -> Option<bool>;
     /// Whether corosync keeps its state on that file system too.
     fn is_disk_shared(&self) -> bool {
         false

@@ -59,8 +59,8 @@ impl Inspector for FakeHost {
     fn is_in_local_mode(&self) -> bool {
         self.world().local_runs
     }
-    fn is_disk_read_only(&self) -> bool {
-        false
+    fn is_disk_read_only(&self) -> Option<bool> {
+        Some(false)
     }
     fn disabled_daemons(&self) -> Vec<String> {
         Vec::new()

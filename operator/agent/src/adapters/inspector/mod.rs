@@ -113,9 +113,9 @@ impl Inspector for RealInspector {
         DAEMONS.into_iter().filter(is_disabled).map(str::to_owned).collect()
     }
 
-    fn is_disk_read_only(&self) -> bool {
-        let mountinfo = fs::read_to_string(mounts::OF_HOST).unwrap_or_default();
-        fs::canonicalize(DATABASE_DIRECTORY).is_ok_and(|it| mounts::is_read_only(&mountinfo, &it))
+    fn is_disk_read_only(&self) -> Option<bool> {
+        let directory = fs::canonicalize(DATABASE_DIRECTORY).ok()?;
+        mounts::is_read_only_on_host(Path::new("/proc"), &directory)
     }
 
     fn is_disk_shared(&self) -> bool {

@@ -189,6 +189,9 @@ pub struct Inspection {
     pub disk: Option<DiskSpace>,
     /// That file system is mounted read-only.
     pub is_disk_read_only: bool,
+    /// The host's mounts are unreadable, so that file system may be read-only.
+    #[doc(hidden)]
+    pub is_mount_unknown: bool,
     /// corosync keeps its state on that file system too.
     #[doc(hidden)]
     pub is_disk_shared: bool,

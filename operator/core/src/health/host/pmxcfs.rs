@@ -33,7 +33,16 @@ fn read_only_disk(facts: &HostFacts<'_>) -> Option<Problem> {
     })
 }
 
+/// A restart does not help on a read-only disk, so the problem says if that is not ruled out.
 pub(super) fn daemon(facts: &HostFacts<'_>) -> Option<Problem> {
+    let mut problem = daemon_fault(facts)?;
+    if facts.inspection.is_mount_unknown {
+        problem.evidence += " The agent cannot tell whether /var/lib/pve-cluster is read-only.";
+    }
+    Some(problem)
+}
+
+fn daemon_fault(facts: &HostFacts<'_>) -> Option<Problem> {
     let name = facts.name();
     let is_outdated = facts.inspection.has_left_group && facts.state.quorate();
     // A pmxcfs that leaves its group after a failed write stays writable, and the next write hangs.

@@ -37,8 +37,8 @@ impl Inspector for Port {
     fn is_in_local_mode(&self) -> bool {
         self.inspect(|world| world.hosts[self.at].mode == Mode::Local)
     }
-    fn is_disk_read_only(&self) -> bool {
-        false
+    fn is_disk_read_only(&self) -> Option<bool> {
+        Some(false)
     }
     fn disabled_daemons(&self) -> Vec<String> {
         Vec::new()
