@@ -201,6 +201,20 @@ fn a_firewall_is_named_only_if_the_tests_of_both_ends_are_answered() {
 }
 
 #[test]
+fn one_end_alone_does_not_call_a_link_blocked_that_may_work_in_one_direction() {
+    let mut cluster = Cluster::running(3);
+    cluster.break_path(1, [1, 3], PathTest::Answers);
+    cluster.observed.hosts.remove(&host_name(3));
+    cluster.scope.has_all_reports = false;
+    assert_eq!(only(cluster.problems()).code, Code::LinkBlocked, "a ping needs both directions");
+    cluster.scope.answering_only_arp.insert((link(1), id(3)));
+    let problem = only(cluster.problems());
+    assert_eq!(problem.code, Code::LinkDown);
+    assert!(!problem.description().contains("blocked"), "{problem}");
+    assert_eq!(commands(&problem), ["n3: pvecm-agent doctor"]);
+}
+
+#[test]
 fn a_peer_that_answers_at_its_management_address_is_not_offline() {
     let mut cluster = Cluster::running(2);
     cluster.remove_link_1();

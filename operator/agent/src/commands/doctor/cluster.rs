@@ -55,6 +55,7 @@ pub(super) async fn diagnose(
     scope.cluster = stored.and_then(|status| Some(status.cluster.as_ref()?.name.clone()));
     scope.may_be_managed = object.is_none() && ledger.digest.is_some();
     scope.answering = probes::answering_peers(host, state, ledger, &tests);
+    scope.answering_only_arp = probes::paths_with_only_arp(host, state, &tests);
     scope.relayed = probes::failures_here(host, state, trials.as_ref());
     let mut status = PveHostStatus {
         device: probes::qdevice(host, state).await,

@@ -1,11 +1,12 @@
 //! Gets at once the facts that the operator has from other nodes, or the agent from earlier probes.
 //! Without them, `doctor` would name another cause than the status.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use pvecm_core::health::host::failed_trial;
 use pvecm_core::health::trials::{Function, Report};
 use pvecm_core::health::{PathTest, Problem};
+use pvecm_core::ids::{LinkNumber, NodeId};
 use pvecm_core::node::ledger::Ledger;
 use pvecm_core::node::state::HostState;
 use pvecm_crds::host::HostDevice;
@@ -13,9 +14,9 @@ use pvecm_crds::host::HostDevice;
 use crate::components::status::build;
 use crate::host::inspect::{PathTests, test_paths};
 use crate::host::link_evidence::{LinkEvidence, test_and_watch};
-use crate::host::paths::{PathRequest, asks};
+use crate::host::paths::{PathRequest, asks, measured};
 use crate::host::server_log::server_log;
-use crate::ports::Host;
+use crate::ports::{Host, Reach};
 
 fn all_paths(state: &HostState) -> Option<Vec<PathRequest>> {
     let config = state.disk_conf.as_ref()?.config()?;
@@ -53,6 +54,30 @@ pub(super) fn answering_peers(
     let results = test_paths(host, &paths, &state.addresses);
     paths.retain(|path| results.get(&(path.link, path.node)) == Some(&PathTest::Answers));
     paths.into_iter().map(|path| path.name).collect()
+}
+
+/// The paths that are down for corosync, and whose test was answered only by ARP. Any other answer proves
+/// that both directions work.
+pub(super) fn paths_with_only_arp(
+    host: &Host,
+    state: &HostState,
+    tests: &PathTests,
+) -> BTreeSet<(LinkNumber, NodeId)> {
+    let Some(corosync) = &state.corosync else { return BTreeSet::new() };
+    let mut paths = all_paths(state).unwrap_or_default();
+    paths.retain(|path| {
+        corosync.links.get(&(path.node, path.link)) == Some(&false)
+            && tests.get(&(path.link, path.node)) == Some(&PathTest::Answers)
+    });
+    let mut found = BTreeSet::new();
+    for (path, reach) in
+        paths.iter().zip(measured(host, &paths, &state.addresses, &BTreeMap::new()))
+    {
+        if matches!(reach, Ok(Reach::Neighbour(_))) {
+            found.insert((path.link, path.node));
+        }
+    }
+    found
 }
 
 /// The agent's probe of QNetd runs in the background, and has no result yet.
@@ -94,6 +119,8 @@ pub(super) fn failures_here(
 
 #[cfg(test)]
 mod tests {
+    use pvecm_core::net::link_quality::Large;
+
     use super::*;
     use crate::host::observe::observe;
     use crate::ports::InterfaceAddress;
@@ -113,6 +140,21 @@ mod tests {
         assert!(!qdevice(&host, &state).await.unwrap().unreachable);
         fake.world().device.refuses = Some([192, 0, 2, 9].into());
         assert!(qdevice(&host, &state).await.unwrap().unreachable);
+    }
+
+    #[test]
+    fn an_answer_by_arp_alone_is_told_from_a_ping() {
+        let fake = FakeHost::member(PAIR);
+        let cidr = "10.1.0.1/24".to_owned();
+        fake.world().nics = [InterfaceAddress { interface: "a".to_owned(), cidr }].into();
+        let (host, mut state) = (fake.host(), observe(&fake.host()));
+        let path = all_paths(&state).unwrap().remove(0);
+        state.corosync.as_mut().unwrap().links.insert((path.node, path.link), false);
+        let found = || paths_with_only_arp(&host, &state, &test_all_paths(&host, &state).0);
+        assert_eq!(found(), [].into());
+        let reach = Reach::Neighbour(Large { mtu: 1500, passes: Some(1500) });
+        fake.world().measured.insert([10, 1, 0, 2].into(), reach);
+        assert_eq!(found(), [(path.link, path.node)].into());
     }
 
     #[test]

@@ -208,14 +208,14 @@ fn link_blocked(cluster: &Cluster<'_>, place: &Place<'_, ()>, link: LinkNumber) 
         place.ends
     );
     // knet needs some seconds to use a path again, and a test in that time is answered too.
-    let problem = place.problem(Code::LinkBlocked, "is blocked").tentative(true);
+    let problem = |code, state: &str| place.problem(code, state).tentative(true);
     let (tester, peer) = place.answered_first(link);
     if peer.test(link, tester.node.id).is_some() {
         let evidence = format!(
             "The nodes reach each other and corosync runs on both ends, but its packets to UDP port \
              {port} do not arrive."
         );
-        return problem.because(evidence).then(allow);
+        return problem(Code::LinkBlocked, "is blocked").because(evidence).then(allow);
     }
     let (a, b) = (tester.name(), peer.name());
     let evidence = format!(
@@ -224,7 +224,9 @@ fn link_blocked(cluster: &Cluster<'_>, place: &Place<'_, ()>, link: LinkNumber) 
     );
     let doctor =
         Means::Shell { command: "pvecm-agent doctor".to_owned(), nodes: vec![b.to_owned()] };
-    problem
+    // A node that can send no packet of its own still answers ARP.
+    let may_be_one_way = cluster.scope.answering_only_arp.contains(&(link, peer.node.id));
+    problem(if may_be_one_way { Code::LinkDown } else { Code::LinkBlocked }, "is down")
         .because(evidence)
         .then_use(format!("run {STEP}. If {b} gets answers too, {allow}"), [doctor])
 }

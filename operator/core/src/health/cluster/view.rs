@@ -40,6 +40,9 @@ pub struct Scope {
     /// The nodes without a report that answer at their management address.
     #[doc(hidden)]
     pub answering: BTreeSet<String>,
+    /// The paths to nodes without a report on which ARP is answered, but neither ping nor TCP.
+    #[doc(hidden)]
+    pub answering_only_arp: BTreeSet<(LinkNumber, NodeId)>,
 }
 
 /// A repair that the operator has planned.
