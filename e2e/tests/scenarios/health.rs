@@ -1,7 +1,7 @@
 //! Injects each fault of a table into a healthy cluster. The status must name its cause and nothing
 //! else, the other screens must agree, and its steps must make the cluster work again.
 //!
-//! `PVECM_FAULT=WORDS` selects the rows that have these words in their causes or their text.
+//! `PVECM_FAULT='WORDS|WORDS'` selects the rows that have any of these in their causes or their text.
 
 mod advice;
 mod fail2ban;
@@ -9,24 +9,25 @@ pub mod faults;
 mod idle;
 mod last_boot;
 mod notifications;
+mod rows;
 mod screens;
 mod verdict;
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use anyhow::{Context as _, Result, bail, ensure};
-use pvecm_core::health::Code;
+use anyhow::{Context as _, Result, ensure};
 use pvecm_crds::problem::Problem;
 use pvecm_e2e::hosts::Layout;
 use pvecm_e2e::network::Network;
 use pvecm_e2e::{Lab, Options, wait_until};
 use serde_json::{Value, json};
 
+use self::rows::{check_all, is_named, problems};
 use crate::approval::plugin;
 use crate::qdevice::with_qdevice;
 use crate::support::{
-    CLUSTER, apply, apply_editable, assert_no_alarm, condition, faults as listed, for_own_kernels,
-    get, judge, kubectl, lab, two_links, wait_ready, with_links,
+    CLUSTER, apply, apply_editable, assert_no_alarm, condition, for_own_kernels, kubectl, lab,
+    two_links, wait_ready, with_links,
 };
 
 /// A cause must be named within this time, or within [`SLOW`] for a check that runs rarely.
@@ -34,8 +35,6 @@ const PROMPT: Duration = Duration::from_secs(30);
 const SLOW: Duration = Duration::from_secs(120);
 /// A symptom that is listed a little later is wrong too.
 const STAYS: Duration = Duration::from_secs(4);
-/// The agent inspects a daemon that has just restarted, and the status lists the result after 5 s.
-const STAYS_AFTER_RESTART: Duration = Duration::from_secs(8);
 
 /// One action of a fault or a repair.
 #[derive(Clone, Copy)]
@@ -89,138 +88,158 @@ fn two_unrelated_faults_are_two_problems_and_a_hanging_pmxcfs_is_not_ready() -> 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
 fn faults_of_the_network_are_named() -> Result<()> {
-    check_all(&three_nodes("health-net")?, faults::network::CONNECTIONS)
+    check_all(|| three_nodes("health-net"), faults::network::CONNECTIONS)
 }
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
 fn lost_misdirected_and_blocked_packets_are_named() -> Result<()> {
-    check_all(&three_nodes("health-loss")?, faults::network::TRAFFIC)
+    check_all(|| three_nodes("health-loss"), faults::network::TRAFFIC)
 }
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
 fn a_link_that_flaps_is_named() -> Result<()> {
-    check_all(&three_nodes("health-flap")?, faults::network::FLAPS)
+    check_all(|| three_nodes("health-flap"), faults::network::FLAPS)
 }
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
 fn faults_of_corosync_and_of_names_are_named() -> Result<()> {
-    check_all(&three_nodes("health-coro")?, faults::corosync::ALL)
+    check_all(|| three_nodes("health-coro"), faults::corosync::ALL)
 }
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
 fn faults_of_pmxcfs_are_named() -> Result<()> {
-    check_all(&three_nodes("health-cfs")?, faults::pmxcfs::ALL)
+    check_all(|| three_nodes("health-cfs"), faults::pmxcfs::ALL)
 }
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
 fn faults_of_trust_and_of_daemons_are_named() -> Result<()> {
-    check_all(&three_nodes("health-trust")?, faults::trust::ALL)
+    check_all(|| three_nodes("health-trust"), faults::trust::ALL)
 }
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
 fn faults_without_a_check_of_their_own_fail_a_trial() -> Result<()> {
-    check_all(&three_nodes("health-trial")?, faults::trials::UNFORESEEN)
+    check_all(|| three_nodes("health-trial"), faults::trials::UNFORESEEN)
 }
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
 fn what_works_in_an_unusual_way_is_no_alarm_and_what_only_seems_to_work_is() -> Result<()> {
-    let lab = three_nodes("health-works")?;
-    for setup in faults::trials::UNUSUAL {
-        run(&lab, setup)?;
-        let printed = say(&lab, &["check"])?;
-        ensure!(printed.contains("3 nodes have just tried each other"), "{printed}");
-        assert_no_alarm(&lab)?;
-    }
-    // The judge trusts only the cluster's authority.
-    lab.host("n3")?.sh("pvecm updatecerts --force; systemctl reload pveproxy")?;
-    check_all(&lab, faults::trials::HIDDEN)
+    let build = || {
+        let lab = three_nodes("health-works")?;
+        for setup in faults::trials::UNUSUAL {
+            run(&lab, setup)?;
+            let printed = say(&lab, &["check"])?;
+            ensure!(printed.contains("3 nodes have just tried each other"), "{printed}");
+            assert_no_alarm(&lab)?;
+        }
+        // The judge trusts only the cluster's authority.
+        lab.host("n3")?.sh("pvecm updatecerts --force; systemctl reload pveproxy")?;
+        Ok(lab)
+    };
+    check_all(build, faults::trials::HIDDEN)
 }
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
 fn the_next_steps_work_without_quorum() -> Result<()> {
-    check_all(&three_nodes("health-quorum")?, faults::without_quorum::ALL)
+    check_all(|| three_nodes("health-quorum"), faults::without_quorum::ALL)
 }
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
 fn faults_of_a_host_are_named_and_slow_guests_are_none() -> Result<()> {
-    let lab = lab("health-host")?;
-    let mut spec = two_links();
-    spec["spec"]["notifications"] = json!({"enabled": true});
-    apply_editable(&lab, &spec)?;
-    wait_healthy(&lab)?;
-    lab.host("n1")?.sh(faults::host::SLOW_GUESTS)?;
-    assert_no_alarm(&lab)?;
-    check_all(&lab, faults::host::ALL)
+    let build = || {
+        let lab = lab("health-host")?;
+        let mut spec = two_links();
+        spec["spec"]["notifications"] = json!({"enabled": true});
+        apply_editable(&lab, &spec)?;
+        wait_healthy(&lab)?;
+        lab.host("n1")?.sh(faults::host::SLOW_GUESTS)?;
+        assert_no_alarm(&lab)?;
+        Ok(lab)
+    };
+    check_all(build, faults::host::ALL)
 }
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
 fn the_kernel_names_a_route_of_a_vpn_and_a_duplicate_ipv6_address() -> Result<()> {
-    let lab = Lab::up(Options { witnesses: 1, ..Options::scenario("health-routes") }, &mut |_| ())?;
-    for number in 1..=3 {
-        let host = lab.host(&format!("n{number}"))?;
-        host.sh(&format!("ip address add fd51::{number}/64 dev net1 nodad"))?;
-    }
-    let links =
-        json!([{"number": 0, "network": "10.50.0.0/24"}, {"number": 1, "network": "fd51::/64"}]);
-    form(&lab, with_links(&links))?;
-    check_all(&lab, faults::kernel::ADDRESSES)
+    let build = || {
+        let lab =
+            Lab::up(Options { witnesses: 1, ..Options::scenario("health-routes") }, &mut |_| ())?;
+        for number in 1..=3 {
+            let host = lab.host(&format!("n{number}"))?;
+            host.sh(&format!("ip address add fd51::{number}/64 dev net1 nodad"))?;
+        }
+        let links = json!([{"number": 0, "network": "10.50.0.0/24"}, {"number": 1, "network": "fd51::/64"}]);
+        form(&lab, with_links(&links))?;
+        Ok(lab)
+    };
+    check_all(build, faults::kernel::ADDRESSES)
 }
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
 fn the_cards_below_a_bond_and_open_vswitch_on_an_own_kernel_are_named() -> Result<()> {
-    let own_kernel = vec![("n2".to_owned(), Layout::Bond)];
-    let lab = Lab::up(Options { own_kernel, ..Options::scenario("health-bond") }, &mut |_| ())?;
-    lab.host("n2")?.sh(faults::kernel::MAKE_BOND)?;
-    lab.host("n2")?.sh(faults::kernel::MAKE_SWITCH)?;
-    form(&lab, for_own_kernels(two_links()))?;
-    check_all(&lab, faults::kernel::CARDS)
+    let build = || {
+        let own_kernel = vec![("n2".to_owned(), Layout::Bond)];
+        let lab = Lab::up(Options { own_kernel, ..Options::scenario("health-bond") }, &mut |_| ())?;
+        lab.host("n2")?.sh(faults::kernel::MAKE_BOND)?;
+        lab.host("n2")?.sh(faults::kernel::MAKE_SWITCH)?;
+        form(&lab, for_own_kernels(two_links()))?;
+        Ok(lab)
+    };
+    check_all(build, faults::kernel::CARDS)
 }
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
 fn faults_of_two_nodes_with_one_link_and_a_witness_are_named() -> Result<()> {
-    let lab = Lab::up(Options { witnesses: 1, ..Options::scenario("health-pair") }, &mut |_| ())?;
-    form(&lab, with_qdevice(&lab, &["n1", "n2"], "w1", "Auto")?)?;
-    check_all(&lab, faults::pair::ALL)
+    let build = || {
+        let lab =
+            Lab::up(Options { witnesses: 1, ..Options::scenario("health-pair") }, &mut |_| ())?;
+        form(&lab, with_qdevice(&lab, &["n1", "n2"], "w1", "Auto")?)?;
+        Ok(lab)
+    };
+    check_all(build, faults::pair::ALL)
 }
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
 fn the_first_precondition_that_fails_is_the_cause() -> Result<()> {
-    check_all(&three_nodes("health-first")?, faults::evidence::CAUSES)
+    check_all(|| three_nodes("health-first"), faults::evidence::CAUSES)
 }
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
 fn doctor_needs_no_other_report_for_a_dropped_port_and_a_one_way_link() -> Result<()> {
-    let lab = Lab::up(Options { witnesses: 1, ..Options::scenario("health-way") }, &mut |_| ())?;
-    let mut spec = with_qdevice(&lab, &["n1", "n2"], "w1", "Auto")?;
-    spec["spec"]["links"] = json!([{"number": 0, "network": "10.51.0.0/24"}]);
-    form(&lab, spec)?;
-    check_all(&lab, faults::evidence::OF_A_PAIR)
+    let build = || {
+        let lab =
+            Lab::up(Options { witnesses: 1, ..Options::scenario("health-way") }, &mut |_| ())?;
+        let mut spec = with_qdevice(&lab, &["n1", "n2"], "w1", "Auto")?;
+        spec["spec"]["links"] = json!([{"number": 0, "network": "10.51.0.0/24"}]);
+        form(&lab, spec)?;
+        Ok(lab)
+    };
+    check_all(build, faults::evidence::OF_A_PAIR)
 }
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
 fn unforeseen_faults_of_units_and_cards_bring_their_evidence() -> Result<()> {
-    check_all(&three_nodes("health-units")?, faults::evidence::OF_UNITS_AND_CARDS)
+    check_all(|| three_nodes("health-units"), faults::evidence::OF_UNITS_AND_CARDS)
 }
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
 fn unforeseen_faults_of_sshd_bring_their_evidence() -> Result<()> {
-    check_all(&three_nodes("health-sshd")?, faults::evidence::OF_SSHD)
+    check_all(|| three_nodes("health-sshd"), faults::evidence::OF_SSHD)
 }
 
 /// A cluster of three nodes with two links, and w1 as a machine outside it.
@@ -239,109 +258,6 @@ fn form(lab: &Lab, mut spec: Value) -> Result<()> {
     apply(lab, &spec)?;
     wait_healthy(lab)?;
     assert_no_alarm(lab)
-}
-
-/// A row that fails does not end the run, unless it leaves the cluster broken.
-fn check_all(lab: &Lab, table: &[Fault]) -> Result<()> {
-    let (words, mut failures) = (std::env::var("PVECM_FAULT").unwrap_or_default(), Vec::new());
-    let name = |fault: &Fault| format!("{}: {}", fault.causes.join(", "), fault.says);
-    let selected: Vec<_> = table.iter().filter(|fault| name(fault).contains(&words)).collect();
-    ensure!(!selected.is_empty(), "no row of this scenario has `{words}`");
-    for fault in selected {
-        let (name, began) = (name(fault), Instant::now());
-        run(lab, fault.inject).with_context(|| format!("injecting {name}"))?;
-        let results = [diagnose(lab, fault), repair(lab, fault)];
-        let errors: Vec<_> = results.into_iter().filter_map(Result::err).collect();
-        println!(
-            "{} {name} ({:.0?})",
-            if errors.is_empty() { "ok" } else { "FAILED" },
-            began.elapsed()
-        );
-        for error in errors {
-            println!("{error:#}");
-            failures.push(format!("{name}: {error:#}"));
-        }
-        wait_healthy(lab).with_context(|| format!("after {failures:#?}\n{}", logs(lab)))?;
-    }
-    ensure!(failures.is_empty(), "{failures:#?}");
-    Ok(())
-}
-
-/// All screens name the cause, and it stays after a restart of its daemon.
-fn diagnose(lab: &Lab, fault: &Fault) -> Result<()> {
-    let problem = is_named(lab, fault, STAYS)?;
-    screens::agree(lab, &problem, fault.causes)?;
-    if Code::named(&problem.code).is_trial() {
-        ensure!(advice::repeat_trial(lab, &problem).is_err(), "the printed test passes");
-    }
-    if let Some((node, unit)) = problem.node.as_deref().zip(advice::affected_unit(&problem)) {
-        lab.host(node)?.exec(&["systemctl", "restart", unit])?;
-        is_named(lab, fault, STAYS_AFTER_RESTART).context("after a restart")?;
-    }
-    Ok(())
-}
-
-/// The steps make the cluster work, in the eyes of the product and of the judge.
-fn repair(lab: &Lab, fault: &Fault) -> Result<()> {
-    let problem = problems(lab)?.into_iter().next();
-    // The later steps of a row clean up, so they run after a failure too.
-    let results: Vec<_> =
-        fault.repair.chunks(1).map(|step| run_for(lab, step, problem.as_ref())).collect();
-    results.into_iter().collect::<Result<()>>()?;
-    wait_healthy(lab)?;
-    if let Some(problem) = problem.filter(|it| Code::named(&it.code).is_trial()) {
-        wait_until(PROMPT, "the printed test to pass", || {
-            advice::follow(lab, &problem).map_err(|error| format!("{error:#}"))
-        })?;
-    }
-    let cluster = get(lab, &["pvecluster", CLUSTER])?;
-    let nodes = cluster["spec"]["nodes"].as_array().into_iter().flatten();
-    judge(lab, &nodes.filter_map(|node| node["name"].as_str()).collect::<Vec<_>>())
-}
-
-fn problems(lab: &Lab) -> Result<Vec<Problem>> {
-    Ok(serde_json::from_value(json!(listed(lab, "problems")?))?)
-}
-
-/// corosync's state and the latest messages, which tell whether corosync or an agent is stuck.
-fn logs(lab: &Lab) -> String {
-    let read = "timeout 5 corosync-quorumtool -s 2>&1
-        journalctl -o short-precise -n 25 -u corosync -u pvecm-agent";
-    lab.hosts().into_iter().filter_map(|host| host.sh(read).ok()).collect()
-}
-
-/// Waits until the status has named the fault for some time, and returns its first problem.
-fn is_named(lab: &Lab, fault: &Fault, stays: Duration) -> Result<Problem> {
-    let (began, mut named_after, mut wrong) = (Instant::now(), None, None);
-    let problems = wait_until(fault.within + stays, "the cause to be named", || {
-        let problems = listed(lab, "problems").map_err(|error| format!("{error:#}"))?;
-        let causes: Vec<String> = problems.iter().map(cause).collect();
-        if causes.iter().any(|cause| !fault.causes.contains(&cause.as_str())) {
-            wrong = Some(json!(problems));
-        }
-        named_after =
-            (causes == fault.causes).then(|| named_after.unwrap_or_else(|| began.elapsed()));
-        let has_stayed = named_after.is_some_and(|after| began.elapsed() >= after + stays);
-        if has_stayed { Ok(problems) } else { Err(json!(problems).to_string()) }
-    })?;
-    if let Some(wrong) = wrong {
-        bail!("a symptom or a wrong cause was listed: {wrong}");
-    }
-    let screen = say(lab, &["status", CLUSTER])?;
-    println!("{}", screen.split("\nQuorum ").next().unwrap_or_default());
-    ensure!(problems[0].to_string().contains(fault.says), "it does not say `{}`", fault.says);
-    let line = say(lab, &["status", CLUSTER, "--check"])?;
-    ensure!(!line.starts_with("PVECM OK") && !screen.contains(": Ready\n"), "{line}");
-    let is_about_files =
-        faults::pmxcfs::BREAK_FILES.iter().any(|code| problems[0]["code"] == *code);
-    ensure!(!is_about_files || condition(lab, "Ready")?.0 == "False", "the cluster is Ready");
-    println!("named after {:.1?}", named_after.unwrap_or_default());
-    Ok(serde_json::from_value(problems[0].clone())?)
-}
-
-fn cause(problem: &Value) -> String {
-    let words = ["code", "node"].map(|key| problem[key].as_str());
-    words.into_iter().flatten().collect::<Vec<_>>().join(" ")
 }
 
 fn wait_healthy(lab: &Lab) -> Result<()> {

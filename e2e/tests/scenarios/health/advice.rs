@@ -61,6 +61,7 @@ pub fn affected_unit(problem: &Problem) -> Option<&str> {
         | Code::ClusterKeysRefused
         | Code::RootKeyUnknown
         | Code::LoginFails => "ssh",
+        Code::QdeviceStopped => "corosync-qdevice",
         Code::PackageBroken | Code::DaemonFailed => problem.component.as_deref()?,
         _other => return None,
     })

@@ -27,7 +27,7 @@ const UNKNOWN_TO_DOCTOR: [Code; 10] = [
 pub fn agree(lab: &Lab, problem: &Problem, causes: &[&str]) -> Result<()> {
     // `check` continues a sentence with the headline, and the page escapes it.
     let headline = problem.headline.to_lowercase();
-    let check = say(lab, &["check"])?;
+    let check = say(lab, &["check"])?.split_whitespace().collect::<Vec<_>>().join(" ");
     ensure!(check.to_lowercase().contains(&headline), "`check` names another cause:\n{check}");
     let page = Page::serve(lab, &lab.control_plane()?.kubeconfig())?.html(lab)?;
     let page = page.to_lowercase().replace("&quot;", "\"");
@@ -45,7 +45,10 @@ pub fn agree(lab: &Lab, problem: &Problem, causes: &[&str]) -> Result<()> {
     }
     let names = |code: &str| reports.contains(&format!("({code})"));
     ensure!(names(&problem.code), "`doctor` names another cause:\n{reports}");
-    let is_one_offline = causes.iter().any(|cause| cause.starts_with("NodeOffline"));
-    ensure!(is_one_offline || !names("NodeOffline"), "`doctor` calls a node offline:\n{reports}");
+    // One node alone could easily guess these.
+    for guess in ["NodeOffline", "LinkBlocked"] {
+        let is_true = causes.iter().any(|cause| cause.starts_with(guess));
+        ensure!(is_true || !names(guess), "`doctor` wrongly names {guess}:\n{reports}");
+    }
     Ok(())
 }

@@ -11,7 +11,7 @@ use crate::support::{CLUSTER, apply_editable, get, kubectl, lab, two_links, wait
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
 fn every_screen_shows_a_failed_trial_and_a_broken_node_stays_listed() -> Result<()> {
-    check_all(&editable_cluster("health-table")?, ALL)
+    check_all(|| editable_cluster("health-table"), ALL)
 }
 
 #[test]

@@ -3,6 +3,7 @@
 use anyhow::{Result, ensure};
 use pvecm_e2e::{Lab, command};
 
+use super::without_quorum::enable_repairs;
 use crate::health::Step::{self, Call, Next, Sh};
 use crate::health::{Fault, SLOW, USUAL, say};
 use crate::support::changes;
@@ -97,10 +98,13 @@ pub const CAUSES: &[Fault] = &[
     },
     Fault {
         // The agent's sandbox does not see that a single mount has become read-only.
-        inject: &[Sh(
-            "n2",
-            "cd /var/lib; mount --bind pve-cluster pve-cluster; mount -o remount,bind,ro pve-cluster",
-        )],
+        inject: &[
+            Call(enable_repairs),
+            Sh(
+                "n2",
+                "cd /var/lib; mount --bind pve-cluster pve-cluster; mount -o remount,bind,ro pve-cluster",
+            ),
+        ],
         causes: &["DiskReadOnly n2"],
         says: "The disk of config.db on n2 is read-only",
         repair: &[
@@ -129,7 +133,6 @@ fn repair(lab: &Lab) -> Result<()> {
     Ok(())
 }
 
-/// `repair` has enabled the repairs in the row before.
 fn no_restart_is_planned(lab: &Lab) -> Result<()> {
     let planned = serde_json::to_string(&changes(lab)?)?;
     ensure!(!planned.contains("restartPmxcfs"), "{planned}");
@@ -144,6 +147,17 @@ pub const OF_A_PAIR: &[Fault] = &[
         says: "TCP port 5403 does not answer",
         repair: &[Call(|lab| filter_qnetd(lab, "-D"))],
         ..USUAL
+    },
+    Fault {
+        inject: &[with_settings!(
+            "n2",
+            "corosync-qdevice",
+            "[Service]\nExecStart=\nExecStart=/usr/sbin/corosync-qdevice -f -S misspelled=1"
+        )],
+        causes: &["QdeviceStopped n2"],
+        says: "'misspelled'",
+        within: SLOW,
+        repair: &[REMOVE_SETTINGS, Next],
     },
     Fault {
         // A guest's bridge takes the packets that arrive, as it does with a VLAN of the interface.

@@ -38,16 +38,19 @@ pub const ALL: &[Fault] = &[
         ..USUAL
     },
     Fault {
-        inject: &[FILL, WRITE, FREE],
+        inject: &[SMALL_DISK, FILL, WRITE, FREE],
         causes: &["PmxcfsOutdated n2"],
         says: "/etc/pve on n2 is outdated",
         ..USUAL
     },
     Fault {
-        inject: &[Sh(
-            "n2",
-            "cd /var/lib/pve-cluster; fallocate -l $(($(df --output=avail . | tail -1) - 3000))KiB filler",
-        )],
+        inject: &[
+            SMALL_DISK,
+            Sh(
+                "n2",
+                "cd /var/lib/pve-cluster; fallocate -l $(($(df --output=avail . | tail -1) - 3000))KiB filler",
+            ),
+        ],
         causes: &["DiskNearlyFull n2"],
         says: "nearly full",
         repair: &[FREE],

@@ -45,9 +45,13 @@ fn follow_all(lab: &Lab) -> Result<()> {
     problems(lab)?.iter().try_for_each(|problem| advice::follow(lab, problem))
 }
 
-fn repair(lab: &Lab) -> Result<()> {
+pub fn enable_repairs(lab: &Lab) -> Result<()> {
     let patch = r#"{"spec":{"repairs":{"enabled":true}}}"#;
-    kubectl(lab, &["patch", "pvecluster", CLUSTER, "--type=merge", "-p", patch])?;
+    kubectl(lab, &["patch", "pvecluster", CLUSTER, "--type=merge", "-p", patch]).map(drop)
+}
+
+fn repair(lab: &Lab) -> Result<()> {
+    enable_repairs(lab)?;
     let printed = say(lab, &["repair", "--yes"])?;
     ensure!(printed.contains(": Healthy"), "{printed}");
     Ok(())
