@@ -6,17 +6,22 @@ mod commands;
 mod site;
 mod step;
 
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
-use anyhow::{Context as _, Result};
+use anyhow::{Context as _, Result, ensure};
 use pvecm_e2e::hosts::Layout;
 use pvecm_e2e::{Lab, Level, Lifetime, Options};
 
 pub use self::site::ROUTER;
 use self::step::Step;
+use crate::ssh::workstation::expect_on;
+use crate::support::faults;
 
 /// Names the step to begin with. The lab then stays up, and the next run continues in it.
 const FROM_STEP: &str = "PVECM_FROM_STEP";
+const SET_UP: [&str; 6] = ["create", "guests", "apply", "node-add", "qdevice-add", "link-add"];
+/// Longer than the three minutes between two trials of port 8006.
+const IDLE_PERIOD: Duration = Duration::from_secs(200);
 
 #[test]
 fn everyday_commands_leave_a_working_cluster() -> Result<()> {
@@ -30,6 +35,26 @@ fn everyday_commands_leave_a_working_cluster() -> Result<()> {
 fn every_command_leaves_a_working_cluster() -> Result<()> {
     let options = site::options("prod", &[("n3", Layout::Bond), ("n4", Layout::Vlans)]);
     run(Options { level: Level::Hosts, ..options }, &Step::all()?)
+}
+
+/// Four nodes with a witness, two links, HA and running guests do nothing for a while.
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn everyday_idleness_raises_no_alarm() -> Result<()> {
+    let lab = site::build(site::options("prod-idle", &[("n3", Layout::Bond)]))?;
+    let mut steps = Step::all()?;
+    steps.retain(|step| SET_UP.contains(&step.name.as_str()));
+    run_in(&lab, &steps)?;
+    let listed = || anyhow::Ok([faults(&lab, "problems")?, faults(&lab, "problemHistory")?]);
+    let check = || expect_on(&site::desk(&lab)?, "check", 0, &["no cluster lists a problem"]);
+    check()?;
+    let before = listed()?;
+    // The history of problems keeps an alarm that has ended.
+    std::thread::sleep(IDLE_PERIOD);
+    check()?;
+    let after = listed()?;
+    ensure!(after == before, "a false alarm: {after:?}");
+    Ok(())
 }
 
 fn run(options: Options, steps: &[Step]) -> Result<()> {
