@@ -5578,6 +5578,17 @@ spec:
                     required:
                     - request
                     type: object
+                  runningGuests:
+                    description: The IDs of the guests that run on this host. Absent
+                      if that is unknown.
+                    items:
+                      format: int32
+                      maximum: 2147483647
+                      minimum: 1
+                      type: integer
+                    maxItems: 4096
+                    nullable: true
+                    type: array
                   runsServer:
                     description: The pvecm-server to which the agent reports runs
                       on this host.

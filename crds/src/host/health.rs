@@ -58,6 +58,10 @@ pub struct HostHealth {
     /// The pvecm-server to which the agent reports runs on this host.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub runs_server: bool,
+    /// The IDs of the guests that run on this host. Absent if that is unknown.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 4096), inner(range(min = 1, max = 2_147_483_647_i64)))]
+    pub running_guests: Option<Vec<i32>>,
 }
 
 /// The request and the change after which the agent has last tried the other nodes.

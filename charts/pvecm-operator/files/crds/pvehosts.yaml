@@ -1784,6 +1784,16 @@ spec:
                     required:
                     - request
                     type: object
+                  runningGuests:
+                    description: The IDs of the guests that run on this host. Absent if that is unknown.
+                    items:
+                      format: int32
+                      maximum: 2147483647.0
+                      minimum: 1.0
+                      type: integer
+                    maxItems: 4096
+                    nullable: true
+                    type: array
                   runsServer:
                     description: The pvecm-server to which the agent reports runs on this host.
                     type: boolean

@@ -23,6 +23,7 @@ fn to_071cf263(status: &mut PveHostStatus) {
         health.findings.iter_mut().for_each(|finding| finding.steps.clear());
         health.maintenance.iter_mut().for_each(|answer| answer.ceph_objects = None);
         health.trial_results.clear();
+        health.running_guests = None;
         if let Some(trials) = &mut health.trials {
             trials.is_running = false;
         }

@@ -10,6 +10,8 @@ async fn a_silent_source_is_reported_with_its_time_until_it_answers() {
     for source in [Source::Pmxcfs, Source::Corosync] {
         let (fake, mut agent) = member(TEXT);
         step(&mut agent);
+        // This collects the first inspection, which has the running guests.
+        step(&mut agent);
         let before = published(&mut agent);
         fake.world().millis = 63_000;
         fake.world().inject(Fault::Hangs(source));

@@ -86,7 +86,9 @@ impl GuestMonitor {
         news.strays = inspections.current().stray_guests.keys().copied().collect();
         self.running_elsewhere.clear();
         for (_, other) in others(&self.exchange, env) {
-            news.also_running.extend(other.strays.intersection(inspections.running_guests()));
+            if let Some(running) = inspections.running_guests() {
+                news.also_running.extend(other.strays.intersection(running));
+            }
             let twice = other.also_running.intersection(&news.strays);
             self.running_elsewhere.extend(twice.map(|id| (*id, other.node.clone())));
         }

@@ -89,7 +89,7 @@ pub(super) struct Inspections {
     retransmits: Option<(u64, Instant)>,
     retransmitting_since: Option<Instant>,
     ha_stalled_since: Option<Instant>,
-    running_guests: BTreeSet<u32>,
+    running_guests: Option<BTreeSet<u32>>,
     stray_since: BTreeMap<u32, Instant>,
     unreadable_since: BTreeMap<Unreadable, Instant>,
     /// By the resource and the state in which it is.
@@ -109,8 +109,9 @@ impl Inspections {
         &self.current
     }
 
-    pub const fn running_guests(&self) -> &BTreeSet<u32> {
-        &self.running_guests
+    /// `None` before the first inspection, and if the processes cannot be read.
+    pub const fn running_guests(&self) -> Option<&BTreeSet<u32>> {
+        self.running_guests.as_ref()
     }
 
     /// The files on which the trials depend. `None` until the host has booted and was inspected.
@@ -122,13 +123,20 @@ impl Inspections {
         self.job.ended().await;
     }
 
-    /// Forgets everything. A stage stops daemons and replaces files on purpose.
+    /// Forgets every fault. A stage stops daemons and replaces files on purpose, but no guest.
     pub fn suspend(&mut self) {
-        let Self { duplicates_at, arrivals, first_started, has_booted, current, .. } =
-            std::mem::take(self);
+        let Self {
+            duplicates_at,
+            arrivals,
+            first_started,
+            has_booted,
+            current,
+            running_guests,
+            ..
+        } = std::mem::take(self);
         let arrivals = arrivals.filter(|_| current.stray_arrivals.is_empty());
         *self = Self { duplicates_at, arrivals, first_started, has_booted, ..Self::default() };
-        self.suspended_at = Some(Instant::now());
+        (self.running_guests, self.suspended_at) = (running_guests, Some(Instant::now()));
     }
 
     /// Collects a result, and starts the next inspection if it is due.
@@ -249,7 +257,8 @@ impl Inspections {
             has_booted,
             running_guests,
         } = reading;
-        self.running_guests = running_guests;
+        let are_known = !inspection.unreadable.contains(&Unreadable::Processes);
+        self.running_guests = are_known.then_some(running_guests);
         self.drop_passing_faults(&mut inspection);
         let now = Instant::now();
         let has_lasted =

@@ -213,6 +213,9 @@ impl Monitors {
         health.trial_results = crate::host::trials::table_rows(&env.state, self.trials.report());
         health.rehearsals = Some(self.rehearsals.report());
         health.maintenance = self.maintenance.answer();
+        health.running_guests = self.inspections.running_guests().map(|ids| {
+            ids.iter().filter_map(|id| i32::try_from(*id).ok().filter(|id| *id > 0)).take(4096).collect()
+        });
         let written = |(id, at): (&u32, &i64)| GuestWritten {
             id: (*id).into(),
             written_seconds: (*at).max(0),

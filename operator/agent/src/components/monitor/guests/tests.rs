@@ -142,3 +142,17 @@ async fn a_node_does_not_take_its_own_guest_for_a_second_instance() {
     assert_eq!(talk(&mut agents), 1, "n1 names its stray once");
     assert!(agents[0].monitor.running_elsewhere().is_empty());
 }
+
+#[tokio::test(start_paused = true)]
+async fn running_guests_that_cannot_be_read_are_unknown_at_once() {
+    let [mut agent, _] = agents();
+    assert_eq!(agent.inspections.running_guests(), None);
+    let reading = Reading { running_guests: [100].into(), ..Reading::default() };
+    agent.inspections.accept(reading, &agent.env.state);
+    agent.inspections.suspend();
+    assert_eq!(agent.inspections.running_guests(), Some(&[100].into()));
+    let mut reading = Reading::default();
+    reading.inspection.unreadable.insert(Unreadable::Processes);
+    agent.inspections.accept(reading, &agent.env.state);
+    assert_eq!(agent.inspections.running_guests(), None);
+}
