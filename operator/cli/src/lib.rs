@@ -30,6 +30,7 @@ mod provision;
 mod render;
 mod source;
 mod ssh;
+mod terms;
 mod ui;
 
 use std::ffi::OsString;

@@ -9,7 +9,7 @@ use pvecm_e2e::operator::repository;
 use pvecm_e2e::{Host, Lab, Level, Options, Release, command, server};
 use serde_json::{Value, json};
 
-use super::workstation::{allow_login, expect, unmanaged_cluster};
+use super::workstation::{allow_login, expect, repeats_no_line, unmanaged_cluster};
 use crate::adoption::footprint;
 use crate::qdevice::{runs_no_corosync, with_qdevice};
 use crate::recovery::wait_votes;
@@ -52,7 +52,9 @@ fn works_offline(name: &str, release: Release, go_offline: &str) -> Result<()> {
 fn moves_the_link(lab: &Lab) -> Result<()> {
     let (began, ready) = (now_ms(), format!("{CLUSTER}: Ready"));
     lab.host("w1")?.sh(&format!("sed -i 's/10[.]50[.]0[.]/10.52.0./' {CLUSTER}.yaml"))?;
-    expect(lab, &format!("apply -f {CLUSTER}.yaml --yes --timeout 3m"), 0, &[&ready])?;
+    let command = format!("apply -f {CLUSTER}.yaml --yes --timeout 3m");
+    let output = expect(lab, &command, 0, &["link 0 gets 10.52.0.1 on n1", &ready])?;
+    repeats_no_line(output.split_once(" applied").context("nothing was applied")?.1)?;
     expect(lab, "status", 0, &[&ready])?;
     for host in HOSTS {
         let running = lab.host(host)?.run(&["corosync-cmapctl", "nodelist."])?;

@@ -101,8 +101,12 @@ fn takes_two_runs(lab: &Lab, words: &str) -> Result<()> {
 
 fn follow(lab: &Lab, first: &command::Output) -> Result<()> {
     ensure!(!first.success() && !first.stdout.contains("`spec."), "{first:?}");
-    let next = first.stdout.lines().find_map(|line| {
-        line.strip_prefix("Next:").or_else(|| line.split_once("; run `")?.1.split('`').next())
+    // The network is no typo, so the nodes need addresses in it.
+    let with_edits = first.stdout.lines().find_map(|line| line.strip_prefix("Or:"));
+    let next = with_edits.or_else(|| {
+        first.stdout.lines().find_map(|line| {
+            line.strip_prefix("Next:").or_else(|| line.split_once("; run `")?.1.split('`').next())
+        })
     });
     let next = next.context("the command names no next one")?.trim().to_owned();
     let next = PLACEHOLDERS

@@ -86,6 +86,16 @@ pub fn expect(lab: &Lab, arguments: &str, code: i32, phrases: &[&str]) -> Result
     expect_on(&lab.host("w1")?, arguments, code, phrases)
 }
 
+/// Fails if a line occurs twice, apart from the seconds before a line of progress.
+pub fn repeats_no_line(output: &str) -> Result<()> {
+    let mut seen = std::collections::BTreeSet::new();
+    for line in output.lines().map(str::trim).filter(|line| !line.is_empty()) {
+        let untimed = line.split_once(" s  ").map_or(line, |(_, text)| text);
+        ensure!(seen.insert(untimed), "`{untimed}` is printed twice:\n{output}");
+    }
+    Ok(())
+}
+
 /// Like [`expect`], on another host.
 pub fn expect_on(host: &Host<'_>, arguments: &str, code: i32, phrases: &[&str]) -> Result<String> {
     let output = pvecm_on(host, arguments)?;

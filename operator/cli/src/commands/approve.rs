@@ -4,6 +4,7 @@ use std::io::{IsTerminal as _, stdin};
 
 use anyhow::Context as _;
 use kube::{Api, Client, ResourceExt as _};
+use pvecm_core::rollout::approval::Interruption;
 use pvecm_crds::decode::Decoded;
 use pvecm_crds::{PveChange, PveCluster};
 
@@ -12,7 +13,8 @@ use crate::connection::Connection;
 use crate::dialogue::approval::{Approval, approve_change};
 use crate::dialogue::user;
 use crate::exit::{Verdict, refuse};
-use crate::output::say;
+use crate::output::{Text, say};
+use crate::render::affected;
 use crate::source::live;
 use crate::{completion, object_name, output};
 
@@ -47,9 +49,23 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
     let change = find(&client, &namespace, &name).await?;
     if !args.yes && stdin().is_terminal() && change.outcome().is_none() && !change.spec.approved {
         output::show(&history::details(&change))?;
+        output::show(&impact(&client, &namespace, &change).await)?;
         user::require_consent(false, &format!("Approve {}?", change.name_any()))?;
     }
     report(&client, &namespace, &change).await
+}
+
+/// What a change interrupts. An approver who may not read the hosts does not get their guests.
+async fn impact(client: &Client, namespace: &str, change: &PveChange) -> Text {
+    let interruption = Interruption::of(&affected::stages(change));
+    let snapshot = live::snapshot(client, namespace, &change.spec.cluster_ref.name).await;
+    let running = snapshot.map(|it| it.running_guests()).unwrap_or_default();
+    let mut text = Text::default();
+    if let Some(guests) = affected::guests(&running, &interruption.hosts) {
+        text.blank();
+        text.facts(&[("Interrupts", interruption.to_string()), ("Guests", guests)]);
+    }
+    text
 }
 
 pub(super) async fn approve(
@@ -62,7 +78,7 @@ pub(super) async fn approve(
 
 /// Approves a change, and prints the result.
 async fn report(client: &Client, namespace: &str, change: &PveChange) -> anyhow::Result<Verdict> {
-    let (name, summary) = (change.name_any(), &change.spec.plan.summary);
+    let (name, summary) = (change.name_any(), affected::description(change));
     match approve_change(client, namespace, change, &user::name()).await? {
         Approval::Granted => say(format!("{name} approved: {summary}"))?,
         Approval::AlreadyGranted => say(format!("{name} is already approved: {summary}"))?,

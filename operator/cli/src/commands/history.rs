@@ -13,9 +13,10 @@ use crate::connection::Connection;
 use crate::dialogue::approval::APPROVED_BY;
 use crate::exit::Verdict;
 use crate::output::{Listing, Text, Tone, age, print_listing, select_columns};
+use crate::render::affected;
 use crate::render::diff::unified;
 use crate::source::live;
-use crate::{completion, object_name};
+use crate::{completion, object_name, terms};
 
 /// The arguments of `history`.
 #[derive(Debug, clap::Args)]
@@ -103,8 +104,9 @@ pub(super) fn details(change: &PveChange) -> Text {
     text.verdict(name, verdict(Some(change)).0, summary);
     let mut facts =
         vec![("Outcome", outcome), ("Risk", risk), ("Age", age), ("Approved by", approver)];
-    let stages = (1..).zip(&plan.stages).map(|(number, stage)| {
-        (if number == 1 { "Stages" } else { "" }, format!("{number}. {}", stage.summary))
+    let summaries = (0..plan.stages.len()).filter_map(|at| affected::stage_summary(change, at));
+    let stages = (1..).zip(summaries).map(|(number, summary)| {
+        (if number == 1 { "Stages" } else { "" }, format!("{number}. {summary}"))
     });
     facts.extend(stages);
     text.facts(&facts);
@@ -189,17 +191,18 @@ fn row(change: &PveChange, now: Timestamp) -> [String; 10] {
     };
     let created = change.creation_timestamp();
     let why = status.message.filter(|_| status.outcome != Some(Outcome::Succeeded));
+    let description = affected::description(change);
     [
         change.namespace().unwrap_or_default(),
         change.name_any(),
         outcome,
-        format!("{:?}", plan.risk),
+        terms::risk(plan.risk.into()),
         format!("{}/{}", status.released_stage, plan.stages.len()),
         age(created.map_or(0, |created| now.as_second() - created.0.as_second())),
         change.spec.number.to_string(),
         plan.generation.to_string(),
         approver(change),
-        why.map_or_else(|| plan.summary.clone(), |why| format!("{} ({why})", plan.summary)),
+        why.map_or_else(|| description.clone(), |why| format!("{description} ({why})")),
     ]
 }
 

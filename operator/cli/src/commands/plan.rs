@@ -34,6 +34,9 @@ pub struct Args {
     /// Show the lines that each stage changes in corosync.conf or datacenter.cfg.
     #[arg(long)]
     diff: bool,
+    /// Show the names of the API and the fingerprints of keys, as kubectl's plugin always does.
+    #[arg(long)]
+    verbose: bool,
     /// The output format. JSON and YAML always include the diffs.
     #[arg(short, long, value_enum, default_value_t)]
     output: Format,
@@ -41,6 +44,7 @@ pub struct Args {
 
 /// Prints the plan. The exit code is 1 if the plan is blocked.
 pub fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
+    crate::terms::set_verbose(args.verbose);
     let answer = match (&args.cluster, &args.file) {
         (name, None) => of_cluster(&online(async {
             let (client, namespace) = connection.connect().await?;

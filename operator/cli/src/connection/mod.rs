@@ -36,6 +36,9 @@ impl Connection {
         }
         let kubeconfig::Selected { mut config, proxy_url } = kubeconfig::select(self)?;
         let namespace = config.default_namespace.clone();
+        if self.namespace.is_none() {
+            crate::terms::set_default_namespace(&namespace);
+        }
         let proxy = proxy::choose(&config.cluster_url, proxy_url.as_deref(), |name| {
             std::env::var(name).ok()
         })?;

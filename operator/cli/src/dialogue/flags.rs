@@ -60,7 +60,7 @@ pub struct ApplyFlags {
     pub(super) output: Option<String>,
     /// Show the stages of each change, and the edit of the spec.
     #[arg(long)]
-    verbose: bool,
+    pub(super) verbose: bool,
     /// Let this change and later ones disarm HA while they could make it reset a node.
     #[arg(long)]
     disarm_ha: bool,

@@ -2,6 +2,7 @@
 //!
 //! The API server may run on a node or in a guest of that cluster, so it may be down for a while.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use anyhow::Context as _;
@@ -17,8 +18,8 @@ use crate::source::live::{self, ClusterSnapshot};
 
 const INTERVAL: Duration = Duration::from_millis(500);
 const READ_TIMEOUT: Duration = Duration::from_secs(20);
-/// A long stage is named again, so that the command does not seem to hang.
-const REPEATED_AFTER: Duration = Duration::from_secs(30);
+/// The hosts confirm a stage at different moments. A shorter wait for some of them is no news.
+const DELAY: Duration = Duration::from_secs(10);
 
 /// The context of the refusal with which a follower ends if its cluster is gone.
 #[derive(Debug, thiserror::Error)]
@@ -36,7 +37,7 @@ pub struct Follower<'a> {
     waited: Duration,
     has_read: bool,
     active_at: Duration,
-    last_line: String,
+    printed: BTreeSet<String>,
     printed_at: Duration,
 }
 
@@ -56,7 +57,7 @@ impl<'a> Follower<'a> {
             waited: Duration::ZERO,
             has_read: false,
             active_at: Duration::ZERO,
-            last_line: String::new(),
+            printed: BTreeSet::new(),
             printed_at: Duration::ZERO,
         }
     }
@@ -129,19 +130,25 @@ impl<'a> Follower<'a> {
         self.retry(async || approval::grant(client, namespace, change, &user::name()).await).await
     }
 
-    /// Prints what the cluster is doing, unless that was just printed.
+    /// Prints what the cluster is doing, unless that has been printed.
     pub fn report(&mut self, line: String) -> anyhow::Result<()> {
         self.mark_active();
-        if line == self.last_line && self.waited < self.printed_at + REPEATED_AFTER {
+        if output::is_brief() || self.printed.contains(&line) {
             return Ok(());
         }
         let timed = format!("{:>4} s  {line}", self.waited.as_secs());
-        (self.last_line, self.printed_at) = (line, self.waited);
+        self.printed.insert(line);
+        self.printed_at = self.waited;
         if self.uses_stderr {
             output::note(timed);
             return Ok(());
         }
         output::say(timed)
+    }
+
+    /// Prints why nothing has been printed for a while, so that the command does not seem to hang.
+    pub fn report_delay(&mut self, line: String) -> anyhow::Result<()> {
+        if self.waited < self.printed_at + DELAY { Ok(()) } else { self.report(line) }
     }
 
     pub const fn mark_active(&mut self) {
@@ -171,5 +178,53 @@ impl<'a> Follower<'a> {
         let result = work.await;
         self.waited += began.elapsed();
         result
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::cell::RefCell;
+    use std::rc::Rc;
+
+    use super::*;
+    use crate::fake;
+
+    /// The output for lines that are reported at these times. Those that begin with `still` are delays.
+    async fn printed(is_brief: bool, reports: &[(u64, &str)]) -> String {
+        let (client, all) =
+            (fake::client(&fake::server(&[])), Rc::new(RefCell::new(String::new())));
+        let follow = async {
+            let mut follower = Follower::new(&client, "pve", "prod", Duration::ZERO);
+            for &(secs, line) in reports {
+                follower.waited = Duration::from_secs(secs);
+                let report = if line.starts_with("still") {
+                    Follower::report_delay
+                } else {
+                    Follower::report
+                };
+                report(&mut follower, line.to_owned()).unwrap();
+            }
+        };
+        let shared = Rc::clone(&all);
+        let receiver = move |text: &output::Text| shared.borrow_mut().push_str(&text.to_string());
+        output::divert(receiver, output::briefly(is_brief, follow)).await;
+        all.take()
+    }
+
+    #[tokio::test]
+    async fn no_line_is_printed_twice_and_only_a_long_wait_is_named() {
+        let reports = [
+            (0, "planned"),
+            (1, "approved"),
+            (2, "planned"),
+            (3, "stage 1"),
+            (4, "still n2, n3"),
+            (14, "still n3"),
+            (50, "stage 1"),
+            (60, "still n3"),
+        ];
+        let expected = "   0 s  planned\n   1 s  approved\n   3 s  stage 1\n  14 s  still n3\n";
+        assert_eq!(printed(false, &reports).await, expected);
+        assert_eq!(printed(true, &reports).await, "");
     }
 }

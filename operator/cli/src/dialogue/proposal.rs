@@ -21,6 +21,7 @@ use crate::interruption;
 use crate::output::{self, Text};
 use crate::render::diff::unified;
 use crate::source::liveness;
+use crate::terms;
 
 /// The annotation with the generation that a command wrote last. A file that lacks it is older.
 pub const EDITED: &str = "pvecm.io/edited-generation";
@@ -44,6 +45,7 @@ pub async fn propose_edit(
     base: Option<i64>,
     flags: &ApplyFlags,
 ) -> anyhow::Result<Option<Verdict>> {
+    terms::set_verbose(flags.verbose);
     if flags.output.is_some() {
         output::print_bytes(yaml::write(&target.file.json)?.as_bytes())?;
         return Ok(Some(Verdict::Fine));
@@ -67,7 +69,7 @@ async fn ask_and_roll_out(
     shown: Preview,
     flags: &ApplyFlags,
 ) -> anyhow::Result<Option<Verdict>> {
-    interruption::leaves("the spec was not changed");
+    interruption::leaves(terms::choose("the spec was not changed", "nothing was changed"));
     let outage = liveness::outage_if_known(&target.client, shown.live.as_ref()).await;
     liveness::warn(outage.as_deref(), true)?;
     show(&shown, flags)?;
@@ -91,9 +93,13 @@ async fn ask_and_roll_out(
         return Ok(None);
     };
     let (name, namespace) = (target.name(), &target.namespace);
-    output::say(format!("PveCluster {namespace}/{name} applied"))?;
+    say_applied(target)?;
+    let goes_on = terms::choose(
+        "the spec is stored, and the operator goes on with it",
+        "the settings are stored, and the server goes on with them",
+    );
     interruption::leaves(format!(
-        "the spec is stored, and the operator goes on with it. A change that needs approval waits. Follow it with \
+        "{goes_on}. A change that needs approval waits. Follow it with \
          `kubectl pvecm status {name} -n {namespace} --watch`, or take it back with `kubectl pvecm undo --in {name} -n {namespace}`"
     ));
     let follower = Follower::new(&target.client, namespace, name, flags.common.timeout);
@@ -111,10 +117,16 @@ pub async fn store(target: &Target<'_>, base: Option<i64>) -> anyhow::Result<Opt
         return Ok(None);
     }
     let applied = write_spec(target, &preview, false).await?;
-    if applied.is_some() {
-        output::say(format!("PveCluster {}/{} applied", target.namespace, target.name()))?;
+    if applied.is_some() && !output::is_brief() {
+        say_applied(target)?;
     }
     Ok(applied)
+}
+
+fn say_applied(target: &Target<'_>) -> anyhow::Result<()> {
+    let (name, namespace) = (target.name(), &target.namespace);
+    let technical = format!("PveCluster {namespace}/{name} applied");
+    output::say(terms::choose(technical, format!("{name}: settings stored")))
 }
 
 /// Waits until a stored `PveCluster` is Ready. Approves nothing.
@@ -163,7 +175,7 @@ fn reverted(preview: &Preview, file: &Object<PveCluster>) -> Option<String> {
 /// needs, or a pause.
 fn refuse_if_unfit(preview: &Preview, flags: &ApplyFlags) -> anyhow::Result<()> {
     if short::is_refused(preview, flags.style) {
-        refuse!("not applied: the spec is unchanged");
+        refuse!("not applied: {}", terms::choose("the spec is unchanged", "nothing was changed"));
     }
     if preview.answer.reason == reason::INVALID_SPEC {
         refuse!("not applied: the spec is invalid");
@@ -181,7 +193,10 @@ fn refuse_if_unfit(preview: &Preview, flags: &ApplyFlags) -> anyhow::Result<()> 
 
 fn question(preview: &Preview, target: &Target<'_>) -> String {
     let verb = if preview.live.is_some() { "Apply" } else { "Create" };
-    let object = format!("{verb} PveCluster {}/{}", target.namespace, target.name());
+    let (name, namespace) = (target.name(), &target.namespace);
+    let plain = if preview.live.is_some() { "Apply this to" } else { "Create the cluster" };
+    let object =
+        terms::choose(format!("{verb} PveCluster {namespace}/{name}"), format!("{plain} {name}"));
     if preview.answer.stopped {
         format!("{object} although the plan is blocked?")
     } else if preview.answer.changes().any(|change| change.waits.is_some()) {

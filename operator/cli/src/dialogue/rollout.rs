@@ -8,7 +8,7 @@ use pvecm_core::health::Code;
 use pvecm_core::reason::is_hold;
 use pvecm_crds::change::StageResult;
 use pvecm_crds::condition::kind;
-use pvecm_crds::{PveChange, PveCluster};
+use pvecm_crds::{PveChange, PveCluster, PveHost};
 
 use super::consent::{Consent, removes_addresses};
 use super::follower::Follower;
@@ -17,9 +17,10 @@ use super::user::{self, Detail};
 use crate::exit::Verdict;
 use crate::output::{self, Text, Tone, label};
 use crate::render::plan_output::PlanOutput;
-use crate::render::problems;
+use crate::render::{affected, problems};
 use crate::source::live::{self, ClusterSnapshot};
 use crate::source::plan;
+use crate::terms;
 
 /// Hosts report a change at different moments, so a cluster can be Stalled briefly between two.
 const STALL_GRACE: Duration = Duration::from_secs(5);
@@ -67,10 +68,13 @@ impl State {
         // While the cluster is not Ready, the `Ready` condition has the reason, whatever the state
         // is.
         let Some(ready) = conditions().find(|condition| condition.type_ == kind::READY) else {
-            return Self::Working("waiting for the operator".to_owned());
+            return Self::Working(format!(
+                "waiting for the {}",
+                terms::choose("operator", "server")
+            ));
         };
         let stuck = |state: &str, grace| Self::Stuck {
-            verdict: format!("{state} ({})", ready.reason),
+            verdict: terms::choose(format!("{state} ({})", ready.reason), state.to_owned()),
             cause: ready.message.clone(),
             grace,
         };
@@ -82,8 +86,8 @@ impl State {
             stuck("not Ready", Duration::ZERO)
         } else if !is(kind::RECONCILING) {
             stuck("not Ready", HEALTH_GRACE)
-        } else if let Some(change) = snapshot.open() {
-            Self::Working(format!("{}{}", progress(change), awaited_hosts(snapshot, change)))
+        } else if let Some(change) = snapshot.open().or_else(|| reported_change(snapshot)) {
+            Self::Working(progress(change))
         } else {
             Self::Working(ready.message.clone())
         }
@@ -99,21 +103,26 @@ pub(super) fn leftovers(cluster: &PveCluster) -> Text {
     text
 }
 
-/// Names the hosts that a stage still waits for, once others have finished it.
-fn awaited_hosts(snapshot: &ClusterSnapshot, change: &PveChange) -> String {
-    let at = (change.spec.number, live::released(change));
-    let working = snapshot.hosts.values().filter_map(|host| {
-        let applied =
-            host.status.as_ref()?.applied.as_ref().filter(|it| (it.change, it.stage) == at)?;
-        Some((live::node_name(host), applied.result == StageResult::Confirmed))
-    });
-    let (done, awaited): (Vec<_>, Vec<_>) = working.partition(|(_, is_done)| *is_done);
-    let names: Vec<_> = awaited.into_iter().map(|(name, _)| name).collect();
-    if done.is_empty() || names.is_empty() {
-        String::new()
-    } else {
-        format!(" (waiting for {})", names.join(", "))
-    }
+/// The change that the cluster's status describes. That is read first, so the change may have ended.
+fn reported_change(snapshot: &ClusterSnapshot) -> Option<&PveChange> {
+    let name = &snapshot.cluster.reported()?.change.as_ref()?.name;
+    snapshot.changes.iter().find(|change| change.name_any() == *name)
+}
+
+/// Names the hosts that have not confirmed the stage of the open change.
+fn awaited_hosts(snapshot: &ClusterSnapshot) -> Option<String> {
+    let change = snapshot.open()?;
+    let stage = live::released(change);
+    let is_awaited = |host: &&PveHost| {
+        let applied = host.status.as_ref().and_then(|status| status.applied.as_ref());
+        applied.is_some_and(|it| {
+            (it.change, it.stage) == (change.spec.number, stage)
+                && it.result != StageResult::Confirmed
+        })
+    };
+    let names: Vec<_> = snapshot.hosts.values().filter(is_awaited).map(live::node_name).collect();
+    names.first()?;
+    Some(format!("{}: stage {stage} still waits for {}", change.name_any(), names.join(", ")))
 }
 
 /// The plan of the open change, if that waits for approval.
@@ -132,12 +141,10 @@ pub fn waiting_plan(
 /// One line about the stage that a change is in.
 pub fn progress(change: &PveChange) -> String {
     let (name, plan, number) = (change.name_any(), &change.spec.plan, live::released(change));
-    let stage = usize::try_from(number - 1).ok().and_then(|index| plan.stages.get(index));
-    match stage {
-        Some(stage) => {
-            format!("{name}: stage {number} of {}: {}", plan.stages.len(), stage.summary)
-        }
-        None => format!("{name}: {}", plan.summary),
+    let index = usize::try_from(number - 1).ok();
+    match index.and_then(|index| affected::stage_summary(change, index)) {
+        Some(stage) => format!("{name}: stage {number} of {}: {stage}", plan.stages.len()),
+        None => format!("{name}: {}", affected::summary(&plan.summary, &affected::stages(change))),
     }
 }
 
@@ -158,12 +165,18 @@ impl Rollout<'_> {
                         break;
                     }
                 }
-                State::Working(line) => self.follower.report(line)?,
+                State::Working(line) => {
+                    self.follower.report(line)?;
+                    if let Some(line) = awaited_hosts(&snapshot) {
+                        self.follower.report_delay(line)?;
+                    }
+                }
             }
         }
         let (verdict, cause) = last_obstacle.unwrap_or_else(|| {
-            let cause = "the timeout expired; the operator continues with the applied spec";
-            ("not Ready yet".to_owned(), cause.to_owned())
+            let goes_on =
+                terms::choose("operator continues with the applied spec", "server goes on");
+            ("not Ready yet".to_owned(), format!("the timeout expired; the {goes_on}"))
         });
         self.end(Verdict::Findings, &verdict, Some(cause))
     }
@@ -182,7 +195,8 @@ impl Rollout<'_> {
         };
         if risk > Risk::Outage {
             return Ok(unapproved(format!(
-                "{name} has the risk {risk:?}, so it needs `{command}`"
+                "{name} has the risk {}, so it needs `{command}`",
+                terms::risk(risk)
             )));
         }
         if !self.consent.take(shown) {

@@ -1,13 +1,20 @@
 //! How a short command shows its plan, and when it refuses its own edit.
 
+use std::net::IpAddr;
+
+use ipnet::IpNet;
 use kube::ResourceExt as _;
+use pvecm_core::plan::Blocker;
 use pvecm_core::reason::{Cause, Cure};
+use pvecm_crds::PveCluster;
 
 use super::flags::Style;
 use super::preview::Preview;
 use super::user::{self, Detail};
 use crate::output::{self, Text, Tone, label};
+use crate::render::affected::shared_networks;
 use crate::render::cures::{Advice, advice};
+use crate::render::plan_text;
 use crate::source::live::{allows_edits, node_name};
 
 /// Whether the edit would stall the cluster until another edit. A cluster that is stalled for the same
@@ -33,31 +40,77 @@ pub(super) fn show(preview: &Preview) -> anyhow::Result<()> {
 
 fn blocked(preview: &Preview) -> Text {
     let (answer, mut text) = (&preview.answer, Text::default());
-    let Advice { cause, corrected } = match answer.steps.as_slice() {
-        [] => Advice { cause: answer.sentence.clone(), corrected: None },
+    let Advice { cause, corrected, overriding } = match answer.steps.as_slice() {
+        [] => Advice { cause: answer.sentence.clone(), corrected: None, overriding: None },
         steps => advice(steps, &user::command()),
     };
-    text.verdict(&answer.cluster, Tone::Bad, format!("blocked ({})", answer.reason));
+    text.verdict(&answer.cluster, Tone::Bad, plan_text::blocked(answer));
     text.facts(&[("Cause", cause)]);
     let allowing = allow_edits(preview);
-    let is_only_locked = matches!(answer.cures[..], [Cure::Run { .. }]) && allowing.is_some();
-    let again = corrected.or_else(|| is_only_locked.then(user::command));
-    let steps: Vec<_> = allowing.into_iter().chain(again).collect();
-    if steps.is_empty() {
+    let after_allowing = |command: Option<String>| {
+        let steps: Vec<_> = allowing.iter().cloned().chain(command).collect();
+        (!steps.is_empty()).then(|| steps.join(" && "))
+    };
+    let lacks_addresses = answer.cures.iter().any(gives_addresses);
+    let (next, otherwise) = if lacks_addresses
+        || answer.reason == Blocker::TransferNetworkUnfit.reason()
+    {
+        (Some(choose_network(preview, &mut text)), after_allowing(overriding))
+    } else if overriding.is_some() {
+        let again = after_allowing(Some(corrected.unwrap_or_else(user::command)));
+        (again.map(|it| format!("change each place, then run `{it}`")), after_allowing(overriding))
+    } else {
+        let is_only_locked = matches!(answer.cures[..], [Cure::Run { .. }]) && allowing.is_some();
+        (after_allowing(corrected.or_else(|| is_only_locked.then(user::command))), None)
+    };
+    if let Some(next) = next {
+        text.long_line(format!("Next:   {next}"));
+    } else {
         let help = format!("`kubectl pvecm explain --reason {}`", answer.reason);
         text.facts(&[(&*format!("{} ", label::HELP), help)]);
-    } else {
-        text.long_line(format!("Next:   {}", steps.join(" && ")));
+    }
+    if let Some(otherwise) = otherwise {
+        text.long_line(format!("Or:     {otherwise}"));
     }
     text
+}
+
+/// Lists the networks that all nodes have, because the typed one may have a typo. Returns the next step.
+fn choose_network(preview: &Preview, text: &mut Text) -> String {
+    let shared = shared_networks(&preview.edited.observed());
+    let nodes = preview.live.iter().filter_map(PveCluster::reported).flat_map(|it| &it.nodes);
+    let used: Vec<_> = nodes.flat_map(|node| &node.addresses).collect();
+    let link_in = |network: &IpNet| {
+        let is_inside = |it: &str| it.parse().is_ok_and(|ip: IpAddr| network.contains(&ip));
+        used.iter().find(|it| is_inside(&it.address)).map(|it| it.link)
+    };
+    let named = shared.iter().map(|network| match link_in(network) {
+        Some(link) => format!("{network} (link {link})"),
+        None => network.to_string(),
+    });
+    let named: Vec<_> = named.collect();
+    if !named.is_empty() {
+        text.long_line(format!("        All nodes have addresses in {}", named.join(", ")));
+    }
+    let (typed, mut free) = (user::command(), shared.iter().filter(|it| link_in(it).is_none()));
+    let is_unknown =
+        |word: &&str| word.parse().is_ok_and(|it: IpNet| !shared.contains(&it.trunc()));
+    match (typed.split(' ').find(is_unknown), free.next(), free.next()) {
+        (Some(wrong), Some(only), None) => typed.replace(wrong, &only.to_string()),
+        (Some(wrong), Some(_), Some(_)) => typed.replace(wrong, "CIDR"),
+        _ => "correct the network or the nodes' addresses, and run the command again".to_owned(),
+    }
+}
+
+fn gives_addresses(cure: &Cure) -> bool {
+    matches!(cure, Cure::Set { field, .. } if field.path == "spec.networks")
 }
 
 /// The command that lets the hosts edit their addresses, if the cure needs that.
 fn allow_edits(Preview { answer, edited, .. }: &Preview) -> Option<String> {
     let needs_edits = |cure: &Cure| match cure {
-        Cure::Set { field, .. } => field.path == "spec.networks",
         Cure::Run { .. } => answer.reason == Cause::EditsNotAllowed.reason(),
-        _ => false,
+        other => gives_addresses(other),
     };
     let locked = edited.hosts.values().filter(|host| !allows_edits(host));
     let names: Vec<_> = locked.map(|host| format!("root@{}", node_name(host))).collect();

@@ -10,8 +10,8 @@ use kube::{Resource, ResourceExt as _};
 use serde::Serialize;
 
 pub use self::stream::{
-    clear_screen, divert, is_diverted, note, note_text, print_bytes, prompt, say, show,
-    show_if_open,
+    briefly, clear_screen, divert, is_brief, is_diverted, note, note_text, print_bytes, prompt,
+    say, show, show_if_open, step,
 };
 pub use self::text::{GAP, Text, Tone, WIDTH, label};
 

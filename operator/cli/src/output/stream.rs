@@ -12,6 +12,24 @@ use super::{Text, escape};
 
 tokio::task_local! {
     static RECEIVER: Box<dyn Fn(&Text)>;
+    static IS_BRIEF: bool;
+}
+
+/// Runs a command that leaves out its single steps if `is_brief`.
+pub async fn briefly<T>(is_brief: bool, command: impl Future<Output = T>) -> T {
+    IS_BRIEF.scope(is_brief, command).await
+}
+
+/// Whether the caller runs in a command that leaves out its single steps.
+pub fn is_brief() -> bool {
+    IS_BRIEF.try_with(|is_brief| *is_brief).unwrap_or(false)
+}
+
+/// Like [`note`], for a step that needs no attention.
+pub fn step(line: impl Display) {
+    if !is_brief() {
+        note(line);
+    }
 }
 
 /// Gives all output of a command to `receiver`, so that several commands can share a process.

@@ -6,12 +6,11 @@ use std::fmt::{self, Display};
 use anstream::adapter::strip_str;
 use anstyle::{AnsiColor, Style};
 use comfy_table::{Table, presets};
-use pvecm_core::reason::compat;
 use textwrap::core::{Word, display_width};
 use textwrap::{Options, WordSeparator, WordSplitter};
 
 use super::escape;
-use crate::program;
+use crate::terms;
 
 /// The width at which lines wrap.
 pub const WIDTH: usize = 100;
@@ -207,7 +206,7 @@ impl From<Vec<u8>> for Text {
 }
 
 fn escaped(value: impl Display) -> String {
-    escape::line(&compat::for_reader(program::current(), &value.to_string()))
+    escape::line(&terms::with_readers_commands(&value.to_string()))
 }
 
 fn cells(header: &[&str], rows: &[impl AsRef<[String]>]) -> Vec<Vec<String>> {

@@ -11,6 +11,8 @@ pub struct Advice {
     pub cause: String,
     /// The typed command with the flags that it lacks, if there are any.
     pub corrected: Option<String>,
+    /// The same with the flags that set a protection aside, if one would help.
+    pub overriding: Option<String>,
 }
 
 /// How the plugin makes an edit.
@@ -21,6 +23,8 @@ enum ShortForm {
 }
 
 const ALL: &[&str] = &[""];
+/// These flags would hide a typo or break a user of an address, so they are never the first advice.
+const OVERRIDES: [&str; 2] = ["--interface", "--accept-use"];
 const TAKE_AWAY: &[&str] = &["network move", "node address", "node rename"];
 
 /// `None` for an edit that only the spec has.
@@ -100,7 +104,11 @@ pub fn advice(steps: &[Step], typed: &str) -> Advice {
         (short.words, short.means) = (short.words + &wording, Means::Manual);
         cause += &short.to_string();
     }
-    Advice { cause, corrected: (!flags.is_empty()).then(|| format!("{typed} {}", flags.join(" "))) }
+    let with = |flags: &[String]| format!("{typed} {}", flags.join(" "));
+    let mut needed = flags.clone();
+    needed.retain(|words| !OVERRIDES.iter().any(|flag| words.starts_with(flag)));
+    let corrected = (!needed.is_empty()).then(|| with(&needed));
+    Advice { cause, corrected, overriding: (needed != flags).then(|| with(&flags)) }
 }
 
 #[cfg(test)]
@@ -128,10 +136,17 @@ mod tests {
         for (path, typed) in cases {
             let field = pvecm_core::reason::Field::of_cluster(path);
             let cure = Cure::Add { field, entries: vec!["/etc/a b".to_owned()] };
-            let Advice { cause, corrected } =
+            let Advice { cause, corrected, overriding } =
                 advice(&[Step::new("why; ", cure.into())], &format!("kubectl pvecm {typed}"));
             assert!(!cause.contains("spec."), "{cause}");
-            let command = corrected.unwrap_or_else(|| cause.split('`').nth(1).unwrap().to_owned());
+            let is_override = ["networks", "acceptedUses"].contains(&path);
+            assert_eq!(
+                (overriding.is_some(), is_override && corrected.is_some()),
+                (is_override, false)
+            );
+            let command = corrected
+                .or(overriding)
+                .unwrap_or_else(|| cause.split('`').nth(1).unwrap().to_owned());
             let filled = command.replace("CIDR", "10.6.0.0/24").replace("IP", "10.6.0.1");
             assert_eq!(parse(filled.strip_prefix("kubectl ").unwrap()), None, "{command}");
         }

@@ -1,6 +1,7 @@
 //! Views that several commands share. [`crate::output`] prints them.
 
 pub mod absence;
+pub mod affected;
 pub mod cures;
 pub mod diff;
 pub mod later_changes;

@@ -12,6 +12,7 @@ use pvecm_core::situation::Situation;
 use pvecm_core::situation::observed::ObservedCluster;
 use serde::Serialize;
 
+use crate::render::affected::{self, RunningGuests};
 use crate::render::diff::unified;
 
 /// The entry of `waiting_for` while the rollout is paused.
@@ -58,6 +59,9 @@ pub struct PlanOutput {
     /// Whether the plan was made from files alone.
     #[serde(skip)]
     pub is_offline: bool,
+    /// The guests that run now. Empty for a plan from files.
+    #[serde(skip)]
+    pub running_guests: RunningGuests,
 }
 
 /// Everything that remains to be done after the next change.
@@ -111,6 +115,12 @@ pub struct PlanView {
     /// Its description in one line.
     #[serde(skip)]
     pub summary: String,
+    /// The networks and addresses that it affects.
+    #[serde(skip)]
+    pub addresses: Vec<String>,
+    /// Whether only the cluster's general policy makes it wait for approval.
+    #[serde(skip)]
+    pub waits_by_policy: bool,
     /// What it loses, and what else the administrator should know.
     #[serde(skip)]
     pub remarks: Vec<Remark>,
@@ -190,6 +200,7 @@ impl PlanOutput {
             later_work: Vec::new(),
             not_known: Vec::new(),
             is_offline: false,
+            running_guests: RunningGuests::new(),
         }
     }
 
@@ -217,7 +228,9 @@ impl PlanView {
             risk,
             waits: found.waits.map(|need| need.to_string()),
             approve_with: None,
-            summary: found.summary.to_owned(),
+            summary: affected::summary(found.summary, stages),
+            addresses: affected::addresses(stages, found.parent.is_none(), observed),
+            waits_by_policy: matches!(found.waits, Some(Need::Manual | Need::Above(_))),
             remarks: remarks_on(stages, situation),
             planned: stages.to_vec(),
             interruption: Interruption::of(stages),

@@ -1,10 +1,14 @@
 //! The text form of a plan: a summary line, then one block of labelled values for each change.
 
+use std::slice::from_ref;
+
 use pvecm_core::change::Risk;
 use pvecm_crds::condition::reason;
 
+use super::affected::{self, RunningGuests};
 use super::plan_output::{PlanOutput, PlanView};
 use crate::output::{Text, Tone, label};
+use crate::terms;
 
 /// Renders a plan. With `diffs`, each change is followed by the lines that its stages modify.
 pub fn render(answer: &PlanOutput, diffs: bool) -> Text {
@@ -20,7 +24,7 @@ pub fn render(answer: &PlanOutput, diffs: bool) -> Text {
         let name = change.change.as_ref().map(|name| format!(" ({name})")).unwrap_or_default();
         text.blank();
         text.styled(Tone::Heading, format!("Change {number}{name}: {}", change.summary));
-        text.append(facts(change, start(change, number, answer)));
+        text.append(facts(change, start(change, number, answer), &answer.running_guests));
         if diffs {
             append_diffs(&mut text, change);
         }
@@ -35,19 +39,20 @@ pub fn render(answer: &PlanOutput, diffs: bool) -> Text {
 
 fn verdict(answer: &PlanOutput) -> (Tone, String) {
     if answer.stopped {
-        return (Tone::Bad, format!("blocked ({})", answer.reason));
+        return (Tone::Bad, blocked(answer));
     }
     let Some(risk) = answer.changes().map(|change| change.risk).max() else {
         let tone = if answer.reason == reason::AS_WANTED { Tone::Good } else { Tone::Warning };
         return (tone, format!("no changes; {}", answer.sentence));
     };
     let count = answer.changes().count();
+    let name = terms::risk(risk);
     let mut parts = vec![match &answer.outlook {
         Some(outlook) if count > 1 && risk > Risk::Live => {
-            format!("{count} changes, highest risk {risk:?} (change {})", outlook.riskiest_change)
+            format!("{count} changes, highest risk {name} (change {})", outlook.riskiest_change)
         }
-        _ if count > 1 => format!("{count} changes, risk {risk:?}"),
-        _ => format!("1 change, risk {risk:?}"),
+        _ if count > 1 => format!("{count} changes, risk {name}"),
+        _ => format!("1 change, risk {name}"),
     }];
     match answer.changes().filter(|change| change.waits.is_some()).count() {
         0 => {}
@@ -61,10 +66,15 @@ fn verdict(answer: &PlanOutput) -> (Tone, String) {
     if blocked_by(answer).is_some() {
         parts.push("more to follow".to_owned());
     }
-    if risk == Risk::NodeRestart {
+    if risk == Risk::NodeRestart && terms::are_technical() {
         parts[0].push_str(" (a daemon restarts; no reboot)");
     }
     (if risk == Risk::Live { Tone::Progress } else { Tone::Warning }, parts.join(", "))
+}
+
+/// The verdict on a plan that cannot start.
+pub fn blocked(answer: &PlanOutput) -> String {
+    terms::choose(format!("blocked ({})", answer.reason), "blocked".to_owned())
 }
 
 fn blocked_by(answer: &PlanOutput) -> Option<&String> {
@@ -74,6 +84,9 @@ fn blocked_by(answer: &PlanOutput) -> Option<&String> {
 /// When the change with this number starts.
 fn start(change: &PlanView, number: usize, answer: &PlanOutput) -> String {
     match (&change.waits, change.released) {
+        (Some(_), _) if change.waits_by_policy && !terms::are_technical() => {
+            "after approval".to_owned()
+        }
         (Some(why), _) => format!("after approval, because {why}"),
         (None, 0) if number > 1 => format!("automatically after change {}", number - 1),
         (None, 0) if answer.stopped => "not while the cluster is blocked".to_owned(),
@@ -83,25 +96,30 @@ fn start(change: &PlanView, number: usize, answer: &PlanOutput) -> String {
     }
 }
 
-fn facts(change: &PlanView, start: String) -> Text {
+fn facts(change: &PlanView, start: String, running: &RunningGuests) -> Text {
     let labels: Vec<_> =
         (1..=change.stages.len()).map(|number| format!("  Stage {number}")).collect();
     let approve = format!("  {}", label::APPROVE);
-    let mut facts = vec![
-        ("  Risk", format!("{:?}: {}", change.risk, change.interruption)),
-        ("  Starts", start),
-    ];
+    let mut facts = Vec::new();
+    for line in &change.addresses {
+        facts.push((if facts.is_empty() { "  Addresses" } else { "" }, line.clone()));
+    }
+    let name = terms::choose(format!("{:?}: ", change.risk), String::new());
+    facts.push(("  Risk", format!("{name}{}", change.interruption)));
+    facts.extend(affected::guests(running, &change.interruption.hosts).map(|it| ("  Guests", it)));
+    facts.push(("  Starts", start));
     facts.extend(change.approve_with.iter().map(|command| (&*approve, format!("`{command}`"))));
     facts.extend(rollback(change).map(|rollback| ("  Rollback", rollback)));
     let is_mixed = change.stages.iter().any(|stage| stage.risk != change.risk);
-    for (label, stage) in labels.iter().zip(&change.stages) {
+    for ((label, stage), planned) in labels.iter().zip(&change.stages).zip(&change.planned) {
+        let summary = affected::summary(&stage.summary, from_ref(planned));
         let value = if is_mixed && stage.risk > Risk::Live {
-            format!("{} ({:?})", stage.summary, stage.risk)
+            format!("{summary} ({})", terms::risk(stage.risk))
         } else {
-            stage.summary.clone()
+            summary
         };
         facts.push((label.as_str(), value));
-        for (host, key) in &stage.sealing_keys {
+        for (host, key) in stage.sealing_keys.iter().filter(|_| terms::are_technical()) {
             facts.push((
                 "",
                 format!("sealing key of {host}: {key} (see `pvecm-agent doctor` there)"),

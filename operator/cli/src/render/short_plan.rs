@@ -4,8 +4,10 @@ use pvecm_core::change::Risk;
 use pvecm_core::reason::RemarkKind;
 use pvecm_crds::condition::reason;
 
+use super::affected;
 use super::plan_output::{PlanOutput, PlanView, StageView};
 use crate::output::{Text, Tone, label};
+use crate::terms;
 
 /// `known` has the remarks that hold without this edit too, and are left out.
 pub fn render(answer: &PlanOutput, known: &[String]) -> Text {
@@ -25,6 +27,7 @@ pub fn render(answer: &PlanOutput, known: &[String]) -> Text {
                 format!("{changes}, {}", duration(stages())),
             );
             add(&mut facts, "Changes", answer.changes().map(|change| change.summary.clone()));
+            add(&mut facts, "Addresses", answer.changes().flat_map(|it| it.addresses.clone()));
             let interrupting = answer.changes().filter(|change| change.risk > Risk::Live);
             if !add(
                 &mut facts,
@@ -35,11 +38,13 @@ pub fn render(answer: &PlanOutput, known: &[String]) -> Text {
             }
         }
     }
+    let interrupted = answer.changes().flat_map(|it| it.interruption.hosts.clone()).collect();
+    add(&mut facts, "Guests", affected::guests(&answer.running_guests, &interrupted).into_iter());
     add(&mut facts, "Loses", answer.changes().filter_map(losses));
     let remarks = answer.changes().flat_map(|change| &change.remarks);
     let warnings = remarks.filter(|remark| remark.kind != RemarkKind::Loss);
     add(&mut facts, "Warning", warnings.map(|remark| remark.text.clone()));
-    let keys = stages().flat_map(|stage| &stage.sealing_keys);
+    let keys = stages().flat_map(|stage| &stage.sealing_keys).filter(|_| terms::are_technical());
     add(&mut facts, "Trusts", keys.map(|(host, key)| format!("the sealing key {key} of {host}")));
     let unplanned = answer.outlook.iter().filter_map(|outlook| outlook.blocked_by.clone());
     add(&mut facts, "Then waits", unplanned);

@@ -207,6 +207,15 @@ impl ClusterSnapshot {
         self.changes.iter().find(|change| change.outcome().is_none())
     }
 
+    /// The guests that run on each host. The report of a host that is not connected is history.
+    pub fn running_guests(&self) -> BTreeMap<HostName, Option<Vec<i32>>> {
+        let running = |host: &PveHost| {
+            let status = host.status.as_ref().filter(|_| is_connected(host))?;
+            status.health.as_ref()?.running_guests.clone()
+        };
+        self.hosts.iter().map(|(name, host)| (name.clone(), running(host))).collect()
+    }
+
     /// The planner's input.
     pub fn observed(&self) -> ObservedCluster {
         self.objects().observed()

@@ -22,6 +22,7 @@ use pvecm_crds::condition::kind;
 use pvecm_crds::{PveChange, PveCluster, convert};
 
 use super::live::{ClusterSnapshot, released};
+use crate::render::affected::RunningGuests;
 use crate::render::plan_output::{PAUSE, PlanOutput, PlanSource, PlanView, RemainingWork};
 
 /// The plan that starts with the unfinished `PveChange`, or a new plan if there is none.
@@ -41,10 +42,11 @@ pub fn of_cluster(snapshot: &ClusterSnapshot) -> anyhow::Result<PlanOutput> {
     let state = snapshot.state()?;
     // The state's spec also has the earlier values of the settings that are reverted.
     let situation = state.situation_of_hosts().with_spec(state.desired().unwrap_or(&desired));
-    Ok(match state.open.as_ref().zip(snapshot.open()) {
+    let answer = match state.open.as_ref().zip(snapshot.open()) {
         Some((change, object)) => of_change(change, approve_command(object), situation),
         None => held_back(of_spec(situation, state.maintenance.clone()), &snapshot.cluster),
-    })
+    };
+    Ok(PlanOutput { running_guests: snapshot.running_guests(), ..answer })
 }
 
 /// The change that the operator would create for this spec, also during a pause. The plugin does
@@ -85,6 +87,7 @@ pub fn of_spec(situation: Situation<'_>, maintenance: Maintenance) -> PlanOutput
         waiting_for: pending,
         not_known: secret.into_iter().chain(unsearched).collect(),
         is_offline: false,
+        running_guests: RunningGuests::new(),
     };
     if answer.stopped
         && !answer.may_end
@@ -216,6 +219,7 @@ fn of_change(change: &OpenChange, approve_with: String, situation: Situation<'_>
         waiting_for: remarks.map(str::to_owned).chain(names).collect(),
         not_known: Vec::new(),
         is_offline: false,
+        running_guests: RunningGuests::new(),
     }
 }
 

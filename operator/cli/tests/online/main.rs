@@ -16,3 +16,4 @@ mod proxy;
 mod repair;
 mod server;
 mod ui;
+mod wording;

@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
+use std::os::unix::process::CommandExt as _;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
@@ -72,16 +73,41 @@ impl Plugin {
 
     /// Runs a command with additional environment variables.
     pub fn run_with(&self, arguments: &str, environment: &[(&str, &str)]) -> Output {
-        let output = self.command(arguments).envs(environment.iter().copied()).output().unwrap();
-        Output {
+        Output::of(self.command(arguments).envs(environment.iter().copied()))
+    }
+
+    /// Runs a command as `pvecmctl` starts it.
+    pub fn run_as_pvecmctl(&self, arguments: &str) -> Output {
+        Output::of(self.command(arguments).arg0("pvecmctl"))
+    }
+
+    /// Runs a command as `pvecmctl` in a terminal, and types one reply. All output is on stdout.
+    pub fn run_in_terminal(&self, arguments: &str, reply: &str) -> Output {
+        self.write("reply", &format!("{reply}\n"));
+        let line = format!("exec -a pvecmctl {} {arguments}", env!("CARGO_BIN_EXE_kubectl-pvecm"));
+        let mut script = Command::new("/usr/bin/script");
+        script.args(["--quiet", "--return", "--command", &line, "/dev/null"]).current_dir(&self.0);
+        script.env_clear().env("KUBECONFIG", "kubeconfig").env("PATH", self.0.path());
+        script.env("SHELL", "/bin/bash").env("NO_COLOR", "1");
+        Output::of(script.stdin(fs::File::open(self.0.path().join("reply")).unwrap()))
+    }
+}
+
+impl Output {
+    fn of(command: &mut Command) -> Self {
+        let output = command.output().unwrap();
+        Self {
             code: output.status.code(),
             stdout: String::from_utf8(output.stdout).unwrap(),
             stderr: String::from_utf8(output.stderr).unwrap(),
         }
     }
-}
 
-impl Output {
+    /// The standard output without its line breaks and alignment.
+    pub fn words(&self) -> String {
+        self.stdout.split_whitespace().collect::<Vec<_>>().join(" ")
+    }
+
     /// The standard output of a command that must have succeeded.
     #[track_caller]
     pub fn success(self) -> String {

@@ -277,9 +277,10 @@ impl ApprovalRequest {
 impl fmt::Display for ApprovalRequest {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { change, summary, need, interruption, command } = self;
+        let gloss = if interruption.risk == Risk::NodeRestart { " (no reboot)" } else { "" };
         write!(
             f,
-            "{change} waits for approval: {summary}; its risk is {:?}, and {need}; {interruption}; \
+            "{change} waits for approval: {summary}; its risk is {:?}{gloss}, and {need}; {interruption}; \
              approve it with `{command}`",
             interruption.risk
         )
@@ -431,7 +432,7 @@ mod tests {
             "approve prod-7".to_owned(),
         )
         .to_string();
-        let expected = "prod-7 waits for approval: Change the link mode; its risk is NodeRestart, \
+        let expected = "prod-7 waits for approval: Change the link mode; its risk is NodeRestart (no reboot), \
                         and `rollout.maxRisk` is Live; corosync restarts on n1, n2, one host at a \
                         time, each without quorum for about 4 to 6 s; the others keep quorum; \
                         rollback after 30 s; approve it with `approve prod-7`";

@@ -214,7 +214,10 @@ impl Monitors {
         health.rehearsals = Some(self.rehearsals.report());
         health.maintenance = self.maintenance.answer();
         health.running_guests = self.inspections.running_guests().map(|ids| {
-            ids.iter().filter_map(|id| i32::try_from(*id).ok().filter(|id| *id > 0)).take(4096).collect()
+            ids.iter()
+                .filter_map(|id| i32::try_from(*id).ok().filter(|id| *id > 0))
+                .take(4096)
+                .collect()
         });
         let written = |(id, at): (&u32, &i64)| GuestWritten {
             id: (*id).into(),

@@ -35,6 +35,7 @@ use crate::exit::{Verdict, refuse};
 use crate::output::{self, Text, Tone};
 use crate::render::{problems, verdict};
 use crate::source::live::{self, ClusterSnapshot, condition};
+use crate::terms;
 use crate::{duration, interruption};
 
 /// A problem is listed after up to 15 s, and a repair is not repeated for 20 s.
@@ -153,7 +154,8 @@ impl Session<'_> {
         )?;
         let has_work = self.has_acted || !faults.is_empty();
         if has_work && !cluster.spec.plans_repairs() {
-            self.ask("Let the operator plan repairs? Each waits for your approval.")?;
+            let planner = terms::choose("operator", "server");
+            self.ask(&format!("Let the {planner} plan repairs? Each waits for your approval."))?;
             return self.store(snapshot, |spec| spec["repairs"]["enabled"] = json!(true)).await;
         }
         let other_waits = self.other_change(snapshot)?.is_some();
@@ -182,9 +184,8 @@ impl Session<'_> {
                 choice::choose(snapshot, self.args.use_config_of.as_deref(), self.args.yes)?;
             let Some((node, digest)) = chosen else { return Ok(Some(Verdict::Findings)) };
             let chosen = choice::spec_with(snapshot, &digest)?;
-            self.ask(&format!(
-                "Use the corosync.conf of {node}, and take its settings into the spec?"
-            ))?;
+            let keep = terms::choose("take its settings into the spec", "keep its settings");
+            self.ask(&format!("Use the corosync.conf of {node}, and {keep}?"))?;
             return self.store(snapshot, |spec| spec.clone_from(&chosen)).await;
         }
         if other_files::are_all_that_is_left(&faults, &snapshot.state()?) {

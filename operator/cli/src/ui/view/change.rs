@@ -15,9 +15,11 @@ use super::changes;
 use super::widgets::{ago, bullets, card, icon, notice, prose};
 use crate::failure::describe;
 use crate::output::escape;
+use crate::render::affected;
 use crate::render::plan_output::{PlanOutput, StageView};
 use crate::source::live::{ClusterSnapshot, released};
 use crate::source::plan;
+use crate::terms;
 use crate::ui::source::Powers;
 use crate::ui::state::{State, Tone};
 
@@ -101,7 +103,7 @@ fn summary(change: &PveChange, interruption: &Interruption) -> Markup {
             (change.name_any()) " "
             span #state role="status" { (changes::state(change).badge()) }
         }
-        p.lead { (prose(&plan.summary)) }
+        p.lead { (prose(&affected::description(change))) }
         dl.facts {
             dt { "Risk" } dd { (changes::risk(plan.risk).inline()) }
             dt { "Impact" } dd { (prose(&interruption.to_string())) }
@@ -115,11 +117,14 @@ fn summary(change: &PveChange, interruption: &Interruption) -> Markup {
 /// The Approve button, if `plan` says that the change waits for it.
 fn start(buttons: Buttons<'_>, change: &PveChange, plan: &PlanOutput) -> Markup {
     let why = plan.plan.as_ref().and_then(|plan| plan.waits.as_ref());
+    let interrupted = plan.plan.as_ref().map(|it| &it.interruption.hosts);
+    let guests = interrupted.and_then(|hosts| affected::guests(&plan.running_guests, hosts));
     html! {
         @if plan.stopped { (notice(Tone::Warning, "Blocked", &plan.sentence)) }
         @if let Some(why) = why.filter(|_| buttons.powers != Powers::Read) {
             form #approve method="post" action=(buttons.id.change_page(change).href()) autocomplete="off" {
                 p { "This change needs approval, because " (prose(why)) "." }
+                @if let Some(guests) = &guests { p { "Guests " (prose(guests)) "." } }
                 @if change.spec.plan.risk != Risk::Live {
                     label { input type="checkbox" required; "I accept the impact above" }
                 }
@@ -131,7 +136,8 @@ fn start(buttons: Buttons<'_>, change: &PveChange, plan: &PlanOutput) -> Markup 
 
 fn later(plan: &PlanOutput) -> Markup {
     let changes = plan.changes().skip(1);
-    let changes = changes.map(|change| format!("{} ({:?})", change.summary, change.risk));
+    let changes =
+        changes.map(|change| format!("{} ({})", change.summary, terms::risk(change.risk)));
     let pending: Vec<_> = plan.waiting_for.iter().cloned().chain(changes).collect();
     if pending.is_empty() {
         html! {}
@@ -151,9 +157,9 @@ fn stage(change: &PveChange, number: i32, planned: &Stage, view: &StageView) -> 
     html! {
         li.(state.tone.class()) id={ "stage-" (number) } {
             span.number { (number) }
-            h3 { span { (prose(&view.summary)) } " " (state.badge()) }
+            h3 { span { (prose(&affected::summary(&view.summary, std::slice::from_ref(planned)))) } " " (state.badge()) }
             p.hint {
-                (prose(&format!("{:?}: {}", view.risk, view.interruption)))
+                (prose(&terms::choose(format!("{:?}: {}", view.risk, view.interruption), view.interruption.to_string())))
                 ". Rolled back unless confirmed within " (view.confirm_timeout_secs) " s."
             }
             ul.hosts aria-label="Hosts" {

@@ -6,6 +6,7 @@ use pvecm_crds::PveChange;
 use pvecm_crds::change::{Outcome, Risk};
 
 use super::widgets::{ago, card, notice, prose, table};
+use crate::render::affected;
 use crate::source::live::released;
 use crate::ui::page::ClusterId;
 use crate::ui::state::{State, Tone};
@@ -21,7 +22,7 @@ pub fn view(id: &ClusterId, changes: &[PveChange]) -> Markup {
             tr id={ "change/" (change.name_any()) } {
                 th scope="row" { a href=(id.change_page(change).href()) { (change.name_any()) } }
                 td { (state(change).inline()) }
-                td.summary { (prose(&change.spec.plan.summary)) }
+                td.summary { (prose(&affected::description(change))) }
                 td { (risk(change.spec.plan.risk).label) }
                 td { (released(change)) "/" (change.spec.plan.stages.len()) }
                 td { (ago(change.metadata.creation_timestamp.as_ref())) }

@@ -10,6 +10,7 @@ use super::widgets::{bullets, card, plain, prose, table};
 use super::{changes, decisions, diagram, matrix, problems, verdict};
 use crate::commands::status::health::offline_members;
 use crate::commands::status::screen::{margin, qdevice};
+use crate::render::affected;
 use crate::source::live::ClusterSnapshot;
 use crate::ui::action::Kind;
 use crate::ui::mesh::Mesh;
@@ -79,7 +80,7 @@ fn quorum(status: &PveClusterStatus) -> Markup {
 fn open_change(id: &ClusterId, snapshot: &ClusterSnapshot) -> Markup {
     let Some(change) = snapshot.open() else { return html! {} };
     let content = html! {
-        p { (prose(&change.spec.plan.summary)) }
+        p { (prose(&affected::description(change))) }
         p.hint { (change.name_any()) " · " (changes::position(change)) }
         a.button href=(id.change_page(change).href()) { "Show the change" }
     };

@@ -10,6 +10,7 @@ use super::buttons::{Buttons, has_waiting_repair};
 use super::changes;
 use super::widgets::{card, plain, prose};
 use crate::dialogue::earlier::Earlier;
+use crate::render::affected;
 use crate::source::live::ClusterSnapshot;
 use crate::ui::action::Kind;
 
@@ -25,7 +26,7 @@ pub fn view(buttons: Buttons<'_>, snapshot: &ClusterSnapshot, status: &PveCluste
     html! {
         @if let Some(change) = waiting_change(snapshot) {
             (card("waiting", "A change waits for your approval", &html! {
-                p.lead { (prose(&change.spec.plan.summary)) }
+                p.lead { (prose(&affected::description(change))) }
                 p.hint { (change.name_any()) " · " (changes::risk(change.spec.plan.risk).inline()) }
                 p.buttons {
                     a.button.act.first href=(buttons.id.change_page(change).href()) { "Approve" }

@@ -48,6 +48,23 @@ pub fn for_reader(program: Program, text: &str) -> String {
     text.replace(Program::Plugin.name(), program.name())
 }
 
+/// Such a text for a reader whose commands use this namespace anyway.
+#[must_use]
+pub fn without_namespace(namespace: &str, text: &str) -> String {
+    let flag = format!(" -n {namespace}");
+    let Some(start) = text.find(Program::Plugin.name()) else { return text.to_owned() };
+    let mut parts = text[start..].split(&flag);
+    let mut shorter = format!("{}{}", &text[..start], parts.next().unwrap_or_default());
+    for rest in parts {
+        let is_other_namespace = rest.starts_with(|c: char| c.is_ascii_alphanumeric() || c == '-');
+        if is_other_namespace {
+            shorter.push_str(&flag);
+        }
+        shorter.push_str(rest);
+    }
+    shorter
+}
+
 fn precondition(next: &str) -> Option<(Precondition, &str)> {
     const WAIT: &str = "wait while the running change makes progress, because it may have caused \
                         this. Otherwise ";

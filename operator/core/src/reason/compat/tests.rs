@@ -72,3 +72,11 @@ fn the_facts_in_released_messages_are_recognised() {
                    `spec.management.gateway`";
     assert_eq!(around_gateway_edit(refusal).map(|(_, after)| after), Some(""));
 }
+
+#[test]
+fn only_the_readers_own_namespace_is_left_out() {
+    let text = "`kubectl pvecm approve prod-7 -n pve`, or `kubectl pvecm status -n pve-2`";
+    let expected = "`kubectl pvecm approve prod-7`, or `kubectl pvecm status -n pve-2`";
+    assert_eq!(without_namespace("pve", text), expected);
+    assert_eq!(without_namespace("pve", "`kubectl get pods -n pve`"), "`kubectl get pods -n pve`");
+}

@@ -1,0 +1,53 @@
+//! Chooses between the terms of Kubernetes and those of a Proxmox VE administrator.
+
+use std::sync::OnceLock;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use pvecm_core::change::Risk;
+use pvecm_core::reason::{Program, compat};
+
+use crate::program;
+
+static IS_VERBOSE: AtomicBool = AtomicBool::new(false);
+static DEFAULT_NAMESPACE: OnceLock<String> = OnceLock::new();
+
+/// Passes on a command's `--verbose`.
+pub fn set_verbose(is_verbose: bool) {
+    IS_VERBOSE.store(is_verbose, Ordering::Relaxed);
+}
+
+/// Notes the namespace of a command without `--namespace`.
+pub fn set_default_namespace(namespace: &str) {
+    DEFAULT_NAMESPACE.get_or_init(|| namespace.to_owned());
+}
+
+/// Whether the reader gets Kubernetes' terms, digests and the names of the API.
+pub fn are_technical() -> bool {
+    program::current() != Program::Front || IS_VERBOSE.load(Ordering::Relaxed)
+}
+
+/// One of two wordings.
+pub fn choose<T>(technical: T, plain: T) -> T {
+    if are_technical() { technical } else { plain }
+}
+
+/// A message with its commands as the reader types them.
+pub fn with_readers_commands(message: &str) -> String {
+    let message = match DEFAULT_NAMESPACE.get().filter(|_| !are_technical()) {
+        Some(namespace) => &compat::without_namespace(namespace, message),
+        None => message,
+    };
+    compat::for_reader(program::current(), message)
+}
+
+/// The name of a risk. An administrator would take `NodeRestart` for a reboot.
+pub fn risk(risk: Risk) -> String {
+    let plain = match risk {
+        Risk::Live => "none",
+        Risk::NodeRestart => "daemon restart",
+        Risk::Outage => "outage",
+        Risk::Recovery => "recovery",
+        Risk::Dissolution => "dissolution",
+    };
+    choose(format!("{risk:?}"), plain.to_owned())
+}
