@@ -9,7 +9,7 @@ use pvecm_e2e::{Host, Lab, Level, Options};
 use crate::adoption::{footprint, form, plain};
 use crate::recovery::wait_votes;
 use crate::ssh::first_run::{commands_of, types};
-use crate::ssh::workstation::expect_on;
+use crate::ssh::workstation::{expect_on, repeats_no_line};
 use crate::support::{CLUSTER, HOSTS, judge, now_ms, undisturbed, wait_for};
 
 pub const FOUR: [&str; 4] = ["n1", "n2", "n3", "n4"];
@@ -33,6 +33,7 @@ pub fn adopted(options: Options, nodes: &[&str]) -> Result<Lab> {
     let (before, began) = (footprint(&lab, nodes)?, now_ms());
     let output = install_and_adopt(&n1)?;
     ensure!(output.matches("exit code 0").count() == 2, "a command has failed");
+    is_brief(output.split("exit code 0").nth(1).unwrap_or_default())?;
     let (question, answer) = output.split_once("Adopt this cluster?").unwrap_or_default();
     ensure!(question.contains("-source 10.49.0.0/24 -p tcp -dport 6443"), "the rule was not shown");
     lab.host("n2")?.sh("timeout 5 bash -c ': < /dev/tcp/n1/8016'")?;
@@ -40,6 +41,13 @@ pub fn adopted(options: Options, nodes: &[&str]) -> Result<Lab> {
     ensure!(footprint(&lab, nodes)? == before, "a file of corosync has changed");
     undisturbed(&lab, nodes, began)?;
     Ok(lab)
+}
+
+/// The terminal also echoes the answer, which is typed ahead.
+fn is_brief(adoption: &str) -> Result<()> {
+    let lines = adoption.trim().lines().filter(|line| line.trim() != "y").count();
+    ensure!(lines <= 20, "adopt has printed {lines} lines:\n{adoption}");
+    repeats_no_line(adoption)
 }
 
 /// Runs the README's commands, and returns their output.

@@ -43,7 +43,7 @@ fn a_fault_on_one_node_is_named_and_a_second_run_completes() -> Result<()> {
         n3.sh("rm /etc/pvecm-agent")?;
         // A name that does not resolve is replaced by the node's address.
         lab.host("w1")?.sh("sed -i '/ n3$/d' /etc/hosts")?;
-        let plan = ["n2 root@n2 already enrolled", "n3 root@10.50.0.3 install pvecm-agent"];
+        let plan = ["n3 (root@10.50.0.3)", "already enrolled (n1, n2)"];
         expect(lab, ADOPT, 0, &plan)?;
         completes(lab)
     })
@@ -96,7 +96,11 @@ fn failed_logins(lab: &Lab) -> Result<()> {
 }
 
 fn wrong_arguments(lab: &Lab) -> Result<()> {
-    is_refused(lab, "adopt n1 --package pvecm-agent.deb", "n3 root@n3 install pvecm-agent")?;
+    is_refused(
+        lab,
+        "adopt n1 --package pvecm-agent.deb",
+        "n3 (root@n3) Steps install pvecm-agent",
+    )?;
     is_refused(lab, "adopt n1 --yes", "with --package FILE")?;
     is_refused(lab, &format!("{ADOPT} localhost"), "w1: failed: it is not in the nodelist")?;
     is_refused(lab, "adopt localhost", "it is not in a cluster")?;
@@ -145,7 +149,7 @@ fn kill_at(lab: &Lab, step: &str, with_children: bool) -> Result<()> {
     let target = if with_children { "-$$" } else { "$$" };
     // The reader runs on the workstation, so that the signal follows the line at once.
     let script = format!(
-        "exec kubectl-pvecm {ADOPT} > >(while read -r line; do echo \"$line\"; \
+        "exec kubectl-pvecm {ADOPT} --verbose > >(while read -r line; do echo \"$line\"; \
          [[ $line == *\"$1\"* ]] && echo killed && kill -KILL -- {target} && break; done) 2>&1"
     );
     let mut command = desk.command(&["setsid", "bash", "-c", &script, "bash", step])?;

@@ -57,6 +57,8 @@ pub enum Form {
 pub struct Import {
     /// The lines that describe the hosts and the findings.
     report: Vec<String>,
+    /// The number of its lines before the first finding. They have digests and the names of the API.
+    heading: usize,
     /// `None` if the cluster cannot be adopted.
     object: Option<Value>,
 }
@@ -174,7 +176,7 @@ impl Import {
     /// The findings, for a terminal.
     pub fn findings(&self) -> Text {
         let mut text = Text::default();
-        for line in &self.report {
+        for line in self.report.iter().skip(if output::is_brief() { self.heading } else { 0 }) {
             text.line(line);
         }
         text
@@ -224,7 +226,7 @@ impl Import {
                 report.extend(of_kind.iter().map(|found| format!("- {}", found.sentence)));
             }
         }
-        Ok(Self { report, object })
+        Ok(Self { report, heading: 1 + hosts.len(), object })
     }
 
     fn print(&self, form: Form) -> anyhow::Result<()> {

@@ -12,7 +12,7 @@ use pvecm_crds::host::Role;
 
 use super::firewall::{self, Rule};
 use super::identity::{Identity, identify};
-use super::{Failures, HostError, Inventory, Package, progress, spare_package};
+use super::{Failures, HostError, Inventory, Package, progress, remark, spare_package};
 use crate::dialogue::wait;
 use crate::enrolment::{Enrolment, Request, Settings, enrol, lifetime_warning};
 use crate::exit::refuse;
@@ -82,7 +82,7 @@ impl Checked {
     }
 
     /// The steps, for the user to confirm.
-    pub fn steps(&self) -> String {
+    pub fn steps(&self) -> Vec<String> {
         let qnetd = self.needs_qnetd.then(|| "install corosync-qnetd".to_owned());
         let agent = self.needs_agent.as_ref().map(|it| format!("install pvecm-agent {it}"));
         let qdevice = self.wants_qdevice.then(|| "install corosync-qdevice if possible".to_owned());
@@ -95,7 +95,7 @@ impl Checked {
             self.needs_consent.then(|| "allow edits of its addresses and name".to_owned());
         let spare = self.wants_spare.then(|| "store the server's package".to_owned());
         let steps = [qnetd, agent, qdevice, Some(enrolment.to_owned()), consent, spare];
-        steps.into_iter().flatten().collect::<Vec<_>>().join(", ")
+        steps.into_iter().flatten().collect()
     }
 
     async fn install(&mut self) -> Result<(), HostError> {
@@ -112,7 +112,7 @@ impl Checked {
             progress(name, "installing corosync-qdevice");
             if let Some(why) = self.session.try_install_qdevice().await? {
                 let note = "corosync-qdevice is not installed, and only a QDevice needs it";
-                progress(name, format!("{note}: {why}"));
+                remark(name, format!("{note}: {why}"));
             }
         }
         Ok(())
@@ -230,7 +230,7 @@ impl Enroller<'_> {
 
     /// A machine that has just failed counts as connected until its heartbeat has expired.
     async fn stays_connected(&self, name: &HostName) -> anyhow::Result<bool> {
-        progress(name, "waiting until the heartbeat of its old machine has expired");
+        remark(name, "waiting until the heartbeat of its old machine has expired");
         let read = async || {
             Ok(self.inventory.host(name.as_str()).await?.as_ref().is_some_and(is_connected))
         };
@@ -316,7 +316,7 @@ impl Enroller<'_> {
         let file = pvecm_crds::yaml::write(&bootstrap).map_err(anyhow::Error::new)?;
         host.session.enrol(&file, host.former_server.is_some()).await?;
         for warning in lifetime_warning(name, expiry, Timestamp::now()) {
-            progress(name, warning);
+            remark(name, warning);
         }
         self.inventory.wait_for_agent(name.as_str(), restart).await
     }

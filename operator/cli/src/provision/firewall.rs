@@ -12,7 +12,7 @@ use anyhow::{Context as _, ensure};
 use ipnet::IpNet;
 use pvecm_core::situation::uses::{CLUSTER_FIREWALL, has_firewall};
 
-use crate::output::note;
+use crate::output;
 
 const COMMENT: &str = "# pvecm-server";
 
@@ -111,7 +111,7 @@ fn edit(rules: &[Rule], done: &str, edited: impl Fn(&str, &str) -> String) -> an
     fs::write(&temporary, text).with_context(failed)?;
     fs::rename(&temporary, CLUSTER_FIREWALL).with_context(failed)?;
     for rule in rules {
-        note(format!("{done} the firewall rule `{rule}`"));
+        output::step(format!("{done} the firewall rule `{rule}`"));
     }
     let _otherwise_it_reads_the_file_within_ten_seconds =
         Command::new("systemctl").args(["reload", "pve-firewall"]).output();

@@ -28,7 +28,7 @@ pub use self::package::{Package, PackageArg};
 use crate::connection::Connection;
 use crate::dialogue::wait;
 use crate::exit::refuse;
-use crate::output::note;
+use crate::output::{self, note};
 use crate::source::{live, liveness};
 use crate::ssh::{Destination, Session};
 
@@ -125,9 +125,14 @@ fn token_expiry(host: &PveHost) -> Option<Timestamp> {
     Some(host.status.as_ref()?.token_expiry.as_ref()?.0)
 }
 
-/// Prints a host's next step or its result.
+/// Prints a host's next step or its success.
 pub fn progress(host: impl Display, step: impl Display) {
-    note(format!("{host}: {step}"));
+    output::step(format!("{host}: {step}"));
+}
+
+/// Prints what a host has not done, or a long wait.
+pub fn remark(host: impl Display, text: impl Display) {
+    note(format!("{host}: {text}"));
 }
 
 /// Counts the hosts that have failed, so that one run shows the problems of all hosts.
@@ -139,7 +144,7 @@ impl Failures {
     pub fn record<T>(&mut self, host: impl Display, result: Result<T, impl Display>) -> Option<T> {
         let count = |error| {
             self.0 += 1;
-            progress(host, format!("failed: {error}"));
+            remark(host, format!("failed: {error}"));
         };
         result.map_err(count).ok()
     }

@@ -5,7 +5,7 @@ use std::path::Path;
 use anyhow::{Context as _, ensure};
 use tokio::process::Command;
 
-use super::progress;
+use super::{progress, remark};
 use crate::output::note;
 use crate::ssh::{Facts, Session};
 
@@ -35,7 +35,7 @@ pub async fn copy_to(nodes: Vec<&mut Session>) {
         progress(&name, "storing the server's package, in case the server's node fails");
         let refusal = session.store_spare(&package).await;
         if let Some(cause) = refusal.unwrap_or_else(|error| Some(error.to_string())) {
-            progress(name, format!("the server's package is not stored: {cause}; {RETRY}"));
+            remark(name, format!("the server's package is not stored: {cause}; {RETRY}"));
         }
     }
 }

@@ -14,6 +14,7 @@ use anyhow::ensure;
 use kube::api::ListParams;
 use kube::{Api, ResourceExt as _};
 use pvecm_core::ids::HostName;
+use pvecm_core::situation::uses::CLUSTER_FIREWALL;
 use pvecm_crds::PveCluster;
 use pvecm_crds::decode::Decoded;
 
@@ -29,10 +30,12 @@ use crate::enrolment::SettingsArgs;
 use crate::exit::Verdict;
 use crate::input::Object;
 use crate::output::{self, Text};
+use crate::provision::firewall::Rule;
 use crate::provision::{Checked, Enroller, Failures, Inventory, PackageArg, missing_rules};
 use crate::render::problems::faults;
 use crate::source::live;
 use crate::ssh::Destination;
+use crate::terms;
 
 /// The first status of a new agent may lack facts that it reports moments later.
 const IMPORT_TIMEOUT: Duration = Duration::from_secs(10);
@@ -53,6 +56,9 @@ pub struct Args {
     /// Do not ask.
     #[arg(short, long)]
     yes: bool,
+    /// Print each step of each node, and all findings.
+    #[arg(long)]
+    verbose: bool,
     #[command(flatten)]
     settings: SettingsArgs,
 }
@@ -81,6 +87,11 @@ enum Spec {
 
 /// Runs `adopt`. The exit code is 0 only if the cluster becomes Ready.
 pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
+    terms::set_verbose(args.verbose);
+    output::briefly(!args.verbose, Box::pin(adopt(args, connection))).await
+}
+
+async fn adopt(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
     let given = args.destinations()?;
     let package = &args.package.read()?;
     let settings = &args.settings.resolve(connection)?;
@@ -90,6 +101,7 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
     inventory.create_namespace().await?;
     enroller.check_settings().await?;
     let mut failures = Failures::default();
+    output::note("checking the nodes");
     let checked = check_nodes(&given, &enroller, &mut failures).await;
     failures.require_none("nothing was changed")?;
     let Some((name, hosts)) = checked else { return Ok(Verdict::Findings) };
@@ -98,6 +110,9 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
     output::show(&describe(&enroller, &hosts, &spec))?;
     let has_steps = matches!(spec, Spec::New { .. }) || hosts.iter().any(Checked::has_steps);
     user::require_consent(args.yes || !has_steps, "Adopt this cluster?")?;
+    if hosts.iter().any(Checked::has_steps) {
+        output::note("setting up the nodes");
+    }
     enroller.run(hosts).await?;
     let verdict = Box::pin(take_over(&enroller, spec, &names)).await?;
     login_link::print(connection);
@@ -114,14 +129,16 @@ async fn take_over(
     if let Spec::New { former: Some(former), .. } = &spec {
         Box::pin(former.take_over_witness(enroller)).await;
     }
-    let name = match &spec {
-        Spec::New { name, .. } => name.clone(),
-        Spec::Existing(cluster) => cluster.name_any(),
+    let (name, findings) = match &spec {
+        Spec::New { name, file, .. } => {
+            (name.clone(), format!(", and {} begins with all findings", file.display()))
+        }
+        Spec::Existing(cluster) => (cluster.name_any(), String::new()),
     };
     match Box::pin(spec.import_and_store(inventory, names)).await? {
         Some(Verdict::Fine) => {
             let next = format!("kubectl pvecm status {name} -n {}", inventory.namespace);
-            output::say(format!("Next: `{next}` shows its risks")).map(|()| Verdict::Fine)
+            output::say(format!("Next: `{next}` shows its risks{findings}")).map(|()| Verdict::Fine)
         }
         Some(verdict) => Ok(verdict),
         None => problems::show(inventory, &name).await,
@@ -145,58 +162,84 @@ async fn check_nodes(
 }
 
 fn describe(enroller: &Enroller<'_>, hosts: &[Checked], spec: &Spec) -> Text {
-    let row = |host: &Checked| {
-        [host.name.to_string(), host.session.destination.to_string(), host.steps()]
-    };
-    let mut text = Text::default();
-    text.blank();
-    text.table(["NODE", "LOGIN", "ACTION"], &hosts.iter().map(row).collect::<Vec<_>>());
-    text.blank();
-    let namespace = &enroller.inventory.namespace;
-    let mut facts = vec![("API server", enroller.settings.server.clone())];
+    let logins = hosts.iter().map(|host| format!("{} ({})", host.name, host.session.destination));
+    let steps: Vec<_> = hosts.iter().map(|host| (host.name.as_str(), host.steps())).collect();
+    let mut facts = vec![
+        ("Nodes", logins.collect::<Vec<_>>().join(", ")),
+        ("Steps", merged(&steps)),
+        (terms::choose("API server", "Server"), enroller.settings.server.clone()),
+    ];
     if let Some(former) = hosts.iter().find_map(|host| host.former_server.as_ref()) {
-        facts.push(("Replaces", format!("the server at {former}, which stops for good")));
+        facts.push(("Replaces", format!("the server at {former}, which stops permanently")));
         let others =
             "that it manages lose their server; run `kubectl pvecm adopt root@NODE` for each";
         facts.push(("Other clusters", others.to_owned()));
     }
-    facts.extend(missing_rules(hosts).into_iter().map(|rule| ("Firewall", rule.step())));
+    with_consequences(facts, &missing_rules(hosts), spec, &enroller.inventory.namespace)
+}
+
+/// Names each step once, with its nodes unless all need it.
+fn merged(nodes: &[(&str, Vec<String>)]) -> String {
+    let mut all: Vec<(&String, Vec<&str>)> = Vec::new();
+    for (node, steps) in nodes {
+        let mut at = 0;
+        for step in steps {
+            match all.iter().position(|(known, _)| *known == step) {
+                Some(known) => at = known,
+                None => all.insert(at, (step, Vec::new())),
+            }
+            all[at].1.push(*node);
+            at += 1;
+        }
+    }
+    let worded = all.into_iter().map(|(step, needing)| {
+        let is_for_all = needing.len() == nodes.len();
+        if is_for_all { step.clone() } else { format!("{step} ({})", needing.join(", ")) }
+    });
+    worded.collect::<Vec<_>>().join(", ")
+}
+
+/// Adds what happens to the cluster as a whole.
+fn with_consequences(
+    mut facts: Vec<(&str, String)>,
+    rules: &[Rule],
+    spec: &Spec,
+    namespace: &str,
+) -> Text {
+    facts.extend(rules.first().map(|_| ("Firewall", format!("add to {CLUSTER_FIREWALL}:"))));
+    facts.extend(rules.iter().map(|rule| ("", format!("`{rule}`"))));
     match spec {
         Spec::New { name, file, former } => {
             let file = file.display();
-            facts.push((
-                "Spec",
-                format!(
-                    "write {file}, and create PveCluster {namespace}/{name} with approval: Manual"
+            let object = format!("PveCluster {namespace}/{name}");
+            facts.push(terms::choose(
+                ("Spec", format!("write {file}, and create {object} with approval: Manual")),
+                (
+                    "File",
+                    format!("describe {name} in {file}; every change will need your approval"),
                 ),
             ));
             if let Some(former) = former {
-                facts.push((
-                    "Settings",
-                    "stay as they were, such as notifications and accepted risks".to_owned(),
-                ));
-                facts.extend(
-                    former
-                        .managed_witness()
-                        .map(|login| ("Witness", format!("enrol it as {login}"))),
-                );
+                let kept = "stay as they were, such as notifications and accepted risks";
+                facts.push(("Settings", kept.to_owned()));
+                let witness = former.managed_witness();
+                facts.extend(witness.map(|login| ("Witness", format!("enrol it as {login}"))));
             } else {
-                facts.push((
-                    "Notifications",
-                    "are switched on, and go to the targets of Proxmox VE".to_owned(),
-                ));
+                let sent = "are switched on, and go to the targets of Proxmox VE";
+                facts.push(("Notifications", sent.to_owned()));
             }
         }
         Spec::Existing(cluster) => {
-            facts.push((
-                "Spec",
-                format!("keep the existing PveCluster {namespace}/{}", cluster.name_any()),
+            let name = cluster.name_any();
+            facts.push(terms::choose(
+                ("Spec", format!("keep the existing PveCluster {namespace}/{name}")),
+                ("Settings", format!("of {name} stay as they are")),
             ));
         }
     }
-    facts.push(("corosync", "is not changed or restarted".to_owned()));
+    facts.push(("corosync", "is not changed or restarted, and the guests keep running".to_owned()));
+    let mut text = Text::default();
     text.facts(&facts);
-    text.blank();
     text
 }
 
@@ -247,7 +290,7 @@ impl Spec {
                 return proposal::watch(&target, file.value.clone(), READY_TIMEOUT).await.map(Some);
             }
         };
-        output::note(format!("importing the cluster {name}"));
+        output::step(format!("importing the cluster {name}"));
         let mut import = import(inventory, &name, hosts).await?;
         let is_broken = import.object().is_none();
         if is_broken {
@@ -257,14 +300,16 @@ impl Spec {
             use_settings_of_adopt(spec);
             former.inspect(|former| former.restore(spec));
         }
-        output::show(&import.findings())?;
+        if is_broken || !output::is_brief() {
+            output::show(&import.findings())?;
+        }
         let Some(object) = import.object() else {
             return Ok(Some(Verdict::refused(
                 "the agents only report; fix this and run adopt again",
             )));
         };
         match spec_file::write(&file, &import.as_yaml()?, object) {
-            Ok(()) => output::say(format!("wrote {}", file.display()))?,
+            Ok(()) => output::step(format!("wrote {}", file.display())),
             // An earlier run has written it, and the cluster has changed since.
             Err(SpecFileError::Taken(_)) => output::note(format!(
                 "{} has another spec, and is neither changed nor applied; `kubectl pvecm export {name}` prints the new one",
@@ -287,4 +332,41 @@ impl Spec {
 async fn import(inventory: &Inventory, name: &str, hosts: &[HostName]) -> anyhow::Result<Import> {
     let read = || Import::live(&inventory.client, &inventory.namespace, name, hosts, false);
     wait::until(IMPORT_TIMEOUT, read, |import| import.object().is_some()).await
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Two lines of progress, the question, the verdict, the next step, and four for the login link.
+    const OTHER_LINES: usize = 9;
+
+    #[test]
+    fn three_nodes_with_every_step_and_a_firewall_need_at_most_20_lines() {
+        let all = [
+            "install pvecm-agent 0.2.0",
+            "install corosync-qdevice if possible",
+            "enrol",
+            "allow edits of its addresses and name",
+            "store the server's package",
+        ]
+        .map(str::to_owned);
+        let nodes = [("pve1", all[1..].to_vec()), ("pve2", all.to_vec()), ("pve3", all.to_vec())];
+        let steps = merged(&nodes);
+        assert!(steps.starts_with("install pvecm-agent 0.2.0 (pve2, pve3), install corosync"));
+        let facts = vec![
+            (
+                "Nodes",
+                "pve1 (localhost), pve2 (root@192.168.100.2), pve3 (root@192.168.100.3)".into(),
+            ),
+            ("Steps", steps),
+            ("API server", "https://192.168.100.1:6443".into()),
+        ];
+        let rules =
+            [6443, 8016].map(|port| Rule { source: "192.168.100.0/24".parse().unwrap(), port });
+        let spec =
+            Spec::New { name: "production".into(), file: "production.yaml".into(), former: None };
+        let text = with_consequences(facts, &rules, &spec, "pve").to_string();
+        assert!(text.lines().count() + OTHER_LINES <= 20, "{text}");
+    }
 }

@@ -3,7 +3,7 @@
 use pvecm_core::conf::{Config, Node, with_braces_restored};
 use pvecm_core::plan::adopt::read_alone;
 
-use crate::provision::{Failures, HostError, progress};
+use crate::provision::{Failures, HostError, progress, remark};
 use crate::ssh::{Destination, Facts, Session, SshError};
 
 /// Why a node keeps its cluster from being adopted.
@@ -61,7 +61,7 @@ impl Cluster {
                 Err(HostError::Ssh(error @ SshError::Unreachable { .. }))
                     if !self.first.sees(node.name.as_str()) =>
                 {
-                    progress(&node.name, format!("left out: {error}"));
+                    remark(&node.name, format!("left out: {error}"));
                 }
                 session => {
                     let session = session.map_err(NodeError::from);

@@ -166,7 +166,7 @@ impl Enrolment {
 
 fn print_steps(hosts: &[Checked]) {
     for host in hosts.iter().filter(|host| host.has_steps()) {
-        output::note(format!("{}: {}", host.name, host.steps()));
+        output::note(format!("{}: {}", host.name, host.steps().join(", ")));
     }
     for rule in missing_rules(hosts) {
         output::note(format!("firewall: {}", rule.step()));
