@@ -5,17 +5,17 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use kube::ResourceExt as _;
-use pvecm_core::health::{self, Code, Outages, PathTest, Subject};
+use pvecm_core::health::{self, Code, Effect, Outages, PathTest, Subject};
 use pvecm_core::ids::{LinkNumber, NodeId};
 use pvecm_core::net::link_quality::Large;
 use pvecm_core::reason::{Means, STEP};
 
 use super::file_history::{database_to_core, lost_write_to_core, removal_to_core};
-use crate::cluster::PveCluster;
+use crate::cluster::{PveCluster, PveClusterStatus};
 use crate::condition::{kind, reason};
 use crate::host::{self, HostHealth, HostNotifications, LinkClass, PathResult, PveHostStatus};
 use crate::maintenance::MaintenanceState;
-use crate::problem::{AcceptedProblem, Problem};
+use crate::problem::{AcceptedProblem, Problem, Severity};
 
 /// A permission to go down that is held for longer may have been forgotten.
 const LONGEST_MAINTENANCE_SECS: i64 = 60 * 60;
@@ -150,6 +150,29 @@ impl HostHealth {
             path_tests: tests.iter().take(512).map(test).collect(),
             ..Self::default()
         }
+    }
+}
+
+impl PveClusterStatus {
+    /// The node that has the permission to be down.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn excused_node(&self) -> Option<&str> {
+        let held = self.maintenance.as_ref()?;
+        matches!(held.state, MaintenanceState::Granted | MaintenanceState::Returning)
+            .then_some(held.node.as_str())
+    }
+
+    /// Whether a problem only says that this node is down.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_planned(&self, problem: &Problem) -> bool {
+        let code = Code::named(&problem.code);
+        let is_down = matches!(code.effect(), Effect::Absence | Effect::Files)
+            || matches!(code, Code::AgentSilent | Code::DaemonStopped | Code::DaemonFailed);
+        is_down
+            && problem.severity != Severity::Critical
+            && self.excused_node().is_some_and(|node| problem.node.as_deref() == Some(node))
     }
 }
 

@@ -143,7 +143,10 @@ fn start_each(lab: &Lab, turns: &Path, flags: &[&str]) -> Result<Child> {
     let script =
         "echo {} >> log; touch {}; timeout 300 sh -c 'while test -e {}; do sleep 0.1; done'";
     let mut command = in_lab(lab, binaries::find("kubectl-pvecm")?);
-    command.env("KUBECONFIG", kubeconfig(lab)).current_dir(turns);
+    command
+        .env("KUBECONFIG", kubeconfig(lab))
+        .current_dir(turns)
+        .stdin(std::process::Stdio::null());
     command
         .args(["maintenance", "each", "--timeout=3m"])
         .args(flags)

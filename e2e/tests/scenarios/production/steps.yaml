@@ -255,6 +255,7 @@
   short: true
   interrupts: [n3]
   do:
+  - {run: "maintenance each --dry-run -- ssh root@{address} reboot", says: ["n3 ssh root@10.49.0.3 reboot", "301"]}
   - run: maintenance begin n3
   - {on: [n3], sh: systemctl --no-block reboot}
   - {run: maintenance end, reboots: [n3]}

@@ -14,9 +14,14 @@ pub fn faults(status: &PveClusterStatus) -> Vec<&Problem> {
     status.problems.iter().filter(|problem| problem.is_fault()).collect()
 }
 
-/// The first fault as the rest of a sentence, such as `n3 is offline, and 1 more`.
+/// The faults, except that a node in maintenance is down.
+pub fn incidents(status: &PveClusterStatus) -> Vec<&Problem> {
+    faults(status).into_iter().filter(|problem| !status.is_planned(problem)).collect()
+}
+
+/// The first incident as the rest of a sentence, such as `n3 is offline, and 1 more`.
 pub fn cause(status: &PveClusterStatus) -> Option<String> {
-    let faults = faults(status);
+    let faults = incidents(status);
     let (first, others) = faults.split_first()?;
     let mut cause = first.headline.clone();
     let (word, _) = cause.split_once(' ').unwrap_or_default();
@@ -105,7 +110,7 @@ pub fn history<'a>(status: &'a PveClusterStatus, now: &Zoned) -> Vec<&'a Problem
     let is_old = |Time(until): &Time| {
         now.timestamp().as_second() - until.as_second() > Problem::HISTORY_SECS
     };
-    let mut all = faults(status);
+    let mut all = incidents(status);
     all.extend(status.problem_history.iter().filter(|it| !it.until.as_ref().is_some_and(is_old)));
     all.extend(status.problems.iter().filter(|problem| problem.is_event()));
     all.sort_by_key(|it| (std::cmp::Reverse(it.since.clone()), &it.headline));

@@ -227,7 +227,7 @@ impl Session {
 
 /// On a node, makes `ssh` accept the host key that Proxmox VE has on record for another node. Before
 /// version 8.2, all those keys are in the system's file.
-fn cluster_trust(node: &str) -> Vec<String> {
+pub fn cluster_trust(node: &str) -> Vec<String> {
     let directory = format!("/etc/pve/nodes/{node}");
     if node.parse::<NodeName>().is_err() || !Path::new(&directory).exists() {
         return Vec::new();

@@ -17,7 +17,7 @@ impl From<Level> for Tone {
     fn from(level: Level) -> Self {
         match level {
             Level::Healthy => Self::Good,
-            Level::Changing => Self::Busy,
+            Level::Changing | Level::Planned => Self::Busy,
             Level::Warning => Self::Warning,
             Level::Critical => Self::Bad,
             Level::Unknown => Self::Unknown,

@@ -9,7 +9,7 @@ use pvecm_core::conf::overview::NodeView;
 use pvecm_core::health::Code;
 use pvecm_core::whatif::{Asked, Outcome};
 use pvecm_crds::PveCluster;
-use pvecm_crds::cluster::NodeStatus;
+use pvecm_crds::cluster::{NodeStatus, PveClusterStatus};
 use pvecm_crds::host::AbsenceKind;
 
 use super::mesh::{Mesh, Port};
@@ -21,6 +21,7 @@ pub const WITNESS: &str = "witness";
 const CONFIGURED: State = State::new(Tone::Plain, "Configured");
 const UNKNOWN: State = State::new(Tone::Unknown, "Unknown");
 const FAILED: State = State::new(Tone::Bad, "Failed");
+const IN_MAINTENANCE: State = State::new(Tone::Busy, "In maintenance");
 const CUT: State = State::new(Tone::Bad, "Cut");
 
 /// The content of the diagram.
@@ -84,11 +85,15 @@ impl Topology {
             let addresses = node.addresses.iter();
             let is_running =
                 mesh.members.iter().any(|one| Some(one.id) == node.node_id && one.report.is_some());
+            let excused = cluster.status.as_ref().and_then(PveClusterStatus::excused_node);
+            let is_planned = !node.online && has_quorum && excused == Some(node.name.as_str());
+            let port = |link: i32| if is_planned { Some(IN_MAINTENANCE) } else { port(link) };
+            let state = node_state(node, is_running, has_quorum || is_listed_offline(node));
             Node {
                 name: node.name.clone(),
                 id: node.node_id,
                 votes: node.votes.and_then(|votes| votes.try_into().ok()),
-                state: node_state(node, is_running, has_quorum || is_listed_offline(node)),
+                state: if is_planned { IN_MAINTENANCE } else { state },
                 ports: addresses
                     .map(|one| (one.link, (one.address.clone(), port(one.link).unwrap_or(UNKNOWN))))
                     .collect(),

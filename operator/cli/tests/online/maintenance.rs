@@ -73,17 +73,27 @@ impl Operator {
 
 /// Runs `maintenance each` with this script as ssh. Also returns whether n1 keeps the permission.
 fn each(node: Node, ssh: &str, arguments: &str) -> (Output, bool) {
+    each_by(Plugin::run, node, ssh, arguments)
+}
+
+fn each_by(
+    run: fn(&Plugin, &str) -> Output,
+    node: Node,
+    ssh: &str,
+    arguments: &str,
+) -> (Output, bool) {
     let mut objects = fixture::objects(3, 2);
     objects[CLUSTER]["metadata"]["annotations"] = json!({});
     objects[N1]["status"]["bootId"] = json!("first");
     objects[N1]["status"]["nameAddresses"] = json!(["127.0.1.1", "10.1.0.1"]);
+    objects[N1]["status"]["health"] = json!({"runningGuests": [100, 101]});
     let operator = Arc::new(Mutex::new(Operator { objects, node, requests_since_return: 0 }));
     let shared = Arc::clone(&operator);
     let server = Server::start(move |request| shared.lock().unwrap().answer(request));
     let plugin = Plugin::new(&server.url());
     plugin.install("ssh", ssh);
     let began = Instant::now();
-    let output = plugin.run(&format!("maintenance each --timeout 20s {arguments}"));
+    let output = run(&plugin, &format!("maintenance each --timeout 20s {arguments}"));
     assert!(began.elapsed() < Duration::from_secs(20), "it waited for the timeout: {output:?}");
     (output, operator.lock().unwrap().is_requested())
 }
@@ -128,4 +138,29 @@ fn nothing_runs_if_the_address_of_a_later_node_is_unknown() {
     let (output, is_held) = each(Node::StaysUp, "exit 1", "-- ssh root@{address} reboot");
     output.assert_error("the address of n2 is unknown");
     assert!(!is_held && output.stdout.is_empty(), "{output:?}");
+}
+
+#[test]
+fn a_dry_run_shows_each_command_and_the_running_guests() {
+    let (output, is_held) = each(Node::StaysUp, "exit 1", "--dry-run -- ssh root@{} reboot");
+    assert_eq!((output.code, is_held), (Some(0), false), "{output:?}");
+    let rows = "n1 ssh root@n1 reboot 100, 101 n2 ssh root@n2 reboot unknown";
+    assert!(output.words().contains(rows), "{output:?}");
+}
+
+#[test]
+fn a_terminal_is_asked_before_the_first_node() {
+    let declines = |plugin: &Plugin, line: &str| plugin.run_in_terminal(line, "n");
+    let agrees = |plugin: &Plugin, line: &str| plugin.run_in_terminal(line, "y");
+    let command = "--nodes n1 -- ssh root@{address} reboot";
+    let (output, is_held) = each_by(declines, Node::StaysUp, "echo rebooted", command);
+    assert_eq!((output.code, is_held), (Some(1), false), "{output:?}");
+    assert!(output.words().contains("ssh root@10.1.0.1 reboot 100, 101"), "{output:?}");
+    assert!(!output.stdout.contains("rebooted"), "{output:?}");
+    assert!(
+        each_by(agrees, Node::StaysUp, "echo rebooted", command).0.success().contains("rebooted")
+    );
+    let (output, _) =
+        each_by(declines, Node::StaysUp, "echo rebooted", &format!("--yes {command}"));
+    assert!(output.success().contains("rebooted"));
 }

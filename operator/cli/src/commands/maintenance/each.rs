@@ -1,5 +1,7 @@
 //! `kubectl pvecm maintenance each`: runs the administrator's command for one node after the other.
 
+use std::io::{IsTerminal as _, stdin, stdout};
+
 use kube::ResourceExt as _;
 use pvecm_crds::PveCluster;
 use pvecm_crds::maintenance::MaintenanceState;
@@ -10,7 +12,10 @@ use super::permission::{Flags, Gate, REMAINING};
 use super::turn::Turn;
 use crate::commands::spec::nodes::host_of;
 use crate::connection::Connection;
+use crate::dialogue::user;
 use crate::exit::{Refusal, refuse};
+use crate::output::{Text, Tone};
+use crate::render::affected::{RunningGuests, guests_on};
 use crate::{node_server, output};
 
 /// The arguments of `maintenance each`.
@@ -32,6 +37,12 @@ pub struct Args {
     /// Forget a run that was interrupted, and start again.
     #[arg(long, conflicts_with = "resume")]
     restart: bool,
+    /// Show each node's command and running guests, and run nothing.
+    #[arg(long)]
+    dry_run: bool,
+    /// Do not show that plan and ask. Without a terminal, the command never does.
+    #[arg(short, long)]
+    yes: bool,
     #[command(flatten)]
     flags: Flags,
     /// The command. `{}` stands for the node's name, and `{address}` for its management address.
@@ -42,24 +53,68 @@ pub struct Args {
 pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<()> {
     let gate =
         Gate { ignores_ceph: args.ignore_ceph, ..Gate::open(connection, &args.flags).await? };
-    let cluster = gate.cluster().await?;
-    let stored = cluster.annotations().get(REMAINING);
-    let nodes = nodes_in_order(args, &cluster)?;
+    let snapshot = gate.retry(|| gate.editor.snapshot()).await?;
+    let nodes = nodes_in_order(args, &snapshot.cluster)?;
+    require_no_other_run(args, &snapshot.cluster)?;
     let (is_server_here, mut turns) =
         (node_server::local_port(&connection.config()?).is_some(), Vec::new());
     for node in &nodes {
-        let host = host_of(&cluster.spec, node)?;
-        turns.push(Turn::prepare(&gate, node, host, &args.command, is_server_here).await?);
+        let host = host_of(&snapshot.cluster.spec, node)?;
+        let mut turn = Turn::prepare(&gate, node, host, &args.command, is_server_here).await?;
+        if own_node::is_member(&snapshot) {
+            turn.trust_host_key(&args.command);
+        }
+        turns.push(turn);
     }
     turns.sort_by_key(|turn| turn.is_own);
-    let nodes: Vec<String> = turns.iter().map(|turn| turn.node.to_owned()).collect();
-    let claimed = gate.annotate(|now| match now.annotations().get(REMAINING) {
+    // A script of an earlier release has no --yes, and a question in its log would block it unseen.
+    let asks = !args.yes && stdin().is_terminal() && stdout().is_terminal();
+    if args.dry_run || asks {
+        output::show(&plan(&gate.editor.name, &turns, &snapshot.running_guests(), args.ha))?;
+    }
+    if args.dry_run {
+        return Ok(());
+    }
+    user::require_consent(!asks, "Run these commands?")?;
+    take_turns(args, &gate, &turns).await
+}
+
+fn plan(cluster: &str, turns: &[Turn<'_>], running: &RunningGuests, moves_ha_guests: bool) -> Text {
+    let row = |turn: &Turn<'_>| {
+        [turn.node.to_owned(), turn.command_line(), guests_on(running, &turn.host)]
+    };
+    let mut text = Text::default();
+    text.verdict(
+        cluster,
+        Tone::Progress,
+        "one node at a time, each after the last is healthy again",
+    );
+    text.table(["NODE", "COMMAND", "RUNNING GUESTS"], &turns.iter().map(row).collect::<Vec<_>>());
+    text.line(if moves_ha_guests {
+        "HA first moves its own guests away. A reboot shuts down the other guests of the node."
+    } else {
+        "A reboot shuts down the node's guests. Migrate them first, or pass --ha for those of HA."
+    });
+    text
+}
+
+fn require_no_other_run(args: &Args, cluster: &PveCluster) -> anyhow::Result<()> {
+    match cluster.annotations().get(REMAINING) {
         Some(left) if !args.resume && !args.restart => refuse!(
             "another run has not ended (remaining: {left}); if it was interrupted, add --resume or --restart"
         ),
-        _ => Ok(json!({REMAINING: nodes.join(",")})),
-    });
-    claimed.await?;
+        _ => Ok(()),
+    }
+}
+
+async fn take_turns(args: &Args, gate: &Gate, turns: &[Turn<'_>]) -> anyhow::Result<()> {
+    let cluster = gate.cluster().await?;
+    let stored = cluster.annotations().get(REMAINING);
+    let nodes: Vec<String> = turns.iter().map(|turn| turn.node.to_owned()).collect();
+    gate.annotate(|now| {
+        require_no_other_run(args, now).map(|()| json!({REMAINING: nodes.join(",")}))
+    })
+    .await?;
     // The interrupted run may have left a node with the permission, or on its way back.
     let held = cluster
         .maintenance_request()

@@ -50,7 +50,7 @@ impl Command {
             }
             Self::End(flags) => Gate::open(connection, &flags).await?.end_current().await?,
             Self::AfterBoot(flags) => own_node::finish(connection, flags).await?,
-            Self::Each(args) => each::run(&args, connection).await?,
+            Self::Each(args) => Box::pin(each::run(&args, connection)).await?,
         }
         Ok(Verdict::Fine)
     }

@@ -14,6 +14,7 @@ use serde_json::json;
 use super::permission::{Flags, Gate, REMAINING};
 use crate::connection::Connection;
 use crate::output;
+use crate::source::live::ClusterSnapshot;
 
 const RECORD: &str = "/var/lib/pvecm-server/maintenance.json";
 
@@ -34,6 +35,12 @@ fn boot_id() -> String {
 /// Whether an agent with this boot ID runs on this machine. Another cluster may have a node of its name.
 pub fn is_this_boot(reported: &str) -> bool {
     reported == boot_id()
+}
+
+/// Whether this machine is a node of the cluster.
+pub fn is_member(snapshot: &ClusterSnapshot) -> bool {
+    let statuses = snapshot.hosts.values().filter_map(|host| host.status.as_ref());
+    statuses.filter_map(|status| status.boot_id.as_deref()).any(is_this_boot)
 }
 
 /// Call before the command for this node runs.

@@ -138,8 +138,8 @@ impl Gate {
         self.withdraw(node).await?;
         // The next request must not find this answer.
         let is_answer = |it: &Maintenance| it.node == node && it.state == MaintenanceState::Refused;
-        let _still_there =
-            self.follow(|now| (!now.is_some_and(is_answer)).then_some(Ok(()))).await?;
+        let is_gone = |cluster: &PveCluster| !cluster.maintenance().is_some_and(is_answer);
+        wait::until(self.timeout, || self.editor.cluster(), is_gone).await?;
         let way_out = if is_of_ceph { "; to go on anyway, pass --ignore-ceph" } else { "" };
         refuse!("{node} must not go down: {why}{way_out}")
     }

@@ -8,9 +8,11 @@ use tokio::process::Command;
 
 use super::own_node;
 use super::permission::{Gate, REMAINING};
+use crate::command_line::quoted;
 use crate::exit::refuse;
 use crate::output;
 use crate::source::live;
+use crate::ssh::cluster_trust;
 
 /// ssh exits with this code if its connection ends, and also if it gets none.
 const SSH_ERROR: i32 = 255;
@@ -22,8 +24,10 @@ const SHELL_VARIABLE: &str = "${address}";
 pub struct Turn<'a> {
     gate: &'a Gate,
     pub node: &'a str,
-    host: String,
+    pub host: String,
     command: Vec<String>,
+    /// The options that precede the arguments of `ssh`.
+    trust: Vec<String>,
     /// This process and the server run on the node.
     pub is_own: bool,
 }
@@ -37,7 +41,8 @@ impl<'a> Turn<'a> {
         template: &[String],
         is_server_here: bool,
     ) -> anyhow::Result<Self> {
-        let mut turn = Self { gate, node, host, command: Vec::new(), is_own: false };
+        let mut turn =
+            Self { gate, node, host, command: Vec::new(), trust: Vec::new(), is_own: false };
         turn.is_own =
             is_server_here && turn.boot_id().await?.as_deref().is_some_and(own_node::is_this_boot);
         for word in template {
@@ -49,6 +54,18 @@ impl<'a> Turn<'a> {
             turn.command.push(parts.join(SHELL_VARIABLE));
         }
         Ok(turn)
+    }
+
+    /// Lets a login to the node accept the host key that the cluster knows, so that ssh does not ask.
+    pub fn trust_host_key(&mut self, template: &[String]) {
+        if logs_in_to_node(template) {
+            self.trust = cluster_trust(self.node);
+        }
+    }
+
+    /// The command, quoted for a shell.
+    pub fn command_line(&self) -> String {
+        self.command.iter().map(|word| quoted(word)).collect::<Vec<_>>().join(" ")
     }
 
     /// Runs the command with the permission, and waits until the node is healthy.
@@ -75,7 +92,7 @@ impl<'a> Turn<'a> {
             own_node::remember(gate, node)?;
         }
         output::say(format!("{node}: running {}", command.join(" ")))?;
-        let result = Command::new(&command[0]).args(&command[1..]).status().await;
+        let result = Command::new(&command[0]).args(&self.trust).args(&command[1..]).status().await;
         // A shutdown ends the command with a signal.
         let may_reboot =
             result.as_ref().is_ok_and(|status| matches!(status.code(), None | Some(0 | SSH_ERROR)));
@@ -151,5 +168,27 @@ impl<'a> Turn<'a> {
     async fn read_host(&self) -> anyhow::Result<Option<PveHost>> {
         let api = Api::namespaced(self.gate.editor.client.clone(), &self.gate.editor.namespace);
         self.gate.retry(|| live::get(&api, &self.host)).await
+    }
+}
+
+/// Whether the command is `ssh` to the node itself. A login elsewhere needs that machine's key.
+fn logs_in_to_node(template: &[String]) -> bool {
+    let destination = template.iter().skip(1).find(|word| !word.starts_with('-'));
+    let host = destination.and_then(|it| it.rsplit('@').next());
+    template.first().is_some_and(|program| program == "ssh") && matches!(host, Some("{}" | ADDRESS))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_login_to_the_node_itself_gets_its_host_key() {
+        let is_login =
+            |line: &str| logs_in_to_node(&line.split(' ').map(str::to_owned).collect::<Vec<_>>());
+        assert!(["ssh root@{address} reboot", "ssh -t {} reboot"].into_iter().all(is_login));
+        assert!(
+            !["ssh root@pdu cycle {}", "ansible {} -m reboot", "ssh"].into_iter().any(is_login)
+        );
     }
 }

@@ -83,7 +83,7 @@ impl Report {
         let Health { level, verdict } = Health::of(cluster);
         let state = match level {
             Level::Healthy | Level::Changing => MonitoringState::Ok,
-            Level::Warning => MonitoringState::Warning,
+            Level::Warning | Level::Planned => MonitoringState::Warning,
             Level::Critical => MonitoringState::Critical,
             Level::Unknown => MonitoringState::Unknown,
         };

@@ -21,6 +21,8 @@ pub enum Level {
     Healthy,
     /// A change is running and needs no help.
     Changing,
+    /// A node in maintenance is down, and nothing else is wrong.
+    Planned,
     /// The cluster has quorum, but needs attention.
     Warning,
     /// The cluster has no quorum or a critical problem, or a change could not be rolled back.
@@ -34,7 +36,7 @@ impl Level {
     pub const fn tone(self) -> Tone {
         match self {
             Self::Healthy => Tone::Good,
-            Self::Changing => Tone::Progress,
+            Self::Changing | Self::Planned => Tone::Progress,
             Self::Warning | Self::Unknown => Tone::Warning,
             Self::Critical => Tone::Bad,
         }
@@ -56,7 +58,7 @@ impl Health {
             return Self::new(Level::Unknown, "No status yet");
         };
         let of_conditions = Self::of_conditions(cluster, status);
-        let Some(cause) = problems::cause(status) else { return of_conditions };
+        let Some(cause) = problems::cause(status) else { return of_conditions.or_planned(status) };
         match of_conditions {
             split if split.verdict == SPLIT_BRAIN => split,
             Self { level: Level::Critical, verdict } => {
@@ -69,6 +71,20 @@ impl Health {
                 Self::new(Level::Critical, cause)
             }
             Self { .. } => Self::new(Level::Warning, format!("Degraded, {cause}")),
+        }
+    }
+
+    /// The verdict without an incident, if a node may be down.
+    fn or_planned(self, status: &PveClusterStatus) -> Self {
+        let Some(node) = status.excused_node() else { return self };
+        let offline = offline_members(status);
+        let is_down = offline.contains(&node) || !problems::faults(status).is_empty();
+        let has_other_trouble = matches!(self.level, Level::Critical | Level::Unknown)
+            || self.level == Level::Warning && offline.iter().any(|other| *other != node);
+        if is_down && !has_other_trouble {
+            Self::new(Level::Planned, format!("{node} is down for its maintenance"))
+        } else {
+            self
         }
     }
 
@@ -224,6 +240,25 @@ mod tests {
         assert_eq!(with("NotQuorate", vec![problem; 2].into()), expected);
         let risk = fake::with_dead_node()["status"]["problems"][1].clone();
         assert_eq!(with("Quorate", vec![risk].into()), Health::new(Level::Healthy, "Ready"));
+    }
+
+    #[test]
+    fn a_node_that_is_down_with_permission_is_no_incident() {
+        let of = |node, state| {
+            let mut cluster = fake::with_dead_node();
+            cluster["status"]["maintenance"] =
+                serde_json::json!({"node": node, "state": state, "since": "2026-01-01T00:00:00Z"});
+            Health::of(&serde_json::from_value(cluster).unwrap())
+        };
+        for state in ["Granted", "Returning"] {
+            assert_eq!(
+                of("n3", state),
+                Health::new(Level::Planned, "n3 is down for its maintenance")
+            );
+        }
+        for (node, state) in [("n3", "Overdue"), ("n3", "Refused"), ("n2", "Granted")] {
+            assert_eq!(of(node, state), Health::new(Level::Warning, "Degraded, n3 is offline"));
+        }
     }
 
     #[test]

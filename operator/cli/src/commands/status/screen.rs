@@ -36,7 +36,7 @@ pub fn screen(cluster: &PveCluster, outage: Option<&str>) -> Text {
     } else {
         text.verdict(cluster.name_any(), tone, verdict);
     }
-    let faults = problems::faults(status);
+    let faults = problems::incidents(status);
     if !faults.is_empty() {
         text.blank();
     }

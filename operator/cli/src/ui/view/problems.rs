@@ -19,7 +19,7 @@ use crate::ui::state::{State, Tone};
 
 /// What does not work. It stands above everything else.
 pub fn faults(buttons: Buttons<'_>, status: &PveClusterStatus) -> Markup {
-    list(buttons, "faults", "Problems", &words::faults(status))
+    list(buttons, "faults", "Problems", &words::incidents(status))
 }
 
 pub fn reboots(buttons: Buttons<'_>, status: &PveClusterStatus) -> Markup {
@@ -93,7 +93,8 @@ pub fn attention(buttons: Buttons<'_>, cluster: &PveCluster) -> Markup {
     // A change that runs normally has a section of its own.
     let has_section =
         |reason: &str| is_progress(reason) || buttons.are_shown() && reason == WAITING_FOR_APPROVAL;
-    let matters = || explanation.own_matters().filter(|matter| !has_section(&matter.reason));
+    let is_planned = Health::of(cluster).level == Level::Planned;
+    let matters = || explanation.own_matters().filter(|it| !is_planned && !has_section(&it.reason));
     let warnings = cluster.reported().map(|it| it.warnings.as_slice()).unwrap_or_default();
     let has_more = matters().next().is_some()
         || explanation.stale.is_some()
@@ -140,7 +141,9 @@ fn condition(buttons: Buttons<'_>, cluster: &PveCluster, matter: &Matter) -> Mar
     let Matter { reason, sentence, page, .. } = matter;
     let tone = match Health::of(cluster).level {
         Level::Critical => Tone::Bad,
-        Level::Healthy | Level::Changing | Level::Warning | Level::Unknown => Tone::Warning,
+        Level::Healthy | Level::Changing | Level::Planned | Level::Warning | Level::Unknown => {
+            Tone::Warning
+        }
     };
     let ClusterId { namespace, name } = ClusterId::of(cluster);
     let arguments = format!("{name} -n {namespace}");

@@ -180,3 +180,26 @@ fn extreme_values_break_no_page() {
         }
     }
 }
+
+#[test]
+fn a_planned_reboot_is_no_incident() {
+    let setup = Setup::new(fixture::objects(3, 1));
+    setup.edit("prod", |cluster| {
+        cluster["status"]["nodes"][2]["online"] = json!(false);
+        cluster["status"]["problems"] = json!([{"code": "NodeOffline", "severity": "Warning",
+            "node": "n3", "headline": "n3 is offline", "next": "switch it on"}]);
+    });
+    assert_has(&setup.ui.get(STATUS).text(), "switch it on");
+    setup.edit("prod", |cluster| {
+        cluster["status"]["maintenance"] =
+            json!({"node": "n3", "state": "Returning", "since": "2026-01-01T00:00:00Z"});
+    });
+    let status = setup.plugin.run("status");
+    for text in [setup.ui.get(STATUS).text(), status.stdout] {
+        assert_has(&text, "n3 is down for its maintenance");
+        for word in ["n3 is offline", "switch it on", "Offline", "Needs attention"] {
+            assert!(!text.contains(word), "`{word}` in: {text}");
+        }
+    }
+    assert_eq!(setup.plugin.run("status --check").code, Some(1));
+}

@@ -7,12 +7,11 @@ use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use pvecm_core::conf::Config;
 use pvecm_core::health::{
-    self, Acceptance, Code, Effect, Onsets, Scope, Severity, WaitingRepair, find_problems,
+    self, Acceptance, Code, Onsets, Scope, Severity, WaitingRepair, find_problems,
 };
 use pvecm_core::reason::Means;
 use pvecm_core::rollout::{Status, WaitReason};
 use pvecm_crds::PveCluster;
-use pvecm_crds::maintenance::{Maintenance, MaintenanceState};
 use pvecm_crds::problem::Problem;
 
 use crate::cluster_controller::read::Observation;
@@ -149,17 +148,7 @@ fn onset_key(problem: &health::Problem) -> String {
 
 /// A node in maintenance is expected to be down, so that is no entry for the history.
 fn is_planned(cluster: &PveCluster, problem: &Problem) -> bool {
-    let code = Code::named(&problem.code);
-    let is_down = matches!(code.effect(), Effect::Absence | Effect::Files)
-        || matches!(code, Code::AgentSilent | Code::DaemonStopped | Code::DaemonFailed);
-    let has_permission = |it: &&Maintenance| {
-        matches!(it.state, MaintenanceState::Granted | MaintenanceState::Returning)
-    };
-    let node = cluster.maintenance().filter(has_permission).map(|it| &it.node);
-    is_down
-        && problem.severity != Severity::Critical.into()
-        && node.is_some()
-        && problem.node.as_ref() == node
+    cluster.status.as_ref().is_some_and(|status| status.is_planned(problem))
 }
 
 /// Whether the reboot of one node has become a part of that of all.
