@@ -182,6 +182,19 @@ mod tests {
     use super::*;
 
     #[test]
+    fn the_cluster_is_the_last_argument_or_follows_in() {
+        let parses = |line: String| Args::try_parse_from(line.split(' ')).is_ok();
+        let commands = "status,check,accept SingleLink,explain,repair,history,hosts,plan,whatif,\
+                        apply -f a,export,edit,retry,pause,resume,report,notify test,ui";
+        for command in commands.split(',') {
+            assert!(parses(format!("pvecm {command} prod")), "{command}");
+            assert!(parses(format!("pvecm {command} --in prod")), "{command}");
+            assert!(!parses(format!("pvecm {command} prod --in test")), "{command}");
+        }
+        assert!(!parses("pvecm status --in prod -A".to_owned()));
+    }
+
+    #[test]
     fn the_plugin_keeps_its_commands_and_flags() {
         let present = pvecm_compat::names::command_line(<Args as clap::CommandFactory>::command());
         pvecm_compat::assert_kept("plugin-command-line", present);

@@ -115,7 +115,8 @@ impl Cli {
             Command::Observe { once: _ } => return Ok(detached::run(1, || block_on(observe()))),
             Command::Enrol(enrol) => block_on(enrol.run()),
             Command::HostEdits(command) => block_on(command.run()),
-            Command::Files(command) => command.run(),
+            // The variable is meant for the log of the service, and changes no result.
+            Command::Files(command) => command.run(std::env::args_os().any(|it| it == "--json")),
             Command::Doctor { bootstrap } => {
                 let examine = || block_on(doctor::run(&bootstrap));
                 return Ok(detached::run(doctor::COULD_NOT_RUN, examine));
@@ -157,7 +158,7 @@ async fn observe() -> anyhow::Result<Answer> {
     let host = Host::real()?;
     let Observation { state, silent } = doctor::observe_once(&host).await;
     if let Some(source) = silent.first() {
-        anyhow::bail!("{}; run `pvecm-agent doctor` for the next step", NoAnswer(*source));
+        anyhow::bail!("{}; run `pvecmctl doctor` for the next step", NoAnswer(*source));
     }
     let identity = Identity { boot_id: host.clock.now().boot_id, ..identity(&host, String::new()) };
     Ok(Answer { stdout: serde_yaml::to_string(&status(&state, &identity, None))?, exit_code: 0 })

@@ -1,21 +1,22 @@
 //! `kubectl pvecm apply`: shows the plan for a file, asks, applies it, and follows the rollout.
 
-use pvecm_crds::PveCluster;
-
+use crate::commands::cluster_arg::ClusterArg;
 use crate::connection::Connection;
 use crate::dialogue::flags::Flags;
 use crate::dialogue::preview::Target;
 use crate::dialogue::proposal::propose_file;
 use crate::exit::Verdict;
 use crate::input::{Input, Manifests};
-use crate::{completion, object_name, output};
+use crate::output;
+
+const CLUSTER_HELP: &str = "The name of the cluster to apply, if the file contains several";
 
 /// The arguments of `apply`.
 #[derive(Debug, clap::Args)]
+#[command(mut_arg("cluster_argument", |it| it.help(CLUSTER_HELP)))]
 pub struct Args {
-    /// The name of the cluster to apply, if the file contains several.
-    #[arg(add = completion::clusters(), value_parser = object_name::parse::<PveCluster>)]
-    cluster: Option<String>,
+    #[command(flatten)]
+    cluster: ClusterArg,
     /// The file with the edited spec, or `-` for standard input.
     #[arg(short, long, value_name = "FILE")]
     file: Input,
@@ -26,7 +27,7 @@ pub struct Args {
 /// Applies a file. The exit code is 0 only if the cluster becomes Ready.
 pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
     let manifests = Manifests::read(&args.file)?;
-    let file = manifests.cluster(args.cluster.as_deref())?;
+    let file = manifests.cluster(args.cluster.name())?;
     let skipped = manifests.clusters.len() + manifests.hosts.len() + manifests.others.len() - 1;
     if skipped > 0 {
         let path = &args.file;

@@ -9,6 +9,7 @@ use kube::{Api, Client, ResourceExt as _};
 use pvecm_crds::change::Outcome;
 use pvecm_crds::{PveChange, PveCluster};
 
+use crate::commands::cluster_arg::ClusterArg;
 use crate::connection::Connection;
 use crate::dialogue::approval::APPROVED_BY;
 use crate::exit::Verdict;
@@ -18,12 +19,15 @@ use crate::render::diff::unified;
 use crate::source::live;
 use crate::{completion, object_name, terms};
 
+const CLUSTER_HELP: &str = "The PveCluster [default: the only one in the namespace], or the name or \
+    number of a change to show in full";
+
 /// The arguments of `history`.
 #[derive(Debug, clap::Args)]
+#[command(mut_arg("cluster_argument", |it| it.help(CLUSTER_HELP).add(completion::clusters_and_changes())))]
 pub struct Args {
-    /// The PveCluster [default: the only one in the namespace], or the name or number of a change to show in full.
-    #[arg(add = completion::clusters_and_changes())]
-    cluster: Option<String>,
+    #[command(flatten)]
+    cluster: ClusterArg,
     /// List the changes of all clusters in every namespace.
     #[arg(short = 'A', long, conflicts_with = "cluster")]
     all_namespaces: bool,
@@ -35,7 +39,7 @@ pub struct Args {
 /// Prints the changes, newest first.
 pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
     let (client, namespace) = connection.connect().await?;
-    let given = args.cluster.as_deref();
+    let given = args.cluster.name();
     if let Some(change) = named_change(&client, &namespace, given).await? {
         print_listing(args.output, std::slice::from_ref(&change), |_| details(&change))?;
         return Ok(Verdict::Fine);

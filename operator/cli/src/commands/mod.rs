@@ -7,7 +7,7 @@ pub mod adopt;
 mod apply;
 pub mod approve;
 pub mod check;
-mod cluster_arg;
+pub mod cluster_arg;
 pub mod conf;
 pub mod explain;
 mod history;

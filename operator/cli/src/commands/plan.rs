@@ -1,7 +1,6 @@
 //! `kubectl pvecm plan`: the changes that a spec leads to, for a live cluster or from files.
 
-use pvecm_crds::PveCluster;
-
+use crate::commands::cluster_arg::ClusterArg;
 use crate::connection::{Connection, online};
 use crate::dialogue::preview::Target;
 use crate::exit::Verdict;
@@ -11,14 +10,16 @@ use crate::render::plan_output::PlanOutput;
 use crate::render::plan_text::render;
 use crate::source::plan::of_cluster;
 use crate::source::{files, live, liveness};
-use crate::{completion, object_name};
+
+const CLUSTER_HELP: &str =
+    "The PveCluster [default: the only one in the namespace, or offline with --file]";
 
 /// The arguments of `plan`.
 #[derive(Debug, clap::Args)]
+#[command(mut_arg("cluster_argument", |it| it.help(CLUSTER_HELP)))]
 pub struct Args {
-    /// The PveCluster [default: the only one in the namespace, or offline with --file].
-    #[arg(add = completion::clusters(), value_parser = object_name::parse::<PveCluster>)]
-    cluster: Option<String>,
+    #[command(flatten)]
+    cluster: ClusterArg,
     /// Plan the spec in this file: against the live hosts if CLUSTER is given, otherwise offline.
     #[arg(short, long, value_name = "SPEC")]
     file: Option<Input>,
@@ -45,15 +46,15 @@ pub struct Args {
 /// Prints the plan. The exit code is 1 if the plan is blocked.
 pub fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
     crate::terms::set_verbose(args.verbose);
-    let answer = match (&args.cluster, &args.file) {
+    let answer = match (args.cluster.name(), &args.file) {
         (name, None) => of_cluster(&online(async {
             let (client, namespace) = connection.connect().await?;
-            let name = live::cluster_name(&client, &namespace, name.as_deref()).await?;
+            let name = live::cluster_name(&client, &namespace, name).await?;
             liveness::checked_snapshot(&client, &namespace, &name, args.output).await
         })?)?,
         (Some(name), Some(file)) => {
             let manifests = Manifests::read(file)?;
-            let file = manifests.cluster(Some(name.as_str()))?;
+            let file = manifests.cluster(Some(name))?;
             online(async {
                 let target = Target::connect(connection, file).await?;
                 let preview = target.preview().await?;

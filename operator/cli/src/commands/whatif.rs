@@ -6,7 +6,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Context as _, ensure};
-use clap::ArgGroup;
 use kube::ResourceExt as _;
 use pvecm_core::conf::Document;
 use pvecm_core::pve::ha::HaState;
@@ -15,25 +14,22 @@ use pvecm_core::whatif::{
     Asked, Event, Faults, NoBaseline, Outcome, Part, SplitBrain, VoteModel, pairs,
     quorate_partition, singles,
 };
-use pvecm_crds::PveCluster;
 use serde::Serialize;
 
+use crate::commands::cluster_arg::ClusterArg;
 use crate::connection::{Connection, online};
 use crate::exit::{Verdict, refuse};
 use crate::input::Input;
 use crate::output::{Format, Text, print};
 use crate::source::liveness;
-use crate::{completion, object_name};
 
 /// The arguments of `whatif`.
 #[derive(Debug, clap::Args)]
-#[command(group = ArgGroup::new("of").args(["cluster", "conf"]))]
 pub struct Args {
-    /// The PveCluster [default: the only one in the namespace].
-    #[arg(add = completion::clusters(), value_parser = object_name::parse::<PveCluster>)]
-    cluster: Option<String>,
+    #[command(flatten)]
+    cluster: ClusterArg,
     /// Work offline, from a corosync.conf that all nodes are assumed to run.
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", conflicts_with = "cluster")]
     conf: Option<Input>,
     /// Nodes that fail at the same time; `witness` stands for the QDevice's host.
     #[arg(long, value_name = "NODE,...", value_delimiter = ',')]
@@ -108,7 +104,7 @@ pub fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
             let snapshot = online(async {
                 let (client, namespace) = connection.connect().await?;
                 let name =
-                    crate::source::live::cluster_name(&client, &namespace, args.cluster.as_deref())
+                    crate::source::live::cluster_name(&client, &namespace, args.cluster.name())
                         .await?;
                 liveness::checked_snapshot(&client, &namespace, &name, args.output).await
             })?;

@@ -116,8 +116,14 @@ pub async fn cluster_name(
 /// Reads one cluster.
 pub async fn cluster(client: &Client, namespace: &str, name: &str) -> anyhow::Result<PveCluster> {
     let api: Api<Decoded<PveCluster>> = Api::namespaced(client.clone(), namespace);
-    let found = get(&api, name).await?;
-    found.with_context(|| format!("there is no PveCluster {namespace}/{name}; {FIND_CLUSTERS}"))
+    if let Some(found) = get(&api, name).await? {
+        return Ok(found);
+    }
+    let advice = match Box::pin(clusters(client, namespace)).await.as_deref() {
+        Ok([only]) => format!("the only one in {namespace} is {}", only.name_any()),
+        _ => FIND_CLUSTERS.to_owned(),
+    };
+    bail!("there is no PveCluster {namespace}/{name}; {advice}")
 }
 
 /// The changes that are labelled with a cluster's name, oldest first. Fails if one is unreadable,

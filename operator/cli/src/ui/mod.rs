@@ -31,23 +31,24 @@ use std::net::{IpAddr, Ipv4Addr};
 use std::path::PathBuf;
 
 use anyhow::Context as _;
-use pvecm_crds::PveCluster;
 use tokio::net::TcpListener;
 
 use self::access::Access;
 use self::source::Source;
+use crate::commands::cluster_arg::ClusterArg;
 use crate::connection::{Connection, online};
 use crate::exit::Verdict;
 use crate::input::Input;
 use crate::output::{note, say};
-use crate::{completion, object_name};
+
+const CLUSTER_HELP: &str = "The PveCluster to open first [default: the overview of all clusters]";
 
 /// The arguments of `ui`.
 #[derive(Debug, clap::Args)]
+#[command(mut_arg("cluster_argument", |it| it.help(CLUSTER_HELP)))]
 pub struct Args {
-    /// The PveCluster to open first [default: the overview of all clusters].
-    #[arg(add = completion::clusters(), value_parser = object_name::parse::<PveCluster>)]
-    cluster: Option<String>,
+    #[command(flatten)]
+    cluster: ClusterArg,
     /// Work offline, and show this corosync.conf.
     #[arg(long, value_name = "FILE", conflicts_with = "cluster")]
     conf: Option<Input>,
@@ -72,7 +73,7 @@ pub fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
     online(async {
         let (source, start) = match &args.conf {
             Some(file) => Source::file(file)?,
-            None => Source::api_server(connection, args.cluster.as_deref()).await?,
+            None => Source::api_server(connection, args.cluster.name()).await?,
         };
         let port = args.port.unwrap_or(0);
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port)).await.with_context(|| {

@@ -86,6 +86,17 @@ fn applies_changes_in_command_line_order() {
 }
 
 #[test]
+fn a_setting_may_stand_before_or_after_its_link() {
+    let sandbox = Sandbox::new();
+    let link = "--add-link 1 --network 10.1.0.0/24";
+    let set = "--set totem.interface[1].knet_link_priority=9";
+    let before = sandbox.conf(&format!("edit corosync.conf {set} {link}"));
+    let after = sandbox.conf(&format!("edit corosync.conf {link} {set}"));
+    assert!(after.stdout.contains("knet_link_priority: 9"), "{}", after.stderr);
+    assert_eq!((before.code, before.stdout, before.stderr), (0, after.stdout, after.stderr));
+}
+
+#[test]
 fn gives_a_link_another_network() {
     let sandbox = Sandbox::new();
     let ended = sandbox.conf("edit corosync.conf --move-link 0 --network 10.60.0.0/24");

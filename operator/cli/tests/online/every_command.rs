@@ -200,6 +200,7 @@ fn a_wrong_namespace_or_an_unknown_host_gives_one_line() {
     }
     let expected = "\"n9\" not found; list them with `kubectl get pvehosts -A`";
     plugin.run("host back n9").assert_error(expected);
+    plugin.run("status prdo").assert_error("the only one in pve is prod");
     plugin.run("status prod -n other").assert_error("`kubectl pvecm status -A`");
 }
 

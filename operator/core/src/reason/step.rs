@@ -5,7 +5,6 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use super::cure::Cure;
-use super::program::Program;
 
 /// Marks the place of a [`Means`] in the template of [`Step::fill`].
 pub const STEP: char = '\u{fffc}';
@@ -91,18 +90,7 @@ impl Step {
     /// The wording of these steps in a status.
     #[must_use]
     pub fn sentence(steps: &[Self]) -> String {
-        Self::sentence_for(Program::Plugin, steps)
-    }
-
-    /// The wording of these steps for a reader who has this program.
-    #[must_use]
-    pub fn sentence_for(program: Program, steps: &[Self]) -> String {
-        steps.iter().map(|step| step.wording(program)).collect()
-    }
-
-    fn wording(&self, program: Program) -> String {
-        let preconditions: String = self.preconditions.iter().map(ToString::to_string).collect();
-        format!("{preconditions}{}{}", self.words, self.means.wording(program))
+        steps.iter().map(Self::to_string).collect()
     }
 
     /// The step as the released type. `None` for a manual step.
@@ -111,7 +99,7 @@ impl Step {
         let (command, nodes) = match &self.means {
             Means::Edit(edit) => return Some(edit.clone()),
             Means::Manual => return None,
-            Means::Command(words) => (command_line(Program::Plugin, words), [].as_slice()),
+            Means::Command(words) => (command_line(words), [].as_slice()),
             Means::Shell { command, nodes } => (command.clone(), nodes.as_slice()),
         };
         Some(Cure::Run { command, hosts: nodes.iter().filter_map(|it| it.parse().ok()).collect() })
@@ -129,18 +117,6 @@ impl Means {
     pub fn is_command(&self, name: &str) -> bool {
         matches!(self, Self::Command(words) if words.first().is_some_and(|first| first == name))
     }
-
-    fn wording(&self, program: Program) -> String {
-        match self {
-            Self::Edit(edit) => edit.to_string(),
-            Self::Command(words) => format!("`{}`", command_line(program, words)),
-            Self::Shell { command, nodes } if nodes.is_empty() => {
-                format!("`{command}` on a member")
-            }
-            Self::Shell { command, nodes } => format!("`{command}` on {}", nodes.join(", ")),
-            Self::Manual => String::new(),
-        }
-    }
 }
 
 impl Precondition {
@@ -155,8 +131,9 @@ impl Precondition {
     }
 }
 
-fn command_line(program: Program, words: &[String]) -> String {
-    format!("{program} {}", words.join(" "))
+/// A status is read with kubectl, so it names the plugin.
+fn command_line(words: &[String]) -> String {
+    format!("kubectl pvecm {}", words.join(" "))
 }
 
 impl From<Cure> for Means {
@@ -168,13 +145,24 @@ impl From<Cure> for Means {
 
 impl fmt::Display for Step {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.wording(Program::Plugin))
+        for precondition in &self.preconditions {
+            write!(f, "{precondition}")?;
+        }
+        write!(f, "{}{}", self.words, self.means)
     }
 }
 
 impl fmt::Display for Means {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.wording(Program::Plugin))
+        match self {
+            Self::Edit(edit) => write!(f, "{edit}"),
+            Self::Command(words) => write!(f, "`{}`", command_line(words)),
+            Self::Shell { command, nodes } if nodes.is_empty() => {
+                write!(f, "`{command}` on a member")
+            }
+            Self::Shell { command, nodes } => write!(f, "`{command}` on {}", nodes.join(", ")),
+            Self::Manual => Ok(()),
+        }
     }
 }
 
@@ -214,10 +202,6 @@ mod tests {
             Step::sentence(&steps),
             "first bring quorum back. Then use `kubectl pvecm link add NETWORK`, or set \
              `spec.networks` first"
-        );
-        assert_eq!(
-            Step::sentence_for(Program::Front, &steps[..1]),
-            "first bring quorum back. Then use `pvecmctl link add NETWORK`"
         );
         let sent = serde_json::to_string(&steps).unwrap();
         assert_eq!(serde_json::from_str::<Vec<Step>>(&sent).unwrap(), steps);

@@ -1,5 +1,6 @@
 //! `pvecm-agent files`: reads the history of /etc/pve, and restores from it.
 
+mod log;
 mod moment;
 mod past;
 mod plan;
@@ -16,6 +17,7 @@ use futures::executor::block_on;
 use pvecm_core::pve::history::guest::Goal;
 use pvecm_core::pve::history::loss::Conflict;
 
+use self::log::Format;
 use self::moment::{Moment, Point};
 use self::plan::{Options, Plan};
 use self::selection::Selection;
@@ -36,6 +38,9 @@ pub enum Command {
         /// The number of changes to list.
         #[arg(short = 'n', long, default_value_t = 40)]
         limit: usize,
+        /// The output format. `--json` selects JSON too.
+        #[arg(short, long, value_enum, default_value_t)]
+        output: Format,
     },
     /// Print an earlier version of a file. Works while /etc/pve is down.
     Show {
@@ -81,9 +86,12 @@ pub enum Command {
 type Ask<'a> = &'a mut dyn FnMut(&str) -> anyhow::Result<bool>;
 
 impl Command {
-    /// Runs the subcommand.
-    pub fn run(self) -> anyhow::Result<()> {
-        ensure!(nix::unistd::geteuid().is_root(), "`pvecm-agent files` must run as root");
+    /// Runs the subcommand. `is_json` says that `--json` was typed.
+    pub fn run(mut self, is_json: bool) -> anyhow::Result<()> {
+        if let (true, Self::Log { output, .. }) = (is_json, &mut self) {
+            *output = Format::Json;
+        }
+        ensure!(nix::unistd::geteuid().is_root(), "run this command as root");
         let ended = self.run_on(&Host::real()?, &mut io::stdout(), &mut ask_on_terminal);
         // A pager or `head` has read enough.
         let is_closed = |it: &io::Error| it.kind() == io::ErrorKind::BrokenPipe;
@@ -97,7 +105,7 @@ impl Command {
         let store = Store::open(host)?;
         let select = |target: Option<Target>| Selection::new(&store, target);
         match self {
-            Self::Log { target, limit } => print::log(out, &select(target)?, limit),
+            Self::Log { target, limit, output } => log::print(out, &select(target)?, limit, output),
             Self::Show { target, moment } => show(out, &select(Some(target))?, moment.at(host)?),
             Self::Diff { target, moment } => print::diff(out, &select(target)?, moment.at(host)?),
             Self::Restore { target, moment, options, yes } => {

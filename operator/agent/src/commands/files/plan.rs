@@ -19,7 +19,7 @@ use crate::ports::{Content, Host};
 
 const CONF: &str = "corosync.conf";
 const CONF_ADVICE: &str = "/etc/pve/corosync.conf cannot be restored, because a wrong one costs \
-    quorum; change it with `kubectl pvecm edit`, or take back the last change with `kubectl pvecm undo`";
+    quorum; change it with `pvecmctl edit`, or take back the last change with `pvecmctl undo`";
 
 /// The flags that widen a restore.
 #[derive(Debug, Clone, Copy, clap::Args)]

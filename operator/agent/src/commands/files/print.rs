@@ -11,7 +11,7 @@ use super::plan::Plan;
 use super::selection::Selection;
 use crate::history::restoration::Edit;
 use crate::history::settings::Bounds;
-use crate::history::store::{Cause, Kind, Store};
+use crate::history::store::Store;
 use crate::history::{HistoryError, local_time};
 use crate::ports::Content;
 
@@ -24,57 +24,6 @@ pub(super) fn writing(Writing { time_secs, node }: &Writing) -> String {
 pub(super) fn printable(text: &str) -> String {
     let is_control = |it: char| it.is_control() && !['\n', '\t'].contains(&it);
     text.replace(is_control, "\u{fffd}")
-}
-
-pub(super) fn log(
-    out: &mut dyn Write,
-    selection: &Selection<'_>,
-    limit: usize,
-) -> anyhow::Result<()> {
-    let (store, versions) = (selection.index.store, &selection.versions);
-    let lost: Vec<i64> =
-        store.losses()?.iter().flat_map(|loss| &loss.versions).map(|it| it.id).collect();
-    let (older, shown) = versions.split_at(versions.len().saturating_sub(limit));
-    let names = shown.iter().filter_map(|version| version.writing.node.as_ref());
-    let width = names.map(String::len).fold("NODE".len(), usize::max);
-    if let Some(id) = selection.target.guest() {
-        writeln!(out, "The versions of {}:", printable(&selection.index.timeline(id)?.label()))?;
-    }
-    writeln!(out, "VERSION  {:19}  {:width$}  {:7}  PATH", "TIME", "NODE", "CHANGE")?;
-    for version in shown {
-        let existed =
-            store.before(&version.path, version.id)?.is_some_and(|it| it.kind != Kind::Deleted);
-        let change = match (version.kind, version.cause) {
-            (Kind::Deleted, _) => "deleted",
-            (Kind::File | Kind::Directory, Cause::First) => "present",
-            (Kind::File | Kind::Directory, _) if existed => "changed",
-            (Kind::File | Kind::Directory, _) => "created",
-        };
-        let remark = match version.cause {
-            _ if lost.contains(&version.id) => " (lost)",
-            Cause::Merge => " (by a merge)",
-            Cause::Restore => " (by a restore)",
-            Cause::First | Cause::Write => "",
-        };
-        let (id, time, path) =
-            (version.id, local_time(version.writing.time_secs), printable(&version.path));
-        let node = version
-            .writing
-            .node
-            .as_deref()
-            .filter(|_| version.cause != Cause::Merge)
-            .unwrap_or("-");
-        writeln!(out, "{id:7}  {time}  {node:width$}  {change}  /etc/pve/{path}{remark}")?;
-    }
-    if !older.is_empty() {
-        writeln!(
-            out,
-            "For the older changes: {} --limit {}",
-            selection.target.command("log"),
-            versions.len()
-        )?;
-    }
-    Ok(())
 }
 
 pub(super) fn diff(

@@ -45,7 +45,7 @@ impl<'a> Selection<'a> {
         versions.sort_by_key(|version| version.id);
         ensure!(
             !versions.is_empty(),
-            "this node has no version of {target}; `pvecm-agent files status` shows how far back its history goes"
+            "this node has no version of {target}; `pvecmctl files status` shows how far back its history goes"
         );
         Ok(Self { index: GuestIndex::new(store)?, target, versions })
     }
@@ -56,7 +56,7 @@ impl<'a> Selection<'a> {
             .retain(|loss| loss.versions.iter().any(|version| self.target.contains(&version.path)));
         ensure!(
             !losses.is_empty(),
-            "this node knows of no lost write to {}; `kubectl pvecm status` names the node that does",
+            "this node knows of no lost write to {}; `pvecmctl status` names the node that does",
             self.target
         );
         Ok(losses)

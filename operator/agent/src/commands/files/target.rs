@@ -85,8 +85,8 @@ impl Target {
     /// A subcommand for this target.
     pub(super) fn command(&self, name: &str) -> String {
         match self {
-            Self::Guest(id) => format!("pvecm-agent files {name} {id}"),
-            Self::Path(_) => format!("pvecm-agent files {name} {self}"),
+            Self::Guest(id) => format!("pvecmctl files {name} {id}"),
+            Self::Path(_) => format!("pvecmctl files {name} {self}"),
         }
     }
 }

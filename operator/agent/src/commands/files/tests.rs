@@ -34,7 +34,7 @@ fn run(node: &Node, words: &str) -> String {
 
 /// Runs the command at the end of an output.
 fn follow(node: &Node, output: &str) -> String {
-    run(node, output.rsplit_once("pvecm-agent files ").unwrap().1.trim())
+    run(node, output.rsplit_once("pvecmctl files ").unwrap().1.trim())
 }
 
 #[test]
@@ -52,6 +52,10 @@ fn a_wrong_edit_is_shown_and_undone_and_that_is_undone_too() {
         run(&node, "log storage.cfg")
             .ends_with("n1    changed  /etc/pve/storage.cfg (by a restore)\n")
     );
+    let json = run(&node, "log storage.cfg -n 1 -o json");
+    let row = &serde_json::from_str::<serde_json::Value>(&json).unwrap()[0];
+    let values = ["node", "change", "path", "cause"].map(|key| row[key].as_str().unwrap());
+    assert_eq!(values, ["n1", "changed", "/etc/pve/storage.cfg", "restore"]);
     follow(&node, &restored);
     assert_eq!(node.read("storage.cfg"), file("dir: \x1b[2Jwrong\n"));
 }
@@ -95,8 +99,7 @@ fn a_restore_keeps_newer_guests_ids_in_use_and_corosync_conf() {
         node.write(path, "new");
     }
     let output = answer(&node, &format!("restore /etc/pve --at {then}"), false);
-    for part in
-        ["guest 102 on n2 is another guest", "101.conf did not exist then", "kubectl pvecm edit"]
+    for part in ["guest 102 on n2 is another guest", "101.conf did not exist then", "pvecmctl edit"]
     {
         assert!(output.contains(part), "{output}");
     }
@@ -144,7 +147,7 @@ fn a_conflict_is_only_restored_by_its_name() {
         [GUEST, "storage.cfg", "jobs.cfg"].map(|it| node.read(it)),
         [Content::Absent, file("theirs"), file("own")]
     );
-    assert!(output.contains("`pvecm-agent files restore /etc/pve/storage.cfg --lost`"), "{output}");
+    assert!(output.contains("`pvecmctl files restore /etc/pve/storage.cfg --lost`"), "{output}");
     run(&node, "restore /etc/pve/storage.cfg --lost");
     assert_eq!(node.read("storage.cfg"), file("own"));
     assert_eq!(run(&node, "show 100 --lost"), "own");

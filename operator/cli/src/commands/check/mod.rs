@@ -10,11 +10,12 @@ use anyhow::{Context as _, ensure};
 use jiff::Timestamp;
 use kube::api::ListParams;
 use kube::{Api, Client};
-use pvecm_crds::PveHost;
 use pvecm_crds::decode::Decoded;
+use pvecm_crds::{PveCluster, PveHost};
 use serde::Serialize;
 
 use self::finding::{Finding, Status};
+use super::cluster_arg::ClusterArg;
 use super::version;
 use crate::connection::Connection;
 use crate::exit::Verdict;
@@ -24,7 +25,10 @@ use crate::source::{live, liveness};
 
 /// The arguments of `check`.
 #[derive(Debug, clap::Args)]
+#[command(mut_arg("cluster_argument", |it| it.help("Try only this PveCluster [default: all]")))]
 pub struct Args {
+    #[command(flatten)]
+    cluster: ClusterArg,
     /// Also exit with 1 for a warning, such as a failed trial.
     #[arg(long)]
     strict: bool,
@@ -71,12 +75,24 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
     match connected.await {
         Ok((version, client, namespace)) => {
             report.add(Subject::ApiServer, Ok(installation::api_server(&version)));
-            report.check_installation(&client, &namespace).await;
+            report.check_installation(&client, &namespace, args.cluster.name()).await;
         }
         Err(error) => report.add_unreachable(&error),
     }
     output::print(args.output, &report, || report.text())?;
     report.verdict(args.strict)
+}
+
+/// The named cluster, or else all of the namespace.
+async fn chosen(
+    client: &Client,
+    namespace: &str,
+    only: Option<&str>,
+) -> anyhow::Result<Vec<PveCluster>> {
+    match only {
+        Some(name) => Ok(vec![live::cluster(client, namespace, name).await?]),
+        None => live::clusters(client, namespace).await,
+    }
 }
 
 impl Report {
@@ -88,7 +104,7 @@ impl Report {
         Ok(Verdict::Fine)
     }
 
-    async fn check_installation(&mut self, client: &Client, namespace: &str) {
+    async fn check_installation(&mut self, client: &Client, namespace: &str, only: Option<&str>) {
         self.add(Subject::Crds, installation::crds(client).await);
         self.add(Subject::Policies, installation::policies(client).await);
         let leaders = liveness::leaders(client).await;
@@ -120,10 +136,10 @@ impl Report {
         self.add(Subject::Tokens, Ok(hosts::tokens(&all, now)));
         let trials = async {
             ensure!(!lacks_operator, "only a running operator can tell");
-            Ok(trials::run(client, namespace, live::clusters(client, namespace).await?).await)
+            Ok(trials::run(client, namespace, chosen(client, namespace, only).await?).await)
         };
         let trials = Box::pin(trials).await;
-        let found = live::clusters(client, namespace).await;
+        let found = chosen(client, namespace, only).await;
         let accepted = found.as_deref().map_or_else(Finding::unknown, clusters::accepted);
         let health = found.map(|found| (!lacks_operator).then(|| clusters::health(&found)));
         self.add(

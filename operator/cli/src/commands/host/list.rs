@@ -4,25 +4,25 @@ use jiff::Timestamp;
 use kube::api::ListParams;
 use kube::{Api, ResourceExt as _};
 use pvecm_core::situation::freshness::Freshness;
+use pvecm_crds::PveHost;
 use pvecm_crds::condition::kind;
 use pvecm_crds::convert::host_view_or_unreadable;
 use pvecm_crds::decode::Decoded;
 use pvecm_crds::host::{FileView, HaState, PveHostStatus, Role};
-use pvecm_crds::{PveCluster, PveHost};
 
+use crate::commands::cluster_arg::ClusterArg;
 use crate::connection::Connection;
 use crate::exit::Verdict;
 use crate::output::{Listing, Text, age, note, print_listing, select_columns};
 use crate::source::live::{self, is_connected};
 use crate::source::liveness;
-use crate::{completion, object_name};
 
 /// The arguments of `hosts`.
 #[derive(Debug, clap::Args)]
+#[command(mut_arg("cluster_argument", |it| it.help("List only the hosts of this PveCluster")))]
 pub struct Args {
-    /// List only the hosts of this PveCluster.
-    #[arg(add = completion::clusters(), value_parser = object_name::parse::<PveCluster>)]
-    cluster: Option<String>,
+    #[command(flatten)]
+    cluster: ClusterArg,
     /// List the hosts of every namespace.
     #[arg(short = 'A', long)]
     all_namespaces: bool,
@@ -41,7 +41,7 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
         Api::namespaced(client.clone(), &namespace)
     };
     let listed = live::list(&api, &ListParams::default()).await?;
-    let is_selected = |host: &PveHost| cluster.is_none() || cluster_of(host) == cluster.as_deref();
+    let is_selected = |host: &PveHost| cluster.name().is_none_or(|it| cluster_of(host) == Some(it));
     let hosts: Vec<_> = listed.into_iter().filter(is_selected).collect();
     let outage = liveness::outage_if_known(&client, None).await;
     let is_table = matches!(output, Listing::Text | Listing::Wide);

@@ -4,15 +4,16 @@ use anyhow::ensure;
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use pvecm_core::health::{Code, Severity};
+use pvecm_crds::PveClusterSpec;
 use pvecm_crds::problem::{AcceptedProblem, Problem};
-use pvecm_crds::{PveCluster, PveClusterSpec};
 use serde_json::{Value, json};
 
 use super::nodes::host_of;
+use crate::commands::cluster_arg::ClusterArg;
 use crate::connection::Connection;
 use crate::dialogue::editor::{Editor, edit_typed};
 use crate::exit::Verdict;
-use crate::{completion, object_name, output};
+use crate::output;
 
 /// The arguments of `accept`.
 #[derive(Debug, clap::Args)]
@@ -30,10 +31,8 @@ pub struct Args {
     /// List the problem again.
     #[arg(long)]
     withdraw: bool,
-    /// The PveCluster [default: the only one in the namespace].
-    #[arg(long = "in", value_name = "CLUSTER")]
-    #[arg(add = completion::clusters(), value_parser = object_name::parse::<PveCluster>)]
-    cluster_name: Option<String>,
+    #[command(flatten)]
+    cluster: ClusterArg,
 }
 
 pub fn code(text: &str) -> Result<Code, &'static str> {
@@ -50,7 +49,7 @@ pub fn code(text: &str) -> Result<Code, &'static str> {
 
 /// No host changes, so there is no plan to show or to follow. A change that waits stays unapproved.
 pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
-    store(&Editor::open(connection, args.cluster_name.as_deref()).await?, args).await
+    store(&Editor::open(connection, args.cluster.name()).await?, args).await
 }
 
 /// Like [`run`], for a cluster that is known.
@@ -74,13 +73,8 @@ pub const STILL_LISTED: &str =
     "It is still listed if it keeps a node from working, or costs the cluster its quorum.";
 
 impl Args {
-    pub const fn new(
-        code: Code,
-        node: Option<String>,
-        at: Option<Timestamp>,
-        withdraw: bool,
-    ) -> Self {
-        Self { code, node, at, withdraw, cluster_name: None }
+    pub fn new(code: Code, node: Option<String>, at: Option<Timestamp>, withdraw: bool) -> Self {
+        Self { code, node, at, withdraw, cluster: ClusterArg::default() }
     }
 
     fn scope(&self) -> String {

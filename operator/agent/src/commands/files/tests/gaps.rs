@@ -35,7 +35,7 @@ fn a_history_with_a_gap_names_a_node_that_has_none() {
     assert!(run(&node, "status").contains("Gap "));
     node.fake.world().processes.elsewhere.clear();
     let output = run(&node, "restore 100");
-    let offer = output.split("`pvecm-agent files ").nth(1).unwrap().split('`').next().unwrap();
+    let offer = output.split("`pvecmctl files ").nth(1).unwrap().split('`').next().unwrap();
     assert!(run(&node, offer).contains("may run on n2"), "{output}");
     node.fake.world().processes.elsewhere.insert("n2".to_owned(), [].into());
     run(&node, offer);

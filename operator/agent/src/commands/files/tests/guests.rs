@@ -101,7 +101,7 @@ fn a_new_guest_with_an_old_id_keeps_its_files_and_the_old_one_gets_a_free_id() {
         assert_eq!(files, [file(&vm("new", 2)), file("new")], "{output}");
     }
     let output = run(&node, &format!("restore 100 --at {then}"));
-    let offer = output.split("`pvecm-agent files ").nth(1).unwrap().split('`').next().unwrap();
+    let offer = output.split("`pvecmctl files ").nth(1).unwrap().split('`').next().unwrap();
     let output = run(&node, offer);
     let without_disks = file("memory: 1\nname: old\nsmbios1: uuid=old\n");
     assert_eq!(node.read("nodes/n1/qemu-server/101.conf"), without_disks, "{output}");

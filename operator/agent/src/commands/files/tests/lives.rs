@@ -210,7 +210,7 @@ impl World {
             self.story += &format!("$ {words}\n{output}\n");
             self.check(&before);
             self.look();
-            let hints = output.split("pvecm-agent files ").skip(1);
+            let hints = output.split("pvecmctl files ").skip(1);
             let hints = hints.filter_map(|hint| hint.split(['`', ';', '\n']).next());
             open.extend(hints.filter(|hint| hint.starts_with("restore")).map(str::to_owned));
             open.extend(output.contains("--delete removes").then(|| format!("{words} --delete")));

@@ -22,8 +22,9 @@ use serde::Serialize;
 
 /// Edit a file, changing only the necessary lines.
 ///
-/// The changes are applied in the given order, and `config_version` is incremented once. Prints the
-/// new file, or a diff with `--diff`; `--write` replaces the file. An edit is refused if it is not
+/// The changes are applied in the given order, but `--set` may stand before or after the link that
+/// it concerns. `config_version` is incremented once. Prints the new file, or a diff with `--diff`;
+/// `--write` replaces the file. An edit is refused if it is not
 /// possible, if it adds a finding of `conf lint` other than advice, or if the result has a
 /// `refuses` or `breaks` finding. The exit code is then 1, and nothing is written. A change that a
 /// reload does not apply is made, with a warning.

@@ -26,10 +26,29 @@ impl Steps {
     }
 
     /// Applies all steps. Values that were chosen automatically are reported in `notes`.
+    ///
+    /// A setting may need the section of a new link, and a new link may need a setting such as
+    /// `ip_version`. So if the given order is impossible, the settings go last, or else first.
     pub(super) fn make(&self, document: &Document, notes: &mut Vec<String>) -> Result<Document> {
-        let start = document.clone();
-        self.0.iter().try_fold(start, |document, step| make(&document, step, notes))
+        let given: Vec<&Step> = self.0.iter().collect();
+        let (settings, others): (Vec<&Step>, Vec<&Step>) =
+            given.iter().copied().partition(|step| matches!(step, Step::Set(_) | Step::Unset(_)));
+        let made = make_all(document, &given, notes);
+        if made.is_err() {
+            for steps in [[&others[..], &settings].concat(), [&settings[..], &others].concat()] {
+                let mut own_notes = Vec::new();
+                if let Ok(edited) = make_all(document, &steps, &mut own_notes) {
+                    *notes = own_notes;
+                    return Ok(edited);
+                }
+            }
+        }
+        made
     }
+}
+
+fn make_all(document: &Document, steps: &[&Step], notes: &mut Vec<String>) -> Result<Document> {
+    steps.iter().try_fold(document.clone(), |document, step| make(&document, step, notes))
 }
 
 fn make(document: &Document, step: &Step, notes: &mut Vec<String>) -> Result<Document> {
