@@ -3,6 +3,7 @@
 //! uses the chart and a workstation. The long form runs the server and the commands on n1.
 
 mod commands;
+mod front;
 mod site;
 mod step;
 
@@ -35,6 +36,14 @@ fn everyday_commands_leave_a_working_cluster() -> Result<()> {
 fn every_command_leaves_a_working_cluster() -> Result<()> {
     let options = site::options("prod", &[("n3", Layout::Bond), ("n4", Layout::Vlans)]);
     run(Options { level: Level::Hosts, ..options }, &Step::all()?)
+}
+
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn pvecmctl_works_on_a_node_without_the_server() -> Result<()> {
+    let lab = site::build(Options { level: Level::Hosts, ..site::options("prod-ctl", &[]) })?;
+    run_in(&lab, &Step::all()?[..1])?;
+    front::run(&lab)
 }
 
 /// Four nodes with a witness, two links, HA and running guests do nothing for a while.
