@@ -2,7 +2,9 @@
 //! the agent reads it at startup.
 
 use std::fmt;
+use std::net::IpAddr;
 
+use http::Uri;
 use pvecm_core::ids::HostName;
 use serde::{Deserialize, Serialize};
 
@@ -17,6 +19,10 @@ pub const NODE_SERVER_NAME: &str = "pvecm-server";
 /// The file with which an agent keeps a replaced server from starting. It has the reason and the next step.
 #[doc(hidden)]
 pub const SERVER_RETIRED_PATH: &str = "/var/lib/pvecm-server/retired";
+
+/// The file in which an agent stores the addresses that the server's node has or had, as JSON.
+#[doc(hidden)]
+pub const SERVER_ADDRESSES_PATH: &str = "/var/lib/pvecm-agent/server-addresses.json";
 
 /// The `ServiceAccount` of a host's agent.
 #[must_use]
@@ -64,6 +70,22 @@ impl Bootstrap {
     #[must_use]
     pub fn has_server_on_node(&self) -> bool {
         self.tls_server_name.as_deref() == Some(NODE_SERVER_NAME)
+    }
+
+    /// The hosts and ports at which the server may be, the most likely first. Only a server on a node
+    /// has more than one. `stored` is the content of [`SERVER_ADDRESSES_PATH`].
+    #[doc(hidden)]
+    #[must_use]
+    pub fn endpoints(&self, stored: &[IpAddr]) -> Vec<(String, u16)> {
+        let Ok(url) = self.server.parse::<Uri>() else { return Vec::new() };
+        // URLs put IPv6 addresses in brackets.
+        let host = url.host().unwrap_or_default().trim_matches(['[', ']']);
+        let port = url.port_u16().unwrap_or(443);
+        if self.has_server_on_node() && host.parse().is_ok_and(|ip| stored.contains(&ip)) {
+            stored.iter().map(|ip| (ip.to_string(), port)).collect()
+        } else {
+            vec![(host.to_owned(), port)]
+        }
     }
 }
 

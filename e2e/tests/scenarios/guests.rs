@@ -119,7 +119,7 @@ fn repair_and_follow_its_hint(lab: &Lab) -> Result<()> {
     lab.host("n3")?.sh("qm status 101; pct status 301")?;
 
     let words = printed.split_whitespace().collect::<Vec<_>>().join(" ");
-    let hint = words.rsplit_once("`pvecmctl files restore ").map(|(_, hint)| hint);
+    let hint = words.rsplit_once("`pvecm-agent files restore ").map(|(_, hint)| hint);
     let hint = hint.and_then(|hint| hint.split_once("` on "));
     let (arguments, rest) = hint.context("repair names no command and node")?;
     let node = HOSTS.into_iter().find(|name| rest.starts_with(name)).context("no such node")?;

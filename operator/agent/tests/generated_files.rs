@@ -8,6 +8,7 @@ use clap::CommandFactory as _;
 use clap_complete::Shell;
 use clap_mangen::Man;
 use pvecm_agent::commands::cli::Cli;
+use pvecm_compat::advice::{Target, assert_advice_runs, assert_listed};
 
 /// Compares the file with `generated`, or rewrites it if `UPDATE_GUIDE` is set.
 fn keep(path: &Path, generated: &[u8]) {
@@ -36,6 +37,13 @@ fn man_pages_match_the_command_line() {
         man.render(&mut text).unwrap();
         keep(Path::new(&format!("man8/{name}.8")), &text);
     }
+}
+
+#[test]
+fn pvecmctl_has_the_agents_commands_and_runs_their_advice() {
+    // Only units run these two.
+    assert_listed(Target::Agent, &Cli::command(), &["run", "gate"]);
+    assert!(assert_advice_runs(Target::Agent, &Cli::command()) > 20);
 }
 
 #[test]

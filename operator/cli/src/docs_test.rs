@@ -1,15 +1,13 @@
 //! Checks that the plugin accepts the commands in the documentation. They are parsed, not run.
 
-use std::fs;
-use std::path::Path;
-
-use clap::Parser as _;
 use clap::error::ErrorKind;
+use clap::{CommandFactory as _, Parser as _};
+use pvecm_compat::advice::{Target, assert_advice_runs, assert_listed, files, route};
 
 use crate::cli::Args;
 
-/// The ways to call the plugin: through kubectl, directly, and in the end-to-end test lab.
-const CALLS: [&str; 3] = ["kubectl pvecm ", "kubectl-pvecm ", "-- pvecm "];
+/// The ways to call the plugin: through kubectl or pvecmctl, directly, and in the end-to-end test lab.
+const CALLS: [&str; 4] = ["kubectl pvecm ", "pvecmctl ", "kubectl-pvecm ", "-- pvecm "];
 
 #[test]
 fn every_command_in_a_code_block_parses() {
@@ -62,53 +60,11 @@ fn every_documented_edit_with_kubectl_survives_a_sync_by_flux() {
     assert!(seen > 5, "the docs have only {seen} such commands");
 }
 
-/// The values of a message stand in braces in its source.
 #[test]
-fn every_command_that_a_message_suggests_parses() {
-    let (mut faults, mut seen) = (Vec::new(), 0);
-    let sources = [
-        "crds/src",
-        "operator/core/src",
-        "operator/controller/src",
-        "operator/agent/src",
-        "operator/cli/src",
-        "operator/server/src",
-    ];
-    for (file, text) in files(&sources, "rs").into_iter().filter(|(file, _)| !file.contains("test"))
-    {
-        let code = text.split("#[cfg(test)]\nmod tests").next().unwrap_or_default().lines();
-        let code = code
-            .map(str::trim)
-            .filter(|line| !line.starts_with("//"))
-            .collect::<Vec<_>>()
-            .join("\n");
-        let code = code.replace("\\\n", "").replace("\\\"", "'");
-        for (at, _) in code.match_indices(CALLS[0]) {
-            let command = code[at..].split(['`', '"', '\n']).next().unwrap_or_default();
-            // A value in the place of the subcommand can be any, and only the shell calls `__complete`.
-            if !command[CALLS[0].len()..].starts_with(['{', '_']) && command != CALLS[0] {
-                seen += 1;
-                let filled: String = command
-                    .split(['{', '}'])
-                    .enumerate()
-                    .map(|(at, it)| if at % 2 == 0 { it } else { "1" })
-                    .collect();
-                let examples = [
-                    ("CLUSTER", "prod"),
-                    ("HOST", "n1"),
-                    ("NAME", "n1"),
-                    ("CODE", "SingleLink"),
-                    ("NETWORK", "10.0.0.0/24"),
-                ];
-                let filled = examples.iter().fold(filled, |it, (word, by)| it.replace(word, by));
-                let wrong = parse(&filled);
-                let wrong = wrong.filter(|(kind, _)| *kind != ErrorKind::DisplayHelp);
-                faults.extend(wrong.map(|(kind, _)| format!("{file}: `{command}`: {kind}")));
-            }
-        }
-    }
-    assert!(faults.is_empty(), "{}", faults.join("\n"));
-    assert!(seen > 100, "the messages name only {seen} commands");
+fn pvecmctl_has_the_plugins_commands_and_runs_their_advice() {
+    // That command prints the script for kubectl's completion.
+    assert_listed(Target::Plugin, &Args::command(), &["completion"]);
+    assert!(assert_advice_runs(Target::Plugin, &Args::command()) > 100);
 }
 
 #[test]
@@ -134,21 +90,6 @@ fn pages() -> Vec<(String, String)> {
     files(&["README.md", "operator/docs"], "md")
 }
 
-/// The path and contents of the files with this extension below these paths.
-pub fn files(paths: &[&str], wanted: &str) -> Vec<(String, String)> {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
-    let mut paths = paths.iter().map(|path| root.join(path)).collect::<Vec<_>>();
-    let mut pages = Vec::new();
-    while let Some(path) = paths.pop() {
-        if path.is_dir() {
-            paths.extend(fs::read_dir(path).unwrap().map(|entry| entry.unwrap().path()));
-        } else if path.extension().is_some_and(|extension| extension == wanted) {
-            pages.push((path.display().to_string(), fs::read_to_string(&path).unwrap()));
-        }
-    }
-    pages
-}
-
 /// The plugin's commands in a code block. In a console block, only lines with a prompt count.
 fn commands(block: &str) -> Vec<String> {
     let (language, lines) = block.split_once('\n').unwrap_or_default();
@@ -169,10 +110,17 @@ pub fn call(line: &str) -> Option<String> {
     Some(line[at..end.map_or(line.len(), |end| at + end)].trim().to_owned())
 }
 
-/// The usage error of a command, if it has one.
+/// The usage error of a command, if it is the plugin's and has one.
 pub fn parse(command: &str) -> Option<(ErrorKind, String)> {
     let words = shlex::split(command).unwrap_or_default();
-    let words = words.iter().skip_while(|word| !word.ends_with("pvecm"));
+    let name = words.iter().position(|word| word.ends_with("pvecm") || word == "pvecmctl");
+    let words = &words[name.unwrap_or_default()..];
+    if let [name, arguments @ ..] = words
+        && name == "pvecmctl"
+        && (route(arguments).0 != Target::Plugin || arguments.iter().any(|word| word == "help"))
+    {
+        return None;
+    }
     let error = Args::try_parse_from(words).err()?;
     Some((error.kind(), error.to_string()))
 }

@@ -58,7 +58,7 @@ impl RequestError {
 
 const fn network_advice(has_server: bool) -> &'static str {
     if has_server {
-        "if that is this machine, run `systemctl start pvecm-server`"
+        "if that is the standalone server, run `systemctl start pvecm-server` on its machine"
     } else {
         "check the network, and the context with `kubectl cluster-info`"
     }

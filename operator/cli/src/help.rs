@@ -51,7 +51,7 @@ const EXAMPLES: &[(&str, &str)] = &[
     ("Stop managing, and remove the agents", "uninstall"),
     ("Try again after you have fixed the cause", "retry prod"),
     ("Check the installation", "check"),
-    ("The same for a program", "check -o json"),
+    ("The same for a program, and for one cluster", "check prod -o json"),
     ("Show a cluster", "status prod"),
     ("List the clusters of all namespaces", "status -A"),
     ("Check a cluster from cron, Checkmk or Zabbix", "status prod --check"),
@@ -111,7 +111,7 @@ const EXAMPLES: &[(&str, &str)] = &[
     ("Make this machine a witness", "host enrol --witness --ssh localhost"),
     ("Upgrade all agents of the namespace", "host upgrade"),
     ("Try a new package on one host", "host upgrade pve3 --package pvecm-agent.deb"),
-    ("Write the file for `pvecm-agent enrol` on the host", "host enrol n1 -n pve -o n1.yaml"),
+    ("Write the file for `pvecm-agent enrol FILE` on the host", "host enrol n1 -n pve -o n1.yaml"),
     ("Print a command to paste on a witness", "host enrol w1 --witness --one-line"),
     ("Replace an expired or leaked token", "host enrol n1 --renew"),
     ("Remove a host that has failed permanently", "host dead n3 --because \"PDU port 7 off\""),
@@ -172,11 +172,21 @@ const GUESSES: [(&str, &str, &str); 9] = [
     ("qdevice", "status", "status"),
 ];
 
-/// The advice for an unknown subcommand in this command line: a likely guess, or a word of `pvecm`.
+/// The commands that `pvecmctl` gets from the agent and from the server.
+const COMMANDS_OF_A_NODE: [&str; 7] =
+    ["doctor", "files", "host-edits", "login", "logins", "revoke", "server"];
+
+/// The advice for an unknown subcommand in this command line: a likely guess, or a word of `pvecmctl`
+/// or of `pvecm`.
 pub fn equivalent(line: &[String], word: &str) -> Option<String> {
     let is_typed = |parent: &str| line.iter().any(|typed| typed == parent);
     if let Some((parent, _, words)) = GUESSES.iter().find(|it| it.1 == word && is_typed(it.0)) {
         return Some(format!("there is no command `{parent} {word}`. Use: kubectl pvecm {words}"));
+    }
+    if COMMANDS_OF_A_NODE.contains(&word) {
+        return Some(format!(
+            "`{word}` is no command of the plugin. On a node, run: pvecmctl {word}"
+        ));
     }
     let (_, purpose, words) = PVECM_WORDS.iter().find(|(known, ..)| *known == word)?;
     Some(format!(
@@ -264,6 +274,16 @@ mod tests {
                 parse(&call(&advice.replace("LINK", "1").replace("HOST", "n1")).unwrap()),
                 None
             );
+        }
+    }
+
+    #[test]
+    fn a_command_of_a_node_points_to_pvecmctl() {
+        use pvecm_compat::advice::{Target, route};
+
+        for word in COMMANDS_OF_A_NODE {
+            assert_ne!(route(&[word]).0, Target::Plugin, "{word}");
+            assert!(equivalent(&[], word).unwrap().ends_with(&format!("run: pvecmctl {word}")));
         }
     }
 

@@ -38,6 +38,7 @@ use std::process::ExitCode;
 
 use clap::error::ContextKind;
 use clap::{CommandFactory as _, FromArgMatches as _};
+use pvecm_core::reason::{Program, compat};
 
 pub use crate::embedded::{check_status, edit_spec};
 pub use crate::exit::{MonitoringState, Verdict};
@@ -79,5 +80,13 @@ fn usage(error: clap::Error) -> anyhow::Result<Verdict> {
         let message = error.to_string();
         return commands::status::check::usage_error(message.lines().next().unwrap_or_default());
     }
-    error.exit()
+    if program::current() == Program::Plugin {
+        error.exit();
+    }
+    let text = compat::for_reader(program::current(), &error.to_string());
+    if error.use_stderr() {
+        output::note_text(&text.into_bytes().into());
+        std::process::exit(error.exit_code());
+    }
+    output::print_bytes(text.as_bytes()).map(|()| Verdict::Fine)
 }

@@ -4,6 +4,7 @@
 //! they had. A test collects the names that the present code generates, with the functions of
 //! [`names`], and calls [`assert_kept`].
 
+pub mod advice;
 pub mod names;
 
 use std::collections::BTreeSet;

@@ -158,7 +158,7 @@ impl Config {
 # The number of backups that are kept in /var/backups/pvecm-server.
 #keepBackups: {DEFAULT_BACKUPS}
 
-# The web page. `pvecm-server login` prints a link that logs you in.
+# The web page. `pvecmctl login` prints a link that logs you in.
 page:
   enabled: true
 

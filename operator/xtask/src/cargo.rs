@@ -12,13 +12,14 @@ use crate::step::{Priority, step};
 use crate::{chart, package};
 
 /// The binaries that a lab runs.
-const LAB_BINARIES: [&str; 6] = [
+const LAB_BINARIES: [&str; 7] = [
     "kubectl-pvecm",
     "pmxcfs-standin",
     "pvecm-agent",
     "pvecm-lab",
     "pvecm-operator",
     "pvecm-recorder",
+    "pvecmctl",
 ];
 
 /// Builds with the features that the tests select, so that both share their dependencies.

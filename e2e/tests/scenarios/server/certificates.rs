@@ -19,7 +19,7 @@ fn certificates_are_renewed_before_and_after_they_expire() -> Result<()> {
     shorten(&server, 5)?;
     server.sh("systemctl restart pvecm-server-apiserver")?;
     ensure!(!serves_for_300_days(&server)?, "the shortened certificate is not in use");
-    refuses(&server, "pvecm-server status", "run `pvecm-server renew`")?;
+    refuses(&server, "pvecm-server status", "run `pvecmctl server renew`")?;
     server.sh("systemctl start pvecm-server-renew")?;
     site.assert_manages(2)?;
     ensure!(serves_for_300_days(&server)?, "the API server's certificate was not renewed");

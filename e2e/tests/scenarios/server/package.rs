@@ -51,7 +51,7 @@ fn survives_an_upgrade_and_removal_and_reinstallation() -> Result<()> {
     site.types("apt remove --yes pvecm-server")?;
     let left = server.exec(&["pidof", "etcd", "kube-apiserver", "pvecm-operator"])?;
     ensure!(!left.success(), "still running: {}", left.stdout);
-    server.sh("test ! -L /usr/bin/kubectl")?;
+    server.sh("test ! -L /usr/bin/kubectl; test ! -L /usr/bin/pvecmctl")?;
     site.types(INSTALL)?;
     site.assert_manages(3)?;
 

@@ -20,16 +20,19 @@ fn a_survivor_without_quorum_replaces_the_server_and_recovers() -> Result<()> {
     let delay =
         r#"{"spec": {"notifications": {"delaySeconds": 77}, "acceptedUses": ["/etc/fstab"]}}"#;
     n1.sh(&format!("kubectl patch pvecluster {CLUSTER} --type merge --patch '{delay}'"))?;
-    expect_on(&n1, "accept SingleLink", 0, &[])?;
+    n3.sh(&format!("pvecmctl accept SingleLink {CLUSTER}"))?;
     wait_for(&lab, "n3", "grep SingleLink /var/lib/pvecm-agent/cluster.json")?;
     let settings = n1.sh(SETTINGS)?;
     ensure!(settings.contains("77") && settings.contains("SingleLink"), "{settings}");
 
     n1.crash()?;
     lab.host("n2")?.crash()?;
-    wait_for(&lab, "n3", "grep 'kubectl pvecm adopt' /var/mail/sent")?;
+    wait_for(&lab, "n3", "grep 'pvecmctl adopt' /var/mail/sent")?;
     println!("{}", n3.sh("cat /var/mail/sent")?);
-    refuses(&n3, "pvecm-agent doctor", "kubectl pvecm adopt")?;
+    refuses(&n3, "pvecmctl doctor", "pvecmctl adopt")?;
+    refuses(&n3, "pvecmctl status", "replace the server")?;
+    refuses(&n3, "pvecmctl status --check", "PVECM UNKNOWN - the server on n1 at 10.49.0.1")?;
+    n3.sh("pvecmctl files log")?;
     let install = documented("apt install /var/lib/pvecm-agent/pvecm-server.deb")?;
     n3.sh(&format!("grep -F '{install}' /var/mail/sent; {install} --yes"))?;
     expect_on(&n3, "adopt --yes", 1, &["the server at https://10.49.0.1:6443", "Other clusters"])?;

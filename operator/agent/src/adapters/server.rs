@@ -4,10 +4,9 @@ use std::net::IpAddr;
 use std::path::Path;
 use std::{fs, io};
 
-use http::Uri;
 use pvecm_core::ids::Digest;
 use pvecm_core::node::succession::EnrolledServer;
-use pvecm_crds::bootstrap::{Bootstrap, SERVER_RETIRED_PATH};
+use pvecm_crds::bootstrap::{Bootstrap, SERVER_ADDRESSES_PATH, SERVER_RETIRED_PATH};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use x509_cert::Certificate;
@@ -18,7 +17,6 @@ use super::services::systemctl_with;
 use crate::ports::{FileOperation, HostError, LocalServer};
 
 const ENROLLED: &str = "/var/lib/pvecm-agent/server.json";
-const ADDRESSES: &str = "/var/lib/pvecm-agent/server-addresses.json";
 const LOCAL_AUTHORITY: &str = "/var/lib/pvecm-server/pki/ca.crt";
 
 /// Implements [`LocalServer`] for the package pvecm-server.
@@ -65,25 +63,15 @@ pub fn store_enrolled(server: &EnrolledServer) -> io::Result<()> {
     store(ENROLLED, server)
 }
 
-/// The hosts and ports at which the server may be, the most likely first. Only a server on a node has
-/// more than one.
+/// The hosts and ports at which the server may be, the most likely first.
 #[must_use]
 pub fn endpoints(bootstrap: &Bootstrap) -> Vec<(String, u16)> {
-    let Ok(url) = bootstrap.server.parse::<Uri>() else { return Vec::new() };
-    // URLs put IPv6 addresses in brackets.
-    let host = url.host().unwrap_or_default().trim_matches(['[', ']']);
-    let port = url.port_u16().unwrap_or(443);
-    let stored: Vec<IpAddr> = load(ADDRESSES).unwrap_or_default();
-    if bootstrap.has_server_on_node() && host.parse().is_ok_and(|ip| stored.contains(&ip)) {
-        stored.iter().map(|ip| (ip.to_string(), port)).collect()
-    } else {
-        vec![(host.to_owned(), port)]
-    }
+    bootstrap.endpoints(&load::<Vec<IpAddr>>(SERVER_ADDRESSES_PATH).unwrap_or_default())
 }
 
 /// Stores the addresses for [`endpoints`].
 pub fn store_addresses(addresses: &[IpAddr]) -> io::Result<()> {
-    store(ADDRESSES, &addresses)
+    store(SERVER_ADDRESSES_PATH, &addresses)
 }
 
 fn load<T: DeserializeOwned>(path: &str) -> Option<T> {

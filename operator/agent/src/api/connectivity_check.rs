@@ -55,7 +55,7 @@ pub enum ConnectivityError {
     /// The server's certificate failed verification.
     #[error(
         "the certificate of {server} is not accepted: {why}; if its CA was changed, paste the \
-         output of `kubectl pvecm host enrol --renew {host}` on this host; if it has another \
+         output of `pvecmctl host enrol --renew {host}` on this host; if it has another \
          name, enrol with `--tls-server-name`; if another CA signed it, enrol with \
          `--certificate-authority`"
     )]
@@ -70,7 +70,7 @@ pub enum ConnectivityError {
     /// The token was rejected.
     #[error(
         "the API server does not accept this host's token{}: paste the output of \
-         `kubectl pvecm host enrol --renew {host}` on this host",
+         `pvecmctl host enrol --renew {host}` on this host",
         token_detail(.end.as_ref())
     )]
     Token {
@@ -81,7 +81,7 @@ pub enum ConnectivityError {
     },
     /// The ServiceAccount lacks RBAC permissions.
     #[error(
-        "the host's ServiceAccount may not read PveHost {host}: {why}; run `kubectl pvecm host \
+        "the host's ServiceAccount may not read PveHost {host}: {why}; run `pvecmctl host \
          enrol {host}` to recreate its Role"
     )]
     Forbidden {
@@ -265,7 +265,7 @@ mod tests {
         assert!(token.contains("enrol --renew n1`"), "{token}");
         let other = refused(401, "token");
         assert!(other.contains("which was revoked"), "{other}");
-        assert!(refused(403, "").contains("may not read PveHost pve/n1: no; run `kubectl pvecm"));
+        assert!(refused(403, "").contains("may not read PveHost pve/n1: no; run `pvecmctl"));
         assert!(refused(404, "").contains("PveHost pve/n1 does not exist; enrol this host again"));
         assert!(refused(500, "").contains("unexpected response"));
     }

@@ -45,7 +45,7 @@ pub struct Enrol {
 impl Enrol {
     /// Tests the file and installs it.
     pub async fn run(self) -> anyhow::Result<()> {
-        ensure!(nix::unistd::geteuid().is_root(), "`pvecm-agent enrol` must run as root");
+        ensure!(nix::unistd::geteuid().is_root(), "run this command as root");
         let bootstrap = read(&text(&self.file)?, &hostname(), self.other_name)?;
         // The agent revokes a file's token, so the same file works again only with the agent's own.
         let token = api::usable_token(Path::new(STATE_FOLDER), &bootstrap);
@@ -53,7 +53,7 @@ impl Enrol {
         let ConnectivityInfo { host: _, lacks } = reach(&tried).await.map_err(unchanged)?;
         if !lacks.is_empty() {
             bail!(unchanged(format!(
-                "the host's ServiceAccount may not {}; run `kubectl pvecm host enrol {}` again to \
+                "the host's ServiceAccount may not {}; run `pvecmctl host enrol {}` again to \
                  recreate its Role",
                 lacks.join(", "),
                 bootstrap.host
@@ -126,7 +126,7 @@ fn read(text: &str, hostname: &str, other_name: bool) -> anyhow::Result<Bootstra
     let understood = serde_yaml::from_str::<Bootstrap>(text);
     let bootstrap = understood.map_err(|why| {
         unchanged(format!(
-            "the input is not the complete output of `kubectl pvecm host enrol NAME` ({why})"
+            "the input is not the complete output of `pvecmctl host enrol NAME` ({why})"
         ))
     })?;
     let (own, named) = (hostname.to_lowercase(), bootstrap.host.as_str());
@@ -162,7 +162,7 @@ fn start() -> anyhow::Result<()> {
             "the file is installed, but {UNIT} failed to start: {why}; see `journalctl -u {UNIT}`"
         )
     })?;
-    println!("{UNIT} is running; run `pvecm-agent doctor` to check this host");
+    println!("{UNIT} is running; run `pvecmctl doctor` to check this host");
     Ok(())
 }
 

@@ -29,7 +29,7 @@ pub enum Command {
 impl Command {
     /// Runs the subcommand.
     pub async fn run(self) -> anyhow::Result<()> {
-        ensure!(nix::unistd::geteuid().is_root(), "`pvecm-agent host-edits` must run as root");
+        ensure!(nix::unistd::geteuid().is_root(), "run this command as root");
         let host = &Host::real()?;
         match self {
             Self::Allow => {

@@ -43,10 +43,7 @@ impl Succession {
             }
             return false;
         };
-        tracing::warn!(
-            reason,
-            "the agent ignores its server; run `kubectl pvecm adopt` on the new one"
-        );
+        tracing::warn!(reason, "the agent ignores its server; run `pvecmctl adopt` on the new one");
         self.is_replaced = true;
         if self.is_installed_here() {
             self.retire(env, reason);

@@ -54,7 +54,7 @@ enum Refusal {
     #[error("Refused: the request does not come from this page.")]
     ForeignOrigin,
     #[error(
-        "Refused: open the complete address that `kubectl pvecm ui` printed. It changes at every \
+        "Refused: open the complete address that the command printed. It changes at every \
          start."
     )]
     NoToken,

@@ -166,7 +166,8 @@ impl Action {
             | Kind::Decline => vec![in_cluster],
         };
         let arguments: Vec<_> = arguments.into_iter().flatten().collect();
-        format!("kubectl pvecm {} {} -n {namespace}", self.kind.command(), arguments.join(" "))
+        let (program, command) = (crate::program::current(), self.kind.command());
+        format!("{program} {command} {} -n {namespace}", arguments.join(" "))
     }
 }
 

@@ -9,7 +9,7 @@ use crate::change::HostEdit;
 
 /// What an administrator does if the server's node is lost.
 pub const REPLACEMENT_STEPS: &str = "If the server's node stays down, replace the server. On another \
-    node, run `apt install /var/lib/pvecm-agent/pvecm-server.deb` and then `kubectl pvecm adopt`. That \
+    node, run `apt install /var/lib/pvecm-agent/pvecm-server.deb` and then `pvecmctl adopt`. That \
     needs no quorum. If that file is missing, install your own copy of the package";
 
 /// The server that an agent obeys. The agent stores this, and tells it to the other agents.

@@ -5,6 +5,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use super::cure::Cure;
+use super::program::Program;
 
 /// Marks the place of a [`Means`] in the template of [`Step::fill`].
 pub const STEP: char = '\u{fffc}';
@@ -133,7 +134,7 @@ impl Precondition {
 
 /// A status is read with kubectl, so it names the plugin.
 fn command_line(words: &[String]) -> String {
-    format!("kubectl pvecm {}", words.join(" "))
+    format!("{} {}", Program::Plugin, words.join(" "))
 }
 
 impl From<Cure> for Means {

@@ -45,12 +45,12 @@ pub enum PkiError {
     #[error("cannot write {}", .0.display())]
     Write(PathBuf, #[source] io::Error),
     /// A file does not contain the expected key or certificate.
-    #[error("{} is damaged; restore a backup with `pvecm-server restore`", .0.display())]
+    #[error("{} is damaged; restore a backup with `pvecmctl server restore FILE`", .0.display())]
     Damaged(PathBuf),
     /// A key on which the enrolled hosts depend is gone.
     #[error(
         "{} is missing, and a new key would lock out every host; restore a backup with \
-         `pvecm-server restore`",
+         `pvecmctl server restore FILE`",
         .0.display()
     )]
     Lost(PathBuf),

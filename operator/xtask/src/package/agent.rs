@@ -12,10 +12,15 @@ const SETTINGS: &str = "etc/default/pvecm-agent";
 /// Where Proxmox VE looks for the templates of notifications.
 const TEMPLATES: &str = "usr/share/pve-manager/templates/default";
 
+/// The crates whose binaries are in the package.
+pub const CRATES: [&str; 2] = ["pvecm-agent", "pvecmctl"];
+
 pub fn stage(build: Build) -> Result<Staging> {
     let mut staging = Staging::new(Package::Agent)?;
-    staging.binary(&build.directory().join("pvecm-agent"), "usr/bin/pvecm-agent")?;
-    staging.notices(&Notices::of_crates(&["pvecm-agent"], &cargo::host()?)?)?;
+    for name in CRATES {
+        staging.binary(&build.directory().join(name), &format!("usr/bin/{name}"))?;
+    }
+    staging.notices(&Notices::of_crates(&CRATES, &cargo::host()?)?)?;
     for (from, to) in [
         ("pvecm-agent.service", "pvecm-agent.service"),
         ("pvecm-agent-gate.service", "pvecm-agent-gate.service"),
@@ -33,12 +38,14 @@ pub fn stage(build: Build) -> Result<Staging> {
     staging.copy("default", SETTINGS, 0o644)?;
     // A conffile keeps the administrator's edits across upgrades.
     staging.write("DEBIAN/conffiles", format!("/{SETTINGS}\n").as_bytes(), 0o644)?;
-    for (from, to) in [
-        ("pvecm-agent.bash", "bash-completion/completions/pvecm-agent"),
-        ("_pvecm-agent", "zsh/vendor-completions/_pvecm-agent"),
-        ("pvecm-agent.fish", "fish/vendor_completions.d/pvecm-agent.fish"),
-    ] {
-        staging.copy(format!("completions/{from}"), &format!("usr/share/{to}"), 0o644)?;
+    for name in CRATES {
+        for (from, to) in [
+            (format!("{name}.bash"), format!("bash-completion/completions/{name}")),
+            (format!("_{name}"), format!("zsh/vendor-completions/_{name}")),
+            (format!("{name}.fish"), format!("fish/vendor_completions.d/{name}.fish")),
+        ] {
+            staging.copy(format!("completions/{from}"), &format!("usr/share/{to}"), 0o644)?;
+        }
     }
     Ok(staging)
 }

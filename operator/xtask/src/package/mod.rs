@@ -114,7 +114,7 @@ fn build_release_server() -> Result<()> {
         });
         // One command selects the same features for all programs, so they share every dependency.
         step("building the agent, the server, the operator and the plugin", || {
-            compile_release(&[&["pvecm-agent"][..], &server::CRATES].concat())?;
+            compile_release(&[&agent::CRATES[..], &server::CRATES].concat())?;
             pack_agent(Build::Release)
         })?;
         control_plane.join().map_err(|_| anyhow!("the build of Kubernetes panicked"))?
@@ -124,7 +124,7 @@ fn build_release_server() -> Result<()> {
 /// Builds the release agent and its package.
 pub fn build_shipped() -> Result<()> {
     step("building the agent", || {
-        compile_release(&["pvecm-agent"])?;
+        compile_release(&agent::CRATES)?;
         pack_agent(Build::Release)
     })
 }

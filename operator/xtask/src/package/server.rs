@@ -23,7 +23,7 @@ pub fn stage(build: Build) -> Result<Staging> {
     for (name, directory) in CRATES.into_iter().zip(["usr/bin", "usr/bin", BINARIES]) {
         staging.binary(&build.directory().join(name), &format!("{directory}/{name}"))?;
     }
-    let mut notices = Notices::of_crates(&CRATES, &cargo::host()?)?;
+    let mut notices = Notices::of_crates(&[&CRATES[..], &["pvecmctl"]].concat(), &cargo::host()?)?;
     for tool in TOOLS {
         // The lab may use the oldest supported versions. A release always has the newest.
         let from = match build {
@@ -39,6 +39,7 @@ pub fn stage(build: Build) -> Result<Staging> {
     }
     staging.notices(&notices)?;
     staging.copy("kubectl_complete-pvecm", "usr/bin/kubectl_complete-pvecm", 0o755)?;
+    stage_front(&mut staging, build)?;
     staging.copy("repack", "usr/lib/pvecm-server/repack", 0o755)?;
     let agent = path::absolute(Package::Agent.path())?;
     staging.copy(agent, &format!("{SHARE}/pvecm-agent.deb"), 0o644)?;
@@ -64,6 +65,19 @@ pub fn stage(build: Build) -> Result<Staging> {
     staging.copy("sysusers.conf", "usr/lib/sysusers.d/pvecm-server.conf", 0o644)?;
     staging.copy("triggers", "DEBIAN/triggers", 0o644)?;
     Ok(staging)
+}
+
+/// A server outside the cluster has no agent's package, so postinst links these copies in its place.
+fn stage_front(staging: &mut Staging, build: Build) -> Result<()> {
+    staging.binary(&build.directory().join("pvecmctl"), &format!("{BINARIES}/pvecmctl"))?;
+    let sources = path::absolute(Package::Agent.sources())?;
+    let page = fs::read(sources.join("man8/pvecmctl.8"))?;
+    staging.write_gzipped(&format!("{SHARE}/pvecmctl.8"), &page)?;
+    staging.copy(
+        sources.join("completions/pvecmctl.bash"),
+        &format!("{SHARE}/pvecmctl.bash"),
+        0o644,
+    )
 }
 
 /// Returns the rendered chart without the objects that need a pod.

@@ -112,7 +112,7 @@ impl Staging {
     }
 
     /// Adds a reproducibly gzipped file, as Debian requires for documentation.
-    fn write_gzipped(&mut self, to: &str, bytes: &[u8]) -> Result<()> {
+    pub fn write_gzipped(&mut self, to: &str, bytes: &[u8]) -> Result<()> {
         self.write(to, bytes, 0o644)?;
         run(Command::new("gzip").args(["-9", "--no-name", "--force"]).arg(self.root.join(to)))
     }

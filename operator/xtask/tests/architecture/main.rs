@@ -20,6 +20,7 @@ const SHIPPED: &[&str] = &[
     "operator/cli",
     "operator/controller",
     "operator/core",
+    "operator/ctl",
     "operator/server",
     "operator/telemetry",
 ];

@@ -15,7 +15,7 @@ pub enum Entrance {
 
 pub fn view(page: Entrance) -> Markup {
     const NEW_LINK: &str =
-        "Run `pvecm-server login` as root on the server, and open the link that it prints.";
+        "Run `pvecmctl login` as root on a node or the server, and open the link that it prints.";
     let (heading, text) = match page {
         Entrance::Link => ("Log in", "This link logs in one browser, and then stops working."),
         Entrance::BadLink => ("This link was used or has expired", NEW_LINK),

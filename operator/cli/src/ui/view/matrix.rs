@@ -63,7 +63,7 @@ fn key(id: &ClusterId, mesh: &Mesh<'_>) -> Markup {
             } @else {
                 "To add latency and loss, run "
             }
-            code { "kubectl pvecm status " (id.name) " -n " (id.namespace) " --links --measure" }
+            code { (crate::program::current()) " status " (id.name) " -n " (id.namespace) " --links --measure" }
         }
     }
 }

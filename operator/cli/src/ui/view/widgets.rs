@@ -3,8 +3,10 @@
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use maud::{Markup, html};
+use pvecm_core::reason::compat;
 
 use crate::output::{age, escape};
+use crate::program;
 use crate::ui::state::{State, Tone};
 
 impl Tone {
@@ -99,7 +101,7 @@ pub fn plain(text: &str) -> String {
 
 /// Like [`plain`], with the parts between backticks as code.
 pub fn prose(text: &str) -> Markup {
-    let text = plain(text);
+    let text = plain(&compat::for_reader(program::current(), text));
     if text.matches('`').count() % 2 == 1 {
         return html! { (text) };
     }

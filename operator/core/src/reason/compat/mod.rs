@@ -41,11 +41,26 @@ pub fn steps(next: &str) -> Vec<Step> {
     steps
 }
 
-/// A text without steps, such as a condition's message, for a reader who has this program. Every
-/// release writes our commands there with the plugin's name.
+/// How every release begins a command in a text, and how `pvecmctl` does. The order matters.
+const COMMANDS_OF_THE_FRONT: [(&str, &str); 8] = [
+    ("kubectl pvecm", "pvecmctl"),
+    ("`kubectl-pvecm ", "`pvecmctl "),
+    ("`kubectl ", "`pvecmctl kubectl "),
+    ("pvecm-agent doctor", "pvecmctl doctor"),
+    ("`pvecm-agent files", "`pvecmctl files"),
+    ("`pvecm-agent host-edits", "`pvecmctl host-edits"),
+    ("`pvecm-server login", "`pvecmctl login"),
+    ("`pvecm-server ", "`pvecmctl server "),
+];
+
+/// A text, such as a condition's message, for a reader who has this program (ADR 38).
 #[must_use]
 pub fn for_reader(program: Program, text: &str) -> String {
-    text.replace(Program::Plugin.name(), program.name())
+    let names: &[(&str, &str)] = match program {
+        Program::Plugin => &[],
+        Program::Front => &COMMANDS_OF_THE_FRONT,
+    };
+    names.iter().fold(text.to_owned(), |text, (stored, own)| text.replace(stored, own))
 }
 
 /// Such a text for a reader whose commands use this namespace anyway.

@@ -80,3 +80,17 @@ fn only_the_readers_own_namespace_is_left_out() {
     assert_eq!(without_namespace("pve", text), expected);
     assert_eq!(without_namespace("pve", "`kubectl get pods -n pve`"), "`kubectl get pods -n pve`");
 }
+
+#[test]
+fn a_stored_command_gets_the_readers_program_once() {
+    use crate::reason::Program;
+    use crate::reason::compat::for_reader;
+
+    let stored = "`kubectl pvecm repair`, `kubectl get pvehosts`, `pvecm-agent files log 100`, \
+                  `pvecm-server status`, `pvecm-server logins`, `apt purge pvecm-server` with kubectl";
+    let on_node = "`pvecmctl repair`, `pvecmctl kubectl get pvehosts`, `pvecmctl files log 100`, \
+                   `pvecmctl server status`, `pvecmctl logins`, `apt purge pvecm-server` with kubectl";
+    assert_eq!(for_reader(Program::Plugin, stored), stored);
+    assert_eq!(for_reader(Program::Front, stored), on_node);
+    assert_eq!(for_reader(Program::Front, on_node), on_node);
+}

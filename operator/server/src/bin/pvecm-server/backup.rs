@@ -41,8 +41,8 @@ pub fn store() -> Result<PathBuf> {
 
 fn take() -> Result<Archive> {
     installation::ensure_data_is_complete()?;
-    let entries =
-        installation::with_etcd(read_all).context("cannot read etcd; see `pvecm-server status`")?;
+    let entries = installation::with_etcd(read_all)
+        .context("cannot read etcd; see `pvecmctl server status`")?;
     let archive =
         Archive::new(installation::config_text()?, installation::pki().identity()?, entries);
     // A useless backup must not displace a good one.

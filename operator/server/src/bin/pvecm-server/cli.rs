@@ -160,6 +160,14 @@ mod tests {
         pvecm_compat::assert_kept("server-command-line", present);
     }
 
+    #[test]
+    fn pvecmctl_has_the_servers_commands_and_runs_their_advice() {
+        use pvecm_compat::advice::{Target, assert_advice_runs, assert_listed};
+
+        assert_listed(Target::Server, &Cli::command(), &[]);
+        assert!(assert_advice_runs(Target::Server, &Cli::command()) > 10);
+    }
+
     /// The pages are committed, so that the package can be built without running its binary.
     #[test]
     fn man_pages_match_the_command_line() {

@@ -29,7 +29,7 @@ pub fn pki() -> Pki {
 
 pub fn config_text() -> Result<String> {
     fs::read_to_string(CONFIG)
-        .with_context(|| format!("cannot read {CONFIG}, which `pvecm-server init` creates"))
+        .with_context(|| format!("cannot read {CONFIG}, which `pvecmctl server init` creates"))
 }
 
 pub fn config() -> Result<Config> {
@@ -45,7 +45,7 @@ pub fn retirement() -> Option<String> {
 pub fn ensure_data_is_complete() -> Result<()> {
     ensure!(
         !Path::new(RESTORING).exists(),
-        "a restore has not finished; run `pvecm-server restore` again"
+        "a restore has not finished; run `pvecmctl server restore FILE` again"
     );
     Ok(())
 }

@@ -70,7 +70,7 @@ pub fn create(args: &Args) -> Result<()> {
         )
     })?;
     let state = services::state(page::UNIT)?;
-    ensure!(state == "active", "the web page is {state}; run `pvecm-server status`");
+    ensure!(state == "active", "the web page is {state}; run `pvecmctl server status`");
     let link = store(args).context("cannot create the login")?;
     if config.page.own_files().is_none() {
         eprintln!("Your browser will warn about the certificate of the page. Its fingerprint is:");
@@ -119,7 +119,7 @@ pub fn list() -> Result<()> {
         writeln!(out, "{id}  {:width$}  unknown    foreign      unknown", "-")?;
         eprintln!(
             "Warning: the bootstrap token {id} belongs to no login. If you did not create it, run \
-             `pvecm-server revoke {id}`."
+             `pvecmctl revoke {id}`."
         );
     }
     Ok(())
@@ -133,10 +133,7 @@ pub fn revoke(wanted: &str) -> Result<()> {
         return Ok(());
     }
     logins.retain(|Stored { login, .. }| login.id == wanted || login.name == wanted);
-    ensure!(
-        !logins.is_empty(),
-        "no login has the ID or name `{wanted}`; run `pvecm-server logins`"
-    );
+    ensure!(!logins.is_empty(), "no login has the ID or name `{wanted}`; run `pvecmctl logins`");
     for Stored { login, .. } in logins {
         delete(&login)?;
         eprintln!("The login {} of {} is revoked.", login.id, login.name);
@@ -147,7 +144,7 @@ pub fn revoke(wanted: &str) -> Result<()> {
 /// Deletes the objects of the logins that have ended, and returns the other logins.
 fn without_ended() -> Result<Vec<Stored>> {
     let list = kubectl(&["get", "serviceaccounts,secrets", "--selector", KEY, "--output=json"], "");
-    let list = list.context("cannot read the logins; run `pvecm-server status`")?;
+    let list = list.context("cannot read the logins; run `pvecmctl server status`")?;
     let mut current = Vec::new();
     for stored in parse(&serde_json::from_str(&list)?) {
         if stored.ends() > Timestamp::now() {

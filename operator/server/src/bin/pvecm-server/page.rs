@@ -49,6 +49,8 @@ pub fn check_certificate(config: &Config) -> Result<()> {
 pub fn exec() -> Result<Infallible> {
     let config = installation::config()?;
     let mut plugin = Command::new(PLUGIN);
+    // Under this name, the page's advice names the command that every node has.
+    plugin.arg0("pvecmctl");
     plugin.args(["ui", "--port", &config.page.port.to_string(), "--service"]);
     let error = plugin.args(config.listen_address.map(|ip| format!("--listen={ip}"))).exec();
     Err(error).with_context(|| format!("cannot start {PLUGIN}"))

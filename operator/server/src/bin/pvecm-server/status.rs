@@ -137,13 +137,13 @@ fn web_page(config: &Config) -> Result<String> {
     let address = config.listen_address.unwrap_or(Ipv4Addr::LOCALHOST.into());
     TcpStream::connect((address, config.page.port))
         .with_context(|| format!("{url} does not answer; see `journalctl -u {}`", page::UNIT))?;
-    Ok(format!("{url} (log in with `pvecm-server login`)"))
+    Ok(format!("{url} (log in with `pvecmctl login`)"))
 }
 
 fn certificates() -> Result<String> {
     let pki = installation::pki();
     let valid = format!("valid until {}", pki.expiry()?.strftime("%F"));
-    ensure!(!pki.needs_renewal(Timestamp::now()), "{valid}; run `pvecm-server renew`");
+    ensure!(!pki.needs_renewal(Timestamp::now()), "{valid}; run `pvecmctl server renew`");
     ensure_scheduled("pvecm-server-renew").map(|()| valid)
 }
 

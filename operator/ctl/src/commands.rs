@@ -1,0 +1,155 @@
+//! The commands by task, and the program that has each.
+
+use std::ffi::OsStr;
+
+/// The program behind a command.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Target {
+    /// `pvecm-agent`, always on this machine.
+    Agent,
+    /// `kubectl-pvecm`, on the server's machine.
+    Plugin,
+    /// `pvecm-server`.
+    Server,
+    /// `kubectl`, on the server's machine.
+    Kubectl,
+}
+
+/// One line of the help.
+#[derive(Debug, Clone, Copy)]
+pub struct Entry {
+    /// The words after `pvecmctl`.
+    pub name: &'static str,
+    pub(crate) purpose: &'static str,
+    /// Whether the short help lists it.
+    pub(crate) is_everyday: bool,
+}
+
+const fn everyday(name: &'static str, purpose: &'static str) -> Entry {
+    Entry { name, purpose, is_everyday: true }
+}
+
+const fn other(name: &'static str, purpose: &'static str) -> Entry {
+    Entry { name, purpose, is_everyday: false }
+}
+
+/// The tasks with their commands, in the order of the help.
+pub(crate) const TASKS: [(&str, &[Entry]); 7] = [
+    (
+        "Find out what is wrong",
+        &[
+            everyday("status", "Show the problems, quorum and nodes of the cluster"),
+            everyday("doctor", "Check this node, also without the server"),
+            everyday("login", "Print a link that logs a browser in to the web page"),
+            other("check", "Check the installation, and try SSH between the nodes"),
+            other("explain", "Explain what blocks a change"),
+            other("whatif", "Predict which failures the cluster survives"),
+            other("accept", "Stop listing a warning that you want to live with"),
+            other("notify", "Send a test notification"),
+            other("report", "Collect an archive for a bug report"),
+            other("try", "Try port 8006 and root's login at another node"),
+            other("observe", "Print what the agent sees of this node"),
+        ],
+    ),
+    (
+        "Repair",
+        &[
+            everyday("files restore", "Get a guest's configuration or another file back"),
+            everyday("files log", "List the changes in /etc/pve"),
+            other("files show", "Print an earlier version of a file"),
+            other("files diff", "Show what has changed in a file"),
+            other("files dismiss", "Give up lost writes"),
+            other("files status", "Show how far the history goes back"),
+            everyday("repair", "Show each problem with its repair, and ask"),
+            everyday("recover", "Restore quorum after nodes have failed permanently"),
+        ],
+    ),
+    (
+        "Change the cluster",
+        &[
+            everyday("node", "Add, remove or rename a node, or change its address"),
+            everyday("link", "Add, move, remove or prefer a corosync link"),
+            everyday("qdevice", "Add or remove the QDevice"),
+            everyday("maintenance", "Reboot or upgrade nodes, one at a time"),
+            everyday("approve", "Start a change that waits for approval"),
+            everyday("undo", "Take back the last change"),
+            other("network", "Move the management network"),
+            other("migration", "Set the network for guest migration"),
+            other("edit", "Change any setting in an editor"),
+            other("manual-edit", "Keep or revert your own edit of corosync.conf"),
+            other("retry", "Try a failed change again"),
+            other("history", "List the changes"),
+            other("pause", "Stop new changes from starting"),
+            other("resume", "Allow changes again"),
+        ],
+    ),
+    (
+        "Start",
+        &[
+            everyday("adopt", "Start managing an existing cluster"),
+            everyday("create", "Create a cluster from hosts that are in none"),
+        ],
+    ),
+    (
+        "Manage the hosts",
+        &[
+            other("hosts", "List the hosts and their agents"),
+            other("host", "Enrol, upgrade or replace a host, or declare it off"),
+            other("host-edits", "Allow or refuse edits of this node's addresses and name"),
+            other("enrol", "Connect this host to a server with a bootstrap file"),
+            other("merge-check", "List what stops nodes from joining with their guests"),
+            other("version", "Show the versions of the server and the agents"),
+            other("uninstall", "Stop managing the cluster, and remove the agents"),
+        ],
+    ),
+    (
+        "Work with files",
+        &[
+            other("export", "Print the spec of the cluster"),
+            other("plan", "Show the changes that a spec leads to"),
+            other("apply", "Apply a spec from a file"),
+            other("import", "Print a spec for a cluster that is not managed"),
+            other("conf", "Lint, compare, edit or convert a corosync.conf"),
+        ],
+    ),
+    (
+        "Run the server",
+        &[
+            other("server status", "Check its services, certificates and backups"),
+            other("server backup", "Save its data, keys and settings in one file"),
+            other("server restore", "Replace them with those of a backup"),
+            other("server renew", "Renew certificates that expire soon"),
+            other("server init", "Check its settings, and create what is missing"),
+            other("server kubeconfig", "Print credentials for another machine"),
+            other("logins", "List the logins of the web page"),
+            other("revoke", "End logins of the web page"),
+            other("ui", "Serve the web page on loopback, with your credentials"),
+            other("kubectl", "Run kubectl with the server's credentials"),
+        ],
+    ),
+];
+
+/// All lines of the help.
+pub fn entries() -> impl Iterator<Item = &'static Entry> {
+    TASKS.into_iter().flat_map(|(_, entries)| entries)
+}
+
+/// Whether a command begins with this word.
+pub(crate) fn exists(word: &str) -> bool {
+    entries().any(|entry| entry.name.split(' ').next() == Some(word))
+}
+
+/// The program for these arguments of `pvecmctl`, and its own arguments. An unknown command goes to
+/// the plugin, which may be newer and suggests similar ones.
+#[must_use]
+pub fn route<Word: AsRef<OsStr>>(words: &[Word]) -> (Target, &[Word]) {
+    match words.first().and_then(|word| word.as_ref().to_str()) {
+        Some("doctor" | "files" | "host-edits" | "enrol" | "try" | "observe") => {
+            (Target::Agent, words)
+        }
+        Some("login" | "logins" | "revoke") => (Target::Server, words),
+        Some("server") => (Target::Server, &words[1..]),
+        Some("kubectl") => (Target::Kubectl, &words[1..]),
+        _ => (Target::Plugin, words),
+    }
+}
