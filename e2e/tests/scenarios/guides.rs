@@ -95,7 +95,7 @@ fn forms(reader: &mut Reader<'_>) -> Result<()> {
 
 fn inspects(reader: &mut Reader<'_>) -> Result<()> {
     reader.types("--for=condition=LinksHealthy")?;
-    reader.types_on("n1", "pvecm-agent doctor")?;
+    reader.types_on("n1", "pvecmctl doctor")?;
     // The lab starts no pod. These commands must find the operator's pod, and its log is empty.
     reader.types("deployment/pvecm-operator")?;
     reader.searches("(WARN|ERROR)")?;
@@ -105,7 +105,7 @@ fn inspects(reader: &mut Reader<'_>) -> Result<()> {
         ("status prod", "Ready"),
         ("whatif prod", "not survived: link 0 cut"),
         ("explain prod", CLUSTER),
-        ("pvecm check", "3 of 3 connected"),
+        ("pvecmctl check", "3 of 3 connected"),
         ("status CLUSTER", "n3"),
         ("whatif CLUSTER", "n3"),
         ("hosts -n NAMESPACE -o wide", "n3"),
@@ -153,7 +153,7 @@ fn applies(reader: &mut Reader<'_>) -> Result<()> {
     edited["spec"]["rollout"].as_object_mut().context("no spec.rollout")?.remove("paused");
     fs::write(reader.desk().join(format!("{CLUSTER}.yaml")), serde_yaml::to_string(&edited)?)?;
     reader.sees("plan prod -f", "1 change, risk Live")?;
-    reader.answers("pvecm apply -f", &["y"])?;
+    reader.answers("pvecmctl apply -f", &["y"])?;
     ensure!(on_disk(reader.lab, "n1")?.contains("knet_link_priority: 8"), "it was not applied");
     Ok(())
 }
@@ -166,7 +166,7 @@ fn edits(reader: &mut Reader<'_>) -> Result<()> {
         ("link add 10.1.0.0/24", "ring1_addr: 10.51.0.1", true),
         ("link prefer 1", "knet_link_priority: 18", true),
         ("link move 0", "ring0_addr: 10.52.0.1", true),
-        ("pvecm undo", "ring0_addr: 10.50.0.1", true),
+        ("pvecmctl undo", "ring0_addr: 10.50.0.1", true),
         ("link remove 1", "ring1_addr", false),
     ];
     for (words, line, is_there) in steps {
@@ -188,7 +188,7 @@ fn maintains(reader: &mut Reader<'_>) -> Result<()> {
     reader.sees("maintenance end", "has ended")?;
     reader.types("status prod --history")?;
     reader.sees("repair prod", "Healthy")?;
-    reader.sees("pvecm repair", "Healthy")
+    reader.sees("pvecmctl repair", "Healthy")
 }
 
 fn upgrades(reader: &mut Reader<'_>) -> Result<()> {

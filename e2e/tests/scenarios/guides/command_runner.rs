@@ -18,18 +18,20 @@ use crate::support::{CLUSTER, changes, in_lab};
 /// commands, and the plugin's tests run the offline ones. `manual_removal` runs the scripts with
 /// `pmxcfs -l`, and xtask runs `cargo test`. The standalone server, the web page, HA, the database
 /// and the commands that use SSH have scenarios of their own.
-const ELSEWHERE: [&str; 13] = [
+const ELSEWHERE: [&str; 15] = [
     "cargo xtask ",
     "cargo test ",
-    "pvecm conf ",
+    "pvecmctl conf ",
     " --conf ",
     " --reason ",
     "pmxcfs -l",
     "pvecm-server",
-    "pvecm adopt",
+    "pvecmctl server ",
+    "pvecmctl login",
+    "pvecmctl adopt",
     "--ssh ",
-    "pvecm host upgrade",
-    "pvecm ui",
+    "pvecmctl host upgrade",
+    "pvecmctl ui",
     " pve-ha-",
     "sqlite3 ",
 ];
@@ -37,11 +39,11 @@ const ELSEWHERE: [&str; 13] = [
 /// `ssh::everyday`, `ssh::repairs`, `host_edits`, `file_history` and `health` run these
 /// commands, with their own names. They need SSH, a fourth node, a broken cluster, ifupdown2 or a mail server.
 const NEED_MORE: [&str; 14] = [
-    "pvecm accept ",
-    "pvecm manual-edit ",
-    "pvecm host remove ",
-    "pvecm uninstall",
-    "pvecm-agent files ",
+    "pvecmctl accept ",
+    "pvecmctl manual-edit ",
+    "pvecmctl host remove ",
+    "pvecmctl uninstall",
+    "pvecmctl files ",
     "node address ",
     "node rename ",
     "network move ",
@@ -133,14 +135,17 @@ impl<'lab> Reader<'lab> {
     /// Returns the documented command that contains `words`, with the lab's names substituted. If
     /// several do, it picks the one that ends with them.
     fn line(&mut self, words: &str) -> Result<String> {
-        let mut found: Vec<_> = self.lines.iter().filter(|line| line.contains(words)).collect();
+        let mut found: BTreeSet<_> = self.lines.iter().map(|line| with_one_name(line)).collect();
+        found.retain(|line| line.contains(words));
         if found.len() > 1 {
             found.retain(|line| line.ends_with(words));
         }
         ensure!(found.len() == 1, "expected one documented line with `{words}`: {found:?}");
-        let mut line = found[0].clone();
+        let same = self.lines.iter().filter(|line| found.contains(&with_one_name(line)));
+        let same: Vec<String> = same.cloned().collect();
+        let mut line = same[0].clone();
         println!("$ {line}");
-        self.typed.insert(line.clone());
+        self.typed.extend(same);
         if line.contains(CHANGE) {
             let newest = changes(self.lab)?.pop().context("there is no change")?;
             line = line.replace(CHANGE, newest["metadata"]["name"].as_str().unwrap_or_default());
@@ -200,5 +205,10 @@ fn lines_of(block: &str) -> Vec<String> {
 }
 
 fn has_any(text: &str, words: &[&str]) -> bool {
-    words.iter().any(|words| text.contains(words))
+    words.iter().any(|words| with_one_name(text).contains(words))
+}
+
+/// The pages for users of Kubernetes have the same commands under their programs' own names.
+fn with_one_name(text: &str) -> String {
+    text.replace("kubectl pvecm ", "pvecmctl ").replace("pvecm-agent doctor", "pvecmctl doctor")
 }

@@ -61,7 +61,7 @@ fn only_root_gets_credentials(site: &Site) -> Result<()> {
     let unprivileged = "setpriv --reuid=nobody --regid=nogroup --clear-groups";
     refuses(&server, &format!("{unprivileged} cat {PKI}/admin.key"), "Permission denied")?;
     refuses(&server, &format!("{unprivileged} pvecm-server kubeconfig"), "as root")?;
-    site.types("pvecm-server kubeconfig --user alice > alice.kubeconfig")?;
+    site.types("pvecmctl server kubeconfig --user alice > alice.kubeconfig")?;
     let user = server.sh("kubectl --kubeconfig alice.kubeconfig auth whoami")?;
     ensure!(user.contains("alice"), "{user}");
     Ok(())

@@ -5,14 +5,14 @@ use pvecm_e2e::{Host, Level, server};
 
 use super::{Site, refuses};
 
-const RESTORE: &str = "pvecm-server restore /root/pvecm.json.gz";
+const RESTORE: &str = "pvecmctl server restore /root/pvecm.json.gz";
 
 #[test]
 fn a_backup_restores_the_server_on_a_new_machine() -> Result<()> {
     let site = Site::up("server-restore", 1, Level::Hosts)?;
     let server = site.server()?;
     keeps_a_bounded_number(&server)?;
-    site.types("pvecm-server backup /root/pvecm.json.gz")?;
+    site.types("pvecmctl server backup /root/pvecm.json.gz")?;
     refuses(&server, "pvecm-server backup /root/pvecm.json.gz", "exists")?;
     let (copy, objects) = (server.sh("base64 pvecm.json.gz")?, identities(&server)?);
 
