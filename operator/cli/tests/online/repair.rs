@@ -124,6 +124,18 @@ fn a_repair_is_approved() {
 }
 
 #[test]
+fn a_waiting_repair_needs_no_edit_of_a_spec_that_another_tool_manages() {
+    let mut case = Case::with_action(&json!({"repair": {"restartPmxcfs": {}}}));
+    case.cluster["spec"]["repairs"] = json!({"enabled": false});
+    case.cluster["metadata"]["managedFields"] = json!([{"manager": "kustomize-controller",
+        "operation": "Apply", "apiVersion": case.cluster["apiVersion"], "fieldsType": "FieldsV1",
+        "fieldsV1": {"f:spec": {"f:nodes": {}}}}]);
+    assert!(case.is_approved());
+    case.change["status"]["outcome"] = json!("Succeeded");
+    assert!(case.repair("").0.stderr.contains("kustomize-controller manages the spec"));
+}
+
+#[test]
 fn the_correction_of_a_drifted_file_is_approved() {
     let mut case = Case::with_action(&json!({"refreshStaleConfig": {}}));
     let n3 = &mut case.hosts[2]["status"];

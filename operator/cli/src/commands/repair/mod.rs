@@ -29,6 +29,7 @@ use crate::connection::Connection;
 use crate::dialogue::approval::removes_dead_nodes;
 use crate::dialogue::editor::Editor;
 use crate::dialogue::follower::{Deleted, Follower};
+use crate::dialogue::ownership::foreign_managers;
 use crate::dialogue::rollout::{progress, waiting_plan};
 use crate::dialogue::user::{self, Detail};
 use crate::exit::{Verdict, refuse};
@@ -153,7 +154,7 @@ impl Session<'_> {
             faults.iter().map(|it| format!("{}. {}", it.headline, it.evidence)).collect(),
         )?;
         let has_work = self.has_acted || !faults.is_empty();
-        if has_work && !cluster.spec.plans_repairs() {
+        if has_work && self.must_enable_repairs(snapshot)? {
             let planner = terms::choose("operator", "server");
             self.ask(&format!("Let the {planner} plan repairs? Each waits for your approval."))?;
             return self.store(snapshot, |spec| spec["repairs"]["enabled"] = json!(true)).await;
@@ -205,6 +206,22 @@ impl Session<'_> {
             (false, false) => NOTHING_FOLLOWS,
         };
         self.end_after(patience, snapshot, is_done).await
+    }
+
+    /// Some repairs are planned without `repairs.enabled`. If another tool manages the spec, they come
+    /// first, because the edit would be refused.
+    fn must_enable_repairs(&self, snapshot: &ClusterSnapshot) -> anyhow::Result<bool> {
+        let cluster = &snapshot.cluster;
+        if cluster.spec.plans_repairs() {
+            return Ok(false);
+        }
+        if foreign_managers(cluster).is_empty() {
+            return Ok(true);
+        }
+        let has_lasting_fault =
+            !self.shown.is_empty() && self.follower.quiet_time() >= NOTHING_FOLLOWS;
+        let is_needed = self.approved.is_empty() || has_lasting_fault;
+        Ok(is_needed && self.change_to_follow(snapshot)?.is_none())
     }
 
     /// Ends the command once nothing has happened for a time. The trials may first find more to do.
