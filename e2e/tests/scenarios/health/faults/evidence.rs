@@ -30,6 +30,11 @@ const REMOVE_SETTINGS: Step =
     Sh("n1 n2 n3", "rm -f /run/systemd/system/*.d/fault.conf; systemctl daemon-reload");
 const RESTART_SSHD: Step = Sh("n2", "systemctl restart ssh || true");
 const RESTORE_SSHD: Step = Sh("n2", "rm /etc/ssh/sshd_config.d/0.conf");
+/// A guest's bridge takes the packets that arrive, as it does with a VLAN of the interface.
+const ONE_WAY: Step = Sh(
+    "n2",
+    "ip link add vmbr9 up type bridge; ip link set net1 master vmbr9; ip neighbour flush dev net1",
+);
 /// Rewrites the addresses of link 1 with the sed script in /root/edit, and waits for the reload.
 const EDIT_LINK: Step = Sh(
     "n3",
@@ -84,6 +89,17 @@ pub const CAUSES: &[Fault] = &[
         repair: &[Sh("n1", "mv saved .ssh/id_rsa")],
     },
     Fault {
+        inject: &[ONE_WAY],
+        causes: &["LinkDown n2"],
+        says: "Only one direction works",
+        within: SLOW,
+        // The healthy end gets answers to ARP, which prove no firewall.
+        repair: &[
+            Sh("n1", "pvecm-agent doctor > report || cat report; grep -F '(LinkDown)' report"),
+            Sh("n2", "ip link del vmbr9"),
+        ],
+    },
+    Fault {
         inject: RAISE_VERSION,
         causes: &["ConfigDiffers n3"],
         says: "corosync has exited on n1, because n3 runs the higher version",
@@ -126,7 +142,7 @@ const RAISE_VERSION: &[Step] = &[
     Sh("n1", "systemctl restart corosync || true"),
 ];
 
-fn repair(lab: &Lab) -> Result<()> {
+pub fn repair(lab: &Lab) -> Result<()> {
     let printed = say(lab, &["repair", "--yes", "--timeout=2m"])?;
     println!("{printed}");
     ensure!(printed.contains(": Healthy"), "{printed}");
@@ -160,11 +176,7 @@ pub const OF_A_PAIR: &[Fault] = &[
         repair: &[REMOVE_SETTINGS, Next],
     },
     Fault {
-        // A guest's bridge takes the packets that arrive, as it does with a VLAN of the interface.
-        inject: &[Sh(
-            "n2",
-            "ip link add vmbr9 up type bridge; ip link set net1 master vmbr9; ip neighbour flush dev net1",
-        )],
+        inject: &[ONE_WAY],
         causes: &["LinkDown n1"],
         says: "n1 gets answers from n2, but n2 gets none from n1",
         within: SLOW,

@@ -5,7 +5,7 @@ use pvecm_e2e::Lab;
 use pvecm_e2e::network::Network::Net1;
 
 use crate::approval::plugin;
-use crate::health::Step::{self, Call, Cut, Heal, Next, Sh};
+use crate::health::Step::{self, Call, Cut, Heal, Sh};
 use crate::health::verdict::accept_in_spec;
 use crate::health::{Fault, SLOW, USUAL, say};
 use crate::support::{CLUSTER, faults, wait_for};
@@ -62,7 +62,7 @@ pub const ALL: &[Fault] = &[
         )],
         causes: &["DatabaseDamaged n3"],
         says: "The database of /etc/pve on n3 is damaged",
-        repair: &[Call(database_cannot_be_accepted), Next],
+        repair: &[Call(database_cannot_be_accepted), Call(super::evidence::repair)],
         ..USUAL
     },
 ];
