@@ -190,7 +190,8 @@ fn filter_qnetd(lab: &Lab, action: &str) -> Result<()> {
     command::run(lab.supervisor().enter("ip").args(arguments.split(' '))).map(drop)
 }
 
-/// The product has no check for any of these. It quotes a program, the linker or a counter.
+/// The product knows none of these causes. It quotes a program or a counter, or finds that a daemon's
+/// program cannot start.
 pub const OF_UNITS_AND_CARDS: &[Fault] = &[
     Fault {
         inject: &[with_settings!(
@@ -244,7 +245,7 @@ pub const OF_UNITS_AND_CARDS: &[Fault] = &[
     },
 ];
 
-/// The product has no check for any of these either.
+/// The product knows none of these causes either.
 pub const OF_SSHD: &[Fault] = &[
     Fault {
         inject: &[Sh("n2", "mv /usr/sbin/sshd ."), RESTART_SSHD],

@@ -38,6 +38,7 @@ pub const UNFORESEEN: &[Fault] = &[
     },
     Fault {
         inject: &[SAVE_KEY, Sh("n1", "chmod 644 .ssh/id_rsa"), CHECK],
+        says: "bad permissions",
         repair: &[RESTORE_KEY],
         ..FROM_N1
     },
@@ -68,11 +69,13 @@ pub const UNFORESEEN: &[Fault] = &[
             ),
             CHECK,
         ],
+        says: "no matching cipher",
         repair: &[RESTORE_SSHD],
         ..TO_N2
     },
     Fault {
         inject: &[Sh("n2", "chage --expiredate 1 root"), CHECK],
+        says: "expired",
         repair: &[Sh("n2", "chage --expiredate -1 root")],
         ..TO_N2
     },
