@@ -119,9 +119,10 @@ fn the_history_outlasts_a_backup_with_sqlite3_and_repair_restarts_pmxcfs() -> Re
     create_guest(&lab, "n2", 100)?;
     n2.sh(BACKUP)?;
     wait_reported(&lab, "DatabaseLogDeleted", "on n2 was deleted")?;
-    // SQLite makes a checkpoint after 1,000 pages.
     lab.host("n1")?.sh("echo 'memory: 101' > /etc/pve/local/qemu-server/101.conf")?;
-    write_status(&lab, "n1", 150)?;
+    // SQLite makes a checkpoint after 1,000 pages, and each of these has at least two transactions.
+    write_status(&lab, "n1", 500)?;
+    wait_for(&lab, "n2", "grep -aq 'memory: 101' /var/lib/pve-cluster/config.db")?;
     wait_for(&lab, "n2", "grep -aq 'memory: 101' /var/lib/pvecm-agent/history.db")?;
     expect(&lab, &["repair", CLUSTER, "--yes"], "three-nodes: Healthy")?;
     n2.sh("test -e /var/lib/pve-cluster/config.db-wal; pvecm-agent files status")?;
