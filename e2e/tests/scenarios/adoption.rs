@@ -91,6 +91,7 @@ pub fn plain(nodes: u8, address: impl Fn(u8) -> String, quorum: &str) -> String 
 }
 
 #[test]
+#[ignore = "runs with cargo xtask test --all"]
 fn adopts_a_cluster_with_comments_and_unknown_keys() -> Result<()> {
     let lab = built("grown", 3, HAND_EDITED)?;
     let spec = adopted(&lab)?;

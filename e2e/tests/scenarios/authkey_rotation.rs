@@ -23,6 +23,7 @@ const REPORT_LIMIT: Duration = Duration::from_secs(15);
 const LINKS: &str = r#"[{"number": 0, "network": "10.50.0.0/24"}]"#;
 
 #[test]
+#[ignore = "runs with cargo xtask test --all"]
 fn rotates_the_authkey_without_leaking_it() -> Result<()> {
     let lab = formed("keys")?;
     let old = one_key(&lab)?;

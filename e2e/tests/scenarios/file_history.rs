@@ -24,6 +24,7 @@ const SECRET: &str = "s3cret-of-guest";
 const SENDMAIL: &str = "#!/bin/sh\ncat >> /root/mail\n";
 
 #[test]
+#[ignore = "runs with cargo xtask test --all"]
 fn a_lost_guest_and_a_deleted_directory_come_back() -> Result<()> {
     let lab = cluster(Options::scenario("history"))?;
     lab.on_every_host(|host| host.write_file("/usr/sbin/sendmail", SENDMAIL.as_bytes(), 0o755))?;

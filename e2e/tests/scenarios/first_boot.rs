@@ -11,6 +11,7 @@ use pvecm_e2e::{Lab, Level, Options, binaries, wait_until};
 use crate::support::{apply_sample, lab, wait_ready};
 
 #[test]
+#[ignore = "runs with cargo xtask test --all"]
 fn every_host_has_its_own_ssh_keys_and_certificate() -> Result<()> {
     let options = Options { level: Level::Hosts, hosts: 2, ..Options::scenario("first-boot") };
     let lab = Lab::up(options, &mut |_| ())?;

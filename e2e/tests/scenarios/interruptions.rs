@@ -98,6 +98,7 @@ impl<'lab> OperatorKiller<'lab> {
 }
 
 #[test]
+#[ignore = "runs with cargo xtask test --all"]
 fn an_agent_killed_in_a_pending_stage_resumes_it() -> Result<()> {
     let lab = formed("agkill")?;
     let began = now_ms();

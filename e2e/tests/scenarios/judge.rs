@@ -10,6 +10,7 @@ use crate::support::judge;
 const PAIR: [&str; 2] = ["n1", "n2"];
 
 #[test]
+#[ignore = "runs with cargo xtask test --all"]
 fn each_broken_function_is_a_finding() -> Result<()> {
     let options = Options { hosts: 2, level: Level::Hosts, ..Options::scenario("judge") };
     let lab = Lab::up(options, &mut |_| ())?;

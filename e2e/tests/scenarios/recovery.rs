@@ -23,6 +23,7 @@ const LONG: Duration = Duration::from_secs(90);
 const WHY: [&str; 2] = ["--because", "room 2 burnt down"];
 
 #[test]
+#[ignore = "runs with cargo xtask test --all"]
 fn one_survivor_of_three_recovers_and_the_dead_nodes_rejoin_later() -> Result<()> {
     let lab = lab("recovery")?;
     apply_sample(&lab, "three-nodes.yaml")?;

@@ -36,6 +36,7 @@ fn changes_wait_for_an_unreachable_host() -> Result<()> {
 }
 
 #[test]
+#[ignore = "runs with cargo xtask test --all"]
 fn refuses_a_network_that_is_down_on_one_host() -> Result<()> {
     let lab = formed("deadnet")?;
     let (before, count, began) = (current_conf(&lab)?, changes(&lab)?.len(), now_ms());

@@ -135,6 +135,7 @@ const HEAVY: &str = "nodelist {\n  node {\n    name: n3\n    nodeid: 3\n    quor
                      ring0_addr: 10.50.0.3\n    ring1_addr: 10.51.0.3\n  }\n";
 
 #[test]
+#[ignore = "runs with cargo xtask test --all"]
 fn real_and_simulated_reloads_agree() -> Result<()> {
     let options = Options { level: Level::Debian, hosts: 2, ..Options::scenario("reloads") };
     let lab = Lab::up(options, &mut |_| ())?;

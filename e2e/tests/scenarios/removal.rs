@@ -24,6 +24,7 @@ const BACKUPS: &str = "/var/lib/pve-cluster/backup";
 pub(crate) type Votes = (u32, u32);
 
 #[test]
+#[ignore = "runs with cargo xtask test --all"]
 fn removed_members_stay_out_after_a_reboot() -> Result<()> {
     let lab = formed("removal")?;
     a_guest_blocks_the_removal(&lab)?;

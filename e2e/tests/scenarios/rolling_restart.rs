@@ -18,6 +18,7 @@ use crate::support::{
 const EACH: Duration = Duration::from_secs(15);
 
 #[test]
+#[ignore = "runs with cargo xtask test --all"]
 fn changes_the_link_mode_with_an_approved_rolling_restart() -> Result<()> {
     let lab = formed("restarts")?;
     let before = daemons(&lab)?;

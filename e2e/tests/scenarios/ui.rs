@@ -29,6 +29,7 @@ const STATUS_TAB: &str = ".tabs a[href^=status]";
 const WHAT_IF_TAB: &str = ".tabs a[href^=whatif]";
 
 #[test]
+#[ignore = "runs with cargo xtask test --all"]
 fn a_change_is_approved_and_followed_and_a_cut_link_appears() -> Result<()> {
     let lab = formed("ui")?;
     let viewer =

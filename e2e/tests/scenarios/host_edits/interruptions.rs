@@ -37,6 +37,7 @@ fn a_stopped_server_leaves_the_host_reachable() -> Result<()> {
 }
 
 #[test]
+#[ignore = "runs with cargo xtask test --all"]
 fn a_power_cut_leaves_the_host_reachable() -> Result<()> {
     at_each_step("cut", Fault::PowerCut)
 }

@@ -206,13 +206,15 @@ impl Run<'_> {
         self.passed.add(name)
     }
 
-    /// Runs the simulation's tests. They only compute, and the optimised build repays its time.
+    /// Runs the simulation's tests. They only compute. The optimised build takes ten minutes, which only
+    /// the seeds of `--all` repay.
     fn simulation(&self, count: &mut Count) -> Result<()> {
         if !self.args.has(Part::Simulation) {
             return Ok(());
         }
         self.passed.once("simulation", || {
-            let options = [cargo::OPTIMISED, "--test=sim"];
+            let mut options = vec!["--test=sim"];
+            options.extend(self.args.all.then_some(cargo::OPTIMISED));
             let tests = Tests::build("the simulation", Priority::Idle, &options)?;
             let mut run = tests.run(Priority::Idle, "all()")?;
             run.args(self.args.runner_options());

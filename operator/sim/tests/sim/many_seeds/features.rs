@@ -43,36 +43,42 @@ fn assert_rare_events(known: &[u64], options: Options, events: &[&str]) {
 }
 
 #[test]
+#[ignore = "runs with cargo xtask test --all"]
 fn ha_is_disarmed_and_armed_and_recovers_the_guests_of_a_dead_node() {
     let events = ["HA disarmed", "HA armed", "active LRM restarted", "HA service recovered"];
     assert_events(Options { scenario: Some(Scenario::Dead), ..with_features("ha", 4) }, &events);
 }
 
 #[test]
+#[ignore = "runs with cargo xtask test --all"]
 fn the_watchdog_fences_a_host_that_is_cut_off() {
     let rates = Rates::named("hosts").ok();
     assert_rare_events(&[11], Options { rates, ..with_features("ha", 3) }, &["host fenced"]);
 }
 
 #[test]
+#[ignore = "runs with cargo xtask test --all"]
 fn the_qdevice_votes_and_its_witness_fails() {
     let events = ["QDevice vote given", "voting witness fails", "QDevice vote withdrawn"];
     assert_events(with_features("qdevice", 4), &events);
 }
 
 #[test]
+#[ignore = "runs with cargo xtask test --all"]
 fn the_witness_rejects_a_node_that_was_removed_as_dead() {
     let options = Options { scenario: Some(Scenario::Recovery), ..with_features("qdevice", 2) };
     assert_rare_events(&[14], options, &["QDevice certificate revoked"]);
 }
 
 #[test]
+#[ignore = "runs with cargo xtask test --all"]
 fn a_node_with_guests_is_removed_manually() {
     let events = ["node removed manually", "pmxcfs restarted", "guest migrated"];
     assert_events(with_features("delnode", 4), &events);
 }
 
 #[test]
+#[ignore = "runs with cargo xtask test --all"]
 fn a_host_with_guests_is_to_join() {
     assert_rare_events(
         &[10],
@@ -82,6 +88,7 @@ fn a_host_with_guests_is_to_join() {
 }
 
 #[test]
+#[ignore = "runs with cargo xtask test --all"]
 fn a_host_joins_with_its_guests_under_faults() {
     let options = Options { rates: Rates::named("hosts").ok(), ..with_features("imports", 3) };
     let events = ["guest imported", "fault while files are staged", "import rolled back"];
@@ -89,28 +96,33 @@ fn a_host_joins_with_its_guests_under_faults() {
 }
 
 #[test]
+#[ignore = "runs with cargo xtask test --all"]
 fn a_cluster_forms_under_faults() {
     let options = Options { rates: Rates::named("hosts").ok(), ..with_features("formation", 3) };
     assert_events(options, &["fault while forming"]);
 }
 
 #[test]
+#[ignore = "runs with cargo xtask test --all"]
 fn a_cluster_with_an_old_agent_forms_by_single_joins() {
     assert_events(with_features("old-agents", 3), &["old agent"]);
 }
 
 #[test]
+#[ignore = "runs with cargo xtask test --all"]
 fn a_node_name_is_mistyped() {
     assert_events(with_features("typos", 4), &["node name mistyped"]);
 }
 
 #[test]
+#[ignore = "runs with cargo xtask test --all"]
 fn bad_manual_edits_are_repaired() {
     let events = ["address edited in place", "locked out by its authkey", "rejected file kept"];
     assert_rare_events(&[3, 25], with_features("edits", 3), &events);
 }
 
 #[test]
+#[ignore = "runs with cargo xtask test --all"]
 fn a_rescue_link_replaces_links_that_have_failed() {
     let events = [
         "every link cut",
@@ -123,11 +135,13 @@ fn a_rescue_link_replaces_links_that_have_failed() {
 }
 
 #[test]
+#[ignore = "runs with cargo xtask test --all"]
 fn a_link_follows_the_hosts_to_another_network() {
     assert_events(with_features("moved-link", 3), &["new network found", "repair approved"]);
 }
 
 #[test]
+#[ignore = "runs with cargo xtask test --all"]
 fn guests_that_a_merge_drops_are_reported_and_restored() {
     let events = [
         "quorum forced",
@@ -139,6 +153,7 @@ fn guests_that_a_merge_drops_are_reported_and_restored() {
 }
 
 #[test]
+#[ignore = "runs with cargo xtask test --all"]
 fn one_node_at_a_time_may_go_down() {
     assert_events(
         with_features("maintenance", 3),
@@ -154,6 +169,7 @@ fn an_unknown_feature_is_rejected_with_the_known_ones() {
 }
 
 #[test]
+#[ignore = "runs with cargo xtask test --all"]
 fn each_fault_that_needs_a_repair_is_repaired() {
     let events = [
         "pmxcfs hangs",
@@ -169,6 +185,7 @@ fn each_fault_that_needs_a_repair_is_repaired() {
 }
 
 #[test]
+#[ignore = "runs with cargo xtask test --all"]
 fn hosts_get_addresses_and_names() {
     let events = [
         "link on a free interface",
@@ -180,6 +197,7 @@ fn hosts_get_addresses_and_names() {
 }
 
 #[test]
+#[ignore = "runs with cargo xtask test --all"]
 fn hosts_get_addresses_and_names_with_ha() {
     let events =
         ["node renamed", "management network moved", "HA disarmed", "converged after a host edit"];

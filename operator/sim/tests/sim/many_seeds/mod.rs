@@ -3,13 +3,16 @@
 mod features;
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use pvecm_sim::run::{Options, Report, run};
 use pvecm_sim::workload::absence::Scenario;
 use pvecm_sim::workload::faults::Rates;
 use pvecm_sim::workload::features::Features;
 
-/// The number of seeds in a normal test run. `cargo xtask sim` runs more.
+/// The number of seeds in a normal test run, which uses the debug build.
+const FIRST_SEEDS: u64 = 20;
+/// The number of seeds with `--all`. `cargo xtask sim` runs more.
 const SEEDS: u64 = 60;
 
 /// Options without optional features.
@@ -42,9 +45,20 @@ fn no_change_fails_on_three_hosts_without_faults() {
 
 #[test]
 fn no_seed_violates_an_invariant() {
+    assert_seeds_pass(0..FIRST_SEEDS);
+}
+
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn no_further_seed_violates_an_invariant() {
+    assert_seeds_pass(FIRST_SEEDS..SEEDS);
+}
+
+fn assert_seeds_pass(Range { start, end }: Range<u64>) {
     let threads = std::thread::available_parallelism().map_or(1, std::num::NonZero::get) as u64;
     let reports: Vec<(u64, Report)> = std::thread::scope(|scope| {
-        let share = |first: u64| (first..SEEDS).step_by(usize::try_from(threads).unwrap_or(1));
+        let share =
+            |first: u64| (start + first..end).step_by(usize::try_from(threads).unwrap_or(1));
         let started: Vec<_> = (0..threads)
             .map(|first| {
                 scope.spawn(move || {
