@@ -3,10 +3,9 @@
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use maud::{Markup, html};
-use pvecm_core::reason::compat;
 
 use crate::output::{age, escape};
-use crate::program;
+use crate::terms;
 use crate::ui::state::{State, Tone};
 
 impl Tone {
@@ -101,7 +100,7 @@ pub fn plain(text: &str) -> String {
 
 /// Like [`plain`], with the parts between backticks as code.
 pub fn prose(text: &str) -> Markup {
-    let text = plain(&compat::for_reader(program::current(), text));
+    let text = plain(&terms::with_readers_commands(text));
     if text.matches('`').count() % 2 == 1 {
         return html! { (text) };
     }
