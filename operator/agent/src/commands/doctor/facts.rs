@@ -182,10 +182,15 @@ fn read_bootstrap_file(path: &Path, state: &Path) -> BootstrapFile {
 pub(crate) async fn observe_once(host: &Host) -> Observation {
     let (events, mut received) = mpsc::unbounded_channel();
     watch(events);
-    if host.ask(Source::Corosync, |host| host.corosync.view().is_some()) == Ok(true) {
-        let _late = tokio::time::timeout(SOON, received.recv()).await;
-    }
+    let lacks_members = |host: &Host| host.corosync.view().is_some_and(|it| it.members.is_empty());
+    receive_while(&mut received, || host.ask(Source::Corosync, lacks_members) == Ok(true)).await;
     observe_in_time(host, &HostState::default())
+}
+
+/// The first event only says that the connection is open, so one is not enough.
+async fn receive_while<T>(events: &mut mpsc::UnboundedReceiver<T>, is_waiting: impl Fn() -> bool) {
+    let receive = async { while is_waiting() && events.recv().await.is_some() {} };
+    let _late = tokio::time::timeout(SOON, receive).await;
 }
 
 /// Asks systemd, which asks the kernel.
@@ -252,6 +257,23 @@ mod tests {
         assert!(matches!(read(), BootstrapFile::NotEnrolled));
         fs::write(state.path().join("token"), "t").unwrap();
         assert!(matches!(read(), BootstrapFile::Missing));
+    }
+
+    #[tokio::test]
+    async fn an_event_before_the_membership_does_not_end_the_wait_for_it() {
+        let (events, mut received) = mpsc::unbounded_channel();
+        let has_members = std::cell::Cell::new(false);
+        events.send(()).unwrap();
+        let observer = async {
+            receive_while(&mut received, || !has_members.get()).await;
+            has_members.get()
+        };
+        let corosync = async {
+            tokio::task::yield_now().await;
+            has_members.set(true);
+            events.send(()).unwrap();
+        };
+        assert!(tokio::join!(observer, corosync).0);
     }
 
     #[test]
