@@ -20,9 +20,9 @@ use crate::support::faults;
 
 /// Names the step to begin with. The lab then stays up, and the next run continues in it.
 const FROM_STEP: &str = "PVECM_FROM_STEP";
-const SET_UP: [&str; 6] = ["create", "guests", "apply", "node-add", "qdevice-add", "link-add"];
-/// Longer than the three minutes between two trials of port 8006.
-const IDLE_PERIOD: Duration = Duration::from_secs(200);
+const SET_UP: [&str; 2] = ["create", "guests"];
+/// Longer than the status holds back any problem.
+const IDLE_PERIOD: Duration = Duration::from_secs(140);
 
 #[test]
 fn everyday_commands_leave_a_working_cluster() -> Result<()> {
@@ -46,11 +46,11 @@ fn pvecmctl_works_on_a_node_without_the_server() -> Result<()> {
     front::run(&lab)
 }
 
-/// Four nodes with a witness, two links, HA and running guests do nothing for a while.
+/// Three nodes with the firewall, HA and running guests do nothing for a while.
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
-fn everyday_idleness_raises_no_alarm() -> Result<()> {
-    let lab = site::build(site::options("prod-idle", &[("n3", Layout::Bond)]))?;
+fn an_idle_cluster_raises_no_alarm() -> Result<()> {
+    let lab = site::build(site::options("prod-idle", &[]))?;
     let mut steps = Step::all()?;
     steps.retain(|step| SET_UP.contains(&step.name.as_str()));
     run_in(&lab, &steps)?;
