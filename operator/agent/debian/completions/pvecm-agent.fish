@@ -78,6 +78,8 @@ complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand files; and not _
 complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand files; and not __fish_seen_subcommand_from log show diff restore dismiss status help" -f -a "status" -d 'Show whether the history records, how far back it goes, and its size'
 complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand files; and not __fish_seen_subcommand_from log show diff restore dismiss status help" -f -a "help" -d 'Print this message or the help of the given subcommand(s)'
 complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand files; and __fish_seen_subcommand_from log" -s n -l limit -d 'The number of changes to list' -r
+complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand files; and __fish_seen_subcommand_from log" -s o -l output -d 'The output format. `--json` selects JSON too' -r -f -a "text\t''
+json\t''"
 complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand files; and __fish_seen_subcommand_from log" -l json -d 'Write the log as JSON'
 complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand files; and __fish_seen_subcommand_from log" -s h -l help -d 'Print help'
 complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand files; and __fish_seen_subcommand_from show" -l at -d 'The state at this time, such as 14:05, "2026-03-01 14:05" or "2 hours ago"' -r
