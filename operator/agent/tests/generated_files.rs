@@ -56,6 +56,9 @@ fn completions_match_the_command_line() {
     for (shell, name) in shells {
         let mut text = Vec::new();
         clap_complete::generate(shell, &mut Cli::command(), "pvecm-agent", &mut text);
-        keep(&Path::new("completions").join(name), &text);
+        // For bash, clap_complete spells a hyphen in the program's name in two ways, so no
+        // subcommand would find its flags.
+        let text = String::from_utf8(text).unwrap().replace("pvecm__subcmd__agent", "pvecm__agent");
+        keep(&Path::new("completions").join(name), text.as_bytes());
     }
 }
