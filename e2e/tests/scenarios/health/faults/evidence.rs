@@ -168,10 +168,10 @@ pub const OF_A_PAIR: &[Fault] = &[
         inject: &[with_settings!(
             "n2",
             "corosync-qdevice",
-            "[Service]\nExecStart=\nExecStart=/usr/sbin/corosync-qdevice -f -S misspelled=1"
+            "[Service]\nExecStart=\nExecStart=/usr/sbin/corosync-qdevice -f -S lock_file=/proc/qdevice.pid"
         )],
         causes: &["QdeviceStopped n2"],
-        says: "'misspelled'",
+        says: "Can't acquire lock",
         within: SLOW,
         repair: &[REMOVE_SETTINGS, Next],
     },
