@@ -117,6 +117,8 @@ fn the_history_outlasts_a_backup_with_sqlite3_and_repair_restarts_pmxcfs() -> Re
         rm -f config.db-wal config.db-shm"#;
     let lab = cluster(Options::scenario("history-log"))?;
     let n2 = lab.host("n2")?;
+    // Right after the members have changed, a merge may still come, and the history would stop.
+    wait_for(&lab, "n2", "test $(ps -o etimes= -C corosync) -ge 30")?;
     create_guest(&lab, "n2", 100)?;
     n2.sh(BACKUP)?;
     wait_reported(&lab, "DatabaseLogDeleted", "on n2 was deleted")?;
@@ -124,6 +126,7 @@ fn the_history_outlasts_a_backup_with_sqlite3_and_repair_restarts_pmxcfs() -> Re
     // SQLite makes a checkpoint after 1,000 pages, and each of these has at least two transactions.
     write_status(&lab, "n1", 500)?;
     wait_for(&lab, "n2", "grep -aq 'memory: 101' /var/lib/pve-cluster/config.db")?;
+    n2.sh("! journalctl -u pvecm-agent | grep 'history of /etc/pve has stopped'")?;
     wait_for(&lab, "n2", "grep -aq 'memory: 101' /var/lib/pvecm-agent/history.db")?;
     expect(&lab, &["repair", CLUSTER, "--yes"], "three-nodes: Healthy")?;
     n2.sh("test -e /var/lib/pve-cluster/config.db-wal; pvecm-agent files status")?;
