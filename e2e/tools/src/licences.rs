@@ -18,6 +18,8 @@ const NAMES: [&str; 6] = ["licen", "copying", "copyright", "notice", "patents", 
 pub fn linked_crates(package: &str, target: &str) -> Result<BTreeSet<String>> {
     let mut tree = Command::new("cargo");
     tree.current_dir(env!("CARGO_MANIFEST_DIR"));
+    // If a developer's configuration unifies the workspace's features, cargo lists all its members.
+    tree.env("CARGO_RESOLVER_FEATURE_UNIFICATION", "selected");
     tree.args(["tree", "--locked", "--package", package, "--edges=normal,no-proc-macro"]);
     let lines = command::run(tree.args(["--prefix=none", "--format={p}", "--target", target]))?;
     let crate_of = |line: &str| {
