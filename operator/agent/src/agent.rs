@@ -24,6 +24,7 @@ use crate::api::cache::ApiCache;
 use crate::base::watchdog::LoopHeartbeat;
 use crate::components::env::Env;
 use crate::components::execute::executor::{Executor, JobResult};
+use crate::components::host_files::HostFiles;
 use crate::components::monitor::{Monitors, cluster_log, links_connected};
 use crate::components::notify::Notifications;
 use crate::components::qnetd::Qnetd;
@@ -91,6 +92,8 @@ pub struct Agent {
     metrics: Option<MetricsExporter>,
     /// `None` in a simulation, which has one server.
     succession: Option<Succession>,
+    /// `None` in a simulation, whose hosts have no cards.
+    host_files: Option<HostFiles>,
     observed_at: Instant,
 }
 
@@ -121,6 +124,7 @@ impl Agent {
             publisher: StatusPublisher::default(),
             metrics: None,
             succession: None,
+            host_files: None,
             observed_at: Instant::now(),
         }
     }
@@ -135,6 +139,12 @@ impl Agent {
     #[must_use]
     pub fn with_metrics(self, sink: Arc<dyn MetricsSink>) -> Self {
         Self { metrics: Some(MetricsExporter::new(sink)), ..self }
+    }
+
+    /// Makes the agent keep the nodes' own files.
+    #[must_use]
+    pub(crate) fn with_host_files(self) -> Self {
+        Self { host_files: Some(HostFiles::default()), ..self }
     }
 
     /// Makes the agent notice a replacement of this server.
@@ -238,6 +248,9 @@ impl Agent {
             qnetd.supervise(env, ledger_file)?;
             monitors.measure(env);
             monitors.remember_addresses(env, ledger_file);
+            if let Some(host_files) = self.host_files.as_mut().filter(|_| !env.api.is_witness()) {
+                host_files.update(env);
+            }
         }
         executor.begin_released(env, ledger_file)
     }
@@ -370,6 +383,9 @@ impl Agent {
                 if let Some(succession) = &mut self.succession {
                     succession.exchange.on_group_change();
                 }
+                if let Some(host_files) = &mut self.host_files {
+                    host_files.exchange.on_group_change();
+                }
                 self.executor.feed_state(&self.env, &mut self.ledger_file)?;
             }
             CorosyncEvent::Message { from, bytes } => {
@@ -377,6 +393,9 @@ impl Agent {
                 self.monitors.receive(from, &bytes);
                 if let Some(succession) = &mut self.succession {
                     succession.exchange.receive(from, &bytes);
+                }
+                if let Some(host_files) = &mut self.host_files {
+                    host_files.exchange.receive(from, &bytes);
                 }
                 self.executor.receive(&self.env, &mut self.ledger_file, from, &bytes)?;
                 return Ok(false);

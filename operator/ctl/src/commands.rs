@@ -96,6 +96,8 @@ pub(crate) const TASKS: [(&str, &[Entry]); 7] = [
             other("hosts", "List the hosts and their agents"),
             other("host", "Enrol, upgrade or replace a host, or declare it off"),
             other("host-edits", "Allow or refuse edits of this node's addresses and name"),
+            other("host-files show", "Print a node's saved network and other files"),
+            other("host-files restore", "Get them back on this node after a reinstallation"),
             other("enrol", "Connect this host to a server with a bootstrap file"),
             other("merge-check", "List what stops nodes from joining with their guests"),
             other("version", "Show the versions of the server and the agents"),
@@ -144,7 +146,7 @@ pub(crate) fn exists(word: &str) -> bool {
 #[must_use]
 pub fn route<Word: AsRef<OsStr>>(words: &[Word]) -> (Target, &[Word]) {
     match words.first().and_then(|word| word.as_ref().to_str()) {
-        Some("doctor" | "files" | "host-edits" | "enrol" | "try" | "observe") => {
+        Some("doctor" | "files" | "host-edits" | "host-files" | "enrol" | "try" | "observe") => {
             (Target::Agent, words)
         }
         Some("login" | "logins" | "revoke") => (Target::Server, words),

@@ -34,6 +34,9 @@ _pvecm__agent() {
             pvecm__agent,host-edits)
                 cmd="pvecm__agent__subcmd__host__subcmd__edits"
                 ;;
+            pvecm__agent,host-files)
+                cmd="pvecm__agent__subcmd__host__subcmd__files"
+                ;;
             pvecm__agent,observe)
                 cmd="pvecm__agent__subcmd__observe"
                 ;;
@@ -103,6 +106,9 @@ _pvecm__agent() {
             pvecm__agent__subcmd__help,host-edits)
                 cmd="pvecm__agent__subcmd__help__subcmd__host__subcmd__edits"
                 ;;
+            pvecm__agent__subcmd__help,host-files)
+                cmd="pvecm__agent__subcmd__help__subcmd__host__subcmd__files"
+                ;;
             pvecm__agent__subcmd__help,observe)
                 cmd="pvecm__agent__subcmd__help__subcmd__observe"
                 ;;
@@ -142,6 +148,12 @@ _pvecm__agent() {
             pvecm__agent__subcmd__help__subcmd__host__subcmd__edits,step)
                 cmd="pvecm__agent__subcmd__help__subcmd__host__subcmd__edits__subcmd__step"
                 ;;
+            pvecm__agent__subcmd__help__subcmd__host__subcmd__files,restore)
+                cmd="pvecm__agent__subcmd__help__subcmd__host__subcmd__files__subcmd__restore"
+                ;;
+            pvecm__agent__subcmd__help__subcmd__host__subcmd__files,show)
+                cmd="pvecm__agent__subcmd__help__subcmd__host__subcmd__files__subcmd__show"
+                ;;
             pvecm__agent__subcmd__host__subcmd__edits,allow)
                 cmd="pvecm__agent__subcmd__host__subcmd__edits__subcmd__allow"
                 ;;
@@ -172,6 +184,24 @@ _pvecm__agent() {
             pvecm__agent__subcmd__host__subcmd__edits__subcmd__help,step)
                 cmd="pvecm__agent__subcmd__host__subcmd__edits__subcmd__help__subcmd__step"
                 ;;
+            pvecm__agent__subcmd__host__subcmd__files,help)
+                cmd="pvecm__agent__subcmd__host__subcmd__files__subcmd__help"
+                ;;
+            pvecm__agent__subcmd__host__subcmd__files,restore)
+                cmd="pvecm__agent__subcmd__host__subcmd__files__subcmd__restore"
+                ;;
+            pvecm__agent__subcmd__host__subcmd__files,show)
+                cmd="pvecm__agent__subcmd__host__subcmd__files__subcmd__show"
+                ;;
+            pvecm__agent__subcmd__host__subcmd__files__subcmd__help,help)
+                cmd="pvecm__agent__subcmd__host__subcmd__files__subcmd__help__subcmd__help"
+                ;;
+            pvecm__agent__subcmd__host__subcmd__files__subcmd__help,restore)
+                cmd="pvecm__agent__subcmd__host__subcmd__files__subcmd__help__subcmd__restore"
+                ;;
+            pvecm__agent__subcmd__host__subcmd__files__subcmd__help,show)
+                cmd="pvecm__agent__subcmd__host__subcmd__files__subcmd__help__subcmd__show"
+                ;;
             *)
                 ;;
         esac
@@ -179,7 +209,7 @@ _pvecm__agent() {
 
     case "${cmd}" in
         pvecm__agent)
-            opts="-h -V --json --help --version run gate enrol host-edits files doctor try observe help"
+            opts="-h -V --json --help --version run gate enrol host-edits host-files files doctor try observe help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 1 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -497,7 +527,7 @@ _pvecm__agent() {
             return 0
             ;;
         pvecm__agent__subcmd__help)
-            opts="run gate enrol host-edits files doctor try observe help"
+            opts="run gate enrol host-edits host-files files doctor try observe help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -734,6 +764,48 @@ _pvecm__agent() {
             COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
             return 0
             ;;
+        pvecm__agent__subcmd__help__subcmd__host__subcmd__files)
+            opts="show restore"
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__agent__subcmd__help__subcmd__host__subcmd__files__subcmd__restore)
+            opts=""
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 4 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__agent__subcmd__help__subcmd__host__subcmd__files__subcmd__show)
+            opts=""
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 4 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
         pvecm__agent__subcmd__help__subcmd__observe)
             opts=""
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
@@ -918,6 +990,112 @@ _pvecm__agent() {
             ;;
         pvecm__agent__subcmd__host__subcmd__edits__subcmd__step)
             opts="-h --json --help"
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__agent__subcmd__host__subcmd__files)
+            opts="-h --json --help show restore help"
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__agent__subcmd__host__subcmd__files__subcmd__help)
+            opts="show restore help"
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__agent__subcmd__host__subcmd__files__subcmd__help__subcmd__help)
+            opts=""
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 4 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__agent__subcmd__host__subcmd__files__subcmd__help__subcmd__restore)
+            opts=""
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 4 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__agent__subcmd__host__subcmd__files__subcmd__help__subcmd__show)
+            opts=""
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 4 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__agent__subcmd__host__subcmd__files__subcmd__restore)
+            opts="-y -h --from --card --first --decline --yes --relay --json --help"
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                --from)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --card)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__agent__subcmd__host__subcmd__files__subcmd__show)
+            opts="-h --former --json --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0

@@ -24,6 +24,7 @@ pub(super) const DAEMONS: [&str; 7] = [
     "pve-ha-lrm",
     "pve-ha-crm",
 ];
+const NETWORKING: &str = "networking.service";
 /// The PID file of pmxcfs.
 const PID_FILE: &str = "/run/pve-cluster.pid";
 
@@ -81,6 +82,15 @@ impl Services for Systemd {
             // Some of them wait for quorum, or for each other.
             systemctl_with(&["start", "--no-block"], daemon)
         })
+    }
+
+    fn restart_network(&self) -> Result<(), HostError> {
+        systemctl_with(&["restart", "--no-block"], NETWORKING)
+    }
+
+    fn wait_for_network(&self) {
+        // systemd merges this job with the restart.
+        let _ = systemctl_on("start", NETWORKING);
     }
 
     fn start_local_pmxcfs(&self) -> BoxFuture<'_, Result<(), HostError>> {

@@ -23,7 +23,7 @@ use crate::base::detached::{self, Answer};
 use crate::base::watchdog::{LoopHeartbeat, supervise};
 use crate::base::{memory, systemd};
 use crate::commands::enrol::Enrol;
-use crate::commands::{boot_check, doctor, files, host_edits};
+use crate::commands::{boot_check, doctor, files, host_edits, host_files};
 use crate::components::status::build::status;
 use crate::host::encryption::SealingKey;
 use crate::host::identity::{Identity, Installed};
@@ -60,6 +60,9 @@ enum Command {
     /// Allow or refuse edits of this host's addresses, gateway and name.
     #[command(subcommand)]
     HostEdits(host_edits::Command),
+    /// Show the nodes' saved network and other files, or restore them after a reinstallation.
+    #[command(subcommand)]
+    HostFiles(host_files::Command),
     /// Read the history of /etc/pve, and restore files from it.
     #[command(subcommand)]
     Files(files::Command),
@@ -115,6 +118,7 @@ impl Cli {
             Command::Observe { once: _ } => return Ok(detached::run(1, || block_on(observe()))),
             Command::Enrol(enrol) => block_on(enrol.run()),
             Command::HostEdits(command) => block_on(command.run()),
+            Command::HostFiles(command) => command.run(),
             // The variable is meant for the log of the service, and changes no result.
             Command::Files(command) => command.run(std::env::args_os().any(|it| it == "--json")),
             Command::Doctor { bootstrap } => {
@@ -197,7 +201,7 @@ async fn serve(run: Run) -> anyhow::Result<()> {
         Some(Arc::new(bootstrap))
     };
     remove_temporary_files(run.metrics_file.as_deref().and_then(Path::parent));
-    let mut agent = new_agent(bootstrap.as_deref())?;
+    let mut agent = new_agent(bootstrap.as_deref())?.with_host_files();
     if let Some(file) = run.metrics_file {
         agent = agent.with_metrics(Arc::new(PublicFile(file)));
     }

@@ -6,3 +6,4 @@ pub mod doctor;
 pub(crate) mod enrol;
 pub(crate) mod files;
 pub(crate) mod host_edits;
+pub mod host_files;

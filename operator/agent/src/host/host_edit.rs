@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use pvecm_core::change::{HostAction, HostEdit};
 use pvecm_core::conf::Config;
-use pvecm_core::ids::LinkNumber;
+use pvecm_core::ids::{ChangeNumber, LinkNumber};
 use pvecm_core::net::host_files::{Changes, EditRefusal, KernelStep};
 use pvecm_core::node::address::{self, Interface, Machine, MtuRefusal};
 use pvecm_core::node::rename;
@@ -16,16 +16,19 @@ use pvecm_core::protocol::Attempt;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use crate::ports::{BootTime, DiskFile, FileOperation, Host, HostError};
+use crate::ports::{BootTime, DiskFile, FileOperation, Host, HostError, Unit};
 
 pub(crate) const REQUEST: &str = "/var/lib/pvecm-agent/host-edit.json";
 pub(crate) const RECORD: &str = "/var/lib/pvecm-agent/host-edit-record.json";
+/// A start can coincide with one by the timer that has read the earlier request.
+const STARTS: usize = 3;
 
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Request {
     pub attempt: Attempt,
-    pub action: HostAction,
+    /// `None` if a command makes the edit itself, and the unit only ends it.
+    pub action: Option<HostAction>,
     pub deadline: BootTime,
     /// `Committed` or `Restored`, once the agent has checked the result.
     pub verdict: Option<State>,
@@ -52,6 +55,9 @@ pub(crate) struct Record {
     files: Vec<(String, String)>,
     /// In the order in which they run.
     undo: Vec<KernelStep>,
+    /// The rollback also restarts the network.
+    #[serde(default)]
+    restarts_network: bool,
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -77,12 +83,66 @@ pub(crate) fn write(host: &Host, path: &str, text: &str) -> Result<(), HostError
     host.settings.write_text(path, text).map_err(FileOperation::Write.of(path))
 }
 
+fn lock(host: &Host) -> Result<Box<dyn Send>, HostError> {
+    host.settings.lock_interfaces().map_err(FileOperation::Lock.of("/etc/network/interfaces"))
+}
+
+pub(crate) fn is_open(host: &Host) -> Result<bool, HostError> {
+    Ok(load::<Record>(host, RECORD)?.is_some_and(|record| record.state == State::Open))
+}
+
+/// The state of an edit, or `None` if the unit has not begun it.
+pub(crate) fn state_of(host: &Host, attempt: Attempt) -> Result<Option<State>, HostError> {
+    let record: Option<Record> = load(host, RECORD)?;
+    Ok(record.filter(|record| record.attempt == attempt).map(|record| record.state))
+}
+
+/// Hands the request to the unit, and returns the state if the unit has acted on it.
+pub(crate) async fn submit(host: &Host, request: &Request) -> Result<Option<State>, HostError> {
+    store(host, REQUEST, request)?;
+    for _ in 0..STARTS {
+        if let Err(error) = host.services.start(Unit::HostEdit).await {
+            tracing::warn!(%error, "the unit for host edits failed");
+        }
+        let state = state_of(host, request.attempt)?;
+        if state.as_ref().is_some_and(|it| *it != State::Open || request.verdict.is_none()) {
+            return Ok(state);
+        }
+    }
+    Ok(None)
+}
+
+/// Records the files that a command of root is about to write. `None` if another edit is open.
+pub(crate) fn open<'a>(
+    host: &Host,
+    paths: impl IntoIterator<Item = &'a String>,
+    restarts_network: bool,
+    within_ms: u64,
+) -> Result<Option<Request>, HostError> {
+    let _lock = lock(host)?;
+    if is_open(host)? {
+        return Ok(None);
+    }
+    let mut files = Vec::new();
+    for path in paths {
+        let text = host.settings.read_text(path).map_err(FileOperation::Read.of(path))?;
+        files.push((path.clone(), text.unwrap_or_default()));
+    }
+    // The stages of a change are counted from 1.
+    let last = load::<Record>(host, RECORD)?.map_or(0, |record| record.attempt.attempt);
+    let attempt = Attempt { change: ChangeNumber(0), stage: 0, attempt: last.wrapping_add(1) };
+    let BootTime { boot_id, millis } = host.clock.now();
+    let deadline = BootTime { boot_id: boot_id.clone(), millis: millis + within_ms };
+    let request = Request { attempt, action: None, deadline, verdict: None };
+    store(host, REQUEST, &request)?;
+    let (state, undo) = (State::Open, Vec::new());
+    store(host, RECORD, &Record { attempt, state, boot_id, files, undo, restarts_network })?;
+    Ok(Some(request))
+}
+
 /// Takes the step that is due. Returns whether an edit is still open.
 pub fn step(host: &Host) -> Result<bool, HostError> {
-    let _lock = host
-        .settings
-        .lock_interfaces()
-        .map_err(FileOperation::Lock.of("/etc/network/interfaces"))?;
+    let _lock = lock(host)?;
     // A damaged request must not prevent the rollback.
     let request: Option<Request> = load(host, REQUEST).unwrap_or_default();
     let (record, now): (Option<Record>, _) = (load(host, RECORD)?, host.clock.now());
@@ -106,14 +166,16 @@ pub fn step(host: &Host) -> Result<bool, HostError> {
     let Some(request) = request.filter(|request| Some(request.attempt) != known) else {
         return Ok(false);
     };
+    let Some(action) = &request.action else { return Ok(false) };
     let mut record = Record {
         attempt: request.attempt,
         state: State::Open,
         boot_id: now.boot_id.clone(),
         files: Vec::new(),
         undo: Vec::new(),
+        restarts_network: false,
     };
-    let changes = changes(host, &request.action).map_err(|why| why.to_string());
+    let changes = changes(host, action).map_err(|why| why.to_string());
     match if is_in_time(&request) {
         changes
     } else {
@@ -223,8 +285,12 @@ fn restore(host: &Host, record: Record, why: String) -> Result<(), HostError> {
     let is_same_boot = record.boot_id == host.clock.now().boot_id;
     let steps =
         record.undo.iter().filter(|step| is_same_boot || matches!(step, KernelStep::Hostname(_)));
-    let errors: Vec<_> = steps.filter_map(|step| host.settings.change_kernel(step).err()).collect();
+    let mut errors: Vec<_> =
+        steps.filter_map(|step| host.settings.change_kernel(step).err()).collect();
     record.files.iter().try_for_each(|(path, text)| write(host, path, text))?;
+    if record.restarts_network && is_same_boot {
+        errors.extend(host.services.restart_network().err());
+    }
     let state = match errors.first() {
         Some(error) => {
             State::Failed(format!("{why}; the rollback failed too: {error}; run `ifreload -a`"))

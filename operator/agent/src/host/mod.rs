@@ -16,6 +16,7 @@ pub(crate) mod no_server;
 pub mod observe;
 pub(crate) mod operations;
 pub mod paths;
+pub(crate) mod saved_files;
 pub(crate) mod server_log;
 pub(crate) mod silence;
 pub(crate) mod trials;

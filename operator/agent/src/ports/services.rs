@@ -40,6 +40,13 @@ pub trait Services: Send + Sync {
     fn start_failed_daemons(&self) -> Result<(), HostError> {
         Ok(())
     }
+    /// Takes all interfaces down, and sets them up from the files. Returns at once, because the unit
+    /// for host edits is ordered before the network.
+    fn restart_network(&self) -> Result<(), HostError> {
+        Ok(())
+    }
+    /// Waits for the end of that restart. Its result proves nothing about the network.
+    fn wait_for_network(&self) {}
     /// Runs pmxcfs outside of any cluster until [`Services::stop_local_pmxcfs`], which is the only
     /// way to take corosync.conf out of its database. The unit must be stopped.
     fn start_local_pmxcfs(&self) -> BoxFuture<'_, Result<(), HostError>>;

@@ -4,19 +4,16 @@ use pvecm_core::change::HostAction;
 
 use super::error::{ActionError, StageError, not_started};
 use super::task::Task;
-use crate::host::host_edit::{RECORD, REQUEST, Record, Request, State, load, store, write};
-use crate::ports::{BootTime, Host, Unit};
+use crate::host::host_edit::{self, REQUEST, Request, State, load, write};
+use crate::ports::{BootTime, Host};
 
 /// The unit waits this much longer than the agent, so that the agent can name the cause.
 const MARGIN_MS: u64 = 10_000;
 const POLL_MS: u64 = 250;
-/// A start can coincide with one by the timer that has read the earlier request.
-const STARTS: usize = 3;
 
 /// The state of this stage's edit, or `None` if the unit has not begun it.
 pub(crate) fn state(host: &Host, task: &Task<'_>) -> Result<Option<State>, StageError> {
-    let record: Option<Record> = load(host, RECORD)?;
-    Ok(record.filter(|record| record.attempt == task.pending.attempt).map(|record| record.state))
+    Ok(host_edit::state_of(host, task.pending.attempt)?)
 }
 
 /// Makes the edit, and keeps it if `verify` succeeds. After a crash it continues with the same edit.
@@ -30,14 +27,14 @@ pub(crate) async fn edit(
     let known: Option<Request> = load(host, REQUEST).unwrap_or_default();
     let deadline =
         BootTime { millis: task.renewed_deadline_ms(host) + MARGIN_MS, ..host.clock.now() };
-    let fresh = Request { attempt, action: action.clone(), deadline, verdict: None };
+    let fresh = Request { attempt, action: Some(action.clone()), deadline, verdict: None };
     let mut request = known.filter(|request| request.attempt == attempt).unwrap_or(fresh);
-    let mut state = submit(host, task, &request).await.map_err(ActionError::Failed)?;
+    let mut state = submit(host, &request).await.map_err(ActionError::Failed)?;
     if state == State::Open {
         request.verdict = Some(
             verify.await.map_or_else(|why| State::Restored(why.to_string()), |()| State::Committed),
         );
-        state = submit(host, task, &request).await.map_err(ActionError::Failed)?;
+        state = submit(host, &request).await.map_err(ActionError::Failed)?;
     }
     write(host, REQUEST, "").map_err(|error| ActionError::Failed(error.into()))?;
     match state {
@@ -49,20 +46,8 @@ pub(crate) async fn edit(
     }
 }
 
-/// Hands the request to the unit, and returns the state once the unit has acted on it.
-async fn submit(host: &Host, task: &Task<'_>, request: &Request) -> Result<State, StageError> {
-    store(host, REQUEST, request)?;
-    for _ in 0..STARTS {
-        if let Err(error) = host.services.start(Unit::HostEdit).await {
-            tracing::warn!(%error, "the unit for host edits failed");
-        }
-        if let Some(state) =
-            state(host, task)?.filter(|it| *it != State::Open || request.verdict.is_none())
-        {
-            return Ok(state);
-        }
-    }
-    Err(StageError::HostEditUnit)
+async fn submit(host: &Host, request: &Request) -> Result<State, StageError> {
+    host_edit::submit(host, request).await?.ok_or(StageError::HostEditUnit)
 }
 
 /// Repeats a check until it passes. Returns its last error after this time.

@@ -7,6 +7,7 @@ mod guest_files;
 mod guests;
 mod health;
 mod history;
+pub(crate) mod host_files;
 mod pmxcfs;
 mod qdevice;
 mod settings;
@@ -63,6 +64,9 @@ fn failure(message: &str) -> HostError {
 #[derive(Debug, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts of one host")]
 pub struct World {
+    /// The files that [`crate::ports::HostSettings`] reads, by path.
+    pub own_files: BTreeMap<String, String>,
+    pub machine_id: Option<String>,
     faults: BTreeSet<Fault>,
     pub disk: BTreeMap<DiskFile, Vec<u8>>,
     pub pmxcfs_conf: Option<Vec<u8>>,
@@ -318,7 +322,14 @@ impl Disk for FakeHost {
 }
 
 impl Services for FakeHost {
+    fn restart_network(&self) -> Result<(), HostError> {
+        host_files::start_network(self);
+        Ok(())
+    }
     fn start(&self, unit: Unit) -> BoxFuture<'_, Result<(), HostError>> {
+        if unit == Unit::HostEdit {
+            return ready(crate::host::host_edit::step(&self.host()).map(drop)).boxed();
+        }
         let mut world = self.world();
         let disk = world.disk.get(&DiskFile::Conf).cloned();
         match unit {
@@ -456,7 +467,7 @@ impl SystemInfo for FakeHost {
         !self.world().has(Fault::NoCarrier)
     }
     fn machine_id(&self) -> Option<String> {
-        None
+        self.world().machine_id.clone()
     }
     fn packages_changed(&self) -> Option<SystemTime> {
         Some(SystemTime::UNIX_EPOCH + Duration::from_secs(self.world().upgrades))

@@ -1,4 +1,4 @@
-//! The in-memory host allows no host edits. The simulation and the lab test them.
+//! The in-memory host lets no change edit its addresses or name. The simulation and the lab test that.
 
 use std::io;
 use std::net::{IpAddr, SocketAddr};
@@ -13,17 +13,21 @@ impl HostSettings for FakeHost {
     fn allows_edits(&self) -> bool {
         false
     }
-    fn read_text(&self, _: &str) -> io::Result<Option<String>> {
-        Ok(None)
+    fn read_text(&self, path: &str) -> io::Result<Option<String>> {
+        Ok(self.world().own_files.get(path).filter(|text| !text.is_empty()).cloned())
     }
-    fn list_directory(&self, _: &str) -> Vec<String> {
-        Vec::new()
+    fn list_directory(&self, path: &str) -> Vec<String> {
+        let name = |file: &String| Some(file.strip_prefix(path)?.split('/').next()?.to_owned());
+        let mut names: Vec<_> = self.world().own_files.keys().filter_map(name).collect();
+        names.dedup();
+        names
     }
-    fn write_text(&self, _: &str, _: &str) -> io::Result<()> {
-        Err(io::ErrorKind::Unsupported.into())
+    fn write_text(&self, path: &str, text: &str) -> io::Result<()> {
+        self.world().own_files.insert(path.to_owned(), text.to_owned());
+        Ok(())
     }
     fn lock_interfaces(&self) -> io::Result<Box<dyn Send>> {
-        Err(io::ErrorKind::Unsupported.into())
+        Ok(Box::new(()))
     }
     fn change_kernel(&self, _: &KernelStep) -> Result<(), HostError> {
         Err(failure("this host has no kernel"))

@@ -29,6 +29,7 @@ pub fn all(facts: &Facts) -> Vec<Line> {
         lines.extend(verdict::lines(facts));
         lines.extend(facts.last_boot.as_ref().and_then(cluster::boot_line));
         lines.push(packages(facts));
+        lines.extend(facts.awaits_host_files.then(former_host_files));
     }
     lines.push(clock(facts));
     lines.push(bootstrap(facts));
@@ -47,6 +48,14 @@ pub fn all(facts: &Facts) -> Vec<Line> {
     lines.extend(units(facts));
     lines.extend(state(facts));
     lines
+}
+
+fn former_host_files() -> Line {
+    Line::note(
+        "host files",
+        "the saved ones are from before the reinstallation; restore or decline them with \
+         `pvecmctl host-files restore`, so that the present ones are saved",
+    )
 }
 
 fn is_witness(facts: &Facts) -> bool {

@@ -24,6 +24,7 @@ use crate::components::monitor::last_boot::current_record;
 use crate::host::encryption::SealingKey;
 use crate::host::ledger_file::LedgerFile;
 use crate::host::observe::{Observation, observe_in_time};
+use crate::host::saved_files::store;
 use crate::ports::{Host, Source};
 use crate::{STATE_FOLDER, adapters::FileStore};
 
@@ -109,6 +110,8 @@ pub struct Facts {
     pub sealing_key: Option<Fingerprint>,
     /// /etc/machine-id.
     pub machine_id: Option<String>,
+    /// The cluster still keeps the files of this node's former installation.
+    pub awaits_host_files: bool,
 }
 
 impl Facts {
@@ -143,6 +146,7 @@ impl Facts {
             packages.filter_map(|package| Some((package, host.machine.package_version(package)?)));
         Ok(Self {
             now: Timestamp::now(),
+            awaits_host_files: store::awaits_offer(&host),
             bootstrap,
             reach,
             token_end: renewed.and_then(|bootstrap| api::token_end(&bootstrap.token)),

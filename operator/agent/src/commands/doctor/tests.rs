@@ -53,6 +53,7 @@ fn healthy() -> Facts {
         reach: Some(Ok(ConnectivityInfo { host: host(&json!({})), lacks: Vec::new() })),
         token_end: Timestamp::from_second(90 * 24 * 3600).ok(),
         sealing_key: None,
+        awaits_host_files: false,
         clock_held: Some(true),
         packages: packages.map(|(package, version)| (package, version.to_owned())).into(),
         missing: BTreeSet::new(),
@@ -104,6 +105,11 @@ fn a_healthy_member_has_only_ok_lines() {
     let lines: Vec<_> = checks::all(&healthy()).iter().map(ToString::to_string).collect();
     assert_eq!(lines[0], "ok    health     no problem found; quorate, members: 0");
     assert!(lines.contains(&"ok    bootstrap  PveHost pve/n1".to_owned()));
+}
+
+#[test]
+fn saved_files_that_were_not_offered_are_mentioned() {
+    one(Note, "host files: the saved ones", |facts| facts.awaits_host_files = true);
 }
 
 #[test]

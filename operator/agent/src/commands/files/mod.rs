@@ -4,7 +4,7 @@ mod log;
 mod moment;
 mod past;
 mod plan;
-mod print;
+pub(super) mod print;
 mod selection;
 mod target;
 #[cfg(test)]

@@ -21,7 +21,7 @@ pub(super) fn writing(Writing { time_secs, node }: &Writing) -> String {
 }
 
 /// Whoever may edit a guest can put a terminal's control sequences into its file.
-pub(super) fn printable(text: &str) -> String {
+pub(crate) fn printable(text: &str) -> String {
     let is_control = |it: char| it.is_control() && !['\n', '\t'].contains(&it);
     text.replace(is_control, "\u{fffd}")
 }
