@@ -17,7 +17,7 @@ use crate::dialogue::wait;
 use crate::enrolment::{Enrolment, Request, Settings, enrol, lifetime_warning};
 use crate::exit::refuse;
 use crate::source::live::{allows_edits, is_connected};
-use crate::ssh::{Installed, Reach, Session};
+use crate::ssh::{Reach, Session};
 use crate::{interruption, node_server};
 
 /// Three heartbeats of the default period, and the time in which the operator notices.
@@ -204,7 +204,8 @@ impl Enroller<'_> {
         // An open connection outlasts the rule that has admitted it.
         let is_tested = needs_enrolment || self.settings.is_server_here;
         let missing_rule = if is_tested { self.check_reach(&mut session).await? } else { None };
-        let needs_agent = if needs_enrolment { self.prepare(&mut session).await? } else { None };
+        let needs_agent =
+            if needs_enrolment { self.package.needed_version(&mut session).await? } else { None };
         let wants_qdevice =
             !is_witness && needs_enrolment && !self.renew && session.facts.lacks_qdevice;
         let has_consent = identity.is_connected && identity.object.is_some_and(allows_edits);
@@ -262,18 +263,6 @@ impl Enroller<'_> {
             return Err(HostError::ApiUnreachable(self.settings.server.clone()));
         }
         Ok(())
-    }
-
-    /// Checks what an enrolment needs. Returns the agent's version if it has to be installed.
-    async fn prepare(&self, session: &mut Session) -> Result<Option<String>, HostError> {
-        if session.facts.agent_version.is_some() && !self.package.exists() {
-            return Ok(None);
-        }
-        let upload = self.package.upload(session).await?;
-        Ok(match upload.installed {
-            Installed::Missing | Installed::Outdated => Some(upload.version),
-            Installed::Same | Installed::Newer => None,
-        })
     }
 
     async fn run_one(&self, host: &mut Checked) -> Result<(), HostError> {

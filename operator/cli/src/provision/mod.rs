@@ -6,6 +6,7 @@
 mod enroller;
 mod error;
 pub mod firewall;
+pub mod host_files;
 pub mod identity;
 mod package;
 pub mod spare_package;

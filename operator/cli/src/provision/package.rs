@@ -6,7 +6,7 @@ use anyhow::ensure;
 
 use super::HostError;
 use crate::input::Input;
-use crate::ssh::{Session, Upload};
+use crate::ssh::{Installed, Session, Upload};
 
 /// Where the standalone server keeps the package.
 const DEFAULT_PATH: &str = "/usr/share/pvecm-server/pvecm-agent.deb";
@@ -42,6 +42,18 @@ impl Package {
     /// Whether there is a package.
     pub const fn exists(&self) -> bool {
         self.0.is_some()
+    }
+
+    /// Uploads the package, and returns its version if the host has to install it.
+    pub async fn needed_version(&self, session: &mut Session) -> Result<Option<String>, HostError> {
+        if session.facts.agent_version.is_some() && !self.exists() {
+            return Ok(None);
+        }
+        let upload = self.upload(session).await?;
+        Ok(match upload.installed {
+            Installed::Missing | Installed::Outdated => Some(upload.version),
+            Installed::Same | Installed::Newer => None,
+        })
     }
 
     /// Copies the package to a host and checks that it fits. The host's dpkg reads it, because

@@ -21,7 +21,7 @@ impl Reply {
         self.0.get(key).filter(|value| !value.is_empty()).cloned()
     }
 
-    fn file(&self, key: &str) -> Option<String> {
+    pub fn file(&self, key: &str) -> Option<String> {
         let bytes = BASE64_STANDARD.decode(self.get(key)?).ok()?;
         Some(String::from_utf8_lossy(&bytes).into_owned())
     }
@@ -85,6 +85,14 @@ pub enum Reach {
     Failed {
         source: Option<IpAddr>,
     },
+}
+
+/// Output or a question of a command on the host.
+#[derive(Debug, Deserialize)]
+pub struct Prompt {
+    pub text: String,
+    /// `None` for output. A question without options takes yes or no.
+    pub options: Option<Vec<String>>,
 }
 
 /// The two files that the nodes need for an external QNetd, in Base64.

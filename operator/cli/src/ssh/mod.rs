@@ -12,7 +12,7 @@ use std::fmt;
 use std::str::FromStr;
 
 pub use self::error::SshError;
-pub use self::facts::{Enrolled, Facts, Installed, QnetdCertificates, Reach, Upload};
+pub use self::facts::{Enrolled, Facts, Installed, Prompt, QnetdCertificates, Reach, Upload};
 pub use self::session::{Session, cluster_trust};
 
 /// A host as `ssh` takes it: `HOST`, `USER@HOST` or an `ssh://` URL. The default user is root.

@@ -71,6 +71,7 @@ reach() {
 
 # Stores a package of $1 bytes from standard input, and compares it with the installed agent.
 upload() {
+    rm -rf "$directory"
     directory=$(mktemp -d -t pvecm-package.XXXXXX)
     package=$directory/pvecm-agent.deb
     head --bytes="$1" >"$package"
@@ -178,6 +179,15 @@ enrol() {
     output=$(head --bytes="$1" | pvecm-agent enrol --other-name ${2:+--replace-server} - 2>&1) || fail "$output"
 }
 
+# Offers the saved files of $1 bytes from standard input. If $2 is set, the user has agreed. The agent
+# writes replies of its own, and reads the answers to its questions.
+offer_files() {
+    [ -n "$directory" ] || directory=$(mktemp -d -t pvecm-files.XXXXXX)
+    head --bytes="$1" >"$directory/saved.json"
+    { output=$(pvecm-agent host-files restore --relay --from "$directory/saved.json" ${2:+--yes} 2>&1 >&3); } 3>&1 ||
+        fail "${output#Error: }"
+}
+
 # apt must not remove corosync-qdevice later, as a package that only the agent has needed.
 purge_agent() {
     [ -z "$(installed_version corosync-qdevice)" ] || apt-mark manual corosync-qdevice >/dev/null
@@ -230,6 +240,8 @@ serve() {
         install-qnetd) install_package corosync-qnetd ;;
         purge-agent) purge_agent ;;
         enrol) enrol "$first" "$second" ;;
+        saved-files) reply saved "$(encoded "/var/lib/pvecm-agent/host-files/$first.json")" ;;
+        offer-files) offer_files "$first" "$second" ;;
         qnetd-clients) qnetd_clients "$first" ;;
         qnetd-certificates) qnetd_certificates "$first" ;;
         allow-host-edits) output=$(pvecm-agent host-edits allow 2>&1) || fail "$output" ;;

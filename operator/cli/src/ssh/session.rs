@@ -1,6 +1,6 @@
 //! One login to a host, and the requests that `remote.sh` serves.
 
-use std::io;
+use std::io::{self, IsTerminal as _};
 use std::path::Path;
 use std::process::Stdio;
 use std::sync::Arc;
@@ -14,7 +14,7 @@ use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
 use super::facts::Reply;
-use super::{Destination, Facts, QnetdCertificates, Reach, SshError, Upload};
+use super::{Destination, Facts, Prompt, QnetdCertificates, Reach, SshError, Upload};
 use crate::output;
 
 const SCRIPT: &str = include_str!("remote.sh");
@@ -27,6 +27,16 @@ const OPTIONS: [&str; 5] = [
     "RemoteCommand=none",
     "ClearAllForwardings=yes",
 ];
+/// Outlasts the rollback of a restored network.
+const PATIENT: &str = "ServerAliveCountMax=30";
+/// Makes `ssh` show the fingerprint and ask, as for an unknown host. It changes no list of known hosts.
+const NEW_HOST_KEY: [&str; 4] = [
+    PATIENT,
+    "UserKnownHostsFile=/dev/null",
+    "GlobalKnownHostsFile=/dev/null",
+    "StrictHostKeyChecking=ask",
+];
+const RESTORE_FILES: &str = "restore its files";
 /// Includes the five minutes for which apt waits for its lock.
 const REQUEST_MINUTES: u64 = 15;
 const EXIT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -52,12 +62,16 @@ impl Session {
     /// Logs in. `ssh` may ask for a password or about a host key on the terminal, so there is no
     /// timeout, and callers open one session at a time.
     pub async fn open(destination: &Destination) -> Result<Self, SshError> {
-        Self::open_as(destination, destination).await
+        Self::open_as(destination, destination, &[]).await
     }
 
     /// Logs in at `destination`, which has the host key of `name`.
-    async fn open_as(destination: &Destination, name: &Destination) -> Result<Self, SshError> {
-        let mut session = Self::spawn(destination, name).map_err(SshError::Spawn)?;
+    async fn open_as(
+        destination: &Destination,
+        name: &Destination,
+        options: &[&str],
+    ) -> Result<Self, SshError> {
+        let mut session = Self::spawn(destination, name, options).map_err(SshError::Spawn)?;
         let reply = session.exchange("inspect the host", &[SCRIPT.as_bytes()]).await?;
         session.is_logging_in.store(false, Ordering::Relaxed);
         if reply.get("uid").as_deref() != Some("0") {
@@ -73,8 +87,35 @@ impl Session {
         name: &Destination,
         address: Option<Destination>,
     ) -> Result<Self, SshError> {
-        match (Self::open(name).await, address) {
-            (Err(SshError::UnknownName(_)), Some(address)) => Self::open_as(&address, name).await,
+        Self::open_either(name, address.as_ref(), &[]).await
+    }
+
+    /// Like [`Self::open_named`], for a host that has a new host key and may restart its network.
+    pub async fn open_reinstalled(
+        name: &Destination,
+        address: Option<Destination>,
+    ) -> Result<Self, SshError> {
+        match Self::open_either(name, address.as_ref(), &[PATIENT]).await {
+            Err(SshError::HostKeyChanged(_)) if io::stdin().is_terminal() => {
+                output::note(format!(
+                    "{name}: a reinstallation changes the host key. Compare the new one with \
+                     `ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key` at the host's console."
+                ));
+                Self::open_either(name, address.as_ref(), &NEW_HOST_KEY).await
+            }
+            result => result,
+        }
+    }
+
+    async fn open_either(
+        name: &Destination,
+        address: Option<&Destination>,
+        options: &[&str],
+    ) -> Result<Self, SshError> {
+        match (Self::open_as(name, name, options).await, address) {
+            (Err(SshError::UnknownName(_)), Some(address)) => {
+                Self::open_as(address, name, options).await
+            }
             (result, _) => result,
         }
     }
@@ -152,13 +193,39 @@ impl Session {
         self.request("allow host edits", "allow-host-edits", &[]).await.map(drop)
     }
 
-    fn spawn(destination: &Destination, name: &Destination) -> io::Result<Self> {
+    /// The document in which this host keeps a node's own files.
+    pub async fn saved_host_files(&mut self, node: &NodeName) -> Result<Option<Vec<u8>>, SshError> {
+        let reply =
+            self.request("read the saved files", &format!("saved-files {node}"), &[]).await?;
+        Ok(reply.file("saved").map(String::into_bytes))
+    }
+
+    /// Starts the agent's restore of these files, and returns its first prompt.
+    pub async fn offer_host_files(
+        &mut self,
+        saved: &[u8],
+        is_agreed: bool,
+    ) -> Result<Option<Prompt>, SshError> {
+        let request = format!("offer-files {} {}", saved.len(), if is_agreed { "yes" } else { "" });
+        prompt_of(&self.request(RESTORE_FILES, &request, saved).await?)
+    }
+
+    /// Answers the last prompt if it was a question. `None` once the restore has ended.
+    pub async fn next_prompt(
+        &mut self,
+        answer: Option<String>,
+    ) -> Result<Option<Prompt>, SshError> {
+        let line = answer.map(|answer| answer + "\n").unwrap_or_default();
+        prompt_of(&self.exchange_in_time(RESTORE_FILES, &[line.as_bytes()]).await?)
+    }
+
+    fn spawn(destination: &Destination, name: &Destination, options: &[&str]) -> io::Result<Self> {
         let mut command = Command::new(if destination.is_local() { "sh" } else { "ssh" });
         if destination.is_local() {
             // Ctrl-C must not interrupt dpkg.
             command.process_group(0);
         } else {
-            command.args(OPTIONS.iter().flat_map(|&option| ["-o", option]));
+            command.args(OPTIONS.iter().chain(options).flat_map(|&option| ["-o", option]));
             command.args(name.host().map(cluster_trust).unwrap_or_default());
             command.args(["--", &destination.to_string(), "sh"]);
         }
@@ -187,9 +254,16 @@ impl Session {
         line: &str,
         payload: &[u8],
     ) -> Result<Reply, SshError> {
-        let parts = [line.as_bytes(), b"\n", payload];
+        self.exchange_in_time(action, &[line.as_bytes(), b"\n", payload]).await
+    }
+
+    async fn exchange_in_time(
+        &mut self,
+        action: &'static str,
+        parts: &[&[u8]],
+    ) -> Result<Reply, SshError> {
         let limit = Duration::from_secs(REQUEST_MINUTES * 60);
-        let reply = timeout(limit, self.exchange(action, &parts)).await;
+        let reply = timeout(limit, self.exchange(action, parts)).await;
         reply.unwrap_or(Err(SshError::Timeout { action, minutes: REQUEST_MINUTES }))
     }
 
@@ -223,6 +297,11 @@ impl Session {
         }
         Err(io::ErrorKind::UnexpectedEof.into())
     }
+}
+
+fn prompt_of(reply: &Reply) -> Result<Option<Prompt>, SshError> {
+    let prompt = reply.get("prompt").map(|text| serde_json::from_str(&text)).transpose();
+    prompt.map_err(|error| SshError::Command { action: RESTORE_FILES, cause: error.to_string() })
 }
 
 /// On a node, makes `ssh` accept the host key that Proxmox VE has on record for another node. Before

@@ -88,7 +88,8 @@ pub async fn log_in_to_all(hosts: &[PveHost], failures: &mut Failures) -> Vec<Se
     sessions
 }
 
-async fn log_in(host: &PveHost) -> Result<Session, HostError> {
+/// Logs in to the machine whose agent reports to this object.
+pub async fn log_in(host: &PveHost) -> Result<Session, HostError> {
     let status = host.status.clone().unwrap_or_default();
     let hostname = status.hostname.unwrap_or_else(|| host.name_any());
     // A standalone server is often its own witness, and has no SSH key for itself.

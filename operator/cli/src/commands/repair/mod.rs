@@ -9,6 +9,7 @@ mod healthy;
 mod lost_writes;
 mod mandate;
 mod other_files;
+mod reinstalled;
 pub mod standalone;
 
 use std::time::Duration;
@@ -70,6 +71,8 @@ pub struct Args {
     #[arg(long, default_value = "15m", value_name = "DURATION")]
     #[arg(value_parser = duration::parse_timeout)]
     timeout: Duration,
+    #[command(flatten)]
+    reinstalled: reinstalled::Flags,
 }
 
 /// One run of the command.
@@ -91,15 +94,27 @@ struct Session<'a> {
 
 /// Runs `repair`. The exit code is 0 only if the cluster ends healthy, or is dissolved.
 pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
+    let editor = Editor::open(connection, args.cluster.name()).await?;
+    let snapshot = editor.snapshot().await?;
+    if args.standalone.is_empty() {
+        Box::pin(reinstalled::prepare(&args.reinstalled, args.yes, &snapshot, connection)).await?;
+    }
     interruption::leaves(
         "a repair that has started ends by itself; run the command again for the others",
     );
-    Box::pin(repair(&Editor::open(connection, args.cluster.name()).await?, args)).await
+    Box::pin(repair_from(&editor, args, snapshot)).await
 }
 
-/// Like [`run`], for a cluster that is known.
+/// Like [`run`], for a cluster that is known. It logs in to no host.
 pub async fn repair(editor: &Editor, args: &Args) -> anyhow::Result<Verdict> {
-    let mut snapshot = editor.snapshot().await?;
+    Box::pin(repair_from(editor, args, editor.snapshot().await?)).await
+}
+
+async fn repair_from(
+    editor: &Editor,
+    args: &Args,
+    mut snapshot: ClusterSnapshot,
+) -> anyhow::Result<Verdict> {
     let (mut mandate, has_acted) = (Mandate::default(), !args.standalone.is_empty());
     if has_acted {
         mandate = Mandate::for_standalone(&args.standalone, &snapshot);
