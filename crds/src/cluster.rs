@@ -200,6 +200,9 @@ pub struct PveClusterSpec {
     /// The history of /etc/pve on each host. It is on if unset.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub file_history: Option<FileHistory>,
+    /// An encrypted copy of /etc/pve and of the nodes' own files, from which the cluster can be rebuilt.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub outside_copy: Option<crate::outside_copy::OutsideCopy>,
 }
 
 impl PveClusterSpec {

@@ -18,6 +18,7 @@ pub mod host;
 pub mod install;
 pub mod maintenance;
 mod node_reference;
+pub mod outside_copy;
 pub mod problem;
 pub mod reference;
 pub mod restore_detection;

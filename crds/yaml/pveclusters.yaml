@@ -481,6 +481,33 @@ spec:
                 required:
                 - enabled
                 type: object
+              outsideCopy:
+                description: An encrypted copy of /etc/pve and of the nodes' own files, from which the cluster can be rebuilt.
+                nullable: true
+                properties:
+                  keepDaily:
+                    description: The number of days whose last copy is kept, 1 to 3650. Defaults to 30. Days without a copy do not count, and the ten newest copies are always kept.
+                    format: int32
+                    maximum: 3650.0
+                    minimum: 1.0
+                    nullable: true
+                    type: integer
+                  recipient:
+                    description: The public key for which the copies are encrypted, as `age-keygen` prints it. Its private key can read every secret in /etc/pve.
+                    maxLength: 62
+                    minLength: 62
+                    pattern: ^age1[a-z0-9]*$
+                    type: string
+                  storage:
+                    description: The ID of a Proxmox VE storage that has a directory, such as an NFS share. It must not be on a node's root file system.
+                    maxLength: 64
+                    minLength: 2
+                    pattern: ^[A-Za-z][A-Za-z0-9._-]*$
+                    type: string
+                required:
+                - recipient
+                - storage
+                type: object
               quorum:
                 description: The QDevice, which provides votes from outside the cluster.
                 nullable: true

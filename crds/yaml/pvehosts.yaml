@@ -768,6 +768,33 @@ spec:
                     required:
                     - delaySeconds
                     type: object
+                  outsideCopy:
+                    description: The cluster's `spec.outsideCopy`.
+                    nullable: true
+                    properties:
+                      keepDaily:
+                        description: The number of days whose last copy is kept, 1 to 3650. Defaults to 30. Days without a copy do not count, and the ten newest copies are always kept.
+                        format: int32
+                        maximum: 3650.0
+                        minimum: 1.0
+                        nullable: true
+                        type: integer
+                      recipient:
+                        description: The public key for which the copies are encrypted, as `age-keygen` prints it. Its private key can read every secret in /etc/pve.
+                        maxLength: 62
+                        minLength: 62
+                        pattern: ^age1[a-z0-9]*$
+                        type: string
+                      storage:
+                        description: The ID of a Proxmox VE storage that has a directory, such as an NFS share. It must not be on a node's root file system.
+                        maxLength: 64
+                        minLength: 2
+                        pattern: ^[A-Za-z][A-Za-z0-9._-]*$
+                        type: string
+                    required:
+                    - recipient
+                    - storage
+                    type: object
                   rehearsal:
                     description: The addresses and names that the cluster's spec takes away from its nodes. The agent answers as for `spec.rehearsal`, and repeats that while the question stands.
                     nullable: true
@@ -1614,6 +1641,37 @@ spec:
                       type: object
                     maxItems: 512
                     type: array
+                  outsideCopy:
+                    description: The outside copy, on the node that writes it.
+                    nullable: true
+                    properties:
+                      failure:
+                        description: Why the attempt has failed.
+                        maxLength: 1024
+                        nullable: true
+                        type: string
+                      recipient:
+                        description: Its recipient.
+                        maxLength: 62
+                        type: string
+                      signer:
+                        description: The public key with which it is signed, for the recovery sheet.
+                        maxLength: 64
+                        nullable: true
+                        type: string
+                      storage:
+                        description: The storage of that attempt.
+                        maxLength: 64
+                        type: string
+                      writtenAt:
+                        description: When the newest copy was written. A cluster that does not change gets no new one.
+                        format: date-time
+                        nullable: true
+                        type: string
+                    required:
+                    - recipient
+                    - storage
+                    type: object
                   pathTests:
                     description: Tests of the paths on which corosync is not connected, and paths that drop large packets.
                     items:

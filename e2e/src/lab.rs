@@ -272,6 +272,12 @@ impl Lab {
         self.host(name)?.wipe(&Layers::of(&self.state, debian::roots(self.options.release()?)?))
     }
 
+    /// Like [`Self::wipe`], but keeps the old disk. The next call puts that one back.
+    pub fn swap_disk(&self, name: &str) -> Result<()> {
+        self.host(name)?
+            .swap_disk(&Layers::of(&self.state, debian::roots(self.options.release()?)?))
+    }
+
     /// Reinstalls a powered-off host and enrols it again, as a new machine with the same name.
     pub fn reinstall(&self, name: &str) -> Result<()> {
         let host = self.host(name)?;

@@ -45,6 +45,7 @@ pub fn adopted(
     let spec = PveClusterSpec {
         notifications: None,
         file_history: None,
+        outside_copy: None,
         networks: Vec::new(),
         management: None,
         repairs: None,

@@ -55,6 +55,7 @@ impl<'a> Claims<'a> {
             notifications: notifications(cluster),
             maintenance: None,
             file_history: cluster.spec.file_history,
+            outside_copy: cluster.spec.outside_copy.clone(),
             rehearsal: None,
             failed_trials: Vec::new(),
             accepted: cluster.spec.accepted(),
@@ -106,6 +107,7 @@ impl<'a> Claims<'a> {
             notifications,
             maintenance,
             file_history,
+            outside_copy,
             rehearsal,
             failed_trials,
             accepted,
@@ -118,6 +120,7 @@ impl<'a> Claims<'a> {
             && *accepted == common.accepted
             && *failed_trials == self.failed_trials(host)
             && *file_history == common.file_history
+            && *outside_copy == common.outside_copy
             && *maintenance == self.task(host)
             && *removed_as_dead == self.was_dead(host)
             && missed_rollback.as_ref() == self.missed_rollbacks.get(host.as_str())

@@ -44,6 +44,9 @@ pub struct HostHealth {
     /// The database of /etc/pve, while it is a member's and does not accept writes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub database: Option<IdleDatabase>,
+    /// The outside copy, on the node that writes it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub outside_copy: Option<crate::outside_copy::OutsideCopyStatus>,
     /// How far the agent has come with trying SSH and port 8006 of the other nodes. Failures are among
     /// the findings. Absent on a host without Proxmox VE's tools.
     #[serde(default, skip_serializing_if = "Option::is_none")]

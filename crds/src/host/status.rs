@@ -276,6 +276,9 @@ pub struct HostCluster {
     /// The cluster's `spec.fileHistory`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub file_history: Option<crate::file_history::FileHistory>,
+    /// The cluster's `spec.outsideCopy`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub outside_copy: Option<crate::outside_copy::OutsideCopy>,
     /// The addresses and names that the cluster's spec takes away from its nodes. The agent answers as
     /// for `spec.rehearsal`, and repeats that while the question stands.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -1,5 +1,5 @@
 //! `pvecm-fleet`, the binary behind `cargo xtask bench fleet`, `cargo xtask bench live`
-//! ([`live`]) and `cargo xtask bench history` ([`history`]).
+//! ([`live`]), `cargo xtask bench history` ([`history`]) and `cargo xtask bench copy`.
 //!
 //! `fleet` measures the memory and CPU use of the operator and the agent, with one cluster and with
 //! a thousand.
@@ -13,6 +13,7 @@ mod history;
 mod idle_load;
 mod live;
 mod objects;
+mod outside_copy;
 mod process;
 mod release_operator;
 mod single_cluster;
@@ -30,6 +31,8 @@ enum Benchmark {
     Live(live::Args),
     /// Times the writes of pmxcfs with and without the history of /etc/pve.
     History(history::Args),
+    /// Times an outside copy of many guests, beside `tar`.
+    Copy(history::Args),
 }
 
 /// The options of `fleet`.
@@ -70,6 +73,7 @@ fn main() -> Result<()> {
         }
         Benchmark::Live(args) => live::measure(&args),
         Benchmark::History(args) => history::measure(&args),
+        Benchmark::Copy(args) => outside_copy::measure(&args),
     }
 }
 

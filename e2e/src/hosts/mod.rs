@@ -93,16 +93,33 @@ impl<'lab> Host<'lab> {
 
     /// Replaces the disk with an empty one, as a reinstallation does. The host must be off.
     pub(crate) fn wipe(&self, layers: &Layers) -> Result<()> {
-        ensure!(!self.is_on()?, "cannot wipe {}: power it off first", self.name());
-        let mut unmount = self.supervisor.enter("umount");
-        command::run(unmount.arg(self.disk("root")))?;
-        for part in ["upper", "work"] {
-            fs::remove_dir_all(self.disk(part))?;
-        }
+        self.unmount_disk()?;
+        fs::remove_dir_all(self.disk("upper"))?;
         self.make_disk(layers)
     }
 
-    fn make_disk(&self, layers: &Layers) -> Result<()> {
+    /// Exchanges the disk with the spare one, which is a fresh installation at first.
+    pub(crate) fn swap_disk(&self, layers: &Layers) -> Result<()> {
+        ensure!(!self.has_own_kernel(), "only a container has a spare disk");
+        self.unmount_disk()?;
+        let [upper, spare, taken] = ["upper", "spare", "taken"].map(|dir| self.disk(dir));
+        fs::rename(&upper, &taken)?;
+        if spare.exists() {
+            fs::rename(&spare, upper)?;
+            self.mount_disk(layers)?;
+        } else {
+            self.make_disk(layers)?;
+        }
+        Ok(fs::rename(taken, spare)?)
+    }
+
+    fn unmount_disk(&self) -> Result<()> {
+        ensure!(!self.is_on()?, "cannot replace the disk of {}: power it off first", self.name());
+        command::run(self.supervisor.enter("umount").arg(self.disk("root")))?;
+        Ok(fs::remove_dir_all(self.disk("work"))?)
+    }
+
+    fn mount_disk(&self, layers: &Layers) -> Result<()> {
         let [upper, work, merged] = ["upper", "work", "root"].map(|dir| self.disk(dir));
         for dir in [&upper, &work, &merged] {
             fs::create_dir_all(dir)?;
@@ -124,12 +141,17 @@ impl<'lab> Host<'lab> {
         );
         let mut mount = self.supervisor.enter("mount");
         mount.args(["-t", "overlay", "overlay", "-o", &options]).arg(&merged);
-        command::run(&mut mount)?;
+        command::run(&mut mount).map(drop)
+    }
+
+    fn make_disk(&self, layers: &Layers) -> Result<()> {
+        self.mount_disk(layers)?;
         let mut keys = self.supervisor.enter("chroot");
-        keys.arg(&merged).args(["sh", "-ec", MAKE_SSH_KEYS, "sh", self.name()]);
+        keys.arg(self.disk("root")).args(["sh", "-ec", MAKE_SSH_KEYS, "sh", self.name()]);
         command::run(keys.env("PATH", command::PATH))
             .with_context(|| format!("could not generate the SSH keys of {}", self.name()))?;
         if self.has_own_kernel() {
+            let [_, base] = layers.below(self)?;
             own_kernel::make_image(self, &base)?;
         }
         Ok(())

@@ -54,6 +54,7 @@ mod monitoring;
 mod networks;
 mod no_server;
 mod offline_validation;
+mod outside_copy;
 mod own_kernel;
 mod plugin_output;
 mod previous_release;

@@ -5,7 +5,7 @@ mod access;
 mod backup;
 mod certificates;
 mod keys;
-mod on_node;
+pub mod on_node;
 mod package;
 mod ports;
 mod replacement;
@@ -120,7 +120,7 @@ fn documented(line: &str) -> Result<&str> {
 }
 
 /// Runs a script that must fail with this message.
-fn refuses(host: &Host<'_>, script: &str, message: &str) -> Result<()> {
+pub fn refuses(host: &Host<'_>, script: &str, message: &str) -> Result<()> {
     let output = host.exec(&["sh", "-c", &format!("exec 2>&1; {script}")])?;
     ensure!(!output.success() && output.stdout.contains(message), "`{script}`: {output:?}");
     Ok(())

@@ -34,7 +34,7 @@ const fn other(name: &'static str, purpose: &'static str) -> Entry {
 }
 
 /// The tasks with their commands, in the order of the help.
-pub(crate) const TASKS: [(&str, &[Entry]); 7] = [
+pub(crate) const TASKS: [(&str, &[Entry]); 8] = [
     (
         "Find out what is wrong",
         &[
@@ -88,6 +88,19 @@ pub(crate) const TASKS: [(&str, &[Entry]); 7] = [
         &[
             everyday("adopt", "Start managing an existing cluster"),
             everyday("create", "Create a cluster from hosts that are in none"),
+        ],
+    ),
+    (
+        "Survive the loss of all nodes",
+        &[
+            other("copy enable", "Write encrypted copies to a storage"),
+            other("copy disable", "Stop writing copies"),
+            other("copy write", "Write a copy now"),
+            other("copy sheet", "Complete a recovery sheet from your own key"),
+            other("copy verify", "Check a copy with its recovery sheet"),
+            other("copy restore", "Put a copy on this new installation"),
+            other("rebuild", "Form the cluster again around that node"),
+            other("copy release-guests", "Let the guests start after a restore"),
         ],
     ),
     (
@@ -149,9 +162,16 @@ pub fn route<Word: AsRef<OsStr>>(words: &[Word]) -> (Target, &[Word]) {
         Some("doctor" | "files" | "host-edits" | "host-files" | "enrol" | "try" | "observe") => {
             (Target::Agent, words)
         }
+        Some("copy") if !is_copy_setting(words) => (Target::Agent, words),
         Some("login" | "logins" | "revoke") => (Target::Server, words),
         Some("server") => (Target::Server, &words[1..]),
         Some("kubectl") => (Target::Kubectl, &words[1..]),
         _ => (Target::Plugin, words),
     }
+}
+
+/// Whether this is a `copy` command that concerns the spec. Without a server, the agent has the settings.
+pub(crate) fn is_copy_setting<Word: AsRef<OsStr>>(words: &[Word]) -> bool {
+    let word = |at: usize| words.get(at).and_then(|word| word.as_ref().to_str());
+    word(0) == Some("copy") && matches!(word(1), Some("enable" | "disable" | "sheet"))
 }

@@ -65,6 +65,11 @@ fn start(words: &[OsString]) -> Result<ExitCode> {
     let first = words.first().map(|word| word.to_string_lossy()).unwrap_or_default();
     match Location::find(Path::new("/"))? {
         Location::Here => Err(local::exec(target, arguments)),
+        Location::Nowhere
+            if commands::is_copy_setting(words) && local::is_installed(Target::Agent) =>
+        {
+            Err(local::exec(Target::Agent, arguments))
+        }
         // A stale record on the server's former node must not send the command around in a circle.
         _ if forward::is_forwarded() => Err(local::exec(target, arguments)),
         Location::Remote(server) if server.node.is_some() => forward::run(&server, words),

@@ -79,14 +79,18 @@ pub fn ui() -> Result<()> {
     cargo::run(&["bench", "--quiet", "--locked", "--package", "kubectl-pvecm", "--bench", "ui"])
 }
 
-/// Runs `fleet`, `live` or `history` in the lab. Builds the release operator and agent first, unless the
+/// Runs a benchmark in the lab. Builds the release operator and agent first, unless the
 /// arguments ask for the help or for debug binaries.
 pub fn in_lab(benchmark: &str, arguments: &[String]) -> Result<ExitCode> {
     packages::ensure()?;
     cargo::build_lab(&["--bin=pvecm-fleet"])?;
     if !arguments.iter().any(|argument| ["--debug", "--help", "-h"].contains(&argument.as_str())) {
-        // `history` measures no operator.
-        if benchmark == "history" { package::build_shipped() } else { build_release() }?;
+        // These two measure no operator.
+        if ["history", "copy"].contains(&benchmark) {
+            package::build_shipped()
+        } else {
+            build_release()
+        }?;
     }
     let mut program = Command::new(cargo::target().join("debug/pvecm-fleet"));
     if benchmark == "fleet" && std::env::var_os(ASSETS).is_none() {

@@ -143,6 +143,13 @@ enum Subject {
         #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
         arguments: Vec<String>,
     },
+    /// Times an outside copy of many guests, beside `tar`.
+    #[command(disable_help_flag = true)]
+    Copy {
+        /// The options of the benchmark. See `cargo xtask bench copy --help`.
+        #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
+        arguments: Vec<String>,
+    },
     /// Times the writes of pmxcfs with and without the history of /etc/pve.
     #[command(disable_help_flag = true)]
     History {
@@ -178,6 +185,7 @@ fn main() -> Result<ExitCode> {
         Command::Bench { what: Subject::Ui } => bench::ui().map(|()| ExitCode::SUCCESS),
         Command::Bench { what: Subject::Fleet { arguments } } => bench::in_lab("fleet", &arguments),
         Command::Bench { what: Subject::Live { arguments } } => bench::in_lab("live", &arguments),
+        Command::Bench { what: Subject::Copy { arguments } } => bench::in_lab("copy", &arguments),
         Command::Bench { what: Subject::History { arguments } } => {
             bench::in_lab("history", &arguments)
         }

@@ -42,7 +42,8 @@ const FOR_RUNNING: &[&str] = &[
     "systemd-container",
     "util-linux",
     "procps",
-    // A command of the manual.
+    // Commands of the manual.
+    "age",
     "sqlite3",
     // Argo CD's health checks are Lua 5.1.
     "lua5.1",

@@ -314,6 +314,10 @@ const HISTORY: &[Case<Host>] = &[
             deletion.writes.insert("a".to_owned());
         },
     ),
+    (Code::OutsideCopyFailed, "/mnt/pve/nas is not mounted", |host| {
+        host.inspection.copy_failure = Some("/mnt/pve/nas is not mounted".to_owned());
+    }),
+    (Code::GuestsHeld, "No guest starts by itself", |host| host.inspection.are_guests_held = true),
     (Code::HistoryStopped, "the disk is full", |host| {
         host.history.failure = Some("the disk is full".to_owned());
     }),

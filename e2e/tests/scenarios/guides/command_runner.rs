@@ -58,8 +58,8 @@ const NEED_MORE: [&str; 14] = [
 /// The lab's hosts have no jq. Only a page for contributors uses it.
 const NOT_IN_A_LAB: [&str; 1] = ["| jq "];
 
-/// The scenarios `git_examples` run the commands of this page, because they need Flux.
-const GIT_GUIDE: &str = "gitops.md";
+/// The scenarios `git_examples` and `outside_copy` run the commands of these pages.
+const RUN_ELSEWHERE: [&str; 2] = ["gitops.md", "rebuild.md"];
 
 /// The name of the `PveChange` in the documentation's examples.
 const CHANGE: &str = "prod-7";
@@ -174,7 +174,9 @@ fn lines_under(dir: &Path) -> Result<BTreeSet<String>> {
         let path = entry?.path();
         if path.is_dir() {
             lines.extend(lines_under(&path)?);
-        } else if path.extension().is_some_and(|it| it == "md") && !path.ends_with(GIT_GUIDE) {
+        } else if path.extension().is_some_and(|it| it == "md")
+            && !RUN_ELSEWHERE.iter().any(|it| path.ends_with(it))
+        {
             lines.extend(lines_in(&path)?);
         }
     }

@@ -8,10 +8,11 @@ use pvecm_e2e::{binaries, command};
 use super::step::Step;
 
 /// The commands that change neither a cluster nor its spec. The one action of `ui` is `approve`.
-const CHANGE_NOTHING: [&str; 16] = [
+const CHANGE_NOTHING: [&str; 17] = [
     "check",
     "completion",
     "conf",
+    "copy sheet",
     "explain",
     "export",
     "history",
@@ -27,12 +28,15 @@ const CHANGE_NOTHING: [&str; 16] = [
     "whatif",
 ];
 
+/// It needs a cluster that is lost. `outside_copy::cluster` runs it beside HA, a QDevice and the firewall.
+const REBUILD: &str = "rebuild";
+
 #[test]
 fn each_command_that_changes_a_cluster_has_a_step() -> Result<()> {
     let steps = Step::all()?;
     let lines: Vec<&str> = steps.iter().flat_map(Step::command_lines).collect();
     let mut missing = commands_below("")?;
-    for exempt in CHANGE_NOTHING {
+    for exempt in CHANGE_NOTHING.into_iter().chain([REBUILD]) {
         let before = missing.len();
         missing.retain(|command| !begins_with(command, exempt));
         ensure!(missing.len() < before, "the plugin has no command `{exempt}`");

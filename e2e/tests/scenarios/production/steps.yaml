@@ -69,6 +69,17 @@
   - {on: [n2], sh: qm stop 111; qm destroy 111}
   - rememberGuestsOf: [n1]
 
+- name: copy
+  short: true
+  quiet: true
+  members: [n1, n2, n3]
+  do:
+  - {on: [n1], sh: mkdir -p /mnt/backup; mount -t tmpfs backup /mnt/backup}
+  - run: copy enable backup
+  - {on: [n1], sh: ls /mnt/backup/pvecm-copies/*/*.tar}
+  - run: copy disable
+  - {on: [n1, n2, n3], until: test ! -e /var/lib/pvecm-agent/outside-copy.json}
+
 # It leaves a cluster that has nothing but its own SSH trust.
 - name: uninstall
   members: [n1, n2, n3]

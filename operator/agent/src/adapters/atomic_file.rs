@@ -11,7 +11,7 @@ use super::archive::entries;
 use crate::ports::{LedgerStore, MetricsSink};
 
 /// The name prefix of a file or directory that is still being written.
-pub(super) const UNFINISHED: &str = ".pvecm-";
+pub(crate) const UNFINISHED: &str = ".pvecm-";
 
 fn directory_of(path: &Path) -> &Path {
     path.parent().unwrap_or(Path::new("/"))
@@ -49,7 +49,7 @@ pub fn remove_unfinished(directory: &Path) -> io::Result<()> {
 }
 
 /// Reads a file. Returns `None` if it does not exist.
-pub(super) fn read_optional(path: &Path) -> io::Result<Option<Vec<u8>>> {
+pub(crate) fn read_optional(path: &Path) -> io::Result<Option<Vec<u8>>> {
     match fs::read(path) {
         Ok(bytes) => Ok(Some(bytes)),
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),

@@ -83,6 +83,7 @@ impl RealDisk {
             DiskFile::OldAuthkey => (Path::new("/etc/corosync/authkey.old"), 0o400),
             DiskFile::Hosts => (Path::new("/etc/hosts"), 0o644),
             DiskFile::CheckedDatabase => (Path::new("/run/pvecm-agent.checked-database"), 0o600),
+            DiskFile::CopySettings => (Path::new("/var/lib/pvecm-agent/outside-copy.json"), 0o600),
             DiskFile::HistorySettings => (Path::new("/var/lib/pvecm-agent/history.json"), 0o600),
         }
     }

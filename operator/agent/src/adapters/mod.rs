@@ -48,6 +48,7 @@ use std::sync::Arc;
 
 use crate::ports::Host;
 pub use atomic_file::{FileStore, PublicFile, remove_unfinished, replace_file};
+pub(crate) use atomic_file::{UNFINISHED, read_optional};
 pub use boot_query::QUESTION;
 pub use certificates::NodeCertificates;
 pub use command::run_within;
@@ -63,6 +64,7 @@ pub use source_threads::SourceThreads;
 pub use ssh_keys::NodeTrust;
 pub use start_block::StartBlock;
 pub use system_info::{HostName, RealClock, RealSystemInfo, Threads, hostname};
+pub(crate) use trials::old_member::is_old_member;
 
 impl Host {
     /// Builds the adapters for the local machine.

@@ -18,6 +18,7 @@ fn path(note: Note) -> PathBuf {
         Note::Question => "question.json",
         Note::Answers => "answers.json",
         Note::HistorySeen => "history-seen.json",
+        Note::Copy => "outside-copy.json",
     })
 }
 

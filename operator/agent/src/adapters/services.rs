@@ -166,6 +166,7 @@ pub(super) const fn name(unit: Unit) -> &'static str {
         Unit::Qnetd => "corosync-qnetd.service",
         Unit::Gate => "pvecm-agent-gate.service",
         Unit::HostEdit => "pvecm-agent-host-edit.service",
+        Unit::Copy => "pvecm-agent-copy.service",
     }
 }
 

@@ -22,6 +22,7 @@ fn to_071cf263(status: &mut PveHostStatus) {
     if let Some(health) = &mut status.health {
         health.findings.iter_mut().for_each(|finding| finding.steps.clear());
         health.maintenance.iter_mut().for_each(|answer| answer.ceph_objects = None);
+        health.outside_copy = None;
         health.trial_results.clear();
         health.running_guests = None;
         if let Some(trials) = &mut health.trials {

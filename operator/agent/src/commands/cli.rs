@@ -23,7 +23,7 @@ use crate::base::detached::{self, Answer};
 use crate::base::watchdog::{LoopHeartbeat, supervise};
 use crate::base::{memory, systemd};
 use crate::commands::enrol::Enrol;
-use crate::commands::{boot_check, doctor, files, host_edits, host_files};
+use crate::commands::{boot_check, copy, doctor, files, host_edits, host_files};
 use crate::components::status::build::status;
 use crate::host::encryption::SealingKey;
 use crate::host::identity::{Identity, Installed};
@@ -66,6 +66,9 @@ enum Command {
     /// Read the history of /etc/pve, and restore files from it.
     #[command(subcommand)]
     Files(files::Command),
+    /// Keep an encrypted copy outside the cluster, and restore a new installation from it.
+    #[command(subcommand)]
+    Copy(copy::Command),
     /// Check this host for problems; exits with 1 if a check fails.
     Doctor {
         /// The bootstrap file from enrolment.
@@ -121,6 +124,7 @@ impl Cli {
             Command::HostFiles(command) => command.run(),
             // The variable is meant for the log of the service, and changes no result.
             Command::Files(command) => command.run(std::env::args_os().any(|it| it == "--json")),
+            Command::Copy(command) => command.run(),
             Command::Doctor { bootstrap } => {
                 let examine = || block_on(doctor::run(&bootstrap));
                 return Ok(detached::run(doctor::COULD_NOT_RUN, examine));

@@ -2,6 +2,7 @@
 
 pub mod boot_check;
 pub mod cli;
+mod copy;
 pub mod doctor;
 pub(crate) mod enrol;
 pub(crate) mod files;

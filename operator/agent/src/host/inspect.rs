@@ -18,6 +18,7 @@ use pvecm_core::plan::Symptoms;
 use pvecm_core::pve::guest_config::GuestConfig;
 use pvecm_core::pve::guest_import::files::ImportFile;
 use pvecm_core::pve::ha::{Unreached, unreached};
+use pvecm_core::pve::outside_copy::restore::GUESTS_HELD;
 use pvecm_core::pve::references::ReferenceKind;
 
 use crate::host::paths::{PathError, PathRequest, asks, measured};
@@ -70,6 +71,7 @@ pub fn inspect(host: &Host, state: &HostState) -> Reading {
     found.disabled_daemons = host.inspector.disabled_daemons();
     found.overload = host.inspector.overload();
     found.kernels = host.inspector.kernels();
+    found.copy_failure = super::outside_copy::failure(host);
     found.now_secs = host.clock.time().as_second();
     let ended = |unit| host.inspector.ended_unit(unit);
     if state.corosync.is_none() && (state.disk_conf.is_some() || state.pmxcfs_conf.is_some()) {
@@ -83,9 +85,11 @@ pub fn inspect(host: &Host, state: &HostState) -> Reading {
                 host.inspector.trust_files(),
                 host.node_files.node_addresses().remove(&name),
                 host.inspector.status_rounds(),
+                matches!(host.guest_files.read_path(GUESTS_HELD), Ok(Some(_))),
             )
         });
-        (found.trust, found.announced_address, reading.status_rounds) = files.unwrap_or_default();
+        (found.trust, found.announced_address, reading.status_rounds, found.are_guests_held) =
+            files.unwrap_or_default();
         let trials = host
             .ask(Source::Pmxcfs, |host| (host.trials.trial_inputs(), host.ha.files().is_stalled()));
         found.is_ha_stalled = trials.as_ref().is_ok_and(|(_, is_stalled)| *is_stalled);

@@ -15,6 +15,7 @@ pub(crate) mod link_evidence;
 pub(crate) mod no_server;
 pub mod observe;
 pub(crate) mod operations;
+pub(crate) mod outside_copy;
 pub mod paths;
 pub(crate) mod saved_files;
 pub(crate) mod server_log;

@@ -21,6 +21,8 @@ pub enum DiskFile {
     Hosts,
     /// /run/pvecm-agent.checked-database, mode 0600: names the database that had no guests of this host.
     CheckedDatabase,
+    /// /var/lib/pvecm-agent/outside-copy.json, mode 0600: the settings for the outside copy.
+    CopySettings,
     /// /var/lib/pvecm-agent/history.json, mode 0600: the settings for the history of /etc/pve.
     HistorySettings,
 }

@@ -11,6 +11,8 @@ pub enum Note {
     Answers,
     /// When the history last compared itself with the cluster's database.
     HistorySeen,
+    /// The last attempt to write the outside copy.
+    Copy,
 }
 
 /// Keeps notes until the host shuts down.

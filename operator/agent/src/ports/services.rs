@@ -20,6 +20,8 @@ pub enum Unit {
     Gate,
     /// `pvecm-agent-host-edit.service`, which takes one step of a host edit per start.
     HostEdit,
+    /// `pvecm-agent-copy.service`, which brings the outside copy up to date once per start.
+    Copy,
 }
 
 /// The service manager. Each call waits for its result.

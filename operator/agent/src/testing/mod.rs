@@ -364,7 +364,7 @@ impl Services for FakeHost {
                 }
             }
             Unit::Qdevice | Unit::Qnetd => return ready(world.start_device(unit)).boxed(),
-            Unit::HostEdit => return ready(Err(failure("no such unit"))).boxed(),
+            Unit::HostEdit | Unit::Copy => return ready(Err(failure("no such unit"))).boxed(),
             Unit::Gate => {
                 world.gate_asked += 1;
                 if let Some(text) = world.gate_finds.clone() {
@@ -391,7 +391,7 @@ impl Services for FakeHost {
             }
             Unit::PveCluster => self.world().pmxcfs_runs = false,
             Unit::Qdevice | Unit::Qnetd => self.world().device.stop(unit),
-            Unit::Gate | Unit::HostEdit => {}
+            Unit::Gate | Unit::HostEdit | Unit::Copy => {}
         }
         ready(Ok(())).boxed()
     }

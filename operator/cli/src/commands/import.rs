@@ -4,9 +4,12 @@ use std::collections::BTreeMap;
 
 use anyhow::Context as _;
 use clap::ValueEnum;
+use ipnet::IpNet;
 use jiff::Timestamp;
 use kube::api::ListParams;
 use kube::{Api, Client, ResourceExt as _};
+use pvecm_core::conf::Document;
+use pvecm_core::conf::edit::remove_device;
 use pvecm_core::ids::HostName;
 use pvecm_core::plan::adopt::{
     Adoption, Finding, Kind, adopt, adopt_broken, adopt_with_health, choose, places, read_alone,
@@ -163,6 +166,40 @@ impl Import {
         Ok(import)
     }
 
+    /// The `PveCluster` for the corosync.conf of a cluster that no longer runs, without its
+    /// QDevice. Its new hosts tell the
+    /// networks of the addresses. Prints the settings that a spec cannot have.
+    pub fn of_lost(
+        name: &str,
+        namespace: &str,
+        conf: &str,
+        hosts: &[PveHost],
+    ) -> anyhow::Result<Value> {
+        let present: Vec<_> =
+            files::facts(hosts)?.into_values().flat_map(|it| it.addresses).collect();
+        let conf = Document::parse(conf.as_bytes());
+        // The edit fails if there is no QDevice.
+        let conf = remove_device(&conf).unwrap_or(conf);
+        let conf = String::from_utf8_lossy(conf.as_bytes());
+        let mut members = files::members(&conf, &BTreeMap::new()).unwrap_or_default();
+        let with_prefix = |address: &IpNet| {
+            let network = present.iter().find(|it| it.contains(&address.addr())).unwrap_or(address);
+            IpNet::new(address.addr(), network.prefix_len())
+        };
+        for view in members.values_mut() {
+            view.addresses = view.addresses.iter().map(with_prefix).collect::<Result<_, _>>()?;
+        }
+        let adoption = adopt(&members);
+        for finding in adoption.findings.iter().filter(|it| it.kind == Kind::Unmanaged) {
+            output::note(format!("not taken from the old corosync.conf: {}", finding.sentence));
+        }
+        let Self { object, report, heading } =
+            Self::of(name, Some(namespace), &members, &adoption)?;
+        object.with_context(|| {
+            format!("cannot use the old corosync.conf: {}", report[heading..].join(" "))
+        })
+    }
+
     /// The `PveCluster`; `None` if the cluster cannot be adopted.
     pub const fn object(&self) -> Option<&Value> {
         self.object.as_ref()
@@ -262,6 +299,7 @@ pub fn keep_settings(spec: &mut Value, stored: &Value) {
         "acceptedProblems",
         "acceptedUses",
         "fileHistory",
+        "outsideCopy",
         "quorum",
     ] {
         if let Some(value) = stored.get(key) {

@@ -1,6 +1,9 @@
 //! Offers a reinstalled host its saved files. The agent's command on the host leads the dialogue, and
 //! the plugin only passes on its output and questions.
 
+use anyhow::Context as _;
+
+use super::{HostError, Package, progress};
 use crate::dialogue::user;
 use crate::exit::refuse;
 use crate::output::{self, Text};
@@ -9,10 +12,16 @@ use crate::ssh::{Prompt, Session, SshError};
 /// Tells the agent that there is no user to ask.
 const NO_REPLY: &str = "-";
 
-/// Succeeds if the files are restored or declined, or if nothing differs. The host needs the agent's
-/// package. Only a session from [`Session::open_reinstalled`] outlasts a rollback.
-pub async fn offer(session: &mut Session, saved: &[u8], is_agreed: bool) -> anyhow::Result<()> {
+/// Succeeds if the files are restored or declined, or if nothing differs. Installs the agent
+/// first. Only a session from [`Session::open_reinstalled`] outlasts a rollback.
+pub async fn offer(
+    session: &mut Session,
+    package: &Package,
+    saved: &[u8],
+    is_agreed: bool,
+) -> anyhow::Result<()> {
     let node = session.facts.hostname.clone();
+    install(session, package).await.with_context(|| format!("cannot set up {node}"))?;
     let mut next = session.offer_host_files(saved, is_agreed).await;
     loop {
         next = match next {
@@ -25,6 +34,14 @@ pub async fn offer(session: &mut Session, saved: &[u8], is_agreed: bool) -> anyh
             ),
         };
     }
+}
+
+async fn install(session: &mut Session, package: &Package) -> Result<(), HostError> {
+    if let Some(version) = package.needed_version(session).await? {
+        progress(&session.facts.hostname, format!("installing pvecm-agent {version}"));
+        session.install_agent().await?;
+    }
+    Ok(())
 }
 
 /// `None` for mere output.

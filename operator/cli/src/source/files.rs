@@ -112,7 +112,8 @@ fn unmanaged(listed: &Node, host: HostName) -> DesiredNode {
     DesiredNode { name, host, node_id: None, votes: None, addresses }
 }
 
-fn facts(hosts: &[PveHost]) -> anyhow::Result<Facts> {
+/// What these hosts have reported.
+pub fn facts(hosts: &[PveHost]) -> anyhow::Result<Facts> {
     let view = |host: &PveHost| {
         let view =
             convert::host_view(host, (true, Timestamp::now()), "", None).with_context(|| {

@@ -60,6 +60,14 @@ facts() {
         base64 --wrap=0)"
 }
 
+# Sends the files that the restore of an outside copy has left for a rebuild.
+restored_files() {
+    restored=/var/lib/pvecm-agent/restored
+    for file in "$restored"/* "$restored"/host-files/*; do
+        [ ! -f "$file" ] || reply "${file#"$restored"/}" "$(encoded "$file")"
+    done
+}
+
 # Tests a TCP connection to host $1, port $2. If it fails, names the address that it came from.
 reach() {
     if timeout 5 bash -c "exec 3<>/dev/tcp/\$1/\$2" bash "$1" "$2" 2>/dev/null; then
@@ -233,6 +241,7 @@ serve() {
     while read -r request first second; do
         case $request in
         reach) reach "$first" "$second" ;;
+        restored-files) restored_files ;;
         upload) upload "$first" ;;
         store-spare) store_spare "$first" ;;
         install-agent) install_agent ;;

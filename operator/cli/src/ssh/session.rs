@@ -1,5 +1,6 @@
 //! One login to a host, and the requests that `remote.sh` serves.
 
+use std::collections::BTreeMap;
 use std::io::{self, IsTerminal as _};
 use std::path::Path;
 use std::process::Stdio;
@@ -125,6 +126,12 @@ impl Session {
         let reply = self.request("test the network", &format!("reach {host} {port}"), &[]).await?;
         let source = reply.get("source").and_then(|text| text.parse().ok());
         Ok(if reply.get("reached").is_some() { Reach::Connected } else { Reach::Failed { source } })
+    }
+
+    /// The files that the restore of an outside copy has left for a rebuild, by their names.
+    pub async fn restored_files(&mut self) -> Result<BTreeMap<String, String>, SshError> {
+        let reply = self.request("read the restored files", "restored-files", &[]).await?;
+        Ok(reply.0.keys().filter_map(|name| Some((name.clone(), reply.file(name)?))).collect())
     }
 
     /// Copies a package to a temporary directory.

@@ -10,5 +10,7 @@ pub mod ha;
 pub mod history;
 pub mod inventory;
 pub mod node_settings;
+#[doc(hidden)]
+pub mod outside_copy;
 pub mod references;
 pub(crate) mod sections;

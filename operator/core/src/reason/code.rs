@@ -394,4 +394,8 @@ codes! {
         "A program such as `sqlite3` has deleted the write-ahead log of config.db, so a crash would lose a node's latest changes.";
     CertificateNotLoaded: Warning, Other, [], [],
         "A node's pveproxy serves another certificate than /etc/pve has for that node.";
+    OutsideCopyFailed: Warning, Other, [], [],
+        "The outside copy cannot be brought up to date, for example because its share hangs or is not mounted.";
+    GuestsHeld: Risk, Other, [], [],
+        "A copy was restored. No guest starts by HA or at boot until the administrator says so.";
 }

@@ -1,6 +1,7 @@
 //! Tries SSH and pveproxy as Proxmox VE uses them (ADR 30).
 
 mod login;
+pub(super) mod old_member;
 mod refusals;
 mod tls;
 mod tunnel;

@@ -40,7 +40,7 @@ pub(super) fn shake_hands(address: SocketAddr, stored: &[u8]) -> Result<(), Fail
     Err(Failure { stop, error })
 }
 
-fn served_certificate(
+pub(super) fn served_certificate(
     mut stream: TcpStream,
     address: SocketAddr,
 ) -> io::Result<Option<CertificateDer<'static>>> {

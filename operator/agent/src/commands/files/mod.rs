@@ -128,7 +128,7 @@ impl Command {
     }
 }
 
-fn ask_on_terminal(question: &str) -> anyhow::Result<bool> {
+pub(super) fn ask_on_terminal(question: &str) -> anyhow::Result<bool> {
     ensure!(io::stdin().is_terminal(), "nothing was changed: no terminal to ask on; pass --yes");
     print!("{question} [y/N] ");
     io::stdout().flush()?;

@@ -14,6 +14,7 @@ mod link_quality;
 mod loss_check;
 mod maintenance;
 mod outages;
+mod outside_copy;
 mod path_probe;
 mod path_tests;
 mod poll;
@@ -50,6 +51,7 @@ pub(crate) use link_quality::broken_links;
 use loss_check::LossCheck;
 use maintenance::MaintenanceWork;
 use outages::OutageCounter;
+use outside_copy::CopyMonitor;
 use path_probe::PathProbe;
 use path_tests::PathTester;
 use poll::Poller;
@@ -75,6 +77,7 @@ pub(crate) struct Monitors {
     tests: PathTester,
     outages: OutageCounter,
     twin: TwinWatch,
+    copy: CopyMonitor,
     maintenance: MaintenanceWork,
     history: HistoryMonitor,
     guests: GuestMonitor,
@@ -142,6 +145,7 @@ impl Monitors {
                 ledger,
                 self.tests.results(),
             );
+            self.copy.update(env, !in_stage && facts.has_current_files());
             self.trials.update(env, &facts, &self.inspections);
             self.far_ends.update(env, self.trials.report());
             self.guests.update(env, &self.inspections);
@@ -152,6 +156,7 @@ impl Monitors {
 
     /// Takes a message of another agent.
     pub fn receive(&mut self, from: NodeId, bytes: &[u8]) {
+        self.copy.exchange.receive(from, bytes);
         self.history.exchange.receive(from, bytes);
         self.guests.exchange.receive(from, bytes);
         self.trials.exchange.receive(from, bytes);
@@ -160,6 +165,7 @@ impl Monitors {
 
     /// Call when an agent has joined or left the group.
     pub fn on_group_change(&mut self) {
+        self.copy.exchange.on_group_change();
         self.history.exchange.on_group_change();
         self.guests.exchange.on_group_change();
         self.trials.exchange.on_group_change();
@@ -209,6 +215,7 @@ impl Monitors {
         health.outages = self.outages.report(env.host.clock.time());
         health.add_history(self.history.report());
         health.add_loss_details(self.history.details());
+        health.outside_copy = self.copy.report();
         health.trials = self.trials.answer();
         health.trial_results = crate::host::trials::table_rows(&env.state, self.trials.report());
         health.rehearsals = Some(self.rehearsals.report());

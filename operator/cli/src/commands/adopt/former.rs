@@ -9,7 +9,7 @@ use crate::provision::{Enroller, Failures, missing_rules};
 use crate::ssh::{Destination, Enrolled, Facts};
 
 /// The last spec that was met, as the agents have kept it.
-pub struct FormerSpec(Box<PveCluster>);
+pub struct FormerSpec(pub Box<PveCluster>);
 
 impl FormerSpec {
     /// The newest spec of the cluster with this name. A node that was off has an older one.
@@ -134,7 +134,7 @@ mod tests {
             "networks": [{"network": network, "interface": "eth1"}], "quorum": {}, "rollout": {"approval": "Manual"},
             "deletionPolicy": "Dissolve", "notifications": {"enabled": true}, "repairs": {"enabled": true},
             "acceptedRisks": ["SingleLink"], "acceptedProblems": [{"code": "ClockSkew"}],
-            "acceptedUses": ["/etc/fstab"], "fileHistory": {},
+            "acceptedUses": ["/etc/fstab"], "fileHistory": {}, "outsideCopy": {"storage": "nas", "recipient": "age1"},
         });
         let kept = json!({"metadata": {}, "spec": former});
         let mut spec = json!({"nodes": [{"name": "n1"}]});

@@ -18,7 +18,7 @@ use pvecm_core::situation::uses::CLUSTER_FIREWALL;
 use pvecm_crds::PveCluster;
 use pvecm_crds::decode::Decoded;
 
-use self::former::FormerSpec;
+pub use self::former::FormerSpec;
 use self::nodes::Cluster;
 use self::spec_file::SpecFileError;
 use super::import::{Import, use_settings_of_adopt};

@@ -11,8 +11,8 @@ use crate::dialogue::user;
 use crate::enrolment::SettingsArgs;
 use crate::exit::refuse;
 use crate::provision::{
-    Enroller, Failures, HostError, Inventory, Package, PackageArg, host_files, missing_rules,
-    progress, remark,
+    Enroller, Failures, HostError, Inventory, PackageArg, host_files, missing_rules, progress,
+    remark,
 };
 use crate::source::live::{ClusterSnapshot, is_connected, management_address, node_name};
 use crate::ssh::{Destination, Session};
@@ -52,10 +52,7 @@ pub async fn prepare(
         let mut session = open(host).await.with_context(|| format!("cannot set up {node}"))?;
         // The files come first, because the host may need their network to reach the server.
         if let Some(saved) = Box::pin(saved_files(snapshot, &node)).await {
-            install(&mut session, package)
-                .await
-                .with_context(|| format!("cannot set up {node}"))?;
-            host_files::offer(&mut session, &saved, is_agreed).await?;
+            host_files::offer(&mut session, package, &saved, is_agreed).await?;
         } else {
             remark(&node, "no other node has provided its saved files");
             user::require_consent(is_agreed, &format!("Enrol {node} with its present network?"))?;
@@ -137,14 +134,6 @@ async fn saved_files(snapshot: &ClusterSnapshot, node: &str) -> Option<Vec<u8>> 
         }
     }
     None
-}
-
-async fn install(session: &mut Session, package: &Package) -> Result<(), HostError> {
-    if let Some(version) = package.needed_version(session).await? {
-        progress(&session.facts.hostname, format!("installing pvecm-agent {version}"));
-        session.install_agent().await?;
-    }
-    Ok(())
 }
 
 async fn enrol(enroller: &Enroller<'_>, session: Session, is_agreed: bool) -> anyhow::Result<()> {

@@ -35,11 +35,11 @@ pub struct EnrolFlags {
 
 /// What [`EnrolFlags`] name.
 pub struct Enrolment {
-    package: Package,
+    pub package: Package,
     settings: Settings,
     name: Option<String>,
     check: Check,
-    session: Option<Session>,
+    sessions: Vec<Session>,
 }
 
 type Check = Box<dyn Fn(&Facts) -> Vec<Hindrance>>;
@@ -54,7 +54,7 @@ impl EnrolFlags {
             package: self.package.read()?,
             settings: self.settings.resolve(connection)?,
             name: None,
-            session: None,
+            sessions: Vec::new(),
             check: Box::new(|_| Vec::new()),
         })
     }
@@ -66,9 +66,9 @@ impl Enrolment {
         Self { name: name.map(NodeName::to_string), ..self }
     }
 
-    /// Uses a login that is open already, so that `ssh` does not ask for the password again.
-    pub fn logged_in(self, session: Option<Session>) -> Self {
-        Self { session, ..self }
+    /// Uses logins that are open already, so that `ssh` does not ask for the password again.
+    pub fn logged_in(self, sessions: impl IntoIterator<Item = Session>) -> Self {
+        Self { sessions: sessions.into_iter().collect(), ..self }
     }
 
     /// Checks each new machine before anything is installed on it.
@@ -120,7 +120,7 @@ impl Enrolment {
         role: Role,
         flags: &ApplyFlags,
     ) -> anyhow::Result<Vec<String>> {
-        let Self { ref package, ref settings, ref name, check, session } = self;
+        let Self { ref package, ref settings, ref name, check, mut sessions } = self;
         let enroller = Enroller {
             inventory,
             settings,
@@ -134,10 +134,9 @@ impl Enrolment {
         }
         enroller.check_settings().await?;
         let mut failures = Failures::default();
-        let mut sessions = match session {
-            Some(session) => vec![session],
-            None => failures.log_in(given).await,
-        };
+        if sessions.is_empty() {
+            sessions = failures.log_in(given).await;
+        }
         for (session, name) in sessions.iter_mut().zip(name) {
             session.facts.hostname.clone_from(name);
         }

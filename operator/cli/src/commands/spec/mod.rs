@@ -2,6 +2,7 @@
 
 pub mod accept;
 mod addresses;
+mod copy;
 mod create;
 mod external_qnetd;
 mod hosts;
@@ -10,6 +11,7 @@ pub mod links;
 pub mod manual_edit;
 pub mod nodes;
 mod qdevice;
+mod rebuild;
 mod settings;
 #[cfg(test)]
 mod tests;
@@ -64,6 +66,16 @@ pub enum SpecCommand {
     Retry(Args),
     /// Stop listing and sending a warning or a risk that you want to live with.
     Accept(accept::Args),
+    /// Keep an encrypted copy outside the cluster.
+    ///
+    /// On a node, `pvecmctl copy` also has `write`, `verify`, `restore` and `release-guests`.
+    #[command(subcommand)]
+    Copy(copy::Command),
+    /// Form a lost cluster again, after a copy was restored on one of its nodes.
+    ///
+    /// Logs in to the other new installations, offers them their old network, and adds the QDevice. No
+    /// guest starts.
+    Rebuild(rebuild::Args),
 }
 
 impl SpecCommand {
@@ -83,6 +95,8 @@ impl SpecCommand {
             Self::Export(cluster) => text::export(cluster.name(), connection).await,
             Self::Undo(args) => Box::pin(undo::run(&args, connection)).await,
             Self::Accept(args) => Box::pin(accept::run(&args, connection)).await,
+            Self::Copy(command) => Box::pin(command.run(connection)).await,
+            Self::Rebuild(args) => Box::pin(rebuild::run(&args, connection)).await,
             Self::Retry(args) => {
                 let editor = Editor::open(connection, args.cluster.name()).await?;
                 Box::pin(retry(&editor, &args.apply)).await

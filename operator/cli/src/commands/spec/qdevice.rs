@@ -9,10 +9,10 @@ use pvecm_crds::host::Role;
 use serde_json::{Value, json};
 
 use super::external_qnetd;
-use super::hosts::{EnrolFlags, Hindrance, refusal};
+use super::hosts::{EnrolFlags, Enrolment, Hindrance, refusal};
 use crate::connection::Connection;
 use crate::dialogue::editor::Editor;
-use crate::dialogue::flags::EditFlags;
+use crate::dialogue::flags::{ApplyFlags, EditFlags};
 use crate::dialogue::user;
 use crate::exit::Verdict;
 use crate::output;
@@ -36,24 +36,40 @@ pub enum Command {
 /// The arguments of `qdevice add`.
 #[derive(Debug, clap::Args)]
 pub struct Add {
-    /// The machine, as `ssh` takes it, or the name of an enrolled witness. `localhost` is this one.
-    host: Destination,
-    /// The address at which the nodes reach it, if it has several.
-    #[arg(long, value_name = "IP")]
-    address: Option<IpAddr>,
-    /// Set up only corosync-qnetd there, for example because the machine is too old for the agent.
-    #[arg(long)]
-    without_agent: bool,
+    #[command(flatten)]
+    witness: Witness,
     #[command(flatten)]
     enrol: EnrolFlags,
     #[command(flatten)]
     flags: EditFlags,
 }
 
+/// The machine that is to run corosync-qnetd.
+#[derive(Debug, clap::Args)]
+pub struct Witness {
+    /// The machine, as `ssh` takes it, or the name of an enrolled witness. `localhost` is this one.
+    pub host: Destination,
+    /// The address at which the nodes reach it, if it has several.
+    #[arg(long, value_name = "IP")]
+    pub address: Option<IpAddr>,
+    /// Set up only corosync-qnetd there, for example because the machine is too old for the agent.
+    #[arg(long)]
+    pub without_agent: bool,
+}
+
 impl Command {
     pub async fn run(self, connection: &Connection) -> anyhow::Result<Verdict> {
         let (flags, device) = match &self {
-            Self::Add(add) => (&add.flags, Box::pin(add.set_up_witness(connection)).await?),
+            Self::Add(add) => {
+                let Add { witness, enrol, flags } = &**add;
+                let enrolment = enrol.read(connection)?;
+                let editor = Editor::open(connection, flags.cluster_name.as_deref()).await?;
+                warn_of_odd_nodes(&editor.cluster().await?, flags)?;
+                (
+                    flags,
+                    Box::pin(witness.set_up(enrolment, &editor, &flags.apply, connection)).await?,
+                )
+            }
             Self::Remove(flags) => (flags, json!({"type": "None"})),
         };
         Editor::edit(connection, flags, |spec, _| {
@@ -64,14 +80,17 @@ impl Command {
     }
 }
 
-impl Add {
+impl Witness {
     /// Returns the spec's entry for the QDevice.
-    async fn set_up_witness(&self, connection: &Connection) -> anyhow::Result<Value> {
-        let Self { host, address, flags, .. } = self;
-        let enrolment = self.enrol.read(connection)?;
-        let editor = Editor::open(connection, flags.cluster_name.as_deref()).await?;
+    pub async fn set_up(
+        &self,
+        enrolment: Enrolment,
+        editor: &Editor,
+        flags: &ApplyFlags,
+        connection: &Connection,
+    ) -> anyhow::Result<Value> {
+        let Self { host, address, .. } = self;
         let snapshot = editor.snapshot().await?;
-        warn_of_odd_nodes(&snapshot.cluster, flags)?;
         let networks: Vec<IpNet> =
             snapshot.observed().hosts.values().filter_map(name_address).collect();
         let mut session = self.log_in(connection).await?;
@@ -79,13 +98,11 @@ impl Add {
             let address = address.map_or_else(|| address_for_nodes(&session.facts, &networks), Ok);
             let address = address.map_err(|hindrance| refusal(&[hindrance]))?;
             if self.without_agent || !can_run_agent(&session.facts) {
-                return external_qnetd::set_up(&editor, &snapshot, session, address, &flags.apply)
-                    .await;
+                return external_qnetd::set_up(editor, &snapshot, session, address, flags).await;
             }
         }
         let given = std::slice::from_ref(host);
-        let hosts =
-            enrolment.logged_in(session).hosts(given, Role::Witness, &flags.apply, connection);
+        let hosts = enrolment.logged_in(session).hosts(given, Role::Witness, flags, connection);
         let witness = hosts.await?.remove(0);
         let mut device = json!({"type": "Managed", "hostRef": {"name": witness.name_any()}});
         let own: Vec<IpAddr> = own_addresses(&witness).filter_map(|it| it.parse().ok()).collect();

@@ -185,6 +185,12 @@ pub struct Inspection {
     /// pmxcfs runs, and the write-ahead log of its database no longer exists.
     #[doc(hidden)]
     pub is_log_deleted: bool,
+    /// Why this host's last attempt at the outside copy has failed.
+    #[doc(hidden)]
+    pub copy_failure: Option<String>,
+    /// A copy was restored, and the administrator has not yet let the guests start.
+    #[doc(hidden)]
+    pub are_guests_held: bool,
     /// The file system of config.db.
     pub disk: Option<DiskSpace>,
     /// That file system is mounted read-only.

@@ -8,6 +8,7 @@ mod history;
 mod last_boot;
 mod names;
 mod network;
+mod outside_copy;
 mod pmxcfs;
 mod preconditions;
 mod trials;
@@ -36,6 +37,7 @@ pub fn findings(facts: &HostFacts<'_>) -> Vec<Problem> {
     found.extend(corosync::retransmits(facts));
     found.extend(pmxcfs::nearly_full_disk(facts));
     found.extend(history::check(facts));
+    found.extend(outside_copy::check(facts));
     found.extend(trust::check(facts));
     found.extend(daemons::check(facts));
     found.extend(guests::check(facts));

@@ -42,11 +42,12 @@ pub fn steps(next: &str) -> Vec<Step> {
 }
 
 /// How every release begins a command in a text, and how `pvecmctl` does. The order matters.
-const COMMANDS_OF_THE_FRONT: [(&str, &str); 8] = [
+const COMMANDS_OF_THE_FRONT: [(&str, &str); 9] = [
     ("kubectl pvecm", "pvecmctl"),
     ("`kubectl-pvecm ", "`pvecmctl "),
     ("`kubectl ", "`pvecmctl kubectl "),
     ("pvecm-agent doctor", "pvecmctl doctor"),
+    ("`pvecm-agent copy", "`pvecmctl copy"),
     ("`pvecm-agent files", "`pvecmctl files"),
     ("`pvecm-agent host-edits", "`pvecmctl host-edits"),
     ("`pvecm-server login", "`pvecmctl login"),

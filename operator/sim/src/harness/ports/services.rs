@@ -33,7 +33,7 @@ impl Services for Port {
                     world.set_qnetd(at, true);
                     Ok(())
                 }
-                Unit::Gate | Unit::HostEdit => Ok(()),
+                Unit::Gate | Unit::HostEdit | Unit::Copy => Ok(()),
             })
         })
     }
@@ -65,7 +65,7 @@ impl Services for Port {
                     world.start_pmxcfs(at);
                     Ok(())
                 }
-                Unit::Qdevice | Unit::Qnetd | Unit::Gate | Unit::HostEdit => {
+                Unit::Qdevice | Unit::Qnetd | Unit::Gate | Unit::HostEdit | Unit::Copy => {
                     Err(failure(format!("a forced restart of {unit:?} is not simulated")))
                 }
             })
@@ -81,7 +81,7 @@ impl Services for Port {
         self.inspect(|world| match unit {
             Unit::Qdevice => world.hosts[self.at].qdevice_files.enabled,
             Unit::Qnetd => world.hosts[self.at].qnetd.as_ref().is_some_and(|qnetd| qnetd.enabled),
-            Unit::Corosync | Unit::PveCluster | Unit::Gate | Unit::HostEdit => false,
+            Unit::Corosync | Unit::PveCluster | Unit::Gate | Unit::HostEdit | Unit::Copy => false,
         })
     }
     fn start_local_pmxcfs(&self) -> BoxFuture<'_, Result<(), HostError>> {
@@ -134,6 +134,6 @@ fn stop(world: &mut World, at: usize, unit: Unit) {
         Unit::PveCluster => world.end_pmxcfs(at),
         Unit::Qdevice => world.stop_qdevice(at),
         Unit::Qnetd => world.set_qnetd(at, false),
-        Unit::Gate | Unit::HostEdit => {}
+        Unit::Gate | Unit::HostEdit | Unit::Copy => {}
     }
 }

@@ -1,0 +1,57 @@
+//! The encrypted copy of /etc/pve and of the nodes' own files, outside the cluster.
+
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
+use kube::KubeSchema;
+use serde::{Deserialize, Serialize};
+
+/// Where the copies go, and who can read them.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct OutsideCopy {
+    /// The ID of a Proxmox VE storage that has a directory, such as an NFS share. It must not be on a
+    /// node's root file system.
+    #[schemars(length(min = 2, max = 64), regex(pattern = "^[A-Za-z][A-Za-z0-9._-]*$"))]
+    pub storage: String,
+    /// The public key for which the copies are encrypted, as `age-keygen` prints it. Its private key
+    /// can read every secret in /etc/pve.
+    #[schemars(length(min = 62, max = 62), regex(pattern = "^age1[a-z0-9]*$"))]
+    pub recipient: String,
+    /// The number of days whose last copy is kept, 1 to 3650. Defaults to 30. Days without a copy do
+    /// not count, and the ten newest copies are always kept.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1, max = 3650))]
+    pub keep_daily: Option<i32>,
+}
+
+/// The last attempt to bring the copy up to date.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct OutsideCopyStatus {
+    /// The storage of that attempt.
+    #[schemars(length(max = 64))]
+    pub storage: String,
+    /// Its recipient.
+    #[schemars(length(max = 62))]
+    pub recipient: String,
+    /// When the newest copy was written. A cluster that does not change gets no new one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub written_at: Option<Time>,
+    /// The public key with which it is signed, for the recovery sheet.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 64))]
+    pub signer: Option<String>,
+    /// Why the attempt has failed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 1024))]
+    pub failure: Option<String>,
+}
+
+impl OutsideCopyStatus {
+    /// Whether the attempt had this storage and recipient.
+    #[must_use]
+    pub fn is_for(&self, copy: &OutsideCopy) -> bool {
+        self.storage == copy.storage && self.recipient == copy.recipient
+    }
+}

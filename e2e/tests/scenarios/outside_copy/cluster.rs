@@ -1,0 +1,130 @@
+//! Three nodes with HA, a QDevice and the firewall are lost, together with their server.
+
+use anyhow::{Result, ensure};
+use pvecm_e2e::hosts::interfaces;
+use pvecm_e2e::{Host, Lab, Options, ha, server};
+
+use super::{
+    COPIES, ENABLE, FILES, MOUNT, NO_GUEST_HAS_RUN, RELEASE, RESTORE, SECRET, Saved, furnish, types,
+};
+use crate::adoption::footprint;
+use crate::recovery::wait_votes;
+use crate::server::on_node::{adopted, allow_login};
+use crate::server::refuses;
+use crate::ssh::workstation::expect_on;
+use crate::support::{CLUSTER, HOSTS, judge, now_ms, undisturbed, wait_for};
+
+const AUTHKEY: &str = "sha256sum /etc/corosync/authkey";
+const OWN_FILE: &str = "bwlimit: 4711";
+
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn four_commands_rebuild_it_and_an_old_disk_changes_nothing() -> Result<()> {
+    let lab = adopted(Options { witnesses: 1, ..Options::scenario("rebuild") }, &HOSTS)?;
+    let (n1, n2, n3) = (lab.host("n1")?, lab.host("n2")?, lab.host("n3")?);
+    set_up(&lab)?;
+    let saved = write_copies(&lab, &n1)?;
+    let (files, authkey) = (n1.sh(FILES)?, n1.sh(AUTHKEY)?);
+
+    // The copy goes to another node than the first, while n3 still runs.
+    n1.crash()?;
+    n2.crash()?;
+    [&n1, &n2].into_iter().try_for_each(|host| install(&lab, host))?;
+    saved.put(&n2)?;
+    server::upload(&n2)?;
+    types(&n2, "apt install ./pvecm-server_*.deb")?;
+    types(&n2, "apt install /usr/share/pvecm-server/pvecm-agent.deb")?;
+    for (stopped, running) in [("pveproxy", "ssh"), ("ssh", "pveproxy")] {
+        n3.sh(&format!("systemctl start {running}; systemctl stop {stopped}"))?;
+        wait_for(&lab, "n2", &format!("{RESTORE} 2>&1 | grep 'n3 of the old cluster answers'"))?;
+    }
+    n3.crash()?;
+    install(&lab, &n3)?;
+    for name in ["n1", "n3", "w1"] {
+        allow_login(&n2, &lab.host(name)?)?;
+    }
+    types(&n2, RESTORE)?;
+    types(&n2, "pvecmctl rebuild")?;
+
+    wait_votes(&n2, (5, 5))?;
+    for node in [&n1, &n2, &n3] {
+        ensure!(node.sh(FILES)? == files, "the files of {} differ from\n{files}", node.name());
+        ensure!(node.sh(AUTHKEY)? != authkey, "{} has the old authkey", node.name());
+        node.sh(&format!("grep '{OWN_FILE}' /etc/vzdump.conf; {NO_GUEST_HAS_RUN}"))?;
+    }
+    expect_on(&n2, "check", 0, &[])?;
+    println!("{}", n2.sh("pvecmctl status; pvecmctl export")?);
+    types(&n2, "pvecmctl rebuild")?;
+    judge(&lab, &HOSTS)?;
+    an_old_disk_boots(&lab, &n1)?;
+    ensure!(n2.sh(FILES)? == files, "the old disk has changed a file");
+    types(&n3, RELEASE)?;
+    wait_for(&lab, "n2", "qm status 200 | grep running")
+}
+
+fn set_up(lab: &Lab) -> Result<()> {
+    let n1 = lab.host("n1")?;
+    lab.on_every_host(|host| host.sh(&format!("echo '{OWN_FILE}' > /etc/vzdump.conf")).map(drop))?;
+    ha::install(lab)?;
+    allow_login(&n1, &lab.host("w1")?)?;
+    expect_on(&n1, "qdevice add root@w1 --yes", 0, &[])?;
+    n1.sh(r"pvecmctl export | sed 's/^\( *\)type: Managed/&\n\1algorithm: LMS/' > lms.yaml")?;
+    expect_on(&n1, "apply -f lms.yaml --yes", 0, &[])?;
+    wait_votes(&n1, (5, 5))?;
+    furnish(&n1)?;
+    lab.host("n3")?.sh("pct create 300 --onboot 1; pct start 300")?;
+    ha::add_guest(&lab.host("n2")?, 200)
+}
+
+/// Switches the copy on, off, and on again with the same sheet.
+fn write_copies(lab: &Lab, n1: &Host<'_>) -> Result<Saved> {
+    refuses(n1, ENABLE, "is not mounted")?;
+    n1.sh(MOUNT)?;
+    types(n1, ENABLE)?;
+    n1.sh("test $(kubectl pvecm copy sheet | grep -cxFf sheet.txt) = 2")?;
+    let is_kept = "grep -F $(kubectl get pvecluster -o jsonpath={..recipient}) /var/lib/pvecm-agent/cluster.json";
+    wait_for(lab, "n1", is_kept)?;
+    n1.sh("pvecmctl copy disable")?;
+    wait_for(lab, "n1", "test ! -e /var/lib/pvecm-agent/outside-copy.json")?;
+    expect_on(n1, &format!("undo --in {CLUSTER} --yes"), 0, &[])?;
+    wait_for(lab, "n1", &format!("{is_kept}; pvecmctl copy write"))?;
+    let (copies, status) = (n1.sh(COPIES)?, ha::manager_status(n1)?["timestamp"].to_string());
+    wait_for(lab, "n1", &format!("! grep {status} /etc/pve/ha/manager_status"))?;
+    n1.sh("systemctl start pvecm-agent-copy")?;
+    ensure!(n1.sh(COPIES)? == copies, "the idle cluster has written a copy");
+    let visible = n1.sh(&format!(
+        "{COPIES}; kubectl get pvecluster,pvehost,pvechange,event -o yaml; journalctl"
+    ))?;
+    ensure!(!visible.contains(SECRET) && !visible.contains("AGE-SECRET"), "a secret is readable");
+    Saved::take(n1, "copy-cluster")
+}
+
+fn install(lab: &Lab, host: &Host<'_>) -> Result<()> {
+    lab.swap_disk(host.name())?;
+    host.boot()?;
+    interfaces::install(host)?;
+    ha::install_on(host)
+}
+
+/// The disk has the old server, the old database and a guest that starts at boot.
+fn an_old_disk_boots(lab: &Lab, n1: &Host<'_>) -> Result<()> {
+    let others = ["n2", "n3"];
+    n1.power_off()?;
+    for name in others {
+        wait_for(lab, name, "corosync-quorumtool -s | grep '^Nodes: *2$'; touch /etc/pve/settled")?;
+    }
+    lab.swap_disk("n1")?;
+    let (before, began) = (footprint(lab, &others)?, now_ms());
+    n1.power_on()?;
+    wait_for(lab, "n1", "pvecm-server status --wait 120; corosync-qdevice-tool -s")?;
+    println!(
+        "{}",
+        n1.sh("corosync-qdevice-tool -s; pvecmctl repair --yes --timeout 30s 2>&1 || true")?
+    );
+    n1.sh(&format!("corosync-quorumtool -s | grep 'Quorate: *No'; {NO_GUEST_HAS_RUN}"))?;
+    refuses(n1, "ssh -o BatchMode=yes -o StrictHostKeyChecking=no n2 true", "Permission denied")?;
+    ensure!(footprint(lab, &others)? == before, "a file of corosync has changed");
+    wait_votes(&lab.host("n2")?, (5, 4))?;
+    undisturbed(lab, &others, began)?;
+    n1.crash()
+}

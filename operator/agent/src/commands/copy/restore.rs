@@ -1,0 +1,128 @@
+//! Puts a copy on a new installation, which stays a single host. The other nodes join it later.
+
+use std::fs::{self, DirBuilder};
+use std::net::IpAddr;
+use std::os::unix::fs::DirBuilderExt as _;
+use std::path::Path;
+use std::thread;
+
+use anyhow::{Context as _, Result, bail, ensure};
+use pvecm_core::pve::guest_import::listed;
+use pvecm_core::pve::outside_copy::restore::{
+    AUTHORIZED_KEYS, GUESTS_HELD, HA_RESOURCES, authorized_keys, ha_resources, is_restored_as_is,
+};
+
+use super::contents::{AGENT, Contents, PVE, SETTINGS};
+use crate::adapters::replace_file;
+use crate::host::outside_copy::{Settings, store_settings};
+use crate::ports::{Content, DiskFile, Host, InterfaceAddress};
+
+/// Refuses a host that would lose something, or would not find its guests.
+pub fn check_host(host: &Host, cluster: &str, copy: &Contents) -> Result<()> {
+    let (name, nodes) = (host.machine.hostname(), copy.nodes(cluster)?);
+    ensure!(
+        host.disk.read(DiskFile::Conf)?.is_none() && host.pmxcfs.read_conf()?.is_none(),
+        "{name} is a member of a cluster; run the command on a new installation"
+    );
+    ensure!(
+        host.pmxcfs.writable(),
+        "/etc/pve is not writable; run `systemctl restart pve-cluster`"
+    );
+    let present = Contents::of_database(host)?;
+    let mut guests = host.guests.running_guests().context("cannot tell which guests run here")?;
+    // An interrupted restore has left some of the copy's own guests.
+    let is_resumed = present.pve_file(GUESTS_HELD).is_some();
+    for (id, path) in present.guests() {
+        if !is_resumed || present.pve_file(path) != copy.pve_file(path) {
+            guests.insert(id);
+        }
+    }
+    ensure!(
+        guests.is_empty(),
+        "{name} has guests ({}); run the command on a new installation",
+        listed(&guests)
+    );
+    ensure!(
+        present.pve_text(HA_RESOURCES).trim().is_empty(),
+        "{name} has HA resources, which would start guests; run the command on a new installation"
+    );
+    ensure!(
+        nodes.contains(&name),
+        "the copy has no node {name}; install this host under one of its names: {}",
+        listed(&nodes)
+    );
+    Ok(())
+}
+
+/// Refuses while a machine of the old cluster answers, because its guests would then run twice.
+pub fn check_old_members(
+    host: &Host,
+    copy: &Contents,
+    is_old_member: fn(IpAddr, &str, &str) -> bool,
+) -> Result<()> {
+    let own: Vec<_> = host.machine.addresses().iter().filter_map(InterfaceAddress::ip).collect();
+    let key_files = copy.below(PVE).filter(|(path, _)| path.ends_with("known_hosts"));
+    let known_hosts: &String = &key_files.map(|(path, _)| copy.pve_text(path)).collect();
+    let (authority, addresses) = (&copy.pve_text("pve-root-ca.pem"), copy.addresses()?);
+    thread::scope(|scope| {
+        let mut probes = Vec::new();
+        for (address, node) in addresses.into_iter().filter(|(address, _)| !own.contains(address)) {
+            probes.push((
+                address,
+                node,
+                scope.spawn(move || is_old_member(address, known_hosts, authority)),
+            ));
+        }
+        for (address, node, probe) in probes {
+            if probe.join().unwrap_or(true) {
+                bail!(
+                    "{node} of the old cluster answers at {address}, so guests could run twice; run \
+                     `pvecmctl repair` there, or power it off"
+                );
+            }
+        }
+        Ok(())
+    })
+}
+
+/// Writes /etc/pve. The guests are held first, so none starts after an interruption.
+pub fn write_cluster_files(host: &Host, copy: &Contents) -> Result<()> {
+    let present = Contents::of_database(host)?;
+    host.history.write_path(GUESTS_HELD, &Content::File(copy.pve_text(HA_RESOURCES).into()))?;
+    for (path, content) in copy.below(PVE).filter(|(path, _)| is_restored_as_is(path)) {
+        if present.0.get(&format!("{PVE}{path}")) != Some(content) {
+            host.history.write_path(path, content)?;
+        }
+    }
+    let [present, copied] = [&present, copy].map(|files| files.pve_text(AUTHORIZED_KEYS));
+    let keys = authorized_keys(&present, &copied, &copy.node_directories());
+    host.history.write_path(AUTHORIZED_KEYS, &Content::File(keys.into()))?;
+    // The signing key is back too, so the same sheet opens the next copies.
+    let copy = serde_json::from_slice(copy.file(SETTINGS).unwrap_or_default())?;
+    Ok(store_settings(host, &Settings { copy, is_from_spec: false })?)
+}
+
+/// Leaves what `rebuild` needs in a directory: corosync.conf, the spec, and the nodes' own files.
+pub fn keep_for_rebuild(copy: &Contents, directory: &Path) -> Result<()> {
+    if directory.exists() {
+        fs::remove_dir_all(directory)?;
+    }
+    let conf = copy.below(PVE).filter(|(path, _)| *path == "corosync.conf");
+    for (name, content) in copy.below(AGENT).chain(conf) {
+        let (path, Content::File(bytes)) = (directory.join(name), content) else { continue };
+        DirBuilder::new().recursive(true).mode(0o700).create(path.parent().unwrap_or(directory))?;
+        replace_file(&path, bytes, 0o600)?;
+    }
+    Ok(())
+}
+
+/// Gives HA its resources back, and lets pve-guests go on.
+pub fn release_guests(host: &Host) -> Result<()> {
+    let _lock = host.history.lock_cluster("domain-ha", 10_000)?;
+    let present = Contents::of_database(host)?;
+    let resources = ha_resources(&present.pve_text(HA_RESOURCES), &present.pve_text(GUESTS_HELD));
+    if !resources.is_empty() {
+        host.history.write_path(HA_RESOURCES, &Content::File(resources.into()))?;
+    }
+    Ok(host.history.write_path(GUESTS_HELD, &Content::Absent)?)
+}

@@ -1,0 +1,257 @@
+use std::fs;
+use std::os::unix::fs::symlink;
+use std::path::Path;
+
+use age::secrecy::ExposeSecret as _;
+use age::x25519::Identity;
+use jiff::Timestamp;
+use pvecm_core::ids::Digest;
+use pvecm_core::pve::outside_copy::restore::{GUESTS_HELD, HA_RESOURCES};
+use pvecm_core::pve::outside_copy::sheet::Owner;
+use pvecm_core::pve::outside_copy::storage::place;
+use pvecm_crds::outside_copy::OutsideCopy;
+use ring::signature::Ed25519KeyPair;
+use tar::{EntryType, Header};
+use tempfile::TempDir;
+
+use super::contents::{Contents, PVE};
+use super::format::{Author, SignedCopy};
+use super::restore::{check_host, check_old_members, release_guests, write_cluster_files};
+use super::share::{Directory, open_mounted};
+use super::write::{Current, write_if_changed};
+use super::{Source, restore};
+use crate::host::outside_copy::settings;
+use crate::ports::{Content, Host};
+use crate::testing::FakeHost;
+
+const GUEST: &str = "nodes/n1/qemu-server/100.conf";
+const SECRET: &str = "correct-horse-battery";
+
+fn put(host: &Host, path: &str, text: &str) {
+    host.history.write_path(path, &Content::File(text.into())).unwrap();
+}
+
+fn installed() -> FakeHost {
+    let fake = FakeHost::fresh();
+    put(&fake.host(), "priv/authorized_keys", "ssh-rsa AAAAnew root@n1\n");
+    fake
+}
+
+/// A single host with a guest under HA, and its storage.
+struct Site {
+    host: Host,
+    key: Identity,
+    storage: TempDir,
+}
+
+impl Site {
+    fn new() -> Self {
+        let fake = FakeHost::fresh();
+        fake.world().node_addresses.insert("n1".into(), "192.0.2.1".parse().unwrap());
+        let host = fake.host();
+        put(&host, GUEST, "name: web\nonboot: 1\n");
+        put(&host, HA_RESOURCES, "vm: 100\n");
+        put(&host, "priv/storage/pbs.pw", SECRET);
+        put(&host, "nodes/n1/ssh_known_hosts", "n1 ssh-rsa AAAAhost");
+        Self { host, key: Identity::generate(), storage: tempfile::tempdir().unwrap() }
+    }
+
+    fn write(&self) -> anyhow::Result<Current> {
+        let (mut contents, mut copy) = (Contents::of_database(&self.host)?, OutsideCopy::default());
+        copy.recipient = self.key.to_public().to_string();
+        contents.add_agent_files(&self.host, self.storage.path(), &copy)?;
+        write_if_changed(&self.host, &copy, contents, self.storage.path())
+    }
+
+    fn copy(&self) -> Contents {
+        let Current { path, manifest, .. } = self.write().unwrap();
+        let owner = Owner::new("n1", &manifest.signer);
+        SignedCopy::read(&path).unwrap().open(&owner, self.key.to_string().expose_secret()).unwrap()
+    }
+}
+
+/// Runs `copy restore --yes`, which must fail with this cause and write nothing.
+#[track_caller]
+fn assert_refused(fake: &FakeHost, bytes: &[u8], owner: &Owner, key: &Identity, cause: &str) {
+    let (directory, host) = (tempfile::tempdir().unwrap(), fake.host());
+    let source =
+        Source { copy: directory.path().join("copy"), sheet: directory.path().join("sheet") };
+    fs::write(&source.copy, bytes).unwrap();
+    fs::write(&source.sheet, owner.sheet(key.to_string().expose_secret())).unwrap();
+    let state = || (host.history.database_activity(), fake.world().disk.clone());
+    let before = state();
+    let error = format!("{:#}", restore(&host, &source, true).unwrap_err());
+    assert!(error.starts_with("nothing was changed") && error.contains(cause), "{error}");
+    assert!(!error.contains("AGE-SECRET"), "{error}");
+    assert_eq!(state(), before);
+}
+
+fn author(cluster: &str, key: &Identity, seed: u8) -> Author {
+    let signing = Ed25519KeyPair::from_seed_unchecked(&[seed; 32]).unwrap();
+    Author { cluster: cluster.to_owned(), recipient: key.to_public(), key: signing }
+}
+
+fn encoded(author: &Author) -> Vec<u8> {
+    author.encode(&Contents::default(), Timestamp::UNIX_EPOCH).unwrap()
+}
+
+#[test]
+fn a_wrong_key_and_a_foreign_or_damaged_copy_are_refused() {
+    let (key, fake) = (Identity::generate(), installed());
+    let own = author("n1", &key, 1);
+    let (owner, whole) = (Owner::new("n1", &own.signer()), encoded(&own));
+    assert_refused(&fake, &whole, &owner, &Identity::generate(), "the wrong key");
+    let refused = |bytes: &[u8], cause| assert_refused(&fake, bytes, &owner, &key, cause);
+    refused(&encoded(&author("lab", &Identity::generate(), 2)), "another cluster, \"lab\"");
+    refused(&encoded(&author("n1", &key, 2)), "forged or from another cluster");
+    refused(key.to_string().expose_secret().repeat(20).as_bytes(), "not a copy");
+    // The signature is followed only by tar's padding.
+    for length in (0..whole.len() - 1500).step_by(256) {
+        refused(&whole[..length], "truncated");
+    }
+    for part in ["X255", "1970"] {
+        let mut altered = whole.clone();
+        altered[whole.windows(4).position(|it| it == part.as_bytes()).unwrap() + 3] ^= 1;
+        refused(&altered, "altered");
+    }
+}
+
+#[test]
+fn a_signed_copy_with_a_bad_entry_is_refused() {
+    let key = Identity::generate();
+    let own = author("n1", &key, 1);
+    for (path, kind, size, cause) in [
+        ("etc/pve/../shadow", EntryType::Regular, 0, "leaves its directory"),
+        ("agent//etc/shadow", EntryType::Regular, 0, "leaves its directory"),
+        ("/etc/pve/user.cfg", EntryType::Regular, 0, "leaves its directory"),
+        ("etc/shadow", EntryType::Regular, 0, "leaves its directory"),
+        ("etc/pve/link", EntryType::Symlink, 0, "neither a file nor a directory"),
+        ("etc/pve/user.cfg", EntryType::Regular, (1 << 20) + 1, "has 1048577 bytes"),
+    ] {
+        let mut header = Header::new_gnu();
+        header.as_old_mut().name[..path.len()].copy_from_slice(path.as_bytes());
+        header.set_entry_type(kind);
+        header.set_size(size);
+        header.set_cksum();
+        let bytes = own.encode_archive(header.as_bytes(), Digest::of(b""), Timestamp::UNIX_EPOCH);
+        assert_refused(
+            &installed(),
+            &bytes.unwrap(),
+            &Owner::new("n1", &own.signer()),
+            &key,
+            cause,
+        );
+    }
+}
+
+#[test]
+fn only_a_new_installation_with_an_old_name_is_restored() {
+    let refused = |fake: &FakeHost, name: &str, cause| {
+        let key = Identity::generate();
+        let own = author(name, &key, 1);
+        assert_refused(fake, &encoded(&own), &Owner::new(name, &own.signer()), &key, cause);
+    };
+    let fake = installed();
+    refused(&fake, "n7", "one of its names: n7");
+    fake.world().processes.here.insert(300);
+    refused(&fake, "n1", "n1 has guests (300)");
+    put(&fake.host(), GUEST, "name: new\n");
+    refused(&fake, "n1", "n1 has guests (100, 300)");
+    fake.world().pmxcfs_conf = Some(Vec::new());
+    refused(&fake, "n1", "is a member");
+}
+
+#[test]
+fn an_old_node_that_answers_stops_the_restore() {
+    let (host, copy) = (installed().host(), Site::new().copy());
+    let error =
+        check_old_members(&host, &copy, |_, keys, _| keys.contains("AAAAhost")).unwrap_err();
+    assert!(error.to_string().starts_with("n1 of the old cluster answers at 192.0.2.1"));
+    check_old_members(&host, &copy, |_, _, _| false).unwrap();
+}
+
+#[test]
+fn a_restore_holds_the_guests_and_can_be_repeated_until_one_is_edited() {
+    let (host, copy) = (installed().host(), Site::new().copy());
+    for _twice in 0..2 {
+        check_host(&host, "n1", &copy).unwrap();
+        write_cluster_files(&host, &copy).unwrap();
+    }
+    let text = |path| Contents::of_database(&host).unwrap().pve_text(path);
+    assert_eq!([GUEST, "priv/storage/pbs.pw"].map(text), ["name: web\nonboot: 1\n", SECRET]);
+    assert_eq!(
+        [HA_RESOURCES, GUESTS_HELD, "nodes/n1/ssh_known_hosts"].map(text),
+        ["", "vm: 100\n", ""]
+    );
+    put(&host, GUEST, "name: edited\n");
+    assert!(check_host(&host, "n1", &copy).is_err());
+    release_guests(&host).unwrap();
+    assert_eq!([HA_RESOURCES, GUESTS_HELD].map(text), ["vm: 100\n", ""]);
+}
+
+#[test]
+fn a_copy_is_written_only_after_a_change_or_damage() {
+    let site = Site::new();
+    let first = site.write().unwrap().path;
+    for path in ["nodes/n1/lrm_status", "ha/manager_status", "priv/authkey.key"] {
+        put(&site.host, path, "renewed");
+    }
+    assert!(!site.write().unwrap().is_new);
+    put(&site.host, GUEST, "name: edited\n");
+    let second = site.write().unwrap().path;
+    fs::write(&second, "rotten").unwrap();
+    assert!(first < second && second < site.write().unwrap().path);
+    SignedCopy::read(&first).unwrap();
+}
+
+#[test]
+fn a_lost_signing_key_is_not_replaced_and_another_cluster_prunes_nothing() {
+    let site = Site::new();
+    let copy = site.copy();
+    let (key, _) = copy.below(PVE).find(|(path, _)| path.contains("pvecm-copy")).unwrap();
+    fs::write(site.write().unwrap().path, encoded(&author("n1", &site.key, 2))).unwrap();
+    assert!(site.write().unwrap_err().to_string().contains("signed by another cluster"));
+    site.host.history.write_path(key, &Content::Absent).unwrap();
+    assert!(
+        site.write().unwrap_err().to_string().contains(&format!("files restore /etc/pve/{key}"))
+    );
+}
+
+#[test]
+fn pruning_removes_only_old_copies_and_unfinished_ones() {
+    let storage = tempfile::tempdir().unwrap();
+    let directory = Directory::create(storage.path(), "prod").unwrap();
+    for name in ["notes.tar", ".pvecm-half"] {
+        fs::write(directory.0.join(name), "").unwrap();
+    }
+    for second in 1..=12 {
+        directory.add(b"copy", Timestamp::from_second(second).unwrap(), 1).unwrap();
+    }
+    assert_eq!(directory.times().unwrap(), (3..=12).collect());
+    assert_eq!(["notes.tar", ".pvecm-half"].map(|it| directory.0.join(it).exists()), [true, false]);
+}
+
+#[test]
+fn nothing_is_written_to_the_system_disk() {
+    let storage = tempfile::tempdir().unwrap();
+    for (kind, path) in [("nfs", storage.path()), ("dir", Path::new("/var"))] {
+        let place =
+            place(&format!("{kind}: nas\n\tpath {}\n", path.display()), "nas", "n1").unwrap();
+        assert!(open_mounted(&place).unwrap_err().to_string().contains("is not mounted"));
+    }
+    symlink(".", storage.path().join("pvecm-copies")).unwrap();
+    assert!(Directory::create(storage.path(), "prod").is_err());
+}
+
+#[test]
+fn a_copy_of_the_first_format_is_restored() {
+    let stored = |name| pvecm_compat::stored_path("0.2.0", name);
+    let source =
+        Source { copy: stored("outside-copy/copy.tar"), sheet: stored("outside-copy/sheet.txt") };
+    let (host, (cluster, copy)) = (installed().host(), source.open().unwrap());
+    check_host(&host, &cluster, &copy).unwrap();
+    write_cluster_files(&host, &copy).unwrap();
+    assert!(Contents::of_database(&host).unwrap().pve_text(GUEST).contains("onboot: 1"));
+    let kept = fs::read(stored("outside-copy/outside-copy.json")).unwrap();
+    assert_eq!(settings(&host).unwrap(), Some(serde_json::from_slice(&kept).unwrap()));
+}

@@ -1,0 +1,128 @@
+//! Starts the unit that writes the outside copy, on one node. The agent itself never touches the share.
+
+use std::collections::BTreeSet;
+use std::io;
+use std::time::Duration;
+
+use pvecm_core::pve::outside_copy::restore::GUESTS_HELD;
+use pvecm_core::pve::outside_copy::storage::writer;
+use pvecm_crds::outside_copy::{OutsideCopy, OutsideCopyStatus};
+use serde::{Deserialize, Serialize};
+use tokio::time::Instant;
+
+use crate::components::env::Env;
+use crate::components::exchange::{Exchange, Topic};
+use crate::host::job::Job;
+use crate::host::outside_copy::{Settings, last_attempt, record_attempt, settings, store_settings};
+use crate::ports::{DiskFile, Host, Note, Source, Unit};
+
+const INTERVAL: Duration = Duration::from_mins(5);
+const RETRY: Duration = Duration::from_secs(20);
+/// The time in which the other agents get the same settings, and say so.
+const SETTLES: Duration = Duration::from_secs(6);
+
+/// An agent that can write copies. An older agent sends none, so it is never chosen.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Candidate {
+    node: String,
+    copy: Option<OutsideCopy>,
+}
+
+impl Topic for Candidate {
+    const KEY: &'static str = "outsideCopy";
+}
+
+#[derive(Debug, Default)]
+pub(super) struct CopyMonitor {
+    pub exchange: Exchange<Candidate>,
+    /// The settings, and the nodes that have the same.
+    known: Option<(OutsideCopy, BTreeSet<String>)>,
+    job: Job<io::Result<()>>,
+    due: Option<Instant>,
+    report: Option<OutsideCopyStatus>,
+}
+
+impl CopyMonitor {
+    pub fn report(&self) -> Option<OutsideCopyStatus> {
+        self.report.clone()
+    }
+
+    /// `may_write` is false while /etc/pve may be outdated, or a change is half done.
+    pub fn update(&mut self, env: &Env, may_write: bool) {
+        let (copy, node) = (follow_spec(env), env.state.hostname.clone());
+        if copy.is_some() || self.known.is_some() {
+            self.exchange.tell(env, Candidate { node: node.clone(), copy: copy.clone() });
+        }
+        let peers = self.exchange.heard().values().filter(|peer| peer.copy == copy);
+        let nodes = peers.map(|peer| peer.node.clone()).chain([node]).collect();
+        let known = copy.map(|copy| (copy, nodes));
+        if known != self.known {
+            (self.known, self.due) = (known, Some(Instant::now() + SETTLES));
+        }
+        self.report = self.known.as_ref().and_then(|(copy, _)| last_attempt(&env.host, copy));
+        let Some((copy, nodes)) = self.known.clone() else { return };
+        let has_failed = self.job.collect().is_some_and(|result| result.is_err());
+        if has_failed || self.report.as_ref().is_some_and(|it| it.failure.is_some()) {
+            self.due = self.due.min(Some(Instant::now() + RETRY));
+        }
+        if may_write && !self.job.is_running() && self.due <= Some(Instant::now()) {
+            self.due = Some(Instant::now() + INTERVAL);
+            self.job.start(&env.host, attempt(env.host.clone(), copy, nodes));
+        }
+    }
+}
+
+/// Stores what the spec says, and returns the settings that apply.
+fn follow_spec(env: &Env) -> Option<OutsideCopy> {
+    let stored = settings(&env.host).ok().flatten();
+    let specified = env.api.cluster().and_then(|claim| claim.outside_copy.clone());
+    // The next call repeats a write that has failed.
+    if let Some(copy) = specified {
+        let specified = Settings { copy, is_from_spec: true };
+        if stored.as_ref() != Some(&specified) {
+            store_settings(&env.host, &specified).ok()?;
+        }
+        return Some(specified.copy);
+    }
+    let stored = stored?;
+    if stored.is_from_spec && env.api.host().is_some() {
+        let _disk_is_read_only = env.host.disk.remove(DiskFile::CopySettings);
+        return None;
+    }
+    Some(stored.copy)
+}
+
+/// An error means that nothing was tried.
+async fn attempt(host: Host, copy: OutsideCopy, nodes: BTreeSet<String>) -> io::Result<()> {
+    let read = |host: &Host| ["storage.cfg", GUESTS_HELD].map(|it| host.guest_files.read_path(it));
+    let [storages, held] = host.ask(Source::Pmxcfs, read).map_err(io::Error::other)?;
+    if held?.is_some() {
+        return Err(io::Error::other("the restore is not finished"));
+    }
+    let storages = String::from_utf8_lossy(&storages?.unwrap_or_default()).into_owned();
+    if writer(&storages, &copy.storage, &nodes) != Some(&host.machine.hostname()) {
+        return host.notes.write_note(Note::Copy, b"");
+    }
+    // The unit records its own result, unless it hangs or is killed.
+    let Err(error) = host.services.start(Unit::Copy).await else { return Ok(()) };
+    let failure = format!("the write to the storage {} has not finished ({error})", copy.storage);
+    record_attempt(&host, &copy, |status| status.failure = Some(failure))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::host::outside_copy::failure;
+    use crate::testing::FakeHost;
+
+    #[tokio::test]
+    async fn only_the_writer_reports_a_unit_that_does_not_finish() {
+        let (host, copy) = (FakeHost::fresh().host(), OutsideCopy::default());
+        store_settings(&host, &Settings { copy: copy.clone(), is_from_spec: false }).unwrap();
+        for (peer, is_writer) in [("n2", true), ("n0", false)] {
+            let nodes = ["n1", peer].map(str::to_owned).into();
+            attempt(host.clone(), copy.clone(), nodes).await.unwrap();
+            assert_eq!(failure(&host).is_some_and(|it| it.contains("not finished")), is_writer);
+        }
+    }
+}

@@ -1,0 +1,56 @@
+//! The settings of the outside copy and its last attempt, which the agent shares with its commands.
+
+use std::io;
+
+use pvecm_crds::outside_copy::{OutsideCopy, OutsideCopyStatus};
+use serde::{Deserialize, Serialize};
+
+use crate::ports::{DiskFile, Host, Note};
+
+/// They are on the host's disk, so that the copies go on without the API server.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct Settings {
+    pub copy: OutsideCopy,
+    /// Settings from a command on this host stay if a cluster's spec has none.
+    pub is_from_spec: bool,
+}
+
+/// `None` if the copy is switched off.
+pub(crate) fn settings(host: &Host) -> io::Result<Option<Settings>> {
+    let Some(bytes) = host.disk.read(DiskFile::CopySettings)? else { return Ok(None) };
+    Ok(Some(serde_json::from_slice(&bytes)?))
+}
+
+/// Also forgets the last attempt, which says nothing about these settings.
+pub(crate) fn store_settings(host: &Host, settings: &Settings) -> io::Result<()> {
+    host.notes.write_note(Note::Copy, b"")?;
+    host.disk.replace(DiskFile::CopySettings, &serde_json::to_vec(settings)?)
+}
+
+/// The last attempt of this host with these settings.
+pub(crate) fn last_attempt(host: &Host, copy: &OutsideCopy) -> Option<OutsideCopyStatus> {
+    let note = host.notes.read_note(Note::Copy)?;
+    serde_json::from_slice::<OutsideCopyStatus>(&note).ok().filter(|it| it.is_for(copy))
+}
+
+/// Records an attempt. It starts from the previous one, so that a failure keeps the newest copy's time.
+pub(crate) fn record_attempt(
+    host: &Host,
+    copy: &OutsideCopy,
+    edit: impl FnOnce(&mut OutsideCopyStatus),
+) -> io::Result<()> {
+    let mut status = last_attempt(host, copy).unwrap_or_default();
+    (status.storage, status.recipient) = (copy.storage.clone(), copy.recipient.clone());
+    edit(&mut status);
+    status.failure = status.failure.as_deref().map(pvecm_crds::limited);
+    host.notes.write_note(Note::Copy, &serde_json::to_vec(&status)?)
+}
+
+/// Why this host writes no copy, although it should.
+pub(crate) fn failure(host: &Host) -> Option<String> {
+    match settings(host) {
+        Ok(settings) => last_attempt(host, &settings?.copy)?.failure,
+        Err(error) => Some(format!("cannot read /var/lib/pvecm-agent/outside-copy.json: {error}")),
+    }
+}

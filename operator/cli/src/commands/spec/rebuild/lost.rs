@@ -1,0 +1,188 @@
+//! The lost cluster, as the files of its restored copy describe it.
+
+use std::collections::BTreeMap;
+
+use anyhow::{Context as _, ensure};
+use pvecm_core::conf::Config;
+use pvecm_crds::PveHost;
+use serde_json::Value;
+
+use crate::commands::adopt::FormerSpec;
+use crate::commands::import::{Import, use_settings_of_adopt};
+use crate::commands::spec::qdevice::Witness;
+use crate::ssh::{Destination, Facts};
+
+const CONF: &str = "corosync.conf";
+
+pub struct LostCluster {
+    /// By their path in the agent's directory `restored`.
+    files: BTreeMap<String, String>,
+    config: Config,
+    /// The nodes to rebuild. The first has the restored copy.
+    pub nodes: Vec<String>,
+}
+
+impl LostCluster {
+    pub fn new(
+        files: BTreeMap<String, String>,
+        restored: &str,
+        without: &[String],
+    ) -> anyhow::Result<Self> {
+        let conf = files.get(CONF).with_context(|| {
+            format!("{restored} has no restored copy of a cluster; run `pvecm-agent copy restore COPY --sheet FILE` there")
+        })?;
+        let config = Config::parse(conf).context("the copy's corosync.conf is invalid")?;
+        let mut nodes: Vec<_> = config.nodes.iter().map(|node| node.name.to_string()).collect();
+        nodes.retain(|node| node != restored);
+        for node in without {
+            ensure!(
+                nodes.contains(node),
+                "cannot leave out {node}; the other nodes are {}",
+                nodes.join(", ")
+            );
+        }
+        nodes.retain(|node| !without.contains(node));
+        nodes.insert(0, restored.to_owned());
+        Ok(Self { files, config, nodes })
+    }
+
+    /// The name of its `PveCluster`.
+    pub fn name(&self) -> String {
+        self.config.cluster_name.as_str().to_ascii_lowercase()
+    }
+
+    fn json(&self, file: &str) -> Value {
+        self.files.get(file).and_then(|text| serde_json::from_str(text).ok()).unwrap_or_default()
+    }
+
+    /// The login at a node's old management address.
+    pub fn address(&self, node: &str) -> Option<Destination> {
+        Destination::root_at(self.json("addresses.json")[node].as_str()?).ok()
+    }
+
+    /// Refuses a machine that cannot be one of the nodes.
+    pub fn check(&self, facts: &Facts) -> anyhow::Result<()> {
+        ensure!(
+            self.nodes.contains(&facts.hostname),
+            "the nodes to rebuild are {}",
+            self.nodes.join(", ")
+        );
+        ensure!(facts.conf.is_none(), "it is a member of a cluster, and not a new installation");
+        let is_restored = self.nodes.first() == Some(&facts.hostname);
+        ensure!(
+            is_restored || facts.guests.is_empty(),
+            "it has guests, and is not a new installation"
+        );
+        Ok(())
+    }
+
+    /// A node's network and other own files.
+    pub fn saved_files(&self, node: &str) -> Option<&[u8]> {
+        self.files.get(&format!("host-files/{node}.json")).map(String::as_bytes)
+    }
+
+    /// The spec may name a witness that corosync.conf lacks, because an odd number of nodes needs none.
+    pub fn witness(&self) -> Option<Witness> {
+        let (specified, running) = (
+            &self.json("cluster.json")["spec"]["quorum"]["device"],
+            self.config.quorum.device.as_ref(),
+        );
+        let of_spec = specified["address"].as_str().or(specified["hostRef"]["name"].as_str());
+        let address = running.and_then(|device| device.host.as_deref()).or(of_spec)?;
+        Some(Witness {
+            host: Destination::root_at(address).ok()?,
+            address: address.parse().ok(),
+            without_agent: specified["type"] != "Managed",
+        })
+    }
+
+    /// Whether its QDevice had the algorithm `LMS`.
+    pub fn has_lms(&self) -> bool {
+        self.config.quorum.device.iter().any(|device| device.algorithm.as_deref() == Some("lms"))
+    }
+
+    /// The `PveCluster` without its QDevice. As in `adopt`, the nodes and links are those of corosync.conf.
+    pub fn object(&self, namespace: &str, hosts: &[PveHost]) -> anyhow::Result<Value> {
+        let mut object = Import::of_lost(&self.name(), namespace, &self.files[CONF], hosts)?;
+        let spec = &mut object["spec"];
+        use_settings_of_adopt(spec);
+        if let Ok(former) = serde_json::from_value(self.json("cluster.json")) {
+            FormerSpec(former).restore(spec);
+        }
+        spec["outsideCopy"] = self.json("settings.json");
+        // The authkey is new, and these choices were about the old cluster.
+        for (part, key) in
+            [("quorum", "device"), ("totem", "keyGeneration"), ("repairs", "chosenConfig")]
+        {
+            if let Some(part) = spec.get_mut(part).and_then(Value::as_object_mut) {
+                part.remove(key);
+            }
+        }
+        // The first node of a new cluster keeps its database.
+        let listed = spec["nodes"].as_array().cloned().unwrap_or_default();
+        let entry = |name: &String| listed.iter().find(|node| node["name"] == *name).cloned();
+        spec["nodes"] = self.nodes.iter().filter_map(entry).collect();
+        Ok(object)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::dialogue::editor::checked;
+
+    fn lost(without: &[String]) -> anyhow::Result<LostCluster> {
+        let node = |n| {
+            format!(
+                "node {{\nname: n{n}\nnodeid: {n}\nquorum_votes: 1\nring0_addr: 10.0.0.{n}\n}}\n"
+            )
+        };
+        let conf = format!(
+            "nodelist {{\n{}}}\nquorum {{\nprovider: corosync_votequorum\ndevice {{\nmodel: net\nnet {{\n\
+             algorithm: lms\nhost: 10.0.0.9\ntls: on\n}}\n}}\n}}\ntotem {{\ncluster_name: Prod\nconfig_version: 7\n\
+             interface {{\nlinknumber: 0\n}}\nsecauth: on\nversion: 2\n}}\n",
+            [1, 2, 3].map(node).concat()
+        );
+        let spec = json!({"nodes": [{"name": "n1"}], "acceptedRisks": ["SingleLink"], "totem": {"keyGeneration": 4},
+            "quorum": {"device": {"type": "Managed", "hostRef": {"name": "w1"}}}});
+        let settings = json!({"storage": "nas", "recipient": format!("age1{}", "q".repeat(58))});
+        let kept = json!({"metadata": {}, "spec": spec});
+        let files = [
+            (CONF, conf),
+            ("cluster.json", kept.to_string()),
+            ("settings.json", settings.to_string()),
+        ];
+        LostCluster::new(files.map(|(name, text)| (name.to_owned(), text)).into(), "n2", without)
+    }
+
+    #[test]
+    fn the_restored_node_keeps_its_database_and_the_settings_return() {
+        let lost = lost(&["n3".to_owned()]).unwrap();
+        let spec = checked(lost.object("pve", &[]).unwrap()).unwrap().value.spec;
+        assert_eq!(spec.nodes.iter().map(|node| &node.name).collect::<Vec<_>>(), ["n2", "n1"]);
+        assert_eq!((spec.witness(), spec.cluster_name.as_deref()), (None, Some("Prod")));
+        assert_eq!(json!(spec.accepted_risks), json!(["SingleLink"]));
+        assert_eq!(spec.outside_copy.unwrap().storage, "nas");
+        let witness = lost.witness().unwrap();
+        assert!(
+            witness.host.to_string() == "root@10.0.0.9" && !witness.without_agent && lost.has_lms()
+        );
+    }
+
+    #[test]
+    fn only_the_restored_node_may_have_guests_and_it_cannot_be_left_out() {
+        let with_guest = |name: &str| Facts {
+            hostname: name.into(),
+            guests: vec!["100".into()],
+            ..Facts::default()
+        };
+        let cluster = lost(&[]).unwrap();
+        assert_eq!(
+            ["n1", "n2", "n9"].map(|name| cluster.check(&with_guest(name)).is_ok()),
+            [false, true, false]
+        );
+        assert!(lost(&["n2".to_owned()]).is_err());
+    }
+}

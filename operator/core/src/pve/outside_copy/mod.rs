@@ -1,0 +1,7 @@
+//! The decisions about the copy of /etc/pve that is kept outside the cluster (ADR 40).
+
+pub mod restore;
+pub mod sheet;
+pub mod storage;
+#[cfg(test)]
+mod tests;
