@@ -854,7 +854,8 @@ spec:
                                               type: array
                                             restore:
                                               description: The writes to restore,
-                                                if nothing conflicts with them.
+                                                if nothing conflicts with them, or
+                                                an ID from `spec.repairs.restoreGuests`.
                                               items:
                                                 maxLength: 64
                                                 minLength: 1
@@ -2420,6 +2421,16 @@ spec:
                       minLength: 1
                       type: string
                     maxItems: 256
+                    type: array
+                  restoreGuests:
+                    description: The IDs of earlier configurations of guests that
+                      are to be restored. Each `PveHost` offers them in `status.health.guestChanges`.
+                      An ID works once, and is ignored afterwards.
+                    items:
+                      maxLength: 64
+                      minLength: 1
+                      type: string
+                    maxItems: 64
                     type: array
                 required:
                 - enabled
@@ -5083,6 +5094,11 @@ spec:
                   reports none.
                 nullable: true
                 properties:
+                  bootedAt:
+                    description: When the host has booted.
+                    format: date-time
+                    nullable: true
+                    type: string
                   database:
                     description: The database of /etc/pve, while it is a member's
                       and does not accept writes.
@@ -5258,6 +5274,97 @@ spec:
                       - severity
                       type: object
                     maxItems: 32
+                    type: array
+                  guestChanges:
+                    description: The last changes of the cluster's guests in this
+                      host's file history, the newest first.
+                    items:
+                      description: One change of a guest's configuration.
+                      properties:
+                        followsGap:
+                          description: The host was off or cut off before it, so this
+                            may stand for several changes.
+                          type: boolean
+                        guest:
+                          description: The guest's ID.
+                          format: int64
+                          maximum: 4294967295
+                          minimum: 0
+                          type: integer
+                        kind:
+                          description: '`Created`, `Changed`, `Moved` to another node,
+                            `Deleted`, or `Restored` after a deletion.'
+                          enum:
+                          - Created
+                          - Changed
+                          - Moved
+                          - Deleted
+                          - Restored
+                          type: string
+                        name:
+                          description: The guest's name.
+                          maxLength: 64
+                          nullable: true
+                          type: string
+                        node:
+                          description: The guest's node after the change, or before
+                            its deletion.
+                          maxLength: 64
+                          type: string
+                        obstacle:
+                          description: Why that configuration cannot be restored now.
+                          maxLength: 1024
+                          nullable: true
+                          type: string
+                        restore:
+                          description: The offer to restore the configuration from
+                            before this change.
+                          nullable: true
+                          properties:
+                            id:
+                              description: The name for `spec.repairs.restoreGuests`
+                                of the `PveCluster`. It is valid until the guest's
+                                configuration is next written.
+                              maxLength: 64
+                              minLength: 1
+                              type: string
+                            settings:
+                              description: The names of the settings in which it differs
+                                from the present configuration.
+                              items:
+                                maxLength: 32
+                                type: string
+                              maxItems: 16
+                              type: array
+                            warnings:
+                              description: How it may not fit the storage, which a
+                                restore does not change.
+                              items:
+                                maxLength: 256
+                                type: string
+                              maxItems: 8
+                              type: array
+                          required:
+                          - id
+                          type: object
+                        settings:
+                          description: The names of the changed settings.
+                          items:
+                            maxLength: 32
+                            type: string
+                          maxItems: 16
+                          type: array
+                        time:
+                          description: The time of the change.
+                          format: date-time
+                          type: string
+                      required:
+                      - guest
+                      - kind
+                      - node
+                      - time
+                      type: object
+                    maxItems: 64
                     type: array
                   lostWrites:
                     description: The changes to /etc/pve that a merge of databases
@@ -5546,6 +5653,12 @@ spec:
                       type: object
                     maxItems: 512
                     type: array
+                  pveVersion:
+                    description: Version of the pve-manager package, which is that
+                      of Proxmox VE.
+                    maxLength: 64
+                    nullable: true
+                    type: string
                   rehearsals:
                     description: What the agent has found before a move or a rename.
                     nullable: true

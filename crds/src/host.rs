@@ -5,6 +5,7 @@
     reason = "each printer column is an attribute with the same keys"
 )]
 
+mod guest_changes;
 mod guest_import;
 mod ha;
 mod health;
@@ -21,6 +22,7 @@ use kube::{CustomResource, KubeSchema};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+pub use guest_changes::{GuestChange, GuestChangeKind, GuestRestore};
 pub use guest_import::{
     CatalogDefinition, CatalogGuests, HostCatalog, HostStorage, PendingImport, StorageScope,
 };

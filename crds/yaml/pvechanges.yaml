@@ -734,7 +734,7 @@ spec:
                                               maxItems: 256
                                               type: array
                                             restore:
-                                              description: The writes to restore, if nothing conflicts with them.
+                                              description: The writes to restore, if nothing conflicts with them, or an ID from `spec.repairs.restoreGuests`.
                                               items:
                                                 maxLength: 64
                                                 minLength: 1

@@ -616,6 +616,14 @@ spec:
                       type: string
                     maxItems: 256
                     type: array
+                  restoreGuests:
+                    description: The IDs of earlier configurations of guests that are to be restored. Each `PveHost` offers them in `status.health.guestChanges`. An ID works once, and is ignored afterwards.
+                    items:
+                      maxLength: 64
+                      minLength: 1
+                      type: string
+                    maxItems: 64
+                    type: array
                 required:
                 - enabled
                 type: object

@@ -49,7 +49,8 @@ pub enum RepairAction {
     },
     /// Settle lost writes that the host reports, by their IDs. Only the files of guests are written.
     RestoreFiles {
-        /// The writes to restore, if nothing conflicts with them.
+        /// The writes to restore, if nothing conflicts with them, or an ID from
+        /// `spec.repairs.restoreGuests`.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         #[schemars(length(max = 256), inner(length(min = 1, max = 64)))]
         restore: Vec<String>,

@@ -24,4 +24,9 @@ pub struct Repairs {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 256), inner(length(min = 1, max = 64)))]
     pub keep_current: Vec<String>,
+    /// The IDs of earlier configurations of guests that are to be restored. Each `PveHost` offers
+    /// them in `status.health.guestChanges`. An ID works once, and is ignored afterwards.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 64), inner(length(min = 1, max = 64)))]
+    pub restore_guests: Vec<String>,
 }

@@ -2,12 +2,14 @@
 
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
+use pvecm_core::pve::history::guest::{Event, EventKind};
 use pvecm_core::pve::history::loss::{self, Conflict, LossDetails, Removal, Writing};
 use pvecm_core::pve::history::paths::Item;
 use pvecm_core::pve::history::{self, HistoryReport};
 
 use crate::host::{
-    FileWritten, HistoryItem, HostHealth, IdleDatabase, LostWrite, UnsharedWrite, WriteConflict,
+    FileWritten, GuestChange, GuestChangeKind, GuestRestore, HistoryItem, HostHealth, IdleDatabase,
+    LostWrite, UnsharedWrite, WriteConflict,
 };
 
 impl HostHealth {
@@ -29,6 +31,39 @@ impl HostHealth {
             }
         }
     }
+}
+
+#[doc(hidden)]
+impl From<&Event> for GuestChange {
+    fn from(event: &Event) -> Self {
+        let short = |text: &String| text.chars().take(64).collect();
+        let offer = event.restore.as_ref().ok().and_then(Option::as_ref);
+        Self {
+            guest: event.guest.into(),
+            name: event.name.as_ref().map(short),
+            node: short(&event.node),
+            time: Time(Timestamp::from_second(event.time_secs).unwrap_or_default()),
+            kind: match event.kind {
+                EventKind::Created => GuestChangeKind::Created,
+                EventKind::Changed => GuestChangeKind::Changed,
+                EventKind::Moved => GuestChangeKind::Moved,
+                EventKind::Deleted => GuestChangeKind::Deleted,
+                EventKind::Restored => GuestChangeKind::Restored,
+            },
+            settings: event.settings.clone(),
+            follows_gap: event.follows_gap,
+            restore: offer.map(|offer| GuestRestore {
+                id: offer.id.clone(),
+                settings: offer.settings.clone(),
+                warnings: offer.warnings.iter().map(ToString::to_string).collect(),
+            }),
+            obstacle: event.restore.as_ref().err().map(|it| crate::limited(&it.to_string())),
+        }
+    }
+}
+
+pub(super) fn offer_to_core(change: &GuestChange) -> Option<(String, u32)> {
+    Some((change.restore.as_ref()?.id.clone(), change.guest.try_into().ok()?))
 }
 
 fn item_to_api(item: &Item) -> HistoryItem {

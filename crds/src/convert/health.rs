@@ -10,7 +10,7 @@ use pvecm_core::ids::{LinkNumber, NodeId};
 use pvecm_core::net::link_quality::Large;
 use pvecm_core::reason::{Means, STEP};
 
-use super::file_history::{database_to_core, lost_write_to_core, removal_to_core};
+use super::file_history::{database_to_core, lost_write_to_core, offer_to_core, removal_to_core};
 use crate::cluster::{PveCluster, PveClusterStatus};
 use crate::condition::{kind, reason};
 use crate::host::{self, HostHealth, HostNotifications, LinkClass, PathResult, PveHostStatus};
@@ -114,6 +114,7 @@ pub fn host_health(status: &PveHostStatus) -> health::HostHealth {
     health.newest_guests = newest_guests(reported);
     health.lost_writes = reported.lost_writes.iter().filter_map(lost_write_to_core).collect();
     health.lost_removals = reported.lost_writes.iter().filter_map(removal_to_core).collect();
+    health.restorable_guests = reported.guest_changes.iter().filter_map(offer_to_core).collect();
     health.database = reported.database.as_ref().map(database_to_core);
     health
 }

@@ -96,6 +96,7 @@ pub(super) fn symptoms<'a>(
     symptoms.chosen_config.clone_from(&repairs.chosen_config);
     symptoms.keep_lost = repairs.keep_lost.iter().cloned().collect();
     symptoms.keep_current = repairs.keep_current.iter().cloned().collect();
+    symptoms.restore_guests = repairs.restore_guests.iter().cloned().collect();
     symptoms.problems = cluster.status.iter().flat_map(|it| &it.problems).map(Into::into).collect();
     symptoms.problems.retain(|problem| problem.severity != Severity::Risk);
     for (name, host) in hosts {

@@ -5,6 +5,7 @@ use kube::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::guest_changes::GuestChange;
 use super::lost_writes::{IdleDatabase, LostWrite};
 use crate::problem::{AcceptedProblem, Problem};
 
@@ -65,6 +66,17 @@ pub struct HostHealth {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 4096), inner(range(min = 1, max = 2_147_483_647_i64)))]
     pub running_guests: Option<Vec<i32>>,
+    /// The last changes of the cluster's guests in this host's file history, the newest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 64))]
+    pub guest_changes: Vec<GuestChange>,
+    /// When the host has booted.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub booted_at: Option<Time>,
+    /// Version of the pve-manager package, which is that of Proxmox VE.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 64))]
+    pub pve_version: Option<String>,
 }
 
 /// The request and the change after which the agent has last tried the other nodes.

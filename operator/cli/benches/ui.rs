@@ -24,6 +24,7 @@ use plugin::Plugin;
 use server::{Server, look_up};
 
 const RUNS: usize = 9;
+const GUESTS: u32 = 5_000;
 /// The numbers of nodes and links. Every path has a measurement.
 const SIZES: [(u32, u32); 3] = [(3, 2), (32, 2), (64, 8)];
 /// Each page, and the text command that shows the same.
@@ -40,7 +41,7 @@ fn main() {
         "size", "page", "KiB", "read", "render", "command"
     );
     for (nodes, links) in SIZES {
-        let plugin = Plugin::new(&serve(nodes, links).url());
+        let plugin = Plugin::new(&serve(fixture::objects(nodes, links)).url());
         let ui = Ui::start(plugin.command("ui"));
         for (page, command) in PAGES {
             let responses = [(); RUNS].map(|()| ui.get(page));
@@ -61,11 +62,28 @@ fn main() {
             println!("{size:>6} {name:>7} {kib:>7} {read:>7.1} {render:>7.1} {command:>9.1}");
         }
     }
+    for (nodes, links) in SIZES {
+        measure_history(nodes, links);
+    }
+}
+
+/// The whole request for the guests' history, from connecting to the last byte.
+fn measure_history(nodes: u32, links: u32) {
+    let mut objects = fixture::objects(nodes, links);
+    fixture::add_guests(&mut objects, GUESTS);
+    let plugin = Plugin::new(&serve(objects).url());
+    let ui = Ui::start(plugin.command("ui"));
+    let millis = median([(); RUNS].map(|()| {
+        let began = Instant::now();
+        assert!(ui.get("guests?cluster=pve/prod").body.contains("web-100"));
+        began.elapsed().as_secs_f64() * 1e3
+    }));
+    println!("{nodes}x{links}: the history of {GUESTS} guests opens in {millis:.1}");
 }
 
 /// The server encodes each response only once, so that its own time does not count.
-fn serve(nodes: u32, links: u32) -> Server {
-    let (objects, responses) = (fixture::objects(nodes, links), Mutex::new(HashMap::new()));
+fn serve(objects: Vec<serde_json::Value>) -> Server {
+    let responses = Mutex::new(HashMap::new());
     Server::start(move |request| {
         let mut responses = responses.lock().unwrap();
         let entry = responses.entry(request.path.clone());

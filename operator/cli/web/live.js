@@ -20,6 +20,7 @@ const NO_SERVER = IS_SERVICE
 
 const main = element("main");
 const outage = element("outage");
+const logouts = new BroadcastChannel("logout");
 
 /** @type {EventSource | undefined} */
 let stream;
@@ -68,6 +69,13 @@ function onStreamError() {
 async function leaveIfLoggedOut() {
   const response = await fetch("/", { method: "HEAD", redirect: "manual" }).catch(() => undefined);
   if (response?.status === 401) location.reload();
+}
+
+/** The server ends the streams of a browser that logs out, but a hidden tab has none. */
+function onLogoutInOtherTab() {
+  main.replaceChildren();
+  document.title = "pvecm";
+  setTimeout(() => location.reload(), RECONNECT_MS);
 }
 
 /** @param {Update} update */
@@ -152,6 +160,8 @@ function key(node) {
  */
 function morph(node, model) {
   if (node.isEqualNode(model)) return;
+  // After an error, a form has input that the address and its updates do not have.
+  if (node instanceof Element && node.matches(".fields input")) return;
   if (!(node instanceof Element && model instanceof Element)) {
     node.nodeValue = model.nodeValue;
     return;
@@ -189,6 +199,8 @@ function onClick({ target }) {
 main.addEventListener("change", onChange);
 main.addEventListener("click", onClick);
 document.addEventListener("visibilitychange", onVisibilityChange);
+document.getElementById("logout")?.addEventListener("submit", () => logouts.postMessage(null));
+logouts.onmessage = onLogoutInOtherTab;
 // A reload after a refused approval must not send the form again.
 history.replaceState(null, "", location.href);
 setInterval(tick, 1000);

@@ -37,7 +37,7 @@ pub struct Browser {
     last_id: u64,
     /// The tab's session, once it is attached.
     session: Option<Value>,
-    /// Uncaught exceptions and violations of the Content-Security-Policy.
+    /// Failed checks, uncaught exceptions and violations of the Content-Security-Policy.
     errors: Vec<String>,
     _profile: TempDir,
 }
@@ -75,6 +75,15 @@ impl Browser {
         self.call("Runtime.enable", &json!({}))?;
         self.call("Log.enable", &json!({}))?;
         self.window(1280, 800, "light")
+    }
+
+    /// Does the work in a new tab, and returns to this one.
+    pub fn in_new_tab(&mut self, work: impl FnOnce(&mut Self) -> Result<()>) -> Result<()> {
+        let first = self.session.take();
+        self.attach()?;
+        work(self)?;
+        self.session = first;
+        Ok(())
     }
 
     fn call(&mut self, method: &str, params: &Value) -> Result<Value> {
@@ -198,7 +207,17 @@ impl Browser {
         Ok(BASE64_STANDARD.decode(image["data"].as_str().context("there is no image")?)?)
     }
 
-    /// Fails if a script has thrown an exception, or the Content-Security-Policy was violated.
+    /// Notes an error unless an expression has this value, so that one run finds all such faults.
+    pub fn check(&mut self, fault: &str, expression: &str, expected: &Value) -> Result<()> {
+        let value = self.evaluate(expression)?;
+        if value != *expected {
+            println!("{fault}: {value:#}");
+            self.errors.push(fault.to_owned());
+        }
+        Ok(())
+    }
+
+    /// Fails if a check has failed, a script has thrown an exception, or the Content-Security-Policy was violated.
     pub fn assert_no_errors(&self) -> Result<()> {
         ensure!(self.errors.is_empty(), "the browser reported {:#?}", self.errors);
         Ok(())

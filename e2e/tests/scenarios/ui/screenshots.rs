@@ -1,17 +1,15 @@
-//! Takes the screenshots of the README and the manual. With `UPDATE_SCREENSHOTS=1` they replace
+//! Takes screenshots for the manual. With `UPDATE_SCREENSHOTS=1` they replace
 //! the files in `operator/docs/images`.
 
 use std::fs;
 
 use anyhow::{Result, ensure};
-use pvecm_e2e::network::Network;
 use pvecm_e2e::operator::repository;
 use pvecm_e2e::{Lab, Options};
 use serde_json::json;
 
 use super::browser::Browser;
 use super::{CHANGE_LINK, Page, SOON, STATUS_TAB, WHAT_IF_TAB};
-use crate::approval::plugin;
 use crate::qdevice::with_qdevice;
 use crate::support::{apply, kubectl, two_links};
 
@@ -26,7 +24,6 @@ fn the_pages_of_the_manual_can_be_reproduced() -> Result<()> {
     spec["spec"]["links"] = two_links()["spec"]["links"].take();
     apply(&lab, &spec)?;
     kubectl(&lab, &["wait", "pvecluster/prod", "--for=condition=Ready", "--timeout=240s"])?;
-    plugin(&lab, &admin, &["status", "prod", "--links", "--measure"])?;
 
     let page = Page::of_cluster(&lab, &admin, "prod")?;
     let mut browser = Browser::start(&lab)?;
@@ -38,18 +35,7 @@ fn the_pages_of_the_manual_can_be_reproduced() -> Result<()> {
     browser.sees("#result", "n1, n2 lost", SOON)?;
     save(&mut browser, "whatif")?;
 
-    browser.window(1200, 1040, "light")?;
     browser.click(STATUS_TAB)?;
-    lab.host("n3")?.cut(Network::Net1)?;
-    browser.sees("#matrix-1 tbody tr:nth-child(4)", "Broken", SOON)?;
-    super::wait_for_every_report_of_the_cut(&mut browser)?;
-    browser.sees("#faults", "n3", SOON)?;
-    browser.sees("[id='node/n3'] .wire.bad", "Down", SOON)?;
-    save(&mut browser, "status")?;
-    lab.host("n3")?.heal(Network::Net1)?;
-    browser.sees("[id='link:1']", "Connected", SOON)?;
-    browser.sees("#verdict", "Ready", SOON)?;
-
     spec["spec"]["links"][1]["network"] = json!("10.52.0.0/24");
     spec["spec"]["rollout"]["approval"] = json!("Manual");
     apply(&lab, &spec)?;

@@ -25,6 +25,8 @@ fn to_071cf263(status: &mut PveHostStatus) {
         health.outside_copy = None;
         health.trial_results.clear();
         health.running_guests = None;
+        health.guest_changes.clear();
+        (health.booted_at, health.pve_version) = (None, None);
         if let Some(trials) = &mut health.trials {
             trials.is_running = false;
         }

@@ -49,6 +49,9 @@ pub enum HistoryError {
     /// A change names something else than a guest's lost write in that state.
     #[error("{0} is not a lost write of a guest that this host can restore")]
     NotRestorable(String),
+    /// A change names an earlier configuration that the history no longer offers.
+    #[error("guest {0} has changed since its restore was requested; choose the version again")]
+    OfferEnded(u32),
     /// The rule for guests does not allow it.
     #[error(transparent)]
     Refused(#[from] Refusal),

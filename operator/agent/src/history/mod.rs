@@ -9,6 +9,9 @@ mod deletions;
 mod error;
 pub(crate) mod guests;
 mod losses;
+mod recent;
+#[cfg(test)]
+mod recent_tests;
 pub(crate) mod recorder;
 pub(crate) mod restoration;
 pub(crate) mod restore;

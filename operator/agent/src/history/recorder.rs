@@ -9,10 +9,12 @@ use pvecm_core::pve::history::lineage::{
 };
 use pvecm_core::pve::history::loss::LossDetails;
 use pvecm_core::pve::history::paths::is_recorded;
+use pvecm_crds::host::GuestChange;
 
 use super::coverage::note_seen;
 use super::error::HistoryError;
 use super::losses::details;
+use super::recent::RecentChanges;
 use super::settings::{Bounds, bounds};
 use super::store::{Cause, Store};
 use super::surroundings::{Announcement, Surroundings};
@@ -40,6 +42,7 @@ pub(crate) struct Recorder {
     read_only_ms: Option<u64>,
     /// When the store last had the present state of the database.
     read_ms: u64,
+    recent: RecentChanges,
 }
 
 impl Recorder {
@@ -72,8 +75,9 @@ impl Recorder {
         if !surroundings.is_writable || self.read_only_ms.is_none() {
             self.read_only_ms = Some(host.clock.now().millis);
         }
-        let failure = match self.record(host, surroundings, Cause::Write) {
-            Ok(_) => None,
+        let recorded = self.record(host, surroundings, Cause::Write);
+        let failure = match recorded.and_then(|_| self.list_changes(host)) {
+            Ok(()) => None,
             Err(HistoryError::Off) => {
                 *self = Self::default();
                 None
@@ -90,6 +94,15 @@ impl Recorder {
             failure,
             database,
         }
+    }
+
+    fn list_changes(&mut self, host: &Host) -> Result<(), HistoryError> {
+        self.known.as_ref().map_or(Ok(()), |known| self.recent.update(host, &known.state))
+    }
+
+    /// The last changes of guests, as of the last poll.
+    pub fn guest_changes(&self) -> Vec<GuestChange> {
+        self.recent.events.iter().map(Into::into).collect()
     }
 
     /// What a store that exists has found, without a write to it.

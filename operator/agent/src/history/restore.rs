@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use pvecm_core::pve::history::guest::{Refusal, Whereabouts};
+use pvecm_core::pve::history::guest::{Offer, Refusal, Whereabouts};
 use pvecm_core::pve::history::loss::Conflict;
 use pvecm_core::pve::history::paths::{cluster_lock, configured_guest};
 
@@ -122,20 +122,24 @@ pub(crate) fn dismiss<'a>(
     Ok(store.commit(&state)?)
 }
 
-/// Restores lost writes for a change. A guest that the rule refuses does not hold up the others, but
-/// is the error afterwards.
+/// Restores lost writes and offered versions for a change. A guest that the rule refuses does not hold
+/// up the others, but is the error afterwards.
 pub(crate) async fn restore_guests(
     host: &Host,
     restore: &BTreeSet<String>,
     overwrite: &BTreeSet<String>,
 ) -> Result<(), HistoryError> {
     Recorder::record_now(host, Cause::Write)?;
-    let requests = named_losses(&Store::open(host)?, restore, overwrite)?;
+    let mut requests = named_losses(&Store::open(host)?, restore, overwrite)?;
+    let offers: Vec<_> = restore.iter().filter_map(|id| Some((Offer::guest_of(id)?, id))).collect();
     let (mut restorations, mut refusals) = (Vec::new(), Vec::new());
-    if !requests.is_empty() {
+    if !requests.is_empty() || !offers.is_empty() {
         let survey = Survey::take(host, BTreeSet::new()).await;
         let store = Store::open(host)?;
         let index = GuestIndex::new(&store)?;
+        for (guest, id) in offers {
+            requests.push(index.offered(guest, id, &host.machine.hostname())?);
+        }
         for request in requests {
             match index.decide(request, &survey.whereabouts)? {
                 Ok(restoration) => restorations.push(restoration),

@@ -33,7 +33,7 @@ pub(crate) const DAY_MS: u64 = 86_400_000;
 /// The node n1 of two, and its agent's recorder.
 pub(crate) struct Node {
     pub fake: FakeHost,
-    recorder: Recorder,
+    pub recorder: Recorder,
     heard: Announcement,
     is_calm: bool,
 }
@@ -124,7 +124,7 @@ impl Node {
         Store::open(&self.fake.host()).unwrap()
     }
 
-    fn configure(&self, settings: &str) {
+    pub fn configure(&self, settings: &str) {
         settings::write(&self.fake.host(), serde_json::from_str(settings).unwrap()).unwrap();
     }
 

@@ -15,6 +15,8 @@ pub struct Installed {
     pub corosync_features: Option<Vec<String>>,
     /// Version of pve-cluster's package.
     pub pmxcfs: Option<String>,
+    /// Version of pve-manager's package.
+    pub pve_manager: Option<String>,
     /// Version of pve-ha-manager's package.
     pub ha_manager: Option<String>,
     /// Version of corosync-qdevice's package.
@@ -31,6 +33,7 @@ impl Installed {
             corosync: machine.package_version("corosync"),
             corosync_features: machine.corosync_features(),
             pmxcfs: machine.package_version("pve-cluster"),
+            pve_manager: machine.package_version("pve-manager"),
             ha_manager: machine.package_version("pve-ha-manager"),
             qdevice: machine.package_version("corosync-qdevice"),
         }

@@ -231,7 +231,7 @@ mod tests {
     }
 
     async fn ask(objects: &[Value], old: &str) -> anyhow::Result<Answer> {
-        compare(&fake::client(&fake::server(objects)), "pve", old, "prod").await
+        Box::pin(compare(&fake::client(&fake::server(objects)), "pve", old, "prod")).await
     }
 
     #[tokio::test]

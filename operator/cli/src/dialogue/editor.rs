@@ -9,7 +9,7 @@ use pvecm_crds::{PveCluster, PveClusterSpec, yaml};
 use serde_json::{Value, json};
 
 use super::earlier::EARLIER;
-use super::flags::{ApplyFlags, EditFlags};
+use super::flags::{ApplyFlags, EditFlags, Style};
 use super::follower::Follower;
 use super::ownership::foreign_managers;
 use super::preview::{Target, spec_for_file};
@@ -104,9 +104,20 @@ impl Editor {
         snapshot: &ClusterSnapshot,
         edit: impl FnOnce(&mut Value) -> anyhow::Result<()>,
     ) -> anyhow::Result<()> {
+        self.store_as(Style::Command, snapshot, edit).await
+    }
+
+    /// Like [`Self::store`]. With [`Style::Undo`], `undo` forgets the last edit.
+    pub async fn store_as(
+        &self,
+        style: Style,
+        snapshot: &ClusterSnapshot,
+        edit: impl FnOnce(&mut Value) -> anyhow::Result<()>,
+    ) -> anyhow::Result<()> {
         let file = edited(&snapshot.cluster, edit)?;
         leave_to_repository(&snapshot.cluster, &file)?;
-        match Box::pin(store(&self.target(&file), snapshot.cluster.metadata.generation)).await? {
+        let base = snapshot.cluster.metadata.generation;
+        match Box::pin(store(&self.target(&file), base, style)).await? {
             Some(_) => Ok(()),
             None => refuse!("the spec has changed meanwhile; run the command again"),
         }

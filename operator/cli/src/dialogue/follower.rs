@@ -136,14 +136,14 @@ impl<'a> Follower<'a> {
         if output::is_brief() || self.printed.contains(&line) {
             return Ok(());
         }
-        let timed = format!("{:>4} s  {line}", self.waited.as_secs());
+        let timed = user::Progress { secs: self.waited.as_secs(), line: line.clone() };
         self.printed.insert(line);
         self.printed_at = self.waited;
         if self.uses_stderr {
             output::note(timed);
             return Ok(());
         }
-        output::say(timed)
+        user::show_progress(timed)
     }
 
     /// Prints why nothing has been printed for a while, so that the command does not seem to hang.

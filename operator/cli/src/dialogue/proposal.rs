@@ -111,12 +111,16 @@ async fn ask_and_roll_out(
 
 /// Writes a spec whose changes all wait for approval, without following them. `None` if the stored
 /// spec does not have the generation `base` any more, which is `None` for a new object.
-pub async fn store(target: &Target<'_>, base: Option<i64>) -> anyhow::Result<Option<PveCluster>> {
+pub async fn store(
+    target: &Target<'_>,
+    base: Option<i64>,
+    style: Style,
+) -> anyhow::Result<Option<PveCluster>> {
     let preview = target.preview_as_reported().await?;
     if preview.live.as_ref().and_then(|live| live.metadata.generation) != base {
         return Ok(None);
     }
-    let applied = write_spec(target, &preview, false).await?;
+    let applied = write_spec(target, &preview, style == Style::Undo).await?;
     if applied.is_some() && !output::is_brief() {
         say_applied(target)?;
     }

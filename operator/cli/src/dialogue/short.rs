@@ -1,18 +1,15 @@
 //! How a short command shows its plan, and when it refuses its own edit.
 
-use std::net::IpAddr;
-
 use ipnet::IpNet;
 use kube::ResourceExt as _;
 use pvecm_core::plan::Blocker;
 use pvecm_core::reason::{Cause, Cure};
-use pvecm_crds::PveCluster;
 
 use super::flags::Style;
 use super::preview::Preview;
 use super::user::{self, Detail};
-use crate::output::{self, Text, Tone, label};
-use crate::render::affected::shared_networks;
+use crate::output::{Text, Tone, label};
+use crate::render::affected::{link_in, shared_networks};
 use crate::render::cures::{Advice, advice};
 use crate::render::plan_text;
 use crate::source::live::{allows_edits, node_name};
@@ -32,20 +29,20 @@ pub(super) fn is_refused(preview: &Preview, style: Style) -> bool {
 
 pub(super) fn show(preview: &Preview) -> anyhow::Result<()> {
     if preview.answer.stopped {
-        return output::show(&blocked(preview));
+        return user::show_plan(&preview.answer, blocked(preview));
     }
     let known = preview.without_edit().filter(|_| !preview.keeps_spec()).map(|it| it.waiting_for);
     user::show_plan(&preview.answer, Detail::Summary { known: known.unwrap_or_default() })
 }
 
-fn blocked(preview: &Preview) -> Text {
+fn blocked(preview: &Preview) -> Detail {
     let (answer, mut text) = (&preview.answer, Text::default());
     let Advice { cause, corrected, overriding } = match answer.steps.as_slice() {
         [] => Advice { cause: answer.sentence.clone(), corrected: None, overriding: None },
         steps => advice(steps, &user::command()),
     };
     text.verdict(&answer.cluster, Tone::Bad, plan_text::blocked(answer));
-    text.facts(&[("Cause", cause)]);
+    text.facts(&[("Cause", cause.clone())]);
     let allowing = allow_edits(preview);
     let after_allowing = |command: Option<String>| {
         let steps: Vec<_> = allowing.iter().cloned().chain(command).collect();
@@ -72,18 +69,13 @@ fn blocked(preview: &Preview) -> Text {
     if let Some(otherwise) = otherwise {
         text.long_line(format!("Or:     {otherwise}"));
     }
-    text
+    Detail::Blocked { cause, text }
 }
 
 /// Lists the networks that all nodes have, because the typed one may have a typo. Returns the next step.
 fn choose_network(preview: &Preview, text: &mut Text) -> String {
     let shared = shared_networks(&preview.edited.observed());
-    let nodes = preview.live.iter().filter_map(PveCluster::reported).flat_map(|it| &it.nodes);
-    let used: Vec<_> = nodes.flat_map(|node| &node.addresses).collect();
-    let link_in = |network: &IpNet| {
-        let is_inside = |it: &str| it.parse().is_ok_and(|ip: IpAddr| network.contains(&ip));
-        used.iter().find(|it| is_inside(&it.address)).map(|it| it.link)
-    };
+    let link_in = |network: &IpNet| link_in(preview.live.as_ref()?, network);
     let named = shared.iter().map(|network| match link_in(network) {
         Some(link) => format!("{network} (link {link})"),
         None => network.to_string(),

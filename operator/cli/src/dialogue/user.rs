@@ -1,5 +1,6 @@
 //! The person for whom a command runs, and the questions and plans that they get.
 
+use std::fmt;
 use std::io::{IsTerminal as _, stdin};
 use std::rc::Rc;
 
@@ -66,6 +67,11 @@ pub enum Detail {
     Stages {
         has_diffs: bool,
     },
+    /// `text` also has the commands that help.
+    Blocked {
+        cause: String,
+        text: Text,
+    },
 }
 
 impl ShownPlan {
@@ -73,7 +79,21 @@ impl ShownPlan {
         match &self.detail {
             Detail::Summary { known } => short_plan::render(&self.plan, known),
             Detail::Stages { has_diffs } => plan_text::render(&self.plan, *has_diffs),
+            Detail::Blocked { text, .. } => text.clone(),
         }
+    }
+}
+
+/// What the cluster is doing, after this many seconds of waiting.
+#[derive(Debug, Clone)]
+pub struct Progress {
+    pub secs: u64,
+    pub line: String,
+}
+
+impl fmt::Display for Progress {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:>4} s  {}", self.secs, self.line)
     }
 }
 
@@ -92,6 +112,11 @@ pub trait User {
 
     fn show_plan(&self, plan: ShownPlan) -> anyhow::Result<()> {
         output::show(&plan.text())
+    }
+
+    /// Says what the cluster is doing.
+    fn show_progress(&self, progress: Progress) -> anyhow::Result<()> {
+        output::say(progress)
     }
 
     /// Blocks until the user has replied. `None` if there is no user to ask.
@@ -135,6 +160,10 @@ pub fn command() -> String {
 
 pub fn show_plan(plan: &PlanOutput, detail: Detail) -> anyhow::Result<()> {
     current().show_plan(ShownPlan { plan: plan.clone(), detail })
+}
+
+pub fn show_progress(progress: Progress) -> anyhow::Result<()> {
+    current().show_progress(progress)
 }
 
 fn ask(text: &str, replies: Replies) -> anyhow::Result<Option<String>> {

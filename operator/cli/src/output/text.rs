@@ -20,11 +20,12 @@ pub const GAP: u16 = 3;
 const MIN_LAST_COLUMN: usize = 24;
 const INDENT: &str = "  ";
 
-/// The labels of facts that only name a command or a flag. The web page leaves them out.
+/// The labels of facts that the web page treats apart.
 pub mod label {
     pub const APPROVE: &str = "Approve";
     pub const HELP: &str = "Help";
     pub const STAGES: &str = "Stages";
+    pub const WARNING: &str = "Warning";
 }
 
 /// The meaning of a highlighted phrase, which decides its colour.

@@ -11,7 +11,7 @@ use pvecm_core::change::{HostEdit, Stage};
 use pvecm_core::conf::Config;
 use pvecm_core::ids::{HostName, LinkNumber};
 use pvecm_core::situation::observed::ObservedCluster;
-use pvecm_crds::{PveChange, convert};
+use pvecm_crds::{PveChange, PveCluster, convert};
 
 use crate::terms;
 
@@ -185,6 +185,13 @@ pub fn shared_networks(observed: &ObservedCluster) -> BTreeSet<IpNet> {
         IpNet::V6(it) => !it.addr().is_loopback() && !it.addr().is_unicast_link_local(),
     });
     shared
+}
+
+/// The link that runs in this network.
+pub fn link_in(cluster: &PveCluster, network: &IpNet) -> Option<i32> {
+    let mut used = cluster.reported()?.nodes.iter().flat_map(|node| &node.addresses);
+    let is_inside = |it: &str| it.parse().is_ok_and(|ip: IpAddr| network.contains(&ip));
+    used.find(|it| is_inside(&it.address)).map(|it| it.link)
 }
 
 fn listed(items: impl IntoIterator<Item = impl Display>) -> String {

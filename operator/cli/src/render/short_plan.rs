@@ -12,7 +12,6 @@ use crate::terms;
 /// `known` has the remarks that hold without this edit too, and are left out.
 pub fn render(answer: &PlanOutput, known: &[String]) -> Text {
     let (mut text, mut facts) = (Text::default(), Vec::new());
-    let stages = || answer.changes().flat_map(|change| &change.stages);
     match answer.changes().count() {
         0 => {
             let tone = if answer.reason == reason::AS_WANTED { Tone::Good } else { Tone::Warning };
@@ -24,7 +23,7 @@ pub fn render(answer: &PlanOutput, known: &[String]) -> Text {
             text.verdict(
                 &answer.cluster,
                 Tone::Progress,
-                format!("{changes}, {}", duration(stages())),
+                format!("{changes}, {}", duration(answer)),
             );
             add(&mut facts, "Changes", answer.changes().map(|change| change.summary.clone()));
             add(&mut facts, "Addresses", answer.changes().flat_map(|it| it.addresses.clone()));
@@ -40,21 +39,29 @@ pub fn render(answer: &PlanOutput, known: &[String]) -> Text {
     }
     let interrupted = answer.changes().flat_map(|it| it.interruption.hosts.clone()).collect();
     add(&mut facts, "Guests", affected::guests(&answer.running_guests, &interrupted).into_iter());
-    add(&mut facts, "Loses", answer.changes().filter_map(losses));
-    let remarks = answer.changes().flat_map(|change| &change.remarks);
-    let warnings = remarks.filter(|remark| remark.kind != RemarkKind::Loss);
-    add(&mut facts, "Warning", warnings.map(|remark| remark.text.clone()));
-    let keys = stages().flat_map(|stage| &stage.sealing_keys).filter(|_| terms::are_technical());
-    add(&mut facts, "Trusts", keys.map(|(host, key)| format!("the sealing key {key} of {host}")));
-    let unplanned = answer.outlook.iter().filter_map(|outlook| outlook.blocked_by.clone());
-    add(&mut facts, "Then waits", unplanned);
-    add(&mut facts, "Note", answer.unplanned().filter(|entry| !known.contains(entry)).cloned());
-    add(&mut facts, "Not known", answer.not_known.iter().cloned());
+    facts.extend(warnings(answer, known));
     facts.extend(
         answer.plan.as_ref().map(|_| (label::STAGES, "are listed with --verbose".to_owned())),
     );
     text.facts(&facts);
     text
+}
+
+/// The losses, and what else the user should know before agreeing.
+pub fn warnings(answer: &PlanOutput, known: &[String]) -> Vec<(&'static str, String)> {
+    let mut facts = Vec::new();
+    add(&mut facts, "Loses", answer.changes().filter_map(losses));
+    let remarks = answer.changes().flat_map(|change| &change.remarks);
+    let warnings = remarks.filter(|remark| remark.kind != RemarkKind::Loss);
+    add(&mut facts, label::WARNING, warnings.map(|remark| remark.text.clone()));
+    let keys =
+        stages(answer).flat_map(|stage| &stage.sealing_keys).filter(|_| terms::are_technical());
+    add(&mut facts, "Trusts", keys.map(|(host, key)| format!("the sealing key {key} of {host}")));
+    let unplanned = answer.outlook.iter().filter_map(|outlook| outlook.blocked_by.clone());
+    add(&mut facts, "Then waits", unplanned);
+    add(&mut facts, "Note", answer.unplanned().filter(|entry| !known.contains(entry)).cloned());
+    add(&mut facts, "Not known", answer.not_known.iter().cloned());
+    facts
 }
 
 /// Adds each value once, with the label before the first. Returns whether there was one.
@@ -79,9 +86,13 @@ fn losses(change: &PlanView) -> Option<String> {
     (!texts.is_empty()).then(|| texts.join("; "))
 }
 
+fn stages(answer: &PlanOutput) -> impl Iterator<Item = &StageView> {
+    answer.changes().flat_map(|change| &change.stages)
+}
+
 /// A rough estimate from the lab's times for three nodes.
-fn duration<'a>(stages: impl Iterator<Item = &'a StageView>) -> String {
-    let secs: u32 = stages.map(|stage| if stage.risk == Risk::Live { 3 } else { 12 }).sum();
+pub fn duration(answer: &PlanOutput) -> String {
+    let secs: u32 = stages(answer).map(|stage| if stage.risk == Risk::Live { 3 } else { 12 }).sum();
     match secs {
         ..=90 => format!("about {} s", secs.next_multiple_of(10)),
         _ => format!("about {} min", secs.div_ceil(60)),

@@ -4,13 +4,16 @@ use std::collections::BTreeMap;
 
 use crate::command_line::quoted;
 
-const FIELDS: [&str; 7] = ["at", "because", "code", "ha", "interface", "network", "node"];
+const FIELDS: [&str; 9] =
+    ["at", "because", "code", "ha", "interface", "network", "node", "offer", "shared"];
 
 /// The kinds of button.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Kind {
     Repair,
     Restore,
+    RestoreGuest,
+    Measure,
     Retry,
     Accept,
     Dismiss,
@@ -27,9 +30,11 @@ pub enum Kind {
 }
 
 impl Kind {
-    const ALL: [Self; 15] = [
+    const ALL: [Self; 17] = [
         Self::Repair,
         Self::Restore,
+        Self::RestoreGuest,
+        Self::Measure,
         Self::Retry,
         Self::Accept,
         Self::Dismiss,
@@ -49,11 +54,12 @@ impl Kind {
     pub const fn label(self) -> &'static str {
         match self {
             Self::Repair => "Repair",
-            Self::Restore => "Restore",
+            Self::Restore | Self::RestoreGuest => "Restore",
+            Self::Measure => "Measure the paths",
             Self::Retry => "Retry",
             Self::Accept => "Accept and hide",
             Self::Dismiss => "Dismiss",
-            Self::Withdraw => "List again",
+            Self::Withdraw => "Show again",
             Self::Away => "Declare away",
             Self::Back => "Declare back",
             Self::BeginMaintenance => "Begin maintenance",
@@ -66,9 +72,23 @@ impl Kind {
         }
     }
 
+    /// The text on the button that agrees to the plan.
+    pub const fn confirmation(self) -> &'static str {
+        match self {
+            Self::Repair => "Start the repair",
+            Self::RestoreGuest => "Restore the guest",
+            Self::AddLink => "Add the link",
+            Self::Undo => "Undo the edit",
+            Self::Decline => "Decline the change",
+            other => other.label(),
+        }
+    }
+
     const fn command(self) -> &'static str {
         match self {
             Self::Repair | Self::Restore => "repair",
+            Self::RestoreGuest => "edit",
+            Self::Measure => "status --links --measure",
             Self::Retry => "retry",
             Self::Accept | Self::Dismiss | Self::Withdraw => "accept",
             Self::Away => "host away",
@@ -82,13 +102,15 @@ impl Kind {
         }
     }
 
-    /// Whether the command needs no input, and shows its plan and asks before it writes. Every other
-    /// button leads to a form first.
+    /// Whether the command needs no input, and changes no node without asking. Every other button
+    /// leads to a form first.
     pub const fn asks_by_itself(self) -> bool {
         matches!(
             self,
             Self::Repair
                 | Self::Restore
+                | Self::RestoreGuest
+                | Self::Measure
                 | Self::KeepEdit
                 | Self::RevertEdit
                 | Self::Undo
@@ -111,9 +133,11 @@ impl From<Kind> for Action {
 }
 
 impl Action {
-    /// Sets a field, unless the value is empty.
+    /// Sets a field. An empty value clears it.
     pub fn with(mut self, field: &'static str, value: &str) -> Self {
-        if !value.trim().is_empty() {
+        if value.trim().is_empty() {
+            self.fields.remove(field);
+        } else {
             self.fields.insert(field, value.trim().to_owned());
         }
         self
@@ -131,6 +155,10 @@ impl Action {
         for field in FIELDS {
             action = action.with(field, &parameter(field).unwrap_or_default());
         }
+        // The form hides the typed values while one of the nodes' networks is chosen.
+        if let Some(network) = action.fields.remove("shared") {
+            action = Self::from(action.kind).with("network", &network);
+        }
         Some(action)
     }
 
@@ -145,7 +173,9 @@ impl Action {
         let flag = |name| value(name).map(|value| format!("--{name}={value}"));
         let in_cluster = Some(format!("--in={cluster}"));
         let arguments = match self.kind {
-            Kind::Repair | Kind::Restore | Kind::Retry => vec![Some(cluster.to_owned())],
+            Kind::Repair | Kind::Restore | Kind::RestoreGuest | Kind::Measure | Kind::Retry => {
+                vec![Some(cluster.to_owned())]
+            }
             Kind::Accept | Kind::Dismiss => {
                 vec![value("code"), in_cluster, flag("node"), flag("at")]
             }
@@ -167,7 +197,10 @@ impl Action {
         };
         let arguments: Vec<_> = arguments.into_iter().flatten().collect();
         let (program, command) = (crate::program::current(), self.kind.command());
-        format!("{program} {command} {} -n {namespace}", arguments.join(" "))
+        let edit = value("offer")
+            .map(|id| format!(" # repairs.restoreGuests: [{id}]"))
+            .unwrap_or_default();
+        format!("{program} {command} {} -n {namespace}{edit}", arguments.join(" "))
     }
 }
 

@@ -16,9 +16,7 @@ pub enum Refusal {
     Address(#[from] BadAddress),
     #[error(transparent)]
     Approval(#[from] NotApproved),
-    #[error(
-        "This login is read-only. For one that can act, run `pvecm-server login` on the server."
-    )]
+    #[error("This login is read-only. For one that can act, run `pvecmctl login` on the server.")]
     ReadOnly,
     #[error("{}", describe(.0))]
     Start(anyhow::Error),
@@ -56,7 +54,7 @@ pub async fn submit(source: &Source, page: &Page, form: &str) -> Result<Page, Re
         }
         (View::Run { id }, Some(visitor)) => visitor.tell(*id, input(form)?),
         (View::Action(_) | View::Run { .. }, None)
-        | (View::Status { .. } | View::Changes | View::WhatIf(_) | View::Actions, _) => {
+        | (View::Status { .. } | View::Changes | View::WhatIf(_) | View::Guests, _) => {
             return Err(BadAddress::NoPage.into());
         }
     }

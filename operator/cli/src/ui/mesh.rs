@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use pvecm_crds::PveCluster;
 use pvecm_crds::cluster::NodeStatus;
 use pvecm_crds::host::{HostLinkFault, LinkClass, MeasuredWay, PveHostStatus};
 
@@ -35,8 +36,16 @@ pub enum Port {
     Down,
 }
 
+/// Whether a node in maintenance is offline while the others have quorum.
+pub fn is_down_as_planned(cluster: &PveCluster, node: &NodeStatus) -> bool {
+    cluster.status.as_ref().is_some_and(|status| {
+        let has_quorum = status.nodes.iter().any(|node| node.online);
+        !node.online && has_quorum && status.excused_node() == Some(node.name.as_str())
+    })
+}
+
 impl<'a> Mesh<'a> {
-    /// Uses the same reports as `status --links`.
+    /// Uses the same reports as `status --links`. A node that is down as planned has no paths.
     pub fn of(snapshot: &'a ClusterSnapshot) -> Self {
         let hosts: BTreeMap<_, _> = links::hosts(snapshot).collect();
         let member = |node: &'a NodeStatus| {
@@ -45,6 +54,7 @@ impl<'a> Mesh<'a> {
             Some(Member { id, node, report: report.filter(|status| status.running.is_some()) })
         };
         let nodes = snapshot.cluster.status.iter().flat_map(|status| &status.nodes);
+        let nodes = nodes.filter(|node| !is_down_as_planned(&snapshot.cluster, node));
         let mut members: Vec<_> = nodes.filter_map(member).collect();
         members.sort_by_key(|member| member.id);
         Self { members }

@@ -13,6 +13,7 @@ mod access;
 mod action;
 mod approval;
 mod forms;
+mod guest_history;
 mod manual;
 mod mesh;
 mod page;

@@ -83,8 +83,8 @@ pub enum View {
     Change { uid: String },
     /// The prediction for these failures.
     WhatIf(Asked),
-    /// The list of actions.
-    Actions,
+    /// The last changes of the guests.
+    Guests,
     /// The form of one action.
     Action(Action),
     /// The command that an action has started.
@@ -102,7 +102,7 @@ impl View {
             Self::Changes => "changes",
             Self::Change { .. } => "change",
             Self::WhatIf(_) => "whatif",
-            Self::Actions => "actions",
+            Self::Guests => "guests",
             Self::Action(_) => "action",
             Self::Run { .. } => "run",
         }
@@ -120,7 +120,8 @@ impl Page {
             pairs.filter(|(name, _)| name == key).map(|(_, value)| value.into_owned()).collect()
         };
         let view = match name {
-            "status" => {
+            // Earlier releases had the buttons on a page of their own.
+            "status" | "actions" => {
                 let link = parameter(query, "link").map(|link| link.parse()).transpose();
                 View::Status { link: link.map_err(|_| BadAddress::Parameter("link"))? }
             }
@@ -129,7 +130,7 @@ impl Page {
                 View::Change { uid: parameter(query, "uid").ok_or(BadAddress::Parameter("uid"))? }
             }
             "whatif" => View::WhatIf(Asked { lose: all("lose"), cut: all("cut"), partition: None }),
-            "actions" => View::Actions,
+            "guests" => View::Guests,
             "action" => View::Action(
                 Action::parse(|key| parameter(query, key)).ok_or(BadAddress::Parameter("do"))?,
             ),
@@ -150,7 +151,7 @@ impl Page {
             View::Status { link } => {
                 query.extend_pairs(link.map(|link| ("link", link.to_string())))
             }
-            View::Changes | View::Actions => &mut query,
+            View::Changes | View::Guests => &mut query,
             View::Action(action) => query.extend_pairs(action.parameters()),
             View::Run { id } => query.append_pair("id", &id.to_string()),
             View::Change { uid } => query.append_pair("uid", uid),

@@ -4,8 +4,9 @@ use std::path::Path;
 use std::time::Duration;
 
 use http::StatusCode;
-use kube::Client;
+use kube::api::ListParams;
 use kube::core::Status;
+use kube::{Api, Client};
 use pvecm_crds::PveCluster;
 
 use super::page::{ClusterId, Page, View};
@@ -72,6 +73,7 @@ pub struct User {
     pub powers: Powers,
     /// Their last command.
     pub run: Option<Transcript>,
+    pub has_other_clusters: bool,
 }
 
 /// Whether an operator keeps the statuses current.
@@ -146,14 +148,13 @@ impl Source {
         }
     }
 
-    fn user(&self, cluster: &ClusterId) -> User {
-        match self.visitor() {
-            Some(visitor) if visitor.may_act => {
-                User { powers: Powers::Act, run: visitor.last_run(cluster) }
-            }
-            Some(_) => User { powers: Powers::Read, run: None },
-            None => User { powers: Powers::Approve, run: None },
-        }
+    fn user(&self, cluster: &ClusterId, has_other_clusters: bool) -> User {
+        let (powers, run) = match self.visitor() {
+            Some(visitor) if visitor.may_act => (Powers::Act, visitor.last_run(cluster)),
+            Some(_) => (Powers::Read, None),
+            None => (Powers::Approve, None),
+        };
+        User { powers, run, has_other_clusters }
     }
 
     /// The API server, the login or the file, for the header of every page.
@@ -179,13 +180,22 @@ impl Source {
                 namespace: namespace.clone(),
                 operator: Operator::check(client, None).await,
             },
-            (Self::ApiServer { client, .. }, Some(id)) => {
+            (Self::ApiServer { client, namespace, .. }, Some(id)) => {
                 let snapshot = Box::new(live::snapshot(client, &id.namespace, &id.name).await?);
                 let operator = Operator::check(client, Some(&snapshot.cluster)).await;
-                Content::Cluster { snapshot, user: self.user(id), operator }
+                let user = self.user(id, has_several_clusters(client, namespace.as_deref()).await);
+                Content::Cluster { snapshot, user, operator }
             }
         })
     }
+}
+
+async fn has_several_clusters(client: &Client, namespace: Option<&str>) -> bool {
+    let api: Api<PveCluster> = match namespace {
+        Some(namespace) => Api::namespaced(client.clone(), namespace),
+        None => Api::all(client.clone()),
+    };
+    api.list_metadata(&ListParams::default().limit(2)).await.is_ok_and(|it| it.items.len() > 1)
 }
 
 /// The API server's response, if it refused a request for lack of permission.

@@ -1,24 +1,34 @@
 //! The checked form of a button, and its call into the code of the command.
 
+use std::time::Duration;
+
 use anyhow::{Context as _, anyhow};
 use pvecm_crds::host::AbsenceKind;
 
 use super::action::{Action, Kind};
+use super::guest_history;
 use crate::commands::host::absence::{self, Statement};
 use crate::commands::maintenance::{Flags, Gate};
 use crate::commands::repair;
 use crate::commands::spec::links::{self, NetworkArg};
 use crate::commands::spec::nodes::host_of;
 use crate::commands::spec::{accept, manual_edit, retry, undo};
+use crate::commands::status::links::measured;
 use crate::connection::Connection;
 use crate::dialogue::editor::Editor;
 use crate::dialogue::flags::ApplyFlags;
 use crate::exit::Verdict;
+use crate::output;
+
+const MEASURED_WITHIN: Duration = Duration::from_mins(2);
 
 /// What a button does to its cluster.
 #[derive(Debug)]
 pub enum Task {
     Repair,
+    /// With the ID of a host's offer.
+    RestoreGuest(String),
+    Measure,
     Retry,
     Accept(accept::Args),
     /// Without a statement, the node is declared back.
@@ -46,6 +56,8 @@ impl Task {
         let invalid = |name, why| anyhow!("The field `{name}` is invalid: {why}.");
         Ok(match action.kind {
             Kind::Repair | Kind::Restore => Self::Repair,
+            Kind::RestoreGuest => Self::RestoreGuest(required("offer")?),
+            Kind::Measure => Self::Measure,
             Kind::Retry => Self::Retry,
             Kind::Accept | Kind::Dismiss | Kind::Withdraw => {
                 let code = accept::code(&required("code")?).map_err(|why| invalid("code", why))?;
@@ -86,7 +98,18 @@ impl Task {
         match self {
             Self::Repair => return Box::pin(repair::repair(&editor, &defaults()?)).await,
             Self::Retry => return Box::pin(retry(&editor, flags)).await,
-            Self::Accept(args) => return Box::pin(accept::store(&editor, &args)).await,
+            Self::RestoreGuest(id) => {
+                return Box::pin(guest_history::restore(&editor, &id, flags)).await;
+            }
+            Self::Measure => {
+                let snapshot = editor.snapshot().await?;
+                let (.., verdict) =
+                    Box::pin(measured(&editor.client, &snapshot, MEASURED_WITHIN)).await?;
+                return Ok(verdict);
+            }
+            Self::Accept(args) => {
+                return Box::pin(output::briefly(true, accept::store(&editor, &args))).await;
+            }
             Self::KeepEdit => {
                 return Box::pin(editor.propose(flags, manual_edit::keep_present)).await;
             }

@@ -9,10 +9,10 @@ use pvecm_core::conf::overview::NodeView;
 use pvecm_core::health::Code;
 use pvecm_core::whatif::{Asked, Outcome};
 use pvecm_crds::PveCluster;
-use pvecm_crds::cluster::{NodeStatus, PveClusterStatus};
+use pvecm_crds::cluster::NodeStatus;
 use pvecm_crds::host::AbsenceKind;
 
-use super::mesh::{Mesh, Port};
+use super::mesh::{Mesh, Port, is_down_as_planned};
 use super::state::{State, Tone};
 
 /// The name of the witness in a what-if query.
@@ -85,8 +85,7 @@ impl Topology {
             let addresses = node.addresses.iter();
             let is_running =
                 mesh.members.iter().any(|one| Some(one.id) == node.node_id && one.report.is_some());
-            let excused = cluster.status.as_ref().and_then(PveClusterStatus::excused_node);
-            let is_planned = !node.online && has_quorum && excused == Some(node.name.as_str());
+            let is_planned = is_down_as_planned(cluster, node);
             let port = |link: i32| if is_planned { Some(IN_MAINTENANCE) } else { port(link) };
             let state = node_state(node, is_running, has_quorum || is_listed_offline(node));
             Node {

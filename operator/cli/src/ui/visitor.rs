@@ -58,7 +58,7 @@ impl Visitor {
         let command = action.command_line(&cluster.name, &cluster.namespace);
         let job = Job {
             cluster: cluster.to_string(),
-            title: action.kind.label(),
+            action: action.clone(),
             user: self.name().to_owned(),
             command: command.clone(),
         };

@@ -34,7 +34,7 @@ pub enum RepairAction {
     /// Accept another public key for a host that was reinstalled.
     TrustMachine { host: HostName, recipient: String },
     /// Settle lost writes by their IDs: restore those without a conflict, overwrite the current
-    /// version with others, and give up the rest.
+    /// version with others, and give up the rest. `restore` may also name an offer of the history.
     RestoreFiles {
         restore: BTreeSet<String>,
         overwrite: BTreeSet<String>,

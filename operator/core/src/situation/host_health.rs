@@ -37,6 +37,9 @@ pub struct HostHealth {
     /// Those of them that had moved or deleted a guest, by their IDs.
     #[doc(hidden)]
     pub lost_removals: BTreeMap<String, Removal>,
+    /// The guests whose earlier configurations the host offers to restore, by the offers' IDs.
+    #[doc(hidden)]
+    pub restorable_guests: BTreeMap<String, u32>,
     /// The database, while it follows no quorate cluster.
     #[doc(hidden)]
     pub database: Option<IdleDatabase>,

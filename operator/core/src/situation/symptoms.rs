@@ -20,6 +20,8 @@ pub struct Symptoms {
     pub keep_lost: BTreeSet<String>,
     /// The IDs of the lost writes that the administrator gives up.
     pub keep_current: BTreeSet<String>,
+    /// The IDs of the earlier configurations of guests that the administrator wants back.
+    pub restore_guests: BTreeSet<String>,
 }
 
 impl Symptoms {

@@ -12,9 +12,10 @@ use crate::ui::serve_html;
 
 const CONFIG: &str = "/etc/pvecm-server/config.yaml";
 const RESTART: &str = "systemctl restart pvecm-server && pvecm-server status --wait 120";
-const ROUTES: [&str; 10] = [
+const ROUTES: [&str; 11] = [
     "",
     "status",
+    "guests",
     "changes",
     "change",
     "whatif",
@@ -39,6 +40,7 @@ fn only_a_valid_login_gets_data_and_only_a_full_one_can_act() -> Result<()> {
     site.use_link(&short_link)?;
     site.browser.sees("h1", "used or has expired", SOON)?;
     site.inspect("entrance", "#entrance")?;
+    site.browser.assert_no_errors()?;
     let logins = site.server("pvecm-server logins")?;
     println!("{logins}");
     ensure!(logins.lines().count() == 2 && logins.contains("root"), "{logins}");
@@ -54,7 +56,13 @@ fn accept_action() -> String {
 }
 
 /// Sends a request from n2 with the page's own origin, and checks the status of the response.
-fn expect(site: &Site, request: &str, token: &str, body: &str, status: u16) -> Result<String> {
+pub(super) fn expect(
+    site: &Site,
+    request: &str,
+    token: &str,
+    body: &str,
+    status: u16,
+) -> Result<String> {
     let to = authority(site);
     let text = format!(
         "{request} HTTP/1.1\r\nHost: {to}\r\nOrigin: https://{to}\r\nCookie: __Host-pvecm={token}\r\n\

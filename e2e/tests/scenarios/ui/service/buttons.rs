@@ -6,7 +6,7 @@ use pvecm_e2e::network::Network::{Net0, Net1};
 use super::site::{SOON, Site};
 use crate::file_history::merges::diverge_with_forced_quorum;
 use crate::health::{boot, crash};
-use crate::support::{CLUSTER, wait_for};
+use crate::support::wait_for;
 
 const SUBMIT: &str = "#action button";
 const CONF: &str = "/etc/pve/corosync.conf";
@@ -24,7 +24,7 @@ fn each_button_has_the_effect_of_its_command() -> Result<()> {
 }
 
 /// Presses a button, reads what it will do, and confirms that.
-fn confirm(site: &mut Site, button: &str, effect: &str) -> Result<()> {
+pub(super) fn confirm(site: &mut Site, button: &str, effect: &str) -> Result<()> {
     site.browser.sees(&format!("html:has({button})"), "pvecm", SOON)?;
     site.browser.click(button)?;
     site.browser.sees("#action form", effect, SOON)?;
@@ -34,16 +34,24 @@ fn confirm(site: &mut Site, button: &str, effect: &str) -> Result<()> {
 fn accept(site: &mut Site) -> Result<()> {
     confirm(site, "#risks [href*=SingleLink]", "SingleLink will no longer be listed")?;
     site.finish("SingleLink is accepted")?;
-    site.server("kubectl pvecm export | grep 'code: SingleLink'").map(drop)
+    site.server("kubectl pvecm export | grep 'code: SingleLink'")?;
+    site.browser.sees("#accepted", "Show again", SOON)?;
+    confirm(site, "#accepted a", "will be listed and sent again")?;
+    site.finish("no longer accepted")?;
+    site.browser.sees("#risks", "only link", SOON)
 }
 
 fn maintenance(site: &mut Site) -> Result<()> {
-    site.browser.click(".tabs [href^=actions]")?;
-    site.browser.click("[href*=BeginMaintenance]")?;
-    confirm(site, "#action [href*=n2]", "n1, n3 keep quorum")?;
+    confirm(site, "[href*=BeginMaintenance][href*=n2]", "n1, n3 keep quorum")?;
     site.finish("n2 may go down")?;
+    site.lab.host("n2")?.sh("systemctl stop pvecm-agent corosync")?;
+    site.browser.sees("#verdict", "n2 is down for its maintenance", SOON)?;
+    site.inspect("planned", "#maintenance")?;
+    let alarms = site.browser.evaluate("document.querySelectorAll('#faults, main .bad').length")?;
+    ensure!(alarms == 0, "a planned reboot looks like a failure");
+    site.lab.host("n2")?.sh("systemctl start corosync pvecm-agent")?;
     confirm(site, "#maintenance a", "n2 gives back its permission")?;
-    site.finish("the maintenance of n2 has ended")
+    site.finish("The maintenance of n2 has ended")
 }
 
 fn restore(site: &mut Site) -> Result<()> {
@@ -52,7 +60,7 @@ fn restore(site: &mut Site) -> Result<()> {
     site.lab.host("n3")?.heal(Net0)?;
     site.browser.sees("#faults button", "Restore", SOON)?;
     site.browser.click("[formaction*=Restore]")?;
-    site.browser.sees(".question", "Yes", SOON)?;
+    site.browser.sees(".question", "Restore", SOON)?;
     site.browser.click("[value=Yes]")?;
     site.finish("guest 100")?;
     site.server("test -s /etc/pve/nodes/n1/qemu-server/100.conf").map(drop)
@@ -70,7 +78,7 @@ fn decline_approve_and_retry(site: &mut Site) -> Result<()> {
     request_link(site)?;
     site.inspect("waiting", "[formaction*=Decline]")?;
     site.browser.click("[formaction*=Decline]")?;
-    site.agree_to("no changes")?;
+    site.agree_to("No node changes")?;
     site.server("! kubectl pvecm export | grep 10.51.0.0")?;
 
     request_link(site)?;
@@ -82,7 +90,7 @@ fn decline_approve_and_retry(site: &mut Site) -> Result<()> {
     let history = site.server("kubectl pvecm history -o wide | grep RolledBack")?;
     ensure!(history.contains("anna"), "{history}");
     site.lab.host("n3")?.heal(Net1)?;
-    site.browser.click(".tabs [href^=actions]")?;
+    site.browser.click(".tabs [href^=changes]")?;
     confirm(site, "[href*=Retry]", "link 1")?;
     site.agree_to("link 1")?;
     site.server(&format!("grep ring1_addr {CONF}")).map(drop)
@@ -98,7 +106,7 @@ fn manual_edits(site: &mut Site) -> Result<()> {
         site.browser.sees("#drift", &priority.to_string(), SOON)?;
         site.browser.sees("#waiting", "keep the manual edit", SOON)?;
         site.browser.click(&format!("#drift [formaction*={button}]"))?;
-        site.agree_to(CLUSTER)?;
+        site.agree_to("What changes")?;
         site.server(&format!("grep 'priority: 77' {CONF} && kubectl pvecm export | grep ': 77'"))?;
     }
     Ok(())

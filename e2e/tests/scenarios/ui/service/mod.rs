@@ -2,6 +2,7 @@
 
 mod access;
 mod buttons;
+mod everyday;
 mod site;
 
 use anyhow::{Result, ensure};
@@ -25,11 +26,11 @@ fn a_database_is_repaired_and_a_link_is_added_and_undone_in_the_browser() -> Res
     add_and_undo_a_link(&mut site)?;
     let history = site.server("kubectl pvecm history -o wide")?;
     ensure!(history.matches("anna").count() >= 3, "{history}");
-    site.browser.assert_no_errors()?;
     site.browser.open("about:blank")?;
     let pid = "$(systemctl show --value --property=MainPID pvecm-server-page)";
     println!("the idle page uses:\n{}", site.server(&format!("grep -i rss /proc/{pid}/status"))?);
-    restart_without_quorum(&mut site)
+    restart_without_quorum(&mut site)?;
+    site.browser.assert_no_errors()
 }
 
 fn repair_by_keyboard(site: &mut Site) -> Result<()> {
@@ -45,8 +46,8 @@ fn repair_by_keyboard(site: &mut Site) -> Result<()> {
     }
     site.browser.tab_to(REPAIR)?;
     site.browser.press(" ", 32)?;
-    site.browser.sees(".transcript", "Back up the damaged database of n3", SOON)?;
-    site.browser.sees(".question", "Approve", SOON)?;
+    site.browser.sees("#plan", "Back up the damaged database of n3", SOON)?;
+    site.browser.sees(".question", "Start the repair", SOON)?;
     site.inspect("plan", "#phase")?;
     site.lab.host("n3")?.sh("! test -e /etc/pve/.members")?;
     site.browser.tab_to("[value=Yes]")?;
@@ -58,17 +59,17 @@ fn repair_by_keyboard(site: &mut Site) -> Result<()> {
 
 fn add_and_undo_a_link(site: &mut Site) -> Result<()> {
     site.browser.click("#risks [href*=AddLink]")?;
-    site.browser.fill("[name=network]", "10.51.0.0/24")?;
+    site.browser.click("[value='10.51.0.0/24']")?;
     site.inspect("form", "#action button")?;
     site.browser.click("#action button")?;
     site.agree_to("link 1")?;
     for name in HOSTS {
         site.lab.host(name)?.sh("corosync-cmapctl nodelist. | grep ring1_addr")?;
     }
-    site.browser.click(".tabs [href^=actions]")?;
-    site.inspect("actions", "[formaction*=Repair]")?;
+    site.browser.click(".tabs [href^=changes]")?;
+    site.inspect("changes", "[formaction*=Undo]")?;
     site.browser.click("[formaction*=Undo]")?;
-    site.agree_to("undoing")?;
+    site.agree_to("Undoing")?;
     site.server("! grep ring1_addr /etc/pve/corosync.conf").map(drop)
 }
 
@@ -76,7 +77,7 @@ fn restart_without_quorum(site: &mut Site) -> Result<()> {
     site.browser.open(&site.url)?;
     site.lab.host("n2")?.cut(Net0)?;
     site.lab.host("n3")?.cut(Net0)?;
-    site.browser.sees("#quorum", "no quorum", SOON)?;
+    site.browser.sees("#quorum", "No quorum", SOON)?;
     wait_for(&site.lab, "n1", &format!("grep -F 'web page: {}' /var/mail/root", site.url))?;
     site.server("systemctl stop pvecm-server")?;
     site.browser.sees("#outage", "Not current", SOON)?;
@@ -84,13 +85,13 @@ fn restart_without_quorum(site: &mut Site) -> Result<()> {
     site.browser.sees("#live", "Connected", SOON)?;
     site.browser.sees(".source", "anna", SOON)?;
     site.log_in("bert")?;
-    site.browser.sees("#quorum", "no quorum", SOON)?;
+    site.browser.sees("#quorum", "No quorum", SOON)?;
 
     crash(&site.lab, "n3")?;
     site.lab.host("n2")?.heal(Net0)?;
     site.lab.host("n3")?.heal(Net0)?;
     boot(&site.lab, "n3")?;
-    site.browser.sees("#reboots .events", "it lost quorum", SOON)?;
+    site.browser.sees("#reboots .events", "It lost quorum", SOON)?;
     site.browser.sees("#verdict", "Ready", SOON)?;
     site.inspect("reboot", "#reboots .events")
 }

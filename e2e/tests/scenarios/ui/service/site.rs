@@ -19,6 +19,11 @@ const SERIOUS_FAULTS: &str = "axe.run({preload: false}).then(result => result.vi
     .filter(fault => ['serious', 'critical'].includes(fault.impact))\
     .map(fault => [fault.id, fault.nodes.map(node => node.html + node.failureSummary)]))";
 
+const TOUCHING_BUTTONS: &str = "[...document.querySelectorAll('.button')]\
+    .filter(one => one.checkVisibility()).map(one => one.getBoundingClientRect())\
+    .some((a, at, all) => all.slice(0, at).some(b => \
+    Math.max(a.left - b.right, b.left - a.right, a.top - b.bottom, b.top - a.bottom) < 4))";
+
 pub struct Site {
     pub browser: Browser,
     pub lab: Lab,
@@ -66,8 +71,8 @@ impl Site {
 
     /// Waits for a plan with this text, agrees, and returns to the cluster once that is Ready.
     pub fn agree_to(&mut self, plan: &str) -> Result<()> {
-        self.browser.sees(".transcript", plan, SOON)?;
-        self.browser.sees(".question", "Yes", SOON)?;
+        self.browser.sees("#plan", plan, SOON)?;
+        self.browser.sees(".question", "Cancel", SOON)?;
         self.browser.click("[value=Yes]")?;
         self.finish("Ready")
     }
@@ -82,8 +87,9 @@ impl Site {
         self.browser.sees("#quorum", "Quorum", SOON)
     }
 
-    /// Checks the page in three windows: this element is on the first screen, nothing is too wide, and
-    /// axe-core finds no serious fault. The screenshots go into `target/tmp`.
+    /// Checks the page in three windows: this element is on the first screen, nothing is too wide, no
+    /// buttons touch, and axe-core finds no serious fault. The screenshots go into `target/tmp`.
+    /// [`Browser::assert_no_errors`] has the result.
     pub fn inspect(&mut self, name: &str, selector: &str) -> Result<()> {
         let browser = &mut self.browser;
         browser.sees(&format!("html:has({selector})"), "pvecm", SOON)?;
@@ -96,10 +102,13 @@ impl Site {
         for (width, scheme) in [(390, "light"), (1200, "dark"), (1200, "light")] {
             browser.window(width, 740, scheme)?;
             let image = format!("page-{name}-{width}-{scheme}.png");
+            browser.check(&format!("buttons touch in {image}"), TOUCHING_BUTTONS, &json!(false))?;
+            let height = browser.evaluate("document.documentElement.scrollHeight")?;
+            browser.window(width, serde_json::from_value(height)?, scheme)?;
             fs::write(Path::new(env!("CARGO_TARGET_TMPDIR")).join(&image), browser.screenshot()?)?;
-            ensure!(browser.evaluate(&fits)? == true, "{image} needs scrolling");
-            let faults = browser.evaluate(SERIOUS_FAULTS)?;
-            ensure!(faults == json!([]), "axe-core on {image}: {faults:#}");
+            browser.window(width, 740, scheme)?;
+            browser.check(&format!("{image} needs scrolling"), &fits, &json!(true))?;
+            browser.check(&format!("axe-core on {image}"), SERIOUS_FAULTS, &json!([]))?;
         }
         Ok(())
     }

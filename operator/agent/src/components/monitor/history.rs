@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use pvecm_core::pve::history::HistoryReport;
 use pvecm_core::pve::history::loss::LossDetails;
+use pvecm_crds::host::GuestChange;
 use tokio::time::Instant;
 
 use crate::components::env::Env;
@@ -29,6 +30,7 @@ pub(crate) struct HistoryMonitor {
     started: Option<Instant>,
     report: HistoryReport,
     details: LossDetails,
+    guest_changes: Vec<GuestChange>,
     own: Announcement,
     pub exchange: Exchange<Announcement>,
     /// The stamp of /etc/pve at the last two polls.
@@ -44,6 +46,11 @@ impl HistoryMonitor {
         &self.details
     }
 
+    /// A history that has stopped would pass old changes off as the last ones.
+    pub fn guest_changes(&self) -> &[GuestChange] {
+        if self.report.failure.is_none() { &self.guest_changes } else { &[] }
+    }
+
     /// Collects a result, and starts the next poll if it is due. Call during stages too.
     pub fn update(&mut self, env: &Env, in_stage: bool, stamp: Option<&String>) {
         if let Some((recorder, report)) = self.job.collect() {
@@ -53,6 +60,7 @@ impl HistoryMonitor {
                 tracing::warn!(error, "the history of /etc/pve has stopped");
             }
             self.details = recorder.details();
+            self.guest_changes = recorder.guest_changes();
             (self.own, self.recorder, self.report) = (recorder.announcement(), recorder, report);
         }
         self.exchange.tell(env, self.own.clone());

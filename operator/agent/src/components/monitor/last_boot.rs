@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use pvecm_core::health::last_boot::{LastBoot, Record, Trouble};
 use pvecm_core::ids::LinkNumber;
 use pvecm_core::node::state::HostState;
@@ -17,6 +18,9 @@ use crate::ports::{Host, Source};
 
 /// The pause after a write that has failed, as on a full disk.
 const RETRY_AFTER: Duration = Duration::from_secs(30);
+
+/// The time of the boot follows only a larger step of the clock, so that an idle status stays the same.
+const CLOCK_STEP_SECS: u64 = 60;
 
 /// The record of the running boot. The first call after a boot judges the previous one.
 pub(crate) fn current_record(host: &Host) -> Record {
@@ -47,11 +51,24 @@ pub(super) struct BootMonitor {
     troubles: BTreeSet<Trouble>,
     /// The host when it last had quorum and /etc/pve. HA's state is unknown afterwards.
     before: Option<HostState>,
+    booted_secs: Option<i64>,
 }
 
 impl BootMonitor {
     pub fn last_boot(&self) -> Option<&LastBoot> {
         self.record.as_ref()?.before.as_ref()
+    }
+
+    pub fn booted_at(&self) -> Option<Time> {
+        Timestamp::from_second(self.booted_secs?).ok().map(Time)
+    }
+
+    fn note_boot_time(&mut self, host: &Host) {
+        let uptime_ms = host.clock.now().millis.cast_signed();
+        let secs = (host.clock.time().as_millisecond() - uptime_ms) / 1000;
+        if self.booted_secs.is_none_or(|known| known.abs_diff(secs) > CLOCK_STEP_SECS) {
+            self.booted_secs = Some(secs);
+        }
     }
 
     pub async fn ended(&self) {
@@ -64,6 +81,7 @@ impl BootMonitor {
             self.stored = is_stored.then(|| record.clone());
             self.record.get_or_insert(record);
         }
+        self.note_boot_time(&env.host);
         self.note(env, link_faults);
         let may_try = self.failed_at.is_none_or(|at| at.elapsed() >= RETRY_AFTER);
         let is_due = self.record.is_none() || self.record != self.stored;

@@ -216,6 +216,9 @@ impl Monitors {
         health.add_history(self.history.report());
         health.add_loss_details(self.history.details());
         health.outside_copy = self.copy.report();
+        health.guest_changes = self.history.guest_changes().to_vec();
+        health.booted_at = self.boot.booted_at();
+        health.pve_version.clone_from(&env.identity.installed.pve_manager);
         health.trials = self.trials.answer();
         health.trial_results = crate::host::trials::table_rows(&env.state, self.trials.report());
         health.rehearsals = Some(self.rehearsals.report());

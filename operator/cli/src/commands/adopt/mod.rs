@@ -24,6 +24,7 @@ use self::spec_file::SpecFileError;
 use super::import::{Import, use_settings_of_adopt};
 use crate::connection::Connection;
 use crate::dialogue::editor::checked;
+use crate::dialogue::flags::Style;
 use crate::dialogue::preview::Target;
 use crate::dialogue::{proposal, user, wait};
 use crate::enrolment::SettingsArgs;
@@ -319,7 +320,7 @@ impl Spec {
         }
         let target = Target { client, namespace, file: &checked(object.clone())? };
         problems::create_missing_hosts(inventory, &target.file.value).await?;
-        match Box::pin(proposal::store(&target, None)).await? {
+        match Box::pin(proposal::store(&target, None, Style::Command)).await? {
             None => Ok(Some(Verdict::refused(
                 "not applied: the cluster has changed; run the command again",
             ))),

@@ -151,6 +151,8 @@ fn redact(value: &mut Value) {
         }
         Value::Array(items) => items.iter_mut().for_each(redact),
         Value::Object(fields) => {
+            // The names of guests have no place in a public bug report.
+            fields.remove("guestChanges");
             fields.remove("managedFields");
             fields.remove("kubectl.kubernetes.io/last-applied-configuration");
             fields.values_mut().for_each(redact);
@@ -192,7 +194,9 @@ mod tests {
             "metadata": {"name": "n1", "namespace": "pve",
                          "managedFields": [{"manager": "pvecm-agent"}]},
             "spec": {},
-            "status": {"files": {"pmxcfs": {"version": 7, "digest": "0".repeat(64),
+            "status": {"health": {"guestChanges": [{"guest": 100, "name": "payroll", "node": "n1",
+                           "kind": "Created", "time": "2026-01-01T00:00:00Z"}]},
+                       "files": {"pmxcfs": {"version": 7, "digest": "0".repeat(64),
                                             "text": "totem {\n  key: c0ffee\n  token: 3000\n}\n"}},
                        "drift": [{"key": "totem.key", "pmxcfs": "c0ffee"}],
                        "sealed": [{"change": 7, "to": "n2", "data": SEALED}],
@@ -280,7 +284,9 @@ mod tests {
     fn contains_no_secrets_even_encrypted() {
         let files = unpacked(&bundle());
         let all: String = files.values().cloned().collect();
-        for secret in ["YWdlLWVuY3J5c", "AAAA", "c0ffee", "managedFields", "last-applied"] {
+        for secret in
+            ["YWdlLWVuY3J5c", "AAAA", "c0ffee", "payroll", "managedFields", "last-applied"]
+        {
             assert!(!all.contains(secret), "{secret} in {all}");
         }
         assert!(files["report/hosts/n1.yaml"].contains("sealingKey: age1public"));

@@ -14,7 +14,7 @@ use pvecm_crds::host::{HostMeasured, LinkClass, MeasuredWay, PveHostStatus};
 use serde::Serialize;
 
 use crate::dialogue::measure::{self, current, managed_elsewhere};
-use crate::exit::Verdict;
+use crate::exit::{Verdict, refuse};
 use crate::output::{Format, GAP, Text, Tone, WIDTH, print};
 use crate::source::live::ClusterSnapshot;
 use crate::source::liveness;
@@ -72,25 +72,35 @@ pub async fn run(
     let mut verdict = Verdict::Fine;
     let mut asked = BTreeMap::new();
     if let Some(timeout) = measure {
-        if let Some(why) = managed_elsewhere(&snapshot) {
-            return Ok(Verdict::refused(&why));
-        }
-        asked = measure::ask(client, &snapshot, &current(&snapshot)).await?;
-        let answered = |status: &PveHostStatus| Some(status.measured.as_ref()?.request);
-        let unanswered;
-        (snapshot, unanswered) =
-            measure::wait(client, &snapshot, &asked, timeout, answered).await?;
-        if !unanswered.is_empty() {
-            let unanswered = unanswered.join(", ");
-            verdict = Verdict::refused(&format!(
-                "no measurements from {unanswered} within {} s; see `kubectl pvecm status {name}`",
-                timeout.as_secs()
-            ));
-        }
+        (snapshot, asked, verdict) = measured(client, &snapshot, timeout).await?;
     }
     let answer = LinksOutput::of(&snapshot, &asked)?;
     print(output, &answer, || answer.text(name))?;
     Ok(verdict)
+}
+
+/// Has the hosts measure their paths. Returns the cluster afterwards, with the requests.
+pub async fn measured(
+    client: &Client,
+    before: &ClusterSnapshot,
+    timeout: Duration,
+) -> anyhow::Result<(ClusterSnapshot, measure::Requests, Verdict)> {
+    if let Some(why) = managed_elsewhere(before) {
+        refuse!("{why}");
+    }
+    let asked = measure::ask(client, before, &current(before)).await?;
+    let answered = |status: &PveHostStatus| Some(status.measured.as_ref()?.request);
+    let (snapshot, unanswered) = measure::wait(client, before, &asked, timeout, answered).await?;
+    if unanswered.is_empty() {
+        return Ok((snapshot, asked, Verdict::Fine));
+    }
+    let verdict = Verdict::refused(&format!(
+        "no measurements from {} within {} s; see `kubectl pvecm status {}`",
+        unanswered.join(", "),
+        timeout.as_secs(),
+        before.cluster.name_any()
+    ));
+    Ok((snapshot, asked, verdict))
 }
 
 /// A host's measurements, if they answer the request.

@@ -9,11 +9,13 @@ use std::time::Duration;
 use std::{io, thread};
 
 use anyhow::Context as _;
+use jiff::Timestamp;
 use tokio::sync::{mpsc, watch};
 use tokio::time::timeout;
 
+use super::action::Action;
 use crate::connection::online;
-use crate::dialogue::user::{self, Question, ShownPlan, User};
+use crate::dialogue::user::{self, Progress, Question, ShownPlan, User};
 use crate::exit::{Verdict, settle};
 use crate::failure::describe;
 use crate::output::{self, Text};
@@ -32,7 +34,8 @@ pub struct Transcript {
     /// It is random, so an old tab cannot answer for a later command, even after a restart.
     pub id: u64,
     pub cluster: String,
-    pub title: &'static str,
+    pub action: Action,
+    pub started: Timestamp,
     pub entries: Vec<Entry>,
     pub phase: Phase,
 }
@@ -41,6 +44,9 @@ pub struct Transcript {
 pub enum Entry {
     Text(Text),
     Plan(Arc<ShownPlan>),
+    Progress(Progress),
+    /// A question with its reply.
+    Answer(String),
 }
 
 impl Entry {
@@ -54,6 +60,8 @@ impl Entry {
         match self {
             Self::Text(text) => text.clone(),
             Self::Plan(plan) => plan.text(),
+            Self::Progress(progress) => Self::line(progress).text(),
+            Self::Answer(line) => Self::line(line).text(),
         }
     }
 }
@@ -61,7 +69,7 @@ impl Entry {
 /// What a task is for, and who has started it.
 pub struct Job {
     pub cluster: String,
-    pub title: &'static str,
+    pub action: Action,
     pub user: String,
     pub command: String,
 }
@@ -133,7 +141,7 @@ impl Runs {
         for (owner, run) in runs.iter() {
             let transcript = run.transcript.borrow();
             if owner == login && transcript.phase == Phase::Working {
-                return Err(NotStarted::OwnRuns(transcript.title));
+                return Err(NotStarted::OwnRuns(transcript.action.kind.label()));
             }
             others += usize::from(owner != login && transcript.is_open());
         }
@@ -141,11 +149,12 @@ impl Runs {
             return Err(NotStarted::TooMany);
         }
         let id = getrandom::u64().map_err(io::Error::other)?;
-        let Job { cluster, title, user: name, command } = job;
+        let Job { cluster, action, user: name, command } = job;
         let (sender, events) = mpsc::unbounded_channel();
         let user = PageUser { name, command, events: sender };
         thread::Builder::new().stack_size(STACK_BYTES).spawn(move || user.carry_out(task))?;
-        let first = Transcript { id, cluster, title, entries: Vec::new(), phase: Phase::Working };
+        let (started, entries) = (Timestamp::now(), Vec::new());
+        let first = Transcript { id, cluster, action, started, entries, phase: Phase::Working };
         let (record, transcript) = watch::channel(first);
         let (input, inputs) = mpsc::channel(4);
         tokio::spawn(Supervisor { events, inputs, record }.follow());
@@ -213,6 +222,11 @@ impl User for PageUser {
 
     fn show_plan(&self, plan: ShownPlan) -> anyhow::Result<()> {
         self.send(Event::Shown(Entry::Plan(Arc::new(plan))));
+        Ok(())
+    }
+
+    fn show_progress(&self, progress: Progress) -> anyhow::Result<()> {
+        self.send(Event::Shown(Entry::Progress(progress)));
         Ok(())
     }
 
@@ -293,7 +307,7 @@ impl Supervisor {
             match self.inputs.recv().await {
                 Some(Input::Reply { after, text }) if after == position => {
                     self.note(
-                        Some(Entry::line(format!("{} {text}", question.text))),
+                        Some(Entry::Answer(format!("{} {text}", question.text))),
                         Phase::Working,
                     );
                     return Ok(text);

@@ -6,6 +6,7 @@ use super::*;
 use crate::connection::{Connection, GivenClient};
 use crate::exit::refuse;
 use crate::fake;
+use crate::ui::action::Kind;
 use crate::ui::task::Task;
 
 const DEADLINE: Duration = Duration::from_secs(60);
@@ -16,7 +17,11 @@ fn start(
     task: impl AsyncFnOnce() -> anyhow::Result<Verdict> + Send + 'static,
 ) -> Result<u64, NotStarted> {
     let (user, command) = (login.to_owned(), format!("command of {login}"));
-    runs.start(login, Job { cluster: String::new(), title: "Test", user, command }, task)
+    runs.start(
+        login,
+        Job { cluster: String::new(), action: Kind::Repair.into(), user, command },
+        task,
+    )
 }
 
 async fn lines_when(runs: &Runs, login: &str, is_wanted: impl Fn(&Phase) -> bool) -> Vec<String> {

@@ -5,14 +5,17 @@ use std::time::Duration;
 
 use anyhow::Context as _;
 use axum::Router;
+use axum::body::Body;
 use axum::extract::{DefaultBodyLimit, RawQuery, Request, State};
 use axum::middleware::{Next, from_fn, from_fn_with_state};
 use axum::response::{Html, IntoResponse as _, Redirect, Response};
 use axum::routing::{get, post};
-use http::{Method, StatusCode, header};
+use futures::StreamExt as _;
+use http::{HeaderMap, Method, StatusCode, header};
 use k8s_openapi::api::core::v1::Secret;
 use kube::api::DeleteParams;
 use kube::{Api, Client};
+use tokio::sync::broadcast;
 
 use crate::connection::{Connection, Token};
 use crate::failure::is_denied;
@@ -36,18 +39,24 @@ const LONGEST_REQUEST: Duration = Duration::from_secs(30);
 struct Gate {
     connection: Arc<Connection>,
     runs: Runs,
+    /// The token of each browser that logs out.
+    logouts: broadcast::Sender<String>,
 }
 
 /// Only the routes below the check of the login are public.
 pub fn router(connection: &Connection) -> Router {
-    let gate = Gate { connection: Arc::new(connection.clone()), runs: Runs::default() };
+    let gate = Gate {
+        connection: Arc::new(connection.clone()),
+        runs: Runs::default(),
+        logouts: broadcast::Sender::new(16),
+    };
     routes::pages("")
         .route("/", get(async || Redirect::to(&Page::HOME.href())))
         .layer(from_fn_with_state(gate.clone(), require_login))
         .merge(routes::assets(""))
         // A chat program that previews the link must not use it up.
-        .route("/login", get(async || show(Entrance::Link)).post(log_in).with_state(gate))
-        .route("/logout", post(async || set_cookie("", 0)))
+        .route("/login", get(async || show(Entrance::Link)).post(log_in).with_state(gate.clone()))
+        .route("/logout", post(log_out).with_state(gate))
         .layer(DefaultBodyLimit::max(MOST_BODY_BYTES))
         .layer(from_fn(guard))
 }
@@ -76,10 +85,16 @@ async fn require_login(State(gate): State<Gate>, mut request: Request, next: Nex
     let Some(token) = cookies(request.headers(), COOKIE).find_map(checked_token) else {
         return show(Entrance::NoLogin);
     };
+    let logout = gate.logout_of(token.clone());
     match gate.source_for(token).await {
         Ok(Some(source)) => {
             request.extensions_mut().insert(Arc::new(source));
-            next.run(request).await
+            let is_stream = request.uri().path().starts_with("/events/");
+            let response = next.run(request).await;
+            if !is_stream {
+                return response;
+            }
+            response.map(|body| Body::from_stream(body.into_data_stream().take_until(logout)))
         }
         Ok(None) => show(Entrance::NoLogin),
         Err(_) => show(Entrance::Unavailable),
@@ -97,7 +112,21 @@ async fn log_in(State(gate): State<Gate>, RawQuery(query): RawQuery) -> Response
     }
 }
 
+/// The other tabs got their streams while they had the cookie, so those have to end too.
+async fn log_out(State(gate): State<Gate>, headers: HeaderMap) -> Response {
+    if let Some(token) = cookies(&headers, COOKIE).find_map(checked_token) {
+        let _no_tab_is_open = gate.logouts.send(token.0);
+    }
+    set_cookie("", 0)
+}
+
 impl Gate {
+    /// Also ends if a logout was missed. A browser that still has its cookie then reconnects.
+    fn logout_of(&self, token: Token) -> impl Future<Output = ()> + use<> {
+        let mut logouts = self.logouts.subscribe();
+        async move { while logouts.recv().await.is_ok_and(|other| other != token.0) {} }
+    }
+
     fn connection(&self, token: &Token) -> Connection {
         Connection { bearer: Some(token.clone()), ..(*self.connection).clone() }
     }
@@ -157,7 +186,6 @@ fn show(page: Entrance) -> Response {
 
 #[cfg(test)]
 mod tests {
-    use axum::body::Body;
     use tower::ServiceExt as _;
 
     use super::*;

@@ -1,9 +1,13 @@
-//! The tab with all actions, and the form that says what an action will do.
+//! The form that says what an action will do, and asks for its input.
 
+use std::net::IpAddr;
+
+use ipnet::IpNet;
 use kube::ResourceExt as _;
 use maud::{Markup, html};
 use pvecm_core::health::Code;
 use pvecm_core::whatif::Asked;
+use pvecm_crds::cluster::Node;
 
 use super::buttons::Buttons;
 use super::widgets::{bullets, card, plain, prose};
@@ -11,69 +15,32 @@ use crate::commands::host::absence::AWAY_EFFECT;
 use crate::commands::spec::accept::STILL_LISTED;
 use crate::commands::whatif::{Cluster, predict};
 use crate::failure::describe;
-use crate::source::live::ClusterSnapshot;
+use crate::render::affected::{link_in, shared_networks};
+use crate::source::live::{self, ClusterSnapshot, management_address};
 use crate::source::plan;
 use crate::ui::action::{Action, Kind};
 use crate::ui::page::View;
-
-const GROUPS: [(&str, &str, &[Kind]); 6] = [
-    (
-        "Problems",
-        "Repair what is broken, or try a failed change again.",
-        &[Kind::Repair, Kind::Retry],
-    ),
-    (
-        "Maintenance",
-        "Check that a node may go down before you reboot it.",
-        &[Kind::BeginMaintenance, Kind::EndMaintenance],
-    ),
-    (
-        "Links",
-        "With a second link, the cluster survives the failure of a network.",
-        &[Kind::AddLink],
-    ),
-    ("Edits", "Take back the last edit of the cluster's settings.", &[Kind::Undo]),
-    (
-        "Absences",
-        "Let changes go on without a node that is switched off.",
-        &[Kind::Away, Kind::Back],
-    ),
-    (
-        "corosync.conf",
-        "Decide about an edit that you have made by hand.",
-        &[Kind::KeepEdit, Kind::RevertEdit],
-    ),
-];
-
-pub fn list(buttons: Buttons<'_>) -> Markup {
-    html! {
-        div.tiles {
-            @for (heading, purpose, kinds) in GROUPS {
-                (card(heading, heading, &html! {
-                    p { (purpose) }
-                    p.buttons { @for kind in kinds { (buttons.one(*kind)) } }
-                }))
-            }
-        }
-        p.hint { "Each action first shows what it will do." }
-    }
-}
 
 pub fn form(buttons: Buttons<'_>, snapshot: &ClusterSnapshot, action: &Action) -> Markup {
     let (kind, nodes) = (action.kind, &snapshot.cluster.spec.nodes);
     let needs_node = matches!(kind, Kind::Away | Kind::Back | Kind::BeginMaintenance);
     let has_node = nodes.iter().any(|node| action.field("node") == Some(&node.name));
+    let is_connected = |node: &Node| {
+        snapshot.hosts.values().any(|it| it.name_any() == node.host() && live::is_connected(it))
+    };
+    // A checkbox that is cleared sends nothing, so the address must not keep its value.
+    let target = buttons.id.page(View::Action(action.clone().with("ha", "")));
     let shows_plan = kind == Kind::AddLink || kind.asks_by_itself();
     let content = html! {
         @if needs_node && !has_node {
             p { "Choose the node." }
             p.buttons {
-                @for node in nodes {
+                @for node in nodes.iter().filter(|it| kind != Kind::Away || !is_connected(it)) {
                     (buttons.labelled(&plain(&node.name), action.clone().with("node", &node.name)))
                 }
             }
         } @else {
-            form.fields method="post" action=(buttons.id.page(View::Action(action.clone())).href()) {
+            form.fields method="post" action=(target.href()) {
                 (effect(snapshot, action))
                 p.buttons {
                     button.button.act.first { @if shows_plan { "Show the plan" } @else { (kind.label()) } }
@@ -104,7 +71,10 @@ fn effect(snapshot: &ClusterSnapshot, action: &Action) -> Markup {
         Kind::Away => html! {
             p.lead { (node) " will count as switched off until you declare it back." }
             p { (AWAY_EFFECT) }
-            label { "How do you know that it is off?" input name="because" required maxlength="200"; }
+            label {
+                "How do you know that it is off?"
+                input name="because" value=[action.field("because")] required maxlength="200";
+            }
         },
         Kind::Back => html! {
             p.lead { (node) " will no longer count as away or dead. Changes will wait for it again." }
@@ -113,7 +83,10 @@ fn effect(snapshot: &ClusterSnapshot, action: &Action) -> Markup {
             p.lead { "Without " (node) ": " (prose(&without(snapshot, &node))) }
             p { "The node may go down if the other nodes are healthy and keep quorum, and HA and Ceph agree." }
             p { "No guest is stopped. No change starts until you end the maintenance." }
-            label.choice { input type="checkbox" name="ha"; "Let HA move its guests away first" }
+            label.choice {
+                input type="checkbox" name="ha" checked[action.field("ha").is_some()];
+                "Let HA move its guests away first"
+            }
         },
         Kind::EndMaintenance => html! {
             @if let Some(maintenance) = snapshot.cluster.maintenance() {
@@ -123,16 +96,12 @@ fn effect(snapshot: &ClusterSnapshot, action: &Action) -> Markup {
                 p.lead { "No node is in maintenance." }
             }
         },
-        Kind::AddLink => html! {
-            label { "Network, such as 10.52.0.0/24" input name="network" required maxlength="50"; }
-            label {
-                "Interface, only if the nodes have no address in that network yet"
-                input name="interface" maxlength="15";
-            }
-        },
+        Kind::AddLink => networks(snapshot, action),
         Kind::Retry => retried(snapshot),
         Kind::Repair
         | Kind::Restore
+        | Kind::RestoreGuest
+        | Kind::Measure
         | Kind::KeepEdit
         | Kind::RevertEdit
         | Kind::Undo
@@ -140,6 +109,53 @@ fn effect(snapshot: &ClusterSnapshot, action: &Action) -> Markup {
             html! { p { "Nothing changes until you have agreed to the plan." } }
         }
     }
+}
+
+/// The networks that all nodes have and no link uses, and the fields for another one.
+fn networks(snapshot: &ClusterSnapshot, action: &Action) -> Markup {
+    let mut free = shared_networks(&snapshot.observed());
+    free.retain(|network| link_in(&snapshot.cluster, network).is_none());
+    let (given, interface) = (action.field("network"), action.field("interface"));
+    let chosen = free.iter().find(|it| given == Some(&it.to_string()) && interface.is_none());
+    let is_other = free.is_empty() || chosen.is_none() && given.or(interface).is_some();
+    html! {
+        fieldset {
+            legend.lead { "Which network should the link use?" }
+            @for network in &free {
+                label.choice id={ "network/" (network) } {
+                    input type="radio" name="shared" value=(network) required checked[chosen == Some(network)];
+                    strong { (network) } span.hint { (plain(&place_of(snapshot, network))) }
+                }
+            }
+            label.choice #other {
+                input type="radio" name="shared" value="" checked[is_other]; "Another network"
+            }
+            label.typed {
+                "Network, such as 10.52.0.0/24"
+                input name="network" value=[given.filter(|_| is_other)] maxlength="50";
+            }
+            label.typed {
+                "Interface on which each node gets an address"
+                input name="interface" value=[interface] maxlength="15";
+            }
+        }
+    }
+}
+
+/// The interfaces on which the nodes have a network.
+fn place_of(snapshot: &ClusterSnapshot, network: &IpNet) -> String {
+    let statuses = snapshot.hosts.values().filter_map(|host| host.status.as_ref());
+    let mut interfaces = Vec::new();
+    for address in statuses.flat_map(|status| &status.addresses) {
+        let is_inside = address.cidr.parse().is_ok_and(|it: IpNet| it.trunc() == *network);
+        if is_inside && !interfaces.contains(&address.interface) {
+            interfaces.push(address.interface.clone());
+        }
+    }
+    let mut named = snapshot.hosts.values().filter_map(management_address);
+    let is_management = named.any(|it| it.parse().is_ok_and(|ip: IpAddr| network.contains(&ip)));
+    let role = if is_management { ", the management network" } else { "" };
+    format!("On {}{role}", interfaces.join(", "))
 }
 
 /// What `whatif` predicts for the loss of a node.

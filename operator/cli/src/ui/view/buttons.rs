@@ -4,9 +4,10 @@ use maud::{Markup, html};
 use pvecm_core::health::Code;
 use pvecm_core::plan::Blocker;
 use pvecm_core::reason::{Cause, Means, Reason, Step};
+use pvecm_crds::PveCluster;
 use pvecm_crds::problem::{Problem, Severity};
 
-use super::widgets::prose;
+use super::widgets::{bullets, capitalised, prose};
 use crate::ui::action::{Action, Kind};
 use crate::ui::page::{ClusterId, View};
 use crate::ui::source::Powers;
@@ -14,16 +15,33 @@ use crate::ui::source::Powers;
 /// The ID of the empty form that a button inside a sentence submits.
 pub const FORM: &str = "act";
 
-/// Renders the buttons for a cluster, or nothing if the user may not act.
+/// Renders the buttons for a cluster, or nothing if the user may not act. It also knows the
+/// names that begin a sentence without a capital.
 #[derive(Debug, Clone, Copy)]
 pub struct Buttons<'a> {
     pub id: &'a ClusterId,
+    pub cluster: &'a PveCluster,
     pub powers: Powers,
 }
 
 impl Buttons<'_> {
     pub fn are_shown(self) -> bool {
         self.powers == Powers::Act
+    }
+
+    pub fn capitalised(self, message: &str) -> String {
+        let specified = self.cluster.spec.nodes.iter().map(|node| node.name.as_str());
+        let members = self.cluster.status.iter().flat_map(|status| &status.nodes);
+        let names = specified.chain(members.map(|node| node.name.as_str()));
+        capitalised(message, names.chain(self.cluster.spec.witness()).chain([&*self.id.name]))
+    }
+
+    pub fn sentence(self, message: &str) -> Markup {
+        prose(&self.capitalised(message))
+    }
+
+    pub fn sentences(self, messages: &[String]) -> Markup {
+        bullets(&messages.iter().map(|it| self.capitalised(it)).collect::<Vec<_>>())
     }
 
     pub fn one(self, action: impl Into<Action>) -> Markup {
@@ -46,7 +64,7 @@ impl Buttons<'_> {
     /// The next step, with a button for each command that has one.
     pub fn next_step(self, problem: &Problem) -> Markup {
         if !self.are_shown() {
-            return prose(&problem.next);
+            return self.sentence(&problem.next);
         }
         let steps = problem.next_steps();
         let (kind, effect) = if Code::named(&problem.code) == Code::GuestChangesLost {
@@ -54,17 +72,24 @@ impl Buttons<'_> {
         } else if has_waiting_repair(problem) {
             (Kind::Repair, "the planned repair")
         } else {
-            return html! { @for step in &steps { (self.step(step)) } };
+            return html! { @for (at, step) in steps.iter().enumerate() { (self.step(step, at == 0)) } };
         };
         html! {
-            @for step in &steps { (preconditions(step)) }
+            (self.sentence(&steps.iter().map(preconditions).collect::<String>()))
             (self.one(kind)) " shows " (effect) ", and asks you first."
         }
     }
 
-    fn step(self, step: &Step) -> Markup {
-        let Some(action) = action_for(&step.means) else { return prose(&step.to_string()) };
-        html! { (preconditions(step)) (prose(&step.words)) (self.one(action)) }
+    fn step(self, step: &Step, is_first: bool) -> Markup {
+        let action = action_for(&step.means);
+        let words = match action {
+            Some(_) => preconditions(step) + &step.words,
+            None => step.to_string(),
+        };
+        html! {
+            @if is_first { (self.sentence(&words)) } @else { (prose(&words)) }
+            @if let Some(action) = action { (self.one(action)) }
+        }
     }
 
     /// The button that helps with a condition of this reason.
@@ -107,8 +132,8 @@ pub fn has_waiting_repair(problem: &Problem) -> bool {
     problem.is_fault() && problem.next_steps().iter().any(|step| step.means.is_command("approve"))
 }
 
-fn preconditions(step: &Step) -> Markup {
-    html! { @for precondition in &step.preconditions { (prose(&precondition.to_string())) } }
+fn preconditions(step: &Step) -> String {
+    step.preconditions.iter().map(ToString::to_string).collect()
 }
 
 /// The button for one of our commands. A step may come from a host, so it chooses only the kind of

@@ -12,7 +12,7 @@ use pvecm_crds::{PveChange, convert};
 
 use super::buttons::Buttons;
 use super::changes;
-use super::widgets::{ago, bullets, card, icon, notice, prose};
+use super::widgets::{ago, card, icon, notice, prose};
 use crate::failure::describe;
 use crate::output::escape;
 use crate::render::affected;
@@ -64,7 +64,7 @@ fn existing(buttons: Buttons<'_>, snapshot: &ClusterSnapshot, change: &PveChange
     let timeline = html! {
         ol.timeline {
             @for (number, (planned, view)) in (1..).zip(stages.iter().zip(&views)) {
-                (stage(change, number, planned, view))
+                (stage(buttons, change, number, planned, view))
             }
         }
     };
@@ -72,14 +72,14 @@ fn existing(buttons: Buttons<'_>, snapshot: &ClusterSnapshot, change: &PveChange
         div.columns {
             div.side {
                 section.card #summary {
-                    (summary(change, &Interruption::of(&stages)))
+                    (summary(buttons, change, &Interruption::of(&stages)))
                     @match &plan {
                         Some(Ok(plan)) => (start(buttons, change, plan)),
                         Some(Err(error)) => (notice(Tone::Bad, UNREADABLE, &describe(error))),
                         None => {},
                     }
                 }
-                @if let Some(Ok(plan)) = &plan { (later(plan)) }
+                @if let Some(Ok(plan)) = &plan { (later(buttons, plan)) }
             }
             div.wide { (card("stages", "Stages", &timeline)) }
         }
@@ -95,7 +95,7 @@ fn parent_text<'a>(change: &PveChange, all: &'a [PveChange]) -> Option<&'a str> 
     files.find(|file| file.digest == *digest).map(|file| file.text.as_str())
 }
 
-fn summary(change: &PveChange, interruption: &Interruption) -> Markup {
+fn summary(buttons: Buttons<'_>, change: &PveChange, interruption: &Interruption) -> Markup {
     let plan = &change.spec.plan;
     let message = change.status.as_ref().and_then(|status| status.message.as_ref());
     html! {
@@ -106,10 +106,10 @@ fn summary(change: &PveChange, interruption: &Interruption) -> Markup {
         p.lead { (prose(&affected::description(change))) }
         dl.facts {
             dt { "Risk" } dd { (changes::risk(plan.risk).inline()) }
-            dt { "Impact" } dd { (prose(&interruption.to_string())) }
+            dt { "Impact" } dd { (buttons.sentence(&interruption.to_string())) }
             dt { "Planned" } dd { (ago(change.metadata.creation_timestamp.as_ref())) }
             @if change.spec.approved { dt { "Approved" } dd { "Yes" } }
-            @if let Some(message) = message { dt { "Result" } dd { (prose(message)) } }
+            @if let Some(message) = message { dt { "Result" } dd { (buttons.sentence(message)) } }
         }
     }
 }
@@ -120,7 +120,7 @@ fn start(buttons: Buttons<'_>, change: &PveChange, plan: &PlanOutput) -> Markup 
     let interrupted = plan.plan.as_ref().map(|it| &it.interruption.hosts);
     let guests = interrupted.and_then(|hosts| affected::guests(&plan.running_guests, hosts));
     html! {
-        @if plan.stopped { (notice(Tone::Warning, "Blocked", &plan.sentence)) }
+        @if plan.stopped { (notice(Tone::Warning, "Blocked", &buttons.capitalised(&plan.sentence))) }
         @if let Some(why) = why.filter(|_| buttons.powers != Powers::Read) {
             form #approve method="post" action=(buttons.id.change_page(change).href()) autocomplete="off" {
                 p { "This change needs approval, because " (prose(why)) "." }
@@ -134,7 +134,7 @@ fn start(buttons: Buttons<'_>, change: &PveChange, plan: &PlanOutput) -> Markup 
     }
 }
 
-fn later(plan: &PlanOutput) -> Markup {
+fn later(buttons: Buttons<'_>, plan: &PlanOutput) -> Markup {
     let changes = plan.changes().skip(1);
     let changes =
         changes.map(|change| format!("{} ({})", change.summary, terms::risk(change.risk)));
@@ -142,11 +142,17 @@ fn later(plan: &PlanOutput) -> Markup {
     if pending.is_empty() {
         html! {}
     } else {
-        card("later", "Pending", &bullets(&pending))
+        card("later", "Pending", &buttons.sentences(&pending))
     }
 }
 
-fn stage(change: &PveChange, number: i32, planned: &Stage, view: &StageView) -> Markup {
+fn stage(
+    buttons: Buttons<'_>,
+    change: &PveChange,
+    number: i32,
+    planned: &Stage,
+    view: &StageView,
+) -> Markup {
     let hosts: BTreeSet<_> = planned.hosts().collect();
     let hosts: Vec<_> = hosts
         .into_iter()
@@ -159,7 +165,7 @@ fn stage(change: &PveChange, number: i32, planned: &Stage, view: &StageView) -> 
             span.number { (number) }
             h3 { span { (prose(&affected::summary(&view.summary, std::slice::from_ref(planned)))) } " " (state.badge()) }
             p.hint {
-                (prose(&terms::choose(format!("{:?}: {}", view.risk, view.interruption), view.interruption.to_string())))
+                (buttons.sentence(&terms::choose(format!("{:?}: {}", view.risk, view.interruption), view.interruption.to_string())))
                 ". Rolled back unless confirmed within " (view.confirm_timeout_secs) " s."
             }
             ul.hosts aria-label="Hosts" {
@@ -175,7 +181,7 @@ fn stage(change: &PveChange, number: i32, planned: &Stage, view: &StageView) -> 
     }
 }
 
-fn stage_state(change: &PveChange, number: i32, is_confirmed: bool) -> State {
+pub fn stage_state(change: &PveChange, number: i32, is_confirmed: bool) -> State {
     const DONE: State = State::new(Tone::Good, "Done");
     match (number.cmp(&released(change)), change.outcome()) {
         (Ordering::Greater, None) => State::new(Tone::Plain, "Not started"),
@@ -216,7 +222,7 @@ const fn result_state(result: StageResult) -> State {
     }
 }
 
-fn diff(diff: &str, is_open: bool) -> Markup {
+pub fn diff(diff: &str, is_open: bool) -> Markup {
     let class = |index: usize, line: &str| match line.as_bytes().first() {
         _ if index < 2 => "header",
         Some(b'+') => "added",

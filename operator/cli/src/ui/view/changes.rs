@@ -4,17 +4,43 @@ use kube::ResourceExt as _;
 use maud::{Markup, html};
 use pvecm_crds::PveChange;
 use pvecm_crds::change::{Outcome, Risk};
+use pvecm_crds::condition::kind;
 
+use super::buttons::Buttons;
 use super::widgets::{ago, card, notice, prose, table};
+use crate::dialogue::earlier::Earlier;
 use crate::render::affected;
-use crate::source::live::released;
+use crate::source::live::{ClusterSnapshot, condition, released};
+use crate::ui::action::Kind;
 use crate::ui::page::ClusterId;
 use crate::ui::state::{State, Tone};
 
+pub fn view(buttons: Buttons<'_>, snapshot: &ClusterSnapshot) -> Markup {
+    html! { div.wide { (last_edit(buttons, snapshot)) (list(buttons.id, &snapshot.changes)) } }
+}
+
+/// Undo for an edit that is recorded or unfinished, and Retry after a failure.
+fn last_edit(buttons: Buttons<'_>, snapshot: &ClusterSnapshot) -> Markup {
+    let earlier = Earlier::of(&snapshot.cluster);
+    let mut outcomes = snapshot.changes.iter().filter_map(PveChange::outcome);
+    let last = outcomes.rfind(|outcome| *outcome != Outcome::Superseded);
+    let has_failed = last.is_some_and(|outcome| outcome != Outcome::Succeeded)
+        && condition(&snapshot.cluster, kind::READY, "True").is_none();
+    let content = html! {
+        div.spread {
+            @if let Some(edit) = earlier.last() { p { (prose(&format!("`{}`", edit.command))) } }
+            p.buttons { @if has_failed { (buttons.one(Kind::Retry)) } (buttons.one(Kind::Undo)) }
+        }
+    };
+    let is_offered = buttons.are_shown() && (has_failed || earlier.last().is_some());
+    html! { @if is_offered { (card("last-edit", "Last edit", &content)) } }
+}
+
 /// `changes` has the oldest first.
-pub fn view(id: &ClusterId, changes: &[PveChange]) -> Markup {
+fn list(id: &ClusterId, changes: &[PveChange]) -> Markup {
     if changes.is_empty() {
-        let hint = "The operator plans a change when the spec differs from the cluster.";
+        let hint =
+            "A change appears here when you edit the cluster's settings, or a repair is planned.";
         return notice(Tone::Plain, "No changes", hint);
     }
     let rows = html! {

@@ -3,11 +3,12 @@
 use kube::ResourceExt as _;
 use maud::{Markup, html};
 use pvecm_crds::cluster::{Drifted, LinkFault, PveClusterStatus};
+use pvecm_crds::problem::Problem;
 
 use super::buttons::Buttons;
 use super::votes::Votes;
 use super::widgets::{bullets, card, plain, prose, table};
-use super::{changes, decisions, diagram, matrix, problems, verdict};
+use super::{changes, decisions, diagram, guests, matrix, nodes, problems, verdict};
 use crate::commands::status::health::offline_members;
 use crate::commands::status::screen::{margin, qdevice};
 use crate::render::affected;
@@ -18,6 +19,8 @@ use crate::ui::page::ClusterId;
 use crate::ui::state::{State, Tone};
 use crate::ui::topology::Topology;
 
+const MOST_LINKS: usize = 8;
+
 /// `link` selects the matrix of a large cluster.
 pub fn view(buttons: Buttons<'_>, snapshot: &ClusterSnapshot, link: Option<i32>) -> Markup {
     let (id, cluster) = (buttons.id, &snapshot.cluster);
@@ -25,34 +28,41 @@ pub fn view(buttons: Buttons<'_>, snapshot: &ClusterSnapshot, link: Option<i32>)
     let Some(status) = cluster.reported() else { return problems::attention(buttons, cluster) };
     let mesh = Mesh::of(snapshot);
     let topology = Topology::of_cluster(cluster, &mesh);
+    let is_advised =
+        |it: &Problem| it.next_steps().iter().any(|step| step.means.is_command("link"));
+    let may_add_link = topology.links.len() < MOST_LINKS && !status.problems.iter().any(is_advised);
     html! {
         (problems::faults(buttons, status))
         @if buttons.are_shown() { (decisions::view(buttons, snapshot, status)) }
         (problems::reboots(buttons, status))
         div.columns {
             div.side {
-                (card("quorum", "Quorum", &quorum(status)))
+                (card("quorum", "Quorum", &quorum(buttons, status)))
                 @if !is_change_on_top { (open_change(id, snapshot)) }
                 (problems::attention(buttons, cluster))
-                (verdict::trials(cluster))
+                (guests::latest(buttons, snapshot))
+                (verdict::checks(buttons, snapshot))
                 (problems::risks(buttons, status))
                 (verdict::accepted(buttons, cluster))
             }
             div.wide {
-                (card("topology", "Nodes and links", &diagram::view(&topology, None)))
+                section.card #topology {
+                    div.spread { h2 { "Nodes and links" } @if may_add_link { (buttons.one(Kind::AddLink)) } }
+                    (diagram::view(&topology, None))
+                }
+                (nodes::view(buttons, snapshot, status))
                 @if mesh.members.len() > 1 {
-                    @let paths = matrix::view(id, &mesh, &topology.links, link);
+                    @let paths = matrix::view(buttons, &mesh, &topology.links, link);
                     (card("paths", "Paths", &html! { (paths) (link_faults(status)) }))
                 }
                 (drift(buttons, &status.drift))
-                (problems::history(status))
-                (card("details", "Node details", &nodes(&topology, Some(status))))
+                (problems::history(buttons, status))
             }
         }
     }
 }
 
-fn quorum(status: &PveClusterStatus) -> Markup {
+fn quorum(buttons: Buttons<'_>, status: &PveClusterStatus) -> Markup {
     let Some(quorum) = &status.quorum else {
         return State::new(Tone::Unknown, "No host reports its votes").inline();
     };
@@ -62,9 +72,9 @@ fn quorum(status: &PveClusterStatus) -> Markup {
         dl.facts {
             dt { "Margin" }
             dd {
-                @if votes.is_quorate { (margin(quorum.failures_survived)) } @else { "no quorum" }
+                @if votes.is_quorate { (buttons.sentence(&margin(quorum.failures_survived))) } @else { "No quorum" }
             }
-            @if let Some(device) = qdevice(quorum) { dt { "QDevice" } dd { (plain(&device)) } }
+            @if let Some(device) = qdevice(quorum) { dt { "QDevice" } dd { (buttons.sentence(&device)) } }
             dt { "Config" }
             dd {
                 @if let Some(version) = status.config_version {
@@ -123,31 +133,4 @@ fn drift(buttons: Buttons<'_>, drift: &[Drifted]) -> Markup {
         }
     };
     card("drift", "Manual edits (drift)", &content)
-}
-
-/// The table of the nodes with their addresses. A file has no `status`.
-pub fn nodes(topology: &Topology, status: Option<&PveClusterStatus>) -> Markup {
-    let message = |name: &str| status?.nodes.iter().find(|one| one.name == name)?.message.as_ref();
-    let rows = html! {
-        @for node in &topology.nodes {
-            tr {
-                th scope="row" { (plain(&node.name)) }
-                td { (node.id.map(|id| id.to_string()).unwrap_or_default()) }
-                td { (node.votes.map(|votes| votes.to_string()).unwrap_or_default()) }
-                td.addresses {
-                    @for (link, (address, _)) in &node.ports {
-                        span { b { (link) } (plain(address)) } " "
-                    }
-                }
-                @if status.is_some() {
-                    td {
-                        (node.state.inline())
-                        @if let Some(message) = message(&node.name) { p.hint { (prose(message)) } }
-                    }
-                }
-            }
-        }
-    };
-    let header = ["Node", "ID", "Votes", "Addresses by link", "State"];
-    table(if status.is_some() { &header } else { &header[..4] }, &rows)
 }

@@ -49,7 +49,9 @@ fn decline(buttons: Buttons<'_>, snapshot: &ClusterSnapshot, status: &PveCluster
     let hint = |text| html! { span.hint { (text) } };
     let earlier = Earlier::of(&snapshot.cluster);
     let met = status.met.as_ref().map(|met| met.generation);
-    if snapshot.state().is_ok_and(|state| state.has_open_repair()) {
+    let repairs = snapshot.cluster.spec.repairs.as_ref();
+    let is_requested = repairs.is_some_and(|repairs| !repairs.restore_guests.is_empty());
+    if !is_requested && snapshot.state().is_ok_and(|state| state.has_open_repair()) {
         hint(
             "A repair is proposed for as long as its fault exists. It starts only if you approve it.",
         )

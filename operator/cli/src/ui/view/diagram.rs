@@ -11,7 +11,7 @@ use crate::ui::state::{State, Tone};
 use crate::ui::topology::{IDLE, Link, Node, Topology, WITNESS};
 
 /// With more nodes than this, the tiles are smaller and leave out the ID and the votes.
-const MAX_LARGE_TILES: usize = 8;
+pub const MAX_LARGE_TILES: usize = 8;
 /// The height of the first rail below a node, and the distance between two rails, in pixels.
 const FIRST_RAIL: usize = 36;
 const RAIL_GAP: usize = 20;

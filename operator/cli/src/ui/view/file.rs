@@ -4,8 +4,8 @@ use maud::{Markup, html};
 use pvecm_core::conf::lint::{Effect, Finding, Reader, lint};
 use pvecm_core::conf::{Document, Overview};
 
-use super::widgets::{card, icon, plain, prose};
-use super::{cluster, diagram};
+use super::diagram;
+use super::widgets::{card, icon, plain, prose, table};
 use crate::commands::conf::lint::verdict;
 use crate::output::escape;
 use crate::ui::state::Tone;
@@ -25,12 +25,30 @@ pub fn view(text: &str) -> Markup {
             div.wide {
                 @if !topology.nodes.is_empty() {
                     (card("topology", "Nodes and links", &diagram::view(&topology, None)))
-                    (card("details", "Node details", &cluster::nodes(&topology, None)))
+                    (card("details", "Node details", &nodes(&topology)))
                 }
                 (card("listing", "Content", &listing(text, &findings)))
             }
         }
     }
+}
+
+fn nodes(topology: &Topology) -> Markup {
+    let rows = html! {
+        @for node in &topology.nodes {
+            tr {
+                th scope="row" { (plain(&node.name)) }
+                td { (node.id.map(|id| id.to_string()).unwrap_or_default()) }
+                td { (node.votes.map(|votes| votes.to_string()).unwrap_or_default()) }
+                td.addresses {
+                    @for (link, (address, _)) in &node.ports {
+                        span { b { (link) } (plain(address)) } " "
+                    }
+                }
+            }
+        }
+    };
+    table(&["Node", "ID", "Votes", "Addresses by link"], &rows)
 }
 
 fn settings(overview: &Overview) -> Markup {

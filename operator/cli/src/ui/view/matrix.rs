@@ -3,7 +3,10 @@
 use maud::{Markup, html};
 use pvecm_crds::host::{HostLinkFault, LinkClass, MeasuredWay};
 
-use super::widgets::{icon, plain};
+use super::buttons::Buttons;
+use super::widgets::{icon, plain, prose};
+use crate::source::live::ClusterSnapshot;
+use crate::ui::action::Kind;
 use crate::ui::mesh::{Member, Mesh};
 use crate::ui::page::{ClusterId, View};
 use crate::ui::state::{State, Tone};
@@ -25,7 +28,7 @@ const BROKEN: Class = (State::new(Tone::Bad, "Broken"), "×");
 const UNKNOWN: Class = (State::new(Tone::Unknown, "Unknown"), "?");
 
 /// `chosen` is the link that the address asks for. The default is the one in the worst state.
-pub fn view(id: &ClusterId, mesh: &Mesh<'_>, links: &[Link], chosen: Option<i32>) -> Markup {
+pub fn view(buttons: Buttons<'_>, mesh: &Mesh<'_>, links: &[Link], chosen: Option<i32>) -> Markup {
     let chosen = links.iter().find(|link| Some(link.number) == chosen);
     let chosen = chosen.or_else(|| links.iter().min_by_key(|link| link.state.tone));
     let shows_all = links.len() == 1 || mesh.members.len() * links.len() <= MAX_ROWS;
@@ -34,7 +37,7 @@ pub fn view(id: &ClusterId, mesh: &Mesh<'_>, links: &[Link], chosen: Option<i32>
         @if !shows_all {
             nav.choices aria-label="Links" {
                 @for link in links {
-                    a href={ (id.page(View::Status { link: Some(link.number) }).href()) "#paths" }
+                    a href={ (buttons.id.page(View::Status { link: Some(link.number) }).href()) "#paths" }
                         aria-current=[is_shown(&link).then_some("true")] title=(link.state.label) {
                         (icon(link.state.tone)) "Link " (link.number)
                     }
@@ -42,11 +45,22 @@ pub fn view(id: &ClusterId, mesh: &Mesh<'_>, links: &[Link], chosen: Option<i32>
             }
         }
         div.matrices { @for link in links.iter().filter(is_shown) { (matrix(mesh, link.number)) } }
-        (key(id, mesh))
+        (key(buttons, mesh))
     }
 }
 
-fn key(id: &ClusterId, mesh: &Mesh<'_>) -> Markup {
+/// The matrices after a measurement. Those of a large cluster are only on its status page.
+pub fn all(snapshot: &ClusterSnapshot) -> Markup {
+    let mesh = Mesh::of(snapshot);
+    html! {
+        @if mesh.members.len() <= MAX_NODES_FOR_FIGURES {
+            div.matrices { @for link in mesh.links() { (matrix(&mesh, link)) } }
+        }
+    }
+}
+
+fn key(buttons: Buttons<'_>, mesh: &Mesh<'_>) -> Markup {
+    let ClusterId { namespace, name } = buttons.id;
     let mut reports = mesh.members.iter().filter_map(|member| member.report);
     html! {
         @if mesh.members.len() > MAX_NODES_FOR_FIGURES {
@@ -56,14 +70,18 @@ fn key(id: &ClusterId, mesh: &Mesh<'_>) -> Markup {
                 }
             }
         }
-        p.hint {
-            @if reports.any(|report| report.measured.is_some()) {
-                "Median latency and loss are from the last measurement, which may be old. To \
-                 repeat it, run "
-            } @else {
-                "To add latency and loss, run "
+        div.spread {
+            p.hint {
+                @if reports.any(|report| report.measured.is_some()) {
+                    "Median latency and loss are from the last measurement, which may be old."
+                } @else {
+                    "Latency and loss have not been measured yet."
+                }
+                @if !buttons.are_shown() {
+                    (prose(&format!(" To measure them, run `kubectl pvecm status {name} -n {namespace} --links --measure`")))
+                }
             }
-            code { (crate::program::current()) " status " (id.name) " -n " (id.namespace) " --links --measure" }
+            (buttons.one(Kind::Measure))
         }
     }
 }

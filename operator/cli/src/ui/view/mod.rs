@@ -9,12 +9,15 @@ mod decisions;
 mod diagram;
 pub mod entrance;
 mod file;
+mod guests;
 mod matrix;
+mod nodes;
 mod overview;
+mod plan;
 mod problems;
+mod run;
 #[cfg(test)]
 mod tests;
-mod transcript;
 mod verdict;
 mod votes;
 mod whatif;
@@ -73,48 +76,50 @@ pub fn body(page: &Page, content: &Content) -> Body {
 fn of_cluster(page: &Page, snapshot: &ClusterSnapshot, operator: &Operator, user: &User) -> Body {
     let id = ClusterId::of(&snapshot.cluster);
     let (tone, verdict) = overview::verdict(&snapshot.cluster, operator);
-    let buttons = Buttons { id: &id, powers: user.powers };
+    let buttons = Buttons { id: &id, cluster: &snapshot.cluster, powers: user.powers };
     let content = match &page.view {
         View::Status { link } => cluster::view(buttons, snapshot, *link),
-        View::Changes => changes::view(&id, &snapshot.changes),
+        View::Changes => changes::view(buttons, snapshot),
         View::Change { uid } => change::view(buttons, snapshot, uid),
         View::WhatIf(asked) => whatif::of_cluster(page, snapshot, asked),
-        View::Actions | View::Action(_) | View::Run { .. } if user.powers != Powers::Act => {
-            notice(Tone::Plain, "No actions", "They need a login from `pvecm-server login`.")
+        View::Action(_) | View::Run { .. } if user.powers != Powers::Act => {
+            notice(Tone::Plain, "No actions", "They need a full login from `pvecmctl login`.")
         }
-        View::Actions => actions::list(buttons),
+        View::Guests => guests::view(buttons, snapshot),
         View::Action(action) => actions::form(buttons, snapshot, action),
         View::Run { id } => {
-            transcript::view(buttons, user.run.as_ref().filter(|run| run.id == *id))
+            run::view(buttons, snapshot, user.run.as_ref().filter(|run| run.id == *id))
         }
     };
     let what_if = View::WhatIf(Asked::default());
-    let mut views =
-        vec![("Status", View::STATUS), ("Changes", View::Changes), ("What if", what_if)];
-    views.extend(buttons.are_shown().then_some(("Actions", View::Actions)));
+    let views = [
+        ("Status", View::STATUS),
+        ("Guests", View::Guests),
+        ("Changes", View::Changes),
+        ("What if", what_if),
+    ];
     let elsewhere =
         user.run.as_ref().filter(|run| run.is_open() && page.view != View::Run { id: run.id });
     let html = html! {
         header.heading {
-            nav.crumbs aria-label="Breadcrumb" {
-                a href=(Page::HOME.href()) { "Clusters" } " / " (id.namespace)
+            @if user.has_other_clusters {
+                nav.crumbs aria-label="Breadcrumb" {
+                    a href=(Page::HOME.href()) { "Clusters" } " / " (id.namespace)
+                }
             }
             h1 { (id.name) }
-            span #verdict role="status" { (badge(tone, &verdict)) }
+            span #verdict role="status" { (badge(tone, &buttons.capitalised(&verdict))) }
         }
         (tabs(page, &views))
-        @if let Some(run) = elsewhere { (transcript::reminder(buttons, run)) }
+        @if let Some(run) = elsewhere { (run::reminder(buttons, run)) }
         (content)
     };
     Body { title: format!("{}: {verdict}", id.name), html: maintained_by(operator, &html) }
 }
 
 fn tabs(page: &Page, tabs: &[(&str, View)]) -> Markup {
-    let current = match page.view {
-        View::Change { .. } => View::Changes.name(),
-        View::Actions | View::Action(_) | View::Run { .. } => View::Actions.name(),
-        View::Status { .. } | View::Changes | View::WhatIf(_) => page.view.name(),
-    };
+    let is_change = matches!(page.view, View::Change { .. });
+    let current = if is_change { View::Changes.name() } else { page.view.name() };
     html! {
         nav.tabs aria-label="Views" {
             @for (label, view) in tabs {

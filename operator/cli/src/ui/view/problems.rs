@@ -9,13 +9,13 @@ use pvecm_crds::condition::reason::WAITING_FOR_APPROVAL;
 use pvecm_crds::problem::{Problem, Severity};
 
 use super::buttons::Buttons;
-use super::widgets::{bullets, card, icon, notice, plain, prose, table};
+use super::widgets::{card, icon, notice, plain, prose, table};
 use crate::commands::explain::{Matter, explain_during};
 use crate::commands::status::health::{Health, Level};
 use crate::render::problems as words;
 use crate::ui::action::{Action, Kind};
 use crate::ui::page::ClusterId;
-use crate::ui::state::{State, Tone};
+use crate::ui::state::Tone;
 
 /// What does not work. It stands above everything else.
 pub fn faults(buttons: Buttons<'_>, status: &PveClusterStatus) -> Markup {
@@ -43,9 +43,9 @@ fn list(buttons: Buttons<'_>, id: &str, heading: &str, problems: &[&Problem]) ->
             article.problem {
                 h3 { (icon(tone(problem))) span { (prose(&problem.headline)) (words::since(problem, &now)) } }
                 @if problem.is_event() {
-                    (timeline(problem))
+                    (timeline(buttons, problem))
                 } @else {
-                    @for line in problem.evidence.lines() { p { (prose(line)) } }
+                    @for line in problem.evidence.lines() { p { (buttons.sentence(line)) } }
                 }
                 p.next { strong { "Next step " } (buttons.next_step(problem)) }
                 (buttons.alternatives(problem))
@@ -56,23 +56,24 @@ fn list(buttons: Buttons<'_>, id: &str, heading: &str, problems: &[&Problem]) ->
 }
 
 /// The events that led to a reboot, and the remarks on it.
-fn timeline(reboot: &Problem) -> Markup {
+fn timeline(buttons: Buttons<'_>, reboot: &Problem) -> Markup {
     let lines = || reboot.evidence.lines();
     let events: Vec<_> = lines().filter_map(timed_event).collect();
     html! {
         @if !events.is_empty() {
             ol.events {
-                @for (time, event) in events { li { b { (plain(time)) } " " (prose(event)) } }
-                li { (prose(&reboot.headline)) }
+                @for (time, event) in events { li { b { (plain(time)) } " " (buttons.sentence(event)) } }
             }
         }
         @for remark in lines().filter(|line| timed_event(line).is_none()) { p { (prose(remark)) } }
     }
 }
 
-pub fn history(status: &PveClusterStatus) -> Markup {
+/// The problems that have ended. The others are on the page already.
+pub fn history(buttons: Buttons<'_>, status: &PveClusterStatus) -> Markup {
     let now = words::now();
-    let listed = words::history(status, &now);
+    let mut listed = words::history(status, &now);
+    listed.retain(|past| !status.problems.contains(past));
     let rows = html! {
         @for problem in &listed {
             tr { @for cell in words::history_row(problem, &now) { td { (plain(&cell)) } } }
@@ -81,10 +82,10 @@ pub fn history(status: &PveClusterStatus) -> Markup {
     let content = html! {
         (table(&words::HISTORY_HEADER, &rows))
         @for reboot in listed.iter().filter(|problem| problem.is_event()) {
-            details { summary { "Why " (prose(&reboot.headline)) } (timeline(reboot)) }
+            details { summary { "Why " (prose(&reboot.headline)) } (timeline(buttons, reboot)) }
         }
     };
-    html! { @if !listed.is_empty() { (card("history", "Problems of the last 30 days", &content)) } }
+    html! { @if !listed.is_empty() { (card("history", "Past problems of the last 30 days", &content)) } }
 }
 
 /// What `explain` says beyond the problems.
@@ -101,38 +102,36 @@ pub fn attention(buttons: Buttons<'_>, cluster: &PveCluster) -> Markup {
         || !explanation.absences.is_empty()
         || !explanation.waiting_for.is_empty()
         || !warnings.is_empty();
-    if !has_more && !explanation.is_fine() {
+    if !has_more {
         return html! {};
     }
     let content = html! {
         @if let Some(stale) = &explanation.stale {
-            (notice(Tone::Warning, "Not current", stale))
-        } @else if explanation.is_fine() && warnings.is_empty() {
-            p { (State::new(Tone::Good, "Nothing. The cluster matches its spec.").inline()) }
+            (notice(Tone::Warning, "Not current", &buttons.capitalised(stale)))
         }
         @for matter in matters() { (condition(buttons, cluster, matter)) }
         @if !explanation.absences.is_empty() {
-            (bullets(&explanation.absences))
-            (returned_nodes(buttons, cluster))
+            (buttons.sentences(&explanation.absences))
+            (absent_nodes(buttons, cluster))
         }
         @if !warnings.is_empty() {
             h3 { "Warnings about the spec" }
-            (bullets(warnings))
+            (buttons.sentences(warnings))
         }
         @if !explanation.waiting_for.is_empty() {
             h3 { "Pending" }
-            (bullets(&explanation.waiting_for))
+            (buttons.sentences(&explanation.waiting_for))
         }
     };
     card("problems", "Needs attention", &content)
 }
 
-/// A button for each node that is online although it is declared absent.
-fn returned_nodes(buttons: Buttons<'_>, cluster: &PveCluster) -> Markup {
+/// A button for each node that is declared absent.
+fn absent_nodes(buttons: Buttons<'_>, cluster: &PveCluster) -> Markup {
     let nodes = cluster.status.iter().flat_map(|status| &status.nodes);
     html! {
-        @for node in nodes.filter(|it| it.online && it.absence.is_some() && buttons.are_shown()) {
-            p.buttons { (buttons.one(Action::from(Kind::Back).with("node", &node.name))) }
+        @for node in nodes.filter(|it| it.absence.is_some() && buttons.are_shown()) {
+            p.buttons { (buttons.labelled(&format!("Declare {} back", plain(&node.name)), Action::from(Kind::Back).with("node", &node.name))) }
         }
     }
 }
@@ -150,7 +149,7 @@ fn condition(buttons: Buttons<'_>, cluster: &PveCluster, matter: &Matter) -> Mar
     html! {
         article.problem id={ "problem/" (reason) } {
             h3 { (icon(tone)) (plain(reason)) }
-            p { (prose(sentence)) }
+            p { (buttons.sentence(sentence)) }
             @if let Some(page) = page {
                 p.next { strong { "Next step " } (prose(&page.act.replace("CLUSTER", &arguments))) }
                 (buttons.for_reason(reason))

@@ -25,7 +25,7 @@ fn render(cluster: &Value, view: View, user: &User) -> String {
 }
 
 fn status(cluster: &Value, powers: Powers) -> String {
-    render(cluster, View::STATUS, &User { powers, run: None })
+    render(cluster, View::STATUS, &User { powers, run: None, has_other_clusters: false })
 }
 
 fn with_problem(code: &str, next: &str) -> Value {
@@ -69,7 +69,7 @@ fn the_button_that_restores_guests_keeps_the_precondition() {
         json!([{"preconditions": ["Quorum"], "command": ["repair", "prod"]}]);
     for cluster in [with_problem("GuestChangesLost", released), present] {
         let html = status(&cluster, Powers::Act);
-        let precondition = html.find(&pvecm_core::reason::Precondition::Quorum.to_string());
+        let precondition = html.find(&pvecm_core::reason::Precondition::Quorum.to_string()[1..]);
         let button = html.find("do=Restore").unwrap();
         assert!(precondition.is_some_and(|at| at < button), "{html}");
     }
@@ -101,8 +101,7 @@ fn a_reboot_has_its_timeline_also_in_the_history() {
         cluster["status"][list] = json!([{"code": "NodeReset", "severity": "Risk",
             "headline": "n1 was reset", "evidence": "14:01:02  it lost quorum\nA remark."}]);
         let html = status(&cluster, Powers::Read);
-        let expected =
-            "<li><b>14:01:02</b> it lost quorum</li><li>n1 was reset</li></ol><p>A remark.";
+        let expected = "<li><b>14:01:02</b> It lost quorum</li></ol><p>A remark.";
         assert!(html.contains(expected), "{html}");
     }
 }
@@ -118,9 +117,15 @@ fn text_from_hosts_and_addresses_stays_text() {
     let replies = Replies::OneOf(vec![HOSTILE.to_owned()]);
     let (entries, phase) =
         (vec![Entry::Text(text)], Phase::Asking(Question { text: HOSTILE.to_owned(), replies }));
-    let run =
-        crate::ui::run::Transcript { id: 1, cluster: String::new(), title: "", entries, phase };
-    let user = User { powers: Powers::Act, run: Some(run) };
+    let run = crate::ui::run::Transcript {
+        id: 1,
+        cluster: String::new(),
+        action: Kind::Repair.into(),
+        started: jiff::Timestamp::now(),
+        entries,
+        phase,
+    };
+    let user = User { powers: Powers::Act, run: Some(run), has_other_clusters: false };
     let accept = Action::from(Kind::Accept).with("code", HOSTILE).with("node", HOSTILE);
     for view in [View::STATUS, View::Run { id: 1 }, View::Action(accept)] {
         let html = render(&cluster, view, &user);
@@ -145,4 +150,26 @@ fn failed_trials_and_what_is_accepted_are_on_the_page() {
     let html = status(&cluster, Powers::Act);
     assert!(html.contains("fails from n1 to n2") && html.contains("do=Withdraw"), "{html}");
     assert!(status(&cluster, Powers::Read).contains("accept SshStopped --node n2 --withdraw"));
+}
+
+#[test]
+fn a_sentence_gets_its_capital_but_a_name_does_not() {
+    let capitalised = |text| widgets::capitalised(text, ["alpha"].into_iter());
+    assert_eq!(capitalised("link 1 is down"), "Link 1 is down");
+    for text in ["alpha's disk", "alpha, n2", "n1 is", "corosync is", "config.db is", "é", ""] {
+        assert_eq!(capitalised(text), text);
+    }
+}
+
+#[test]
+fn a_form_keeps_its_input_and_a_chosen_network_replaces_the_typed_one() {
+    let user = User { powers: Powers::Act, run: None, has_other_clusters: false };
+    let form = |shared: &str| {
+        let query = format!("do=AddLink&network=10.52&interface=eno2&shared={shared}");
+        Page::parse("action", &query).unwrap().view
+    };
+    let html = render(&fake::cluster(), form(""), &user);
+    assert!(html.contains("value=\"10.52\"") && html.contains("value=\"eno2\""), "{html}");
+    let chosen = Action::from(Kind::AddLink).with("network", "10.1.0.0/24");
+    assert_eq!(form("10.1.0.0/24"), View::Action(chosen));
 }

@@ -4,17 +4,17 @@ use maud::{Markup, html};
 use pvecm_crds::PveCluster;
 
 use super::buttons::Buttons;
-use super::widgets::{bullets, card, plain, prose};
+use super::widgets::{card, plain, prose};
 use crate::render::verdict as words;
+use crate::source::live::ClusterSnapshot;
 use crate::ui::action::{Action, Kind};
 
-pub fn trials(cluster: &PveCluster) -> Markup {
-    let table = words::trials(cluster);
+pub fn checks(buttons: Buttons<'_>, snapshot: &ClusterSnapshot) -> Markup {
+    let table = words::trials(&snapshot.cluster);
     let Some(summary) = table.summary() else { return html! {} };
-    let failures = table.failures();
     let content = html! {
         p { "SSH and the web interface between the nodes: " (summary) }
-        @if !failures.is_empty() { (bullets(&failures)) }
+        (buttons.sentences(&table.failures()))
     };
     card("trials", "Trials", &content)
 }
@@ -29,10 +29,10 @@ pub fn accepted(buttons: Buttons<'_>, cluster: &PveCluster) -> Markup {
                     @let action = Action::from(Kind::Withdraw).with("code", &entry.code);
                     p.buttons { (buttons.one(action.with("node", entry.node.as_deref().unwrap_or_default()))) }
                 } @else {
-                    p { "To list it again: " (prose(command)) }
+                    p { "To show it again: " (prose(command)) }
                 }
             }
         }
     };
-    html! { @if !accepted.is_empty() { (card("accepted", "Accepted, and therefore not listed", &content)) } }
+    html! { @if !accepted.is_empty() { (card("accepted", "Accepted and hidden", &content)) } }
 }

@@ -68,7 +68,9 @@ fn form(page: &Page, topology: &Topology, asked: &Asked) -> Markup {
             p.actions {
                 span.hint { "This is a simulation. Nothing is changed." }
                 button.button.without-script { "Predict" }
-                a.button href=(page.with(View::WhatIf(Asked::default())).href()) { "Reset" }
+                @if *asked != Asked::default() {
+                    a.button href=(page.with(View::WhatIf(Asked::default())).href()) { "Reset" }
+                }
             }
         }
     }

@@ -4,7 +4,8 @@ use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use maud::{Markup, html};
 
-use crate::output::{age, escape};
+use crate::output::escape;
+use crate::render::problems::span;
 use crate::terms;
 use crate::ui::state::{State, Tone};
 
@@ -112,6 +113,20 @@ pub fn prose(text: &str) -> Markup {
     }
 }
 
+/// Gives a message its capital, unless it begins with a daemon, a path or one of these names.
+pub fn capitalised<'a>(message: &str, mut names: impl Iterator<Item = &'a str>) -> String {
+    const DAEMONS: [&str; 6] = ["corosync", "knet", "pmxcfs", "pve", "ssh", "systemd"];
+    let mut message = message.trim_start().to_owned();
+    let word = message.split([' ', ',', ':', ';', '\'']).next().unwrap_or_default();
+    let is_ordinary = word.chars().all(|letter| letter.is_ascii_lowercase())
+        && !DAEMONS.iter().any(|daemon| word.starts_with(daemon))
+        && !names.any(|name| name == word);
+    if let Some(first) = message.get_mut(..1).filter(|_| is_ordinary) {
+        first.make_ascii_uppercase();
+    }
+    message
+}
+
 /// A list of messages, or nothing if there is none.
 pub fn bullets(messages: &[String]) -> Markup {
     html! {
@@ -124,9 +139,9 @@ pub fn bullets(messages: &[String]) -> Markup {
 /// The time since an event.
 pub fn ago(time: Option<&Time>) -> Markup {
     html! {
-        @if let Some(Time(time)) = time {
-            time datetime=(time) title=(time) {
-                (age(Timestamp::now().as_second() - time.as_second())) " ago"
+        @if let Some(time) = time {
+            time datetime=(time.0) title=(time.0) {
+                (span(time, Timestamp::now())) " ago"
             }
         }
     }

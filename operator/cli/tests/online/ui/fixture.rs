@@ -2,12 +2,31 @@
 //! for approval.
 
 use pvecm_core::ids::Digest;
+use pvecm_crds::host::GuestChange;
 use serde_json::{Value, json};
 
 /// The cluster, its change, and the hosts n1, n2, ...
 pub fn objects(nodes: u32, links: u32) -> Vec<Value> {
     let size = Size { nodes, links };
     [size.cluster(), size.change()].into_iter().chain(size.ids().map(|id| size.host(id))).collect()
+}
+
+/// Spreads running guests over the hosts. Each host reports as many changes as it may.
+pub fn add_guests(objects: &mut [Value], guests: u32) {
+    let hosts = &mut objects[2..];
+    let count = hosts.len();
+    let change = |id: u32| {
+        json!({"guest": id, "name": format!("web-{id}"), "node": "n1", "kind": "Changed",
+               "time": "2026-01-01T00:00:00Z", "settings": ["cores", "memory"],
+               "restore": {"id": format!("{id}-0123456789ab"), "settings": ["cores", "memory"]}})
+    };
+    for (at, host) in hosts.iter_mut().enumerate() {
+        let own = array((100..100 + guests).skip(at).step_by(count), Value::from);
+        let changes = array((100..100 + guests).take(GuestChange::MOST), change);
+        host["status"]["health"] = json!({"runningGuests": own, "guestChanges": changes,
+            "pveVersion": "9.1.1", "bootedAt": "2026-01-01T12:00:00Z"});
+        host["status"]["guests"] = own;
+    }
 }
 
 #[derive(Clone, Copy)]

@@ -168,7 +168,8 @@ fn extreme_values_break_no_page() {
         change["metadata"]["uid"] = change["metadata"]["name"].clone();
     }
     let setup = Setup::new(valid.clone());
-    let views = ["status?", "changes?", "whatif?", "change?uid=prod-6&", "change?uid=prod-7&"];
+    let views =
+        ["status?", "changes?", "guests?", "whatif?", "change?uid=prod-6&", "change?uid=prod-7&"];
     for seed in extreme::seeds(20) {
         let mut objects = valid.clone();
         extreme::mutate_one(&mut objects, seed);
@@ -194,12 +195,62 @@ fn a_planned_reboot_is_no_incident() {
         cluster["status"]["maintenance"] =
             json!({"node": "n3", "state": "Returning", "since": "2026-01-01T00:00:00Z"});
     });
+    setup.edit("n3", |host| host["status"]["conditions"] = json!([]));
+    for name in ["n1", "n2"] {
+        setup.edit(name, |host| host["status"]["linkFaults"] = json!([{"link": 0, "nodeId": 3}]));
+    }
     let status = setup.plugin.run("status");
     for text in [setup.ui.get(STATUS).text(), status.stdout] {
         assert_has(&text, "n3 is down for its maintenance");
-        for word in ["n3 is offline", "switch it on", "Offline", "Needs attention"] {
+        for word in
+            ["n3 is offline", "switch it on", "Offline", "Needs attention", "Broken", "Partly down"]
+        {
             assert!(!text.contains(word), "`{word}` in: {text}");
         }
     }
     assert_eq!(setup.plugin.run("status --check").code, Some(1));
+}
+
+fn with_guests() -> Setup {
+    let mut objects = fixture::objects(3, 1);
+    fixture::add_guests(&mut objects, 4);
+    Setup::new(objects)
+}
+
+#[test]
+fn a_node_has_its_facts_and_its_link_only_while_its_report_is_current() {
+    let setup = with_guests();
+    setup.edit("n1", |host| host["status"]["nameAddresses"] = json!(["10.0.0.1"]));
+    let page = setup.ui.get(STATUS);
+    assert_has(&page.text(), "Version9.1.1Guests2 runningUptime");
+    assert_has(&page.body, "href=\"https://10.0.0.1:8006/\"");
+    setup.edit("n1", |host| host["status"]["conditions"] = json!([]));
+    let page = setup.ui.get(STATUS).body;
+    assert!(!page.contains("2 running") && !page.contains(":8006"), "{page}");
+}
+
+#[test]
+fn the_guests_come_from_a_current_history_without_a_gap_and_their_names_stay_text() {
+    let setup = with_guests();
+    setup.edit("n1", |host| host["status"]["conditions"] = json!([]));
+    for (name, key, value) in [("n2", "followsGap", json!(true)), ("n3", "name", json!("<b>x</b>"))]
+    {
+        setup.edit(name, |host| host["status"]["health"]["guestChanges"][0][key] = value);
+    }
+    let guests = setup.ui.get("guests?cluster=pve/prod");
+    assert_has(&guests.text(), "Changed cores memory");
+    assert_has(&guests.text(), "file history of n3");
+    for page in [guests, setup.ui.get(STATUS)] {
+        assert_has(&page.body, "100 (&lt;b&gt;x&lt;/b&gt;)");
+    }
+}
+
+#[test]
+fn only_a_second_cluster_brings_the_breadcrumb() {
+    let setup = Setup::new(fixture::objects(3, 1));
+    assert!(!setup.ui.get(STATUS).body.contains("Breadcrumb"));
+    let mut other = fixture::objects(3, 1).remove(0);
+    other["metadata"]["name"] = json!("test");
+    setup.objects.lock().unwrap().push(other);
+    assert_has(&setup.ui.get(STATUS).body, "Breadcrumb");
 }

@@ -23,7 +23,10 @@ pub(crate) fn check_restored_files(case: &GuardInput<'_>) -> Result<(), Refusal>
         let mut reported = health.lost_writes.iter();
         reported.any(|it| it.id == *id && it.item.guest().is_some() && it.conflict == conflict)
     };
-    let are_lost = restore.iter().all(|id| is_lost_guest(id, None))
+    let is_requested = |id: &String| {
+        chosen.restore_guests.contains(id) && health.restorable_guests.contains_key(id)
+    };
+    let are_lost = restore.iter().all(|id| is_lost_guest(id, None) || is_requested(id))
         && overwrite.iter().all(|id| is_lost_guest(id, Some(Conflict::BothChanged)));
     let mut restored = health.lost_writes.iter().filter(|write| restore.contains(&write.id));
     let is_outdated = restored.any(|write| case.situation.has_later_loss(write));

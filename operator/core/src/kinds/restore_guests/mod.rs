@@ -1,4 +1,5 @@
-//! Puts back the guests' files that a merge of databases or a deleted directory has lost (ADR 29).
+//! Puts back the guests' files that a merge of databases or a deleted directory has lost (ADR 29),
+//! and the earlier configurations that the spec asks for.
 
 pub(crate) mod guard;
 pub(crate) mod plan;

@@ -1,4 +1,4 @@
-//! Plans the restore of the lost writes that one host reports.
+//! Plans the restore of the lost writes that one host reports, or of a configuration that it offers.
 
 use std::collections::BTreeSet;
 
@@ -13,7 +13,30 @@ use crate::situation::symptoms::Symptoms;
 /// One host is enough. The others see the restored files, and its agent tells them what was decided.
 pub(crate) fn plan(situation: Situation<'_>, symptoms: &Symptoms) -> Option<Plan<Proposed>> {
     let members = available(&situation.desired.nodes, situation);
-    members.into_iter().find_map(|member| plan_on(member, situation, symptoms))
+    let requested = members.iter().find_map(|member| plan_requested(*member, situation, symptoms));
+    requested.or_else(|| members.iter().find_map(|member| plan_on(*member, situation, symptoms)))
+}
+
+/// One at a time, because each restore ends the other offers for its guest.
+fn plan_requested(
+    member: Member<'_>,
+    situation: Situation<'_>,
+    symptoms: &Symptoms,
+) -> Option<Plan<Proposed>> {
+    let Situation { desired, observed, health, .. } = situation;
+    let host = &member.node.host;
+    let health = health.get(host).filter(|health| health.has_the_clusters_files(member.view))?;
+    let (id, guest) =
+        health.restorable_guests.iter().find(|(id, _)| symptoms.restore_guests.contains(*id))?;
+    let file = KnownFile::of(desired, observed, member)?;
+    let summary = format!("Restore the configuration of guest {guest} from the history of {host}");
+    let action = RepairAction::RestoreFiles {
+        restore: [id.clone()].into(),
+        overwrite: BTreeSet::new(),
+        dismiss: BTreeSet::new(),
+    };
+    let stage = file.stage(desired, summary.clone(), Risk::Live, [host], action);
+    Some(file.plan(desired, summary, vec![stage]))
 }
 
 fn plan_on(

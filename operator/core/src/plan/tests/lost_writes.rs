@@ -170,3 +170,23 @@ fn a_pmxcfs_without_its_log_is_restarted_after_the_changes_of_the_spec() {
     let ordinary = next(&world, &Reports::new(), None).unwrap();
     assert_eq!(next(&world, &Reports::new(), Some(&deleted)), Ok(ordinary));
 }
+
+#[test]
+fn an_earlier_configuration_needs_both_the_offer_and_the_request() {
+    let restorable_guests = [("100-a".to_owned(), 100)].into();
+    let offered: Reports =
+        [(host(2), HostHealth { restorable_guests, ..HostHealth::default() })].into();
+    let withdrawn: Reports = [(host(2), HostHealth::default())].into();
+    let asked = Symptoms { restore_guests: ["100-a".to_owned()].into(), ..Symptoms::default() };
+    let (world, unasked) = (cluster(), Symptoms::default());
+    assert_eq!(
+        next(&world, &offered, Some(&asked)).unwrap(),
+        "Restore the configuration of guest 100 from the history of n2"
+    );
+    let with = |health, chosen| Situation { health, symptoms: Some(chosen), ..world.situation() };
+    let plan = propose(with(&offered, &asked)).planned.plan.unwrap();
+    for situation in [with(&offered, &unasked), with(&withdrawn, &asked)] {
+        assert_eq!(propose(situation).planned.plan, None);
+        assert!(prove(plan.clone(), situation).is_err());
+    }
+}

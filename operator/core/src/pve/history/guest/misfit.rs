@@ -22,6 +22,22 @@ pub enum Misfit {
     OtherSize { volume: String, now: String, then: String },
 }
 
+impl Misfit {
+    /// The message without any value from the configuration.
+    pub(super) const fn without_values(&self) -> &'static str {
+        match self {
+            Self::Destroyed => "The guest was destroyed, which has deleted its disks.",
+            Self::UnlistedSnapshot(_) => {
+                "A snapshot stays on the storage, but is no longer listed."
+            }
+            Self::MissingSnapshot(_) => "A snapshot is listed again, but may no longer exist.",
+            Self::UnlistedDisk(_) => "A disk stays on the storage, but is no longer listed.",
+            Self::MissingDisk(_) => "A disk is listed again, but may no longer exist.",
+            Self::OtherSize { .. } => "A disk is listed with another size than it has.",
+        }
+    }
+}
+
 /// Compares a version with the guest's last one, which is the best evidence of what the storage has.
 #[must_use]
 pub fn misfits(timeline: &Timeline, version: i64) -> Vec<Misfit> {

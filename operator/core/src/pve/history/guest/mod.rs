@@ -5,6 +5,7 @@
 //! for every change of their files. [`LostGuest`] and [`Misfit`] say what a restore means for them.
 
 pub(crate) mod advice;
+mod events;
 mod identity;
 mod import;
 mod lost;
@@ -14,6 +15,7 @@ mod rule;
 mod tests;
 mod timeline;
 
+pub use events::{Event, EventKind, Offer, events};
 pub use identity::Sight;
 pub use import::{Arrival, ImportRefusal};
 pub use lost::LostGuest;

@@ -55,14 +55,14 @@ pub struct Step {
     pub time_secs: i64,
     /// `None` if no configuration has the ID.
     pub file: Option<GuestFile>,
-    sight: Sight,
+    pub(super) sight: Sight,
     /// It is no intermediate state of a task.
     is_settled: bool,
 }
 
 impl Step {
     /// A migration and a new snapshot are no edits. Taking them back would only hide what they did.
-    fn is_edit_of(&self, earlier: &Self) -> bool {
+    pub(super) fn is_edit_of(&self, earlier: &Self) -> bool {
         match (&self.file, &earlier.file) {
             (Some(new), Some(old)) => {
                 !new.has_content_of(old) && !new.config.only_adds_snapshots_to(&old.config)
@@ -136,7 +136,7 @@ impl Timeline {
         self.id
     }
 
-    /// The ID with the name of the last guest that had it. The name must not leave the host.
+    /// The ID with the name of the last guest that had it.
     #[must_use]
     pub fn label(&self) -> String {
         match self.last_settled_file().and_then(|file| file.config.name()) {

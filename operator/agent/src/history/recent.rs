@@ -1,0 +1,126 @@
+//! The last changes of guests for the host's status, and the restores that they offer.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use pvecm_core::pve::history::guest::{Event, EventKind, events};
+use pvecm_core::pve::history::paths::configured_guest;
+use pvecm_crds::host::GuestChange;
+
+use super::error::HistoryError;
+use super::guests::GuestIndex;
+use super::restoration::{Edit, Request};
+use super::store::{Cause, Kind, State, Store, Version};
+use crate::ports::{Content, Host};
+
+/// After a start, the timelines of thousands of guests must not delay the next recording.
+const GUESTS_PER_POLL: usize = 100;
+/// Proxmox VE deletes a guest's firewall rules at most this long before its configuration.
+const ONE_DELETION_SECS: u64 = 5;
+
+/// The newest events. Only the timelines with new versions are read again.
+#[derive(Debug, Default)]
+pub(super) struct RecentChanges {
+    pub events: Vec<Event>,
+    /// The guests whose timelines are to be read, by their newest versions.
+    unread: BTreeMap<i64, u32>,
+    newest_version: i64,
+    /// These two are those of the last [`State`].
+    serial: i64,
+    complete_since: i64,
+}
+
+impl RecentChanges {
+    pub fn update(&mut self, host: &Host, state: &State) -> Result<(), HistoryError> {
+        if state.serial == self.serial && self.unread.is_empty() {
+            return Ok(());
+        }
+        let store = Store::open(host)?;
+        self.find_unread(&store, state)?;
+        if self.unread.is_empty() {
+            return Ok(());
+        }
+        let (index, hostname) = (GuestIndex::new(&store)?, host.machine.hostname());
+        for _ in 0..GUESTS_PER_POLL {
+            let Some(unread) = self.unread.last_entry() else { break };
+            let found = index.seen_events(*unread.get(), &hostname, state)?;
+            let guest = unread.remove();
+            self.events.retain(|event| event.guest != guest);
+            self.events.extend(found);
+            self.events.sort_by_key(|event| Reverse((event.time_secs, event.version)));
+            self.events.truncate(GuestChange::MOST);
+        }
+        Ok(())
+    }
+
+    fn find_unread(&mut self, store: &Store, state: &State) -> rusqlite::Result<()> {
+        let is_new_history = state.serial < self.serial;
+        if is_new_history {
+            *self = Self::default();
+        }
+        let have_versions_expired = state.complete_since != self.complete_since;
+        if have_versions_expired {
+            self.unread.extend(self.events.iter().map(|event| (event.version, event.guest)));
+        }
+        let written = "id > ? AND replaced IS NULL ORDER BY id";
+        for version in store.select(written, [self.newest_version])? {
+            let guest = configured_guest(&version.path).filter(|_| version.cause != Cause::First);
+            self.unread.extend(guest.map(|guest| (version.id, guest)));
+            self.newest_version = version.id;
+        }
+        (self.serial, self.complete_since) = (state.serial, state.complete_since);
+        Ok(())
+    }
+}
+
+impl GuestIndex<'_> {
+    /// The beginning of the history and the new database of a join are no changes of a guest.
+    fn seen_events(&self, guest: u32, host: &str, state: &State) -> rusqlite::Result<Vec<Event>> {
+        let mut copied = self.versions(guest)?;
+        copied.retain(|it| it.cause == Cause::First || it.batch == state.replaced_batch);
+        let is_seen = |event: &Event| {
+            let may_be_older =
+                event.kind == EventKind::Created && event.time_secs <= state.complete_since;
+            !may_be_older && copied.iter().all(|version| version.id != event.version)
+        };
+        Ok(events(&self.timeline(guest)?, host).filter(is_seen).take(GuestChange::MOST).collect())
+    }
+
+    /// What the offer with this ID restores, if this host still makes it.
+    pub(super) fn offered(
+        &self,
+        guest: u32,
+        id: &str,
+        host: &str,
+    ) -> Result<Request, HistoryError> {
+        let timeline = self.timeline(guest)?;
+        for event in events(&timeline, host).take(GuestChange::MOST) {
+            let Some(offer) = event.restore.ok().flatten().filter(|it| it.id == id) else {
+                continue;
+            };
+            let mut files = Vec::new();
+            if event.kind == EventKind::Deleted {
+                files.extend(self.store.deleted_rules(guest, event.time_secs)?);
+            }
+            let configuration = Some(self.store.content_for(&offer.goal)?);
+            return Ok(Request { guest: Some((guest, offer.goal)), configuration, files });
+        }
+        Err(HistoryError::OfferEnded(guest))
+    }
+}
+
+impl Store {
+    /// Brings back the firewall rules that went with a guest, unless its ID has new ones.
+    fn deleted_rules(&self, guest: u32, deleted_secs: i64) -> rusqlite::Result<Option<Edit>> {
+        let path = format!("firewall/{guest}.fw");
+        let went_along = |it: &Version| {
+            it.kind == Kind::Deleted
+                && it.writing.time_secs.abs_diff(deleted_secs) <= ONE_DELETION_SECS
+        };
+        let Some(deletion) = self.versions(&path)?.into_iter().rfind(went_along) else {
+            return Ok(None);
+        };
+        let rules = self.content(self.before(&path, deletion.id)?.as_ref())?;
+        Ok(self.edit(&path, rules)?.filter(|edit| edit.current == Content::Absent))
+    }
+}

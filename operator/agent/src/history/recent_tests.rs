@@ -1,0 +1,119 @@
+//! The changes of guests in the status, and the restores that they offer.
+
+use pvecm_crds::host::GuestChange;
+use pvecm_crds::host::GuestChangeKind::{Changed, Created, Deleted, Moved, Restored};
+
+use super::HistoryError;
+use super::recorder::Recorder;
+use super::tests::{DAY_MS, GUEST, Node, file};
+use crate::ports::Content;
+
+const WEB: &str = "name: web\nmemory: 512\nsmbios1: uuid=a\n";
+const ON_N2: &str = "nodes/n2/qemu-server/100.conf";
+const RULES: &str = "firewall/100.fw";
+
+impl Node {
+    fn changes(&mut self) -> Vec<GuestChange> {
+        // After a restore, the first poll only finds that the store is newer.
+        self.poll();
+        self.poll();
+        self.recorder.guest_changes()
+    }
+
+    fn edit_guest(&mut self, more: &str) -> Vec<GuestChange> {
+        self.write(GUEST, &format!("{WEB}{more}"));
+        self.changes()
+    }
+
+    fn take_back(&self, change: &GuestChange) -> Result<(), HistoryError> {
+        self.repair(&[change.restore.clone().unwrap().id].into(), &[].into())
+    }
+}
+
+fn with_guest() -> Node {
+    let mut node = Node::new();
+    node.edit_guest("");
+    node
+}
+
+#[test]
+fn the_status_names_settings_but_has_no_value_and_no_backup() {
+    let mut node = with_guest();
+    node.edit_guest("lock: backup\n");
+    node.edit_guest("");
+    let secrets =
+        "#secret: a\ncipassword: secret\nsecret:x\nscsi0: secret:disk\n[secret]\nsecret: a\n";
+    node.edit_guest(secrets);
+    node.delete(GUEST);
+    node.write(ON_N2, &format!("{WEB}{secrets}"));
+    let changes = node.changes();
+    let listed: Vec<_> = changes.iter().map(|it| (it.kind, &*it.node)).collect();
+    assert_eq!(listed, [(Moved, "n2"), (Changed, "n1"), (Created, "n1")]);
+    let names = ["cipassword", "description", "other lines", "scsi0", "snapshots"];
+    assert_eq!(changes[1].settings, names);
+    assert_eq!(changes[1].name.as_deref(), Some("web"));
+    assert_eq!(changes[1].restore.as_ref().unwrap().warnings.len(), 2);
+    assert!(!format!("{changes:?}").contains("secret"), "{changes:?}");
+    node.take_back(&changes[1]).unwrap();
+    assert_eq!([node.read(GUEST), node.read(ON_N2)], [Content::Absent, file(WEB)]);
+}
+
+#[test]
+fn a_deleted_guest_returns_with_its_rules_to_where_it_runs_and_only_once() {
+    let mut node = with_guest();
+    node.write(RULES, "rules");
+    node.poll();
+    node.delete(RULES);
+    node.delete(GUEST);
+    node.fake.world().processes.elsewhere.insert("n2".to_owned(), [100].into());
+    let deletion = node.changes().remove(0);
+    assert_eq!(deletion.kind, Deleted);
+    node.take_back(&deletion).unwrap();
+    assert_eq!([node.read(ON_N2), node.read(RULES)], [file(WEB), file("rules")]);
+    assert_eq!(node.changes()[0].kind, Restored);
+    assert!(node.changes().iter().all(|change| change.restore.is_none()));
+    node.delete(ON_N2);
+    assert!(matches!(node.take_back(&deletion), Err(HistoryError::OfferEnded(100))));
+    assert_eq!(node.read(ON_N2), Content::Absent);
+}
+
+#[test]
+fn a_later_edit_a_lock_and_another_guest_are_never_overwritten() {
+    for (later, obstacle) in [
+        (format!("{WEB}cores: 8\n"), None),
+        (format!("{WEB}cores: 2\nlock: backup\n"), Some("lock: backup")),
+        ("smbios1: uuid=b\n".to_owned(), Some("another guest")),
+    ] {
+        let mut node = with_guest();
+        let edit = node.edit_guest("cores: 2\n").remove(0);
+        node.write(GUEST, &later);
+        assert!(node.take_back(&edit).is_err(), "{later}");
+        assert_eq!(node.read(GUEST), file(&later));
+        let newest = node.changes().remove(0);
+        assert_eq!(newest.restore.is_none(), obstacle.is_some(), "{newest:?}");
+        assert!(obstacle.is_none_or(|it| newest.obstacle.unwrap().contains(it)), "{later}");
+    }
+}
+
+#[test]
+fn nothing_is_offered_across_a_gap_and_expired_changes_go() {
+    let mut node = with_guest();
+    node.fake.world().millis += DAY_MS;
+    let unseen = node.edit_guest("cores: 2\n").remove(0);
+    assert!(unseen.follows_gap && unseen.restore.is_none(), "{unseen:?}");
+    node.fake.world().millis += 31 * DAY_MS;
+    assert_eq!(node.changes(), []);
+}
+
+#[test]
+fn the_list_is_bounded_survives_a_restart_and_ends_with_the_history() {
+    let mut node = with_guest();
+    (200..350).for_each(|id| node.write(&format!("nodes/n1/lxc/{id}.conf"), "hostname: ct\n"));
+    node.poll();
+    let changes = node.edit_guest("cores: 2\n");
+    assert_eq!((changes.len(), changes[0].guest), (GuestChange::MOST, 100));
+    node.recorder = Recorder::default();
+    assert_eq!(node.changes(), changes);
+    node.configure(r#"{"enabled": false}"#);
+    assert_eq!(node.changes(), []);
+}

@@ -1,0 +1,141 @@
+//! The part of a timeline that may leave the host: names and times, and no value of a setting.
+
+use std::collections::BTreeSet;
+
+use super::identity::Sight;
+use super::misfit::{Misfit, misfits};
+use super::rule::{Goal, Reason, Refusal, Whereabouts, decide};
+use super::timeline::{GuestFile, Step, Timeline};
+use crate::ids::Digest;
+
+/// The steps of a destruction are often too short to be recorded.
+const MAY_BE_DESTROYED: &str = "If the guest was destroyed, its disks do not come back.";
+
+/// What has happened to a guest's configuration.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[expect(missing_docs, reason = "the names say it all")]
+pub enum EventKind {
+    Created,
+    Changed,
+    Moved,
+    Deleted,
+    Restored,
+}
+
+/// One change of a guest.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Event {
+    /// The guest's ID.
+    pub guest: u32,
+    /// The guest's name.
+    pub name: Option<String>,
+    /// The guest's node afterwards, or before its deletion.
+    pub node: String,
+    /// The number of the change in the history.
+    pub version: i64,
+    /// Seconds since 1970.
+    pub time_secs: i64,
+    /// What has happened.
+    pub kind: EventKind,
+    /// The names of the changed settings.
+    pub settings: Vec<String>,
+    /// Versions before it may be missing, so none is offered.
+    pub follows_gap: bool,
+    /// `None` if there is nothing to restore.
+    pub restore: Result<Option<Offer>, Refusal>,
+}
+
+/// The offer to restore the configuration from before an event.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Offer {
+    /// It also depends on the present version, so a request cannot undo a change that came after it.
+    pub id: String,
+    /// What the rule is asked for.
+    pub goal: Goal,
+    /// The names of the settings that would change.
+    pub settings: Vec<String>,
+    /// How the configuration may not fit the storage.
+    pub warnings: BTreeSet<&'static str>,
+}
+
+impl Offer {
+    /// The guest of an offer's ID. `None` for the ID of a lost write.
+    #[must_use]
+    pub fn guest_of(id: &str) -> Option<u32> {
+        id.split_once('-')?.0.parse().ok()
+    }
+}
+
+/// The events of a timeline, the newest first. `host` has that timeline in its history.
+pub fn events<'a>(timeline: &'a Timeline, host: &'a str) -> impl Iterator<Item = Event> + 'a {
+    let earlier = timeline.settled().rev().skip(1).map(Some).chain([None]);
+    let steps = timeline.settled().rev().zip(earlier);
+    steps.filter_map(move |(step, earlier)| event(timeline, host, step, earlier))
+}
+
+fn event(timeline: &Timeline, host: &str, step: &Step, earlier: Option<&Step>) -> Option<Event> {
+    let old = earlier.and_then(|earlier| earlier.file.as_ref());
+    let (kind, file, settings) = match (old, &step.file) {
+        (Some(old), None) => (EventKind::Deleted, old, Vec::new()),
+        (None, Some(new)) if versions_of(timeline, new).any(|version| version < new.version) => {
+            (EventKind::Restored, new, Vec::new())
+        }
+        (None, Some(new)) => (EventKind::Created, new, Vec::new()),
+        (Some(old), Some(new)) if step.is_edit_of(earlier?) => {
+            (EventKind::Changed, new, new.config.settings_differing_from(&old.config))
+        }
+        (Some(old), Some(new)) if old.path != new.path => (EventKind::Moved, new, Vec::new()),
+        (Some(_), Some(_)) | (None, None) => return None,
+    };
+    let follows_gap = step.sight == Sight::AfterGap;
+    let wanted = old.filter(|old| !follows_gap && is_open(timeline, kind, old));
+    Some(Event {
+        guest: timeline.id(),
+        name: file.config.name().map(str::to_owned),
+        node: file.node().to_owned(),
+        version: step.version,
+        time_secs: step.time_secs,
+        kind,
+        settings,
+        follows_gap,
+        restore: wanted.map(|wanted| offer(timeline, host, wanted)).transpose(),
+    })
+}
+
+/// Whether an event can still be taken back. A missing guest returns only by its last deletion.
+fn is_open(timeline: &Timeline, kind: EventKind, old: &GuestFile) -> bool {
+    match kind {
+        EventKind::Created | EventKind::Restored | EventKind::Moved => false,
+        EventKind::Changed => timeline.present().is_some_and(|now| !now.has_content_of(old)),
+        EventKind::Deleted => versions_of(timeline, old).all(|version| version <= old.version),
+    }
+}
+
+/// The versions of this file's guest, without the intermediate states.
+fn versions_of(timeline: &Timeline, own: &GuestFile) -> impl Iterator<Item = i64> {
+    let files = timeline.settled().filter_map(|step| step.file.as_ref());
+    files.filter(|file| file.guest == own.guest).map(|file| file.version)
+}
+
+fn offer(timeline: &Timeline, host: &str, wanted: &GuestFile) -> Result<Offer, Refusal> {
+    let goal = Goal::Restore(wanted.version);
+    // The nodes are asked where the guest runs only when it is restored.
+    match decide(timeline, &goal, &Whereabouts::default()) {
+        Ok(_) | Err(Refusal { reason: Reason::MayRun { .. }, .. }) => {}
+        Err(refusal) => return Err(refusal),
+    }
+    let mut warnings: BTreeSet<_> =
+        misfits(timeline, wanted.version).iter().map(Misfit::without_values).collect();
+    let present = timeline.present();
+    if present.is_none() && warnings.is_empty() {
+        warnings.insert(MAY_BE_DESTROYED);
+    }
+    let settings = present.map(|now| now.config.settings_differing_from(&wanted.config));
+    let last = timeline.settled().next_back().map(|step| (step.version, step.time_secs));
+    let (version, time_secs) = last.unwrap_or_default();
+    let named = format!("{host} {} {version} {time_secs}", wanted.version);
+    let id = format!("{}-{:.12}", timeline.id(), Digest::of(named.as_bytes()).to_string());
+    Ok(Offer { id, goal, settings: settings.unwrap_or_default(), warnings })
+}
