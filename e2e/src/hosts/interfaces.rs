@@ -44,16 +44,22 @@ impl Layout {
 /// names resolve to the management network.
 pub fn install(host: &Host<'_>) -> Result<()> {
     let layout = host.machine.own_kernel;
-    let stanzas = stanzas(layout, &host.address(Network::Mgmt));
+    if layout == Some(Layout::OpenVswitch) {
+        host.run(&["systemctl", "enable", "--now", "openvswitch-switch"])?;
+    }
+    host.run(&["sed", "-i", "s/^10.50/10.49/", "/etc/hosts"])?;
+    configure(host, layout.map(Layout::cards), &stanzas(layout, &host.address(Network::Mgmt)))
+}
+
+/// Hands a new host's network to ifupdown2 with these stanzas. A host with its own kernel needs
+/// `cards`, as `lab-switch` reads them.
+pub fn configure(host: &Host<'_>, cards: Option<&str>, stanzas: &str) -> Result<()> {
     let text =
         format!("auto lo\niface lo inet loopback\n\n{stanzas}source /etc/network/interfaces.d/*\n");
     host.write_file("/etc/network/interfaces", text.as_bytes(), 0o644)?;
     host.write_file("/etc/systemd/system/networking.service.d/lab.conf", ORDER.as_bytes(), 0o644)?;
-    if layout == Some(Layout::OpenVswitch) {
-        host.run(&["systemctl", "enable", "--now", "openvswitch-switch"])?;
-    }
-    let units = if let Some(layout) = layout {
-        own_kernel::replace_cards(host, layout.cards())?;
+    let units = if let Some(cards) = cards {
+        own_kernel::replace_cards(host, cards)?;
         "networking"
     } else {
         host.write_file("/etc/systemd/system/lab-nics.service", RESET_UNIT.as_bytes(), 0o644)?;
@@ -61,7 +67,7 @@ pub fn install(host: &Host<'_>) -> Result<()> {
     };
     // Debian 13 no longer has the directory in which ifupdown2 writes a table.
     host.sh(&format!(
-        "mkdir -p /etc/iproute2/rt_tables.d; sed -i s/^10.50/10.49/ /etc/hosts; \
+        "mkdir -p /etc/iproute2/rt_tables.d; \
          systemctl unmask --no-reload networking; systemctl enable {units}; \
          systemctl start networking; systemctl restart pve-cluster"
     ))?;

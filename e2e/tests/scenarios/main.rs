@@ -63,6 +63,7 @@ mod published;
 mod qdevice;
 mod quorum_options;
 mod rbac;
+mod rebuild_node;
 mod recovery;
 mod refusals;
 mod reloads;
