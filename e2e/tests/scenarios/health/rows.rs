@@ -63,14 +63,18 @@ fn diagnose(lab: &Lab, fault: &Fault, named: &mut Option<Problem>) -> Result<()>
         lab.host(node)?.sh(&format!(
             "systemctl reset-failed {unit} || true; systemctl restart {unit} || true"
         ))?;
-        *named = Some(is_named(lab, fault, STAYS_AFTER_RESTART).context("after a restart")?);
+        let again = is_named(lab, fault, STAYS_AFTER_RESTART).context("after a restart")?;
+        // A restart of sshd repeats the trials.
+        let has_stayed = unit != "ssh" || again.since == problem.since;
+        *named = Some(again);
+        ensure!(has_stayed, "the problem left the list after a restart of sshd");
     }
     Ok(())
 }
 
 /// The steps make the cluster work, in the eyes of the product and of the judge.
 fn repair(lab: &Lab, fault: &Fault, named: Option<Problem>) -> Result<()> {
-    // A restart of sshd repeats the trials, and their problems are missing from the list meanwhile.
+    // The steps may have changed, for example to the approval of a repair.
     let is_same = |it: &Problem| named.as_ref().is_none_or(|named| named.code == it.code);
     let current = problems(lab)?.into_iter().find(is_same);
     let problem = current.or(named);

@@ -14,6 +14,7 @@ use pvecm_core::rollout::{Status, WaitReason};
 use pvecm_crds::PveCluster;
 use pvecm_crds::problem::Problem;
 
+use super::trials;
 use crate::cluster_controller::read::Observation;
 
 const MOST_LISTED: usize = 64;
@@ -100,18 +101,17 @@ impl Problems {
             found.iter().filter(|it| !stored.contains_key(&it.key())).map(onset_key),
             now.monotonic,
         );
+        // An agent forgets a failure before it repeats the trial, as after a restart of sshd.
+        let mut awaits_trials = trials::are_running(seen) && !is_changing;
         let mut pending = Vec::new();
         for problem in &found {
             let (before, age) =
                 (stored.remove(&problem.key()), onsets.age(&onset_key(problem), now.monotonic));
             let left = problem.delay(is_changing).saturating_sub(age);
             if before.is_some() || left.is_zero() {
-                let mut listed = Problem::from(problem);
-                let happened =
-                    problem.happened_secs().and_then(|it| Timestamp::from_second(it).ok());
-                let began = happened.map_or_else(|| seconds(now.time, age), Time);
-                listed.since = before.map_or(Some(began), |it| it.since.clone());
-                problems.listed.push(listed);
+                // A new fault may be the cause of that failure, and then replaces it.
+                awaits_trials &= before.is_some() || problem.severity == Severity::Risk;
+                problems.listed.push(list_entry(problem, before, seconds(now.time, age)));
             } else {
                 problems.recheck = Some(problems.recheck.map_or(left, |other| other.min(left)));
                 problems.is_undecided |= problem.severity != Severity::Risk;
@@ -124,7 +124,8 @@ impl Problems {
                 .node
                 .as_ref()
                 .is_some_and(|node| pending.iter().any(|next| next.subject.concerns(node)));
-            it.is_fault() && (is_followed || !is_sure)
+            let is_retried = awaits_trials && trials::is_found_by_trial(Code::named(&it.code));
+            it.is_fault() && (is_followed || is_retried || !is_sure)
         };
         let (kept, mut ended): (Vec<_>, Vec<&Problem>) = stored.into_values().partition(stays);
         ended.retain(|it| !is_planned(cluster, it) && !is_merged(it, &found));
@@ -134,6 +135,15 @@ impl Problems {
         problems.history = with_ended(history, &ended, now.time);
         problems
     }
+}
+
+/// A problem that was listed `before` keeps its time.
+fn list_entry(problem: &health::Problem, before: Option<&Problem>, first_seen: Time) -> Problem {
+    let mut entry = Problem::from(problem);
+    let happened = problem.happened_secs().and_then(|it| Timestamp::from_second(it).ok());
+    let began = happened.map_or(first_seen, Time);
+    entry.since = before.map_or(Some(began), |it| it.since.clone());
+    entry
 }
 
 /// A node stays off while a declaration of its absence begins or expires. If each of those restarted

@@ -41,6 +41,20 @@ pub fn are_running(seen: &Observation) -> bool {
     reports(seen).any(|(_, health)| health.trials.is_some_and(|trials| trials.is_running))
 }
 
+/// Whether an agent finds this problem only while a trial has failed.
+pub const fn is_found_by_trial(code: Code) -> bool {
+    code.is_trial()
+        || matches!(
+            code,
+            Code::SshStopped
+                | Code::HostKeyChanged
+                | Code::RootLoginRefused
+                | Code::RootKeyUnknown
+                | Code::ClusterKeysRefused
+                | Code::CertificateNotLoaded
+        )
+}
+
 /// The state to report if the cluster matches its spec, but its last change has not passed the trials.
 /// It stops no change, because the next one may be the cure.
 pub fn unproven_change(

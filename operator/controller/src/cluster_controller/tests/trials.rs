@@ -61,6 +61,27 @@ async fn a_cluster_becomes_healthy_only_after_its_running_trials() {
 }
 
 #[tokio::test]
+async fn a_failed_trial_stays_listed_until_its_repetition_has_passed() {
+    let server = healthy().await;
+    let listed =
+        |code| json!({"code": code, "severity": "Warning", "node": "n2", "headline": "no"});
+    edit(&server, "pveclusters/prod", |cluster| {
+        cluster["status"]["problems"] =
+            json!(["DaemonStopped", "HostKeyChanged", "LoginFails"].map(listed));
+    });
+    let faults_with = async |is_running: bool| {
+        edit(&server, "pvehosts/n1", |host| {
+            let trials = json!({"request": 0, "change": 0, "isRunning": is_running});
+            host["status"]["health"] = json!({"trials": trials});
+        });
+        let problems = reconciled(&server).await.problems.into_iter();
+        problems.filter_map(|it| it.is_fault().then_some(it.code)).collect::<Vec<_>>()
+    };
+    assert_eq!(faults_with(true).await, ["HostKeyChanged", "LoginFails"]);
+    assert_eq!(faults_with(false).await, [""; 0]);
+}
+
+#[tokio::test]
 async fn a_failed_trial_stays_in_the_table_although_its_cause_is_accepted() {
     let server = healthy().await;
     edit(&server, "pveclusters/prod", |cluster| {
