@@ -1,7 +1,10 @@
 //! Faults of pmxcfs and its disk.
 
-use crate::health::Step::{self, Next, Sh};
-use crate::health::{Fault, USUAL};
+use anyhow::Result;
+use pvecm_e2e::{Lab, wait_until};
+
+use crate::health::Step::{self, Call, Next, Sh};
+use crate::health::{Fault, PROMPT, USUAL, problems};
 
 /// With these problems /etc/pve does not work, so the cluster is not Ready.
 pub const BREAK_FILES: [&str; 7] = [
@@ -38,7 +41,15 @@ pub const ALL: &[Fault] = &[
         ..USUAL
     },
     Fault {
-        inject: &[SMALL_DISK, FILL, WRITE, FREE],
+        // The administrator frees the disk, and forgets the restart.
+        inject: &[
+            SMALL_DISK,
+            FILL,
+            WRITE,
+            Call(|lab| wait_disk_full(lab, true)),
+            FREE,
+            Call(|lab| wait_disk_full(lab, false)),
+        ],
         causes: &["PmxcfsOutdated n2"],
         says: "/etc/pve on n2 is outdated",
         ..USUAL
@@ -88,3 +99,11 @@ pub const ALL: &[Fault] = &[
         ..USUAL
     },
 ];
+
+fn wait_disk_full(lab: &Lab, is_expected: bool) -> Result<()> {
+    wait_until(PROMPT, "the status to follow the disk", || {
+        let listed = problems(lab).map_err(|error| format!("{error:#}"))?;
+        let is_full = listed.iter().any(|problem| problem.code == "DiskFull");
+        if is_full == is_expected { Ok(()) } else { Err(format!("{listed:?}")) }
+    })
+}
