@@ -81,6 +81,11 @@ fn restore_deletion(site: &mut Site) -> Result<()> {
 }
 
 fn look_around(site: &mut Site) -> Result<()> {
+    site.server(
+        r"printf '\ndir: nas\n\tpath /mnt/nas\n' >> /etc/pve/storage.cfg
+          mount --mkdir -t tmpfs nas /mnt/nas; pvecmctl copy enable nas",
+    )?;
+    site.browser.sees("#copy", "Written to nas", SOON)?;
     site.browser.click("[formaction*=Measure]")?;
     site.finish(" ms")?;
     for fact in ["9.1.1", "1 running", "Uptime", "Open Proxmox VE"] {

@@ -7,10 +7,11 @@ use pvecm_crds::problem::Problem;
 
 use super::buttons::Buttons;
 use super::votes::Votes;
-use super::widgets::{bullets, card, plain, prose, table};
+use super::widgets::{ago, bullets, card, plain, prose, table};
 use super::{changes, decisions, diagram, guests, matrix, nodes, problems, verdict};
 use crate::commands::status::health::offline_members;
 use crate::commands::status::screen::{margin, qdevice};
+use crate::dialogue::measure;
 use crate::render::affected;
 use crate::source::live::ClusterSnapshot;
 use crate::ui::action::Kind;
@@ -41,7 +42,8 @@ pub fn view(buttons: Buttons<'_>, snapshot: &ClusterSnapshot, link: Option<i32>)
                 @if !is_change_on_top { (open_change(id, snapshot)) }
                 (problems::attention(buttons, cluster))
                 (guests::latest(buttons, snapshot))
-                (verdict::checks(buttons, snapshot))
+                (outside_copy(snapshot))
+                (verdict::trials(buttons))
                 (problems::risks(buttons, status))
                 (verdict::accepted(buttons, cluster))
             }
@@ -60,6 +62,24 @@ pub fn view(buttons: Buttons<'_>, snapshot: &ClusterSnapshot, link: Option<i32>)
             }
         }
     }
+}
+
+/// The age of the newest copy. The cause of a failure is among the problems.
+fn outside_copy(snapshot: &ClusterSnapshot) -> Markup {
+    let reports = measure::current(snapshot)
+        .into_iter()
+        .filter_map(|host| host.status.as_ref()?.health.as_ref()?.outside_copy.as_ref());
+    let Some(report) = reports.max_by_key(|report| &report.written_at) else { return html! {} };
+    let Some(written) = &report.written_at else { return html! {} };
+    let content = html! {
+        p { "Written to " (plain(&report.storage)) " " (ago(Some(written))) "." }
+        @if report.failure.is_some() {
+            (State::new(Tone::Warning, "It may lack later changes").inline())
+        } @else {
+            p.hint { "The next one is written when a file changes." }
+        }
+    };
+    card("copy", "Outside copy", &content)
 }
 
 fn quorum(buttons: Buttons<'_>, status: &PveClusterStatus) -> Markup {

@@ -6,11 +6,10 @@ use pvecm_crds::PveCluster;
 use super::buttons::Buttons;
 use super::widgets::{card, plain, prose};
 use crate::render::verdict as words;
-use crate::source::live::ClusterSnapshot;
 use crate::ui::action::{Action, Kind};
 
-pub fn checks(buttons: Buttons<'_>, snapshot: &ClusterSnapshot) -> Markup {
-    let table = words::trials(&snapshot.cluster);
+pub fn trials(buttons: Buttons<'_>) -> Markup {
+    let table = words::trials(buttons.cluster);
     let Some(summary) = table.summary() else { return html! {} };
     let content = html! {
         p { "SSH and the web interface between the nodes: " (summary) }

@@ -246,6 +246,19 @@ fn the_guests_come_from_a_current_history_without_a_gap_and_their_names_stay_tex
 }
 
 #[test]
+fn the_outside_copy_has_its_age_and_no_card_before_it_exists() {
+    let setup = with_guests();
+    assert!(!setup.ui.get(STATUS).body.contains("Outside copy"));
+    let written = jiff::Timestamp::now() - jiff::SignedDuration::from_mins(20);
+    for (failure, text) in [(None, "Written to nas 20 min ago"), (Some("full"), "may lack")] {
+        let copy = json!({"storage": "nas", "recipient": "age1", "failure": failure,
+                          "writtenAt": written.to_string()});
+        setup.edit("n2", |host| host["status"]["health"]["outsideCopy"] = copy);
+        assert_has(&setup.ui.get(STATUS).text(), text);
+    }
+}
+
+#[test]
 fn only_a_second_cluster_brings_the_breadcrumb() {
     let setup = Setup::new(fixture::objects(3, 1));
     assert!(!setup.ui.get(STATUS).body.contains("Breadcrumb"));
