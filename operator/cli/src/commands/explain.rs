@@ -124,7 +124,10 @@ pub fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
         let cluster = live::cluster(&client, &namespace, &name).await?;
         let outage = liveness::outage_if_known(&client, Some(&cluster)).await;
         let explanation = explain_during(&cluster, outage);
-        Ok(Explanation { expected: expected(&client, &namespace, cluster).await, ..explanation })
+        Ok(Explanation {
+            expected: Box::pin(expected(&client, &namespace, cluster)).await,
+            ..explanation
+        })
     })?;
     print(args.output, &explanation, || shown(&explanation))?;
     Ok(Verdict::Fine)
@@ -322,9 +325,9 @@ mod tests {
     async fn an_edited_spec_is_explained_by_the_operators_decision() {
         let client = fake::client(&fake::server(&[]));
         let mut cluster = with(&[("Ready", "True", "AsWanted", "all is as wanted")]);
-        assert!(expected(&client, "pve", cluster.clone()).await.is_none());
+        assert!(Box::pin(expected(&client, "pve", cluster.clone())).await.is_none());
         cluster.metadata.generation = Some(2);
-        let expected = expected(&client, "pve", cluster.clone()).await;
+        let expected = Box::pin(expected(&client, "pve", cluster.clone())).await;
         let text = shown(&Explanation { expected, ..explain(&cluster) }).to_string();
         assert!(text.contains("prod expected for the edited spec, HostMissing: "), "{text}");
     }

@@ -77,7 +77,7 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
 
 async fn compare(client: &Client, namespace: &str, old: &str, new: &str) -> anyhow::Result<Answer> {
     ensure!(old != new, "OLD and NEW are both {old}; name the cluster to join as NEW");
-    let moving = old_hosts(client, namespace, old).await?;
+    let moving = Box::pin(old_hosts(client, namespace, old)).await?;
     let target = live::snapshot(client, namespace, new).await?;
     // The spec may list a moving host already. It is a member once it has the cluster's files.
     let mut members = Vec::new();

@@ -84,7 +84,7 @@ async fn ask_and_roll_out(
     }
     let consent = Consent::to(&shown.answer);
     // Changes that need no approval start as soon as the spec is written, so check them now.
-    let current = target.preview_as_reported().await?;
+    let current = Box::pin(target.preview_as_reported()).await?;
     if current.edited.cluster.spec != shown.edited.cluster.spec || !consent.covers(&current.answer)
     {
         return Ok(None);
@@ -116,7 +116,7 @@ pub async fn store(
     base: Option<i64>,
     style: Style,
 ) -> anyhow::Result<Option<PveCluster>> {
-    let preview = target.preview_as_reported().await?;
+    let preview = Box::pin(target.preview_as_reported()).await?;
     if preview.live.as_ref().and_then(|live| live.metadata.generation) != base {
         return Ok(None);
     }

@@ -81,7 +81,7 @@ async fn plan_of(change: Value) -> crate::render::plan_output::PlanOutput {
 async fn follow(shown: Value, actual: Value, reply: Option<&str>) -> usize {
     let (server, file, args) = (waiting(actual), file(fake::cluster()), args(reply.is_none()));
     let target = Target { client: fake::client(&server), namespace: "pve".into(), file: &file };
-    let consent = Consent::to(&plan_of(shown).await);
+    let consent = Consent::to(&Box::pin(plan_of(shown)).await);
     let follower = Follower::new(&target.client, "pve", "prod", args.timeout);
     let (detail, applied) = (Detail::Stages { has_diffs: false }, file.value.clone());
     let rollout =

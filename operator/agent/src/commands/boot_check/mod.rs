@@ -44,7 +44,7 @@ pub async fn run(bootstrap: &Path) -> anyhow::Result<()> {
     } else {
         let stored = stored_addresses();
         let ask = |peers| answers(Remote { bootstrap }, with_management_addresses(peers, &stored));
-        pass(&host, &StartBlock::here(), ask).await?
+        Box::pin(pass(&host, &StartBlock::here(), ask)).await?
     };
     tracing::info!(outcome, "boot check finished");
     Ok(())

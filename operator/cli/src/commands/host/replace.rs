@@ -29,7 +29,7 @@ pub async fn run(
 ) -> anyhow::Result<Verdict> {
     let (client, namespace) = connection.connect().await?;
     let name = live::host_name(&client, &namespace, name).await?;
-    step(&client, &namespace, &name, because, timeout).await.map(|()| Verdict::Fine)
+    Box::pin(step(&client, &namespace, &name, because, timeout)).await.map(|()| Verdict::Fine)
 }
 
 async fn step(
@@ -220,8 +220,14 @@ mod tests {
     /// The command's result, and the values that were written to `spec.absence`.
     async fn typed(objects: &[Value], because: Option<&str>) -> (Verdict, Vec<Value>) {
         let server = server(objects);
-        let result =
-            step(&client(&server), "pve", "n3", because.map(str::to_owned), Duration::ZERO).await;
+        let result = Box::pin(step(
+            &client(&server),
+            "pve",
+            "n3",
+            because.map(str::to_owned),
+            Duration::ZERO,
+        ))
+        .await;
         let verdict = crate::exit::settle(result.map(|()| Verdict::Fine)).unwrap();
         let writes = server.lock().unwrap().writes.clone();
         (verdict, writes.into_iter().map(|(_, body)| body["spec"]["absence"].clone()).collect())
@@ -258,7 +264,7 @@ mod tests {
         let server = server(&[waits, remembering(), dead(host("n3", false, "old"))]);
         let timeout = Duration::from_secs(600);
         let client = client(&server);
-        let answer = step(&client, "pve", "n3", None, timeout);
+        let answer = Box::pin(step(&client, "pve", "n3", None, timeout));
         let answer = tokio::time::timeout(Duration::from_secs(60), answer).await;
         assert!(answer.unwrap().unwrap_err().is::<crate::exit::Refusal>());
     }
