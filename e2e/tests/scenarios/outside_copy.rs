@@ -1,6 +1,7 @@
 //! The outside copy, and a rebuild from it. A tmpfs stands in for the share.
 
 mod cluster;
+mod from_git;
 mod single_host;
 
 use std::fs;

@@ -10,9 +10,11 @@ use super::{
 use crate::server::refuses;
 use crate::support::wait_for;
 
-/// A FUSE file system whose server never answers.
-const HANG: &str = "systemd-run --unit=hang sh -c 'exec 3<>/dev/fuse
-    mount -i -t fuse -o fd=3,rootmode=40000,user_id=0,group_id=0 hang /mnt/pve/nas; sleep 300'";
+/// Stands in for a share that hangs: its newest copy is a pipe, so the writer's `open` never returns.
+const HANG: &str = "mkdir -p /run/nas/pvecm-copies/$(cat directory)
+    mkfifo /run/nas/pvecm-copies/$(cat directory)/2001-01-01_00-00-00_UTC.tar
+    mount --bind /run/nas /mnt/pve/nas";
+const ANSWER: &str = "pipe=$(echo /run/nas/*/*/*.tar); exec 3<> $pipe; rm $pipe";
 
 fn furnished(options: Options) -> Result<Lab> {
     let lab = Lab::up(Options { hosts: 1, level: Level::Hosts, ..options }, &mut |_| ())?;
@@ -68,7 +70,7 @@ fn waits_after_a_boot(lab: &Lab, host: &Host<'_>) -> Result<()> {
 fn a_share_that_is_unmounted_or_hangs_is_a_problem_and_blocks_nothing() -> Result<()> {
     let lab = furnished(Options::scenario("copy-share"))?;
     let n1 = lab.host("n1")?;
-    n1.sh(&format!("{MOUNT}; {ENABLE}; umount /mnt/pve/nas"))?;
+    n1.sh(&format!("{MOUNT}; {ENABLE}; ls /mnt/pve/nas/* > directory; umount /mnt/pve/nas"))?;
     let is_listed = |text: &str| {
         wait_for(
             &lab,
@@ -80,15 +82,14 @@ fn a_share_that_is_unmounted_or_hangs_is_a_problem_and_blocks_nothing() -> Resul
         n1.sh("cat report").map(|report| println!("{report}"))
     };
     is_listed("nas is not mounted")?;
+    ensure!(n1.sh("ls -A /mnt/pve/nas")?.trim().is_empty(), "a file went to the root disk");
     let agent = n1.sh("systemctl show -p MainPID pvecm-agent")?;
     n1.sh(HANG)?;
     is_listed("has not finished")?;
     n1.sh("qm set 100 --name meanwhile")?;
     wait_for(&lab, "n1", "grep -aq meanwhile /var/lib/pvecm-agent/history.db")?;
     ensure!(n1.sh("systemctl show -p MainPID pvecm-agent")? == agent, "the agent has restarted");
-    n1.sh(&format!(
-        "systemctl stop hang; umount -l /mnt/pve/nas; test -z \"$(ls -A /mnt/pve/nas)\"; {MOUNT}"
-    ))?;
+    n1.sh(ANSWER)?;
     wait_for(&lab, "n1", &format!("{COPIES}; pvecmctl doctor"))
 }
 
