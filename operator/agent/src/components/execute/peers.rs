@@ -22,6 +22,8 @@ use crate::host::ledger_file::{LedgerError, LedgerFile};
 /// The result message of a stage on a host that was removed from the nodelist while the others
 /// finished it.
 const REMOVED_MEANWHILE: &str = "the cluster lists this host no more";
+/// The result message of a stage that lacks the votes of dead hosts.
+const OTHERS_ARE_DEAD: &str = "other hosts of the stage were declared dead";
 
 /// How many messages are buffered for stages that this host has not started yet.
 const KEPT_MESSAGES: usize = 256;
@@ -93,8 +95,24 @@ pub(crate) fn relayed_event(env: &Env, pending: &Pending, digest: Option<Digest>
         })
     };
     let in_claim = || rollback(env.api.cluster()?.missed_rollback.as_ref()?, pending, digest?);
-    let removal = newest.and_then(|change| removal(&change, pending, &env.name));
-    removal.or_else(in_change).or_else(in_claim)
+    let removal = newest.as_ref().and_then(|change| removal(change, pending, &env.name));
+    let of_others = || removal_of_dead(newest.as_ref()?, pending);
+    removal.or_else(in_change).or_else(in_claim).or_else(of_others)
+}
+
+/// Abandons the unfinished stage if a newer change removes one of its hosts as dead. A change can end
+/// while hosts that are cut off stay in its stage. A rescue would free them, but none follows for dead hosts.
+fn removal_of_dead(change: &PveChange, pending: &Pending) -> Option<Event> {
+    let is_in_stage = |id: i64| {
+        let id = u32::try_from(id).ok().and_then(|id| NodeId::try_from(id).ok());
+        id.is_some_and(|id| pending.stage.group.contains_key(&id))
+    };
+    let hosts = change.spec.plan.stages.iter().flat_map(|stage| &stage.actions);
+    let removes_dead = hosts.flat_map(|host| &host.actions).any(|action| {
+        matches!(action, Action::Bury(it) if it.keeps_key.is_some() && is_in_stage(it.node_id))
+    });
+    (removes_dead && change_number(change) > pending.attempt.change)
+        .then(|| Event::GivenUp(OTHERS_ARE_DEAD.to_owned()))
 }
 
 /// Returns an event if the rollback is of the unfinished stage and decides it. That takes a member,

@@ -65,3 +65,34 @@ fn the_cluster_follows_a_node_that_alone_lists_its_new_address() {
         script.converge().await;
     });
 }
+
+/// A rescue would end the stage, but the other nodes die before it is approved.
+#[test]
+fn a_survivor_leaves_the_stage_of_an_ended_change_for_the_recovery_of_its_quorum() {
+    Script::play("none", 3, async |script| {
+        script.edit(|world, desired| {
+            // Without this vote, the others stay in the stage.
+            world.kill_agent(1);
+            world.hosts[1].stall.delays_agent = true;
+            desired.links.insert(2, LinkSpec { network: 2, priority: None, port: None });
+        });
+        let is_prepared = |line: &String| line.contains(" 3 phase") && line.contains("Prepared");
+        script.until("the stage on n3", |world| world.trace.log().iter().any(is_prepared)).await;
+        script.shared.with(|world| {
+            for network in [0, 1] {
+                (0..3).for_each(|at| world.network.set(network, at, (at + 1) % 3, false));
+            }
+            world.hosts[1].stall.delays_agent = false;
+            world.disturb("links fail", 0);
+            world.settle();
+        });
+        let is_next = |line: &String| line.contains("POST Change prod-2");
+        script.until("the rescue's plan", |world| world.trace.log().iter().any(is_next)).await;
+        script.shared.with(|world| (0..2).for_each(|at| world.power_off(at)));
+        pause(&script.shared, 30_000).await;
+        script.shared.with(|world| (0..2).for_each(|at| world.declare_permanently_dead(at)));
+        script.until("the approval", |world| world.approve("Recovery")).await;
+        script.until("the recovery", |world| world.outcomes().contains_key("Succeeded")).await;
+        assert!(script.shared.with(|world| world.hosts[2].writable()));
+    });
+}
