@@ -117,10 +117,7 @@ fn an_old_disk_boots(lab: &Lab, n1: &Host<'_>) -> Result<()> {
     let (before, began) = (footprint(lab, &others)?, now_ms());
     n1.power_on()?;
     wait_for(lab, "n1", "pvecm-server status --wait 120; corosync-qdevice-tool -s")?;
-    println!(
-        "{}",
-        n1.sh("corosync-qdevice-tool -s; pvecmctl repair --yes --timeout 30s 2>&1 || true")?
-    );
+    expect_on(n1, "repair --yes --timeout 30s", 1, &[])?;
     n1.sh(&format!("corosync-quorumtool -s | grep 'Quorate: *No'; {NO_GUEST_HAS_RUN}"))?;
     refuses(n1, "ssh -o BatchMode=yes -o StrictHostKeyChecking=no n2 true", "Permission denied")?;
     ensure!(footprint(lab, &others)? == before, "a file of corosync has changed");

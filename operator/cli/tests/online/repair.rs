@@ -119,6 +119,26 @@ fn a_change_that_the_administrator_has_begun_is_named_and_not_approved() {
 }
 
 #[test]
+fn a_cluster_without_quorum_is_not_healthy_before_its_problem_is_listed() {
+    for (quorate, timeout, code) in [("True", "1m", 0), ("False", "3s", 1), ("Unknown", "3s", 1)] {
+        let mut case = Case::with_storage();
+        let status = &mut case.cluster["status"];
+        status["problems"] = json!([]);
+        status["conditions"][0]["status"] = json!(quorate);
+        status["conditions"][1]["type"] = json!("Healthy");
+        status["conditions"][1]["status"] = json!("True");
+        let server =
+            Server::with([case.cluster, case.change].into_iter().chain(case.hosts).collect());
+        let output = Plugin::new(&server.url()).run(&format!("repair --yes --timeout {timeout}"));
+        assert_eq!(
+            (output.code, output.stdout.contains("Healthy")),
+            (Some(code), code == 0),
+            "{output:?}"
+        );
+    }
+}
+
+#[test]
 fn a_repair_is_approved() {
     assert!(Case::with_action(&json!({"repair": {"restartPmxcfs": {}}})).is_approved());
 }

@@ -2,6 +2,7 @@
 
 use kube::ResourceExt as _;
 use pvecm_crds::PveCluster;
+use pvecm_crds::condition::kind;
 
 use crate::commands::check::trials::try_cluster;
 use crate::dialogue::editor::Editor;
@@ -9,6 +10,14 @@ use crate::exit::refuse;
 use crate::failure::describe;
 use crate::output::{self, Text, Tone};
 use crate::render::verdict::{accepted, add_accepted, trial_facts, trials};
+use crate::source::live::condition;
+
+/// Whether the status shows a healthy cluster. `Healthy` stays true until a problem has lasted, and after
+/// a start of the operator, so the quorum counts too.
+pub fn is_reported(cluster: &PveCluster) -> bool {
+    let has = |kind, status| condition(cluster, kind, status).is_some();
+    has(kind::HEALTHY, "True") && !has(kind::QUORATE, "False") && !has(kind::QUORATE, "Unknown")
+}
 
 /// Has the nodes try each other now. If they cannot be asked, their last results count.
 pub async fn run_trials(editor: &Editor, cluster: &PveCluster) -> anyhow::Result<()> {

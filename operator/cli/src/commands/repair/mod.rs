@@ -158,7 +158,7 @@ impl Session<'_> {
     async fn step(&mut self, snapshot: &ClusterSnapshot) -> anyhow::Result<Option<Verdict>> {
         let cluster = &snapshot.cluster;
         let faults = cluster.reported().map(problems::faults).unwrap_or_default();
-        let is_healthy = condition(cluster, kind::HEALTHY, "True").is_some();
+        let is_healthy = healthy::is_reported(cluster);
         let stalled = condition(cluster, kind::STALLED, "True");
         if is_healthy && !self.has_acted {
             // The planner is blocked for a moment after a node has come back.
