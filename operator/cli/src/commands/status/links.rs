@@ -481,7 +481,8 @@ Details
         let server = fake::server(&objects);
         let client = fake::client(&server);
         let timeout = Some(Duration::ZERO);
-        let verdict = Box::pin(run(&client, "pve", "prod", timeout, Format::Json)).await.unwrap();
+        let result = Box::pin(run(&client, "pve", "prod", timeout, Format::Json)).await;
+        let verdict = crate::exit::settle(result).unwrap();
         assert_eq!((verdict, server.lock().unwrap().writes.len()), (Verdict::Findings, 0));
     }
 }

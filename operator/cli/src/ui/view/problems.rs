@@ -76,15 +76,20 @@ pub fn history(buttons: Buttons<'_>, status: &PveClusterStatus) -> Markup {
     listed.retain(|past| !status.problems.contains(past));
     let rows = html! {
         @for problem in &listed {
-            tr { @for cell in words::history_row(problem, &now) { td { (plain(&cell)) } } }
+            @let [times @ .., headline] = words::history_row(problem, &now);
+            tr {
+                @for time in &times { td { (plain(time)) } }
+                td.summary {
+                    @if problem.is_event() {
+                        details { summary { (plain(&headline)) } (timeline(buttons, problem)) }
+                    } @else {
+                        (plain(&headline))
+                    }
+                }
+            }
         }
     };
-    let content = html! {
-        (table(&words::HISTORY_HEADER, &rows))
-        @for reboot in listed.iter().filter(|problem| problem.is_event()) {
-            details { summary { "Why " (prose(&reboot.headline)) } (timeline(buttons, reboot)) }
-        }
-    };
+    let content = table(&words::HISTORY_HEADER, &rows);
     html! { @if !listed.is_empty() { (card("history", "Past problems of the last 30 days", &content)) } }
 }
 

@@ -190,7 +190,7 @@ fn a_planned_reboot_is_no_incident() {
         cluster["status"]["problems"] = json!([{"code": "NodeOffline", "severity": "Warning",
             "node": "n3", "headline": "n3 is offline", "next": "switch it on"}]);
     });
-    assert_has(&setup.ui.get(STATUS).text(), "switch it on");
+    assert_has(&setup.ui.get(STATUS).text(), "Switch it on");
     setup.edit("prod", |cluster| {
         cluster["status"]["maintenance"] =
             json!({"node": "n3", "state": "Returning", "since": "2026-01-01T00:00:00Z"});
@@ -202,9 +202,15 @@ fn a_planned_reboot_is_no_incident() {
     let status = setup.plugin.run("status");
     for text in [setup.ui.get(STATUS).text(), status.stdout] {
         assert_has(&text, "n3 is down for its maintenance");
-        for word in
-            ["n3 is offline", "switch it on", "Offline", "Needs attention", "Broken", "Partly down"]
-        {
+        for word in [
+            "n3 is offline",
+            "switch it on",
+            "Switch it on",
+            "Offline",
+            "Needs attention",
+            "Broken",
+            "Partly down",
+        ] {
             assert!(!text.contains(word), "`{word}` in: {text}");
         }
     }
