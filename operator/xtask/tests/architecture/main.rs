@@ -44,7 +44,7 @@ const AGENT_LAYERS: [&str; 11] = [
 const COMPONENTS: &[&[&str]] = &[
     &["env"],
     &["exchange", "telemetry"],
-    &["execute", "monitor", "qnetd", "repair", "succession"],
+    &["execute", "host_files", "monitor", "qnetd", "repair", "succession"],
     &["status"],
     &["notify"],
 ];

@@ -1,5 +1,6 @@
 //! Puts a copy on a new installation, which stays a single host. The other nodes join it later.
 
+use std::collections::BTreeSet;
 use std::fs::{self, DirBuilder};
 use std::net::IpAddr;
 use std::os::unix::fs::DirBuilderExt as _;
@@ -7,9 +8,10 @@ use std::path::Path;
 use std::thread;
 
 use anyhow::{Context as _, Result, bail, ensure};
+use pvecm_core::node::root_keys::Revocation;
 use pvecm_core::pve::guest_import::listed;
 use pvecm_core::pve::outside_copy::restore::{
-    AUTHORIZED_KEYS, GUESTS_HELD, HA_RESOURCES, authorized_keys, ha_resources, is_restored_as_is,
+    AUTHORIZED_KEYS, GUESTS_HELD, HA_RESOURCES, ha_resources, is_restored_as_is,
 };
 
 use super::contents::{AGENT, Contents, PVE, SETTINGS};
@@ -125,4 +127,17 @@ pub fn release_guests(host: &Host) -> Result<()> {
         host.history.write_path(HA_RESOURCES, &Content::File(resources.into()))?;
     }
     Ok(host.history.write_path(GUESTS_HELD, &Content::Absent)?)
+}
+
+/// Adds the administrators' keys of a copy to the present ones. An old disk must not be able to log in,
+/// so the keys of the `nodes` are left out.
+pub fn authorized_keys(present: &str, copied: &str, nodes: &BTreeSet<String>) -> String {
+    let mut lines: Vec<&str> = present.lines().collect();
+    for line in copied.lines() {
+        let is_of_node = nodes.iter().any(|node| Revocation::of_replaced(node, &[]).matches(line));
+        if !is_of_node && !lines.contains(&line) {
+            lines.push(line);
+        }
+    }
+    lines.join("\n") + "\n"
 }

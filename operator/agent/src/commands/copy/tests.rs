@@ -255,3 +255,14 @@ fn a_copy_of_the_first_format_is_restored() {
     let kept = fs::read(stored("outside-copy/outside-copy.json")).unwrap();
     assert_eq!(settings(&host).unwrap(), Some(serde_json::from_slice(&kept).unwrap()));
 }
+
+#[test]
+fn only_the_old_machines_lose_their_logins() {
+    let present = "ssh-rsa AAAAnew root@n1\n";
+    let copied =
+        "ssh-rsa AAAAold root@n1\nssh-rsa AAAAtwo root@n2.example.net\nssh-rsa AAAAme me@desk\n";
+    let nodes = ["n1", "n2"].map(str::to_owned).into();
+    let merged = super::restore::authorized_keys(present, copied, &nodes);
+    assert_eq!(merged, format!("{present}ssh-rsa AAAAme me@desk\n"));
+    assert_eq!(super::restore::authorized_keys(&merged, copied, &nodes), merged);
+}

@@ -255,8 +255,14 @@ fn qualified_decision(
     if let Some(status) = ssh_keys::incomplete_join(&decision.status, unshared) {
         return Some(status.into());
     }
-    trials::unproven_change(cluster, seen, &decision.status, problems)
-        .or_else(|| changed_settings::with_leftovers(&decision.status, &problems.listed))
+    trials::unproven_change(
+        cluster,
+        seen,
+        &decision.status,
+        &problems.listed,
+        problems.is_undecided,
+    )
+    .or_else(|| changed_settings::with_leftovers(&decision.status, &problems.listed))
 }
 
 fn nodes_ready(cluster: &PveCluster, nodes: &[NodeStatus]) -> String {

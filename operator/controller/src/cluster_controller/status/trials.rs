@@ -10,9 +10,9 @@ use pvecm_core::reason::{Cause, Obstacle};
 use pvecm_core::rollout::{NextStep, Status};
 use pvecm_crds::PveCluster;
 use pvecm_crds::host::HostHealth;
+use pvecm_crds::problem::Problem;
 use pvecm_crds::trials::TrialRow;
 
-use super::problems::Problems;
 use crate::cluster_controller::read::Observation;
 
 /// The host name and the health of each host whose report is current.
@@ -61,7 +61,8 @@ pub fn unproven_change(
     cluster: &PveCluster,
     seen: &Observation,
     decided: &Status,
-    problems: &Problems,
+    problems: &[Problem],
+    awaits_problem: bool,
 ) -> Option<NextStep> {
     let own =
         seen.changes.iter().filter(|it| Some(&it.spec.cluster_ref.uid) == cluster.uid().as_ref());
@@ -70,7 +71,7 @@ pub fn unproven_change(
     let answers: Vec<_> = reports(seen).filter_map(|(_, health)| health.trials).collect();
     let is_broken = answers.iter().any(|answer| answer.is_broken_by_change);
     let name = last.name_any();
-    let listed = problems.listed.iter().find(|it| Code::named(&it.code).is_trial());
+    let listed = problems.iter().find(|it| Code::named(&it.code).is_trial());
     if let Some(problem) = listed.filter(|_| is_broken) {
         let message =
             format!("{name} has ended, but a trial fails since then: {}", problem.headline);
@@ -78,7 +79,7 @@ pub fn unproven_change(
     }
     // A failure that is accepted, or that another problem explains, is not about to be listed.
     let is_busy = answers.iter().any(|answer| answer.change < last.spec.number);
-    if !(is_busy || is_broken && problems.is_undecided) {
+    if !(is_busy || is_broken && awaits_problem) {
         return None;
     }
     let message = format!("{name} has ended; the nodes try SSH and port 8006 between each other");

@@ -3,7 +3,6 @@
 
 use std::collections::BTreeSet;
 
-use crate::node::root_keys::Revocation;
 use crate::pve::history::paths::{is_recorded, node_of};
 use crate::pve::sections::sections;
 
@@ -29,20 +28,6 @@ pub fn is_restored_as_is(path: &str) -> bool {
     let is_of_machine = node_of(path).is_some() && of_machine.iter().any(|it| path.ends_with(it));
     let others = ["corosync.conf", "priv/known_hosts", AUTHORIZED_KEYS, HA_RESOURCES, GUESTS_HELD];
     !is_of_machine && !others.contains(&path)
-}
-
-/// Adds the administrators' keys of a copy to the present ones. An old disk must not be able to log in,
-/// so the keys of the `nodes` are left out.
-#[must_use]
-pub fn authorized_keys(present: &str, copied: &str, nodes: &BTreeSet<String>) -> String {
-    let mut lines: Vec<&str> = present.lines().collect();
-    for line in copied.lines() {
-        let is_of_node = nodes.iter().any(|node| Revocation::of_replaced(node, &[]).matches(line));
-        if !is_of_node && !lines.contains(&line) {
-            lines.push(line);
-        }
-    }
-    lines.join("\n") + "\n"
 }
 
 /// Adds the held HA resources to the present ones. A resource that was defined again meanwhile stays as it is.

@@ -39,7 +39,7 @@ impl Owner {
             "# Recovery sheet of pvecm-operator\n\
              # It is shown only once. Store it outside the cluster, and apart from the copies.\n\
              # On a new installation with an old node's name, install pvecm-agent and run:\n\
-             #   pvecmctl copy restore COPY --sheet FILE\n\
+             # `pvecmctl copy restore COPY --sheet FILE`\n\
              # FILE needs only the next three lines.\n{}{key}\n",
             self.lines()
         )

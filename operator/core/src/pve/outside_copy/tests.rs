@@ -1,6 +1,6 @@
 use std::collections::BTreeSet;
 
-use super::restore::{authorized_keys, ha_resources};
+use super::restore::ha_resources;
 use super::sheet::{Owner, parse};
 use super::storage::{expired, place, writer};
 
@@ -42,16 +42,6 @@ fn a_busy_day_after_a_long_pause_keeps_the_earlier_days() {
     let (day, today) = (86_400, 900 * 86_400);
     let times = [1, day, day + 1, 2 * day].into_iter().chain(today..today + 11).collect();
     assert_eq!(expired(&times, 3), [today, day, 1]);
-}
-
-#[test]
-fn only_the_old_machines_lose_their_logins() {
-    let present = "ssh-rsa AAAAnew root@n1\n";
-    let copied =
-        "ssh-rsa AAAAold root@n1\nssh-rsa AAAAtwo root@n2.example.net\nssh-rsa AAAAme me@desk\n";
-    let merged = authorized_keys(present, copied, &names(&["n1", "n2"]));
-    assert_eq!(merged, format!("{present}ssh-rsa AAAAme me@desk\n"));
-    assert_eq!(authorized_keys(&merged, copied, &names(&["n1", "n2"])), merged);
 }
 
 #[test]
