@@ -104,7 +104,7 @@ fn commands(block: &str) -> Vec<String> {
 /// The command in a line, up to a pipe, a redirection or a comment.
 pub fn call(line: &str) -> Option<String> {
     let at = CALLS.iter().filter_map(|call| line.find(call)).min()?;
-    let ends = [" | ", " > ", " < ", " #", " && ", "; "];
+    let ends = [" | ", " > ", " >> ", " < ", " #", " && ", "; "];
     let is_unquoted = |end: &usize| line[at..at + end].matches('"').count().is_multiple_of(2);
     let end = ends.iter().filter_map(|end| line[at..].find(end)).filter(is_unquoted).min();
     Some(line[at..end.map_or(line.len(), |end| at + end)].trim().to_owned())

@@ -140,7 +140,7 @@ const EXAMPLES: &[(&str, &str)] = &[
 ];
 
 /// The commands by task, in the order of `--help`.
-const GROUPS: [(&str, &str); 7] = [
+const GROUPS: [(&str, &str); 8] = [
     ("Start", "adopt status create ui"),
     (
         "Change the cluster",
@@ -148,6 +148,7 @@ const GROUPS: [(&str, &str); 7] = [
     ),
     ("Reboot and upgrade", "maintenance whatif pause resume"),
     ("Find and repair problems", "explain repair recover accept notify check report"),
+    ("Survive the loss of all nodes", "copy rebuild"),
     ("Hosts", "hosts host merge-check"),
     ("Files", "export plan apply import conf"),
     ("Other", "completion version uninstall"),

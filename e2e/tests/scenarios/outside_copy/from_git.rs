@@ -4,7 +4,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
-use pvecm_e2e::{Lab, agents, binaries, command};
+use pvecm_e2e::{Host, Lab, agents, binaries, command};
 use serde_json::{Value, json};
 
 use super::{COPIES, FILES, MOUNT, NO_GUEST_HAS_RUN, RELEASE, RESTORE, Saved, furnish, types};
@@ -20,7 +20,7 @@ fn the_committed_spec_writes_the_copies_and_forms_the_cluster_again() -> Result<
     let (n1, n2) = (lab.host("n1")?, lab.host("n2")?);
     let (spec, saved) = commit(&lab)?;
     let files = n1.sh(FILES)?;
-    lab.on_every_host(|host| host.crash())?;
+    lab.hosts().iter().try_for_each(Host::crash)?;
     kubectl(&lab, &["delete", "pvecluster,pvehost", "--all", "--timeout=2m"])?;
     lab.on_every_host(|host| {
         lab.wipe(host.name())?;

@@ -16,6 +16,9 @@ _pvecm__agent() {
             ",$1")
                 cmd="pvecm__agent"
                 ;;
+            pvecm__agent,copy)
+                cmd="pvecm__agent__subcmd__copy"
+                ;;
             pvecm__agent,doctor)
                 cmd="pvecm__agent__subcmd__doctor"
                 ;;
@@ -45,6 +48,48 @@ _pvecm__agent() {
                 ;;
             pvecm__agent,try)
                 cmd="pvecm__agent__subcmd__try"
+                ;;
+            pvecm__agent__subcmd__copy,disable)
+                cmd="pvecm__agent__subcmd__copy__subcmd__disable"
+                ;;
+            pvecm__agent__subcmd__copy,enable)
+                cmd="pvecm__agent__subcmd__copy__subcmd__enable"
+                ;;
+            pvecm__agent__subcmd__copy,help)
+                cmd="pvecm__agent__subcmd__copy__subcmd__help"
+                ;;
+            pvecm__agent__subcmd__copy,release-guests)
+                cmd="pvecm__agent__subcmd__copy__subcmd__release__subcmd__guests"
+                ;;
+            pvecm__agent__subcmd__copy,restore)
+                cmd="pvecm__agent__subcmd__copy__subcmd__restore"
+                ;;
+            pvecm__agent__subcmd__copy,verify)
+                cmd="pvecm__agent__subcmd__copy__subcmd__verify"
+                ;;
+            pvecm__agent__subcmd__copy,write)
+                cmd="pvecm__agent__subcmd__copy__subcmd__write"
+                ;;
+            pvecm__agent__subcmd__copy__subcmd__help,disable)
+                cmd="pvecm__agent__subcmd__copy__subcmd__help__subcmd__disable"
+                ;;
+            pvecm__agent__subcmd__copy__subcmd__help,enable)
+                cmd="pvecm__agent__subcmd__copy__subcmd__help__subcmd__enable"
+                ;;
+            pvecm__agent__subcmd__copy__subcmd__help,help)
+                cmd="pvecm__agent__subcmd__copy__subcmd__help__subcmd__help"
+                ;;
+            pvecm__agent__subcmd__copy__subcmd__help,release-guests)
+                cmd="pvecm__agent__subcmd__copy__subcmd__help__subcmd__release__subcmd__guests"
+                ;;
+            pvecm__agent__subcmd__copy__subcmd__help,restore)
+                cmd="pvecm__agent__subcmd__copy__subcmd__help__subcmd__restore"
+                ;;
+            pvecm__agent__subcmd__copy__subcmd__help,verify)
+                cmd="pvecm__agent__subcmd__copy__subcmd__help__subcmd__verify"
+                ;;
+            pvecm__agent__subcmd__copy__subcmd__help,write)
+                cmd="pvecm__agent__subcmd__copy__subcmd__help__subcmd__write"
                 ;;
             pvecm__agent__subcmd__files,diff)
                 cmd="pvecm__agent__subcmd__files__subcmd__diff"
@@ -88,6 +133,9 @@ _pvecm__agent() {
             pvecm__agent__subcmd__files__subcmd__help,status)
                 cmd="pvecm__agent__subcmd__files__subcmd__help__subcmd__status"
                 ;;
+            pvecm__agent__subcmd__help,copy)
+                cmd="pvecm__agent__subcmd__help__subcmd__copy"
+                ;;
             pvecm__agent__subcmd__help,doctor)
                 cmd="pvecm__agent__subcmd__help__subcmd__doctor"
                 ;;
@@ -117,6 +165,24 @@ _pvecm__agent() {
                 ;;
             pvecm__agent__subcmd__help,try)
                 cmd="pvecm__agent__subcmd__help__subcmd__try"
+                ;;
+            pvecm__agent__subcmd__help__subcmd__copy,disable)
+                cmd="pvecm__agent__subcmd__help__subcmd__copy__subcmd__disable"
+                ;;
+            pvecm__agent__subcmd__help__subcmd__copy,enable)
+                cmd="pvecm__agent__subcmd__help__subcmd__copy__subcmd__enable"
+                ;;
+            pvecm__agent__subcmd__help__subcmd__copy,release-guests)
+                cmd="pvecm__agent__subcmd__help__subcmd__copy__subcmd__release__subcmd__guests"
+                ;;
+            pvecm__agent__subcmd__help__subcmd__copy,restore)
+                cmd="pvecm__agent__subcmd__help__subcmd__copy__subcmd__restore"
+                ;;
+            pvecm__agent__subcmd__help__subcmd__copy,verify)
+                cmd="pvecm__agent__subcmd__help__subcmd__copy__subcmd__verify"
+                ;;
+            pvecm__agent__subcmd__help__subcmd__copy,write)
+                cmd="pvecm__agent__subcmd__help__subcmd__copy__subcmd__write"
                 ;;
             pvecm__agent__subcmd__help__subcmd__files,diff)
                 cmd="pvecm__agent__subcmd__help__subcmd__files__subcmd__diff"
@@ -209,8 +275,230 @@ _pvecm__agent() {
 
     case "${cmd}" in
         pvecm__agent)
-            opts="-h -V --json --help --version run gate enrol host-edits host-files files doctor try observe help"
+            opts="-h -V --json --help --version run gate enrol host-edits host-files files copy doctor try observe help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 1 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__agent__subcmd__copy)
+            opts="-h --json --help enable disable write verify restore release-guests help"
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__agent__subcmd__copy__subcmd__disable)
+            opts="-h --json --help"
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__agent__subcmd__copy__subcmd__enable)
+            opts="-h --keep-daily --new-key --json --help"
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                --keep-daily)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__agent__subcmd__copy__subcmd__help)
+            opts="enable disable write verify restore release-guests help"
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__agent__subcmd__copy__subcmd__help__subcmd__disable)
+            opts=""
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 4 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__agent__subcmd__copy__subcmd__help__subcmd__enable)
+            opts=""
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 4 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__agent__subcmd__copy__subcmd__help__subcmd__help)
+            opts=""
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 4 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__agent__subcmd__copy__subcmd__help__subcmd__release__subcmd__guests)
+            opts=""
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 4 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__agent__subcmd__copy__subcmd__help__subcmd__restore)
+            opts=""
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 4 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__agent__subcmd__copy__subcmd__help__subcmd__verify)
+            opts=""
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 4 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__agent__subcmd__copy__subcmd__help__subcmd__write)
+            opts=""
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 4 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__agent__subcmd__copy__subcmd__release__subcmd__guests)
+            opts="-y -h --yes --json --help"
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__agent__subcmd__copy__subcmd__restore)
+            opts="-y -h --sheet --yes --json --help"
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                --sheet)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__agent__subcmd__copy__subcmd__verify)
+            opts="-h --sheet --json --help"
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                --sheet)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__agent__subcmd__copy__subcmd__write)
+            opts="-h --quiet --json --help"
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
             fi
@@ -527,8 +815,106 @@ _pvecm__agent() {
             return 0
             ;;
         pvecm__agent__subcmd__help)
-            opts="run gate enrol host-edits host-files files doctor try observe help"
+            opts="run gate enrol host-edits host-files files copy doctor try observe help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__agent__subcmd__help__subcmd__copy)
+            opts="enable disable write verify restore release-guests"
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__agent__subcmd__help__subcmd__copy__subcmd__disable)
+            opts=""
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 4 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__agent__subcmd__help__subcmd__copy__subcmd__enable)
+            opts=""
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 4 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__agent__subcmd__help__subcmd__copy__subcmd__release__subcmd__guests)
+            opts=""
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 4 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__agent__subcmd__help__subcmd__copy__subcmd__restore)
+            opts=""
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 4 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__agent__subcmd__help__subcmd__copy__subcmd__verify)
+            opts=""
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 4 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__agent__subcmd__help__subcmd__copy__subcmd__write)
+            opts=""
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 4 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
             fi

@@ -19,6 +19,7 @@ const ARGUMENTS: &[(&str, &[&str])] = &[
     ("conf edit", &["corosync.conf --set totem.token=5000 --write"]),
     ("conf lint", &["corosync.conf", "corosync.conf -o json"]),
     ("conf show", &["corosync.conf", "corosync.conf -o yaml"]),
+    ("copy enable", &["nas"]),
     ("create", &["new n1 n2"]),
     ("edit", &["prod"]),
     ("explain", &["prod"]),
