@@ -106,6 +106,12 @@ impl Failure {
         Self { stop, error: quote(output) }
     }
 
+    /// Whether the connection ended without a reason, as when sshd penalises earlier failures.
+    fn is_dropped(&self) -> bool {
+        let drops = ["Connection closed", "Connection reset", "kex_exchange_identification"];
+        drops.iter().any(|start| self.error.starts_with(start))
+    }
+
     /// Whether sshd has seen the login. It then logs the failure, and fail2ban may count it.
     #[must_use]
     pub const fn has_reached_daemon(&self) -> bool {

@@ -14,6 +14,8 @@ const SOON: Duration = Duration::from_secs(2);
 /// The pause after a failure that leaves no trace on the other node.
 const AGAIN: Duration = Duration::from_secs(10);
 const HOUR_SECS: u32 = 3_600;
+/// Since OpenSSH 9.8, sshd drops the connections from an address for up to this long after failed logins.
+const LONGEST_PENALTY: Duration = Duration::from_mins(10);
 /// After a change, a node logs in to this many others. That is every pair of up to four nodes, and
 /// keeps a large cluster below sshd's limit of concurrent logins.
 const NEIGHBOURS: usize = 3;
@@ -60,6 +62,8 @@ pub struct Schedule {
     ready: Vec<String>,
     entries: BTreeMap<Trial, Entry>,
     hour: Option<i64>,
+    /// The last error of a trial that has named a reason, and its time. It outlasts the trial's entry.
+    reasons: BTreeMap<Trial, (String, Duration)>,
 }
 
 impl Schedule {
@@ -138,6 +142,7 @@ impl Schedule {
 
     /// Takes the result of a trial, unless something has made it due again since it began.
     pub fn record(&mut self, trial: &Trial, outcome: Outcome, now: Duration) {
+        let outcome = self.with_earlier_reason(trial, outcome, now);
         let Some(entry) = self.entries.get_mut(trial).filter(|entry| entry.next.is_none()) else {
             return;
         };
@@ -170,6 +175,30 @@ impl Schedule {
             let is_login = |it: &Trial| it.node == trial.node && it.function == Function::Login;
             self.entries.iter_mut().filter(|(it, _)| is_login(it)).for_each(|(_, it)| it.owe());
         }
+    }
+
+    /// The penalty for a failed login must not hide why it has failed.
+    fn with_earlier_reason(
+        &mut self,
+        trial: &Trial,
+        mut outcome: Outcome,
+        now: Duration,
+    ) -> Outcome {
+        self.reasons.retain(|_, (_, at)| now.saturating_sub(*at) <= LONGEST_PENALTY);
+        match &mut outcome {
+            Ok(_) => _ = self.reasons.remove(trial),
+            Err(failure) if failure.is_dropped() => {
+                if let Some((reason, _)) = self.reasons.get(trial) {
+                    failure.error =
+                        format!("{}. Before that, it failed with: {reason}", failure.error);
+                }
+            }
+            Err(failure) if failure.has_reached_daemon() => {
+                self.reasons.insert(trial.clone(), (failure.error.clone(), now));
+            }
+            Err(_) => {}
+        }
+        outcome
     }
 
     fn learn_transfers(&mut self, login: &Trial, addresses: &[IpAddr]) {

@@ -160,3 +160,21 @@ fn the_errors_of_ssh_are_told_apart() {
         assert_eq!(Failure::of_ssh(line).stop, stop, "{line}");
     }
 }
+
+#[test]
+fn a_penalty_of_sshd_keeps_the_reason_of_the_failed_logins_until_one_passes() {
+    let mut agent = Agent::of(1, 2);
+    let mut names_the_key = |answer: fn(&Trial) -> Outcome| {
+        agent.answer = answer;
+        agent.nodes[0].inputs.push('x');
+        agent.logins_during(1);
+        agent.schedule.failures().values().any(|it| it.error.contains("bad permissions"))
+    };
+    let dropped = |_: &Trial| Err(Failure::of_ssh("Connection closed by 10.0.0.2 port 22"));
+    assert!(names_the_key(|_| Err(Failure::of_ssh(
+        "bad permissions\nPermission denied (publickey)"
+    ))));
+    assert!(names_the_key(dropped));
+    assert!(!names_the_key(|_| Ok(Vec::new())));
+    assert!(!names_the_key(dropped));
+}
