@@ -363,7 +363,9 @@ impl Executor {
         let Some(pending) = &ledger.pending else { return Ok(false) };
         let attempt = pending.attempt;
         let votes = peers::relayed_votes(env, pending, ledger.digest);
-        for event in peers::relayed_event(env, pending, ledger.digest).into_iter().chain(votes) {
+        let outcome = peers::relayed_event(env, pending, ledger.digest);
+        let removal = peers::removal_of_dead(env, pending);
+        for event in removal.into_iter().chain(outcome).chain(votes) {
             self.deliver(attempt, event, ledger_file)?;
         }
         let run = self.group.as_ref().filter(|run| run.attempt() == attempt);

@@ -95,14 +95,14 @@ pub(crate) fn relayed_event(env: &Env, pending: &Pending, digest: Option<Digest>
         })
     };
     let in_claim = || rollback(env.api.cluster()?.missed_rollback.as_ref()?, pending, digest?);
-    let removal = newest.as_ref().and_then(|change| removal(change, pending, &env.name));
-    let of_others = || removal_of_dead(newest.as_ref()?, pending);
-    removal.or_else(in_change).or_else(in_claim).or_else(of_others)
+    let removal = newest.and_then(|change| removal(&change, pending, &env.name));
+    removal.or_else(in_change).or_else(in_claim)
 }
 
 /// Abandons the unfinished stage if a newer change removes one of its hosts as dead. A change can end
 /// while hosts that are cut off stay in its stage. A rescue would free them, but none follows for dead hosts.
-fn removal_of_dead(change: &PveChange, pending: &Pending) -> Option<Event> {
+pub(super) fn removal_of_dead(env: &Env, pending: &Pending) -> Option<Event> {
+    let change = &newest(env.api.host()?, env.api.changes())?;
     let is_in_stage = |id: i64| {
         let id = u32::try_from(id).ok().and_then(|id| NodeId::try_from(id).ok());
         id.is_some_and(|id| pending.stage.group.contains_key(&id))
