@@ -262,7 +262,7 @@ fn only_the_old_machines_lose_their_logins() {
     let copied =
         "ssh-rsa AAAAold root@n1\nssh-rsa AAAAtwo root@n2.example.net\nssh-rsa AAAAme me@desk\n";
     let nodes = ["n1", "n2"].map(str::to_owned).into();
-    let merged = super::restore::authorized_keys(present, copied, &nodes);
+    let merged = restore::authorized_keys(present, copied, &nodes);
     assert_eq!(merged, format!("{present}ssh-rsa AAAAme me@desk\n"));
-    assert_eq!(super::restore::authorized_keys(&merged, copied, &nodes), merged);
+    assert_eq!(restore::authorized_keys(&merged, copied, &nodes), merged);
 }
