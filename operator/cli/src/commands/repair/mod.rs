@@ -94,10 +94,12 @@ struct Session<'a> {
 
 /// Runs `repair`. The exit code is 0 only if the cluster ends healthy, or is dissolved.
 pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
+    let files = args.reinstalled.read_if_named(connection)?;
     let editor = Editor::open(connection, args.cluster.name()).await?;
     let snapshot = editor.snapshot().await?;
     if args.standalone.is_empty() {
-        Box::pin(reinstalled::prepare(&args.reinstalled, args.yes, &snapshot, connection)).await?;
+        Box::pin(reinstalled::prepare(&args.reinstalled, files, args.yes, &snapshot, connection))
+            .await?;
     }
     interruption::leaves(
         "a repair that has started ends by itself; run the command again for the others",

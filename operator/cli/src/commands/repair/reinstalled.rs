@@ -8,11 +8,11 @@ use pvecm_crds::PveHost;
 use crate::commands::host::upgrade::log_in;
 use crate::connection::Connection;
 use crate::dialogue::user;
-use crate::enrolment::SettingsArgs;
+use crate::enrolment::{Settings, SettingsArgs};
 use crate::exit::refuse;
 use crate::provision::{
-    Enroller, Failures, HostError, Inventory, PackageArg, host_files, missing_rules, progress,
-    remark,
+    Enroller, Failures, HostError, Inventory, Package, PackageArg, host_files, missing_rules,
+    progress, remark,
 };
 use crate::source::live::{ClusterSnapshot, is_connected, management_address, node_name};
 use crate::ssh::{Destination, Session};
@@ -30,9 +30,25 @@ pub struct Flags {
     settings: SettingsArgs,
 }
 
+impl Flags {
+    /// Reads the files for a node that the flag names, so that a wrong one is refused before any request.
+    /// Other repairs need neither of them.
+    pub fn read_if_named(
+        &self,
+        connection: &Connection,
+    ) -> anyhow::Result<Option<(Package, Settings)>> {
+        self.reinstalled.as_ref().map(|_| self.read(connection)).transpose()
+    }
+
+    fn read(&self, connection: &Connection) -> anyhow::Result<(Package, Settings)> {
+        Ok((self.package.read()?, self.settings.resolve(connection)?))
+    }
+}
+
 /// Prepares the nodes that the user calls reinstalled.
 pub async fn prepare(
     flags: &Flags,
+    files: Option<(Package, Settings)>,
     is_agreed: bool,
     snapshot: &ClusterSnapshot,
     connection: &Connection,
@@ -41,7 +57,7 @@ pub async fn prepare(
     if hosts.is_empty() {
         return Ok(());
     }
-    let (package, settings) = (&flags.package.read()?, &flags.settings.resolve(connection)?);
+    let (package, settings) = &files.map_or_else(|| flags.read(connection), Ok)?;
     let inventory = &Inventory::read(connection).await?;
     let enroller =
         Enroller { inventory, settings, package, witness: false, renew: false, replaces: true };
