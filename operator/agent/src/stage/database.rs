@@ -16,6 +16,10 @@ use crate::host::guest_import;
 use crate::host::inventory::read_inventory;
 use crate::ports::{DiskFile, FileOperation, Host, Unit};
 
+/// The kernel remembers for a second that /etc/pve was writable.
+const READ_ONLY_WITHIN_MS: u64 = 1_200;
+const POLL_MS: u64 = 50;
+
 /// The contents of a pmxcfs database that decide whether it may be replaced.
 struct Contents {
     /// This host's guests.
@@ -28,7 +32,7 @@ struct Contents {
 /// read-only. A later check would have to start and stop pmxcfs, which takes three seconds.
 pub(crate) async fn stop_and_check(host: &Host) -> Result<(), StageError> {
     host.services.stop(Unit::Corosync).await?;
-    let is_final = host.pmxcfs.mounted() && !host.pmxcfs.writable();
+    let is_final = becomes_read_only(host).await;
     let has_no_guests = is_final && read(host).is_ok_and(|contents| contents.guests.is_empty());
     stop_pmxcfs_after_corosync(host).await?;
     if let Some(stamp) = stamp(host).filter(|_| has_no_guests)
@@ -37,6 +41,16 @@ pub(crate) async fn stop_and_check(host: &Host) -> Result<(), StageError> {
         tracing::warn!(%error, "failed to record the check of the database");
     }
     Ok(())
+}
+
+async fn becomes_read_only(host: &Host) -> bool {
+    for _ in 0..READ_ONLY_WITHIN_MS / POLL_MS {
+        if !host.pmxcfs.writable() {
+            return host.pmxcfs.mounted();
+        }
+        host.clock.sleep_ms(POLL_MS).await;
+    }
+    false
 }
 
 /// Identifies the database of a stopped pmxcfs, and the node whose guests count.

@@ -76,6 +76,8 @@ pub struct World {
     pub database_copy: Option<(Attempt, Option<Vec<u8>>)>,
     /// pmxcfs runs in local mode, outside its unit.
     pub local_runs: bool,
+    /// Until this time, the kernel's cache shows /etc/pve as writable.
+    pub looks_writable_until_ms: u64,
     /// The nodes whose directories and keys were archived.
     pub archive: Option<BTreeSet<NodeName>>,
     pub set_aside: BTreeMap<DiskFile, Vec<u8>>,

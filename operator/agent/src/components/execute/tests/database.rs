@@ -44,6 +44,8 @@ fn a_removed_node_keeps_a_database_with_guests_whether_or_not_pmxcfs_runs() {
 fn the_check_during_the_stop_holds_only_while_the_database_is_unchanged() {
     let (unchanged, changed) = (member(), member());
     for fake in [&unchanged, &changed] {
+        let now = fake.world().millis;
+        fake.world().looks_writable_until_ms = now + 1_000;
         leaving::stop(fake).unwrap();
     }
     unchanged.world().inject(Fault::LocalPmxcfsDoesNotStart);
