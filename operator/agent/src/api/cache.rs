@@ -7,6 +7,7 @@ use pvecm_core::ids::{ChangeNumber, LinkNumber};
 use pvecm_core::net::link_quality::Limits;
 use pvecm_core::node::ledger::Ledger;
 use pvecm_core::node::repair::{ChangeState, Pause};
+use pvecm_crds::change::Action;
 use pvecm_crds::convert::limits_to_core;
 use pvecm_crds::host::{HostCluster, PveHostStatus, Role};
 use pvecm_crds::{PveChange, PveHost, decode};
@@ -139,11 +140,24 @@ impl ApiCache {
 
     /// How many stages of the running change are not released yet. `None` if no change runs.
     pub fn unreleased_stages(&self) -> Option<usize> {
+        let (change, released) = self.running_change()?;
+        Some(change.spec.plan.stages.len().saturating_sub(released))
+    }
+
+    /// Whether a change runs, and has more left to do than to clean up a removed host.
+    pub fn is_changing_members(&self) -> bool {
+        let Some((change, released)) = self.running_change() else { return false };
+        let Some([last]) = change.spec.plan.stages.get(released - 1..) else { return true };
+        !matches!(&last.actions[..], [host] if host.actions == [Action::LeaveCluster {}])
+    }
+
+    /// The running change, and the number of its released stages.
+    fn running_change(&self) -> Option<(&PveChange, usize)> {
         let uid = &self.cluster()?.uid;
         let own = self.changes.values().filter(|change| change.spec.cluster_ref.uid == *uid);
         own.filter(|change| change.outcome().is_none()).find_map(|change| {
             let released = usize::try_from(change.status.as_ref()?.released_stage).ok()?;
-            (released > 0).then(|| change.spec.plan.stages.len().saturating_sub(released))
+            (released > 0).then_some((&**change, released))
         })
     }
 

@@ -40,11 +40,15 @@ fn codes(health: &HostHealth) -> Vec<Code> {
 }
 
 fn end_a_change(agent: &mut Agent) {
+    show_change(agent, &[], Some("Succeeded"));
+}
+
+fn show_change(agent: &mut Agent, stages: &[Value], outcome: Option<&str>) {
     let change = serde_json::from_value(json!({
         "apiVersion": "pvecm.io/v1alpha1", "kind": "PveChange", "metadata": {"name": "prod-3"},
         "spec": {"clusterRef": {"name": "prod", "uid": "own"}, "number": 3,
-            "plan": {"generation": 1, "summary": "", "risk": "Live", "stages": []}},
-        "status": {"releasedStage": 1, "outcome": "Succeeded"},
+            "plan": {"generation": 1, "summary": "", "risk": "Live", "stages": stages}},
+        "status": {"releasedStage": 1, "outcome": outcome},
     }));
     agent.on_api(ApiUpdate::Changes([("prod-3".to_owned(), Arc::new(change.unwrap()))].into()));
 }
@@ -73,6 +77,24 @@ async fn only_a_trial_that_passed_before_a_change_is_blamed_on_it() {
         end_a_change(&mut agent);
         let answer = after(&mut agent, 5).await.trials.unwrap();
         assert_eq!((answer.change, answer.is_broken_by_change), (3, !has_failed_before));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_members_try_each_other_while_a_removed_host_archives_its_files() {
+    for (action, stages, has_tried) in
+        [("leaveCluster", 1, true), ("leaveCluster", 2, false), ("startDevice", 1, false)]
+    {
+        let (fake, mut agent) = Box::pin(tried()).await;
+        let stage = json!({"summary": "", "risk": "Live", "course": "Local", "confirmTimeoutSeconds": 30,
+            "config": {"version": 1, "digest": "0".repeat(64), "text": ""},
+            "actions": [{"host": "n3", "actions": [{action: {}}]}]});
+        show_change(&mut agent, &vec![stage; stages], None);
+        fake.world().health.refusing_nodes.insert("n2".to_owned());
+        announce(&mut agent, "other files", 7);
+        assert_eq!(codes(&after(&mut agent, 5).await) == [Code::LoginFails], has_tried, "{action}");
+        end_a_change(&mut agent);
+        assert!(after(&mut agent, 5).await.trials.unwrap().is_broken_by_change, "{action}");
     }
 }
 

@@ -99,7 +99,7 @@ impl TrialMonitor {
         }
     }
 
-    /// Collects the results, and starts the trials that are due. None starts during a change.
+    /// Collects the results, and starts the trials that are due. None starts while the members change.
     pub(super) fn update(&mut self, env: &Env, facts: &HostFacts<'_>, inspections: &Inspections) {
         if !env.host.trials.can_try() {
             return;
@@ -116,7 +116,7 @@ impl TrialMonitor {
         let own = Announcement { readiness: readiness.clone(), may_ban, database_version };
         self.exchange.tell(env, own);
         self.follow_nodes(env, facts, &readiness);
-        let must_wait = env.api.has_running_change() || self.awaits_peers(env);
+        let must_wait = env.api.is_changing_members() || self.awaits_peers(env);
         if is_ready && !self.job.is_running() && !must_wait {
             self.start(env, now);
         }
