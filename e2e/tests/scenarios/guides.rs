@@ -111,6 +111,7 @@ fn inspects(reader: &mut Reader<'_>) -> Result<()> {
         ("hosts -n NAMESPACE -o wide", "n3"),
         ("explain CLUSTER", CLUSTER),
         ("plan CLUSTER", CLUSTER),
+        ("describe pvecluster CLUSTER", "Conditions"),
         ("get pveclusters -A", "QUORATE"),
         ("get pveclusters,pvehosts", "pvehost.pvecm.io/n3"),
         ("get pods,lease", "lease.coordination.k8s.io/pvecm-operator"),
@@ -121,7 +122,16 @@ fn inspects(reader: &mut Reader<'_>) -> Result<()> {
 fn adopts(reader: &mut Reader<'_>) -> Result<()> {
     let before = on_disk(reader.lab, "n1")?;
     reader.types("delete pvecluster")?;
-    reader.types("import prod >")?;
+    // The operator releases the hosts, and the agents publish the file that a deleted change had.
+    wait_until(LONG, "the hosts to follow the deletion", || {
+        let hosts = get(reader.lab, &["pvehosts"]).map_err(|error| format!("{error:#}"))?;
+        let mut statuses = hosts["items"].as_array().into_iter().flatten().map(|it| &it["status"]);
+        let lags =
+            |it: &&Value| !it["cluster"].is_null() || it["files"]["pmxcfs"]["text"].is_null();
+        statuses.find(lags).map_or(Ok(()), |status| Err(status.to_string()))
+    })?;
+    let file = reader.desk().join(format!("{CLUSTER}.yaml"));
+    reader.types("import prod >").with_context(|| fs::read_to_string(file).unwrap_or_default())?;
     reader.types("kubectl apply -f")?;
     wait_ready(reader.lab, LONG)?;
     ensure!(on_disk(reader.lab, "n1")? == before, "the adoption changed corosync.conf");
@@ -152,7 +162,7 @@ fn applies(reader: &mut Reader<'_>) -> Result<()> {
     // The API server filled in this default. `pause` refuses to override a file that sets it.
     edited["spec"]["rollout"].as_object_mut().context("no spec.rollout")?.remove("paused");
     fs::write(reader.desk().join(format!("{CLUSTER}.yaml")), serde_yaml::to_string(&edited)?)?;
-    reader.sees("plan prod -f", "1 change, risk Live")?;
+    reader.sees("plan prod -f", "1 change, risk none")?;
     reader.answers("pvecmctl apply -f", &["y"])?;
     ensure!(on_disk(reader.lab, "n1")?.contains("knet_link_priority: 8"), "it was not applied");
     Ok(())
