@@ -112,8 +112,10 @@ impl World {
         let Some(text) = text(desired) else {
             return self.broken("cannot generate the initial corosync.conf".to_owned());
         };
+        let names: Vec<_> = desired.nodes.keys().map(|at| self.hosts[*at].name.clone()).collect();
         for at in desired.nodes.keys().copied() {
             let host = &mut self.hosts[at];
+            host.db.node_directories.extend(names.iter().cloned());
             host.disk.insert(DiskFile::Conf, text.clone());
             host.disk.insert(DiskFile::Authkey, b"the cluster's key".to_vec());
             host.db.conf = Some(text.clone());

@@ -77,15 +77,19 @@ pub fn check_joiner(host: &Host, task: &Task<'_>) -> Result<(), StageError> {
 /// Starts corosync, and restarts pmxcfs in cluster mode while the links come up.
 pub async fn start_first_node(host: &Host, task: &Task<'_>) -> Result<(), StageError> {
     let stage = &task.pending.stage;
-    // Only this database has the directory, so it shows which one has won.
-    let created = host.pmxcfs.create_node_directory(first_node(stage)?.as_str());
-    created.map_err(FileOperation::Write.of("this node's directory in /etc/pve/nodes"))?;
+    create_own_directory(host, first_node(stage)?.as_str())?;
     conf_file::create_in_cluster(host, &task.pending.stage.config.text, task.left_ms(host)).await?;
     conf_file::install(host, stage.config.text.as_bytes())?;
     host.services.start(Unit::Corosync).await?;
     host.services.stop(Unit::PveCluster).await?;
     host.disk.copy_database_aside(task.pending.attempt)?;
     Ok(host.services.start(Unit::PveCluster).await?)
+}
+
+/// Only the first node's database has this directory, so it shows a joiner which one has won.
+fn create_own_directory(host: &Host, name: &str) -> Result<(), StageError> {
+    let created = host.pmxcfs.create_node_directory(name);
+    Ok(created.map_err(FileOperation::Write.of("this node's directory in /etc/pve/nodes"))?)
 }
 
 /// Starts corosync, and sets this host's database aside while the links come up. pmxcfs stays down.
@@ -166,6 +170,7 @@ pub(crate) fn ensure_authkey(host: &Host) -> Result<(), StageError> {
 /// keeps /etc/pve unavailable for the shortest time (facts/pmxcfs.md 1).
 async fn start_cluster(host: &Host, task: &Task<'_>) -> Result<(), StageError> {
     let config = &task.pending.stage.config;
+    create_own_directory(host, &host.machine.hostname())?;
     conf_file::create_in_cluster(host, &task.pending.stage.config.text, task.left_ms(host)).await?;
     conf_file::install(host, config.text.as_bytes())?;
     host.services.start(Unit::Corosync).await?;

@@ -69,14 +69,13 @@ fn check_own_guests(host: &Host, planned: &GuestImport) -> Result<(), ImportErro
     guest_import::collect(host, planned).map(drop)
 }
 
-/// Joins the cluster. Writes the files, waits until corosync is quorate, and only then starts
-/// pmxcfs with an empty database. In this order /etc/pve is writable after 2.4 s (facts/pmxcfs.md
-/// 1).
+/// Joins the cluster. pmxcfs starts with an empty database, and only after corosync, because it would
+/// retry a failed connection seconds later (facts/pmxcfs.md 1).
 pub async fn join(host: &Host, task: &Task<'_>) -> Result<(), StageError> {
     let config = &task.pending.stage.config;
     let observed = observe(host);
     if check_applied(config, &observed).is_ok() {
-        return Ok(());
+        return wait_for_database(host, task).await;
     }
     // After an interruption, pmxcfs may be fetching the cluster's database right now.
     let is_set_aside = host.disk.has_database_backup(task.pending.attempt)?;
@@ -94,9 +93,23 @@ pub async fn join(host: &Host, task: &Task<'_>) -> Result<(), StageError> {
         end_local_pmxcfs(host).await?;
         host.disk.set_database_aside(task.pending.attempt)?;
     }
+    // The start takes another second. Without quorum, the empty database accepts no write.
+    if !task.has_rollback_begun() {
+        host.services.start(Unit::PveCluster).await?;
+    }
     wait_for_quorum(host, task).await?;
-    host.services.start(Unit::PveCluster).await?;
-    wait(host, task, |observed| check_applied(config, observed)).await
+    wait_for_database(host, task).await
+}
+
+/// pmxcfs imports the local corosync.conf into an empty database, and looks writable as soon as it has
+/// quorum. Only the members' database has directories of nodes.
+async fn wait_for_database(host: &Host, task: &Task<'_>) -> Result<(), StageError> {
+    let has_arrived = || host.node_files.node_directories().is_ok_and(|all| !all.is_empty());
+    wait(host, task, |observed| {
+        check_applied(&task.pending.stage.config, observed)?;
+        has_arrived().then_some(()).ok_or(CheckFailure::DatabaseNotReceived)
+    })
+    .await
 }
 
 /// Stages this host's guests for their import. Without an import, checks that it has none.

@@ -47,6 +47,11 @@ impl Task<'_> {
         self.deadline_ms.saturating_sub(host.clock.now().millis)
     }
 
+    /// Whether the rollback of the stage waits for this task to end.
+    pub(crate) fn has_rollback_begun(&self) -> bool {
+        self.turn.is_some_and(DaemonTicket::is_over)
+    }
+
     /// A deadline that starts now. A repair that a reboot has interrupted is finished, because the
     /// state before it was broken.
     pub(crate) fn renewed_deadline_ms(&self, host: &Host) -> u64 {
@@ -94,7 +99,7 @@ pub(crate) async fn wait_behind(
         }
         match condition(&observed) {
             Ok(()) => return Ok(()),
-            Err(why) if now >= task.deadline_ms || task.turn.is_some_and(DaemonTicket::is_over) => {
+            Err(why) if now >= task.deadline_ms || task.has_rollback_begun() => {
                 return Err(why.into());
             }
             Err(_) if now >= last_ran_ms + EXIT_TIMEOUT_MS => {

@@ -13,6 +13,8 @@ pub enum Fault {
     CorosyncDoesNotStart,
     /// corosync exits right after its start.
     CorosyncExits,
+    /// The pmxcfs of a joining host keeps its empty database.
+    DatabaseDoesNotArrive,
     /// corosync's unit fails to stop.
     CorosyncDoesNotStop,
     /// An administrator starts both daemons right after corosync's next stop.

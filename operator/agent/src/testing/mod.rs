@@ -363,6 +363,9 @@ impl Services for FakeHost {
                 }
                 if world.database_aside.is_some() && world.pmxcfs_conf.is_none() {
                     world.pmxcfs_conf = disk;
+                    if !world.has(Fault::DatabaseDoesNotArrive) {
+                        world.node_directories.entry("n1".parse().unwrap()).or_default();
+                    }
                 }
             }
             Unit::Qdevice | Unit::Qnetd => return ready(world.start_device(unit)).boxed(),

@@ -201,8 +201,8 @@ pub enum CheckFailure {
     /// The host belongs to another cluster.
     #[error("this host already has a different corosync.conf")]
     HasOtherConfig,
-    /// A joiner of a new cluster still has its empty database.
-    #[error("pmxcfs has not received the first node's database")]
+    /// A joiner still has its empty database.
+    #[error("pmxcfs has not received the cluster's database")]
     DatabaseNotReceived,
     /// A corosync from an earlier cluster is still running.
     #[error("corosync is already running on this host, without a corosync.conf")]

@@ -37,7 +37,7 @@ pub struct Db {
     pub renamed: BTreeMap<usize, String>,
     /// The guests' firewall rules, and storage.cfg.
     pub guest_files: ImportFiles,
-    /// The directories in /etc/pve/nodes that the first node of a new cluster has created.
+    /// The directories in /etc/pve/nodes of the nodes that the cluster began with.
     pub node_directories: BTreeSet<String>,
     /// The HA files. They are written every few seconds, and have a version of their own.
     pub ha: Arc<HaStore>,

@@ -143,6 +143,7 @@ fn an_interrupted_join_resumes_with_a_copy_of_the_clusters_guests() {
     let fake = joiner();
     fake.world().pmxcfs_runs = false;
     fake.world().pmxcfs_conf = Some(text(2).into());
+    fake.world().node_directories.insert("n2".parse().unwrap(), true);
     fake.world().guests.insert(100);
     run_join(&fake).unwrap();
 }

@@ -100,15 +100,18 @@ fn the_used_ids_of_the_joiner_are_added_to_the_clusters_under_their_lock() {
 
 #[test]
 fn a_join_that_resumes_without_its_database_keeps_the_staged_files() {
-    let (fake, pending) = joiner();
-    fake.world().inject(Fault::CorosyncExits);
-    run_join(&fake, &pending).unwrap_err();
-    assert!(fake.world().guest_files.is_empty() && !fake.mounted());
-    fake.world().clear(Fault::CorosyncExits);
-    run_join(&fake, &pending).unwrap();
-    set_storages(&fake, NAS);
-    block_on(import(&fake.host())).unwrap();
-    assert_imported(&fake);
+    for pmxcfs_runs in [false, true] {
+        let (fake, pending) = joiner();
+        fake.world().inject(Fault::CorosyncExits);
+        run_join(&fake, &pending).unwrap_err();
+        assert!(fake.world().guest_files.is_empty());
+        fake.world().pmxcfs_runs = pmxcfs_runs;
+        fake.world().clear(Fault::CorosyncExits);
+        run_join(&fake, &pending).unwrap();
+        set_storages(&fake, NAS);
+        block_on(import(&fake.host())).unwrap();
+        assert_imported(&fake);
+    }
 }
 
 #[test]

@@ -89,6 +89,29 @@ fn join_fails_early_when_corosync_exits() {
 }
 
 #[test]
+fn pmxcfs_starts_while_the_links_connect() {
+    let fake = FakeHost::fresh();
+    fake.world().votes = Some(Votes { expected: 4, total: 1, needed: 3 });
+    with_task(&fake, &pending(&fake, stage(Course::Start), None), |task| {
+        let why = block_on(join(&fake.host(), task)).unwrap_err().to_string();
+        assert_eq!(why, "this host has no quorum");
+    });
+    assert!(fake.world().pmxcfs_runs && fake.world().database_aside.is_some());
+}
+
+/// pmxcfs imports the local corosync.conf into an empty database, and looks writable as soon as it
+/// has quorum. `pvecm updatecerts` would find no CA there.
+#[test]
+fn a_join_is_not_done_before_the_database_has_arrived() {
+    let fake = FakeHost::fresh();
+    fake.world().inject(Fault::DatabaseDoesNotArrive);
+    with_task(&fake, &pending(&fake, stage(Course::Start), None), |task| {
+        let why = block_on(join(&fake.host(), task)).unwrap_err().to_string();
+        assert!(why.starts_with("pmxcfs has not received"), "{why}");
+    });
+}
+
+#[test]
 fn join_stops_waiting_for_quorum_when_the_rollback_begins() {
     let fake = FakeHost::fresh();
     fake.world().votes = Some(Votes { expected: 4, total: 1, needed: 3 });
