@@ -28,6 +28,7 @@ pub struct Health {
     /// The host has the tools for trials, and its logins fail at these nodes.
     pub can_try: bool,
     pub refusing_nodes: BTreeSet<String>,
+    pub trial_inputs: String,
     pub sshd_log: Vec<String>,
     pub sshd_log_reads: u32,
     /// Every pveproxy serves an outdated certificate until the daemons are reloaded.
@@ -122,7 +123,7 @@ impl Trials for FakeHost {
         self.world().health.can_try
     }
     fn trial_inputs(&self) -> String {
-        String::new()
+        self.world().health.trial_inputs.clone()
     }
     fn may_ban(&self) -> bool {
         false

@@ -98,6 +98,25 @@ async fn the_members_try_each_other_while_a_removed_host_archives_its_files() {
     }
 }
 
+/// A trial with the earlier files would have to be repeated.
+#[tokio::test(start_paused = true)]
+async fn a_node_reads_its_files_again_as_soon_as_another_has_added_its_keys() {
+    let (fake, mut agent) = Box::pin(tried()).await;
+    let adding = json!({"trials": {"readiness": "settling", "mayBan": false, "addsKeys": true}});
+    agent.monitors.receive(node(2), adding.to_string().as_bytes());
+    after(&mut agent, 3).await;
+    let before = last_announcement(&fake, "trials")["readiness"].clone();
+    assert!(before["ready"].is_string(), "a node that never finishes stops no trial: {before}");
+
+    fake.world().health.trial_inputs = "with the key of n2".to_owned();
+    announce(&mut agent, "other files", 7);
+    step(&mut agent);
+    assert_eq!(last_announcement(&fake, "trials")["readiness"], "settling");
+    step(&mut agent);
+    let readiness = &last_announcement(&fake, "trials")["readiness"];
+    assert!(readiness["ready"].is_string() && *readiness != before, "{readiness}");
+}
+
 #[tokio::test(start_paused = true)]
 async fn a_write_that_does_not_arrive_is_a_problem_until_it_does() {
     let (fake, mut agent) = Box::pin(tried()).await;
@@ -127,7 +146,7 @@ async fn a_failed_login_quotes_the_log_of_its_far_end() {
     fake.world().health.refusing_nodes.insert("n2".to_owned());
     announce(&mut agent, "other files", 7);
     after(&mut agent, 5).await;
-    assert_eq!(last_of_far_ends(&fake)["failing"], json!([["n2", "sshd"]]));
+    assert_eq!(last_announcement(&fake, "farEnds")["failing"], json!([["n2", "sshd"]]));
     let answer = json!({"farEnds": {"failing": [], "logs": {"sshd": "root is not allowed"}}});
     agent.monitors.receive(node(2), answer.to_string().as_bytes());
     let findings = after(&mut agent, 5).await.findings;
@@ -147,14 +166,13 @@ async fn the_own_log_is_read_once_for_a_failure_and_is_sent_without_secrets() {
         let question = json!({"farEnds": {"failing": failing, "logs": {}}});
         agent.monitors.receive(node(2), question.to_string().as_bytes());
         after(&mut agent, 30).await;
-        assert_eq!(last_of_far_ends(&fake)["logs"], logs);
+        assert_eq!(last_announcement(&fake, "farEnds")["logs"], logs);
         assert_eq!(fake.world().health.sshd_log_reads, 1);
     }
 }
 
-fn last_of_far_ends(fake: &FakeHost) -> Value {
-    let parse =
-        |bytes: &Vec<u8>| serde_json::from_slice::<Value>(bytes).ok()?.get("farEnds").cloned();
+fn last_announcement(fake: &FakeHost, topic: &str) -> Value {
+    let parse = |bytes: &Vec<u8>| serde_json::from_slice::<Value>(bytes).ok()?.get(topic).cloned();
     fake.world().sent.iter().rev().find_map(parse).unwrap()
 }
 

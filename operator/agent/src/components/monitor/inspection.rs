@@ -50,12 +50,20 @@ struct Basis {
     is_pmxcfs_silent: bool,
     addresses: Vec<InterfaceAddress>,
     links_down: usize,
-    /// `spec.measure`, and whether the host is still setting up its keys.
-    request: (i64, bool),
+    occasion: Occasion,
+}
+
+/// A change of any of these outdates the files that were read for the trials.
+#[derive(Debug, PartialEq, Eq)]
+struct Occasion {
+    /// `spec.measure`.
+    request: i64,
+    is_adding_keys: bool,
+    is_peer_adding_keys: bool,
 }
 
 impl Basis {
-    fn of(env: &Env, ledger: &Ledger) -> Self {
+    fn of(env: &Env, ledger: &Ledger, is_peer_adding_keys: bool) -> Self {
         let state = &env.state;
         Self {
             running: state.running_version(),
@@ -63,7 +71,11 @@ impl Basis {
             flags: [state.mounted, state.writable, state.quorate()],
             is_pmxcfs_silent: env.silence.is_silent(Source::Pmxcfs),
             addresses: state.addresses.clone(),
-            request: (env.api.host().map_or(0, |it| it.spec.measure), ledger.unshared.is_some()),
+            occasion: Occasion {
+                request: env.api.host().map_or(0, |it| it.spec.measure),
+                is_adding_keys: ledger.unshared.is_some(),
+                is_peer_adding_keys,
+            },
             links_down: state
                 .corosync
                 .iter()
@@ -95,7 +107,7 @@ pub(super) struct Inspections {
     /// By the resource and the state in which it is.
     unreached_since: BTreeMap<(String, String), Instant>,
     trial_inputs: Option<String>,
-    /// `trial_inputs` was read for an earlier request, or before the host had its keys.
+    /// `trial_inputs` was read for an earlier [`Occasion`].
     are_inputs_old: bool,
     /// The addresses, the request and the time of the last test of the arrivals.
     arrivals: Option<(Vec<InterfaceAddress>, i64, Instant)>,
@@ -140,18 +152,19 @@ impl Inspections {
     }
 
     /// Collects a result, and starts the next inspection if it is due.
-    pub fn update(&mut self, env: &Env, ledger: &Ledger) {
+    pub fn update(&mut self, env: &Env, ledger: &Ledger, is_peer_adding_keys: bool) {
         if let Some(reading) = self.job.collect() {
             self.accept(reading, &env.state);
         }
         // The cause of a hang must be known by the time that the hang is reported.
         self.current.has_left_group |=
             self.outside_since.is_some() && env.silence.has_lasted(Source::Pmxcfs);
-        let basis = Basis::of(env, ledger);
+        let basis = Basis::of(env, ledger, is_peer_adding_keys);
         self.are_inputs_old |=
-            self.started.as_ref().is_some_and(|(it, _)| it.request != basis.request);
+            self.started.as_ref().is_some_and(|(it, _)| it.occasion != basis.occasion);
         // Files that were read during the setup would look like a fault now that it has ended.
-        let was_setting_up = self.started.as_ref().is_some_and(|(it, _)| it.request.1);
+        let was_setting_up =
+            self.started.as_ref().is_some_and(|(it, _)| it.occasion.is_adding_keys);
         if was_setting_up && ledger.unshared.is_none() {
             self.current.trust = None;
         }
@@ -216,10 +229,10 @@ impl Inspections {
             DUPLICATES_INTERVAL
         };
         let is_current = self.arrivals.as_ref().is_some_and(|(known, request, at)| {
-            *known == own && *request == basis.request.0 && at.elapsed() < pause
+            *known == own && *request == basis.occasion.request && at.elapsed() < pause
         });
         if !is_current {
-            self.arrivals = Some((own, basis.request.0, Instant::now()));
+            self.arrivals = Some((own, basis.occasion.request, Instant::now()));
         }
         !is_current
     }

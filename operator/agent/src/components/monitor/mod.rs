@@ -132,7 +132,7 @@ impl Monitors {
         if in_stage || env.api.is_witness() {
             self.inspections.suspend();
         } else {
-            self.inspections.update(env, ledger);
+            self.inspections.update(env, ledger, self.trials.is_peer_adding_keys(env));
         }
         self.tests.update(env, self.inspections.current(), in_stage);
         self.outages.update(env, in_stage);

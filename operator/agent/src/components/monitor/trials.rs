@@ -6,6 +6,7 @@ use std::time::Duration;
 use pvecm_core::health::host::HostFacts;
 use pvecm_core::health::trials::{Function, Node, Outcome, Report, Schedule, Trial};
 use pvecm_core::ids::{Digest, LinkNumber, NodeId};
+use pvecm_core::node::ledger::Ledger;
 use pvecm_crds::host::HostTrials;
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
@@ -39,6 +40,9 @@ pub(crate) struct Announcement {
     readiness: Readiness,
     may_ban: bool,
     database_version: Option<u64>,
+    /// The node has joined, and has yet to add its keys to /etc/pve.
+    #[serde(default)]
+    adds_keys: bool,
 }
 
 impl Topic for Announcement {
@@ -113,7 +117,9 @@ impl TrialMonitor {
         let is_ready = matches!(readiness, Readiness::Ready(_));
         self.compare_databases(env, is_ready);
         let (may_ban, database_version) = (env.host.trials.may_ban(), self.versions.announced());
-        let own = Announcement { readiness: readiness.clone(), may_ban, database_version };
+        let adds_keys = adds_keys(facts.ledger);
+        let own =
+            Announcement { readiness: readiness.clone(), may_ban, database_version, adds_keys };
         self.exchange.tell(env, own);
         self.follow_nodes(env, facts, &readiness);
         let must_wait = env.api.is_changing_members() || self.awaits_peers(env);
@@ -129,6 +135,11 @@ impl TrialMonitor {
         }
         self.report = is_member.then_some(Report { failures, has_passed, is_behind });
         self.answer_question(env, &readiness);
+    }
+
+    /// Whether another node is about to change the keys on which the trials of all nodes depend.
+    pub fn is_peer_adding_keys(&self, env: &Env) -> bool {
+        self.peers(env).any(|(_, peer)| peer.adds_keys)
     }
 
     /// The other agents with the names of their nodes.
@@ -237,6 +248,10 @@ impl TrialMonitor {
     }
 }
 
+const fn adds_keys(ledger: &Ledger) -> bool {
+    ledger.unshared.is_some() && ledger.sharing_error.is_none()
+}
+
 fn readiness(env: &Env, facts: &HostFacts<'_>, inspections: &Inspections) -> Readiness {
     let (state, ledger) = (facts.state, facts.ledger);
     let is_alone = env.config().is_none_or(|config| config.nodes.len() < 2);
@@ -246,8 +261,7 @@ fn readiness(env: &Env, facts: &HostFacts<'_>, inspections: &Inspections) -> Rea
     if is_alone || !state.quorate() || !facts.has_current_files() || env.silence.is_any() {
         return Readiness::Unfit;
     }
-    let shares_keys = ledger.unshared.is_some() && ledger.sharing_error.is_none();
-    let Some(files) = inspections.trial_inputs().filter(|_| !shares_keys) else {
+    let Some(files) = inspections.trial_inputs().filter(|_| !adds_keys(ledger)) else {
         return Readiness::Settling;
     };
     let networks = transfer_networks(state);
