@@ -55,7 +55,12 @@ fn each_task_is_one_command() -> Result<()> {
 fn edits_are_undone_and_none_is_lost() -> Result<()> {
     let lab = hosts_with_chart("undo", 2)?;
     allow_login(&lab, &["n1", "n2"])?;
-    run(&lab, &format!("create {CLUSTER} root@n1 root@n2 {PACKAGE}"))?;
+    // The first node keeps its /etc/pve, so a host that is enrolled already must not take its place.
+    expect(&lab, &format!("host enrol --ssh root@n2 {PACKAGE}"), 0, &[])?;
+    run(&lab, &format!("create {CLUSTER} root@n1 n2 {PACKAGE}"))?;
+    let nodes =
+        kubectl(&lab, &["get", "pvecluster", CLUSTER, "-o=jsonpath={.spec.nodes[*].name}"])?;
+    ensure!(nodes.trim() == "n1 n2", "the spec lists {nodes}");
     let desk = lab.host("w1")?;
     for command in [
         "link add 10.51.0.0/24",

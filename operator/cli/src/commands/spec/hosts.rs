@@ -77,7 +77,8 @@ impl Enrolment {
     }
 
     /// Returns the `PveHost`s of these machines. A machine is enrolled over SSH,
-    /// unless it is given by the name of a connected `PveHost`.
+    /// unless it is given by the name of a connected `PveHost`. The order is kept, because only the
+    /// first node of a new cluster keeps its /etc/pve.
     pub async fn hosts(
         self,
         given: &[Destination],
@@ -92,12 +93,15 @@ impl Enrolment {
         let ready_host = |given: &Destination| {
             live::named_host(&inventory.hosts, given.bare_name()?).filter(|host| is_ready(host))
         };
-        let (enrolled, others): (Vec<_>, Vec<_>) =
-            given.iter().cloned().partition(|it| ready_host(it).is_some());
-        let mut names: Vec<String> =
-            enrolled.iter().filter_map(ready_host).map(PveHost::name_any).collect();
+        let others: Vec<_> = given.iter().filter(|it| ready_host(it).is_none()).cloned().collect();
+        let mut names = Vec::new();
         if !others.is_empty() {
-            names.extend(Box::pin(self.enrol(inventory, &others, role, flags)).await?);
+            names = Box::pin(self.enrol(inventory, &others, role, flags)).await?;
+        }
+        for (place, destination) in given.iter().enumerate() {
+            if let Some(host) = ready_host(destination) {
+                names.insert(place.min(names.len()), host.name_any());
+            }
         }
         let mut hosts = Vec::new();
         for name in names {
