@@ -5,6 +5,7 @@ use std::time::Duration;
 use anyhow::{Context as _, bail};
 use kube::api::DeleteParams;
 use kube::{Api, ResourceExt as _};
+use pvecm_core::health::Code;
 use pvecm_crds::cluster::DeletionPolicy;
 use pvecm_crds::{PveCluster, PveHost};
 
@@ -73,7 +74,14 @@ fn obstacle(cluster: &PveCluster) -> Option<String> {
             "{manager} would create {name} again; remove it from that repository"
         ));
     }
-    let running = cluster.reported()?.change.as_ref().filter(|change| change.stage > 0)?;
+    let status = cluster.reported()?;
+    // Only the agent holds the guests back at boot, and only it can return their HA resources.
+    if status.problems.iter().any(|problem| Code::named(&problem.code) == Code::GuestsHeld) {
+        return Some(format!(
+            "the guests of {name} are held since its rebuild; run `pvecm-agent copy release-guests` on any node"
+        ));
+    }
+    let running = status.change.as_ref().filter(|change| change.stage > 0)?;
     Some(format!(
         "{} is running; follow it with `kubectl pvecm status {name} --watch`",
         running.name
@@ -121,5 +129,14 @@ mod tests {
                 json!({"name": "prod-7", "stage": 1, "stages": 2, "sentence": ""});
         };
         assert!(of(running).starts_with("prod-7 is running"));
+    }
+
+    #[test]
+    fn guests_that_are_held_since_a_rebuild_prevent_it() {
+        let mut cluster = fake::reported("AsWanted", "Quorate");
+        cluster["status"]["problems"] =
+            json!([{"code": "GuestsHeld", "severity": "Warning", "headline": ""}]);
+        let obstacle = obstacle(&serde_json::from_value(cluster).unwrap()).unwrap();
+        assert!(obstacle.contains("copy release-guests"), "{obstacle}");
     }
 }
