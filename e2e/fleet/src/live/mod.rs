@@ -87,7 +87,9 @@ fn run_all(args: &Args, lab: &Lab, results: &mut Results) -> Result<()> {
     let mut written = Vec::new();
     run_steps(&hosts, "operator", steps, operator, |step| {
         let applied = operator::apply(lab, &step.after)?;
-        eprintln!("operator, {}: {:.1?} for the trials", step.operation, applied.trials);
+        for (reason, since) in &applied.reasons {
+            eprintln!("operator, {}: {reason} after {:.1} s", step.operation, since.as_secs_f64());
+        }
         written.push(applied.configs);
         Ok(applied.took)
     })?;

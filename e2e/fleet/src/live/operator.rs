@@ -8,7 +8,6 @@ use anyhow::{Context as _, Result, bail};
 use futures::TryStreamExt as _;
 use kube::api::{ListParams, Patch, PatchParams, WatchEvent, WatchParams};
 use kube::{Api, Client, ResourceExt as _};
-use pvecm_core::reason::Cause;
 use pvecm_crds::change::Outcome;
 use pvecm_crds::condition::kind;
 use pvecm_crds::{PveChange, PveCluster};
@@ -31,8 +30,8 @@ const TIMEOUT_SECS: u32 = 290;
 #[derive(Debug)]
 pub struct Applied {
     pub took: Duration,
-    /// The part of `took` in which the change had ended, and `Ready` waited only for the trials.
-    pub trials: Duration,
+    /// Each reason that `Ready` has had, and the time from the edit until it appeared.
+    pub reasons: Vec<(String, Duration)>,
     /// The corosync.conf of each stage that took effect, in order.
     pub configs: Vec<Conf>,
 }
@@ -60,13 +59,13 @@ pub fn apply(lab: &Lab, layout: &Layout) -> Result<Applied> {
         let began = Instant::now();
         let edit = Patch::Apply(object(layout));
         let edited = clusters.patch(CLUSTER, &PatchParams::apply("bench"), &edit).await?;
-        let trials = wait_ready(&clusters, edited).await?;
+        let reasons = wait_ready(&clusters, edited, began).await?;
         let took = began.elapsed();
         let mut configs = Vec::new();
         for change in changes(&client).await?.iter().filter(|it| Some(it.spec.number) > earlier) {
             configs.extend(applied_configs(change)?);
         }
-        Ok(Applied { took, trials, configs })
+        Ok(Applied { took, reasons, configs })
     })
 }
 
@@ -84,9 +83,13 @@ fn object(layout: &Layout) -> Value {
     })
 }
 
-/// Returns how long `Ready` has waited for the trials.
-async fn wait_ready(clusters: &Api<PveCluster>, mut cluster: PveCluster) -> Result<Duration> {
-    let mut trials_began: Option<Instant> = None;
+/// Returns [`Applied::reasons`].
+async fn wait_ready(
+    clusters: &Api<PveCluster>,
+    mut cluster: PveCluster,
+    began: Instant,
+) -> Result<Vec<(String, Duration)>> {
+    let mut reasons: Vec<(String, Duration)> = Vec::new();
     let version = cluster.resource_version().context("the PveCluster has no resourceVersion")?;
     let options = WatchParams::default().timeout(TIMEOUT_SECS);
     let mut events = pin!(clusters.watch(&options, &version).await?);
@@ -100,10 +103,11 @@ async fn wait_ready(clusters: &Api<PveCluster>, mut cluster: PveCluster) -> Resu
             continue;
         };
         if ready.status == "True" {
-            return Ok(trials_began.map(|began| began.elapsed()).unwrap_or_default());
+            return Ok(reasons);
         }
-        let is_trying = ready.reason == Cause::TrialsRunning.reason();
-        trials_began = is_trying.then(|| trials_began.unwrap_or_else(Instant::now));
+        if reasons.last().is_none_or(|(last, _)| *last != ready.reason) {
+            reasons.push((ready.reason.clone(), began.elapsed()));
+        }
     }
     let plan = cluster.status.and_then(|status| status.plan).map(|plan| plan.sentence);
     bail!("the cluster is not ready after {TIMEOUT_SECS} s: {}", plan.unwrap_or_default())

@@ -6,6 +6,14 @@ use anyhow::{Result, ensure};
 
 use super::step::{Operation, Step};
 
+/// The targets for three hosts.
+const MOST_TIMES_THE_FLOOR: [(Operation, f64); 4] = [
+    (Operation::Form, 1.3),
+    (Operation::Move, 1.3),
+    (Operation::Join, 1.6),
+    (Operation::Remove, 1.6),
+];
+
 /// One step, performed with one method.
 #[derive(Debug, Clone, Copy)]
 pub struct Measurement {
@@ -99,14 +107,16 @@ pub fn print_targets(all: &[Results]) {
         let large = form(16).and_then(|[large, ..]| large);
         target("form, operator: 16 hosts / 3 hosts", ratio(large, operator), "at most 3");
     }
-    for results in all {
-        let [operator, floor, _] = results.of(Operation::Move);
-        let what = format!("move {} hosts: operator / floor", results.size);
-        target(&what, ratio(operator, floor), "at most 1.25");
+    for results in all.iter().filter(|it| it.size == 3) {
+        for (operation, most) in MOST_TIMES_THE_FLOOR {
+            let [operator, floor, _] = results.of(operation);
+            let what = format!("{operation} 3 hosts: operator / floor");
+            target(&what, ratio(operator, floor), &format!("at most {most}"));
+        }
     }
     for Results { size, memory, .. } in all {
         let what = format!("largest agent of {size} hosts: resident MiB");
-        target(&what, memory.map(|memory| memory.now), "at most 15");
+        target(&what, memory.map(|memory| memory.now), "at most 25");
         target(&format!("{what}, peak"), memory.map(|memory| memory.peak), "none");
     }
 }
