@@ -3,7 +3,7 @@
 
 use std::fs::{self, File};
 use std::io::{self, Write};
-use std::os::unix::fs::{MetadataExt, PermissionsExt};
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
@@ -12,6 +12,7 @@ use futures::future::BoxFuture;
 use nix::fcntl::{Flock, FlockArg};
 use pvecm_core::pve::node_settings::SettingKind;
 use pvecm_core::pve::references::ReferenceKind;
+use rustix::fs::{AtFlags, CWD, StatxFlags, statx};
 use serde_json::Value;
 
 use super::cluster_file::read_cluster_file;
@@ -132,9 +133,11 @@ impl Pmxcfs for RealPmxcfs {
     }
 
     fn writable(&self) -> bool {
-        // Proxmox VE uses the same test. pmxcfs clears the write bit without quorum.
-        let link = fs::symlink_metadata(self.root.join("local"));
-        self.mounted() && link.is_ok_and(|meta| meta.permissions().mode() & 0o200 != 0)
+        // Proxmox VE uses the same test. pmxcfs clears the write bit without quorum. A plain `lstat`
+        // gets the kernel's copy of the mode, which may be a second old.
+        let flags = AtFlags::SYMLINK_NOFOLLOW | AtFlags::STATX_FORCE_SYNC;
+        let link = statx(CWD, self.root.join("local"), flags, StatxFlags::MODE);
+        self.mounted() && link.is_ok_and(|link| link.stx_mode & 0o200 != 0)
     }
 
     fn read_conf(&self) -> io::Result<Option<Vec<u8>>> {

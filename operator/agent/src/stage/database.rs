@@ -16,7 +16,7 @@ use crate::host::guest_import;
 use crate::host::inventory::read_inventory;
 use crate::ports::{DiskFile, FileOperation, Host, Unit};
 
-/// The kernel remembers for a second that /etc/pve was writable.
+/// pmxcfs clears the write bit only after it has noticed that corosync is gone.
 const READ_ONLY_WITHIN_MS: u64 = 1_200;
 const POLL_MS: u64 = 50;
 

@@ -76,7 +76,7 @@ pub struct World {
     pub database_copy: Option<(Attempt, Option<Vec<u8>>)>,
     /// pmxcfs runs in local mode, outside its unit.
     pub local_runs: bool,
-    /// Until this time, the kernel's cache shows /etc/pve as writable.
+    /// Until this time, pmxcfs still shows /etc/pve as writable.
     pub looks_writable_until_ms: u64,
     /// The nodes whose directories and keys were archived.
     pub archive: Option<BTreeSet<NodeName>>,

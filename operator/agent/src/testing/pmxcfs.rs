@@ -36,8 +36,8 @@ impl Pmxcfs for FakeHost {
         let world = self.world();
         let has_quorum = world.corosync_runs && world.is_quorate() && !world.has(Fault::ReadOnly);
         let in_cluster = world.pmxcfs_conf.is_none() || has_quorum;
-        let is_cached = world.millis < world.looks_writable_until_ms;
-        world.local_runs || world.pmxcfs_runs && (in_cluster || is_cached)
+        let lags = world.millis < world.looks_writable_until_ms;
+        world.local_runs || world.pmxcfs_runs && (in_cluster || lags)
     }
     fn read_conf(&self) -> io::Result<Option<Vec<u8>>> {
         Ok(self.world().pmxcfs_conf.clone())
