@@ -82,7 +82,7 @@ fn stops_at_a_broken_agent(lab: &Lab) -> Result<()> {
 fn checks(lab: &Lab) -> Result<()> {
     let report: Value = serde_json::from_str(&expect(lab, "check -o json", 0, &[])?)?;
     let results = report["checks"].as_array().into_iter().flatten();
-    ensure!(results.filter(|check| check["status"] == "Ok").count() == 9, "{report}");
+    ensure!(results.filter(|check| check["status"] == "Ok").count() == 10, "{report}");
     expect(lab, "check", 0, &["Tokens ok the first expires in 89d"])?;
     expect(lab, "check --as nobody", 2, &["API server ok", "CRDs unknown", "could not run"])?;
     kubectl(lab, &["delete", "validatingadmissionpolicybinding", "pvecm-operator-approval"])?;
