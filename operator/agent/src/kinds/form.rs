@@ -15,7 +15,7 @@ use pvecm_core::node::verify::check_applied;
 use pvecm_core::protocol::Attempt;
 
 use super::authkey;
-use super::join::{may_join, roll_back_join};
+use super::join::{may_join, roll_back_join, set_own_database_aside};
 use crate::host::encryption::seal;
 use crate::host::inventory::read_inventory;
 use crate::host::observe::observe;
@@ -100,9 +100,7 @@ pub async fn start_joiner(host: &Host, task: &Task<'_>) -> Result<(), StageError
     // database that pmxcfs then creates stays read-only and meets no other.
     host.disk.remove(DiskFile::Authkey)?;
     database::check_before_joining(host, task.pending.attempt).await?;
-    host.services.stop(Unit::PveCluster).await?;
-    end_local_pmxcfs(host).await?;
-    Ok(host.disk.set_database_aside(task.pending.attempt)?)
+    set_own_database_aside(host, task).await
 }
 
 /// Starts a joiner's pmxcfs, and waits until it has the first node's database. From then on the

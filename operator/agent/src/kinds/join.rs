@@ -89,9 +89,7 @@ pub async fn join(host: &Host, task: &Task<'_>) -> Result<(), StageError> {
     host.services.start(Unit::Corosync).await?;
     // A database that contains corosync.conf was synced from the cluster before a crash.
     if !is_set_aside && observed.pmxcfs_conf.is_none() {
-        host.services.stop(Unit::PveCluster).await?;
-        end_local_pmxcfs(host).await?;
-        host.disk.set_database_aside(task.pending.attempt)?;
+        set_own_database_aside(host, task).await?;
     }
     // The start takes another second. Without quorum, the empty database accepts no write.
     if !task.has_rollback_begun() {
@@ -99,6 +97,14 @@ pub async fn join(host: &Host, task: &Task<'_>) -> Result<(), StageError> {
     }
     wait_for_quorum(host, task).await?;
     wait_for_database(host, task).await
+}
+
+/// Leaves pmxcfs stopped.
+pub(super) async fn set_own_database_aside(host: &Host, task: &Task<'_>) -> Result<(), StageError> {
+    host.services.stop(Unit::PveCluster).await?;
+    end_local_pmxcfs(host).await?;
+    host.disk.set_database_aside(task.pending.attempt)?;
+    Ok(())
 }
 
 /// pmxcfs imports the local corosync.conf into an empty database, and looks writable as soon as it has
