@@ -33,7 +33,8 @@ pub struct Args {
 pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
     let inventory = Inventory::read(connection).await?;
     let clusters = live::clusters(&inventory.client, &inventory.namespace).await?;
-    let obstacles: Vec<String> = clusters.iter().filter_map(obstacle).collect();
+    let mut obstacles: Vec<String> = clusters.iter().filter_map(obstacle).collect();
+    obstacles.extend(held_guests(&inventory.hosts));
     if !obstacles.is_empty() {
         refuse!("nothing was changed: {}", obstacles.join("; "));
     }
@@ -74,17 +75,24 @@ fn obstacle(cluster: &PveCluster) -> Option<String> {
             "{manager} would create {name} again; remove it from that repository"
         ));
     }
-    let status = cluster.reported()?;
-    // Only the agent holds the guests back at boot, and only it can return their HA resources.
-    if status.problems.iter().any(|problem| Code::named(&problem.code) == Code::GuestsHeld) {
-        return Some(format!(
-            "the guests of {name} are held since its rebuild; run `pvecm-agent copy release-guests` on any node"
-        ));
-    }
-    let running = status.change.as_ref().filter(|change| change.stage > 0)?;
+    let running = cluster.reported()?.change.as_ref().filter(|change| change.stage > 0)?;
     Some(format!(
         "{} is running; follow it with `kubectl pvecm status {name} --watch`",
         running.name
+    ))
+}
+
+/// Only the agent holds the guests back at boot, and only it can return their HA resources. The hosts'
+/// own findings count, because the cluster's status leaves out a problem that is accepted.
+fn held_guests(hosts: &[PveHost]) -> Option<String> {
+    let holds_guests = |host: &&PveHost| {
+        let health = host.status.as_ref().and_then(|status| status.health.as_ref());
+        let mut findings = health.into_iter().flat_map(|health| &health.findings);
+        live::is_connected(host) && findings.any(|it| Code::named(&it.code) == Code::GuestsHeld)
+    };
+    let name = hosts.iter().find(holds_guests)?.name_any();
+    Some(format!(
+        "a rebuild still holds the guests back; run `pvecm-agent copy release-guests` on {name}"
     ))
 }
 
@@ -132,11 +140,19 @@ mod tests {
     }
 
     #[test]
-    fn guests_that_are_held_since_a_rebuild_prevent_it() {
-        let mut cluster = fake::reported("AsWanted", "Quorate");
-        cluster["status"]["problems"] =
-            json!([{"code": "GuestsHeld", "severity": "Warning", "headline": ""}]);
-        let obstacle = obstacle(&serde_json::from_value(cluster).unwrap()).unwrap();
-        assert!(obstacle.contains("copy release-guests"), "{obstacle}");
+    fn a_connected_host_whose_guests_are_held_prevents_it() {
+        let host = |connected: &str, code: &str| -> PveHost {
+            let condition = json!({"type": "Connected", "status": connected, "reason": "Any",
+                "message": "", "lastTransitionTime": "2026-01-01T00:00:00Z"});
+            let finding = json!({"code": code, "severity": "Risk", "headline": ""});
+            let status = json!({"conditions": [condition], "health": {"findings": [finding]}});
+            serde_json::from_value(
+                json!({"metadata": {"name": "n1"}, "spec": {}, "status": status}),
+            )
+            .unwrap()
+        };
+        let obstacle = held_guests(&[host("True", "GuestsHeld")]).unwrap();
+        assert!(obstacle.ends_with("copy release-guests` on n1"), "{obstacle}");
+        assert_eq!(held_guests(&[host("False", "GuestsHeld"), host("True", "SingleLink")]), None);
     }
 }
