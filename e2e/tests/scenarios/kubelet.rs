@@ -12,8 +12,8 @@ use serde_json::{Value, json};
 
 use crate::install::helm;
 use crate::support::{
-    apply, apply_sample, assert_undisturbed, changes, current_conf, get, kubectl, now_ms,
-    wait_ready, watch, with_links,
+    CLUSTER, apply_sample, assert_undisturbed, changes, current_conf, get, kubectl, now_ms,
+    wait_ready, watch,
 };
 
 const LONG: Duration = Duration::from_secs(180);
@@ -89,7 +89,10 @@ fn delete_during_a_change(lab: &Lab, pod: &str) -> Result<()> {
         let (number, stage) = line.split_once(' ')?;
         (number.parse::<usize>().ok()? > earlier && stage.parse::<u32>().ok()? > 0).then_some(())
     })?;
-    apply(lab, &with_links(&json!([{"number": 0, "network": "10.52.0.0/24"}])))?;
+    // kubectl's first server-side apply after a client-side one edits the spec twice. The second edit
+    // would supersede a change that has not started.
+    let moved = json!({"spec": {"links": [{"number": 0, "network": "10.52.0.0/24"}]}}).to_string();
+    kubectl(lab, &["patch", "pvecluster", CLUSTER, "--type=merge", "--patch", &moved])?;
     released.recv_timeout(LONG).context("the operator released no stage")?;
     let pod = format!("pod/{pod}");
     kubectl(
