@@ -52,7 +52,7 @@ fn work_without_a_server(lab: &Lab) -> Result<()> {
         // A command would record the guest itself.
         wait_for(lab, host.name(), "grep -aq precious /var/lib/pvecm-agent/history.db")?;
         let restore =
-            format!("rm {GUEST}; pvecmctl files restore 100 --yes; grep precious {GUEST}");
+            format!("rm {GUEST}; pvecmctl files restore 100 --yes 2>&1; grep precious {GUEST}");
         println!("{}", host.sh(&restore)?);
     }
     wait_for(lab, "n1", &format!("grep '^Subject: {CLUSTER}: Link 1' mail"))?;

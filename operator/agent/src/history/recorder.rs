@@ -171,12 +171,15 @@ impl Recorder {
                 snapshot => snapshot,
             },
         };
+        // A history that is new, or has no cluster, cannot be behind the other nodes' writes.
+        let cannot_be_behind = surroundings.is_writable
+            && self.known.as_ref().is_some_and(|known| !known.listing.rows.contains_key(CONF));
         let is_current = self.compare(host, surroundings, snapshot.as_deref(), cause, bounds)?;
         if is_current {
             let is_repeated = self.activity.as_ref().is_some_and(|(known, _)| *known == activity);
             self.activity = Some((activity, is_repeated));
             self.read_ms = host.clock.now().millis;
-            if !self.is_synchronising(surroundings, self.read_ms) {
+            if cannot_be_behind || !self.is_synchronising(surroundings, self.read_ms) {
                 note_seen(host);
             }
         }

@@ -2,6 +2,7 @@
 
 use super::guests::vm;
 use super::run;
+use crate::history::recorder::Recorder;
 use crate::history::tests::{DAY_MS, GUEST, Node, file};
 use crate::ports::Content;
 
@@ -40,4 +41,40 @@ fn a_history_with_a_gap_names_a_node_that_has_none() {
     node.fake.world().processes.elsewhere.insert("n2".to_owned(), [].into());
     run(&node, offer);
     assert_eq!(node.read(GUEST), file(&vm("web", 1)));
+}
+
+/// Boots the node after an idle minute. Its agent has one look before the guest is deleted.
+fn restore_right_after_a_boot(node: &mut Node) -> String {
+    node.fake.world().millis += 60_000;
+    node.fake.world().processes.notes.clear();
+    node.recorder = Recorder::default();
+    node.poll();
+    node.delete(GUEST);
+    run(node, "restore 100")
+}
+
+#[test]
+fn a_new_history_has_no_gap() {
+    let mut node = Node::new();
+    node.save(GUEST, &vm("web", 1));
+    node.fake.world().history.directory = None;
+    let output = restore_right_after_a_boot(&mut node);
+    assert_eq!(node.read(GUEST), file(&vm("web", 1)), "{output}");
+}
+
+#[test]
+fn a_host_in_no_cluster_has_no_gap_after_its_first_look() {
+    let mut node = Node::new();
+    node.delete("corosync.conf");
+    node.save(GUEST, &vm("web", 1));
+    let output = restore_right_after_a_boot(&mut node);
+    assert_eq!(node.read(GUEST), file(&vm("web", 1)), "{output}");
+}
+
+#[test]
+fn a_member_has_a_gap_until_it_has_got_the_database_of_the_others() {
+    let mut node = Node::new();
+    node.save(GUEST, &vm("web", 1));
+    let output = restore_right_after_a_boot(&mut node);
+    assert!(output.contains("has a gap"), "{output}");
 }
