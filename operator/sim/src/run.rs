@@ -366,9 +366,6 @@ async fn check_steady_state(shared: &Shared) {
     // members.
     let wait = shared.with(|world| match world.checks.restored_at {
         Some(_) => 32_000,
-        // A member reads its catalog every 30 s, and only then drops a guest that has left the
-        // directory of a deleted node.
-        None if world.deleted_node.is_some() => 32_000,
         None if world.features.has(Feature::Ha) => 30_000,
         // The end of a problem is announced after 15 s.
         None if world.checks.health.notified > 0 => 20_000,

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use pvecm_core::node::inventory::Inventory;
 use pvecm_core::node::state::HostState;
+use pvecm_core::situation::host_faults::NodeDirectories;
 use pvecm_crds::host::HostCatalog;
 use tokio::time::Instant;
 
@@ -20,16 +21,18 @@ const MEMBER_INTERVAL: Duration = Duration::from_secs(30);
 const INTERVAL_PER_GUEST: Duration = Duration::from_millis(200);
 
 /// The parts of an observation that a catalog has to agree with.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 struct Database {
     is_clustered: bool,
     inventory: Inventory,
+    directories: NodeDirectories,
 }
 
 impl Database {
     fn is_current(&self, state: &HostState) -> bool {
         self.is_clustered == state.pmxcfs_conf.is_some()
             && Some(&self.inventory) == state.inventory.as_ref()
+            && self.directories.leftover == state.node_directories.leftover
     }
 
     fn idle_interval(&self) -> Duration {
@@ -55,11 +58,13 @@ impl CatalogReader {
         else {
             return;
         };
-        let leftover = env.state.node_directories.leftover.keys();
-        let removed: BTreeSet<_> = leftover.map(ToString::to_string).collect();
+        let directories = env.state.node_directories.clone();
+        let removed: BTreeSet<_> = directories.leftover.keys().map(ToString::to_string).collect();
         let is_clustered = env.state.pmxcfs_conf.is_some();
-        let (host, database) =
-            (env.host.clone(), Database { is_clustered, inventory: inventory.clone() });
+        let (host, database) = (
+            env.host.clone(),
+            Database { is_clustered, inventory: inventory.clone(), directories },
+        );
         self.job.start(&env.host, async move {
             let catalog = match read_catalog(&host, &removed) {
                 Ok(catalog) => HostCatalog::from(&catalog),
@@ -99,10 +104,21 @@ mod tests {
     use super::*;
 
     #[test]
+    fn a_change_in_the_directory_of_a_removed_node_outdates_the_catalog() {
+        let mut state = HostState { inventory: Some(Inventory::default()), ..HostState::default() };
+        let mut database = Database::default();
+        database.directories.leftover.insert("n3".parse().unwrap(), 2);
+        for (guests, is_current) in [(2, true), (1, false)] {
+            state.node_directories.leftover.insert("n3".parse().unwrap(), guests);
+            assert_eq!(database.is_current(&state), is_current);
+        }
+    }
+
+    #[test]
     fn a_member_with_many_guests_reads_its_catalog_less_often() {
         for (guests, seconds) in [(0, 30), (150, 30), (1000, 200)] {
             let inventory = Inventory { guests: (0..guests).collect(), ..Inventory::default() };
-            let database = Database { is_clustered: true, inventory };
+            let database = Database { is_clustered: true, inventory, ..Database::default() };
             assert_eq!(database.idle_interval(), Duration::from_secs(seconds));
         }
     }
