@@ -42,6 +42,17 @@ pub(crate) fn observe_without_files(host: &Host) -> HostState {
     ask_sources(host, &HostState::default(), read_mount).state
 }
 
+/// Observes the host for a command, which has no earlier state. It reads the top of /etc/pve first,
+/// because that still answers while a write hangs in a node's directory.
+pub(crate) fn observe_afresh(host: &Host) -> Observation {
+    let top = host.ask(Source::Pmxcfs, |host| {
+        let mount = read_mount(host, None);
+        let pmxcfs_conf = if mount.mounted { found(host.pmxcfs.read_conf()) } else { None };
+        HostState { pmxcfs_conf, ..mount }
+    });
+    observe_in_time(host, &top.unwrap_or_default())
+}
+
 fn ask_sources(
     host: &Host,
     earlier: &HostState,

@@ -23,6 +23,8 @@ pub enum Fault {
     ConfigRejected,
     /// A source misses every deadline, until its daemon is restarted.
     Hangs(Source),
+    /// A write hangs in the node's directory, so /etc/pve hangs once the LRM's status is read.
+    DirectoryLocked,
     /// The ring delivers nothing, until corosync is restarted.
     RingStalled,
     /// A reload succeeds without an effect.

@@ -558,11 +558,11 @@ impl SshTrust for FakeHost {
 
 impl Sources for FakeHost {
     fn run(&self, source: Source, request: Request) -> Result<(), NoAnswer> {
-        if self.world().has(Fault::Hangs(source)) {
-            return Err(NoAnswer(source));
+        let hangs = || self.world().has(Fault::Hangs(source));
+        if !hangs() {
+            request();
         }
-        request();
-        Ok(())
+        if hangs() { Err(NoAnswer(source)) } else { Ok(()) }
     }
 }
 

@@ -16,7 +16,7 @@ use pvecm_core::pve::references::ReferenceKind;
 use super::{FakeHost, Fault, failure};
 use crate::ports::{
     ConfLock, Corosync as _, DatacenterFile, DiskFile, HighAvailability, HostError, LogEntry,
-    MovePermit, NodeFiles, Pmxcfs,
+    MovePermit, NodeFiles, Pmxcfs, Source,
 };
 
 pub(super) struct FakeLock;
@@ -189,7 +189,11 @@ impl FakeHost {
 
 impl HighAvailability for FakeHost {
     fn files(&self) -> HaFiles {
-        self.world().ha.clone()
+        let mut world = self.world();
+        if world.has(Fault::DirectoryLocked) {
+            world.inject(Fault::Hangs(Source::Pmxcfs));
+        }
+        world.ha.clone()
     }
     fn disarm(&self) -> BoxFuture<'_, Result<(), HostError>> {
         self.ask_crm("disarm-ha freeze", r#""disarm":{"mode":"freeze","state":"disarmed"}"#);

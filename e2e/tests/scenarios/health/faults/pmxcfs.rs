@@ -49,6 +49,8 @@ pub const ALL: &[Fault] = &[
             Call(|lab| wait_disk_full(lab, true)),
             FREE,
             Call(|lab| wait_disk_full(lab, false)),
+            // This write hangs and locks the directory, as the LRM's next one would.
+            Sh("n2", "systemd-run --collect touch /etc/pve/local/lrm_status.tmp"),
         ],
         causes: &["PmxcfsOutdated n2"],
         says: "/etc/pve on n2 is outdated",

@@ -23,7 +23,7 @@ use crate::api::{self, ConnectivityError, ConnectivityInfo};
 use crate::components::monitor::last_boot::current_record;
 use crate::host::encryption::SealingKey;
 use crate::host::ledger_file::LedgerFile;
-use crate::host::observe::{Observation, observe_in_time};
+use crate::host::observe::{Observation, observe_afresh};
 use crate::host::saved_files::store;
 use crate::ports::{Host, Source};
 use crate::{STATE_FOLDER, adapters::FileStore};
@@ -188,7 +188,7 @@ pub(crate) async fn observe_once(host: &Host) -> Observation {
     watch(events);
     let lacks_members = |host: &Host| host.corosync.view().is_some_and(|it| it.members.is_empty());
     receive_while(&mut received, || host.ask(Source::Corosync, lacks_members) == Ok(true)).await;
-    observe_in_time(host, &HostState::default())
+    observe_afresh(host)
 }
 
 /// The first event only says that the connection is open, so one is not enough.

@@ -11,10 +11,13 @@ use pvecm_core::node::state::HostState;
 use pvecm_crds::PveHost;
 use serde_json::json;
 
+use super::cluster::diagnose;
 use super::facts::{BootstrapFile, StoredState, Units};
 use super::{Facts, Grade, Line, checks};
 use crate::api::{ConnectivityError, ConnectivityInfo};
+use crate::host::observe::observe_afresh;
 use crate::ports::{CorosyncView, InterfaceAddress};
+use crate::testing::{FakeHost, Fault};
 
 /// Three nodes, at version 7.
 const CONF: &str = include_str!("../../../../core/src/plan/adopt/tests/single.conf");
@@ -348,4 +351,19 @@ fn reports_the_trials_that_fail_at_this_node_and_what_is_accepted() {
     let accepted = "accepted: SshStopped on n1; to list it again, run `pvecmctl accept \
                     SshStopped --node n1 --withdraw --in prod -n pve`";
     one(Note, accepted, claimed("accepted", json!({"code": "SshStopped", "node": "n1"})));
+}
+
+#[tokio::test]
+async fn a_write_that_hangs_does_not_hide_an_outdated_pmxcfs() {
+    for (has_left_group, expected) in [(true, "PmxcfsOutdated"), (false, "PmxcfsHangs")] {
+        let fake = FakeHost::member(CONF);
+        fake.world().health.has_left_group = has_left_group;
+        fake.world().inject(Fault::DirectoryLocked);
+        let host = fake.host();
+        let (problems, _) =
+            diagnose(&host, &observe_afresh(&host), &Ledger::default(), None, None).await;
+        let codes = problems.iter().map(|problem| problem.code.name());
+        let of_pmxcfs: Vec<_> = codes.filter(|code| code.starts_with("Pmxcfs")).collect();
+        assert_eq!(of_pmxcfs, [expected], "{problems:?}");
+    }
 }
