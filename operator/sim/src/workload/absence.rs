@@ -350,7 +350,7 @@ impl World {
     }
 
     /// Isolates the hosts from all others, but not from each other.
-    fn isolate_group(&mut self, absent: &[usize]) {
+    pub fn isolate_group(&mut self, absent: &[usize]) {
         let others = (0..self.hosts.len()).filter(|other| !absent.contains(other));
         for (other, at) in others.flat_map(|other| absent.iter().map(move |at| (other, *at))) {
             for network in self.hosts[at].addresses.keys() {

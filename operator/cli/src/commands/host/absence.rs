@@ -116,7 +116,8 @@ fn confirmation(host: &PveHost, kind: Option<AbsenceKind>) -> Text {
             "dead",
             "Once no other node can reach it, it is removed from the nodelist, and the authkey is \
              rotated. Both changes wait for `kubectl pvecm approve` unless `rollout.maxRisk` \
-             allows them.",
+             allows them. Keep the machine off until it is removed, or it may start guests that \
+             have moved to other nodes.",
         ),
         (Some(AbsenceKind::Away), Role::Member) => ("away", AWAY_EFFECT),
     };
