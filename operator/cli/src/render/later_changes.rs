@@ -1,7 +1,7 @@
 //! The changes that follow the next one, as `plan` shows them.
 
 use pvecm_core::change::Stage;
-use pvecm_core::plan::{Forecast, later_changes};
+use pvecm_core::plan::{Forecast, later_changes, later_remarks};
 use pvecm_core::rollout::approval::{Interruption, need_of_plan};
 use pvecm_core::situation::Situation;
 
@@ -19,16 +19,18 @@ impl RemainingWork {
         let all: Vec<&[Stage]> = [stages].into_iter().chain(later).collect();
         let highest_risk = all.iter().map(|stages| Stage::worst(stages)).max()?;
         let riskiest = all.iter().position(|stages| Stage::worst(stages) == highest_risk)?;
-        let later_changes = changes.iter().zip(&all).map(|(change, before)| {
+        let remarks = later_remarks(situation, stages, &changes);
+        let later_changes = changes.iter().enumerate().map(|(at, change)| {
             let found = PlanSource {
                 summary: &change.summary,
                 change: None,
                 waits: need_of_plan(&change.stages, &desired.rollout, observed),
                 parent: change.parent,
-                parent_text: before.last().map(|stage| stage.config.text.as_str()),
+                parent_text: all[at].last().map(|stage| stage.config.text.as_str()),
                 stages: &change.stages,
+                remarks: &remarks[at],
             };
-            let plan = PlanView::of(&found, situation);
+            let plan = PlanView::of(&found, observed);
             LaterChange { summary: change.summary.clone(), plan }
         });
         Some(Self {

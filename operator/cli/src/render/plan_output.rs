@@ -4,11 +4,9 @@ use std::collections::BTreeMap;
 
 use pvecm_core::change::{Action, Parent, Risk, Stage};
 use pvecm_core::ids::{Digest, Fingerprint, HostName};
-use pvecm_core::plan::remarks_on;
 use pvecm_core::pve::datacenter::{DatacenterWrite, Traffic, Transfer};
 use pvecm_core::reason::{Cure, Obstacle, Reason, Remark, Step};
 use pvecm_core::rollout::approval::{Interruption, Need};
-use pvecm_core::situation::Situation;
 use pvecm_core::situation::observed::ObservedCluster;
 use serde::Serialize;
 
@@ -167,6 +165,8 @@ pub struct PlanSource<'a> {
     pub parent_text: Option<&'a str>,
     /// Its stages.
     pub stages: &'a [Stage],
+    /// What it loses, and what else the administrator should know.
+    pub remarks: &'a [Remark],
 }
 
 impl PlanOutput {
@@ -219,8 +219,8 @@ impl PlanOutput {
 
 impl PlanView {
     /// Describes a change, with the diff of each stage against the stage before it.
-    pub fn of(found: &PlanSource<'_>, situation: Situation<'_>) -> Self {
-        let (stages, observed) = (found.stages, situation.observed);
+    pub fn of(found: &PlanSource<'_>, observed: &ObservedCluster) -> Self {
+        let stages = found.stages;
         let risk = Stage::worst(stages);
         Self {
             change: found.change.as_ref().map(|(name, _)| name.clone()),
@@ -231,7 +231,7 @@ impl PlanView {
             summary: affected::summary(found.summary, stages),
             addresses: affected::addresses(stages, found.parent.is_none(), observed),
             waits_by_policy: matches!(found.waits, Some(Need::Manual | Need::Above(_))),
-            remarks: remarks_on(stages, situation),
+            remarks: found.remarks.to_vec(),
             planned: stages.to_vec(),
             interruption: Interruption::of(stages),
             stages: StageView::list(found.parent, found.parent_text, stages, observed),

@@ -8,7 +8,7 @@ use pvecm_core::change::{Action, Stage};
 use pvecm_core::conf::Config;
 use pvecm_core::guard::Refusal;
 use pvecm_core::ids::Digest;
-use pvecm_core::plan::{later_obstacle, name_warnings};
+use pvecm_core::plan::{later_obstacle, name_warnings, remarks_on};
 use pvecm_core::pve::ha::HaState;
 use pvecm_core::reason::{Cure, Means, Obstacle, Reason, Step, Veto};
 use pvecm_core::rollout::approval::{need_of_change, need_of_plan};
@@ -107,8 +107,9 @@ pub fn of_spec(situation: Situation<'_>, maintenance: Maintenance) -> PlanOutput
         parent: plan.parent,
         parent_text: None,
         stages: &plan.stages,
+        remarks: &remarks_on(&plan.stages, situation),
     };
-    answer.plan = Some(PlanView::of(&source, situation));
+    answer.plan = Some(PlanView::of(&source, &observed));
     answer.outlook = RemainingWork::after(&plan.stages, situation);
     // The planner has ruled out every lasting obstacle of a move or a rename, except armed HA.
     let for_ha = situation.intent().and_then(|_| later_obstacle(situation, &plan.stages));
@@ -187,8 +188,9 @@ fn of_change(change: &OpenChange, approve_with: String, situation: Situation<'_>
         parent: change.parent,
         parent_text: None,
         stages: &change.stages,
+        remarks: &remarks_on(&change.stages, situation),
     };
-    let plan = PlanView::of(&source, situation);
+    let plan = PlanView::of(&source, &observed);
     let is_outdated = is_new && change.generation != desired.generation;
     let outdated = "this change is for an older spec; it will be superseded without starting";
     let is_paused = desired.rollout.paused;

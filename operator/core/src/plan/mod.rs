@@ -28,6 +28,7 @@ mod pending;
 mod projection;
 mod propose;
 mod rehearsal;
+mod remarks;
 mod report;
 mod stale_link;
 
@@ -41,8 +42,8 @@ pub use crate::situation::symptoms::Symptoms;
 pub use differing_keys::wishes;
 pub use forecast::{Forecast, later_changes, later_obstacle};
 pub(crate) use propose::planned_repair;
-pub use propose::remarks_on;
 pub use propose::{Planned, Proposal, propose};
+pub use remarks::{later_remarks, remarks_on};
 pub use report::{Report, State};
 pub use stale_link::{StaleLink, stale_link};
 

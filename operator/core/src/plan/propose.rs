@@ -6,14 +6,14 @@ use super::next::{Next, next_change, next_with_health_repairs, next_with_identit
 use super::pending::Motive;
 use super::rehearsal;
 use super::report::{Report, State};
-use crate::change::{HostEdit, Plan, Proposed, Stage};
+use crate::change::{Plan, Proposed};
 use crate::kinds::common::plan::baseline::{away_nodes, host_list};
 use crate::kinds::common::plan::name_resolution::name_warnings;
 use crate::kinds::common::plan::{baseline, corosync_build, preflight, quorum_options};
 use crate::kinds::join::guest_import;
 use crate::kinds::join::review::JoinReview;
 use crate::kinds::reload::links::shared_nic;
-use crate::kinds::{address, datacenter, qdevice};
+use crate::kinds::{datacenter, qdevice};
 use crate::reason::{Obstacle, Remark};
 use crate::situation::Situation;
 use crate::situation::desired::DesiredCluster;
@@ -70,20 +70,6 @@ fn remarks(Planned { report, plan }: &Planned, situation: Situation<'_>) -> Vec<
     }
     let [first, last] = [first, last].map(|texts| texts.into_iter().map(Remark::warning));
     first.chain(qdevice::plan::remark(desired)).chain(last).collect()
-}
-
-/// The losses and warnings that the summaries of these stages end with, however many they are.
-#[must_use]
-pub fn remarks_on(stages: &[Stage], situation: Situation<'_>) -> Vec<Remark> {
-    let of_joins = JoinReview(situation).remarks(stages, situation.observed);
-    let mut remarks: Vec<Remark> = of_joins.into_iter().flatten().collect();
-    for (_, action) in stages.iter().flat_map(Stage::host_actions) {
-        if let HostEdit::UseAddress { node, to, .. } = &action.edit {
-            remarks.extend(address::plan::lost_access(situation, node, *to));
-        }
-    }
-    remarks.dedup();
-    remarks
 }
 
 /// The next change, if that restores quorum, votes or consistency. `None` if it only follows the spec.

@@ -1,10 +1,12 @@
 //! What the plan of a join says, and what it does without a catalog.
 
 use super::*;
-use crate::plan::later_changes;
+use crate::net::host_files::Settings;
 use crate::plan::tests::advice::case::open_change;
 use crate::plan::tests::formation::new_hosts;
+use crate::plan::{later_changes, later_remarks};
 use crate::rollout::{Effect, ManagedCluster};
+use crate::situation::host_setup::{HostSetup, Rename};
 
 const USERS: (&str, &str) = ("user.cfg", "user:root@pam:1:0::::::\nuser:ann@pve:1:0::::::\n");
 const NAS: (&str, &str) = (STORAGES, "nfs: nas\n\tserver 10.0.0.9\n");
@@ -96,6 +98,28 @@ fn the_plan_names_the_clusters_local_storages_that_the_host_lacks() {
     assert_has(&without_guests(&own, &[(STORAGES, lvm)]).summaries(), note);
     let restricted = format!("{lvm}\tnodes n1,n2\n\n{}", NAS.1);
     assert!(!Join::of(&own, &[(STORAGES, &restricted)]).summaries().contains("become enabled"));
+}
+
+/// With other remarks than its forecast, the join would need a second approval.
+#[test]
+fn the_remarks_on_a_join_after_a_rename_are_those_for_the_new_name() {
+    let storages = "dir: old\n\tpath /old\n\tnodes n3\n\ndir: new\n\tpath /new\n\tnodes b1\n";
+    let mut join = Join::of(&[], &[(STORAGES, storages)]);
+    let [from, to] = ["n3", "b1"].map(|name| name.parse().unwrap());
+    let mut setup = HostSetup::default();
+    setup.renames.insert(host(3), Rename::new(from, to));
+    setup.settings.insert(host(3), Settings::default());
+    join.world.desired.nodes[2].name = "b1".parse().unwrap();
+    let situation = Situation { catalogs: &join.catalogs, setup: &setup, ..join.world.situation() };
+
+    let Planned { report, plan } = propose(situation).planned;
+    let rename = plan.unwrap_or_else(|| panic!("{}", report.sentence));
+    assert_eq!(rename.summary, "Rename n3 to b1");
+    let later = later_changes(situation, &rename.stages);
+    assert_eq!(later.blocked, None);
+    let remarks = later_remarks(situation, &rename.stages, &later.changes).concat();
+    assert_eq!(remarks.len(), 1, "{remarks:?}");
+    assert_has(&remarks[0].text, "local storages (new) become enabled on b1,");
 }
 
 #[test]
