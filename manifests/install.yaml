@@ -6827,7 +6827,7 @@ metadata:
     app.kubernetes.io/instance: pvecm-operator
     app.kubernetes.io/managed-by: kustomize
     app.kubernetes.io/name: pvecm-operator
-    app.kubernetes.io/version: 0.2.0
+    app.kubernetes.io/version: 0.3.0
   name: pvecm-operator
   namespace: pvecm-system
 ---
@@ -6838,7 +6838,7 @@ metadata:
     app.kubernetes.io/instance: pvecm-operator
     app.kubernetes.io/managed-by: kustomize
     app.kubernetes.io/name: pvecm-operator
-    app.kubernetes.io/version: 0.2.0
+    app.kubernetes.io/version: 0.3.0
   name: pvecm-operator-lease
   namespace: pvecm-system
 rules:
@@ -6865,7 +6865,7 @@ metadata:
     app.kubernetes.io/instance: pvecm-operator
     app.kubernetes.io/managed-by: kustomize
     app.kubernetes.io/name: pvecm-operator
-    app.kubernetes.io/version: 0.2.0
+    app.kubernetes.io/version: 0.3.0
   name: pvecm-operator
 rules:
 - apiGroups:
@@ -6927,7 +6927,7 @@ metadata:
     app.kubernetes.io/instance: pvecm-operator
     app.kubernetes.io/managed-by: kustomize
     app.kubernetes.io/name: pvecm-operator
-    app.kubernetes.io/version: 0.2.0
+    app.kubernetes.io/version: 0.3.0
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
   name: pvecm-operator-admin
 rules:
@@ -6947,7 +6947,7 @@ metadata:
     app.kubernetes.io/instance: pvecm-operator
     app.kubernetes.io/managed-by: kustomize
     app.kubernetes.io/name: pvecm-operator
-    app.kubernetes.io/version: 0.2.0
+    app.kubernetes.io/version: 0.3.0
   name: pvecm-operator-approver
 rules:
 - apiGroups:
@@ -6978,7 +6978,7 @@ metadata:
     app.kubernetes.io/instance: pvecm-operator
     app.kubernetes.io/managed-by: kustomize
     app.kubernetes.io/name: pvecm-operator
-    app.kubernetes.io/version: 0.2.0
+    app.kubernetes.io/version: 0.3.0
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
   name: pvecm-operator-edit
@@ -7002,7 +7002,7 @@ metadata:
     app.kubernetes.io/instance: pvecm-operator
     app.kubernetes.io/managed-by: kustomize
     app.kubernetes.io/name: pvecm-operator
-    app.kubernetes.io/version: 0.2.0
+    app.kubernetes.io/version: 0.3.0
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     rbac.authorization.k8s.io/aggregate-to-view: "true"
@@ -7034,7 +7034,7 @@ metadata:
     app.kubernetes.io/instance: pvecm-operator
     app.kubernetes.io/managed-by: kustomize
     app.kubernetes.io/name: pvecm-operator
-    app.kubernetes.io/version: 0.2.0
+    app.kubernetes.io/version: 0.3.0
   name: pvecm-operator-lease
   namespace: pvecm-system
 roleRef:
@@ -7053,7 +7053,7 @@ metadata:
     app.kubernetes.io/instance: pvecm-operator
     app.kubernetes.io/managed-by: kustomize
     app.kubernetes.io/name: pvecm-operator
-    app.kubernetes.io/version: 0.2.0
+    app.kubernetes.io/version: 0.3.0
   name: pvecm-operator
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -7071,7 +7071,7 @@ metadata:
     app.kubernetes.io/instance: pvecm-operator
     app.kubernetes.io/managed-by: kustomize
     app.kubernetes.io/name: pvecm-operator
-    app.kubernetes.io/version: 0.2.0
+    app.kubernetes.io/version: 0.3.0
   name: pvecm-operator
   namespace: pvecm-system
 spec:
@@ -7090,7 +7090,7 @@ metadata:
     app.kubernetes.io/instance: pvecm-operator
     app.kubernetes.io/managed-by: kustomize
     app.kubernetes.io/name: pvecm-operator
-    app.kubernetes.io/version: 0.2.0
+    app.kubernetes.io/version: 0.3.0
   name: pvecm-operator
   namespace: pvecm-system
 spec:
@@ -7105,7 +7105,7 @@ spec:
         app.kubernetes.io/instance: pvecm-operator
         app.kubernetes.io/managed-by: kustomize
         app.kubernetes.io/name: pvecm-operator
-        app.kubernetes.io/version: 0.2.0
+        app.kubernetes.io/version: 0.3.0
     spec:
       automountServiceAccountToken: true
       containers:
@@ -7126,7 +7126,7 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: metadata.namespace
-        image: pvecm-operator:0.2.0
+        image: pvecm-operator:0.3.0
         imagePullPolicy: IfNotPresent
         livenessProbe:
           httpGet:
@@ -7167,7 +7167,7 @@ metadata:
     app.kubernetes.io/instance: pvecm-operator
     app.kubernetes.io/managed-by: kustomize
     app.kubernetes.io/name: pvecm-operator
-    app.kubernetes.io/version: 0.2.0
+    app.kubernetes.io/version: 0.3.0
   name: pvecm-operator-agents
 spec:
   failurePolicy: Fail
@@ -7219,7 +7219,7 @@ metadata:
     app.kubernetes.io/instance: pvecm-operator
     app.kubernetes.io/managed-by: kustomize
     app.kubernetes.io/name: pvecm-operator
-    app.kubernetes.io/version: 0.2.0
+    app.kubernetes.io/version: 0.3.0
   name: pvecm-operator-approval
 spec:
   failurePolicy: Fail
@@ -7252,7 +7252,7 @@ metadata:
     app.kubernetes.io/instance: pvecm-operator
     app.kubernetes.io/managed-by: kustomize
     app.kubernetes.io/name: pvecm-operator
-    app.kubernetes.io/version: 0.2.0
+    app.kubernetes.io/version: 0.3.0
   name: pvecm-operator-finalizer
 spec:
   failurePolicy: Fail
@@ -7318,7 +7318,7 @@ metadata:
     app.kubernetes.io/instance: pvecm-operator
     app.kubernetes.io/managed-by: kustomize
     app.kubernetes.io/name: pvecm-operator
-    app.kubernetes.io/version: 0.2.0
+    app.kubernetes.io/version: 0.3.0
   name: pvecm-operator-rollout
 spec:
   failurePolicy: Fail
@@ -7391,7 +7391,7 @@ metadata:
     app.kubernetes.io/instance: pvecm-operator
     app.kubernetes.io/managed-by: kustomize
     app.kubernetes.io/name: pvecm-operator
-    app.kubernetes.io/version: 0.2.0
+    app.kubernetes.io/version: 0.3.0
   name: pvecm-operator-agents
 spec:
   policyName: pvecm-operator-agents
@@ -7405,7 +7405,7 @@ metadata:
     app.kubernetes.io/instance: pvecm-operator
     app.kubernetes.io/managed-by: kustomize
     app.kubernetes.io/name: pvecm-operator
-    app.kubernetes.io/version: 0.2.0
+    app.kubernetes.io/version: 0.3.0
   name: pvecm-operator-approval
 spec:
   policyName: pvecm-operator-approval
@@ -7419,7 +7419,7 @@ metadata:
     app.kubernetes.io/instance: pvecm-operator
     app.kubernetes.io/managed-by: kustomize
     app.kubernetes.io/name: pvecm-operator
-    app.kubernetes.io/version: 0.2.0
+    app.kubernetes.io/version: 0.3.0
   name: pvecm-operator-finalizer
 spec:
   policyName: pvecm-operator-finalizer
@@ -7433,7 +7433,7 @@ metadata:
     app.kubernetes.io/instance: pvecm-operator
     app.kubernetes.io/managed-by: kustomize
     app.kubernetes.io/name: pvecm-operator
-    app.kubernetes.io/version: 0.2.0
+    app.kubernetes.io/version: 0.3.0
   name: pvecm-operator-rollout
 spec:
   paramRef:

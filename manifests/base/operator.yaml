@@ -9,7 +9,7 @@ metadata:
     app.kubernetes.io/instance: pvecm-operator
     app.kubernetes.io/managed-by: kustomize
     app.kubernetes.io/name: pvecm-operator
-    app.kubernetes.io/version: 0.2.0
+    app.kubernetes.io/version: 0.3.0
 ---
 # Source: pvecm-operator/templates/aggregate.yaml
 # Extends the built-in roles to the three kinds. None may create a PveChange or write a status,
@@ -21,7 +21,7 @@ metadata:
   labels:
     app.kubernetes.io/name: pvecm-operator
     app.kubernetes.io/instance: pvecm-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: kustomize
     rbac.authorization.k8s.io/aggregate-to-view: "true"
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
@@ -44,7 +44,7 @@ metadata:
   labels:
     app.kubernetes.io/name: pvecm-operator
     app.kubernetes.io/instance: pvecm-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: kustomize
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
@@ -62,7 +62,7 @@ metadata:
   labels:
     app.kubernetes.io/name: pvecm-operator
     app.kubernetes.io/instance: pvecm-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: kustomize
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
 rules:
@@ -79,7 +79,7 @@ metadata:
   labels:
     app.kubernetes.io/name: pvecm-operator
     app.kubernetes.io/instance: pvecm-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: kustomize
 rules:
 - apiGroups: [pvecm.io]
@@ -97,7 +97,7 @@ metadata:
   labels:
     app.kubernetes.io/name: pvecm-operator
     app.kubernetes.io/instance: pvecm-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: kustomize
 rules:
   - apiGroups: [pvecm.io]
@@ -127,7 +127,7 @@ metadata:
   labels:
     app.kubernetes.io/name: pvecm-operator
     app.kubernetes.io/instance: pvecm-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: kustomize
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -148,7 +148,7 @@ metadata:
   labels:
     app.kubernetes.io/name: pvecm-operator
     app.kubernetes.io/instance: pvecm-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: kustomize
 rules:
 - apiGroups: [coordination.k8s.io]
@@ -168,7 +168,7 @@ metadata:
   labels:
     app.kubernetes.io/name: pvecm-operator
     app.kubernetes.io/instance: pvecm-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: kustomize
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -189,7 +189,7 @@ metadata:
   labels:
     app.kubernetes.io/name: pvecm-operator
     app.kubernetes.io/instance: pvecm-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: kustomize
 spec:
   selector:
@@ -207,7 +207,7 @@ metadata:
   labels:
     app.kubernetes.io/name: pvecm-operator
     app.kubernetes.io/instance: pvecm-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: kustomize
 spec:
   replicas: 1
@@ -221,7 +221,7 @@ spec:
         app.kubernetes.io/instance: pvecm-operator
         app.kubernetes.io/managed-by: kustomize
         app.kubernetes.io/name: pvecm-operator
-        app.kubernetes.io/version: 0.2.0
+        app.kubernetes.io/version: 0.3.0
     spec:
       serviceAccountName: pvecm-operator
       automountServiceAccountToken: true
@@ -232,7 +232,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
       - name: operator
-        image: "pvecm-operator:0.2.0"
+        image: "pvecm-operator:0.3.0"
         imagePullPolicy: IfNotPresent
         args:
         - --listen=[::]:8080
@@ -276,7 +276,7 @@ metadata:
   labels:
     app.kubernetes.io/name: pvecm-operator
     app.kubernetes.io/instance: pvecm-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: kustomize
 spec:
   failurePolicy: Fail
@@ -334,7 +334,7 @@ metadata:
   labels:
     app.kubernetes.io/name: pvecm-operator
     app.kubernetes.io/instance: pvecm-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: kustomize
 spec:
   failurePolicy: Fail
@@ -368,7 +368,7 @@ metadata:
   labels:
     app.kubernetes.io/name: pvecm-operator
     app.kubernetes.io/instance: pvecm-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: kustomize
 spec:
   failurePolicy: Fail
@@ -442,7 +442,7 @@ metadata:
   labels:
     app.kubernetes.io/name: pvecm-operator
     app.kubernetes.io/instance: pvecm-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: kustomize
 spec:
   failurePolicy: Fail
@@ -529,7 +529,7 @@ metadata:
   labels:
     app.kubernetes.io/name: pvecm-operator
     app.kubernetes.io/instance: pvecm-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: kustomize
 spec:
   policyName: pvecm-operator-agents
@@ -543,7 +543,7 @@ metadata:
   labels:
     app.kubernetes.io/name: pvecm-operator
     app.kubernetes.io/instance: pvecm-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: kustomize
 spec:
   policyName: pvecm-operator-approval
@@ -557,7 +557,7 @@ metadata:
   labels:
     app.kubernetes.io/name: pvecm-operator
     app.kubernetes.io/instance: pvecm-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: kustomize
 spec:
   policyName: pvecm-operator-finalizer
@@ -571,7 +571,7 @@ metadata:
   labels:
     app.kubernetes.io/name: pvecm-operator
     app.kubernetes.io/instance: pvecm-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: kustomize
 spec:
   policyName: pvecm-operator-rollout

@@ -10,7 +10,7 @@ use crate::command;
 
 /// The commit that this tree stays compatible with. It is built unchanged, so its agent reports the
 /// version that the planner compares on real hosts. This tree has a higher version.
-pub const COMMIT: &str = "071cf263185e6ff5a0b944f09ac739941f7bc296";
+pub const COMMIT: &str = "85b297fa6bf9b51b8e6cb9ba00910e6fff72a850";
 
 /// Extracts the commit's files, with the present time so that cargo reuses no crate of another
 /// previous version.
