@@ -6,7 +6,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use pvecm_compat::{FIRST, SECOND, THIRD};
+use pvecm_compat::{FIRST, FOURTH, SECOND, THIRD};
 use pvecm_e2e::chart::{self, RELEASE};
 use pvecm_e2e::lab::{Lab, Level, Options};
 use pvecm_e2e::previous_release::{Previous, released_chart};
@@ -75,6 +75,14 @@ fn the_agent_reports_under_the_crds_of_the_second_release() -> Result<()> {
 fn the_agent_reports_under_the_crds_of_the_third_release() -> Result<()> {
     let status = status_under_crds_of(THIRD, "third-crds")?;
     ensure!(status["catalog"].is_object(), "the agent reports no catalog: {status}");
+    Ok(())
+}
+
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn the_agent_reports_under_the_crds_of_the_fourth_release() -> Result<()> {
+    let status = status_under_crds_of(FOURTH, "fourth-crds")?;
+    ensure!(status["settings"].is_object(), "the agent reports no settings: {status}");
     Ok(())
 }
 

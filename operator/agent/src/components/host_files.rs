@@ -152,7 +152,7 @@ fn newer(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::testing::host_files::{VERSION, saved};
+    use crate::testing::host_files::saved;
 
     fn entry(node: &str, serial: u64) -> (NodeName, (Rank, String)) {
         let document = Document { node: node.parse().unwrap(), serial, ..saved() };
@@ -185,7 +185,10 @@ mod tests {
 
     #[test]
     fn the_stored_announcement_keeps_its_bytes() {
-        let line = pvecm_compat::stored(VERSION, "announcements/hostFiles.jsonl");
-        assert_eq!(Announcement::decode(line.as_bytes()).unwrap().encode(), line.trim().as_bytes());
+        for release in pvecm_compat::COPY_RELEASES {
+            let line = pvecm_compat::stored(release, "announcements/hostFiles.jsonl");
+            let written = Announcement::decode(line.as_bytes()).unwrap().encode();
+            assert_eq!(written, line.trim().as_bytes());
+        }
     }
 }

@@ -7,14 +7,12 @@ use crate::host::saved_files::capture::option_addresses;
 use crate::host::saved_files::document::Document;
 use crate::ports::{Host, HostSettings as _, InterfaceAddress};
 
-/// The first version that saves the nodes' files.
-pub const VERSION: &str = "0.2.0";
 pub const INSTALLED: &str = "iface vmbr0 inet static\n\taddress 10.0.0.1/24\n\tbridge-ports nic0\n\
     source /etc/network/interfaces.d/*\n";
 
 /// It has a bond of eno1 and eno2 for 10.0.0.1, a VLAN on eno3 for 10.1.0.1, and the unused eno4.
 pub fn saved_text() -> String {
-    pvecm_compat::stored(VERSION, "host-files/n1.json")
+    pvecm_compat::stored(pvecm_compat::COPY_RELEASES[0], "host-files/n1.json")
 }
 
 pub fn saved() -> Document {

@@ -245,7 +245,7 @@ fn nothing_is_written_to_the_system_disk() {
 
 #[test]
 fn a_copy_of_the_first_format_is_restored() {
-    let stored = |name| pvecm_compat::stored_path("0.2.0", name);
+    let stored = |name| pvecm_compat::stored_path(pvecm_compat::COPY_RELEASES[0], name);
     let source =
         Source { copy: stored("outside-copy/copy.tar"), sheet: stored("outside-copy/sheet.txt") };
     let (host, (cluster, copy)) = (installed().host(), source.open().unwrap());

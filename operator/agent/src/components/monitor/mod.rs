@@ -331,7 +331,7 @@ fn add_start_values(
 
 #[cfg(test)]
 mod tests {
-    use pvecm_compat::{HISTORY_RELEASES, stored};
+    use pvecm_compat::{COPY_RELEASES, HISTORY_RELEASES, stored};
     use pvecm_core::node::succession::EnrolledServer;
     use pvecm_crds::cases::lost;
 
@@ -353,6 +353,11 @@ mod tests {
             assert_round_trips::<surroundings::Announcement>(release);
             assert_round_trips::<super::trials::Announcement>(release);
             assert_round_trips::<EnrolledServer>(release);
+        }
+        for release in COPY_RELEASES {
+            assert_round_trips::<super::far_ends::Announcement>(release);
+            assert_round_trips::<super::guests::GuestNews>(release);
+            assert_round_trips::<super::outside_copy::Candidate>(release);
         }
     }
 }
