@@ -3,7 +3,7 @@
 # Shared by the programs of the HA stand-in: times, files, locks and the watchdog.
 
 # shellcheck source-path=SCRIPTDIR source=../guests/common.sh
-. /usr/share/pve-standin/guests.sh
+. /usr/share/pve-standin/guests/common.sh
 
 # Times in seconds. README.md compares them with those of pve-ha-manager.
 readonly ROUND=2 WAITING_ROUND=5 FENCE_DELAY=15 LOCK_LIFETIME=30 FORGET_DELAY=30 \
@@ -55,7 +55,7 @@ release_lock() {
     rmdir "$LOCKS/$1" 2>/dev/null
 }
 
-# Runs a command under the lock that protects crm_commands.
+# Runs a command under the lock that protects crm_commands and resources.cfg.
 with_command_lock() {
     local attempt result
     for attempt in {1..50}; do

@@ -4,7 +4,7 @@
 const GUEST_COMMANDS: &str = include_str!("../../guests/qm");
 
 /// The scripts, by their path below the root.
-pub(super) const SCRIPTS: [(&str, &str); 18] = [
+pub(super) const SCRIPTS: [(&str, &str); 30] = [
     ("usr/bin/pvecm", include_str!("pvecm")),
     ("usr/bin/pveproxy", include_str!("../../daemons/pveproxy")),
     ("usr/bin/pvestatd", include_str!("../../daemons/pvestatd")),
@@ -19,8 +19,20 @@ pub(super) const SCRIPTS: [(&str, &str); 18] = [
     ("usr/sbin/qm", GUEST_COMMANDS),
     ("usr/sbin/pct", GUEST_COMMANDS),
     ("usr/bin/vzdump", GUEST_COMMANDS),
-    ("usr/share/pve-standin/guests.sh", include_str!("../../guests/common.sh")),
-    ("usr/share/pve-standin/guest-process", include_str!("../../guests/process")),
+    ("usr/sbin/qmrestore", GUEST_COMMANDS),
+    ("usr/share/pve-standin/guests/backup.sh", include_str!("../../guests/backup.sh")),
+    ("usr/share/pve-standin/guests/common.sh", include_str!("../../guests/common.sh")),
+    ("usr/share/pve-standin/guests/config.sh", include_str!("../../guests/config.sh")),
+    ("usr/share/pve-standin/guests/create.sh", include_str!("../../guests/create.sh")),
+    ("usr/share/pve-standin/guests/hardware.sh", include_str!("../../guests/hardware.sh")),
+    ("usr/share/pve-standin/guests/move.sh", include_str!("../../guests/move.sh")),
+    ("usr/share/pve-standin/guests/pending.sh", include_str!("../../guests/pending.sh")),
+    ("usr/share/pve-standin/guests/power.sh", include_str!("../../guests/power.sh")),
+    ("usr/share/pve-standin/guests/set.sh", include_str!("../../guests/set.sh")),
+    ("usr/share/pve-standin/guests/snapshot.sh", include_str!("../../guests/snapshot.sh")),
+    ("usr/share/pve-standin/guests/task.sh", include_str!("../../guests/task.sh")),
+    ("usr/share/pve-standin/guests/volumes.sh", include_str!("../../guests/volumes.sh")),
+    ("usr/share/pve-standin/guests/process", include_str!("../../guests/process")),
     ("usr/share/pve-standin/start-at-boot", include_str!("../../guests/start-at-boot")),
     ("usr/share/pve-standin/ha.sh", include_str!("../../ha/common.sh")),
 ];

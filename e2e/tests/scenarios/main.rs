@@ -25,6 +25,7 @@ mod full_restart;
 mod git_examples;
 mod gitops;
 mod guest_import;
+mod guest_standin;
 mod guests;
 mod guides;
 mod ha;

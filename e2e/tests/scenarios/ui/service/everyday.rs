@@ -70,7 +70,7 @@ fn restore_newest(site: &mut Site, shown: &str) -> Result<()> {
 
 fn restore_deletion(site: &mut Site) -> Result<()> {
     site.browser.click(GUESTS_TAB)?;
-    site.server("qm set 100 --memory 4096 --cores 4")?;
+    site.server("qm stop 100; qm set 100 --memory 4096 --cores 4; qm start 100")?;
     site.browser.sees(NEWEST, "Changed cores memory", SOON)?;
     site.server(&format!("cp {CONFIGURATION} /root/saved && rm {CONFIGURATION}"))?;
     site.browser.sees(NEWEST, "Deleted", SOON)?;
