@@ -7,8 +7,8 @@ use std::fs;
 use anyhow::{Context, Result, ensure};
 use serde::{Deserialize, Serialize};
 
-use super::ha;
 use super::node::Node;
+use super::{ha, volumes};
 use crate::hosts::Host;
 use crate::state::StateDir;
 
@@ -88,6 +88,11 @@ pub(super) fn check_processes(lab: &StateDir, node: &Node<'_>) -> Result<()> {
         ensure!(!should_run || running.contains(&id), "{id} has stopped");
     }
     Ok(())
+}
+
+/// Checks that the configuration of each guest that runs on a node names the volumes that it uses.
+pub(super) fn check_volumes(node: &Node<'_>) -> Result<()> {
+    running_on(node)?.iter().try_for_each(|id| volumes::check(node, id))
 }
 
 fn running_on(node: &Node<'_>) -> Result<BTreeSet<String>> {

@@ -7,6 +7,7 @@ mod guests;
 mod ha;
 mod node;
 mod peers;
+mod volumes;
 
 use std::thread;
 use std::time::{Duration, Instant};
@@ -63,6 +64,7 @@ fn findings_on(lab: &StateDir, node: &Node<'_>, nodes: &[Node<'_>]) -> Vec<Strin
     // HA starts a guest only after it has recovered it, so this trial's time begins now.
     let patience = began.elapsed() + PATIENCE;
     attempt("the check of running guests", patience, &|| guests::check_processes(lab, node));
+    attempt("the check of volumes", patience, &|| guests::check_volumes(node));
     findings
 }
 

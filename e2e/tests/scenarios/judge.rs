@@ -19,10 +19,12 @@ fn each_broken_function_is_a_finding() -> Result<()> {
     let n1 = lab.host("n1")?;
     n1.sh("echo 'hostname: db' > /etc/pve/local/lxc/200.conf; pct start 200")?;
     n2.sh("echo 'cores: 1' > /etc/pve/local/qemu-server/100.conf; qm start 100")?;
+    n1.sh("qm create 102 --memory 32 --scsi0 local:0.01; qm start 102")?;
     lab.hosts().iter().try_for_each(|host| remember_guests(lab.state(), host))?;
     judge(&lab, &PAIR)?;
 
     n1.sh("pct stop 200")?;
+    n1.sh("sed -i 's/disk-0/disk-1/' /etc/pve/local/qemu-server/102.conf")?;
     n2.sh("cd /etc/pve/nodes; touch n2/qemu-server/101.conf; qm start 101; mv n2/qemu-server/101.conf n1/qemu-server")?;
     n2.sh("echo 'cores: 2' > /etc/pve/local/qemu-server/100.conf; pvecm updatecerts --force
         sed -i '1i echo welcome' /root/.bashrc; systemctl stop corosync")?;
@@ -35,6 +37,7 @@ fn each_broken_function_is_a_finding() -> Result<()> {
         ("the comparison of guests fails on n1", "the configuration of vm:100 has changed"),
         ("the check of running guests fails on n1", "ct:200 has stopped"),
         ("the check of running guests fails on n2", "vm:101 runs here, but this node lacks"),
+        ("the check of volumes fails on n1", "vm:102 uses the volumes {\"/var/lib/vz/images/102/"),
     ] {
         let is_found = findings.lines().any(|line| line.starts_with(trial) && line.contains(cause));
         ensure!(is_found, "expected `{trial}` with `{cause}`, but {findings}");
