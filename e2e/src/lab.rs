@@ -4,6 +4,7 @@ mod options;
 
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::sync::{Mutex, PoisonError};
 use std::thread;
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
@@ -20,7 +21,7 @@ use crate::operator::Operator;
 use crate::previous_release::Previous;
 use crate::state::{self, StateDir};
 use crate::supervisor::{Life, Supervisor};
-use crate::{agents, binaries, network};
+use crate::{agents, binaries, network, verdict};
 
 /// The maximum number of hosts: a cluster of sixteen, and one that joins it. With many more,
 /// corosync misses its timeouts on two cores.
@@ -40,6 +41,8 @@ pub struct Lab {
     state: StateDir,
     supervisor: Supervisor,
     machines: Vec<Machine>,
+    /// The codes of the critical problems that the scenario may end with.
+    expected_problems: Mutex<Vec<&'static str>>,
 }
 
 impl Lab {
@@ -72,7 +75,8 @@ impl Lab {
         let bound = options.lifetime == Lifetime::Bound;
         let way_out = options.external_kubeconfig().is_some();
         let supervisor = start_supervisor(&state, Life { bound, way_out })?;
-        let lab = Self { options, state, supervisor, machines };
+        let lab =
+            Self { options, state, supervisor, machines, expected_problems: Mutex::default() };
         match lab.bring_up(&disk, progress) {
             Ok(()) => Ok(lab),
             Err(error) => {
@@ -90,7 +94,7 @@ impl Lab {
         let mut options: Options = serde_json::from_slice(&text)?;
         options.lifetime = Lifetime::Detached;
         let machines = options.machines()?;
-        Ok(Self { options, state, supervisor, machines })
+        Ok(Self { options, state, supervisor, machines, expected_problems: Mutex::default() })
     }
 
     /// Stops a lab in any state, and deletes everything that it left.
@@ -105,6 +109,11 @@ impl Lab {
         }
         let _not_kept = fs::remove_file(state.join("kept"));
         state.remove()
+    }
+
+    /// Lets the scenario end with a critical problem that has this code. Any other one fails it.
+    pub fn expect_critical_problem(&self, code: &'static str) {
+        self.expected_problems.lock().unwrap_or_else(PoisonError::into_inner).push(code);
     }
 
     /// The options that the lab was started with.
@@ -325,13 +334,15 @@ impl Drop for Lab {
             eprintln!("lab: logs and disks are kept in {}", self.abandon().display());
             return;
         }
-        let verdict = crate::verdict::check_ready_clusters(self);
+        // Here no scenario can forget the verdict.
+        let expected = self.expected_problems.lock().unwrap_or_else(PoisonError::into_inner);
+        let outcome = verdict::check(self, &expected);
         if let Err(error) = Self::down(&self.options.name) {
             eprintln!("lab: {error:#}");
         }
-        // Here no scenario can forget the judge, but only a panic can fail the test.
-        let findings = verdict.err().map(|error| format!("{error:#}")).unwrap_or_default();
-        assert!(findings.is_empty(), "Error: {findings}");
+        if let Err(error) = outcome {
+            verdict::fail_test(&error);
+        }
     }
 }
 

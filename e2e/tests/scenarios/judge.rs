@@ -1,11 +1,14 @@
-//! The judge finds each kind of fault that it is meant for. No part of the product runs here.
+//! The judge and the verdict at a scenario's end find each kind of fault that they are meant for.
+
+use std::env;
+use std::process::Command;
 
 use anyhow::{Context as _, Result, ensure};
 use pvecm_e2e::judge::remember_guests;
 use pvecm_e2e::{Lab, Level, Options};
 
 use crate::adoption::{form, plain};
-use crate::support::judge;
+use crate::support::{formed, judge, wait_for};
 
 const PAIR: [&str; 2] = ["n1", "n2"];
 
@@ -43,4 +46,33 @@ fn each_broken_function_is_a_finding() -> Result<()> {
         ensure!(is_found, "expected `{trial}` with `{cause}`, but {findings}");
     }
     Ok(())
+}
+
+/// The verdict fails a whole test, so this one runs itself in another process.
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn a_critical_problem_after_the_end_fails_a_scenario() -> Result<()> {
+    const INNER: &str = "PVECM_INNER_SCENARIO";
+    if env::var_os(INNER).is_some() {
+        return end_with_a_deletion();
+    }
+    let thread = std::thread::current();
+    let name = thread.name().context("the test has no name")?;
+    let mut inner = Command::new(env::current_exe()?);
+    inner
+        .args([name, "--exact", "--ignored", "--nocapture"])
+        .envs([(INNER, "1"), ("NEXTEST", "1")]);
+    let output = inner.output()?;
+    let printed = String::from_utf8_lossy(&output.stderr);
+    ensure!(!output.status.success(), "the scenario has passed: {printed}");
+    let is_named = printed.contains("that it does not expect") && printed.contains("FilesDeleted");
+    ensure!(is_named, "the scenario has failed for another reason: {printed}");
+    Ok(())
+}
+
+fn end_with_a_deletion() -> Result<()> {
+    let lab = formed("verdict")?;
+    lab.host("n3")?.sh("qm create 300")?;
+    wait_for(&lab, "n1", "pvecm-agent files show 300 | grep net0")?;
+    lab.host("n1")?.sh("rm -r /etc/pve/nodes/n3").map(drop)
 }

@@ -1,19 +1,15 @@
-//! Ends a scenario: the [`crate::judge`] examines each cluster that the product calls Ready.
+//! Has the [`crate::judge`] examine each cluster that the product calls Ready.
 
 use anyhow::{Context, Result};
 use serde_json::Value;
 
+use super::{items, objects};
 use crate::hosts::Host;
 use crate::judge;
 use crate::lab::Lab;
 
-/// The kubectl in a host's PATH may belong to other software.
-const SERVER_KUBECTL: &str = "/usr/lib/pvecm-server/bin/kubectl";
-const LIST_CLUSTERS: [&str; 5] =
-    ["get", "pveclusters", "--all-namespaces", "--output=json", "--request-timeout=20s"];
-
 /// Fails if a cluster is Ready and does not work.
-pub(crate) fn check_ready_clusters(lab: &Lab) -> Result<()> {
+pub(super) fn check(lab: &Lab) -> Result<()> {
     for cluster in ready_clusters(lab)? {
         let Some(hosts) = running_hosts(lab, &cluster) else { continue };
         let (name, uid) = (&cluster["metadata"]["name"], &cluster["metadata"]["uid"]);
@@ -30,23 +26,8 @@ pub(crate) fn check_ready_clusters(lab: &Lab) -> Result<()> {
     Ok(())
 }
 
-/// Asks the lab's API server, and a standalone server on any host. One that is stopped, or has no
-/// CRDs, calls no cluster Ready.
 fn ready_clusters(lab: &Lab) -> Result<Vec<Value>> {
-    let mut answers = Vec::new();
-    if let Ok(control_plane) = lab.control_plane() {
-        answers.push(control_plane.kubectl(&LIST_CLUSTERS));
-    }
-    let has_own = lab.control_plane().is_ok();
-    for host in lab.hosts().iter().filter(|host| host.is_witness() || !has_own) {
-        answers.push(host.exec(&[&[SERVER_KUBECTL][..], &LIST_CLUSTERS].concat()));
-    }
-    let mut ready = Vec::new();
-    for answer in answers.into_iter().flatten().filter(crate::command::Output::success) {
-        let list: Value = serde_json::from_str(&answer.stdout)?;
-        ready.extend(items(&list["items"]).filter(|cluster| is_ready(cluster)).cloned());
-    }
-    Ok(ready)
+    Ok(objects(lab, "pveclusters")?.into_iter().filter(is_ready).collect())
 }
 
 /// Whether `status` prints Ready, which it does not for a cluster with a problem.
@@ -70,8 +51,4 @@ fn running_hosts<'lab>(lab: &'lab Lab, cluster: &Value) -> Option<Vec<Host<'lab>
         hosts.push(host.is_on().ok()?.then_some(host)?);
     }
     Some(hosts)
-}
-
-fn items(list: &Value) -> impl Iterator<Item = &Value> {
-    list.as_array().into_iter().flatten()
 }
