@@ -5397,8 +5397,8 @@ spec:
                           - time
                           type: object
                         deleted:
-                          description: The lost change had deleted the guest. The
-                            agent repeats that only while the guest is stopped.
+                          description: The lost change had deleted the guest or the
+                            file. The agent deletes a guest only while it is stopped.
                           type: boolean
                         id:
                           description: The name for `spec.repairs.keepLost` and `keepCurrent`

@@ -20,7 +20,7 @@ impl HostHealth {
         self.database = report.database.as_ref().map(database_to_api);
     }
 
-    /// Marks the lost writes that had moved or deleted a guest.
+    /// Marks the lost writes that had moved a guest, or had deleted a guest or a file.
     #[doc(hidden)]
     pub fn add_loss_details(&mut self, details: &LossDetails) {
         for write in &mut self.lost_writes {

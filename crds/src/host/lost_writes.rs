@@ -38,7 +38,7 @@ pub struct LostWrite {
     /// The last change to what /etc/pve has instead.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub current: Option<FileWritten>,
-    /// The lost change had deleted the guest. The agent repeats that only while the guest is stopped.
+    /// The lost change had deleted the guest or the file. The agent deletes a guest only while it is stopped.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub deleted: bool,
     /// The node to which the lost change had moved the guest. The agent repeats that only while the

@@ -1,14 +1,15 @@
-//! Notices that a member's directory was deleted with its guests, and lists its files as lost writes.
+//! Notices that guests have vanished with their directory or with an older database, and lists their
+//! files as lost writes.
 //!
 //! Proxmox VE destroys a guest by its file alone, and its steps are often too short to be recorded. So
-//! only a directory that has gone too is proof of a mistake.
+//! a missing configuration alone is no proof of a mistake.
 
 use std::collections::BTreeSet;
 
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
-use pvecm_core::pve::history::loss::Deletion;
-use pvecm_core::pve::history::paths::{configured_guest, is_below, is_missed_when_lost};
+use pvecm_core::pve::history::loss::{Deletion, DeletionKind};
+use pvecm_core::pve::history::paths::{Item, configured_guest, is_below, is_missed_when_lost};
 use rusqlite::params;
 
 use super::losses::by_item;
@@ -23,14 +24,28 @@ pub(crate) fn local_time(secs: i64) -> String {
     time.to_zoned(TimeZone::system()).strftime("%F %T").to_string()
 }
 
-/// What has gone with this path, if it is a directory that has the guests of members.
-fn extent<'a>(path: &'a str, members: &BTreeSet<String>) -> Option<&'a str> {
-    match path.split('/').collect::<Vec<_>>().as_slice() {
-        ["nodes"] if !members.is_empty() => Some(""),
-        ["nodes", node] | ["nodes", node, "qemu-server" | "lxc"] if members.contains(*node) => {
-            Some(path)
-        }
-        _other => None,
+/// The nodes whose guests are missed.
+#[derive(Debug)]
+pub(super) enum Owners {
+    Members(BTreeSet<String>),
+    /// A host that has left its cluster deletes the other nodes' directories on purpose.
+    Standalone(String),
+}
+
+impl Owners {
+    /// What has gone with this path, if it is a directory that has their guests.
+    fn extent<'a>(&self, path: &'a str) -> Option<&'a str> {
+        let names: Vec<&str> = path.split('/').collect();
+        let node = match names.as_slice() {
+            ["nodes"] => return matches!(self, Self::Members(_)).then_some(""),
+            ["nodes", node] | ["nodes", node, "qemu-server" | "lxc"] => *node,
+            _other => return None,
+        };
+        let is_owner = match self {
+            Self::Members(members) => members.contains(node),
+            Self::Standalone(host) => host == node,
+        };
+        is_owner.then_some(path)
     }
 }
 
@@ -41,12 +56,22 @@ fn common_directory(first: &str, second: &str) -> String {
     shared.join("/")
 }
 
+/// The last version of a file, and its deletion.
+type DeletedFile = (Version, Version);
+
+fn guests_in(files: &[DeletedFile]) -> BTreeSet<u32> {
+    files.iter().filter_map(|(old, _)| configured_guest(&old.path)).collect()
+}
+
 impl Store {
     /// Looks at the deletions of the batch that is being written, and at those right before it.
+    /// `rewritten` has the paths that existed before the batch and that it has changed. A directory among
+    /// them was deleted, even if `pvecm updatecerts` has already created it again.
     pub(super) fn add_deletion(
         &self,
         state: &mut State,
-        members: &BTreeSet<String>,
+        owners: &Owners,
+        rewritten: &[&str],
     ) -> rusqlite::Result<()> {
         let newest = self.select("batch = ? AND kind = 'deleted' LIMIT 1", [state.serial + 1])?;
         let Some(newest) = newest.first() else { return Ok(()) };
@@ -54,30 +79,74 @@ impl Store {
             "kind = 'deleted' AND replaced IS NULL AND cause = 'write' AND batch > ? AND time >= ? ORDER BY id",
             params![state.replaced_batch, newest.writing.time_secs - LONGEST_DELETION_SECS],
         )?;
-        let directories: Vec<&str> =
-            recent.iter().filter_map(|it| extent(&it.path, members)).collect();
+        let paths = recent.iter().map(|it| it.path.as_str()).chain(rewritten.iter().copied());
+        let directories: Vec<&str> = paths.filter_map(|path| owners.extent(path)).collect();
         let is_inside = |it: &&Version| directories.iter().any(|above| is_below(&it.path, above));
         let deleted: Vec<&Version> = recent.iter().filter(is_inside).collect();
         let Some(first) = deleted.first() else { return Ok(()) };
-        let files = self.deleted_files(&deleted)?;
-        let guests: BTreeSet<u32> =
-            files.iter().filter_map(|(old, _)| configured_guest(&old.path)).collect();
+        let mut files = self.deleted_files(&deleted)?;
         // A rename leaves a directory whose guests have moved.
-        if guests.is_empty() && !directories.contains(&"") {
+        if guests_in(&files).is_empty() && !directories.contains(&"") {
             return Ok(());
         }
+        let kind = match owners {
+            Owners::Members(_) => DeletionKind::MemberDirectory,
+            Owners::Standalone(_) => {
+                files.retain(|(old, _)| configured_guest(&old.path).is_some());
+                DeletionKind::StandaloneDirectory
+            }
+        };
+        self.report(state, kind, first, &directories, files)
+    }
+
+    /// Looks at a batch that has set the database back to its row number `survived`. A guest that was
+    /// last written before that row was in the older database too, so it was destroyed since.
+    pub(super) fn add_guests_of_newer_database(
+        &self,
+        state: &mut State,
+        survived: u64,
+    ) -> rusqlite::Result<()> {
+        let deleted =
+            self.select("batch = ? AND kind = 'deleted' ORDER BY id", [state.serial + 1])?;
+        let mut files = self.deleted_files(&Vec::from_iter(&deleted))?;
+        // A merge in the same batch has reported its own lost writes.
+        let reported = self.select("id IN (SELECT version FROM loss)", [])?;
+        files.retain(|(old, _)| old.stamp.version > survived && !reported.contains(old));
+        let guests = guests_in(&files);
+        files.retain(|(old, _)| Item::of(&old.path).guest().is_some_and(|id| guests.contains(&id)));
+        match deleted.first().filter(|_| !guests.is_empty()) {
+            Some(first) => self.report(state, DeletionKind::OlderDatabase, first, &[""], files),
+            None => Ok(()),
+        }
+    }
+
+    /// Lists files as lost writes. A deletion that is still reported grows by them.
+    fn report(
+        &self,
+        state: &mut State,
+        kind: DeletionKind,
+        first: &Version,
+        directories: &[&str],
+        files: Vec<DeletedFile>,
+    ) -> rusqlite::Result<()> {
         let deletion = state.deletion.get_or_insert_with(|| {
             let mut deletion = Deletion::default();
-            (deletion.version, deletion.at) = (first.id - 1, local_time(first.writing.time_secs));
+            deletion.version = first.id - 1;
+            deletion.at = local_time(first.writing.time_secs);
             directories[0].clone_into(&mut deletion.directory);
+            deletion.kind = kind;
             deletion
         });
         deletion.version = deletion.version.min(first.id - 1);
         for directory in directories {
             deletion.directory = common_directory(&deletion.directory, directory);
         }
+        // The command for a directory would also take back all else that the older database has changed.
+        if kind == DeletionKind::OlderDatabase {
+            deletion.kind = kind;
+        }
         deletion.node = deletion.node.take().or(first.writing.node.clone());
-        deletion.guests.extend(guests);
+        deletion.guests.extend(guests_in(&files));
         for (id, versions) in
             by_item(files, Cause::Write).filter(|(id, _)| !state.settled.contains(id))
         {
@@ -88,7 +157,7 @@ impl Store {
     }
 
     /// Each file that is missing, with its deletion.
-    fn deleted_files(&self, deleted: &[&Version]) -> rusqlite::Result<Vec<(Version, Version)>> {
+    fn deleted_files(&self, deleted: &[&Version]) -> rusqlite::Result<Vec<DeletedFile>> {
         let (mut files, configured) = (Vec::new(), self.guests()?);
         for deletion in deleted.iter().filter(|it| is_missed_when_lost(&it.path)) {
             let guest = configured_guest(&deletion.path);

@@ -38,7 +38,10 @@ pub enum HistoryError {
     )]
     LogDeleted,
     /// No consistent state of /etc/pve could be read.
-    #[error("pmxcfs does not run, or has changed its database during each attempt to read it")]
+    #[error(
+        "pmxcfs does not run, waits for the cluster's database, or has changed its database during each \
+         attempt to read it"
+    )]
     NotCurrent,
     /// /etc/pve accepts no write that the cluster would keep.
     #[error("/etc/pve is not writable, because this node has no quorum or pve-cluster is stopped")]
@@ -49,6 +52,12 @@ pub enum HistoryError {
     /// A change names something else than a guest's lost write in that state.
     #[error("{0} is not a lost write of a guest that this host can restore")]
     NotRestorable(String),
+    /// A change names a lost deletion of a guest's firewall rules, which its plan does not show.
+    #[error(
+        "the lost change had deleted /etc/pve/firewall/{0}.fw, which no repair repeats; to delete \
+         these rules, run `pvecmctl files restore {0} --lost` on this host"
+    )]
+    DeletesRules(u32),
     /// A change names an earlier configuration that the history no longer offers.
     #[error("guest {0} has changed since its restore was requested; choose the version again")]
     OfferEnded(u32),

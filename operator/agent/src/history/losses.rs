@@ -26,11 +26,24 @@ pub(crate) struct Loss {
     pub is_restored: bool,
     /// What it has done to a guest's configuration.
     pub guest: Option<LostGuest>,
+    /// A file that it had deleted and that is back, unless it had deleted that with its guest.
+    pub deleted_file: Option<String>,
 }
 
 impl Loss {
     pub fn removal(&self) -> Option<&Removal> {
-        self.guest.as_ref()?.removal.as_ref()
+        match &self.guest {
+            Some(guest) => guest.removal.as_ref(),
+            None => self.deleted_file.as_ref().map(|_| &Removal::Deleted),
+        }
+    }
+
+    /// The guest or file that it had deleted. Making the change again deletes that.
+    pub fn deleted(&self) -> Option<Item> {
+        if self.removal() == Some(&Removal::Deleted) {
+            return Some(self.write.item.clone());
+        }
+        self.deleted_file.clone().map(Item::File)
     }
 }
 
@@ -39,6 +52,9 @@ pub(super) fn details(losses: &[Loss], state: &State) -> LossDetails {
     let mut details = LossDetails::default();
     for loss in losses {
         details.removals.extend(loss.removal().map(|it| (loss.write.id.clone(), it.clone())));
+        if let Some(path) = &loss.deleted_file {
+            details.deleted_files.insert(loss.write.id.clone(), path.clone());
+        }
     }
     let is_open = |ids: &BTreeSet<String>| losses.iter().any(|loss| ids.contains(&loss.write.id));
     details.deletion = state.deletion.clone().filter(|deletion| is_open(&deletion.writes));
@@ -89,7 +105,8 @@ impl Store {
         for new in self.select("batch = ?", [batch])? {
             let Some(old) = self.before(&new.path, new.id)? else { continue };
             let is_file = old.kind != Kind::Directory && new.kind != Kind::Directory;
-            if is_file && old.stamp.version > after && is_missed_when_lost(&old.path) {
+            let is_recent_write = old.stamp.version > after && old.is_witnessed();
+            if is_file && is_recent_write && is_missed_when_lost(&old.path) {
                 undone.push((old, new));
             }
         }
@@ -154,6 +171,16 @@ impl Store {
         self.0.execute("DELETE FROM loss WHERE name = ?", [id]).map(drop)
     }
 
+    /// Release 85b297fa has stored the files that a joining node's empty database lacked as lost deletions.
+    pub(super) fn remove_unwitnessed_losses(&self) -> rusqlite::Result<()> {
+        for version in self.select("id IN (SELECT version FROM loss)", [])? {
+            if !version.is_witnessed() {
+                self.0.execute("DELETE FROM loss WHERE version = ?", [version.id])?;
+            }
+        }
+        Ok(())
+    }
+
     /// The lost writes that are not settled, with the guests first.
     pub fn losses(&self) -> rusqlite::Result<Vec<Loss>> {
         let mut by_id: BTreeMap<String, Vec<(Version, Option<Version>)>> = BTreeMap::new();
@@ -165,7 +192,7 @@ impl Store {
                     self.select("id = ?", [row.get::<_, Option<i64>>(column)?])?.pop(),
                 )
             };
-            if let Some(lost) = version(1)? {
+            if let Some(lost) = version(1)?.filter(Version::is_witnessed) {
                 by_id.entry(row.get(0)?).or_default().push((lost, version(2)?));
             }
         }
@@ -233,7 +260,11 @@ impl Store {
         }
         let conflict = conflict(&files, None).max(guest.as_ref().and_then(|it| it.conflict));
         let are_files_back = files.iter().all(|file| file.current == file.lost);
+        let is_guest_deleted =
+            guest.as_ref().is_some_and(|it| it.removal == Some(Removal::Deleted));
+        let deleted_file = files.iter().find(|file| file.lost.is_none() && file.current.is_some());
         Ok(Some(Loss {
+            deleted_file: deleted_file.filter(|_| !is_guest_deleted).map(|it| it.path.to_owned()),
             write: LostWrite { id, item, conflict, lost: last.writing.clone(), current: newest },
             is_restored: are_files_back && guest.as_ref().is_none_or(|it| !it.is_open),
             versions: versions.iter().map(|(lost, _)| lost.clone()).collect(),

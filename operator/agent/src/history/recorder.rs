@@ -280,19 +280,27 @@ impl Recorder {
         let Some(known) = &mut self.known else { return Ok(false) };
         let (old, new) = (&known.listing, snapshot.map_or(&known.listing, Snapshot::listing));
         let (is_member, peers) = (new.rows.contains_key(CONF), surroundings.peers(host));
-        let is_behind =
-            new.tip.version < old.tip.version && (is_synchronising || new.rows.len() == 1);
+        // A joining pmxcfs keeps its empty database until corosync has connected, which can take long.
+        if is_member && new.rows.len() == 1 && new.tip.is_of_new_database() {
+            return Ok(false);
+        }
+        let was_member = old.rows.contains_key(CONF);
+        let is_behind = new.tip.version < old.tip.version && is_synchronising;
         // A stage that edits the database in local mode puts its backup back if it fails.
         let is_provisional = surroundings.in_stage && surroundings.is_writable && peers.is_none();
-        if is_member && old.rows.contains_key(CONF) && (is_behind || is_provisional) {
+        if is_member && was_member && (is_behind || is_provisional) {
             return Ok(false);
         }
         let mut state = known.state.clone();
         let mut merge = None;
         let has_joined = is_member && has_joined(host, surroundings, old, snapshot)?;
+        let peers = peers.filter(|_| is_member).unwrap_or_default();
+        let may_be_set_back = is_member == was_member && !has_joined && old.tip != new.tip;
+        let set_back_to =
+            if may_be_set_back { state.lineage.set_back_to(old, new, &peers) } else { None };
         if is_member && !has_joined {
             let (node, is_writable) = (surroundings.node.unwrap_or(0), surroundings.is_writable);
-            let group = Group { node, peers: peers.unwrap_or_default(), is_writable };
+            let group = Group { node, peers, is_writable };
             merge = state.lineage.observe(old, new, group, now_ms);
         } else {
             // A join replaces the database, and the numbers of its writes, on purpose.
@@ -302,7 +310,7 @@ impl Recorder {
         if !changed.is_empty() && state.serial > 0 {
             state.note_gap(host);
         }
-        if has_joined || old.file != new.file {
+        if has_joined || old.file != new.file || set_back_to.is_some() {
             state.replaced_batch = state.serial + 1;
         }
         let now_secs = host.clock.time().as_second();
@@ -314,7 +322,7 @@ impl Recorder {
             || known.is_affected_by(surroundings);
         if has_news || must_prune {
             let cause = if state.serial == 0 { Cause::First } else { cause };
-            let observed = Observed { snapshot, changed, merge, cause };
+            let observed = Observed { snapshot, changed, merge, set_back_to, cause };
             let Some(lost) =
                 known.write(host, surroundings, &observed, &mut state, bounds, has_news)?
             else {

@@ -170,6 +170,9 @@ fn named_losses(
         if !is_allowed || loss.write.item.guest().is_none() {
             return Err(HistoryError::NotRestorable(loss.write.item.to_string()));
         }
+        if let Some(id) = loss.write.item.guest().filter(|_| loss.deleted_file.is_some()) {
+            return Err(HistoryError::DeletesRules(id));
+        }
         requests.push(store.request_of(&loss)?);
     }
     Ok(requests)

@@ -62,7 +62,7 @@ pub(crate) struct State {
     /// The last batch in which the host has got another database, as by a join. It deletes nothing by
     /// mistake.
     pub replaced_batch: i64,
-    /// The deleted directory whose files are among the lost writes.
+    /// The deletion whose files are among the lost writes.
     pub deletion: Option<Deletion>,
 }
 
@@ -126,13 +126,20 @@ pub(crate) struct Version {
     pub cause: Cause,
     pub kind: Kind,
     pub writing: Writing,
-    /// For a deletion, the last write to the database when it was noticed.
+    /// For a deletion, the last write to the database when it was noticed. A file that has gone with a
+    /// whole database has [`Stamp::without_write`].
     pub stamp: Stamp,
     /// The time of its successor, which may have expired.
     pub replaced_secs: Option<i64>,
 }
 
 impl Version {
+    /// Whether a node has made this change. A file that another database merely lacks was not deleted.
+    pub(super) fn is_witnessed(&self) -> bool {
+        let came_with_database = self.cause == Cause::Merge || self.stamp.is_of_new_database();
+        !(self.kind == Kind::Deleted && came_with_database)
+    }
+
     fn from_row(row: &Row<'_>) -> rusqlite::Result<Self> {
         Ok(Self {
             id: row.get(0)?,

@@ -1,12 +1,17 @@
-use std::collections::BTreeSet;
+mod joins;
+mod vanished_guests;
+
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::PathBuf;
 
 use pvecm_compat::{HISTORY_RELEASES, stored, stored_path};
-use pvecm_core::health::host::DiskSpace;
+use pvecm_core::health::host::{DiskSpace, HostFacts, findings};
 use pvecm_core::ids::NodeId;
+use pvecm_core::node::ledger::Ledger;
 use pvecm_core::pve::history::HistoryReport;
 use pvecm_core::pve::history::loss::{Conflict, LossDetails};
+use pvecm_core::reason::Program;
 use pvecm_core::situation::rehearsal::Intent;
 use pvecm_crds::cases::lost;
 use serde_json::{Value, json};
@@ -109,6 +114,32 @@ impl Node {
 
     pub fn loss_details(&self) -> LossDetails {
         self.recorder.details()
+    }
+
+    /// The problems that the host reports because of its history, each with its next step.
+    pub fn problems(&mut self) -> String {
+        let report = self.poll();
+        let details = self.loss_details();
+        let state = observe(&self.fake.host());
+        let inspection = inspect(&self.fake.host(), &state).inspection;
+        let ledger = Ledger::default();
+        let tests = BTreeMap::new();
+        let mut facts = HostFacts::new(&state, &inspection, &ledger, &tests);
+        let others = findings(&facts);
+        facts.history = Some(&report);
+        facts.loss_details = Some(&details);
+        let own = findings(&facts).into_iter().filter(|problem| !others.contains(problem));
+        let lines =
+            own.map(|it| format!("{} Next: {}", it.description(), it.next_for(Program::Front)));
+        lines.collect::<Vec<_>>().join("\n")
+    }
+
+    fn database(&self) -> Database {
+        self.fake.world().history.database.clone().unwrap()
+    }
+
+    fn set_database(&self, database: Database) {
+        self.fake.world().history.database = Some(database);
     }
 
     /// Runs the action of a repair that the administrator has approved.

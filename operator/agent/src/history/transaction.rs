@@ -8,6 +8,7 @@ use pvecm_core::pve::history::lineage::{Listing, Merge, Stamp};
 use pvecm_core::pve::history::loss::Writing;
 use pvecm_core::pve::history::paths::{Item, is_missed_when_lost, is_recorded};
 
+use super::deletions::Owners;
 use super::error::HistoryError;
 use super::losses::{Loss, details};
 use super::settings::Bounds;
@@ -34,6 +35,8 @@ pub(super) struct Observed<'a> {
     pub snapshot: Option<&'a dyn Snapshot>,
     pub changed: Vec<&'a str>,
     pub merge: Option<Merge>,
+    /// The number of the newest row that is left, if the database has gone back to an earlier state.
+    pub set_back_to: Option<u64>,
     pub cause: Cause,
 }
 
@@ -159,12 +162,14 @@ impl Transaction<'_> {
         let Listing { tip, rows, .. } = snapshot.listing();
         // A deletion leaves no row. It is the last write if no row has that number.
         let deleter = rows.values().all(|row| row.version != tip.version).then_some(tip.writer);
+        let is_replaced = self.state.replaced_batch == self.batch();
         for path in self.observed.changed.iter().copied() {
             let (stamp, writer, content) = match rows.get(path) {
                 Some(row) => {
                     let content = snapshot.content(path).map_err(HistoryError::Database)?;
                     (*row, Some(row.writer), content)
                 }
+                None if is_replaced => (Stamp::without_write(self.now_secs), None, Content::Absent),
                 None => (*tip, deleter, Content::Absent),
             };
             let node = writer.and_then(|writer| self.surroundings.name_of(writer));
@@ -209,28 +214,43 @@ impl Transaction<'_> {
         Ok(())
     }
 
-    /// A stage deletes files on purpose, so those are no loss.
     fn add_losses_of_deletion(&mut self) -> rusqlite::Result<()> {
-        if self.observed.changed.is_empty() || self.surroundings.in_stage {
+        if self.observed.changed.is_empty() {
             return Ok(());
         }
-        let members = self.member_names()?;
-        self.store.add_deletion(self.state, &members)
+        if let Some(survived) = self.observed.set_back_to {
+            return self.store.add_guests_of_newer_database(self.state, survived);
+        }
+        // A stage deletes files on purpose, so those are no loss.
+        if self.surroundings.in_stage {
+            return Ok(());
+        }
+        let owners = self.owners()?;
+        let mut rewritten = self.observed.changed.clone();
+        rewritten.retain(|path| self.previous.rows.contains_key(*path));
+        // During a gap, a member may have been emptied, removed and added again.
+        let follows_gap = self.state.coverage().gap_before(self.batch()).is_some();
+        if follows_gap && matches!(owners, Owners::Members(_)) {
+            rewritten.clear();
+        }
+        self.store.add_deletion(self.state, &owners, &rewritten)
     }
 
-    /// The names in the nodelist. If corosync.conf was deleted too, only a host that is leaving has
-    /// stopped its corosync.
-    fn member_names(&self) -> rusqlite::Result<BTreeSet<String>> {
-        let Surroundings { is_quorate, names, .. } = self.surroundings;
+    /// If corosync.conf was deleted too, only a host that is leaving has stopped its corosync.
+    fn owners(&self) -> rusqlite::Result<Owners> {
+        let Surroundings { is_quorate, names, hostname, .. } = self.surroundings;
         Ok(match recorded_conf(&self.store)?.as_ref().and_then(ConfFile::config) {
-            Some(config) => config.nodes.iter().map(|node| node.name.to_string()).collect(),
-            None if *is_quorate => names.values().cloned().collect(),
-            None => BTreeSet::new(),
+            Some(config) => {
+                Owners::Members(config.nodes.iter().map(|node| node.name.to_string()).collect())
+            }
+            None if *is_quorate => Owners::Members(names.values().cloned().collect()),
+            None => Owners::Standalone(hostname.clone()),
         })
     }
 
     /// Returns the lost writes that remain.
     fn drop_settled_losses(&mut self) -> rusqlite::Result<Vec<Loss>> {
+        self.store.remove_unwitnessed_losses()?;
         let mut lost = Vec::new();
         for loss in self.store.losses()? {
             if loss.is_restored || is_settled_by_peer(&loss, self.surroundings) {

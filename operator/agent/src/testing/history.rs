@@ -18,6 +18,12 @@ pub struct Database {
 }
 
 impl Database {
+    /// The same rows in another file.
+    pub fn in_file(mut self, file: &str) -> Self {
+        file.clone_into(&mut self.listing.file);
+        self
+    }
+
     /// One write by a node, at a time in seconds since 1970.
     pub fn write(&mut self, path: &str, content: Content, writer: u32, mtime: i64) {
         let stamp = Stamp { version: self.listing.tip.version + 1, writer, mtime };

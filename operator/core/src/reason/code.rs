@@ -375,7 +375,7 @@ codes! {
     FilesDeleted: Critical, Other, [],
         [GuestWithoutConfig, HaStateNotReached, CertificateMissing, HostKeyChanged, RootKeyUnknown,
             ClusterKeysRefused, LoginFails, ProxyFails],
-        "A member's directory in /etc/pve was deleted with its guests. The history has the files.";
+        "Guests have vanished with a node's directory in /etc/pve, or with an older config.db. The history has the files.";
     GuestWithoutConfig: Warning, Other, [], [HaStateNotReached],
         "A guest runs on a node that lacks its configuration, and is not migrating. Or the node cannot check that.";
     HaStateNotReached: Warning, Other, [], [],

@@ -34,7 +34,7 @@ pub struct HostHealth {
     /// The writes that a merge has undone.
     #[doc(hidden)]
     pub lost_writes: Vec<LostWrite>,
-    /// Those of them that had moved or deleted a guest, by their IDs.
+    /// Those of them that had moved a guest, or had deleted a guest or a file, by their IDs.
     #[doc(hidden)]
     pub lost_removals: BTreeMap<String, Removal>,
     /// The guests whose earlier configurations the host offers to restore, by the offers' IDs.

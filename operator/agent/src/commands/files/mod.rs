@@ -220,9 +220,10 @@ fn dismiss(
             Some(Conflict::BothChanged) => ", which conflicts with the present version",
             Some(Conflict::IdInUse) => ", whose ID another guest has",
         };
+        let change = if loss.deleted().is_some() { "deletion" } else { "change" };
         writeln!(
             out,
-            "{}: the change of {}{reason}",
+            "{}: the {change} of {}{reason}",
             loss.write.item,
             print::writing(&loss.write.lost)
         )?;

@@ -126,12 +126,24 @@ impl Planner<'_> {
                         }
                         None => format!("{item} conflicts with the present version"),
                     };
+                    let repeat = match loss.deleted() {
+                        Some(deleted) if deleted == *item => "delete it again".to_owned(),
+                        Some(deleted) => format!("take the lost side, which deletes {deleted},"),
+                        None => "take the lost side".to_owned(),
+                    };
                     format!(
-                        "{what}; take the lost side with `{restore} --lost`, or keep the present one with `{dismiss}`"
+                        "{what}; {repeat} with `{restore} --lost`, or keep the present one with `{dismiss}`"
                     )
                 }
                 Some(Conflict::BothChanged) | None => {
+                    let planned = self.plan.restorations.len();
                     self.add(request)?;
+                    let is_planned = self.plan.restorations.len() > planned;
+                    if let Some(deleted) = loss.deleted().filter(|_| is_planned) {
+                        self.plan.warnings.push(format!(
+                            "the lost change was a deletion, so this deletes {deleted} on all nodes"
+                        ));
+                    }
                     continue;
                 }
             };

@@ -2,7 +2,7 @@
 
 use super::facts::HostFacts;
 use crate::conf::quorum::is_quorate;
-use crate::pve::history::loss::{Deletion, LostWrite};
+use crate::pve::history::loss::{Deletion, DeletionKind, LossDetails, LostWrite, Removal};
 use crate::reason::code::Code;
 use crate::situation::problem::{Problem, Subject, listed};
 
@@ -46,11 +46,18 @@ fn deleted_log(facts: &HostFacts<'_>) -> Option<Problem> {
 
 /// Every node has seen the deletion, so the problem is about no single node.
 fn deleted_files(facts: &HostFacts<'_>, deletion: &Deletion) -> Problem {
-    let Deletion { directory, at, node, version, guests, .. } = deletion;
-    let (name, path) = (facts.name(), format!("/etc/pve/{directory}"));
-    let what = if directory.is_empty() { "Everything in /etc/pve" } else { &path };
+    let Deletion { directory, at, node, version, guests, kind, .. } = deletion;
+    let name = facts.name();
+    let path = format!("/etc/pve/{directory}");
     let place = node.as_ref().map(|node| format!(" on {node}")).unwrap_or_default();
     let mut evidence = format!("That happened{place} at {at}.");
+    let mut headline = format!("{path} was deleted");
+    if *kind == DeletionKind::OlderDatabase {
+        "/etc/pve has gone back to an older state".clone_into(&mut headline);
+        evidence = format!("That happened at {at}, as when an old config.db is put back.");
+    } else if directory.is_empty() {
+        "Everything in /etc/pve was deleted".clone_into(&mut headline);
+    }
     if !guests.is_empty() {
         let guests = listed(guests.iter().map(|id| format!("guest {id}")));
         evidence += &format!(" It took the configuration of {guests}.");
@@ -59,16 +66,42 @@ fn deleted_files(facts: &HostFacts<'_>, deletion: &Deletion) -> Problem {
         " The history on {name} has the files. If the deletion was meant, `pvecm-agent files \
          dismiss {path}` there ends this report."
     );
-    Problem::new(Code::FilesDeleted, Subject::default(), format!("{what} was deleted"))
+    let selection = match kind {
+        DeletionKind::MemberDirectory => format!("{path} --version {version}"),
+        DeletionKind::StandaloneDirectory | DeletionKind::OlderDatabase => "--lost".to_owned(),
+    };
+    Problem::new(Code::FilesDeleted, Subject::default(), headline)
         .because(evidence)
-        .then(format!("run `pvecm-agent files restore {path} --version {version}` on {name}"))
+        .then(format!("run `pvecm-agent files restore {selection}` on {name}"))
+}
+
+/// The guest or file that a lost change had deleted.
+fn deleted_by(write: &LostWrite, details: &LossDetails) -> Option<String> {
+    if details.removals.get(&write.id) == Some(&Removal::Deleted) {
+        return Some(write.item.to_string());
+    }
+    details.deleted_files.get(&write.id).map(|path| format!("/etc/pve/{path}"))
+}
+
+/// Says that the changes to these items were lost, or their deletions.
+fn headline_of_loss(items: &str, count: usize, are_all_deletions: bool) -> String {
+    match (are_all_deletions, count) {
+        (false, _) => format!("Changes to {items} were lost"),
+        (true, 1) => format!("The deletion of {items} was lost"),
+        (true, _) => format!("The deletions of {items} were lost"),
+    }
 }
 
 /// All nodes of the losing side report the same writes, so the problem is about no single node.
 fn lost_writes(facts: &HostFacts<'_>, code: Code, lost: &[&LostWrite]) -> Option<Problem> {
-    let (name, subject) = (facts.name(), Subject::default().part(&lost.first()?.id));
-    let items = listed(lost.iter().map(|it| &it.item));
-    let mut headline = format!("Changes to {items} were lost");
+    let name = facts.name();
+    let subject = Subject::default().part(&lost.first()?.id);
+    let deleted: Vec<String> =
+        lost.iter().filter_map(|write| deleted_by(write, facts.loss_details?)).collect();
+    let names: Vec<String> = lost.iter().map(|write| write.item.to_string()).collect();
+    let are_all_deletions = deleted == names;
+    let items = listed(names);
+    let mut headline = headline_of_loss(&items, lost.len(), are_all_deletions);
     let mut evidence = format!(
         "The nodes changed /etc/pve while they were apart, and pmxcfs kept only the database with \
          more writes. The history on {name} has the lost versions."
@@ -76,8 +109,11 @@ fn lost_writes(facts: &HostFacts<'_>, code: Code, lost: &[&LostWrite]) -> Option
     if headline.len() > LONGEST_HEADLINE {
         let files =
             if lost.len() == 1 { "a file".to_owned() } else { format!("{} files", lost.len()) };
-        headline = format!("Changes to {files} in /etc/pve were lost");
+        headline = headline_of_loss(&format!("{files} in /etc/pve"), lost.len(), are_all_deletions);
         evidence += &format!(" They are those of {items}.");
+    }
+    if !deleted.is_empty() {
+        evidence += &format!(" The lost side had deleted {}.", listed(deleted));
     }
     let conflicts: Vec<_> =
         lost.iter().filter(|it| it.conflict.is_some()).map(|it| &it.item).collect();

@@ -62,10 +62,15 @@ fn plan_on(
     }
     let (removed, replaced): (Vec<&LostWrite>, Vec<&LostWrite>) =
         overwrite.iter().partition(|write| health.lost_removals.contains_key(&write.id));
+    let is_deletion =
+        |write: &&LostWrite| health.lost_removals.get(&write.id) == Some(&Removal::Deleted);
+    let (deletions, versions): (Vec<&LostWrite>, Vec<&LostWrite>) =
+        dismiss.iter().copied().partition(is_deletion);
     let parts = [
         ("restore", &restore),
         ("replace the current version with the lost one for", &replaced),
-        ("give up the lost version of", &dismiss),
+        ("give up the lost version of", &versions),
+        ("give up the lost deletion of", &deletions),
     ];
     let mut steps = Vec::new();
     for (verb, writes) in parts.into_iter().filter(|(_, writes)| !writes.is_empty()) {

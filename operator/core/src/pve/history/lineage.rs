@@ -23,6 +23,8 @@ const MOST_SPANS: usize = 32;
 const MOST_DROPPED: usize = 64;
 /// The writer of a pmxcfs in local mode.
 const LOCAL_MODE: u32 = 0;
+/// pmxcfs needs this many writes to create a database and import corosync.conf.
+const WRITES_OF_CREATION: u64 = 3;
 
 /// Identifies one write to a database.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -33,6 +35,22 @@ pub struct Stamp {
     pub writer: u32,
     /// Its time in seconds since 1970.
     pub mtime: i64,
+}
+
+#[doc(hidden)]
+impl Stamp {
+    /// Stands for a change that came with another database, and that no write has made.
+    #[must_use]
+    pub const fn without_write(mtime: i64) -> Self {
+        Self { version: 0, writer: LOCAL_MODE, mtime }
+    }
+
+    /// Whether a database with this last write is as pmxcfs has created it. A member's has only
+    /// corosync.conf then, until it gets the others' copy.
+    #[must_use]
+    pub const fn is_of_new_database(self) -> bool {
+        self.writer == LOCAL_MODE && self.version <= WRITES_OF_CREATION
+    }
 }
 
 /// A range of writes in one database, and the only nodes that can have made them.
@@ -84,6 +102,12 @@ impl Listing {
     fn not_in<'a>(&'a self, other: &'a Self) -> impl Iterator<Item = Stamp> + 'a {
         let differs = |(path, stamp): &(&String, &Stamp)| other.rows.get(*path) != Some(*stamp);
         self.rows.iter().filter(differs).map(|(_, stamp)| *stamp)
+    }
+
+    /// The number of the newest row that `other` has too.
+    fn newest_in(&self, other: &Self) -> Option<u64> {
+        let kept = self.rows.iter().filter(|(path, stamp)| other.rows.get(*path) == Some(*stamp));
+        kept.map(|(_, stamp)| stamp.version).max()
     }
 }
 
@@ -198,15 +222,34 @@ impl Lineage {
         self.spans.drain(..self.spans.len().saturating_sub(MOST_SPANS));
     }
 
-    fn merge(&self, old: &Listing, new: &Listing, group: &Group) -> Merge {
-        let shared_with = |peer: &u32| (*peer, self.shared.get(peer).copied().unwrap_or(0));
-        let shared: BTreeMap<u32, u64> = if group.peers.is_empty() {
-            self.shared.clone()
-        } else {
-            group.peers.iter().map(shared_with).collect()
+    /// For each node whose database this host may have got: the last write that it is known to have got.
+    fn shared_with(&self, peers: &BTreeSet<u32>) -> BTreeMap<u32, u64> {
+        if peers.is_empty() {
+            return self.shared.clone();
+        }
+        peers.iter().map(|peer| (*peer, self.shared.get(peer).copied().unwrap_or(0))).collect()
+    }
+
+    /// The newest row that is left, if `new` is an earlier state of `old`, such as a backup. It then
+    /// lacks a write that all nodes had, which no merge explains. Call before [`Self::observe`].
+    #[doc(hidden)]
+    #[must_use]
+    pub fn set_back_to(&self, old: &Listing, new: &Listing, peers: &BTreeSet<u32>) -> Option<u64> {
+        let on_all_nodes = self.shared_with(peers).into_values().fold(old.tip.version, u64::min);
+        let has_gone_back = |(path, now): (&String, &Stamp)| {
+            let before = old.rows.get(path);
+            before.is_some_and(|it| now.version < it.version && it.version <= on_all_nodes)
         };
-        let kept = old.rows.iter().filter(|(path, stamp)| new.rows.get(*path) == Some(*stamp));
-        let survived = kept.map(|(_, stamp)| stamp.version).max().unwrap_or(0);
+        if new.tip.version < on_all_nodes || new.rows.iter().any(has_gone_back) {
+            old.newest_in(new)
+        } else {
+            None
+        }
+    }
+
+    fn merge(&self, old: &Listing, new: &Listing, group: &Group) -> Merge {
+        let shared = self.shared_with(&group.peers);
+        let survived = old.newest_in(new).unwrap_or(0);
         let is_proven = new.not_in(old).chain([new.tip]).any(|it| it.version <= old.tip.version);
         let (tip, is_replaced) = (old.tip.version, old.file != new.file);
         let mut merge =

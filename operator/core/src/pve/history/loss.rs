@@ -65,8 +65,23 @@ impl Removal {
     }
 }
 
-/// A member's directory was deleted with its guests, which Proxmox VE never does. Its files count as
-/// lost writes.
+/// How guests have vanished without being destroyed.
+#[doc(hidden)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum DeletionKind {
+    /// A member's directory was deleted. All its files are missed.
+    #[default]
+    MemberDirectory,
+    /// A standalone host's own directory was deleted. Only its guests are missed, because its keys and
+    /// certificates would be wrong after a join.
+    StandaloneDirectory,
+    /// An older config.db was put back. Only the guests that it lacks are missed.
+    OlderDatabase,
+}
+
+/// Guests have vanished in a way in which Proxmox VE never removes them. Their files count as lost
+/// writes.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
@@ -83,16 +98,22 @@ pub struct Deletion {
     pub guests: BTreeSet<u32>,
     /// The IDs of its lost writes.
     pub writes: BTreeSet<String>,
+    /// What has happened.
+    #[doc(hidden)]
+    pub kind: DeletionKind,
 }
 
 /// What a host's history knows about the causes of its lost writes.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct LossDetails {
-    /// The lost moves and deletions of guests, by the IDs of their writes.
+    /// The lost moves of guests and deletions of guests or files, by the IDs of their writes.
     pub removals: BTreeMap<String, Removal>,
     /// The deletion that has caused some of them.
     pub deletion: Option<Deletion>,
+    /// The file other than a guest's configuration that a lost change had deleted, by the ID of its write.
+    #[doc(hidden)]
+    pub deleted_files: BTreeMap<String, String>,
 }
 
 /// One file of a lost write, by the digests of its contents. `None` means that it does not exist.

@@ -204,3 +204,35 @@ fn all_of_etc_pve_comes_back_but_a_renamed_or_removed_node_is_no_deletion() {
     assert_eq!(node.read("storage.cfg"), file("dir: local\n"));
     assert_eq!(node.poll().lost, []);
 }
+
+#[test]
+fn a_lost_deletion_is_called_one_before_it_is_repeated() {
+    let mut node = Node::new();
+    node.lose(|node| node.delete("storage.cfg"), &[]);
+    let problems = node.problems();
+    assert!(problems.starts_with("The deletion of /etc/pve/storage.cfg was lost"), "{problems}");
+    let skipped = run(&node, "restore --lost");
+    assert!(skipped.contains("n1 had deleted it; delete it again with"), "{skipped}");
+    let listed = super::answer(&node, "dismiss", false);
+    assert!(listed.starts_with("/etc/pve/storage.cfg: the deletion of"), "{listed}");
+    assert_eq!(node.read("storage.cfg"), file("dir: local\n"));
+    let repeated = run(&node, "restore storage.cfg --lost");
+    assert!(repeated.contains("this deletes /etc/pve/storage.cfg on all nodes"), "{repeated}");
+    assert_eq!(node.read("storage.cfg"), Content::Absent);
+}
+
+#[test]
+fn only_the_command_repeats_a_lost_deletion_of_firewall_rules() {
+    const RULES: &str = "firewall/100.fw";
+    let mut node = with_guest();
+    node.save(RULES, "rules");
+    let report = node.lose(|node| node.delete(RULES), &[]);
+    let problems = node.problems();
+    assert!(problems.contains("had deleted /etc/pve/firewall/100.fw"), "{problems}");
+    let refusal = node.repair(&[].into(), &ids(&report)).unwrap_err().to_string();
+    assert!(refusal.contains("had deleted /etc/pve/firewall/100.fw"), "{refusal}");
+    assert_eq!(node.read(RULES), file("rules"));
+    let repeated = run(&node, "restore 100 --lost");
+    assert!(repeated.contains("this deletes /etc/pve/firewall/100.fw on all nodes"), "{repeated}");
+    assert_eq!(node.read(RULES), Content::Absent);
+}
