@@ -102,9 +102,9 @@ impl Link {
     }
 }
 
-/// Joins the cluster. Connects to corosync as soon as it runs, and keeps the tree in sync with the
-/// other members.
-pub fn enter(cfs: &Arc<Cfs>) {
+/// Joins the cluster. Connects to corosync after `delay`, as soon as it runs, and keeps the tree in
+/// sync with the other members.
+pub fn enter(cfs: &Arc<Cfs>, delay: Duration) {
     let config = cfs.state().tree.file(CONF).unwrap_or_default().to_vec();
     if confsync::sync(&config, &cfs.setup.corosync_conf) {
         confsync::reload();
@@ -118,7 +118,10 @@ pub fn enter(cfs: &Arc<Cfs>) {
     });
     let merger = Arc::clone(cfs);
     thread::spawn(move || merger.retry_stalled_merges());
-    group::connect(sender);
+    thread::spawn(move || {
+        thread::sleep(delay);
+        group::connect(sender);
+    });
 }
 
 impl Cfs {

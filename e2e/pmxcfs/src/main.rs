@@ -3,6 +3,7 @@
 use std::net::{IpAddr, ToSocketAddrs};
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::time::Duration;
 
 use anyhow::{Context, Result};
 use clap::Parser;
@@ -45,6 +46,9 @@ struct Options {
     /// Flush each new database before it replaces the old one. A power cut could otherwise leave zeros
     #[arg(long, env = "PMXCFS_STANDIN_FLUSH")]
     flush: bool,
+    /// Keep a new database empty for this long before connecting to corosync, as pmxcfs may
+    #[arg(long, env = "PMXCFS_STANDIN_JOIN_DELAY", value_name = "SECONDS", default_value_t = 0)]
+    join_delay: u64,
     /// Set by the parent that waits for the mount
     #[arg(long, hide = true)]
     detached: bool,
@@ -80,9 +84,9 @@ fn run(options: &Options) -> Result<()> {
         store,
     };
     daemon::clear_mount_point(&options.mount)?;
-    let tree = match setup.store.load()? {
-        Some(tree) => tree,
-        None => first_tree(&setup, options.local)?,
+    let (tree, delay) = match setup.store.load()? {
+        Some(tree) => (tree, Duration::ZERO),
+        None => (first_tree(&setup, options.local)?, Duration::from_secs(options.join_delay)),
     };
     let clustered = tree.file("corosync.conf").is_some() && !options.local;
     if options.local && tree.file("corosync.conf").is_some() {
@@ -90,7 +94,7 @@ fn run(options: &Options) -> Result<()> {
     }
     let cfs = Arc::new(Cfs::new(setup, tree, clustered));
     if clustered {
-        cluster::enter(&cfs);
+        cluster::enter(&cfs, delay);
     }
     let session = mount::mount(Arc::clone(&cfs), &options.mount)
         .with_context(|| format!("mounting {}", options.mount.display()))?;

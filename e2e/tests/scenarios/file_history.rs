@@ -13,8 +13,8 @@ use serde_json::{Value, json};
 
 use crate::approval::plugin;
 use crate::support::{
-    CLUSTER, HOSTS, WRITES, apply, assert_no_lost_write, cluster_of, faults, journals, kubectl,
-    wait_for, wait_ready,
+    CLUSTER, WRITES, apply, assert_no_lost_write, cluster_of, faults, journals, kubectl, wait_for,
+    wait_ready,
 };
 
 const REPORTED_WITHIN: Duration = Duration::from_secs(30);
@@ -75,9 +75,6 @@ fn guests_that_were_deleted_or_migrated_during_an_absence_stay_so() -> Result<()
     create_guest(&lab, "n1", 102)?;
     expect(&lab, &["repair", CLUSTER, "--yes"], "Healthy")?;
     n1.sh("test ! -e /etc/pve/local/qemu-server/100.conf; test -e /etc/pve/nodes/n2/qemu-server/101.conf")?;
-    for name in HOSTS {
-        lab.host(name)?.sh("pvecm-agent files status | grep -x 'Lost writes *0'")?;
-    }
     assert_no_lost_write(&lab)
 }
 

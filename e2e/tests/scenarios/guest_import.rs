@@ -1,6 +1,7 @@
 //! A host joins with its guests and a local storage. The lab runs no guests, so the scenarios check
 //! their files.
 
+mod empty_database;
 mod interruptions;
 mod merge;
 
@@ -176,7 +177,8 @@ fn wait_asked(lab: &Lab) -> Result<String> {
     })
 }
 
-fn approve_next(lab: &Lab) -> Result<String> {
+/// Approves the next change that waits for approval, and returns its name.
+pub fn approve_next(lab: &Lab) -> Result<String> {
     let change = wait_asked(lab)?;
     ask(lab, &["approve", &change])?;
     Ok(change)

@@ -10,6 +10,7 @@ use pvecm_e2e::wait::wait_until;
 use serde_json::{Value, json};
 
 use crate::full_restart::ask;
+use crate::guest_import::approve_next;
 use crate::removal::{authorizes, of, votes, wait_standalone};
 use crate::support::{
     CLUSTER, HOSTS, apply, assert_no_lost_write, changes, formed, get, kubectl, now_ms,
@@ -51,12 +52,13 @@ fn a_member_becomes_standalone_with_its_guests_and_rejoins() -> Result<()> {
     n3.boot()?;
     assert_standalone_with_guest(&lab, "n3", 103)?;
 
-    // n3 rejoins under its name once it has no guest, and receives the cluster's /etc/pve.
+    // n3 rejoins under its name with its guest, and receives the cluster's /etc/pve.
     apply(&lab, &of(&HOSTS))?;
     wait_stalled_with(&lab, "GuestsOnJoiner", &["103"])?;
+    delay_join(&lab, "n3")?;
     let began = now_ms();
-    n3.run(&["rm", "/etc/pve/nodes/n3/qemu-server/103.conf"])?;
-    remember_guests(lab.state(), &n3)?;
+    state(&lab, "n3", &json!({"importGuests": true}))?;
+    approve_next(&lab)?;
     wait_until(LONG, "n3 to be a member again", || match votes(&n1) {
         Some((3, 3)) => Ok(()),
         other => Err(format!("{other:?}")),
@@ -67,8 +69,14 @@ fn a_member_becomes_standalone_with_its_guests_and_rejoins() -> Result<()> {
     ensure!(node["name"] == "n3" && node["nodeId"] == 4, "{node}");
     n3.sh("test ! -e /etc/pve/own-n3 && test -e /etc/pve/own-n1 && touch /etc/pve/again")?;
     n1.run(&["rm", "/etc/pve/again"])?;
+    n1.run(&["grep", "-x", "name: of-n3", "/etc/pve/nodes/n3/qemu-server/103.conf"])?;
     assert_no_lost_write(&lab)?;
     undisturbed_but_for(&lab, "n1", began, &[&[1, 2, 4]])
+}
+
+/// Lets the stand-in for pmxcfs keep its empty database until the history has looked at it.
+fn delay_join(lab: &Lab, host: &str) -> Result<()> {
+    lab.host(host)?.run(&["systemctl", "set-environment", "PMXCFS_STANDIN_JOIN_DELAY=4"]).map(drop)
 }
 
 /// The commands that detect each step of a separation, in order.

@@ -285,10 +285,17 @@ pub fn assert_no_alarm(lab: &Lab) -> Result<()> {
     Ok(())
 }
 
-/// Checks that no write to /etc/pve has ever been listed as lost.
+/// Checks that no write to /etc/pve has ever been listed as lost, and that no history has one.
 pub fn assert_no_lost_write(lab: &Lab) -> Result<()> {
     let listed = json!([faults(lab, "problems")?, faults(lab, "problemHistory")?]).to_string();
-    ensure!(!listed.contains("ChangesLost"), "a false report of a loss: {listed}");
+    let is_listed = listed.contains("ChangesLost") || listed.contains("FilesDeleted");
+    ensure!(!is_listed, "a false report of a loss: {listed}");
+    // The status follows the histories only after some seconds, and leaves out standalone hosts.
+    for host in lab.hosts() {
+        let status = host.run(&["pvecm-agent", "files", "status"])?;
+        let has_none = status.lines().any(|line| line == "Lost writes     0");
+        ensure!(has_none, "a false loss in the history on {}:\n{status}", host.name());
+    }
     Ok(())
 }
 
