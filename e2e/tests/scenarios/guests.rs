@@ -21,12 +21,13 @@ fn a_running_guest_survives_restores_and_the_deletion_of_its_directory() -> Resu
     n2.sh("qm create 101 --name web; qm start 101")?;
     n3.sh("pct create 301 --hostname db; pct start 301")?;
     let before_migration = recorded_moment(&lab, "301")?;
-    n2.sh("qm set 101 --cores 64; qm migrate 101 n3 --online")?;
+    n2.sh("qm set 101 --cores 64 --delete net0; qm migrate 101 n3 --online")?;
 
     // A restore that moved the configuration back would let n2 start the guest a second time.
     try_restore(&n1, &format!("/etc/pve/nodes --at '{before_migration}' --delete"))?;
     n2.sh("! qm start 101")?;
     n3.sh("qm status 101 | grep running; ! grep cores /etc/pve/local/qemu-server/101.conf")?;
+    n3.sh("grep net0 /run/pve-standin/101.hardware")?;
     remember_guests(lab.state(), &n3)?;
     judge(&lab, &HOSTS)?;
     assert_no_alarm(&lab)?;
@@ -68,6 +69,49 @@ fn a_restore_spares_a_locked_guest_and_a_new_guest_with_an_old_id() -> Result<()
     remember_guests(lab.state(), &n2)?;
     let refusal = try_restore(&n1, &format!("106 --at '{before_destruction}'"))?;
     ensure!(refusal.contains("--as-id"), "{refusal}");
+    judge(&lab, &HOSTS)?;
+    assert_no_alarm(&lab)
+}
+
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn a_restore_takes_back_settings_and_leaves_the_volumes() -> Result<()> {
+    let lab = formed("guests-settings")?;
+    let n1 = lab.host("n1")?;
+    let n2 = lab.host("n2")?;
+    let file = "/etc/pve/local/qemu-server/101.conf";
+    n2.sh("qm create 101 --memory 512 --scsi1 local:1; qm start 101")?;
+    let at_first = recorded_moment(&lab, "101")?;
+    let change = |command: &str| {
+        n2.sh(command)?;
+        lab.on_every_host(|host| host.sh("pvecm-agent files log 101").map(drop))
+    };
+    change("qm set 101 --memory 64 --delete scsi1")?;
+    change("qm disk move 101 scsi0 nas")?;
+
+    // The guest's own node calls `qm` without SSH.
+    let printed = try_restore(&n2, "101")?;
+    for part in ["In effect now: memory, scsi1.", "scsi0 keeps the volume nas:"] {
+        ensure!(printed.contains(part), "{printed}");
+    }
+    n2.sh(&format!("grep scsi1 /run/pve-standin/101.hardware; ! grep PENDING {file}"))?;
+
+    change("qm set 101 --memory 64; qm stop 101; qm start 101")?;
+    let printed = try_restore(&n1, "101")?;
+    ensure!(printed.contains("Waiting for its next start: memory."), "{printed}");
+
+    change("qm suspend 101 --todisk 1")?;
+    ensure!(try_restore(&n1, &format!("101 --at '{at_first}'"))?.contains("is hibernated"));
+    change("qm start 101; qm stop 101; qmrestore $(vzdump 101) 101 --force 1; qm start 101")?;
+    ensure!(try_restore(&n1, "101")?.contains("was restored from a backup"));
+
+    n2.sh("qm create 102")?;
+    recorded_moment(&lab, "102")?;
+    n2.sh("qm destroy 102")?;
+    ensure!(try_restore(&n1, "102")?.contains("was destroyed, which has deleted its disks"));
+
+    n2.sh("qm migrate 101 n3 --online")?;
+    remember_guests(lab.state(), &lab.host("n3")?)?;
     judge(&lab, &HOSTS)?;
     assert_no_alarm(&lab)
 }

@@ -110,7 +110,11 @@ fn the_spec_decides_a_conflict() -> Result<()> {
     n3.cut(Net0)?;
     force_quorum(&lab, "n3")?;
     for host in [&n1, &n3] {
-        wait_for(&lab, host.name(), "cd /etc/pve; hostname > nodes/n1/qemu-server/101.conf")?;
+        wait_for(
+            &lab,
+            host.name(),
+            "cd /etc/pve; echo \"tags: $(hostname)\" >> nodes/n1/qemu-server/101.conf",
+        )?;
         create_guest(&lab, host.name(), 100)?;
     }
     write_status(&lab, "n3", 20)?;
@@ -130,5 +134,5 @@ fn the_spec_decides_a_conflict() -> Result<()> {
         json!({"spec": {"repairs": {"keepCurrent": [lost[0]["id"]], "keepLost": [lost[1]["id"]]}}});
     kubectl(&lab, &["patch", "pvecluster", CLUSTER, "--type=merge", "-p", &patch.to_string()])?;
     repair(&lab, &[("n3", 100)])?;
-    n3.sh("grep -x n1 /etc/pve/nodes/n1/qemu-server/101.conf").map(drop)
+    n3.sh("grep -x 'tags: n1' /etc/pve/nodes/n1/qemu-server/101.conf").map(drop)
 }

@@ -1,8 +1,9 @@
-//! Finds the running guests by the same signs as `qm` and `pct`, and takes their locks.
+//! Finds the running guests by the same signs as `qm` and `pct`, takes their locks, and calls these programs.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
 use std::io::{self, BufRead as _, BufReader};
+use std::net::IpAddr;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
@@ -13,9 +14,17 @@ use pvecm_core::pve::history::paths::configured_guest;
 
 use super::archive::entries;
 use super::atomic_file::read_optional;
+use super::command::{self, in_own_unit};
 use super::lock_directory::{create_if_missing, with_path};
 use super::pmxcfs::lock_file;
-use crate::ports::{ConfLock, Guests};
+use super::trials::login::ssh;
+use crate::ports::{CommandError, ConfLock, Guests, SetCommand};
+
+/// Proxmox VE's lists of this node's tasks, with the older ones first.
+const TASK_LISTS: [&str; 3] =
+    ["var/log/pve/tasks/index.1", "var/log/pve/tasks/index", "var/log/pve/tasks/active"];
+/// The answer to a restore goes through corosync, so it stays short.
+const MOST_DESTROYED: usize = 64;
 
 /// Implements [`Guests`] for one machine.
 #[derive(Debug)]
@@ -94,6 +103,26 @@ fn container_of(socket: &str) -> Option<u32> {
     name.strip_suffix("/command")?.parse().ok()
 }
 
+/// The guest and the start time of a destruction that has succeeded. The line of a task begins with
+/// `UPID:node:pid:pstart:starttime:type:id:user:`, and ends with its result.
+fn destruction(line: &str) -> Option<(u32, i64)> {
+    let fields: Vec<&str> = line.splitn(8, ':').collect();
+    let [_, _, _, _, started, "qmdestroy" | "vzdestroy", id, rest] = fields[..] else {
+        return None;
+    };
+    let has_succeeded = rest.ends_with(" OK") || rest.contains(" WARNINGS: ");
+    Some((id.parse().ok()?, i64::from_str_radix(started, 16).ok()?)).filter(|_| has_succeeded)
+}
+
+/// `qm` names the cause between a general first line and its usage.
+fn refusal(error: CommandError) -> io::Error {
+    let CommandError::Failed { stderr: Some(_), output, .. } = error else {
+        return io::Error::other(error);
+    };
+    let causes = output.lines().filter(|line| !line.is_empty() && !line.contains("[OPTIONS]"));
+    io::Error::other(causes.take(4).collect::<Vec<_>>().join(" "))
+}
+
 impl Guests for RealGuests {
     fn running_guests(&self) -> Option<BTreeSet<u32>> {
         Some(&self.virtual_machines().ok()? | &self.containers().ok()?)
@@ -112,6 +141,31 @@ impl Guests for RealGuests {
             Ok(lock) => Ok(Box::new(lock)),
             Err(error) => Err(with_path(&path, &error)),
         }
+    }
+
+    fn destroyed_guests(&self) -> BTreeMap<u32, i64> {
+        let mut destroyed = Vec::new();
+        for list in TASK_LISTS {
+            let bytes = read_optional(&self.root.join(list)).ok().flatten().unwrap_or_default();
+            destroyed.extend(String::from_utf8_lossy(&bytes).lines().filter_map(destruction));
+        }
+        destroyed.sort_by_key(|(_, time_secs)| *time_secs);
+        destroyed.split_off(destroyed.len().saturating_sub(MOST_DESTROYED)).into_iter().collect()
+    }
+
+    fn set_guest(&self, set: &SetCommand, address: Option<IpAddr>) -> io::Result<()> {
+        let script = format!("{} --digest={}", set.line(), set.digest);
+        let command = if let Some(address) = address {
+            let known_hosts = self.root.join(format!("etc/pve/nodes/{}/ssh_known_hosts", set.node));
+            let known_hosts = Some(known_hosts.as_path()).filter(|path| path.is_file());
+            ssh(&set.node, address, known_hosts, None, &script)
+        } else {
+            let mut shell = in_own_unit(Path::new("/bin/sh"));
+            // systemd would replace the variables in a value.
+            shell.args(["-c", &script.replace('$', "$$")]);
+            shell
+        };
+        command::run(command).map_err(refusal)
     }
 }
 
@@ -174,6 +228,17 @@ mod tests {
         assert_eq!(guests.running_guests(), Some([100].into()), "the guest has started again");
         fs::remove_dir_all(path("proc/8")).unwrap();
         assert_eq!(guests.running_guests(), Some([].into()), "its process has ended");
+    }
+
+    #[test]
+    fn only_a_destruction_that_has_succeeded_counts() {
+        let task = |kind, id, end| format!("UPID:n1:0A:0B:0000{id}:{kind}:{id}:root@pam: {end}\n");
+        let index = task("qmdestroy", 100, "0C OK")
+            + &task("qmdestroy", 101, "0C VM 101 is running - destroy failed")
+            + &task("qmstart", 102, "0C OK");
+        let active = task("vzdestroy", 200, "1 0C WARNINGS: 1") + &task("qmdestroy", 103, "0");
+        let (_root, guests) = machine(&[(TASK_LISTS[1], &index), (TASK_LISTS[2], &active)]);
+        assert_eq!(guests.destroyed_guests(), [(100, 0x100), (200, 0x200)].into());
     }
 
     #[test]

@@ -49,6 +49,11 @@ pub enum HistoryError {
     /// A file is no longer the one that was shown or approved.
     #[error("/etc/pve/{0} has changed meanwhile; run the command again to see the new difference")]
     Changed(String),
+    /// The settings would change in another way than was shown or approved.
+    #[error(
+        "guest {0} was edited, started or stopped meanwhile; run the command again to see the new difference"
+    )]
+    GuestChanged(u32),
     /// A change names something else than a guest's lost write in that state.
     #[error("{0} is not a lost write of a guest that this host can restore")]
     NotRestorable(String),

@@ -8,6 +8,7 @@ pub(crate) mod coverage;
 mod deletions;
 mod error;
 pub(crate) mod guests;
+pub(crate) mod hot_plug;
 mod losses;
 mod recent;
 #[cfg(test)]

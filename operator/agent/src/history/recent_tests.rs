@@ -7,6 +7,7 @@ use super::HistoryError;
 use super::recorder::Recorder;
 use super::tests::{DAY_MS, GUEST, Node, file};
 use crate::ports::Content;
+use crate::testing::Database;
 
 const WEB: &str = "name: web\nmemory: 512\nsmbios1: uuid=a\n";
 const ON_N2: &str = "nodes/n2/qemu-server/100.conf";
@@ -14,7 +15,6 @@ const RULES: &str = "firewall/100.fw";
 
 impl Node {
     fn changes(&mut self) -> Vec<GuestChange> {
-        // After a restore, the first poll only finds that the store is newer.
         self.poll();
         self.poll();
         self.recorder.guest_changes()
@@ -52,10 +52,43 @@ fn the_status_names_settings_but_has_no_value_and_no_backup() {
     let names = ["cipassword", "description", "other lines", "scsi0", "snapshots"];
     assert_eq!(changes[1].settings, names);
     assert_eq!(changes[1].name.as_deref(), Some("web"));
-    assert_eq!(changes[1].restore.as_ref().unwrap().warnings.len(), 2);
+    assert_eq!(changes[1].restore.as_ref().unwrap().warnings.len(), 3);
     assert!(!format!("{changes:?}").contains("secret"), "{changes:?}");
     node.take_back(&changes[1]).unwrap();
-    assert_eq!([node.read(GUEST), node.read(ON_N2)], [Content::Absent, file(WEB)]);
+    let left = format!("{WEB}secret:x\nscsi0: secret:disk\n\n[secret]\nsecret: a\n");
+    assert_eq!([node.read(GUEST), node.read(ON_N2)], [Content::Absent, file(&left)]);
+}
+
+#[test]
+fn the_page_restores_settings_by_the_rule_of_the_command() {
+    let mut node = with_guest();
+    node.edit_guest("scsi0: local:old\n");
+    node.edit_guest("cores: 2\nscsi0: local:old\n");
+    let moved = "scsi0: nas:new\nunused0: local:old\n";
+    let changes = node.edit_guest(&format!("cores: 2\n{moved}"));
+    assert_eq!(changes[0].restore, None, "a disk move cannot be taken back");
+    node.fake.world().processes.here.insert(100);
+    node.take_back(&changes[1]).unwrap();
+    assert_eq!(
+        node.read(GUEST),
+        file(&format!("{WEB}cores: 2\n{moved}\n[PENDING]\ndelete: cores\n"))
+    );
+    assert_eq!(node.changes()[0].settings, ["cores (pending)"]);
+}
+
+#[test]
+fn a_host_that_joins_no_longer_lists_the_changes_of_its_former_database() {
+    let mut node = with_guest();
+    let Content::File(conf) = node.read("corosync.conf") else { panic!() };
+    let other_cluster =
+        String::from_utf8(conf).unwrap().replace("cluster_name: c", "cluster_name: d");
+    let mut database = Database::default();
+    (0..50).for_each(|_| database.write("corosync.conf", file(&other_cluster), 2, 0));
+    database.write("storage.cfg", file(""), 2, 0);
+    node.fake.world().history.database = Some(database);
+    assert_eq!(node.changes(), []);
+    node.write("nodes/n2/lxc/200.conf", "hostname: ct\n");
+    assert_eq!(node.changes().len(), 1);
 }
 
 #[test]

@@ -75,7 +75,11 @@ impl Recorder {
         if !surroundings.is_writable || self.read_only_ms.is_none() {
             self.read_only_ms = Some(host.clock.now().millis);
         }
-        let recorded = self.record(host, surroundings, Cause::Write);
+        let mut recorded = self.record(host, surroundings, Cause::Write);
+        // A command has written the store. The present version may be gone by the next poll.
+        if recorded.is_ok() && self.known.is_none() {
+            recorded = self.record(host, surroundings, Cause::Write);
+        }
         let failure = match recorded.and_then(|_| self.list_changes(host)) {
             Ok(()) => None,
             Err(HistoryError::Off) => {

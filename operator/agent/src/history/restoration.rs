@@ -1,7 +1,9 @@
 //! What a restore does to one guest or file. For a guest, the rule of the core decides that.
 
 use pvecm_core::pve::guest_config::GuestConfig;
-use pvecm_core::pve::history::guest::{Goal, Refusal, Timeline, Whereabouts, decide};
+use pvecm_core::pve::history::guest::{
+    Adjustment, Goal, Refusal, Timeline, Whereabouts, adjust, decide,
+};
 
 use super::guests::GuestIndex;
 use super::store::Store;
@@ -20,7 +22,7 @@ pub(crate) struct Edit {
 pub(crate) struct Request {
     /// The guest's ID, and what is to become of it.
     pub guest: Option<(u32, Goal)>,
-    /// The content for its configuration, if that is to change.
+    /// The configuration of the goal, if the present one is to change.
     pub configuration: Option<Content>,
     /// The edits of other files, such as its firewall rules.
     pub files: Vec<Edit>,
@@ -32,6 +34,8 @@ pub(crate) struct Restoration {
     pub(super) request: Request,
     /// The path of the guest's configuration afterwards.
     pub place: Option<String>,
+    /// The settings that change, unless the configuration is written as a whole.
+    pub adjustment: Option<Adjustment>,
     /// The removals come first, because pmxcfs refuses a configuration while another has its ID.
     pub edits: Vec<Edit>,
 }
@@ -40,11 +44,30 @@ impl Restoration {
     pub fn guest(&self) -> Option<&(u32, Goal)> {
         self.request.guest.as_ref()
     }
+
+    /// Whether the guest has a configuration that is only a fragment.
+    pub fn replaces_damage(&self) -> bool {
+        let is_replaced = |edit: &Edit| {
+            Some(&edit.path) == self.place.as_ref() && edit.current != Content::Absent
+        };
+        self.adjustment.as_ref().is_some_and(|it| it.replaces_file)
+            && self.edits.iter().any(is_replaced)
+    }
 }
 
 impl Request {
     pub fn of_file(edit: Edit) -> Self {
         Self { files: vec![edit], ..Self::default() }
+    }
+
+    /// The same request, for the earlier file as a whole.
+    pub fn of_whole_file(mut self) -> Self {
+        if let (Some((_, goal)), Some(_)) = (&mut self.guest, &self.configuration)
+            && let Goal::Restore(version) = *goal
+        {
+            *goal = Goal::Replace(version);
+        }
+        self
     }
 
     /// Asks the rule. `timeline` is that of the request's guest, if it has one.
@@ -93,8 +116,22 @@ impl GuestIndex<'_> {
             Ok(place) => place,
             Err(refusal) => return Ok(Err(refusal)),
         };
-        let edits = self.edits(&request, timeline.as_ref(), place.as_deref())?;
-        Ok(Ok(Restoration { request, place, edits }))
+        let mut content = request.configuration.clone();
+        let mut adjustment = None;
+        if let (Some(timeline), Some((_, goal)), Some(place), Some(Content::File(bytes))) =
+            (&timeline, &request.guest, &place, &mut content)
+        {
+            adjustment = adjust(timeline, goal, place, whereabouts);
+            let whole = || Some(timeline.file_at(goal.version()?)?.without_task());
+            let config = adjustment.as_ref().map(|it| it.config.clone()).or_else(whole);
+            // The earlier bytes may be no valid UTF-8, so they are kept if they are the result.
+            if let Some(config) = config.filter(|config| *config != GuestConfig::new(bytes)) {
+                *bytes = config.text().into();
+            }
+        }
+        let mut edits = self.edits(content, timeline.as_ref(), place.as_deref())?;
+        edits.extend(request.files.iter().cloned());
+        Ok(Ok(Restoration { request, place, adjustment, edits }))
     }
 
     /// What a request differs in from /etc/pve, whether or not it may be restored.
@@ -105,30 +142,33 @@ impl GuestIndex<'_> {
             (Some(timeline), _) => timeline.last_file(),
             (None, _) => None,
         };
-        self.edits(request, timeline.as_ref(), file.map(|file| file.path.as_str()))
+        let place = file.map(|file| file.path.as_str());
+        let mut edits = self.edits(request.configuration.clone(), timeline.as_ref(), place)?;
+        edits.extend(request.files.iter().cloned());
+        Ok(edits)
     }
 
     fn timeline_of(&self, request: &Request) -> rusqlite::Result<Option<Timeline>> {
         request.guest.as_ref().map(|(id, _)| self.timeline(*id)).transpose()
     }
 
+    /// The edits that give a guest this configuration.
     fn edits(
         &self,
-        request: &Request,
+        configuration: Option<Content>,
         timeline: Option<&Timeline>,
         place: Option<&str>,
     ) -> rusqlite::Result<Vec<Edit>> {
         let mut edits = Vec::new();
-        if let Some(content) = &request.configuration {
+        if let Some(content) = configuration {
             let present = timeline.and_then(Timeline::present);
             if let Some(left) = present.filter(|file| Some(file.path.as_str()) != place) {
                 edits.extend(self.store.edit(&left.path, Content::Absent)?);
             }
             if let Some(path) = place {
-                edits.extend(self.store.edit(path, content.clone())?);
+                edits.extend(self.store.edit(path, content)?);
             }
         }
-        edits.extend(request.files.iter().cloned());
         Ok(edits)
     }
 }

@@ -8,6 +8,7 @@ use pvecm_core::pve::history::paths::{cluster_lock, configured_guest};
 
 use super::error::HistoryError;
 use super::guests::GuestIndex;
+use super::hot_plug::{Outcome, hot_plug};
 use super::losses::Loss;
 use super::recorder::Recorder;
 use super::restoration::{Edit, Request, Restoration};
@@ -20,17 +21,24 @@ const AT_ONCE: usize = 200;
 /// Proxmox VE waits as long for its own locks.
 const LOCK_TIMEOUT_MS: u64 = 10_000;
 
+/// What a restore has done.
+#[derive(Debug)]
+pub(crate) struct Applied {
+    /// The guests that the rule has refused under their locks.
+    pub refusals: Vec<Refusal>,
+    pub outcomes: Vec<Outcome>,
+}
+
 /// Makes the edits, unless one of their files has changed. The state before and after is recorded, so
-/// that they can be undone. The rule sees each guest again under its lock. Returns those that it has
-/// refused then.
+/// that they can be undone. The rule sees each guest again under its lock.
 pub(crate) async fn apply(
     host: &Host,
     restorations: &[Restoration],
-) -> Result<Vec<Refusal>, HistoryError> {
+) -> Result<Applied, HistoryError> {
     if !host.pmxcfs.writable() {
         return Err(HistoryError::ReadOnly);
     }
-    let mut refusals = Vec::new();
+    let mut refusals: Vec<Refusal> = Vec::new();
     for some in restorations.chunks(AT_ONCE) {
         let edits = some.iter().flat_map(|it| &it.edits);
         let replaced = edits.filter(|edit| edit.current != Content::Absent);
@@ -41,7 +49,11 @@ pub(crate) async fn apply(
         let survey = if has_guests { Some(Survey::take(host, configurations).await) } else { None };
         refusals.extend(write(host, some, survey.as_ref(), &cluster_locks)?);
     }
-    Ok(refusals)
+    let is_refused = |id: u32| refusals.iter().any(|refusal| refusal.guest == id);
+    let written =
+        restorations.iter().filter(|it| !it.guest().is_some_and(|(id, _)| is_refused(*id)));
+    let outcomes = hot_plug(host, &written.collect::<Vec<_>>())?;
+    Ok(Applied { refusals, outcomes })
 }
 
 /// Takes the locks in the order of their names, so that two restores cannot wait for each other.
@@ -87,18 +99,25 @@ fn check_again<'a>(
     let index = GuestIndex::new(store)?;
     let (mut allowed, mut refusals) = (Vec::new(), Vec::new());
     for restoration in restorations {
-        let place = match index.decide(restoration.request.clone(), whereabouts)? {
-            Ok(again) => again.place,
+        let again = match index.decide(restoration.request.clone(), whereabouts)? {
+            Ok(again) => again,
             Err(refusal) => {
                 refusals.push(refusal);
                 continue;
             }
         };
+        if let Some((guest, _)) = restoration.guest()
+            && again.place == restoration.place
+            && again.adjustment.as_ref().map(|it| &it.config)
+                != restoration.adjustment.as_ref().map(|it| &it.config)
+        {
+            return Err(HistoryError::GuestChanged(*guest));
+        }
         for Edit { path, current, wanted } in &restoration.edits {
             // Taking a lock may have created a directory.
             let has_changed =
                 *wanted != Content::Directory && store.edit(path, current.clone())?.is_some();
-            if has_changed || place != restoration.place {
+            if has_changed || again.place != restoration.place {
                 return Err(HistoryError::Changed(path.clone()));
             }
         }
@@ -137,17 +156,29 @@ pub(crate) async fn restore_guests(
         let survey = Survey::take(host, BTreeSet::new()).await;
         let store = Store::open(host)?;
         let index = GuestIndex::new(&store)?;
+        let losses = requests.len();
         for (guest, id) in offers {
             requests.push(index.offered(guest, id, &host.machine.hostname())?);
         }
-        for request in requests {
+        for (position, request) in requests.into_iter().enumerate() {
             match index.decide(request, &survey.whereabouts)? {
-                Ok(restoration) => restorations.push(restoration),
+                Ok(restoration) => {
+                    let of_loss = restoration.adjustment.as_ref().filter(|_| position < losses);
+                    refusals.extend(of_loss.and_then(|it| it.remainder.clone()));
+                    restorations.push(restoration);
+                }
                 Err(refusal) => refusals.push(refusal),
             }
         }
     }
-    refusals.extend(apply(host, &restorations).await?);
+    let applied = apply(host, &restorations).await?;
+    // The cause may quote a value, which no log may have.
+    for Outcome { guest, node, waiting, .. } in
+        applied.outcomes.iter().filter(|it| it.failure.is_some())
+    {
+        tracing::warn!(guest, node, ?waiting, "Proxmox VE has not applied the pending changes");
+    }
+    refusals.extend(applied.refusals);
     refusals.into_iter().next().map_or(Ok(()), |refusal| Err(refusal.into()))
 }
 

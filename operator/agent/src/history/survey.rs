@@ -44,6 +44,9 @@ pub(crate) struct Answer {
     /// The guests whose lock it did not get.
     busy: BTreeSet<u32>,
     history: Option<Coverage>,
+    /// When its tasks have destroyed guests.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    destroyed: BTreeMap<u32, i64>,
 }
 
 /// The answers to one question, by node.
@@ -84,6 +87,7 @@ impl Question {
             }
         }
         answer.running = host.guests.running_guests();
+        answer.destroyed = host.guests.destroyed_guests();
         let state = Store::open_existing(host).and_then(|store| store.ok()?.state().ok());
         let is_on = super::settings::bounds(host).is_some();
         answer.history = state.filter(|_| is_on).map(|state| state.coverage());
@@ -97,6 +101,8 @@ pub(crate) struct Survey {
     pub whereabouts: Whereabouts,
     /// What the histories of the other nodes cover.
     pub histories: BTreeMap<String, Coverage>,
+    /// When a guest with each ID was last destroyed, as far as the nodes still know.
+    pub destroyed: BTreeMap<u32, i64>,
     host: Host,
     /// The question, if other nodes have got it.
     asked: Option<Question>,
@@ -121,12 +127,17 @@ impl Survey {
         answers.insert(surroundings.hostname, own);
         let mut whereabouts = Whereabouts::default();
         whereabouts.running.extend(surroundings.names.into_values().map(|node| (node, None)));
+        let mut destroyed = BTreeMap::new();
         for (node, answer) in answers {
+            for (guest, time_secs) in answer.destroyed {
+                let last = destroyed.entry(guest).or_insert(time_secs);
+                *last = time_secs.max(*last);
+            }
             whereabouts.running.insert(node, answer.running);
             whereabouts.busy.extend(answer.busy);
         }
         let asked = has_peers.then_some(question);
-        Self { whereabouts, histories, host: host.clone(), asked, _own_locks: locks }
+        Self { whereabouts, histories, destroyed, host: host.clone(), asked, _own_locks: locks }
     }
 
     /// Whether the other nodes still hold their locks. A second restore on this host ends that too.

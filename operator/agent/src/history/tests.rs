@@ -57,6 +57,7 @@ impl Node {
         };
         node.fake.world().millis = DAY_MS;
         node.fake.world().processes.elsewhere.insert("n2".to_owned(), [].into());
+        node.fake.world().node_addresses.insert("n2".to_owned(), [10, 0, 0, 2].into());
         node.write("corosync.conf", CONF);
         node.write("storage.cfg", "dir: local\n");
         node.set_peer(true);

@@ -1,7 +1,8 @@
 //! The guests' processes on this node, and Proxmox VE's locks on their configurations.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
+use std::net::IpAddr;
 
 use super::pmxcfs::ConfLock;
 
@@ -12,4 +13,47 @@ pub trait Guests: Send + Sync {
     /// Takes the lock under which Proxmox VE starts a guest of this node or edits it, without waiting.
     /// `configuration` is its path below /etc/pve. Dropping the guard releases the lock.
     fn lock_guest(&self, configuration: &str) -> io::Result<Box<dyn ConfLock>>;
+    /// When a task on this node last destroyed a guest with each ID, in seconds since 1970. It has only
+    /// what Proxmox VE's list of tasks still shows.
+    fn destroyed_guests(&self) -> BTreeMap<u32, i64>;
+    /// Runs the command on this node, or over SSH on the node with this address. May take half a minute.
+    fn set_guest(&self, command: &SetCommand, address: Option<IpAddr>) -> io::Result<()>;
+}
+
+/// A call of `qm set` or `pct set`.
+#[derive(Debug, Clone)]
+pub struct SetCommand {
+    /// The guest's ID.
+    pub guest: u32,
+    /// The guest's node.
+    pub node: String,
+    /// Whether the program is `pct`.
+    pub is_container: bool,
+    /// The keys with their values. `None` deletes a key.
+    pub values: BTreeMap<String, Option<String>>,
+    /// The SHA-1 digest of the configuration. Proxmox VE refuses the call if the file has changed.
+    pub digest: String,
+}
+
+impl SetCommand {
+    /// The command line for a shell, without the digest.
+    #[must_use]
+    pub fn line(&self) -> String {
+        let program = if self.is_container { "pct" } else { "qm" };
+        let mut line = format!("{program} set {}", self.guest);
+        let mut deleted = Vec::new();
+        for (key, value) in &self.values {
+            match value {
+                // Only a value with a null byte cannot be quoted, and Proxmox VE refuses an empty one.
+                Some(value) => {
+                    line += &format!(" --{key}={}", shlex::try_quote(value).unwrap_or_default());
+                }
+                None => deleted.push(key.as_str()),
+            }
+        }
+        if !deleted.is_empty() {
+            line += &format!(" --delete={}", deleted.join(","));
+        }
+        line
+    }
 }

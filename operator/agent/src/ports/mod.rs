@@ -52,7 +52,7 @@ pub use disk::{Disk, DiskFile, Rejected};
 pub use error::{CommandError, FileOperation, HostError};
 pub use file_history::{Content, FileHistory, Snapshot, UnknownLayout};
 pub use guest_files::GuestFiles;
-pub use guests::Guests;
+pub use guests::{Guests, SetCommand};
 pub use ha::HighAvailability;
 pub use host::Host;
 pub use inspector::Inspector;

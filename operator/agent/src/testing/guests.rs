@@ -2,13 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
+use std::net::IpAddr;
 
 use pvecm_core::pve::history::paths::configured_guest;
 use serde_json::{Value, json};
 
 use super::pmxcfs::FakeLock;
+use super::qm::Machine;
 use super::{FakeHost, Fault};
-use crate::ports::{ConfLock, Guests, Note, Notes};
+use crate::ports::{ConfLock, Content, FileHistory as _, Guests, Note, Notes, SetCommand};
 
 /// The guests' processes in the whole cluster, and this host's notes.
 #[derive(Debug, Default)]
@@ -19,6 +21,12 @@ pub struct Processes {
     pub elsewhere: BTreeMap<String, BTreeSet<u32>>,
     /// The guests whose lock a task of Proxmox VE holds.
     pub busy: BTreeSet<u32>,
+    /// When a task has destroyed a guest, on whichever node.
+    pub destroyed: BTreeMap<u32, i64>,
+    /// Each key that `qm set` has changed in a process, with its guest.
+    pub hot_plugged: Vec<(u32, String)>,
+    /// `qm set` fails.
+    pub refuses_changes: bool,
     pub notes: BTreeMap<Note, Vec<u8>>,
 }
 
@@ -46,6 +54,25 @@ impl Guests for FakeHost {
             return Err(io::ErrorKind::WouldBlock.into());
         }
         Ok(Box::new(FakeLock))
+    }
+    fn destroyed_guests(&self) -> BTreeMap<u32, i64> {
+        self.world().processes.destroyed.clone()
+    }
+    fn set_guest(&self, command: &SetCommand, _: Option<IpAddr>) -> io::Result<()> {
+        if self.world().processes.refuses_changes {
+            return Err(io::Error::other("hotplug problem"));
+        }
+        let path = format!("nodes/{}/qemu-server/{}.conf", command.node, command.guest);
+        let Content::File(bytes) = self.snapshot()?.unwrap().content(&path)? else { panic!() };
+        let mut machine = Machine::parse(str::from_utf8(&bytes).unwrap());
+        for (key, value) in &command.values {
+            assert!(!key.starts_with("unused"), "that would delete a volume");
+            assert_eq!(machine.pending.get(key), Some(value), "that could allocate a volume");
+            if machine.hot_plug(key) {
+                self.world().processes.hot_plugged.push((command.guest, key.clone()));
+            }
+        }
+        self.write_path(&path, &Content::File(machine.text().into_bytes()))
     }
 }
 

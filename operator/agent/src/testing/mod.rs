@@ -10,6 +10,7 @@ mod history;
 pub(crate) mod host_files;
 mod pmxcfs;
 mod qdevice;
+pub(crate) mod qm;
 mod settings;
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -78,39 +78,16 @@ impl GuestConfig {
         self.0.split_inclusive('\n').filter(|line| key_of(line) != "lock").collect()
     }
 
-    /// Whether this is the earlier version, apart from new snapshots.
-    pub(crate) fn only_adds_snapshots_to(&self, earlier: &Self) -> bool {
-        let is_setting = |line: &&str| !line.is_empty() && key_of(line) != "parent";
-        let (snapshots, before) = (self.snapshots(), earlier.snapshots());
-        snapshots.len() > before.len()
-            && snapshots.is_superset(&before)
-            && self.own_lines().filter(is_setting).eq(earlier.own_lines().filter(is_setting))
+    /// The whole text.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn text(&self) -> &str {
+        &self.0
     }
 
-    /// The names of the settings that differ, without any value. The last one may count the rest.
-    pub(crate) fn settings_differing_from(&self, other: &Self) -> Vec<String> {
-        const MOST: usize = 16;
-        let (own, other) = (self.lines_by_setting(), other.lines_by_setting());
-        let all: BTreeSet<&str> = own.keys().chain(other.keys()).copied().collect();
-        let differing = all.into_iter().filter(|name| own.get(name) != other.get(name));
-        let mut names: Vec<String> = differing.map(str::to_owned).collect();
-        if names.len() > MOST {
-            let rest = names.split_off(MOST - 1).len();
-            names.push(format!("{rest} more"));
-        }
-        names
-    }
-
-    fn lines_by_setting(&self) -> BTreeMap<&str, Vec<&str>> {
-        let (mut settings, mut section) = (BTreeMap::<_, Vec<_>>::new(), None);
-        for line in self.0.lines().filter(|line| !line.is_empty() && key_of(line) != "lock") {
-            if line.starts_with('[') {
-                let is_pending = line.contains(':') || line.eq_ignore_ascii_case("[pending]");
-                section = Some(if is_pending { "pending changes" } else { "snapshots" });
-            }
-            settings.entry(section.unwrap_or_else(|| setting_of(line))).or_default().push(line);
-        }
-        settings
+    /// When Proxmox VE created a virtual machine.
+    pub(crate) fn creation_time(&self) -> Option<&str> {
+        option(self.value("meta")?, "ctime")
     }
 
     /// The ID that Proxmox VE 9.3 and later give to each guest.
@@ -171,20 +148,6 @@ impl GuestConfig {
     }
 }
 
-/// A note or a damaged line may have a colon too, and what stands before that must not leave the host.
-fn setting_of(line: &str) -> &str {
-    let is_key = |key: &str| {
-        key.len() <= 32
-            && key.starts_with(|first: char| first.is_ascii_lowercase())
-            && key.chars().all(is_name_character)
-    };
-    match line.split_once(": ") {
-        _ if line.starts_with('#') => "description",
-        Some((key, _)) if is_key(key) => key,
-        Some(_) | None => "other lines",
-    }
-}
-
 fn key_of(line: &str) -> &str {
     line.split_once([':', '=']).map_or("", |(key, _)| without_number(key))
 }
@@ -205,6 +168,6 @@ pub(crate) fn options(value: &str) -> impl Iterator<Item = (&str, &str)> {
     })
 }
 
-fn option<'a>(value: &'a str, wanted: &str) -> Option<&'a str> {
+pub(crate) fn option<'a>(value: &'a str, wanted: &str) -> Option<&'a str> {
     options(value).find(|(name, _)| *name == wanted).map(|(_, value)| value)
 }

@@ -51,20 +51,32 @@ pub(super) fn run(
     tunnel: Option<&Tunnel>,
     script: &str,
 ) -> Result<(String, String), Failure> {
+    let command = ssh(node, address, known_hosts, tunnel.map(Tunnel::option), script);
+    outputs_within(command, TIMEOUT).map_err(|error| match error {
+        CommandError::Failed { stderr: Some(_), output, .. } => Failure::of_ssh(&output),
+        other => Failure::other(other.to_string()),
+    })
+}
+
+/// The command that runs a script on a node, with one further option of SSH.
+pub(in crate::adapters) fn ssh(
+    node: &str,
+    address: IpAddr,
+    known_hosts: Option<&Path>,
+    option: Option<String>,
+    script: &str,
+) -> Command {
     let mut options = vec!["BatchMode=yes".to_owned(), format!("HostKeyAlias={node}")];
     if let Some(path) = known_hosts {
         options.push(format!("UserKnownHostsFile={}", path.display()));
         options.push("GlobalKnownHostsFile=none".to_owned());
     }
-    options.extend(tunnel.map(Tunnel::option));
+    options.extend(option);
     let mut command = Command::new(SSH);
     command.args(["-e", "none"]);
     command.args(options.iter().map(String::as_str).chain(OWN_OPTIONS).flat_map(|it| ["-o", it]));
     command.arg(format!("root@{address}")).arg(script);
-    outputs_within(command, TIMEOUT).map_err(|error| match error {
-        CommandError::Failed { stderr: Some(_), output, .. } => Failure::of_ssh(&output),
-        other => Failure::other(other.to_string()),
-    })
+    command
 }
 
 /// Proxmox VE parses the output of its commands, so any other text breaks them. That text is not

@@ -1,6 +1,6 @@
 //! Tries SSH and pveproxy as Proxmox VE uses them (ADR 30).
 
-mod login;
+pub(super) mod login;
 pub(super) mod old_member;
 mod refusals;
 mod tls;

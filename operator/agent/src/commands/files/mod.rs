@@ -24,6 +24,7 @@ use self::selection::Selection;
 use self::target::Target;
 use crate::history::recorder::Recorder;
 use crate::history::restoration::Restoration;
+use crate::history::restore::Applied;
 use crate::history::store::{Cause, Store};
 use crate::history::{HistoryError, restore, settings};
 use crate::ports::{Content, Host};
@@ -57,7 +58,7 @@ pub enum Command {
         #[command(flatten)]
         moment: Moment,
     },
-    /// Bring back an earlier version, after showing the difference [default: undo the last change].
+    /// Bring back an earlier version of a file, or a guest's earlier settings [default: undo the last edit].
     Restore {
         /// A guest's ID, or a file or directory in /etc/pve.
         #[arg(required_unless_present = "lost")]
@@ -169,7 +170,10 @@ fn restore(
         ensure!(ask(&format!("Change {} on all nodes?", files(&plan)))?, "nothing was changed");
     }
     let before = selection.index.store.newest_id()?;
-    let refusals = block_on(restore::apply(host, &plan.restorations))?;
+    let Applied { refusals, outcomes } = block_on(restore::apply(host, &plan.restorations))?;
+    for outcome in &outcomes {
+        print::outcome(out, &plan.label(outcome.guest), outcome)?;
+    }
     let is_refused = |id: u32| refusals.iter().any(|refusal| refusal.guest == id);
     plan.restorations.retain(|it| !it.guest().is_some_and(|(id, _)| is_refused(*id)));
     if !plan.restorations.is_empty() {
@@ -177,8 +181,16 @@ fn restore(
         let hint = undo.map(|command| format!(" To undo that: {command}")).unwrap_or_default();
         writeln!(out, "Restored {}.{hint}", files(&plan))?;
     }
-    let refusals: Vec<String> = refusals.iter().map(ToString::to_string).collect();
-    ensure!(refusals.is_empty(), print::printable(&refusals.join("\n")));
+    let mut errors: Vec<String> = refusals.iter().map(ToString::to_string).collect();
+    for (command, error) in outcomes.iter().filter_map(|outcome| outcome.failure.as_ref()) {
+        errors.push(format!(
+            "Proxmox VE has not applied the pending changes of guest {} ({error}); try again with `{}` on {}",
+            command.guest,
+            command.line(),
+            command.node
+        ));
+    }
+    ensure!(errors.is_empty(), print::printable(&errors.join("\n")));
     Ok(())
 }
 
@@ -190,12 +202,14 @@ fn files(plan: &Plan) -> String {
 }
 
 /// The commands that take a restore back. `None` after a move, which only a migration takes back.
+/// Damage is never restored either.
 fn undo(target: &Target, restorations: &[Restoration], before: i64) -> Option<String> {
     let mut targets = Vec::new();
     for restoration in restorations {
         let is_inside = restoration.edits.iter().all(|edit| target.contains(&edit.path));
         match restoration.guest() {
             Some((_, Goal::Move(_))) => return None,
+            Some(_) if restoration.replaces_damage() => return None,
             Some((id, _)) if !is_inside => targets.push(Target::Guest(*id)),
             Some(_) | None if targets.contains(target) => {}
             Some(_) | None => targets.push(target.clone()),
@@ -203,7 +217,10 @@ fn undo(target: &Target, restorations: &[Restoration], before: i64) -> Option<St
     }
     let mut edits = restorations.iter().flat_map(|restoration| &restoration.edits);
     let delete = if edits.any(|edit| edit.current == Content::Absent) { " --delete" } else { "" };
-    let command = |it: &Target| format!("{} --version {before}{delete}", it.command("restore"));
+    let is_whole = restorations.iter().any(|it| matches!(it.guest(), Some((_, Goal::Replace(_)))));
+    let whole = if is_whole { " --whole-file" } else { "" };
+    let command =
+        |it: &Target| format!("{} --version {before}{delete}{whole}", it.command("restore"));
     Some(targets.iter().map(command).collect::<Vec<_>>().join("; "))
 }
 

@@ -1,10 +1,13 @@
 //! Decides what a restore does, and says why it leaves something alone.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Context as _, bail, ensure};
 use futures::executor::block_on;
-use pvecm_core::pve::history::guest::{Goal, Reason, Refusal, Whereabouts, misfits};
+use pvecm_core::pve::history::effects::effects;
+use pvecm_core::pve::history::guest::{
+    Goal, Misfit, Reason, Refusal, Timeline, Whereabouts, misfits,
+};
 use pvecm_core::pve::history::loss::Conflict;
 use pvecm_core::pve::history::paths::Item;
 
@@ -27,6 +30,9 @@ pub struct Options {
     /// Also delete the files that did not exist then.
     #[arg(long)]
     delete: bool,
+    /// Write a guest's earlier file as a whole, also its disks and snapshots. The guest must be off.
+    #[arg(long, conflicts_with = "as_id")]
+    whole_file: bool,
     /// Create a new guest with this ID from a guest's configuration, without its disks.
     #[arg(long, value_name = "ID", conflicts_with = "delete")]
     #[arg(value_parser = clap::value_parser!(u32).range(100..=999_999_999))]
@@ -37,6 +43,8 @@ pub struct Options {
 #[derive(Debug, Default)]
 pub(super) struct Plan {
     pub restorations: Vec<Restoration>,
+    /// The ID and the name of each guest among them.
+    labels: BTreeMap<u32, String>,
     /// What the administrator has to know before agreeing.
     pub warnings: Vec<String>,
     /// What differs too, and why it stays.
@@ -59,9 +67,22 @@ impl Plan {
                 local_time(since)
             );
         }
+        ensure!(
+            !options.whole_file || selection.target.guest().is_some(),
+            "--whole-file needs a guest's ID, and not {}",
+            selection.target
+        );
         let deletes = options.delete || point == Point::Lost;
-        let mut planner =
-            Planner { host, selection, point, deletes, survey: None, plan: Self::default() };
+        let is_whole = options.whole_file;
+        let mut planner = Planner {
+            host,
+            selection,
+            point,
+            deletes,
+            is_whole,
+            survey: None,
+            plan: Self::default(),
+        };
         match (options.as_id, point) {
             (Some(id), _) => planner.add_copy(id)?,
             (None, Point::Lost) => planner.add_losses()?,
@@ -70,8 +91,19 @@ impl Plan {
         Ok(planner.plan)
     }
 
+    pub fn label(&self, guest: u32) -> String {
+        self.labels.get(&guest).cloned().unwrap_or_else(|| Item::Guest(guest).to_string())
+    }
+
     pub fn edits(&self) -> impl Iterator<Item = &Edit> {
         self.restorations.iter().flat_map(|restoration| &restoration.edits)
+    }
+}
+
+fn text(content: &Content) -> String {
+    match content {
+        Content::File(bytes) => String::from_utf8_lossy(bytes).into_owned(),
+        Content::Absent | Content::Directory => String::new(),
     }
 }
 
@@ -80,6 +112,7 @@ struct Planner<'a> {
     selection: &'a Selection<'a>,
     point: Point,
     deletes: bool,
+    is_whole: bool,
     /// The nodes are asked when the first guest or gap needs that.
     survey: Option<Survey>,
     plan: Plan,
@@ -100,11 +133,36 @@ impl Planner<'_> {
             } else if let Some(doubt) = doubt {
                 let explanation = self.explain_doubt(&item, doubt);
                 self.plan.left_alone.push(explanation);
+            } else if let Some(explanation) = self.explain_task(&request)? {
+                self.plan.left_alone.push(explanation);
             } else {
                 self.add(request)?;
             }
         }
         Ok(())
+    }
+
+    /// Says why a creation, a rollback or a restore from a backup is not undone unasked.
+    fn explain_task(&self, request: &Request) -> anyhow::Result<Option<String>> {
+        let guest = request.guest.as_ref().filter(|_| request.configuration.is_some());
+        let Some((id, goal)) = guest else { return Ok(None) };
+        let timeline = self.selection.index.timeline(*id)?;
+        let label = timeline.label();
+        let Some(version) = goal.version() else {
+            let when = if self.point == Point::Default { "is new" } else { "did not exist then" };
+            return Ok(
+                (!self.deletes).then(|| format!("{label} {when}, so it has no earlier settings"))
+            );
+        };
+        let task = timeline.replacement_after(version).filter(|_| self.point == Point::Default);
+        Ok(task.map(|(task, time_secs)| {
+            format!(
+                "{label} {task} at {}, which is not undone by default; `{} --version {version}` takes \
+                 back its settings, but not the data on its disks",
+                local_time(time_secs),
+                command("restore", &Item::Guest(*id))
+            )
+        }))
     }
 
     /// A conflict is only restored if the command names its guest or file.
@@ -179,8 +237,9 @@ impl Planner<'_> {
 
     fn add(&mut self, request: Request) -> anyhow::Result<()> {
         let index = &self.selection.index;
-        let (guest, changes_configuration) =
-            (request.guest.clone(), request.configuration.is_some());
+        let request = if self.is_whole { request.of_whole_file() } else { request };
+        let guest = request.guest.clone();
+        let changes_configuration = request.configuration.is_some();
         let decided = match &guest {
             Some(_) => index.decide(request, &self.survey().whereabouts)?,
             None => index.decide(request, &Whereabouts::default())?,
@@ -198,32 +257,58 @@ impl Planner<'_> {
             };
             self.plan.left_alone.extend(removals.map(hint));
         }
-        if restoration.edits.is_empty() {
-            return Ok(());
-        }
         if let Some((id, goal)) = guest.filter(|_| changes_configuration) {
-            self.warn(id, &goal)?;
+            let timeline = index.timeline(id)?;
+            self.name_what_stays(&timeline, &restoration);
+            if !restoration.edits.is_empty() {
+                self.warn(&timeline, &goal, &restoration);
+            }
         }
-        self.plan.restorations.push(restoration);
+        for Edit { path, current, wanted } in &restoration.edits {
+            self.plan.warnings.extend(effects(path, &text(current), &text(wanted)));
+        }
+        if !restoration.edits.is_empty() {
+            self.plan.restorations.push(restoration);
+        }
         Ok(())
     }
 
-    fn warn(&mut self, id: u32, goal: &Goal) -> anyhow::Result<()> {
-        let timeline = self.selection.index.timeline(id)?;
+    fn name_what_stays(&mut self, timeline: &Timeline, restoration: &Restoration) {
         let label = timeline.label();
-        for misfit in goal.version().into_iter().flat_map(|version| misfits(&timeline, version)) {
-            self.plan.warnings.push(format!("{label}: {misfit}"));
+        if let Some(adjustment) = &restoration.adjustment {
+            let stays = &mut self.plan.left_alone;
+            stays.extend(adjustment.left.iter().map(|left| format!("{label}: {left}")));
+            let remainder = adjustment.remainder.as_ref().filter(|_| self.point == Point::Lost);
+            stays.extend(remainder.map(|refusal| format!("{label} {}", refusal.reason)));
         }
-        let Some(node) = timeline.present().map(|file| file.node().to_owned()) else {
-            return Ok(());
+        self.plan.labels.insert(timeline.id(), label);
+    }
+
+    /// The history rarely sees the last step of a destruction, but the guest's node lists that task.
+    fn misfit_of_deleted(&mut self, timeline: &Timeline) -> Option<Misfit> {
+        let last = timeline.settled().rfind(|step| step.file.is_some())?.time_secs;
+        if self.survey().destroyed.get(&timeline.id()).is_some_and(|time| *time >= last) {
+            return Some(Misfit::Destroyed);
+        }
+        // No destruction deletes a directory.
+        self.selection.target.guest().map(|_| Misfit::MayBeDestroyed)
+    }
+
+    fn warn(&mut self, timeline: &Timeline, goal: &Goal, restoration: &Restoration) {
+        let label = timeline.label();
+        let found = match restoration.adjustment.as_ref().map(|it| it.misfit.clone()) {
+            Some(Some(Misfit::MayBeDestroyed)) => Vec::from_iter(self.misfit_of_deleted(timeline)),
+            Some(misfit) => Vec::from_iter(misfit),
+            None => goal.version().map(|version| misfits(timeline, version)).unwrap_or_default(),
         };
+        self.plan.warnings.extend(found.iter().map(|misfit| format!("{label}: {misfit}")));
+        let Some(node) = timeline.present().map(|file| file.node().to_owned()) else { return };
         if !self.survey().whereabouts.knows(&node) {
             self.plan.warnings.push(format!(
                 "{label}: the agent of {node} does not answer, so an edit there at the same moment may \
                  overwrite the restore"
             ));
         }
-        Ok(())
     }
 
     fn add_refusal(&mut self, refusal: &Refusal, version: Option<i64>) -> anyhow::Result<()> {

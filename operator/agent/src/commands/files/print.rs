@@ -2,6 +2,7 @@
 
 use std::io::{self, Write};
 
+use pvecm_core::pve::history::guest::{Adjustment, Change};
 use pvecm_core::pve::history::loss::Writing;
 use similar::TextDiff;
 
@@ -9,6 +10,7 @@ use super::moment::Point;
 use super::past::Doubt;
 use super::plan::Plan;
 use super::selection::Selection;
+use crate::history::hot_plug::Outcome;
 use crate::history::restoration::Edit;
 use crate::history::settings::Bounds;
 use crate::history::store::Store;
@@ -56,8 +58,19 @@ pub(super) fn diff(
 }
 
 pub(super) fn plan(out: &mut dyn Write, plan: &Plan) -> io::Result<()> {
-    for Edit { path, current, wanted } in plan.edits() {
-        difference(out, path, ("now", current), ("restored", wanted))?;
+    for restoration in &plan.restorations {
+        let adjustment = restoration.adjustment.as_ref();
+        for Edit { path, current, wanted } in &restoration.edits {
+            let is_adjusted =
+                restoration.place.as_ref() == Some(path) && *current != Content::Absent;
+            match adjustment
+                .zip(restoration.guest())
+                .filter(|(it, _)| is_adjusted && !it.replaces_file)
+            {
+                Some((adjustment, (id, _))) => settings(out, &plan.label(*id), adjustment)?,
+                None => difference(out, path, ("now", current), ("restored", wanted))?,
+            }
+        }
     }
     for warning in &plan.warnings {
         writeln!(out, "Warning: {}.", printable(warning))?;
@@ -66,6 +79,33 @@ pub(super) fn plan(out: &mut dyn Write, plan: &Plan) -> io::Result<()> {
         writeln!(out, "Left alone: {}.", printable(reason))?;
     }
     Ok(())
+}
+
+fn settings(out: &mut dyn Write, guest: &str, adjustment: &Adjustment) -> io::Result<()> {
+    let mut text = format!("These settings of {guest} change:\n");
+    for Change { name, now, restored, .. } in &adjustment.changes {
+        for (sign, value) in [('-', now), ('+', restored)] {
+            let lines = value.iter().flat_map(|value| value.lines());
+            text.extend(lines.map(|line| format!("  {sign} {name}: {line}\n")));
+        }
+    }
+    if adjustment.changes.iter().any(|change| change.is_pending) {
+        text += "Proxmox VE applies them to the running guest at once, as far as it can.\n";
+    }
+    write!(out, "{}", printable(&text))
+}
+
+/// Says what a running guest has got.
+pub(super) fn outcome(out: &mut dyn Write, guest: &str, outcome: &Outcome) -> io::Result<()> {
+    let mut text = format!("{guest} on {}:\n", outcome.node);
+    for (heading, names) in
+        [("In effect now", &outcome.in_effect), ("Waiting for its next start", &outcome.waiting)]
+    {
+        if !names.is_empty() {
+            text += &format!("  {heading}: {}.\n", names.join(", "));
+        }
+    }
+    write!(out, "{}", printable(&text))
 }
 
 fn difference(

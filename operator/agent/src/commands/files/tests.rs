@@ -1,7 +1,10 @@
+mod effects;
 mod gaps;
 mod guests;
 mod lives;
 mod losses;
+mod settings;
+mod tasks;
 
 use clap::Parser;
 
@@ -44,7 +47,8 @@ fn a_wrong_edit_is_shown_and_undone_and_that_is_undone_too() {
     node.poll();
     let refused = answer(&node, "restore /etc/pve/storage.cfg", false);
     let diff = "--- /etc/pve/storage.cfg (now)\n+++ /etc/pve/storage.cfg (restored)\n@@ -1 +1 @@\n\
-                -dir: \u{fffd}[2Jwrong\n+dir: local\n";
+                -dir: \u{fffd}[2Jwrong\n+dir: local\n\
+                Warning: the guests lose access to the storage \u{fffd}[2Jwrong.\n";
     assert_eq!(refused, format!("{diff}error: nothing was changed"));
     let restored = run(&node, "restore storage.cfg");
     assert_eq!(node.read("storage.cfg"), file("dir: local\n"));
@@ -99,8 +103,7 @@ fn a_restore_keeps_newer_guests_ids_in_use_and_corosync_conf() {
         node.write(path, "new");
     }
     let output = answer(&node, &format!("restore /etc/pve --at {then}"), false);
-    for part in ["guest 102 on n2 is another guest", "101.conf did not exist then", "pvecmctl edit"]
-    {
+    for part in ["guest 102 on n2 is another guest", "101 did not exist then", "pvecmctl edit"] {
         assert!(output.contains(part), "{output}");
     }
     assert!(

@@ -2,7 +2,10 @@
 //!
 //! [`lineage`] finds out that a merge has dropped this host's database, [`loss`] says what can be
 //! done about each lost write, [`guest`] what may be done to a guest, and [`paths`] which files matter.
+//! `effects` says what Proxmox VE does after the restore of another file.
 
+#[doc(hidden)]
+pub mod effects;
 pub mod guest;
 pub mod lineage;
 pub mod loss;

@@ -1,9 +1,10 @@
 //! The guests' processes, and the agent's notes.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
+use std::net::IpAddr;
 
-use pvecm_agent::ports::{ConfLock, Guests, Note, Notes};
+use pvecm_agent::ports::{ConfLock, Guests, Note, Notes, SetCommand};
 
 use super::Port;
 
@@ -22,6 +23,12 @@ impl Guests for Port {
     }
     fn lock_guest(&self, _: &str) -> io::Result<Box<dyn ConfLock>> {
         Ok(Box::new(FreeLock))
+    }
+    fn destroyed_guests(&self) -> BTreeMap<u32, i64> {
+        BTreeMap::new()
+    }
+    fn set_guest(&self, _: &SetCommand, _: Option<IpAddr>) -> io::Result<()> {
+        Err(io::Error::other("a simulated guest has no settings"))
     }
 }
 

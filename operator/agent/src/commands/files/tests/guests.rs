@@ -51,7 +51,8 @@ fn a_directory_follows_a_migration() {
         node.start_on_n2();
         let output = run(&node, &format!("restore {target} --at {then} --delete"));
         let files = [GUEST, ON_N2].map(|path| node.read(path));
-        assert_eq!(files, [Content::Absent, file(&vm("web", 1))], "{target}: {output}");
+        let pending = vm("web", 2) + "\n[PENDING]\nmemory: 1\n";
+        assert_eq!(files, [Content::Absent, file(&pending)], "{target}: {output}");
         super::follow(&node, &output);
         assert_eq!(node.read(ON_N2), file(&vm("web", 2)), "{target}: {output}");
     }
@@ -133,13 +134,14 @@ fn a_version_with_a_lock_is_neither_a_default_nor_a_result() {
     node.save(GUEST, &format!("parent: s\n{wrong}\n[s]\n{wrong}"));
     node.migrate(GUEST, ON_N2, &format!("parent: s\n{wrong}\n[s]\n{wrong}"));
     run(&node, "restore 100");
-    assert_eq!(node.read(ON_N2), file(&right));
+    assert!(run(&node, "show 100").starts_with("parent: s\nmemory: 1\n"));
     run(&node, &format!("restore 100 --at {during_backup}"));
-    assert_eq!(node.read(ON_N2), file(&wrong));
+    let with_snapshot = format!("parent: s\n{wrong}\n[s]\n{wrong}");
+    assert_eq!(node.read(ON_N2), file(&with_snapshot));
     node.destroy(ON_N2);
-    assert_eq!(run(&node, "show 100"), wrong);
+    assert_eq!(run(&node, "show 100"), with_snapshot);
     assert!(run(&node, "restore 100").contains("was destroyed"));
-    assert_eq!(node.read(ON_N2), file(&wrong));
+    assert_eq!(node.read(ON_N2), file(&with_snapshot));
 }
 
 #[test]
@@ -190,7 +192,7 @@ fn snapshots_and_disks_that_no_longer_fit_are_named_before_the_question() {
     let then = node.save(GUEST, &old);
     let grown = vm("web", 1).replace("4G", "8G") + "scsi2: nas:vm-100-disk-2,size=1G\n";
     node.save(GUEST, &format!("parent: s\n{grown}\n[s]\n{grown}"));
-    let output = answer(&node, &format!("restore 100 --at {then}"), false);
+    let output = answer(&node, &format!("restore 100 --at {then} --whole-file"), false);
     for part in [
         "the snapshot s stays on the storage",
         "nas:vm-100-disk-2 stays on the storage",

@@ -1,199 +1,44 @@
 //! Plays random lives of guests on two nodes. It then restores random targets and times, agrees to
 //! every question, and follows every hint.
 
+mod world;
+
 use std::collections::{BTreeMap, BTreeSet};
 
-use fastrand::Rng;
-
+use self::world::{IDS, NODES, World, other, path};
 use super::run;
-use crate::history::tests::Node;
-use crate::ports::{Clock as _, Content};
+use crate::ports::Content;
+use crate::testing::qm::Machine;
 
-const IDS: [u32; 2] = [100, 101];
-const NODES: [&str; 2] = ["n1", "n2"];
-const SEEDS: u64 = 12;
+const SEEDS: u64 = 40;
 
-fn path(node: &str, id: u32) -> String {
-    format!("nodes/{node}/qemu-server/{id}.conf")
-}
-
-fn other(node: &str) -> &'static str {
-    if node == "n1" { "n2" } else { "n1" }
-}
-
-/// A comment in each configuration names its guest.
-fn owner(text: &str) -> &str {
-    text.lines().find(|line| line.starts_with('#')).unwrap_or_default()
-}
-
-struct World {
-    node: Node,
-    rng: Rng,
-    /// The processes by node and ID, each with the guest that it is.
-    running: BTreeMap<(&'static str, u32), String>,
-    times: Vec<String>,
-    /// Makes each edit and each guest unique.
-    counter: u32,
-    story: String,
-}
+/// Each configuration with its node, by the guest's ID.
+type Configurations = BTreeMap<u32, (&'static str, Machine)>;
 
 impl World {
-    fn configuration(&self, id: u32) -> Option<(&'static str, String)> {
-        NODES.into_iter().find_map(|node| match self.node.read(&path(node, id)) {
-            Content::File(bytes) => Some((node, String::from_utf8(bytes).unwrap())),
-            Content::Absent | Content::Directory => None,
-        })
-    }
-
-    fn next_number(&mut self) -> u32 {
-        self.counter += 1;
-        self.counter
-    }
-
-    /// Half of the guests have no UUID, like containers.
-    fn new_guest(&mut self) -> String {
-        let number = self.next_number();
-        let uuid =
-            if self.rng.bool() { format!("smbios1: uuid={number}\n") } else { String::new() };
-        format!("#guest {number}\nnet0: virtio=BC:24:11:00:00:{number:02X}\n{uuid}")
-    }
-
-    fn edited(&mut self, text: &str) -> String {
-        format!("memory: {}\n{text}", self.next_number())
-    }
-
-    /// The history misses some of the intermediate states.
-    fn pass(&mut self, path: &str, text: &str) {
-        self.node.write(path, text);
-        if self.rng.bool() {
-            self.look();
-        }
-    }
-
-    fn look(&mut self) {
-        self.node.poll();
-        self.times.push(self.node.fake.time().to_string());
-        self.node.fake.world().millis += 1_000;
-    }
-
-    fn is_running(&self, id: u32) -> bool {
-        self.running.keys().any(|(_, running)| *running == id)
-    }
-
-    fn live(&mut self) {
-        let id = IDS[self.rng.usize(..IDS.len())];
-        let Some((node, text)) = self.configuration(id) else {
-            if !self.is_running(id) {
-                let (node, text) = (NODES[self.rng.usize(..2)], self.new_guest());
-                self.story += &format!("create {id} on {node}\n");
-                self.node.write(&path(node, id), "lock: create\n");
-                self.pass(&path(node, id), &text);
-                self.running.insert((node, id), owner(&text).to_owned());
-                self.look();
-            }
-            return;
-        };
-        let events = [
-            "edit", "backup", "snapshot", "migrate", "recover", "destroy", "rm", "toggle", "split",
-        ];
-        let event = events[self.rng.usize(..events.len())];
-        self.story += &format!("{event} {id} on {node}\n");
-        self.happen(event, id, node, &text);
-        self.look();
-    }
-
-    fn happen(&mut self, event: &str, id: u32, node: &'static str, text: &str) {
-        let here = path(node, id);
-        match event {
-            "edit" => {
-                let edited = self.edited(text);
-                self.node.write(&here, &edited);
-            }
-            "backup" | "snapshot" => {
-                self.pass(&here, &format!("lock: {event}\n{text}"));
-                let snapshot = format!("\n[s{}]\nmemory: 1\n", self.next_number());
-                self.node.write(
-                    &here,
-                    &(text.to_owned() + if event == "backup" { "" } else { &snapshot }),
-                );
-            }
-            "migrate" | "recover" => {
-                if event == "migrate" {
-                    self.pass(&here, &format!("lock: migrate\n{text}"));
-                }
-                self.node.delete(&here);
-                self.node.write(&path(other(node), id), text);
-                self.move_process(id, node);
-            }
-            "destroy" => {
-                self.running.remove(&(node, id));
-                self.pass(&here, "lock: destroyed\n");
-                self.node.delete(&here);
-            }
-            "rm" => self.node.delete(&here),
-            "toggle" => {
-                if self.running.remove(&(node, id)).is_none() {
-                    self.running.insert((node, id), owner(text).to_owned());
-                }
-            }
-            _split => self.split(id, node, text),
-        }
-    }
-
-    fn move_process(&mut self, id: u32, from: &'static str) {
-        if let Some(guest) = self.running.remove(&(from, id)) {
-            self.running.insert((other(from), id), guest);
-        }
-    }
-
-    /// This node edits, moves or deletes the guest alone. The winning side may move or replace it.
-    fn split(&mut self, id: u32, node: &'static str, text: &str) {
-        let (here, there) = (path(node, id), path(other(node), id));
-        let (edited, successor) = (self.edited(text), self.new_guest());
-        let (own, theirs) = (self.rng.u8(..3), self.rng.u8(..3));
-        self.story += &format!("  own {own}, theirs {theirs}\n");
-        let winning = match theirs {
-            0 => vec![],
-            1 => {
-                self.move_process(id, node);
-                vec![(here.as_str(), ""), (there.as_str(), text)]
-            }
-            _ => {
-                self.running.insert((node, id), owner(&successor).to_owned());
-                vec![(here.as_str(), successor.as_str())]
-            }
-        };
-        let apart = |alone: &Node| {
-            if own == 0 {
-                return alone.write(&here, &edited);
-            }
-            alone.delete(&here);
-            if own == 1 {
-                alone.write(&there, text);
-            }
-        };
-        self.node.lose(apart, &winning);
-    }
-
     fn publish_processes(&mut self) {
         let on = |node: &str| -> BTreeSet<u32> {
             self.running.keys().filter(|(at, _)| *at == node).map(|(_, id)| *id).collect()
         };
-        let (here, there, answers) = (on("n1"), on("n2"), self.rng.u8(..4) > 0);
+        let here = on("n1");
+        let there = on("n2");
+        let answers = self.rng.u8(..4) > 0;
         let processes = &mut self.node.fake.world().processes;
         processes.here = here;
         processes.elsewhere = answers.then(|| ("n2".to_owned(), there)).into_iter().collect();
+        processes.refuses_changes = !answers;
     }
 
     fn restore(&mut self) {
         self.publish_processes();
         if self.rng.u8(..5) == 0 {
-            let (before, lost) = (self.configured(), self.node.poll().lost);
-            for write in lost {
+            for write in self.node.poll().lost {
+                let before = self.configurations();
                 let one = [write.id].into();
                 self.story += &format!("repair: {:?}\n", self.node.repair(&[].into(), &one));
+                self.check(&before);
             }
-            return self.check(&before);
+            return;
         }
         let targets = ["100", "101", "/etc/pve", "nodes", "nodes/n1", "nodes/n2", &path("n1", 100)];
         let target = targets[self.rng.usize(..targets.len())];
@@ -202,10 +47,11 @@ impl World {
             1 => " --lost".to_owned(),
             _ => format!(" --at {}", self.times[self.rng.usize(..self.times.len())]),
         };
-        let mut open = vec![format!("restore {target}{point}")];
+        let delete = if self.rng.u8(..4) == 0 { " --delete" } else { "" };
+        let mut open = vec![format!("restore {target}{point}{delete}")];
         for _ in 0..4 {
             let Some(words) = open.pop() else { break };
-            let before = self.configured();
+            let before = self.configurations();
             let output = run(&self.node, &words);
             self.story += &format!("$ {words}\n{output}\n");
             self.check(&before);
@@ -213,54 +59,93 @@ impl World {
             let hints = output.split("pvecmctl files ").skip(1);
             let hints = hints.filter_map(|hint| hint.split(['`', ';', '\n']).next());
             open.extend(hints.filter(|hint| hint.starts_with("restore")).map(str::to_owned));
-            open.extend(output.contains("--delete removes").then(|| format!("{words} --delete")));
             self.rng.shuffle(&mut open);
         }
     }
 
-    /// The processes that have their configuration.
-    fn configured(&self) -> BTreeSet<(&'static str, u32)> {
-        let has_own =
-            |(node, id): &(&str, u32)| self.configuration(*id).is_some_and(|it| it.0 == *node);
-        self.running.keys().copied().filter(has_own).collect()
+    fn configurations(&self) -> Configurations {
+        IDS.into_iter().filter_map(|id| Some((id, self.configuration(id)?))).collect()
     }
 
-    fn check(&self, configured_before: &BTreeSet<(&'static str, u32)>) {
-        let story = &self.story;
-        assert!(
-            self.configured().is_superset(configured_before),
-            "a guest lost its file:\n{story}"
-        );
+    /// Gives the processes what `qm set` has hot-plugged.
+    fn follow_qm(&mut self) {
+        let plugged = std::mem::take(&mut self.node.fake.world().processes.hot_plugged);
+        for (id, key) in plugged {
+            let (node, machine) = self.configuration(id).unwrap();
+            self.plug(node, id, &key, &machine);
+        }
+    }
+
+    fn check(&mut self, before: &Configurations) {
+        self.follow_qm();
         for id in IDS {
+            let story = &self.story;
             let files = NODES.map(|node| self.node.read(&path(node, id)));
             assert!(files.contains(&Content::Absent), "{id} has two files:\n{story}");
-            let Some((node, text)) = self.configuration(id) else { continue };
-            assert!(!text.contains("lock:"), "{id} has a lock:\n{story}");
-            let running = self.running.get(&(node, id));
-            assert!(
-                running.is_none_or(|it| it == owner(&text)),
-                "{id} has another's file:\n{story}"
-            );
-            assert!(
-                !self.running.contains_key(&(other(node), id)),
-                "{id} can start twice:\n{story}"
-            );
+            let now = self.configuration(id);
+            if let Some((node, _)) = before.get(&id) {
+                let keeps_file = now.as_ref().is_some_and(|(at, _)| at == node);
+                let runs = self.running.contains_key(&(*node, id));
+                assert!(keeps_file || !runs, "{id} has lost its file:\n{story}");
+            }
+            if let Some((node, machine)) = now {
+                self.check_file(id, node, &machine);
+                self.check_volumes(id, before.get(&id).map(|(_, it)| it), &machine);
+            }
         }
+    }
+
+    fn check_file(&self, id: u32, node: &'static str, machine: &Machine) {
+        let story = &self.story;
+        let is_hibernated = machine.current.contains_key("vmstate");
+        let lock = machine.current.get("lock").map(String::as_str);
+        assert_eq!(lock, is_hibernated.then_some("suspended"), "{id}:\n{story}");
+        assert!(machine.current.contains_key("name"), "{id} has a fragment:\n{story}");
+        assert!(!self.running.contains_key(&(other(node), id)), "{id} can start twice:\n{story}");
+        if let Some(process) = self.running.get(&(node, id)) {
+            assert_eq!(process.name, machine.current["name"], "{id} has another's file:\n{story}");
+            assert_eq!(process.hardware, machine.hardware(), "{id} is not its file:\n{story}");
+        }
+    }
+
+    /// A slot keeps its volume, and only gets one that has the guest's present data.
+    fn check_volumes(&self, id: u32, before: Option<&Machine>, machine: &Machine) {
+        let story = &self.story;
+        let mut applied = machine.clone();
+        applied.apply_all();
+        for volume in applied.disks().values() {
+            assert!(!self.outdated.contains(volume), "{id} has the outdated {volume}:\n{story}");
+        }
+        let Some(before) = before else { return };
+        for (slot, volume) in before.disks() {
+            assert_eq!(applied.disks().get(&slot), Some(&volume), "{id}:\n{story}");
+        }
+        assert_eq!(before.rest, machine.rest, "{id} has other snapshots:\n{story}");
+        let saved = [before, machine].map(|it| it.current.get("vmstate"));
+        assert_eq!(saved[0], saved[1], "{id} has other saved memory:\n{story}");
     }
 }
 
 #[test]
-fn no_restore_harms_a_running_guest() {
-    let mut restores = 0;
+fn no_restore_harms_a_guest() {
+    let mut stories = String::new();
     for seed in 0..SEEDS {
-        let (rng, story) = (Rng::with_seed(seed), format!("seed {seed}\n"));
-        let (running, times) = (BTreeMap::new(), Vec::new());
-        let mut world = World { node: Node::new(), rng, running, times, counter: 0, story };
+        let mut world = World::new(seed);
         for _ in 0..3 {
-            (0..6).for_each(|_| world.live());
+            (0..8).for_each(|_| world.live());
             (0..3).for_each(|_| world.restore());
         }
-        restores += world.story.matches("Restored ").count();
+        stories += &world.story;
     }
-    assert!(restores > 30, "only {restores} restores have changed a file");
+    for (outcome, least) in [
+        ("Restored ", 100),
+        ("In effect now", 5),
+        ("Waiting for its next start", 5),
+        ("keeps the volume", 5),
+        ("is hibernated", 5),
+        ("+ scsi1", 1),
+    ] {
+        let count = stories.matches(outcome).count();
+        assert!(count >= least, "only {count} restores have said `{outcome}`");
+    }
 }

@@ -21,7 +21,8 @@ fn a_lost_edit_follows_the_guest_that_the_other_side_has_moved() {
     assert_eq!(report.lost[0].conflict, None);
     node.start_on_n2();
     node.repair(&ids(&report), &[].into()).unwrap();
-    assert_eq!([GUEST, ON_N2].map(|it| node.read(it)), [Content::Absent, file(&vm("web", 2))]);
+    let pending = vm("web", 1) + "\n[PENDING]\nmemory: 2\n";
+    assert_eq!([GUEST, ON_N2].map(|it| node.read(it)), [Content::Absent, file(&pending)]);
     assert_eq!(node.poll().lost, []);
 }
 

@@ -2,14 +2,19 @@
 
 use std::collections::BTreeSet;
 
+use super::adjustment::adjust;
 use super::identity::Sight;
-use super::misfit::{Misfit, misfits};
+use super::left::Left;
+use super::misfit::Misfit;
 use super::rule::{Goal, Reason, Refusal, Whereabouts, decide};
 use super::timeline::{GuestFile, Step, Timeline};
 use crate::ids::Digest;
 
-/// The steps of a destruction are often too short to be recorded.
-const MAY_BE_DESTROYED: &str = "If the guest was destroyed, its disks do not come back.";
+const MAY_WAIT: &str =
+    "If the guest runs, a setting that Proxmox VE cannot hot-plug waits for its next start.";
+/// The bounds of the list of settings in the API.
+const MOST_NAMES: usize = 16;
+const LONGEST_NAME: usize = 32;
 
 /// What has happened to a guest's configuration.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -56,7 +61,7 @@ pub struct Offer {
     pub goal: Goal,
     /// The names of the settings that would change.
     pub settings: Vec<String>,
-    /// How the configuration may not fit the storage.
+    /// What the restore leaves, and how the configuration may not fit the storage.
     pub warnings: BTreeSet<&'static str>,
 }
 
@@ -70,8 +75,8 @@ impl Offer {
 
 /// The events of a timeline, the newest first. `host` has that timeline in its history.
 pub fn events<'a>(timeline: &'a Timeline, host: &'a str) -> impl Iterator<Item = Event> + 'a {
-    let earlier = timeline.settled().rev().skip(1).map(Some).chain([None]);
-    let steps = timeline.settled().rev().zip(earlier);
+    let earlier = timeline.visible().rev().skip(1).map(Some).chain([None]);
+    let steps = timeline.visible().rev().zip(earlier);
     steps.filter_map(move |(step, earlier)| event(timeline, host, step, earlier))
 }
 
@@ -84,7 +89,7 @@ fn event(timeline: &Timeline, host: &str, step: &Step, earlier: Option<&Step>) -
         }
         (None, Some(new)) => (EventKind::Created, new, Vec::new()),
         (Some(old), Some(new)) if step.is_edit_of(earlier?) => {
-            (EventKind::Changed, new, new.config.settings_differing_from(&old.config))
+            (EventKind::Changed, new, changed_settings(timeline, old, new))
         }
         (Some(old), Some(new)) if old.path != new.path => (EventKind::Moved, new, Vec::new()),
         (Some(_), Some(_)) | (None, None) => return None,
@@ -100,8 +105,35 @@ fn event(timeline: &Timeline, host: &str, step: &Step, earlier: Option<&Step>) -
         kind,
         settings,
         follows_gap,
-        restore: wanted.map(|wanted| offer(timeline, host, wanted)).transpose(),
+        restore: wanted.map_or(Ok(None), |wanted| offer(timeline, host, wanted)),
     })
+}
+
+/// The names of the settings that an edit has changed. Those that still wait for a start say so.
+fn changed_settings(timeline: &Timeline, old: &GuestFile, new: &GuestFile) -> Vec<String> {
+    let present = timeline.present().map(|file| &file.settings);
+    let mut names = Vec::new();
+    for name in new.settings.differences(&old.settings) {
+        let waits = present.is_some_and(|now| {
+            now.is_pending(name) && now.intended(name) == new.settings.intended(name)
+        });
+        let marked =
+            Some(format!("{name} (pending)")).filter(|it| waits && it.len() <= LONGEST_NAME);
+        names.push(marked.unwrap_or_else(|| name.to_owned()));
+    }
+    if new.config.snapshots() != old.config.snapshots() {
+        names.push("snapshots".to_owned());
+    }
+    bounded(names)
+}
+
+/// The last name may count the rest.
+fn bounded(mut names: Vec<String>) -> Vec<String> {
+    if names.len() > MOST_NAMES {
+        let rest = names.split_off(MOST_NAMES - 1).len();
+        names.push(format!("{rest} more"));
+    }
+    names
 }
 
 /// Whether an event can still be taken back. A missing guest returns only by its last deletion.
@@ -119,23 +151,29 @@ fn versions_of(timeline: &Timeline, own: &GuestFile) -> impl Iterator<Item = i64
     files.filter(|file| file.guest == own.guest).map(|file| file.version)
 }
 
-fn offer(timeline: &Timeline, host: &str, wanted: &GuestFile) -> Result<Offer, Refusal> {
+/// `None` if a restore would change nothing, as after a disk move.
+fn offer(timeline: &Timeline, host: &str, wanted: &GuestFile) -> Result<Option<Offer>, Refusal> {
     let goal = Goal::Restore(wanted.version);
     // The nodes are asked where the guest runs only when it is restored.
-    match decide(timeline, &goal, &Whereabouts::default()) {
+    let whereabouts = Whereabouts::default();
+    match decide(timeline, &goal, &whereabouts) {
         Ok(_) | Err(Refusal { reason: Reason::MayRun { .. }, .. }) => {}
         Err(refusal) => return Err(refusal),
     }
-    let mut warnings: BTreeSet<_> =
-        misfits(timeline, wanted.version).iter().map(Misfit::without_values).collect();
-    let present = timeline.present();
-    if present.is_none() && warnings.is_empty() {
-        warnings.insert(MAY_BE_DESTROYED);
+    let adjustment = adjust(timeline, &goal, &wanted.path, &whereabouts);
+    let Some(adjustment) = adjustment.filter(|it| it.replaces_file || !it.changes.is_empty())
+    else {
+        return Ok(None);
+    };
+    let mut warnings: BTreeSet<_> = adjustment.left.iter().map(Left::without_values).collect();
+    warnings.extend(adjustment.misfit.as_ref().map(Misfit::without_values));
+    if adjustment.changes.iter().any(|change| change.is_pending) {
+        warnings.insert(MAY_WAIT);
     }
-    let settings = present.map(|now| now.config.settings_differing_from(&wanted.config));
-    let last = timeline.settled().next_back().map(|step| (step.version, step.time_secs));
+    let settings = bounded(adjustment.changes.into_iter().map(|change| change.name).collect());
+    let last = timeline.visible().next_back().map(|step| (step.version, step.time_secs));
     let (version, time_secs) = last.unwrap_or_default();
     let named = format!("{host} {} {version} {time_secs}", wanted.version);
     let id = format!("{}-{:.12}", timeline.id(), Digest::of(named.as_bytes()).to_string());
-    Ok(Offer { id, goal, settings: settings.unwrap_or_default(), warnings })
+    Ok(Some(Offer { id, goal, settings, warnings }))
 }

@@ -83,7 +83,8 @@ impl Sides<'_> {
             (Some(lost), Some(present)) if self.is_deletion => lost.guest == present.guest,
             (Some(lost), Some(present)) => {
                 let may_be_elsewhere = !has_moved && !self.has_other_guest();
-                lost.has_content_of(present) && (may_be_elsewhere || lost.path == present.path)
+                lost.is_equivalent_to(&present.config, &present.settings)
+                    && (may_be_elsewhere || lost.path == present.path)
             }
             (None, Some(_)) => self.has_other_guest(),
             (lost, None) => lost.is_none(),

@@ -1,6 +1,7 @@
 //! What an earlier configuration says about disks and snapshots that is no longer true. A restore
 //! changes no storage.
 
+use super::keys;
 use super::timeline::Timeline;
 
 /// A difference between a restored configuration and the storage.
@@ -20,6 +21,12 @@ pub enum Misfit {
     MissingDisk(String),
     #[error("the disk {volume} has the size {now}, but is listed with {then}")]
     OtherSize { volume: String, now: String, then: String },
+    #[error("{slot} goes back to {volume}, which lacks all that the guest has written since")]
+    OutdatedDisk { slot: String, volume: String },
+    #[error("if the guest was destroyed, its disks are gone, and only a backup brings them back")]
+    MayBeDestroyed,
+    #[error("a restore from a backup had begun, and may have deleted its disks")]
+    UnfinishedRestore,
 }
 
 impl Misfit {
@@ -34,6 +41,11 @@ impl Misfit {
             Self::UnlistedDisk(_) => "A disk stays on the storage, but is no longer listed.",
             Self::MissingDisk(_) => "A disk is listed again, but may no longer exist.",
             Self::OtherSize { .. } => "A disk is listed with another size than it has.",
+            Self::OutdatedDisk { .. } => "A disk goes back to an outdated volume.",
+            Self::MayBeDestroyed => "If the guest was destroyed, its disks do not come back.",
+            Self::UnfinishedRestore => {
+                "A restore from a backup had begun, and may have deleted the guest's disks."
+            }
         }
     }
 }
@@ -46,7 +58,16 @@ pub fn misfits(timeline: &Timeline, version: i64) -> Vec<Misfit> {
     if last.config.lock() == Some("destroyed") {
         return vec![Misfit::Destroyed];
     }
+    let last = timeline.complete_files_of(wanted).next_back().unwrap_or(wanted);
     let mut found = Vec::new();
+    for slot in
+        wanted.settings.differences(&last.settings).into_iter().filter(|it| keys::is_slot(it))
+    {
+        let volumes = wanted.settings.volume(slot).zip(last.settings.volume(slot));
+        if let Some((volume, _)) = volumes.filter(|(then, now)| then != now) {
+            found.push(Misfit::OutdatedDisk { slot: slot.to_owned(), volume: volume.to_owned() });
+        }
+    }
     let (then, now) = (wanted.config.snapshots(), last.config.snapshots());
     found.extend(now.difference(&then).map(|name| Misfit::UnlistedSnapshot((*name).to_owned())));
     found.extend(then.difference(&now).map(|name| Misfit::MissingSnapshot((*name).to_owned())));

@@ -2,23 +2,37 @@
 //! guest, and its process outlives its configuration.
 //!
 //! A [`Timeline`] tells the guests apart that have had one ID. [`decide`] and [`permit`] are the rule
-//! for every change of their files. [`LostGuest`] and [`Misfit`] say what a restore means for them.
+//! for every change of their files. `adjust` then gives the settings that a restore takes back.
+//! [`LostGuest`] and [`Misfit`] say what a lost write and a whole earlier file mean for them.
 
+mod adjustment;
 pub(crate) mod advice;
+mod draft;
 mod events;
 mod identity;
 mod import;
+mod keys;
+mod left;
 mod lost;
 mod misfit;
 mod rule;
+mod settings;
+mod slot;
+mod task;
 #[cfg(test)]
 mod tests;
 mod timeline;
 
+#[doc(hidden)]
+pub use adjustment::{Adjustment, Change, adjust};
 pub use events::{Event, EventKind, Offer, events};
 pub use identity::Sight;
 pub use import::{Arrival, ImportRefusal};
+#[doc(hidden)]
+pub use left::Left;
 pub use lost::LostGuest;
 pub use misfit::{Misfit, misfits};
 pub use rule::{Goal, Operation, Reason, Refusal, Whereabouts, decide, permit};
+#[doc(hidden)]
+pub use task::Task;
 pub use timeline::{GuestFile, Step, Timeline};

@@ -15,7 +15,7 @@ use crate::pve::guest_import::listed;
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Goal {
-    /// The guest gets that version, on whichever node it is now.
+    /// The guest gets the settings of that version, on whichever node it is now.
     Restore(i64),
     /// The guest gets that version, and goes to the node of that version.
     Move(i64),
@@ -23,6 +23,8 @@ pub enum Goal {
     Create(String),
     /// No configuration has the ID.
     Remove,
+    /// The guest gets that version as a whole file, with its disks and snapshots. It must be off.
+    Replace(i64),
 }
 
 impl Goal {
@@ -30,7 +32,7 @@ impl Goal {
     #[must_use]
     pub const fn version(&self) -> Option<i64> {
         match self {
-            Self::Restore(version) | Self::Move(version) => Some(*version),
+            Self::Restore(version) | Self::Move(version) | Self::Replace(version) => Some(*version),
             Self::Create(_) | Self::Remove => None,
         }
     }
@@ -128,6 +130,14 @@ pub enum Reason {
         "has no version {version} on this node; list its versions with `pvecm-agent files log {id}`"
     )]
     NoVersion { version: i64, id: u32 },
+    #[error(
+        "on {node} is hibernated, and its saved memory needs its present settings; resume it first with `qm start {id}` on {node}"
+    )]
+    Hibernated { node: String, id: u32 },
+    #[error(
+        "has lost a change of its disks or snapshots, and the history cannot tell which side fits the storage; compare both with `pvecmctl files diff {id} --lost`, and restore the lost side with --whole-file only if it does"
+    )]
+    OtherVolumes { id: u32 },
 }
 
 /// Returns the path that the guest's configuration is to have, or `None` if it is to have none.
@@ -168,10 +178,15 @@ impl Case<'_> {
         match goal {
             Goal::Create(_) => Err(other_guest),
             Goal::Remove => self.require_stopped(present, None).map(|()| None),
-            Goal::Restore(version) | Goal::Move(version) => {
+            Goal::Restore(version) | Goal::Move(version) | Goal::Replace(version) => {
                 let wanted = self.version(*version)?;
                 if wanted.guest != present.guest {
                     return Err(other_guest);
+                }
+                if *goal == Goal::Replace(*version) {
+                    return self
+                        .require_stopped(present, None)
+                        .map(|()| Some(present.path.clone()));
                 }
                 if *goal == Goal::Restore(*version) || wanted.path == present.path {
                     return Ok(Some(present.path.clone()));
@@ -188,6 +203,7 @@ impl Case<'_> {
             Goal::Remove => return Ok(None),
             Goal::Create(path) => return self.require_gone().map(|()| Some(path.clone())),
             Goal::Restore(version) | Goal::Move(version) => self.version(*version)?,
+            Goal::Replace(version) => self.require_gone().and_then(|()| self.version(*version))?,
         };
         let last = self.timeline.files().rfind(|file| file.guest == wanted.guest).unwrap_or(wanted);
         if self.timeline.last_file().is_some_and(|file| file.guest != wanted.guest) {
@@ -235,6 +251,10 @@ impl Case<'_> {
     }
 
     fn require_unlocked(&self, present: &GuestFile) -> Result<(), Reason> {
+        // `qm unlock` would discard the saved memory.
+        if present.config.is_hibernated() || present.settings.current("vmstate").is_some() {
+            return Err(Reason::Hibernated { node: present.node().to_owned(), id: self.id });
+        }
         let Some(lock) = present.config.lock() else { return self.require_no_task(present.node()) };
         let (node, lock) = (present.node().to_owned(), lock.chars().take(32).collect());
         Err(Reason::Locked { node, lock, tool: tool(present), id: self.id })

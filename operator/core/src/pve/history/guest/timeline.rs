@@ -1,8 +1,14 @@
 //! What has become of one guest ID, on all nodes. A move to another node is one step.
 
+use super::draft::Draft;
 use super::identity::{Identities, Sight};
+use super::settings::Settings;
+use super::task::Task;
 use crate::pve::guest_config::GuestConfig;
 use crate::pve::history::paths::node_of;
+
+/// These locks leave a complete configuration.
+const HARMLESS_LOCKS: [&str; 3] = ["backup", "migrate", "suspended"];
 
 /// A guest's configuration in a node's directory.
 #[derive(Debug)]
@@ -16,6 +22,9 @@ pub struct GuestFile {
     pub config: GuestConfig,
     /// Equal for the versions of one guest.
     pub(super) guest: usize,
+    pub(super) settings: Settings,
+    /// It lacks most of what its neighbours have.
+    is_fragment: bool,
 }
 
 impl GuestFile {
@@ -29,6 +38,26 @@ impl GuestFile {
     #[must_use]
     pub fn has_content_of(&self, other: &Self) -> bool {
         self.config.unlocked() == other.config.unlocked()
+    }
+
+    /// Its text without the lock of a task, and without saved memory that may be gone by now.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn without_task(&self) -> GuestConfig {
+        if self.config.lock().is_none() {
+            return self.config.clone();
+        }
+        let mut draft = Draft::new(&self.config);
+        draft.end_task();
+        GuestConfig::new(draft.text(self.is_container()).as_bytes())
+    }
+
+    /// Whether another version has the same settings, volumes and snapshots, pending or not.
+    pub(super) fn is_equivalent_to(&self, config: &GuestConfig, settings: &Settings) -> bool {
+        self.settings.differences(settings).is_empty()
+            && self.settings.volumes() == settings.volumes()
+            && self.settings.current("parent") == settings.current("parent")
+            && self.config.snapshots() == config.snapshots()
     }
 
     pub(super) fn is_container(&self) -> bool {
@@ -58,14 +87,16 @@ pub struct Step {
     pub(super) sight: Sight,
     /// It is no intermediate state of a task.
     is_settled: bool,
+    /// The task that has led to it.
+    task: Option<Task>,
 }
 
 impl Step {
-    /// A migration and a new snapshot are no edits. Taking them back would only hide what they did.
+    /// A migration, a snapshot and the application of a pending change are no edits.
     pub(super) fn is_edit_of(&self, earlier: &Self) -> bool {
         match (&self.file, &earlier.file) {
             (Some(new), Some(old)) => {
-                !new.has_content_of(old) && !new.config.only_adds_snapshots_to(&old.config)
+                new.guest != old.guest || !new.settings.differences(&old.settings).is_empty()
             }
             (new, old) => new.is_some() != old.is_some(),
         }
@@ -114,20 +145,69 @@ impl Timeline {
         }
         let file = file.map(|(path, bytes)| {
             let config = GuestConfig::new(bytes);
-            let guest = self.identities.identify(&config, is_container(path), sight);
-            GuestFile { version, path: path.to_owned(), config, guest }
+            let settings = Settings::new(&config);
+            let guest = self.identities.identify(&config, &settings, is_container(path), sight);
+            GuestFile {
+                version,
+                path: path.to_owned(),
+                config,
+                guest,
+                settings,
+                is_fragment: false,
+            }
         });
-        let is_settled = file.as_ref().is_none_or(|file| self.is_settled(file));
-        self.steps.push(Step { version, time_secs, file, sight, is_settled });
+        let mut step = Step { version, time_secs, file, sight, is_settled: true, task: None };
+        if let Some(file) = &mut step.file {
+            self.unsettle_first_fragments(file);
+            let earlier = self.settled_files_of(file.guest).next_back();
+            file.is_fragment = earlier.is_some_and(|it| file.settings.is_fragment_of(&it.settings));
+            // A guest can hibernate, or keep the lock of a failed task, for longer than the history goes
+            // back. That version then has to stand for it.
+            let stands_in = |lock| earlier.is_none() && HARMLESS_LOCKS.contains(&lock);
+            step.is_settled = !file.is_fragment && file.config.lock().is_none_or(stands_in);
+            step.task = earlier.and_then(|earlier| self.task_between(earlier, file));
+        }
+        self.steps.push(step);
     }
 
-    /// A guest can hibernate, or keep the lock of a failed task, for longer than the history goes back.
-    /// That version then has to stand for it. These locks leave a complete configuration.
-    fn is_settled(&self, file: &GuestFile) -> bool {
-        let Some(lock) = file.config.lock() else { return true };
-        let mut earlier = self.settled().filter_map(|step| step.file.as_ref());
-        ["backup", "migrate", "suspended"].contains(&lock)
-            && !earlier.any(|other| other.guest == file.guest)
+    /// The first versions of a guest have no earlier neighbour, so only a later one shows what they lack.
+    fn unsettle_first_fragments(&mut self, later: &GuestFile) {
+        let is_fragment = |file: &GuestFile| {
+            let is_bare = file.config.uuid().is_none() && file.settings.volumes().is_empty();
+            is_bare && file.settings.is_fragment_of(&later.settings)
+        };
+        if !self.settled_files_of(later.guest).all(is_fragment) {
+            return;
+        }
+        for step in &mut self.steps {
+            if let Some(file) = step.file.as_mut().filter(|file| file.guest == later.guest) {
+                file.is_fragment = true;
+                step.is_settled = false;
+            }
+        }
+    }
+
+    fn task_between(&self, earlier: &GuestFile, later: &GuestFile) -> Option<Task> {
+        let mut between = self.files().rev().take_while(|file| file.version > earlier.version);
+        let seen = between.find_map(|file| Task::in_progress(&file.settings));
+        seen.or_else(|| Task::between(&earlier.settings, &later.settings))
+    }
+
+    fn settled_files_of(&self, guest: usize) -> impl DoubleEndedIterator<Item = &GuestFile> {
+        let files = self.settled().filter_map(|step| step.file.as_ref());
+        files.filter(move |file| file.guest == guest)
+    }
+
+    /// The versions of this file's guest that name all its volumes, the oldest first.
+    pub(super) fn complete_files_of(
+        &self,
+        own: &GuestFile,
+    ) -> impl DoubleEndedIterator<Item = &GuestFile> + use<'_> {
+        let guest = own.guest;
+        self.files().filter(move |file| {
+            let is_in_task = file.config.lock().is_some_and(|it| !HARMLESS_LOCKS.contains(&it));
+            file.guest == guest && !file.is_fragment && !is_in_task
+        })
     }
 
     /// The guest ID.
@@ -175,17 +255,44 @@ impl Timeline {
         self.settled().rfind(|step| step.version <= version)?.file.as_ref()
     }
 
-    /// The versions that have created, edited or deleted a guest.
+    /// The versions that a restore takes back by default, or names as the reason not to. It looks
+    /// past a disk move and a hibernation if there is a plain edit before them.
     #[must_use]
     pub fn edits(&self) -> Vec<i64> {
-        let (mut edits, mut earlier) = (Vec::new(), None);
-        for step in self.settled() {
-            if earlier.is_none_or(|earlier| step.is_edit_of(earlier)) {
+        let mut edits = Vec::new();
+        let mut earlier: Option<&Step> = None;
+        let mut follows_plain_edit = false;
+        for step in self.visible() {
+            let counts = match step.task {
+                Some(task) => task.replaces_settings() || !follows_plain_edit,
+                None => earlier.is_none_or(|earlier| step.is_edit_of(earlier)),
+            };
+            if counts {
                 edits.push(step.version);
+                let has_existed = earlier.is_some_and(|earlier| earlier.file.is_some());
+                follows_plain_edit = step.task.is_none() && has_existed;
             }
             earlier = Some(step);
         }
+        let hibernated = self.present().filter(|file| file.config.is_hibernated());
+        edits.extend(hibernated.filter(|_| !follows_plain_edit).map(|file| file.version));
         edits
+    }
+
+    /// The last task after a version that has replaced all settings, with its time in seconds since 1970.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn replacement_after(&self, version: i64) -> Option<(Task, i64)> {
+        let mut later = self.settled().rev().take_while(|step| step.version > version);
+        later
+            .find_map(|step| Some((step.task.filter(|it| it.replaces_settings())?, step.time_secs)))
+    }
+
+    /// The settled steps, and the damage that the configuration has now.
+    pub(super) fn visible(&self) -> impl DoubleEndedIterator<Item = &Step> {
+        let is_damaged = |file: &GuestFile| file.is_fragment && file.config.lock().is_none();
+        let damage = self.steps.last().filter(|step| step.file.as_ref().is_some_and(is_damaged));
+        self.settled().chain(damage)
     }
 
     pub(super) fn files(&self) -> impl DoubleEndedIterator<Item = &GuestFile> {

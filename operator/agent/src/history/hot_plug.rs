@@ -1,0 +1,95 @@
+//! Has Proxmox VE apply the pending changes that a restore has written for a running guest.
+//!
+//! They are in the file already. So if this fails or never happens, the guest gets them at its next start.
+
+use std::io;
+
+use pvecm_core::pve::history::guest::{Adjustment, Change};
+use pvecm_core::pve::history::paths::node_of;
+use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY, digest};
+
+use super::error::HistoryError;
+use super::guests::GuestIndex;
+use super::recorder::Recorder;
+use super::restoration::Restoration;
+use super::store::{Cause, Store};
+use crate::ports::{Host, SetCommand};
+
+/// What has become of the changed settings of a guest that runs, or may run.
+#[derive(Debug)]
+pub(crate) struct Outcome {
+    pub guest: u32,
+    pub node: String,
+    pub in_effect: Vec<String>,
+    /// The settings that wait for its next start.
+    pub waiting: Vec<String>,
+    pub failure: Option<(SetCommand, io::Error)>,
+}
+
+/// Call without the guests' locks, because Proxmox VE takes them itself.
+pub(super) fn hot_plug(
+    host: &Host,
+    restorations: &[&Restoration],
+) -> Result<Vec<Outcome>, HistoryError> {
+    let mut attempts = Vec::new();
+    for restoration in restorations {
+        let Some(((guest, _), place)) = restoration.guest().zip(restoration.place.as_ref()) else {
+            continue;
+        };
+        let adjustment = restoration.adjustment.as_ref();
+        let Some(adjustment) = adjustment.filter(|it| it.may_run && !it.changes.is_empty()) else {
+            continue;
+        };
+        let command = set_command(*guest, place, adjustment);
+        let error = if command.values.is_empty() { None } else { run(host, &command).err() };
+        attempts.push((command, error, &adjustment.changes));
+    }
+    if attempts.is_empty() {
+        return Ok(Vec::new());
+    }
+    // The exit code does not say what was hot-plugged.
+    Recorder::record_now(host, Cause::Write)?;
+    let store = Store::open(host)?;
+    let index = GuestIndex::new(&store)?;
+    let mut outcomes = Vec::new();
+    for (command, error, changes) in attempts {
+        let timeline = index.timeline(command.guest)?;
+        let waits = |change: &&Change| timeline.present().is_none_or(|file| change.waits_in(file));
+        let (waiting, in_effect): (Vec<_>, Vec<_>) = changes.iter().partition(waits);
+        outcomes.push(Outcome {
+            guest: command.guest,
+            node: command.node.clone(),
+            in_effect: names(&in_effect),
+            waiting: names(&waiting),
+            failure: error.map(|error| (command, error)),
+        });
+    }
+    Ok(outcomes)
+}
+
+fn names(changes: &[&Change]) -> Vec<String> {
+    changes.iter().map(|change| change.name.clone()).collect()
+}
+
+fn set_command(guest: u32, place: &str, adjustment: &Adjustment) -> SetCommand {
+    // `qm set` reads the value of `sshkeys` from a file. The keys wait for a start in any case.
+    let pending = adjustment.changes.iter().filter(|it| it.is_pending && it.name != "sshkeys");
+    let file = digest(&SHA1_FOR_LEGACY_USE_ONLY, adjustment.config.text().as_bytes());
+    SetCommand {
+        guest,
+        node: node_of(place).unwrap_or_default().to_owned(),
+        is_container: place.ends_with(&format!("/lxc/{guest}.conf")),
+        values: pending.map(|change| (change.name.clone(), change.restored.clone())).collect(),
+        digest: file.as_ref().iter().fold(String::new(), |hex, byte| format!("{hex}{byte:02x}")),
+    }
+}
+
+fn run(host: &Host, command: &SetCommand) -> io::Result<()> {
+    if command.node == host.machine.hostname() {
+        return host.guests.set_guest(command, None);
+    }
+    match host.node_files.node_addresses().get(&command.node) {
+        Some(address) => host.guests.set_guest(command, Some(*address)),
+        None => Err(io::Error::other("/etc/pve/.members has no address for that node")),
+    }
+}
