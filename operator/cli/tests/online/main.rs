@@ -10,6 +10,7 @@ mod json_keys;
 mod login;
 mod maintenance;
 mod mistakes;
+mod nodes;
 mod outage;
 mod plugin;
 mod proxy;

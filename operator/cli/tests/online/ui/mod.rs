@@ -5,6 +5,7 @@ mod approval;
 mod client;
 mod escaping;
 pub mod fixture;
+mod guests;
 mod pages;
 
 use std::sync::{Arc, Mutex};

@@ -276,3 +276,20 @@ fn the_joiner_resolves_its_references_in_the_clusters_own_files() {
     put(&fake, "firewall/cluster.fw", enabled);
     check("alias/web").unwrap();
 }
+
+#[test]
+fn the_cluster_may_lack_only_the_content_types_that_no_guest_uses() {
+    let check = |config: &str| {
+        let (fake, pending) = joiner();
+        fake.world().guest_files.insert(ImportFile::Vm(100), config.into());
+        set_storages(&fake, &format!("{TANK}\tcontent images,snippets\n"));
+        may_join(&fake.host(), &pending.stage).unwrap();
+        run_join(&fake, &pending).unwrap();
+        set_storages(&fake, &format!("{TANK}\tcontent images\n"));
+        check_staged(&fake.host())?;
+        block_on(import(&fake.host()))
+    };
+    check("scsi0: tank:vm-100-disk-0").unwrap();
+    let why = check("hookscript: tank:snippets/a.sh").unwrap_err().to_string();
+    assert_eq!(why, "storage tank lacks the content types snippets in the cluster");
+}

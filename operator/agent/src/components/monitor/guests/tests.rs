@@ -5,10 +5,10 @@ use serde_json::{Value, json};
 
 use super::*;
 use crate::host::identity::Identity;
-use crate::host::inspect::Reading;
+use crate::host::inspect::{Reading, inspect};
 use crate::host::observe::observe;
 use crate::ports::Notes as _;
-use crate::testing::{FakeHost, Inline};
+use crate::testing::{FakeHost, Fault, Inline};
 
 const ON_N2: &str = "nodes/n2/qemu-server/100.conf";
 
@@ -154,5 +154,17 @@ async fn running_guests_that_cannot_be_read_are_unknown_at_once() {
     let mut reading = Reading::default();
     reading.inspection.unreadable.insert(Unreadable::Processes);
     agent.inspections.accept(reading, &agent.env.state);
+    assert_eq!(agent.inspections.running_guests(), None);
+}
+
+#[tokio::test(start_paused = true)]
+async fn running_guests_are_read_without_etc_pve() {
+    let [mut agent, _] = agents();
+    agent.env.state.mounted = false;
+    agent.fake.world().processes.here = [100].into();
+    agent.inspections.accept(inspect(&agent.env.host, &agent.env.state), &agent.env.state);
+    assert_eq!(agent.inspections.running_guests(), Some(&[100].into()));
+    agent.fake.world().inject(Fault::ProcessesUnreadable);
+    agent.inspections.accept(inspect(&agent.env.host, &agent.env.state), &agent.env.state);
     assert_eq!(agent.inspections.running_guests(), None);
 }

@@ -4,6 +4,7 @@ mod firewall;
 mod merge;
 mod references;
 mod reports;
+mod volumes;
 
 use std::collections::{BTreeMap, BTreeSet};
 

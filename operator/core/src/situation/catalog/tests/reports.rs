@@ -165,3 +165,61 @@ fn an_approval_does_not_cover_a_loss_that_appears_later() {
     assert_eq!(effect(Join::of(&[], &[])), Some(Effect::Release(1)));
     assert!(matches!(effect(Join::of(&[USERS], &[])), Some(Effect::Finish(_))));
 }
+
+/// What the catalog of n3 says about these empty files, beside its guest 100.
+fn unimported(paths: impl IntoIterator<Item = impl Into<String>>) -> Vec<String> {
+    let files = paths.into_iter().map(|path| (path.into(), String::new())).collect();
+    Catalog::of(&files, "n3", &[(100, "n3".to_owned())].into(), &BTreeSet::new()).unimported
+}
+
+#[test]
+fn a_file_that_stays_behind_is_named_in_any_directory() {
+    for path in [
+        ".notes",
+        "firewall/100.fw.old",
+        "firewall/300.fw",
+        "ha/fence.cfg",
+        "mapping/pci.cfg.bak",
+        "nodes/former",
+        "nodes/n3/lxc/old",
+        "nodes/n3/notes.txt",
+        "nodes/n3/qemu-server/0100.conf",
+        "nodes/n3/qemu-server/100.conf.bak",
+        "priv/ceph/pool.keyring",
+        "priv/realm",
+        "priv/storage/nas.pw",
+        "sdn/subnets.cfg",
+        "virtual-guest/profiles.cfg",
+    ] {
+        assert_eq!(unimported([path, VM, RULES]), [format!("other files ({path})")]);
+        let (directory, _) = path.rsplit_once('/').unwrap_or_default();
+        assert!(crate::situation::catalog::directories("n3").contains(&directory.to_owned()));
+    }
+}
+
+#[test]
+fn many_files_are_all_named_as_far_as_the_status_has_room() {
+    let copies = |count| (0..count).map(|id| format!("nodes/n3/qemu-server/{id}.conf.bak"));
+    let listed = unimported(copies(40)).concat();
+    copies(40).for_each(|path| assert_has(&listed, &path));
+    let cut = unimported(copies(1000));
+    assert_eq!(cut.len(), 32);
+    assert_has(&cut[31], "and 840 more");
+}
+
+#[test]
+fn the_files_of_every_installation_are_no_loss() {
+    let paths = ".members .vmlist authkey.pub ha/manager_status nodes nodes/n3 nodes/n3/lrm_status \
+        nodes/n3/lrm_status.tmp.812 nodes/n3/openvz nodes/n3/priv nodes/n3/pve-ssl.key priv/acme \
+        priv/authkey.key priv/authorized_keys priv/lock priv/pve-root-ca.srl sdn/firewall";
+    assert_eq!(unimported(paths.split(' ')), [""; 0]);
+    assert_eq!(unimported(["corosync.conf", "nodes/n4"]), [""; 0], "n4 moves by itself");
+}
+
+#[test]
+fn an_older_agent_never_loses_nothing() {
+    let mut join = Join::of(&[], &[]);
+    assert!(!join.summaries().contains("loses"));
+    join.catalogs.get_mut(&host(3)).unwrap().report = CatalogReport::Read(Catalog::default());
+    assert_has(&join.summaries(), "n3 loses its unlisted files, if any");
+}

@@ -1,0 +1,69 @@
+//! A dry run of a command that edits a `PveHost` plans with that edit, and stores nothing.
+
+use pvecm_core::change::feature::Feature;
+use serde_json::{Value, json};
+
+use crate::plugin::{Output, Plugin};
+use crate::server::Server;
+use crate::ui::fixture;
+
+/// The idle cluster of n1 to n3, where n3 has guest 300, and the standalone host n4 with guest 400.
+fn objects() -> Vec<Value> {
+    let mut objects = fixture::objects(3, 1);
+    objects.remove(1);
+    objects[3]["status"]["guests"] = json!([300]);
+    let mut n4 = objects[3].clone();
+    n4["metadata"] = json!({"name": "n4", "namespace": "pve", "uid": "h-4", "generation": 1});
+    n4["status"] = json!({
+        "hostname": "n4", "conditions": n4["status"]["conditions"], "guests": [400],
+        "addresses": [{"interface": "eth0", "cidr": "10.0.0.4/24"}], "nameAddresses": ["10.0.0.4"],
+        "pmxcfs": {"mounted": true, "writable": true}, "files": {},
+    });
+    objects.push(n4);
+    for (id, host) in (1..).zip(&mut objects[1..]) {
+        let status = &mut host["status"];
+        status["features"] = Feature::ALL.iter().map(|feature| feature.name()).collect();
+        status["catalog"] = json!({"complete": true});
+        status["ha"] = json!({"state": "Idle", "canDisarm": false});
+        status["machineId"] = json!(format!("{id:032}"));
+        status["sealingKey"] = json!(format!("age1key{id}"));
+        if id < 4 {
+            status["authkey"] = json!({"fingerprint": "4cd05b4b9fde0b02", "generation": 1});
+        }
+    }
+    objects
+}
+
+fn dry_run(command: &str) -> Output {
+    let server = Server::with(objects());
+    let output = Plugin::new(&server.url()).run(&format!("{command} --dry-run"));
+    for request in server.take_requests() {
+        let is_stored = request.method != "GET" && request.path.contains("pvehosts");
+        assert!(!is_stored, "{request:?}");
+    }
+    output
+}
+
+#[test]
+fn a_dry_run_plans_a_join_with_guests() {
+    assert_eq!(dry_run("node add n4").code, Some(1));
+    let output = dry_run("node add n4 --with-guests --verbose");
+    assert_eq!(output.code, Some(0), "{output:?}");
+    assert!(output.words().contains("import guests with their firewall rules (400)"), "{output:?}");
+}
+
+#[test]
+fn a_dry_run_plans_a_separation() {
+    assert_eq!(dry_run("node remove n3").code, Some(1));
+    let output = dry_run("node remove n3 --standalone");
+    assert_eq!(output.code, Some(0), "{output:?}");
+    assert!(output.words().contains("standalone"), "{output:?}");
+}
+
+#[test]
+fn a_printed_spec_comes_with_the_fields_that_the_host_needs() {
+    let output = dry_run("node remove n3 --standalone -o yaml");
+    assert!(output.stdout.contains("kind: PveCluster"), "{output:?}");
+    let note = r#"first set {"afterRemoval":"LiveAlone"} in the spec of the PveHost n3"#;
+    assert!(output.stderr.contains(note), "{output:?}");
+}
