@@ -78,6 +78,11 @@ pub fn inspect(host: &Host, state: &HostState) -> Reading {
         found.corosync_unit = ended(Unit::Corosync);
     }
     inspect_daemons(host, state, found);
+    // Guests keep running without /etc/pve.
+    match host.guests.running_guests() {
+        Some(running) => reading.running_guests = running,
+        None => _ = found.unreadable.insert(Unreadable::Processes),
+    }
     if state.mounted {
         let name = state.hostname.clone();
         let files = host.ask(Source::Pmxcfs, move |host| {
@@ -95,7 +100,7 @@ pub fn inspect(host: &Host, state: &HostState) -> Reading {
         found.is_ha_stalled = trials.as_ref().is_ok_and(|(_, is_stalled)| *is_stalled);
         reading.trial_inputs = trials.ok().map(|(inputs, _)| inputs);
         found.unstarted_guests = unstarted_guests(host, state);
-        reading.running_guests = inspect_guests(host, state, found);
+        inspect_guests(host, state, &reading.running_guests, found);
         found.is_in_local_mode = is_in_local_mode(host, state);
         found.is_log_deleted = is_log_deleted(host);
         found.newest_guests = newest_guests(host, state);
@@ -181,18 +186,14 @@ fn unstarted_guests(host: &Host, state: &HostState) -> Vec<u32> {
     host.ask(Source::Pmxcfs, read).unwrap_or_default()
 }
 
-/// Reads the facts for the three checks on guests, and returns the guests that are known to run here.
+/// Reads the facts for the three checks on guests.
 /// An /etc/pve that does not answer is not noted as unreadable, because it is a problem of its own.
-fn inspect_guests(host: &Host, state: &HostState, found: &mut Inspection) -> BTreeSet<u32> {
+fn inspect_guests(host: &Host, state: &HostState, running: &BTreeSet<u32>, found: &mut Inspection) {
     match host.ask(Source::Pmxcfs, unreached_resources) {
         Ok(Ok(unreached)) => found.unreached_resources = unreached,
         Ok(Err(_)) => _ = found.unreadable.insert(Unreadable::HaResources),
         Err(_hangs) => {}
     }
-    let Some(running) = host.guests.running_guests() else {
-        found.unreadable.insert(Unreadable::Processes);
-        return BTreeSet::new();
-    };
     if !running.is_empty() {
         let (ids, name) = (running.clone(), state.hostname.clone());
         match host.ask(Source::Pmxcfs, move |host| stray_guests(host, &name, ids)) {
@@ -201,7 +202,6 @@ fn inspect_guests(host: &Host, state: &HostState, found: &mut Inspection) -> BTr
             Err(_hangs) => {}
         }
     }
-    running
 }
 
 /// The running guests whose configuration this node lacks, each with the node that has it. The import
