@@ -1,8 +1,8 @@
 //! The guests' changes that the hosts report, and the edit of the spec that takes one back.
 
-use pvecm_crds::PveChange;
 use pvecm_crds::change::{Action, Outcome, RepairAction};
 use pvecm_crds::host::{GuestChange, GuestRestore};
+use pvecm_crds::{PveChange, PveHost};
 use serde_json::{Value, json};
 
 use crate::dialogue::earlier::Earlier;
@@ -14,6 +14,9 @@ use crate::output::{self, Text};
 use crate::render::problems::{clock, now};
 use crate::source::live::{ClusterSnapshot, node_name};
 
+/// Each node notices a change within this time.
+const SAME_CHANGE_SECS: i64 = 10;
+
 /// The changes in one node's history, the newest first.
 #[derive(Debug)]
 pub struct GuestHistory<'a> {
@@ -24,23 +27,74 @@ pub struct GuestHistory<'a> {
 }
 
 impl<'a> GuestHistory<'a> {
-    fn all(snapshot: &'a ClusterSnapshot) -> impl DoubleEndedIterator<Item = Self> {
-        measure::current(snapshot).into_iter().filter_map(|host| {
+    /// The histories of the members, by ascending node ID. A host that has yet to join has none.
+    fn all(snapshot: &'a ClusterSnapshot) -> Vec<Self> {
+        let nodes = || snapshot.cluster.reported().into_iter().flat_map(|status| &status.nodes);
+        let of_member = |host: &'a PveHost| {
+            let node = node_name(host);
+            let id = nodes().find(|it| it.name == node)?.node_id?;
             let status = host.status.as_ref()?;
-            Some(Self {
-                node: node_name(host),
-                changes: &status.health.as_ref()?.guest_changes,
-                is_writable: status.pmxcfs.as_ref().is_some_and(|pmxcfs| pmxcfs.writable),
-            })
-        })
+            let changes = &status.health.as_ref()?.guest_changes;
+            let is_writable = status.pmxcfs.as_ref().is_some_and(|pmxcfs| pmxcfs.writable);
+            Some((id, Self { node, changes, is_writable }))
+        };
+        let mut all: Vec<_> =
+            measure::current(snapshot).into_iter().filter_map(of_member).collect();
+        all.sort_by_key(|(id, _)| *id);
+        all.into_iter().map(|(_, history)| history).collect()
     }
 
     /// Every node records all guests. This is the first of those that have missed the least.
     pub fn best(snapshot: &'a ClusterSnapshot) -> Option<Self> {
-        let candidates = Self::all(snapshot).filter(|history| !history.changes.is_empty());
-        candidates.rev().max_by_key(|history| {
-            (history.is_writable, history.changes.iter().filter(|it| !it.follows_gap).count())
-        })
+        let mut histories = Self::all(snapshot);
+        histories.retain(|history| !history.changes.is_empty());
+        if histories.iter().any(|history| history.is_writable) {
+            histories.retain(|history| history.is_writable);
+        }
+        drop_changes_before_joins(&mut histories);
+        let seen = |history: &Self| history.changes.iter().filter(|it| !it.follows_gap).count();
+        histories.into_iter().filter(|it| !it.changes.is_empty()).rev().max_by_key(seen)
+    }
+
+    /// The changes back to the oldest one that another node has recorded too.
+    fn shared_part(&self, all: &[Self]) -> &'a [GuestChange] {
+        let others = || all.iter().filter(|it| it.node != self.node).flat_map(|it| it.changes);
+        let is_shared = |change| others().any(|other| is_same(change, other));
+        let length = self.changes.iter().rposition(is_shared).map_or(0, |oldest| oldest + 1);
+        &self.changes[..length]
+    }
+}
+
+fn is_same(one: &GuestChange, other: &GuestChange) -> bool {
+    one.guest == other.guest
+        && one.kind == other.kind
+        && one.node == other.node
+        && (seconds(one) - seconds(other)).abs() <= SAME_CHANGE_SECS
+}
+
+fn seconds(change: &GuestChange) -> i64 {
+    change.time.0.as_second()
+}
+
+/// A history goes on across a join, so the older changes that only one node has are those of its
+/// former database. The exception is the node that was there first. It has seen the oldest shared
+/// change, and a later node gets a higher ID.
+fn drop_changes_before_joins(histories: &mut [GuestHistory<'_>]) {
+    let shared: Vec<_> = histories.iter().map(|history| history.shared_part(histories)).collect();
+    let start = |part: &[GuestChange]| part.last().map(seconds);
+    let earliest = shared.iter().filter_map(|part| start(part)).min();
+    let was_there = |part: &[GuestChange]| match earliest {
+        Some(earliest) => start(part).is_some_and(|own| own - earliest <= SAME_CHANGE_SECS),
+        None => true,
+    };
+    let mut is_first_found = false;
+    for (history, part) in histories.iter_mut().zip(shared) {
+        let has_older_changes = history.changes.len() > part.len();
+        if !is_first_found && has_older_changes && was_there(part) {
+            is_first_found = true;
+        } else {
+            history.changes = part;
+        }
     }
 }
 
@@ -53,8 +107,8 @@ fn offer<'a>(
     snapshot: &'a ClusterSnapshot,
     id: &str,
 ) -> anyhow::Result<(&'a GuestChange, &'a GuestRestore)> {
-    for change in GuestHistory::all(snapshot).filter(|it| it.is_writable).flat_map(|it| it.changes)
-    {
+    let writable = GuestHistory::all(snapshot).into_iter().filter(|it| it.is_writable);
+    for change in writable.flat_map(|it| it.changes) {
         if let Some(offer) = change.restore.as_ref().filter(|offer| offer.id == id) {
             return Ok((change, offer));
         }
