@@ -68,12 +68,35 @@ pub struct ApplyFlags {
     pub(super) common: Flags,
     #[arg(skip)]
     pub(super) style: Style,
+    /// What a dry run assumes in the place of an edit of a `PveHost`.
+    #[arg(skip)]
+    pub(super) assumed: Option<HostFields>,
+}
+
+/// Fields for the spec of one `PveHost`.
+#[derive(Debug, Clone)]
+pub struct HostFields {
+    pub host: String,
+    pub fields: Value,
 }
 
 impl ApplyFlags {
     pub(super) const fn of_file(common: Flags) -> Self {
         let style = Style::File;
-        Self { dry_run: false, output: None, verbose: false, disarm_ha: false, common, style }
+        Self {
+            dry_run: false,
+            output: None,
+            verbose: false,
+            disarm_ha: false,
+            common,
+            style,
+            assumed: None,
+        }
+    }
+
+    /// The same flags for a dry run that plans as if a host had these fields.
+    pub fn assuming(&self, fields: HostFields) -> Self {
+        Self { assumed: Some(fields), ..self.clone() }
     }
 
     /// The same flags for an edit that no short command has computed.

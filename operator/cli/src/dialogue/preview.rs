@@ -6,6 +6,7 @@ use kube::{Api, Client, Resource as _, ResourceExt as _};
 use pvecm_crds::PveCluster;
 use serde_json::{Value, json};
 
+use super::flags::HostFields;
 use super::rehearsal;
 use crate::connection::Connection;
 use crate::failure;
@@ -87,14 +88,23 @@ impl<'a> Target<'a> {
 
     /// Plans the file's spec. Before a move or a rename, the hosts first search for its obstacles.
     pub async fn preview(&self) -> anyhow::Result<Preview> {
-        let preview = Box::pin(self.preview_as_reported()).await?;
+        Box::pin(self.preview_assuming(None)).await
+    }
+
+    /// Like [`Self::preview`], as if a host had these fields.
+    pub async fn preview_assuming(&self, assumed: Option<&HostFields>) -> anyhow::Result<Preview> {
+        let preview = Box::pin(self.plan(assumed)).await?;
         let has_asked = preview.live.is_some()
             && Box::pin(rehearsal::run(&self.client, &preview.edited)).await?;
-        if has_asked { Box::pin(self.preview_as_reported()).await } else { Ok(preview) }
+        if has_asked { Box::pin(self.plan(assumed)).await } else { Ok(preview) }
     }
 
     /// Plans the file's spec from what the hosts have reported so far.
     pub async fn preview_as_reported(&self) -> anyhow::Result<Preview> {
+        Box::pin(self.plan(None)).await
+    }
+
+    async fn plan(&self, assumed: Option<&HostFields>) -> anyhow::Result<Preview> {
         let live = self.live().await?;
         if live.as_ref().is_some_and(|live| live.meta().deletion_timestamp.is_some()) {
             bail!("the PveCluster {} is being deleted; wait until it is gone", self.name());
@@ -102,6 +112,9 @@ impl<'a> Target<'a> {
         let edited = self.edited(live.as_ref());
         let unchecked = self.dry_run(&edited, live.is_some()).await?;
         let mut snapshot = live::snapshot_of(&self.client, &self.namespace, edited.clone()).await?;
+        if let Some(assumed) = assumed {
+            assume(&mut snapshot, assumed)?;
+        }
         // The operator supersedes a change for an earlier spec unless it has started.
         snapshot.changes.retain(|change| {
             change.outcome().is_some()
@@ -166,6 +179,20 @@ impl<'a> Target<'a> {
             Err(error) => Err(error).context("the dry run of this spec failed"),
         }
     }
+}
+
+fn assume(snapshot: &mut ClusterSnapshot, assumed: &HostFields) -> anyhow::Result<()> {
+    let HostFields { host: name, fields } = assumed;
+    // The snapshot lacks a host that leaves the spec before the cluster has claimed it.
+    let Some(host) = snapshot.hosts.values_mut().find(|host| host.name_any() == *name) else {
+        return Ok(());
+    };
+    let mut spec = serde_json::to_value(&host.spec)?;
+    for (key, value) in fields.as_object().into_iter().flatten() {
+        spec[key] = value.clone();
+    }
+    host.spec = serde_json::from_value(spec)?;
+    Ok(())
 }
 
 /// The spec as a file has it. A file that names `rollout.paused` takes that field away from

@@ -7,7 +7,7 @@ use pvecm_crds::condition::reason;
 use pvecm_crds::{PveCluster, yaml};
 
 use super::consent::Consent;
-use super::flags::{ApplyFlags, Flags, Style};
+use super::flags::{ApplyFlags, Flags, HostFields, Style};
 use super::follower::Follower;
 use super::ownership::foreign_managers;
 use super::preview::{Preview, Target};
@@ -48,9 +48,12 @@ pub async fn propose_edit(
     terms::set_verbose(flags.verbose);
     if flags.output.is_some() {
         output::print_bytes(yaml::write(&target.file.json)?.as_bytes())?;
+        if let Some(HostFields { host, fields }) = &flags.assumed {
+            output::note(format!("first set {fields} in the spec of the PveHost {host}"));
+        }
         return Ok(Some(Verdict::Fine));
     }
-    let mut shown = target.preview().await?;
+    let mut shown = target.preview_assuming(flags.assumed.as_ref()).await?;
     if shown.live.as_ref().and_then(|live| live.metadata.generation) != base {
         return Ok(None);
     }

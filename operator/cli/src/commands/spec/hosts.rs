@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 
 use crate::connection::Connection;
 use crate::dialogue::editor::Editor;
-use crate::dialogue::flags::ApplyFlags;
+use crate::dialogue::flags::{ApplyFlags, HostFields};
 use crate::dialogue::{user, wait};
 use crate::enrolment::{Settings, SettingsArgs};
 use crate::exit::{Refusal, Verdict, refuse};
@@ -202,17 +202,21 @@ async fn reported(inventory: &Inventory, name: &str) -> anyhow::Result<PveHost> 
     host.await?.with_context(|| format!("the PveHost {name} was deleted"))
 }
 
-/// Runs an edit of the spec that needs these fields of a `PveHost`. They get their old values back unless
-/// the edit is stored.
-pub async fn with_fields(
+/// Proposes an edit of the spec that needs these fields of a `PveHost`. They get their old values back
+/// unless the edit is stored. A dry run only assumes them.
+pub async fn propose_with_fields(
     editor: &Editor,
-    name: &str,
-    fields: &Value,
-    edit: impl Future<Output = anyhow::Result<Verdict>>,
+    needed: HostFields,
+    flags: &ApplyFlags,
+    edit: impl Fn(&mut Value, &live::ClusterSnapshot) -> anyhow::Result<()>,
 ) -> anyhow::Result<Verdict> {
+    if flags.dry_run {
+        return Box::pin(editor.propose(&flags.assuming(needed), edit)).await;
+    }
+    let HostFields { host: name, fields } = &needed;
     let generation = async || anyhow::Ok(editor.cluster().await?.metadata.generation);
     let (before, old) = (generation().await?, set(editor, name, fields).await?);
-    let result = Box::pin(edit).await;
+    let result = Box::pin(editor.propose(flags, edit)).await;
     if !matches!(result, Ok(Verdict::Fine)) && generation().await? == before {
         set(editor, name, &old).await?;
     }

@@ -18,10 +18,10 @@ use super::hosts::{self, EnrolFlags, Hindrance};
 use crate::commands::host::absence::{self, Statement};
 use crate::connection::Connection;
 use crate::dialogue::editor::{Editor, edit_typed};
-use crate::dialogue::flags::EditFlags;
+use crate::dialogue::flags::{EditFlags, HostFields};
 use crate::dialogue::user;
 use crate::exit::Verdict;
-use crate::source::live::{is_connected, node_name};
+use crate::source::live::{ClusterSnapshot, is_connected, node_name};
 use crate::ssh::{Destination, Facts};
 
 /// The `node` commands.
@@ -32,7 +32,7 @@ pub enum Command {
         /// The host, as `ssh` takes it, or the name of an enrolled host.
         host: Destination,
         /// Keep its guests, their firewall rules and its local storages.
-        #[arg(long, conflicts_with = "dry_run")]
+        #[arg(long)]
         with_guests: bool,
         /// Give the host this name before it joins, for example because a member has its present one.
         #[arg(long, value_name = "NAME")]
@@ -51,7 +51,7 @@ pub enum Command {
         #[arg(default_missing_value = "confirmed by the administrator", conflicts_with_all = ["standalone", "dry_run"])]
         dead: Option<String>,
         /// The node keeps its own guests, and runs alone.
-        #[arg(long, conflicts_with = "dry_run")]
+        #[arg(long)]
         standalone: bool,
         /// A storage that it may keep sharing with the others.
         #[arg(long, value_name = "STORAGE", requires = "standalone")]
@@ -91,7 +91,7 @@ impl Command {
         // The last argument says whether the command edits a `PveHost` before the spec.
         let open = async |flags: &EditFlags, edits_host| {
             let editor = Editor::open(connection, flags.cluster_name.as_deref()).await?;
-            if edits_host {
+            if edits_host && !flags.apply.dry_run {
                 editor.refuse_if_foreign(&flags.apply).await?;
             }
             anyhow::Ok(editor)
@@ -139,12 +139,12 @@ async fn add(
     with_guests: bool,
     flags: &EditFlags,
 ) -> anyhow::Result<Verdict> {
-    let edit = editor.propose(&flags.apply, |spec, _| with(spec, host, name));
+    let edit = |spec: &mut Value, _: &ClusterSnapshot| with(spec, host, name);
     if with_guests {
-        Box::pin(hosts::with_fields(editor, &host.name_any(), &json!({"importGuests": true}), edit))
-            .await
+        let needed = HostFields { host: host.name_any(), fields: json!({"importGuests": true}) };
+        Box::pin(hosts::propose_with_fields(editor, needed, &flags.apply, edit)).await
     } else {
-        edit.await
+        editor.propose(&flags.apply, edit).await
     }
 }
 
@@ -244,15 +244,16 @@ async fn remove(
         absence::set(&editor.client, &editor.namespace, &host, Some(dead), Timestamp::now())
             .await?;
     }
-    let edit = editor.propose(&flags.apply, |spec, _| {
+    let edit = |spec: &mut Value, _: &ClusterSnapshot| {
         without(spec, node);
         Ok(())
-    });
+    };
     match standalone {
         Some(storages) => {
-            Box::pin(hosts::with_fields(editor, &host, &living_alone(storages), edit)).await
+            let needed = HostFields { host, fields: living_alone(storages) };
+            Box::pin(hosts::propose_with_fields(editor, needed, &flags.apply, edit)).await
         }
-        None => edit.await,
+        None => editor.propose(&flags.apply, edit).await,
     }
 }
 
