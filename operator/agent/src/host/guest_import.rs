@@ -191,14 +191,18 @@ pub fn check_references(
     planned: &GuestImport,
     accepted: &BTreeSet<String>,
 ) -> Result<(), ImportError> {
-    // An agent that was upgraded during the join has staged no catalog.
-    let Some(staged) = host.guest_files.read_staged_named(CATALOG)? else { return Ok(()) };
-    let own: Catalog = serde_json::from_slice(&staged).map_err(io::Error::from)?;
+    let Some(own) = staged_catalog(host)? else { return Ok(()) };
     let cluster = read_catalog(host, &BTreeSet::new())?;
     let found = catalog::conflicts(&own, &cluster, &host.machine.hostname(), &planned.guests);
     let open = found.into_iter().filter(|conflict| !conflict.is_accepted(accepted));
     let problems: Vec<_> = open.map(|conflict| conflict.problem).collect();
     if problems.is_empty() { Ok(()) } else { Err(ImportError::References(problems)) }
+}
+
+/// An agent that was upgraded during the join has staged none.
+fn staged_catalog(host: &Host) -> io::Result<Option<Catalog>> {
+    let Some(staged) = host.guest_files.read_staged_named(CATALOG)? else { return Ok(None) };
+    Ok(Some(serde_json::from_slice(&staged)?))
 }
 
 /// Writes the staged files into /etc/pve. A guest with a conflict stays staged, and does not hold
@@ -299,7 +303,11 @@ async fn import_storages(host: &Host) -> Result<(), ImportError> {
 fn merged_storages(host: &Host) -> Result<Option<String>, ImportError> {
     let Some(own) = host.guest_files.read_staged(ImportFile::Storages)? else { return Ok(None) };
     let cluster = text(host.guest_files.read_guest_file(ImportFile::Storages)?)?;
-    let merged = storage::merge(&cluster, &String::from_utf8(own)?, &host.machine.hostname());
+    let own = String::from_utf8(own)?;
+    let node = host.machine.hostname();
+    let catalog = staged_catalog(host)?.unwrap_or_default();
+    let needed = catalog.needed_storages(&storage::storages(&own, &node));
+    let merged = storage::merge_needed(&cluster, &own, &node, &needed);
     Ok(Some(merged.map_err(ImportError::Storages)?).filter(|merged| *merged != cluster))
 }
 

@@ -225,7 +225,8 @@ mod tests {
         old["spec"]["nodes"] = json!([{"name": "n4"}, {"name": "n5"}]);
         let mut n4 = host("n4", &[100]);
         n4["status"]["catalog"] = json!({"complete": true,
-            "definitions": [{"name": "alias/web", "settings": ["address=10.0.0.8"]}],
+            "definitions": [{"name": "alias/web", "settings": ["address=10.0.0.8"]},
+                            {"name": "listing/all-files"}],
             "uses": [{"name": "alias/web", "guests": [100]}]});
         [n4, host("n5", &[101, 102]), host("n1", &[]), host("n2", &[101]), old, fake::cluster()]
     }

@@ -7,6 +7,7 @@ use crate::kinds::common::guard::input::{GuardInput, Step, members};
 use crate::pve::guest_import::{GuestImport, storage};
 use crate::pve::references::ReferenceKind;
 use crate::reason::refusal::Refusal;
+use crate::situation::catalog::{HostCatalog, Node};
 use crate::situation::observed::HostView;
 
 /// Prevents the loss of a joining host's guests, two guests with one ID, and a guest whose storage
@@ -47,8 +48,10 @@ fn fault(
     let may_have_id = |member: &&HostView| {
         member.inventory().is_none_or(|known| !known.guests.is_disjoint(&import.guests))
     };
+    let catalog = case.situation.catalogs.get(host).and_then(HostCatalog::catalog);
+    let needed = Node::new(host.as_str(), view, catalog).needed_storages();
     let has_other_storage =
-        |member: &&HostView| !storage::conflicts(own, &member.import.storages).is_empty();
+        |member: &&HostView| !storage::conflicts(&needed, &member.import.storages).is_empty();
     let has_ceph = view.references.iter().any(|it| it.kind == ReferenceKind::CephService);
     let faults = [
         (!view.import.is_requested, "its guests are not to be kept"),

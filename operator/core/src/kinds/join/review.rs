@@ -11,7 +11,7 @@ use crate::reason::blocker::Blocker;
 use crate::reason::{Field, Obstacle, Remark, STEP, Step};
 use crate::situation::Situation;
 use crate::situation::catalog::{
-    CatalogReport, Conflict, HostCatalog, Node, join_conflicts, losses, notes,
+    CatalogReport, Conflict, HostCatalog, Node, hidden_content, join_conflicts, losses, notes,
 };
 use crate::situation::observed::{HostView, ObservedCluster};
 
@@ -116,6 +116,9 @@ impl JoinReview<'_> {
         let lost = losses(own, cluster, node, joiner.view.import.is_requested);
         let mut remarks: Vec<_> =
             notes(own, cluster, node).into_iter().map(Remark::warning).collect();
+        if let Some(member) = member.filter(|_| joiner.view.import.is_requested) {
+            remarks.extend(hidden_content(joiner, *member).into_iter().map(Remark::warning));
+        }
         remarks.extend(lost.iter().enumerate().map(|(at, loss)| match at {
             0 => Remark::loss(format!("{host} loses its {loss}")),
             _ => Remark::loss(format!("its {loss}")),

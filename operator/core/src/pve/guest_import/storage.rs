@@ -119,7 +119,8 @@ pub(crate) fn locating_properties<'a>(
     })
 }
 
-fn with_local(all: &[Storage]) -> impl Iterator<Item = Storage> {
+/// These storages, and `local` if they lack it.
+pub(crate) fn with_local(all: &[Storage]) -> impl Iterator<Item = Storage> {
     let is_listed = all.iter().any(|storage| storage.name == LOCAL);
     let default = if is_listed { Vec::new() } else { storages(DEFAULT_LOCAL, "") };
     default.into_iter().chain(all.iter().cloned())
@@ -157,8 +158,19 @@ pub fn conflicts(own: &[Storage], cluster: &[Storage]) -> Vec<StorageConflict> {
 /// Returns the cluster's storage.cfg with the storages of `node`. A new entry is restricted to that
 /// node, and a restricted one gains it. All other bytes stay, and a second merge changes nothing.
 pub fn merge(cluster: &str, own: &str, node: &str) -> Result<String, Vec<StorageConflict>> {
+    merge_needed(cluster, own, node, &storages(own, node))
+}
+
+/// Like [`merge`], where the cluster's entries only have to fit the `needed` storages.
+#[doc(hidden)]
+pub fn merge_needed(
+    cluster: &str,
+    own: &str,
+    node: &str,
+    needed: &[Storage],
+) -> Result<String, Vec<StorageConflict>> {
     let known = storages(cluster, node);
-    let found = conflicts(&storages(own, node), &known);
+    let found = conflicts(needed, &known);
     if !found.is_empty() {
         return Err(found);
     }

@@ -5,9 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::definitions::{self, CPU_MODELS, SDN, vnet_firewall};
 use super::firewall::{BLACKLIST, ENABLE, Firewall, NO_EBTABLES};
 use super::guest::GuestReferences;
-use super::losses::{OTHER_SECTION_FILES, unimported};
+use super::losses::{ALL_FILES, OTHER_SECTION_FILES, describe_files, unimported};
 use super::model::{Catalog, Files, Settings, entry_name, files_in, split_name, text};
-use super::{stale, storage};
+use super::other_files::other_files;
+use super::{stale, storage, volumes};
 
 /// The files in a node's directory that come along with its guests.
 pub const NODE_FILES: [&str; 2] = ["host.fw", "config"];
@@ -21,8 +22,10 @@ const CLUSTER_FIREWALL: &str = "firewall/cluster.fw";
 #[must_use]
 pub fn directories(node: &str) -> Vec<String> {
     let shared = ["", "firewall", "ha", "mapping", "priv", "priv/acme", KEY_DIRECTORY, "sdn"];
-    let shared = shared.into_iter().chain(["sdn/firewall", "virtual-guest"]).map(str::to_owned);
-    shared.chain(["", "/qemu-server", "/lxc"].map(|end| format!("nodes/{node}{end}"))).collect()
+    let more = ["sdn/firewall", "virtual-guest", "ceph", "nodes", "priv/ceph"];
+    let own = ["", "/qemu-server", "/lxc", "/openvz", "/priv"];
+    let shared = shared.into_iter().chain(more).map(str::to_owned);
+    shared.chain(own.map(|end| format!("nodes/{node}{end}"))).collect()
 }
 
 /// Whether the catalog needs the contents of a file in these directories, and not only its name.
@@ -70,6 +73,7 @@ impl Catalog {
         stale::define_pruning_jobs(&mut catalog, files);
         stale::find(&mut catalog, files, |id| owners.contains_key(&id));
         catalog.add_files(files, node);
+        catalog.add_other_files(files, node, owners);
         catalog.add_leftovers(files, owners, removed);
         catalog.add_uses(files, node, &firewall);
         catalog
@@ -84,6 +88,12 @@ impl Catalog {
                 self.define("node-file", name, Settings::new());
             }
         }
+    }
+
+    fn add_other_files(&mut self, files: &Files, node: &str, owners: &BTreeMap<u32, String>) {
+        let is_kept = |path: &str| path.starts_with(KEY_DIRECTORY) && is_storage_key(path);
+        self.unimported.extend(describe_files(&other_files(files, node, owners, is_kept)));
+        self.definitions.insert(ALL_FILES.to_owned(), Settings::new());
     }
 
     fn add_leftovers(
@@ -103,16 +113,18 @@ impl Catalog {
     }
 
     fn add_uses(&mut self, files: &Files, node: &str, cluster: &Firewall) {
-        let directories = ["qemu-server", "lxc"].map(|kind| format!("nodes/{node}/{kind}"));
-        let configs = directories.iter().flat_map(|directory| files_in(files, directory));
-        let guests = configs.filter_map(|(name, config)| Some((guest_id(name, ".conf")?, config)));
-        let guests: BTreeMap<_, _> = guests.collect();
-        for (id, config) in &guests {
-            let references = GuestReferences::of(config);
-            let others = references.volume_owners.iter().filter(|it| !guests.contains_key(it));
-            let mut names = firewall_references(files, *id, &references, cluster);
-            names.extend(others.map(|owner| format!("volume-owner/{owner}")));
-            for name in names.into_iter().chain(references.names) {
+        let mut guests = BTreeMap::new();
+        for (kind, disk_content) in [("qemu-server", "images"), ("lxc", "rootdir")] {
+            for (name, config) in files_in(files, &format!("nodes/{node}/{kind}")) {
+                let Some(id) = guest_id(name, ".conf") else { continue };
+                guests.insert(id, GuestReferences::of(config, disk_content));
+            }
+        }
+        volumes::define_unused_content(self, text(files, "storage.cfg"), node, &guests);
+        volumes::add_owners(self, &guests);
+        for (id, references) in &guests {
+            let names = firewall_references(files, *id, references, cluster);
+            for name in names.into_iter().chain(references.names.iter().cloned()) {
                 self.uses.entry(self.resolve(name)).or_default().insert(*id);
             }
         }

@@ -10,15 +10,22 @@ use crate::pve::guest_config::{VOLUME_KEYS, is_name_character, options, without_
 #[derive(Debug, Default)]
 pub(super) struct GuestReferences {
     pub names: BTreeSet<String>,
-    /// The IDs in the names of its volumes. Removing the guest with such an ID deletes the volume.
-    pub volume_owners: BTreeSet<u32>,
+    /// Its volumes, each as its storage and its name there.
+    pub volumes: BTreeSet<(String, String)>,
+    /// The storages that it needs, each with a content type.
+    pub content: BTreeSet<(String, &'static str)>,
+    /// The content type of its disks.
+    disk_content: &'static str,
+    pub is_template: bool,
     /// One of its network interfaces is behind a firewall bridge.
     pub has_firewall_bridge: bool,
 }
 
 impl GuestReferences {
-    pub fn of(config: &str) -> Self {
-        let mut found = Self::default();
+    pub fn of(config: &str, disk_content: &'static str) -> Self {
+        let mut current = config.lines().take_while(|line| !line.starts_with('['));
+        let is_template = current.any(|line| line.trim_end() == "template: 1");
+        let mut found = Self { disk_content, is_template, ..Self::default() };
         let lines = config.lines().filter(|line| !line.starts_with(['#', '[']));
         for (key, value) in lines.filter_map(|line| line.split_once([':', '='])) {
             let key = without_number(key);
@@ -36,7 +43,10 @@ impl GuestReferences {
         match (key, option) {
             ("cicustom", _) => self.add_volume(value),
             (_, "" | "file" | "volume") if VOLUME_KEYS.contains(&key) => self.add_volume(value),
-            ("vmstatestorage", "") => self.add("storage", value),
+            ("vmstatestorage", "") => {
+                self.add("storage", value);
+                self.content.insert((value.to_owned(), self.disk_content));
+            }
             ("cpu" | "runningcpu", "" | "cputype") => {
                 if let Some(model) = value.strip_prefix("custom-") {
                     self.add("cpu-model", model);
@@ -64,11 +74,13 @@ impl GuestReferences {
             return;
         }
         self.add("storage", storage);
-        // A linked clone names its template's volume first.
-        self.volume_owners.extend(name.split('/').filter_map(|part| {
-            let rest = ["vm-", "base-", "subvol-", "basevol-"].map(|it| part.strip_prefix(it));
-            rest.into_iter().flatten().next()?.split_once('-')?.0.parse::<u32>().ok()
-        }));
+        let content = match name.split_once('/') {
+            Some(("iso", _)) => "iso",
+            Some(("snippets", _)) => "snippets",
+            _ => self.disk_content,
+        };
+        self.content.insert((storage.to_owned(), content));
+        self.volumes.insert((storage.to_owned(), name.to_owned()));
     }
 
     /// Proxmox VE mounts a storage at /mnt/pve/ID, and the join replaces all of /etc/pve.

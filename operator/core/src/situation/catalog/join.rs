@@ -1,12 +1,11 @@
 //! All conflicts between a host that joins with its guests and the members of a cluster.
 
-use std::collections::BTreeSet;
-
 use super::compare::{Conflict, conflicts, difference};
 use super::model::{Catalog, differing_keys, entry_name};
 use super::storage::PLACE_KEYS;
+use super::volumes::{foreign_owners, is_linked_clone};
 use crate::pve::guest_import::listed;
-use crate::pve::guest_import::storage::{self, StorageConflict};
+use crate::pve::guest_import::storage::{self, Storage, StorageConflict};
 use crate::pve::references::ReferenceKind;
 use crate::situation::observed::HostView;
 
@@ -28,6 +27,12 @@ impl<'a> Node<'a> {
     pub const fn new(host: &'a str, view: &'a HostView, catalog: Option<&'a Catalog>) -> Self {
         Self { host, view, catalog }
     }
+
+    /// Its storages, with the content types that its guests may need.
+    pub(crate) fn needed_storages(self) -> Vec<Storage> {
+        let own = &self.view.import.storages;
+        self.catalog.map_or_else(|| own.clone(), |catalog| catalog.needed_storages(own))
+    }
 }
 
 /// Returns the conflicts of a join. The first member stands for the cluster's shared files.
@@ -45,7 +50,7 @@ pub(crate) fn join_conflicts(joiner: Node<'_>, members: &[Node<'_>]) -> Vec<Conf
 /// The conflicts of a join apart from duplicate guest IDs.
 pub(super) fn other_conflicts(joiner: Node<'_>, members: &[Node<'_>]) -> Vec<Conflict> {
     let Some(cluster) = members.first() else { return Vec::new() };
-    let storages = storage::conflicts(&joiner.view.import.storages, &cluster.view.import.storages);
+    let storages = storage::conflicts(&joiner.needed_storages(), &cluster.view.import.storages);
     let mut found: Vec<_> =
         storages.iter().map(|it| storage_conflict(it, joiner, *cluster)).collect();
     let ceph = joiner.view.references.iter().filter(|it| it.kind == ReferenceKind::CephService);
@@ -55,12 +60,35 @@ pub(super) fn other_conflicts(joiner: Node<'_>, members: &[Node<'_>]) -> Vec<Con
         found.push(Conflict::firm(format!("it runs the Ceph services {ceph}"), remedy));
     }
     for member in members {
-        found.extend(foreign_volumes(joiner, *member).chain(foreign_volumes(*member, joiner)));
+        found.extend(foreign_volumes(joiner, *member));
+        found.extend(foreign_volumes(*member, joiner));
     }
     if let Some((own, theirs)) = joiner.catalog.zip(cluster.catalog) {
         found.extend(conflicts(own, theirs, &joiner.view.hostname, &joiner.view.guests));
     }
     found
+}
+
+/// Names the content types that the cluster lacks, where no guest needs them.
+pub(crate) fn hidden_content(joiner: Node<'_>, cluster: Node<'_>) -> Vec<String> {
+    let theirs = &cluster.view.import.storages;
+    let refused = storage::conflicts(&joiner.needed_storages(), theirs);
+    let mut notes = Vec::new();
+    for conflict in storage::conflicts(&joiner.view.import.storages, theirs) {
+        if let StorageConflict::LacksContent(id, types) = &conflict
+            && !refused
+                .iter()
+                .any(|it| matches!(it, StorageConflict::LacksContent(other, _) if other == id))
+        {
+            notes.push(format!(
+                "the cluster's storage {id} lacks the content types {}, so Proxmox VE will not list \
+                 such files on {}",
+                listed(types),
+                joiner.host
+            ));
+        }
+    }
+    notes
 }
 
 fn storage_conflict(conflict: &StorageConflict, joiner: Node<'_>, cluster: Node<'_>) -> Conflict {
@@ -106,18 +134,22 @@ fn differing_storage<'a>(
 }
 
 /// Proxmox VE deletes the volumes that carry a guest's ID along with that guest.
-fn foreign_volumes(user: Node<'_>, owner: Node<'_>) -> impl Iterator<Item = Conflict> {
-    let references = user.catalog.into_iter().flat_map(|catalog| &catalog.uses);
-    let conflict = |(name, guests): (&String, &BTreeSet<u32>)| {
-        let id = name.strip_prefix("volume-owner/")?.parse().ok()?;
-        let problem = format!(
-            "guest {} on {} has a volume with the ID of guest {id} on {}",
-            listed(guests),
-            user.host,
-            owner.host
-        );
-        let remedy = "move that disk to another storage, which renames it";
-        owner.view.guests.contains(&id).then(|| Conflict::firm(problem, remedy))
-    };
-    references.filter_map(conflict).collect::<Vec<_>>().into_iter()
+fn foreign_volumes(user: Node<'_>, owner: Node<'_>) -> Vec<Conflict> {
+    let Some(own) = user.catalog else { return Vec::new() };
+    let mut found = Vec::new();
+    for (id, guests) in foreign_owners(own).filter(|(id, _)| owner.view.guests.contains(id)) {
+        let is_clone = |guest| owner.catalog.is_some_and(|it| is_linked_clone(own, guest, it, id));
+        let endangered = listed(guests.iter().filter(|guest| !is_clone(**guest)));
+        if !endangered.is_empty() {
+            let problem = format!(
+                "guest {endangered} on {} has a volume with the ID of guest {id} on {}",
+                user.host, owner.host
+            );
+            found.push(Conflict::firm(
+                problem,
+                "move that disk to another storage, which renames it",
+            ));
+        }
+    }
+    found
 }

@@ -8,6 +8,14 @@ use super::model::{
 use super::stale::backup_jobs;
 use crate::pve::sections::sections;
 
+/// The names in one description.
+const SHOWN: usize = 5;
+/// A host's status has room for 64 descriptions.
+const MOST_FILE_LISTS: usize = 32;
+
+/// The definition by which a catalog says that it names the files in all directories.
+pub(super) const ALL_FILES: &str = "listing/all-files";
+
 /// The section files that are never imported, with the plural noun for their entries.
 pub(super) const OTHER_SECTION_FILES: [(&str, &str); 8] = [
     ("domains.cfg", "realms"),
@@ -45,37 +53,6 @@ const DEFINITIONS: [(&str, &str); 11] = [
     ("node-file", "node files"),
 ];
 
-/// The names directly in /etc/pve that every host has, or whose contents are listed by entry.
-const KNOWN_NAMES: [&str; 27] = [
-    "authkey.pub",
-    "authkey.pub.old",
-    "ceph",
-    "cluster-id",
-    "corosync.conf",
-    "datacenter.cfg",
-    "domains.cfg",
-    "firewall",
-    "ha",
-    "jobs.cfg",
-    "local",
-    "lxc",
-    "mapping",
-    "nodes",
-    "notifications.cfg",
-    "openvz",
-    "priv",
-    "pve-root-ca.pem",
-    "pve-www.key",
-    "qemu-server",
-    "replication.cfg",
-    "sdn",
-    "status.cfg",
-    "storage.cfg",
-    "user.cfg",
-    "virtual-guest",
-    "vzdump.cron",
-];
-
 /// Describes the configuration that no join imports. A new installation has none.
 pub(super) fn unimported(files: &Files, node: &str) -> Vec<String> {
     let access = ACCESS.iter().filter_map(|(kind, at, noun)| {
@@ -89,7 +66,6 @@ pub(super) fn unimported(files: &Files, node: &str) -> Vec<String> {
     });
     let options = text(files, "datacenter.cfg").lines().filter(|line| !line.starts_with('#'));
     let options = options.filter_map(|line| Some(line.split_once(':')?.0));
-    let is_known = |name: &&str| name.starts_with('.') || KNOWN_NAMES.contains(name);
     let has = |path: &str, noun: &str| files.contains_key(path).then(|| noun.to_owned());
     let rest = [
         has("priv/tfa.cfg", "second factors"),
@@ -97,16 +73,21 @@ pub(super) fn unimported(files: &Files, node: &str) -> Vec<String> {
         describe("datacenter options", options.filter(|key| *key != "keyboard")),
         has(&format!("nodes/{node}/pveproxy-ssl.pem"), "web certificate"),
         describe("ACME files", files_in(files, "priv/acme").map(|(name, _)| name)),
-        describe("other files", files_in(files, "").map(|(it, _)| it).filter(|it| !is_known(it))),
     ];
     access.chain(others).chain(rest.into_iter().flatten()).collect()
 }
 
+/// Names these files, a few in each description.
+pub(super) fn describe_files(paths: &[&str]) -> Vec<String> {
+    let (named, rest) = paths.split_at(paths.len().min(SHOWN * (MOST_FILE_LISTS - 1)));
+    let lists = named.chunks(SHOWN).chain([rest]);
+    lists.filter_map(|list| describe("other files", list.iter().copied())).collect()
+}
+
 /// Returns `NOUN (NAMES)`, or `None` without names. It is short, because a plan has many of these.
 fn describe<'a>(noun: &str, names: impl Iterator<Item = &'a str>) -> Option<String> {
-    const SHOWN: usize = 5;
     let names: BTreeSet<_> = names.collect();
-    let shown: Vec<_> = names.iter().take(SHOWN).map(|name| format!("{name:.64}")).collect();
+    let shown: Vec<_> = names.iter().take(SHOWN).map(|name| format!("{name:.88}")).collect();
     let shown = shown.join(", ");
     match names.len() {
         0 => None,
@@ -133,7 +114,9 @@ pub(crate) fn losses(own: &Catalog, cluster: &Catalog, node: &str, imports: bool
         let lost = own.of_kind(kind).filter(|(id, settings)| is_lost(kind, id, settings));
         describe(noun, lost.map(|(id, _)| id))
     });
-    definitions.chain(own.unimported.iter().cloned()).collect()
+    let unlisted = (!own.definitions.contains_key(ALL_FILES))
+        .then(|| "unlisted files, if any (upgrade pvecm-agent to list them)".to_owned());
+    definitions.chain(own.unimported.iter().cloned()).chain(unlisted).collect()
 }
 
 /// Describes the other effects of a join that need the administrator's attention.

@@ -3,10 +3,11 @@
 use std::collections::BTreeSet;
 
 use super::compare::Conflict;
-use super::join::{Node, other_conflicts};
+use super::join::{Node, hidden_content, other_conflicts};
 use super::losses::{losses, notes};
 use super::model::{Catalog, Settings, differing_keys};
 use super::storage::PLACE_KEYS;
+use super::volumes::foreign_owners;
 use crate::pve::guest_import::listed;
 
 /// The range of Proxmox VE's guest IDs.
@@ -42,11 +43,13 @@ pub fn compare_clusters(old: &[Node<'_>], new: &[Node<'_>]) -> Vec<HostCompariso
             conflicts.push(Conflict::firm(format!("the cluster has a node named {name}"), remedy));
         }
         conflicts.extend(other_conflicts(*node, new));
+        let mut notes = both.map(|(own, it)| notes(own, it, name)).unwrap_or_default();
+        notes.extend(new.first().into_iter().flat_map(|member| hidden_content(*node, *member)));
         HostComparison {
             host: node.host.to_owned(),
             conflicts,
             losses: both.map(|(own, it)| losses(own, it, name, true)).unwrap_or_default(),
-            notes: both.map(|(own, it)| notes(own, it, name)).unwrap_or_default(),
+            notes,
         }
     };
     old.iter().map(compare).collect()
@@ -60,8 +63,7 @@ fn free_ids<'a>(nodes: impl Iterator<Item = &'a Node<'a>>) -> impl Iterator<Item
         taken.extend(&node.view.guests);
         let Some(catalog) = node.catalog else { continue };
         taken.extend(catalog.stale.values().flatten());
-        let owners = catalog.uses.keys().filter_map(|name| name.strip_prefix("volume-owner/"));
-        taken.extend(owners.filter_map(|id| id.parse::<u32>().ok()));
+        taken.extend(foreign_owners(catalog).map(|(id, _)| id));
     }
     let above = taken.last().map_or(FIRST_ID, |highest: &u32| highest.saturating_add(1));
     let above = above.clamp(FIRST_ID, LAST_ID + 1);

@@ -14,15 +14,17 @@ mod join;
 mod losses;
 mod merge;
 mod model;
+mod other_files;
 mod stale;
 mod storage;
 #[cfg(test)]
 mod tests;
+mod volumes;
 
 pub use build::{KEY_DIRECTORY, NODE_FILES, directories, is_parsed, is_storage_key};
 pub use compare::{Conflict, conflicts};
 pub use join::Node;
-pub(crate) use join::join_conflicts;
+pub(crate) use join::{hidden_content, join_conflicts};
 pub(crate) use losses::{losses, notes};
 pub use merge::{HostComparison, compare_clusters};
 pub use model::{Catalog, CatalogReport, Catalogs, Files, HostCatalog, Settings};

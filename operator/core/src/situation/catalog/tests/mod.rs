@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Catalog, CatalogReport, Catalogs, Files, HostCatalog, is_parsed};
 use crate::change::{Plan, Proposed};
-use crate::guard::guard;
+use crate::guard::prove;
 use crate::plan::tests::guest_import::importing;
 use crate::plan::tests::world::{World, host};
 use crate::plan::{Blocker, Planned, State, propose};
@@ -63,15 +63,19 @@ impl Join {
         self
     }
 
+    fn situation(&self) -> Situation<'_> {
+        Situation { catalogs: &self.catalogs, ..self.world.situation() }
+    }
+
     fn planned(&self) -> Planned {
-        propose(Situation { catalogs: &self.catalogs, ..self.world.situation() }).planned
+        propose(self.situation()).planned
     }
 
     #[track_caller]
     fn plan(&self) -> Plan<Proposed> {
         let Planned { report, plan } = self.planned();
         let plan = plan.unwrap_or_else(|| panic!("{}", report.sentence));
-        guard(plan.clone(), &self.world.desired, &self.world.observed).unwrap();
+        prove(plan.clone(), self.situation()).unwrap();
         plan
     }
 
