@@ -25,9 +25,10 @@ pub(super) struct RecentChanges {
     /// The guests whose timelines are to be read, by their newest versions.
     unread: BTreeMap<i64, u32>,
     newest_version: i64,
-    /// These two are those of the last [`State`].
+    /// These three are those of the last [`State`].
     serial: i64,
     complete_since: i64,
+    joined_batch: i64,
 }
 
 impl RecentChanges {
@@ -55,8 +56,8 @@ impl RecentChanges {
 
     fn find_unread(&mut self, store: &Store, state: &State) -> rusqlite::Result<()> {
         let is_new_history = state.serial < self.serial;
-        if is_new_history {
-            *self = Self::default();
+        if is_new_history || state.joined_batch != self.joined_batch {
+            *self = Self { joined_batch: state.joined_batch, ..Self::default() };
         }
         let have_versions_expired = state.complete_since != self.complete_since;
         if have_versions_expired {
@@ -74,10 +75,15 @@ impl RecentChanges {
 }
 
 impl GuestIndex<'_> {
-    /// The beginning of the history and the new database of a join are no changes of a guest.
+    /// The beginning of the history and the new database of a join are no changes of a guest. Those
+    /// before a join are not the cluster's.
     fn seen_events(&self, guest: u32, host: &str, state: &State) -> rusqlite::Result<Vec<Event>> {
         let mut copied = self.versions(guest)?;
-        copied.retain(|it| it.cause == Cause::First || it.batch == state.replaced_batch);
+        copied.retain(|it| {
+            it.cause == Cause::First
+                || it.batch == state.replaced_batch
+                || it.batch <= state.joined_batch
+        });
         let is_seen = |event: &Event| {
             let may_be_older =
                 event.kind == EventKind::Created && event.time_secs <= state.complete_since;

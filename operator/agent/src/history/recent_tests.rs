@@ -8,6 +8,7 @@ use super::recorder::Recorder;
 use super::tests::{DAY_MS, GUEST, Node, file};
 use crate::ports::Content;
 use crate::testing::Database;
+use crate::testing::qm::Machine;
 
 const WEB: &str = "name: web\nmemory: 512\nsmbios1: uuid=a\n";
 const ON_N2: &str = "nodes/n2/qemu-server/100.conf";
@@ -69,10 +70,8 @@ fn the_page_restores_settings_by_the_rule_of_the_command() {
     assert_eq!(changes[0].restore, None, "a disk move cannot be taken back");
     node.fake.world().processes.here.insert(100);
     node.take_back(&changes[1]).unwrap();
-    assert_eq!(
-        node.read(GUEST),
-        file(&format!("{WEB}cores: 2\n{moved}\n[PENDING]\ndelete: cores\n"))
-    );
+    let expected = Machine::parse(&format!("{WEB}cores: 2\n{moved}[PENDING]\ndelete: cores\n"));
+    assert_eq!(node.read(GUEST), file(&expected.text()));
     assert_eq!(node.changes()[0].settings, ["cores (pending)"]);
 }
 

@@ -317,6 +317,10 @@ impl Recorder {
         if has_joined || old.file != new.file || set_back_to.is_some() {
             state.replaced_batch = state.serial + 1;
         }
+        // The first node of a new cluster keeps its files.
+        if has_joined && old.rows.iter().all(|(path, stamp)| new.rows.get(path) != Some(stamp)) {
+            state.joined_batch = state.serial + 1;
+        }
         let now_secs = host.clock.time().as_second();
         let must_prune = self
             .pruned

@@ -62,6 +62,8 @@ pub(crate) struct State {
     /// The last batch in which the host has got another database, as by a join. It deletes nothing by
     /// mistake.
     pub replaced_batch: i64,
+    /// The last batch in which the host has given up its own files for those of a cluster.
+    pub joined_batch: i64,
     /// The deletion whose files are among the lost writes.
     pub deletion: Option<Deletion>,
 }

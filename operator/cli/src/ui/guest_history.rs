@@ -14,9 +14,6 @@ use crate::output::{self, Text};
 use crate::render::problems::{clock, now};
 use crate::source::live::{ClusterSnapshot, node_name};
 
-/// Each node notices a change within this time.
-const SAME_CHANGE_SECS: i64 = 10;
-
 /// The changes in one node's history, the newest first.
 #[derive(Debug)]
 pub struct GuestHistory<'a> {
@@ -46,55 +43,11 @@ impl<'a> GuestHistory<'a> {
 
     /// Every node records all guests. This is the first of those that have missed the least.
     pub fn best(snapshot: &'a ClusterSnapshot) -> Option<Self> {
-        let mut histories = Self::all(snapshot);
-        histories.retain(|history| !history.changes.is_empty());
-        if histories.iter().any(|history| history.is_writable) {
-            histories.retain(|history| history.is_writable);
-        }
-        drop_changes_before_joins(&mut histories);
-        let seen = |history: &Self| history.changes.iter().filter(|it| !it.follows_gap).count();
-        histories.into_iter().filter(|it| !it.changes.is_empty()).rev().max_by_key(seen)
-    }
-
-    /// The changes back to the oldest one that another node has recorded too.
-    fn shared_part(&self, all: &[Self]) -> &'a [GuestChange] {
-        let others = || all.iter().filter(|it| it.node != self.node).flat_map(|it| it.changes);
-        let is_shared = |change| others().any(|other| is_same(change, other));
-        let length = self.changes.iter().rposition(is_shared).map_or(0, |oldest| oldest + 1);
-        &self.changes[..length]
-    }
-}
-
-fn is_same(one: &GuestChange, other: &GuestChange) -> bool {
-    one.guest == other.guest
-        && one.kind == other.kind
-        && one.node == other.node
-        && (seconds(one) - seconds(other)).abs() <= SAME_CHANGE_SECS
-}
-
-fn seconds(change: &GuestChange) -> i64 {
-    change.time.0.as_second()
-}
-
-/// A history goes on across a join, so the older changes that only one node has are those of its
-/// former database. The exception is the node that was there first. It has seen the oldest shared
-/// change, and a later node gets a higher ID.
-fn drop_changes_before_joins(histories: &mut [GuestHistory<'_>]) {
-    let shared: Vec<_> = histories.iter().map(|history| history.shared_part(histories)).collect();
-    let start = |part: &[GuestChange]| part.last().map(seconds);
-    let earliest = shared.iter().filter_map(|part| start(part)).min();
-    let was_there = |part: &[GuestChange]| match earliest {
-        Some(earliest) => start(part).is_some_and(|own| own - earliest <= SAME_CHANGE_SECS),
-        None => true,
-    };
-    let mut is_first_found = false;
-    for (history, part) in histories.iter_mut().zip(shared) {
-        let has_older_changes = history.changes.len() > part.len();
-        if !is_first_found && has_older_changes && was_there(part) {
-            is_first_found = true;
-        } else {
-            history.changes = part;
-        }
+        let candidates =
+            Self::all(snapshot).into_iter().filter(|history| !history.changes.is_empty());
+        candidates.rev().max_by_key(|history| {
+            (history.is_writable, history.changes.iter().filter(|it| !it.follows_gap).count())
+        })
     }
 }
 

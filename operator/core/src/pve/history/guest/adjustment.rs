@@ -218,6 +218,10 @@ impl<'a> Editor<'a> {
             self.draft.order_like(&self.wanted.config);
             config = GuestConfig::new(self.draft.text(self.last.is_container()).as_bytes());
         }
+        // The earlier file may lack its last line break.
+        if config.text().trim_end() == self.wanted.config.text().trim_end() && self.is_edited {
+            config.clone_from(&self.wanted.config);
+        }
         let id = self.timeline.id();
         let is_complete = self.wanted.is_equivalent_to(&config, &Settings::new(&config));
         Adjustment {
