@@ -735,7 +735,7 @@ _pvecm__agent() {
             return 0
             ;;
         pvecm__agent__subcmd__files__subcmd__restore)
-            opts="-y -h --at --version --lost --delete --as-id --yes --json --help"
+            opts="-y -h --at --version --lost --delete --whole-file --as-id --yes --json --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
