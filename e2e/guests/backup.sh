@@ -8,8 +8,11 @@ is_backed_up() {
 }
 
 run_backup() {
-    local archive=${options[dumpdir]:-/var/lib/vz/dump}/vzdump-$id.conf key slots
+    local archive name key slots
     local -A backup=()
+    printf -v name '%s-%(%Y_%m_%d-%H_%M_%S)T' "$id"
+    if is_vm; then name=qemu-$name.vma; else name=lxc-$name.tar; fi
+    archive=${options[dumpdir]:-/var/lib/vz/dump}/vzdump-$name
     load_unlocked_config
     begin_task vzdump vzdump
     for key in "${!main[@]}"; do

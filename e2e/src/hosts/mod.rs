@@ -16,7 +16,7 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::PathBuf;
 use std::process::Command;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
 use nix::sys::signal::{Signal, kill};
@@ -30,6 +30,12 @@ use crate::network::{self, Network};
 use crate::state::StateDir;
 use crate::supervisor::{Process, Supervisor, children};
 use crate::wait::wait_until;
+
+/// The stand-ins do not wait for quorum, and have usually started by then.
+const USUAL_BOOT: Duration = Duration::from_secs(20);
+/// Succeeds if /etc/pve is read-only, and the only units that are starting wait for quorum.
+const AWAITS_QUORUM: &str = r"stat -c %A /etc/pve/local | grep '^l.-'
+    systemctl list-jobs --no-legend | awk '/running$/ && $2 !~ /^(pveproxy|pve-guests)\./ { exit 1 }'";
 
 /// Gives host `$1` its own host keys and its own key for root, as Proxmox VE's installer does. The
 /// RSA keys are shorter than the real ones, which take seconds to generate.
@@ -183,13 +189,18 @@ impl<'lab> Host<'lab> {
             .with_context(|| format!("could not power on {name}"))
     }
 
-    /// Waits until the host's systemd has started everything (failed units count as started).
+    /// Waits until the host's systemd has started everything (failed units count as started). Proxmox
+    /// VE's real programs end a boot only with quorum, so a boot that waits for nothing else counts too.
     pub fn wait_until_booted(&self) -> Result<()> {
+        let began = Instant::now();
         wait_until(self.boot_deadline(), &format!("{} to boot", self.name()), || {
             let output =
                 self.exec(&["systemctl", "is-system-running"]).map_err(|e| format!("{e:#}"))?;
             match output.stdout.trim() {
                 "running" | "degraded" => Ok(()),
+                "starting" if began.elapsed() > USUAL_BOOT && self.sh(AWAITS_QUORUM).is_ok() => {
+                    Ok(())
+                }
                 state => Err(format!("{state} {}", output.stderr.trim())),
             }
         })

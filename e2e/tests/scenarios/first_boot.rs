@@ -18,7 +18,7 @@ fn every_host_has_its_own_ssh_keys_and_certificate() -> Result<()> {
     let mut keys = BTreeSet::new();
     for host in lab.hosts() {
         host.sh("cd /etc/pve; openssl verify -CAfile pve-root-ca.pem local/pve-ssl.pem; test -d \
-                 qemu-server/; cmp /root/.ssh/authorized_keys /root/.ssh/id_rsa.pub")?;
+                 qemu-server/; grep . /root/.ssh/authorized_keys | cmp - /root/.ssh/id_rsa.pub")?;
         let bodies =
             host.sh("grep -ho 'AAAA[^ ]*' /root/.ssh/id_rsa.pub /etc/pve/local/ssh_known_hosts")?;
         keys.extend(bodies.lines().map(str::to_owned));

@@ -126,7 +126,8 @@ pub(crate) fn authorizes(lab: &Lab, host: &str, owners: &[&str]) -> Result<()> {
         // Sorted by comment, because nodes may have joined in any order.
         let keys = host.run(&["sort", "-k3", "/etc/pve/priv/authorized_keys"]);
         let keys = keys.map_err(|error| format!("{error:#}"))?;
-        if keys == expected { Ok(()) } else { Err(keys) }
+        // Proxmox VE begins the file with an empty line.
+        if keys.trim_start() == expected { Ok(()) } else { Err(keys) }
     })
 }
 

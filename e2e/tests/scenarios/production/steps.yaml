@@ -65,7 +65,7 @@
     sh: |
       qm create 110 --name new; qm clone 110 111 --name clone; qm start 111
       qm snapshot 111 before; qm migrate 111 n2 --online
-      backup=$(vzdump 110); qm destroy 110; qm create 110 --archive "$backup"
+      vzdump 110 --dumpdir /var/tmp; qm destroy 110; qmrestore /var/tmp/vzdump-qemu-110-*.vma 110
   - {on: [n2], sh: qm stop 111; qm destroy 111}
   - rememberGuestsOf: [n1]
 
