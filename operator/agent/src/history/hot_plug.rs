@@ -26,6 +26,16 @@ pub(crate) struct Outcome {
     pub failure: Option<(SetCommand, io::Error)>,
 }
 
+impl Outcome {
+    /// The cause may quote a value, so the log has only the names of the settings.
+    pub fn log_failure(&self) {
+        let Self { guest, node, waiting, failure, .. } = self;
+        if failure.is_some() {
+            tracing::warn!(guest, node, ?waiting, "Proxmox VE has not applied the pending changes");
+        }
+    }
+}
+
 /// Call without the guests' locks, because Proxmox VE takes them itself.
 pub(super) fn hot_plug(
     host: &Host,

@@ -172,12 +172,7 @@ pub(crate) async fn restore_guests(
         }
     }
     let applied = apply(host, &restorations).await?;
-    // The cause may quote a value, which no log may have.
-    for Outcome { guest, node, waiting, .. } in
-        applied.outcomes.iter().filter(|it| it.failure.is_some())
-    {
-        tracing::warn!(guest, node, ?waiting, "Proxmox VE has not applied the pending changes");
-    }
+    applied.outcomes.iter().for_each(Outcome::log_failure);
     refusals.extend(applied.refusals);
     refusals.into_iter().next().map_or(Ok(()), |refusal| Err(refusal.into()))
 }

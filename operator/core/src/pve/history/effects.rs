@@ -94,16 +94,12 @@ fn of_job(pair: &Pair<'_>) -> Option<String> {
         "vzdump" => ("backup", ", and may prune older backups"),
         other => (other, ""),
     };
-    match pair.restored.as_ref().filter(is_enabled) {
-        Some(_) => {
-            let schedule = job.value("schedule").unwrap_or_default();
-            Some(format!("the {kind} job {} will run at `{schedule}`{effect}", job.name))
-        }
-        None => {
-            let running = pair.now.as_ref().filter(is_enabled)?;
-            Some(format!("the {kind} job {} will no longer run", running.name))
-        }
+    if pair.restored.as_ref().filter(is_enabled).is_none() {
+        let running = pair.now.as_ref().filter(is_enabled)?;
+        return Some(format!("the {kind} job {} will no longer run", running.name));
     }
+    let schedule = job.value("schedule").unwrap_or_default();
+    Some(format!("the {kind} job {} will run at `{schedule}`{effect}", job.name))
 }
 
 fn of_replication(pair: &Pair<'_>) -> Option<String> {
