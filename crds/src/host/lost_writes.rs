@@ -29,7 +29,8 @@ pub struct LostWrite {
     pub id: String,
     /// What was changed.
     pub item: HistoryItem,
-    /// `BothChanged`: the other side has changed it too, or the lost change had deleted or moved it.
+    /// `BothChanged`: the other side has changed it too, or the lost change had deleted or moved it,
+    /// or had changed a guest's disks or snapshots.
     /// `IdInUse`: another guest has its ID. Without a conflict, a guest is restored after an approval.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub conflict: Option<WriteConflict>,

@@ -7,7 +7,6 @@ use super::HistoryError;
 use super::recorder::Recorder;
 use super::tests::{DAY_MS, GUEST, Node, file};
 use crate::ports::Content;
-use crate::testing::Database;
 use crate::testing::qm::Machine;
 
 const WEB: &str = "name: web\nmemory: 512\nsmbios1: uuid=a\n";
@@ -78,13 +77,7 @@ fn the_page_restores_settings_by_the_rule_of_the_command() {
 #[test]
 fn a_host_that_joins_no_longer_lists_the_changes_of_its_former_database() {
     let mut node = with_guest();
-    let Content::File(conf) = node.read("corosync.conf") else { panic!() };
-    let other_cluster =
-        String::from_utf8(conf).unwrap().replace("cluster_name: c", "cluster_name: d");
-    let mut database = Database::default();
-    (0..50).for_each(|_| database.write("corosync.conf", file(&other_cluster), 2, 0));
-    database.write("storage.cfg", file(""), 2, 0);
-    node.fake.world().history.database = Some(database);
+    node.join_other_cluster();
     assert_eq!(node.changes(), []);
     node.write("nodes/n2/lxc/200.conf", "hostname: ct\n");
     assert_eq!(node.changes().len(), 1);

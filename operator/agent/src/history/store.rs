@@ -235,6 +235,11 @@ impl Store {
         query.query_map(values, Version::from_row)?.collect()
     }
 
+    /// The versions that came with the cluster's database when the host last joined.
+    pub fn versions_of_join(&self) -> rusqlite::Result<Vec<Version>> {
+        self.select("batch = ? ORDER BY id", [self.state()?.joined_batch])
+    }
+
     /// The ID of the last version of any path.
     pub fn newest_id(&self) -> rusqlite::Result<i64> {
         self.0.query_row("SELECT coalesce(max(id), 0) FROM version", [], |row| row.get(0))

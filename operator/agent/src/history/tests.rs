@@ -113,6 +113,16 @@ impl Node {
         self.set_peer(true)
     }
 
+    /// Replaces the database by that of another cluster.
+    pub fn join_other_cluster(&mut self) {
+        let conf = CONF.replace("cluster_name: c", "cluster_name: d");
+        let mut database = Database::default();
+        (0..50).for_each(|_| database.write("corosync.conf", file(&conf), 2, 0));
+        database.write("user.cfg", file("the cluster's"), 2, 0);
+        self.fake.world().history.database = Some(database);
+        self.poll();
+    }
+
     pub fn loss_details(&self) -> LossDetails {
         self.recorder.details()
     }

@@ -16,6 +16,7 @@ use anyhow::{Context as _, bail, ensure};
 use futures::executor::block_on;
 use pvecm_core::pve::history::guest::Goal;
 use pvecm_core::pve::history::loss::Conflict;
+use pvecm_core::pve::history::paths::Item;
 
 use self::log::Format;
 use self::moment::{Moment, Point};
@@ -177,7 +178,7 @@ fn restore(
     let is_refused = |id: u32| refusals.iter().any(|refusal| refusal.guest == id);
     plan.restorations.retain(|it| !it.guest().is_some_and(|(id, _)| is_refused(*id)));
     if !plan.restorations.is_empty() {
-        let undo = undo(&selection.target, &plan.restorations, before);
+        let undo = undo(&plan.restorations, before);
         let hint = undo.map(|command| format!(" To undo that: {command}")).unwrap_or_default();
         writeln!(out, "Restored {}.{hint}", files(&plan))?;
     }
@@ -201,27 +202,27 @@ fn files(plan: &Plan) -> String {
     }
 }
 
-/// The commands that take a restore back. `None` after a move, which only a migration takes back.
-/// Damage is never restored either.
-fn undo(target: &Target, restorations: &[Restoration], before: i64) -> Option<String> {
-    let mut targets = Vec::new();
+/// The commands that take a restore back. Each names one guest or file, because a directory may have
+/// later changes by the time that it runs. `None` after a move, which only a migration takes back, and
+/// for damage, which is never restored.
+fn undo(restorations: &[Restoration], before: i64) -> Option<String> {
+    const MOST: usize = 4;
+    let mut commands = Vec::new();
     for restoration in restorations {
-        let is_inside = restoration.edits.iter().all(|edit| target.contains(&edit.path));
-        match restoration.guest() {
+        let mut files = restoration.edits.iter().filter(|edit| edit.wanted != Content::Directory);
+        let Some(first) = files.clone().next() else { continue };
+        let whole = match restoration.guest() {
             Some((_, Goal::Move(_))) => return None,
             Some(_) if restoration.replaces_damage() => return None,
-            Some((id, _)) if !is_inside => targets.push(Target::Guest(*id)),
-            Some(_) | None if targets.contains(target) => {}
-            Some(_) | None => targets.push(target.clone()),
-        }
+            Some((_, Goal::Replace(_))) => " --whole-file",
+            Some(_) | None => "",
+        };
+        let delete =
+            if files.any(|edit| edit.current == Content::Absent) { " --delete" } else { "" };
+        let command = target::command("restore", &Item::of(&first.path));
+        commands.push(format!("{command} --version {before}{delete}{whole}"));
     }
-    let mut edits = restorations.iter().flat_map(|restoration| &restoration.edits);
-    let delete = if edits.any(|edit| edit.current == Content::Absent) { " --delete" } else { "" };
-    let is_whole = restorations.iter().any(|it| matches!(it.guest(), Some((_, Goal::Replace(_)))));
-    let whole = if is_whole { " --whole-file" } else { "" };
-    let command =
-        |it: &Target| format!("{} --version {before}{delete}{whole}", it.command("restore"));
-    Some(targets.iter().map(command).collect::<Vec<_>>().join("; "))
+    (1..=MOST).contains(&commands.len()).then(|| commands.join("; "))
 }
 
 fn dismiss(

@@ -9,7 +9,7 @@ use pvecm_core::pve::history::guest::{
     Goal, Misfit, Reason, Refusal, Timeline, Whereabouts, misfits,
 };
 use pvecm_core::pve::history::loss::Conflict;
-use pvecm_core::pve::history::paths::Item;
+use pvecm_core::pve::history::paths::{Item, node_of};
 
 use super::moment::Point;
 use super::past::Doubt;
@@ -88,6 +88,11 @@ impl Plan {
             (None, Point::Lost) => planner.add_losses()?,
             (None, _) => planner.add_differences()?,
         }
+        if !planner.plan.restorations.is_empty() && selection.is_before_join(point)? {
+            let warning = "these versions are from before this node joined its cluster, so they are \
+                           not the cluster's";
+            planner.plan.warnings.push(warning.to_owned());
+        }
         Ok(planner.plan)
     }
 
@@ -149,10 +154,17 @@ impl Planner<'_> {
         let timeline = self.selection.index.timeline(*id)?;
         let label = timeline.label();
         let Some(version) = goal.version() else {
-            let when = if self.point == Point::Default { "is new" } else { "did not exist then" };
-            return Ok(
-                (!self.deletes).then(|| format!("{label} {when}, so it has no earlier settings"))
-            );
+            let explanation = match self.point {
+                Point::Default if timeline.edits().len() > 1 => format!(
+                    "the last change has created or restored {label}; choose an earlier version from `{}`",
+                    command("log", &Item::Guest(*id))
+                ),
+                Point::Default => format!("{label} is new, so it has no earlier settings"),
+                Point::Time(_) | Point::Version(_) | Point::Lost => {
+                    format!("{label} did not exist then, so it has no earlier settings")
+                }
+            };
+            return Ok(Some(explanation).filter(|_| !self.deletes));
         };
         let task = timeline.replacement_after(version).filter(|_| self.point == Point::Default);
         Ok(task.map(|(task, time_secs)| {
@@ -171,7 +183,14 @@ impl Planner<'_> {
             let item = &loss.write.item;
             let (restore, dismiss) = (command("restore", item), command("dismiss", item));
             let request = self.selection.index.store.request_of(&loss)?;
+            let remainder = loss.guest.as_ref().and_then(|guest| guest.remainder.as_ref());
             let explanation = match loss.write.conflict {
+                Some(Conflict::BothChanged)
+                    if let Some(refusal) =
+                        remainder.filter(|_| !self.selection.target.names(item)) =>
+                {
+                    refusal.to_string()
+                }
                 Some(Conflict::IdInUse) => format!(
                     "another guest has the ID of the lost {item}; `{restore} --lost --as-id {}` saves its \
                      configuration under a free ID, and `{dismiss}` then ends the report",
@@ -299,10 +318,14 @@ impl Planner<'_> {
         let found = match restoration.adjustment.as_ref().map(|it| it.misfit.clone()) {
             Some(Some(Misfit::MayBeDestroyed)) => Vec::from_iter(self.misfit_of_deleted(timeline)),
             Some(misfit) => Vec::from_iter(misfit),
+            // The lost side is no older than the present one.
+            None if self.point == Point::Lost => Vec::new(),
             None => goal.version().map(|version| misfits(timeline, version)).unwrap_or_default(),
         };
         self.plan.warnings.extend(found.iter().map(|misfit| format!("{label}: {misfit}")));
-        let Some(node) = timeline.present().map(|file| file.node().to_owned()) else { return };
+        let Some(node) = timeline.present().map(|file| file.node().to_owned()) else {
+            return self.warn_of_former_member(restoration);
+        };
         if !self.survey().whereabouts.knows(&node) {
             self.plan.warnings.push(format!(
                 "{label}: the agent of {node} does not answer, so an edit there at the same moment may \
@@ -311,11 +334,23 @@ impl Planner<'_> {
         }
     }
 
+    /// A separation deletes the configurations of the guests that leave.
+    fn warn_of_former_member(&mut self, restoration: &Restoration) {
+        let Some(node) = restoration.place.as_deref().and_then(node_of) else { return };
+        let warning = format!(
+            "{node} is no member of this cluster. If it has left with its guests, they may run there"
+        );
+        let is_member = self.survey().whereabouts.running.contains_key(node);
+        if !is_member && !self.plan.warnings.contains(&warning) {
+            self.plan.warnings.push(warning);
+        }
+    }
+
     fn add_refusal(&mut self, refusal: &Refusal, version: Option<i64>) -> anyhow::Result<()> {
         let index = &self.selection.index;
         let mut explanation =
             format!("{} {}", index.timeline(refusal.guest)?.label(), refusal.reason);
-        if matches!(refusal.reason, Reason::OtherGuest { .. }) {
+        if matches!(refusal.reason, Reason::OtherGuest { .. } | Reason::VolumeReused) {
             let free = index.free_id();
             explanation += &match version {
                 Some(version) => format!(

@@ -85,6 +85,11 @@ impl<'a> Selection<'a> {
         let Some(mut first) = batches.next().filter(|batch| batch[0].cause != Cause::First) else {
             bail!("{} has not changed since the history of this node began", self.target);
         };
+        ensure!(
+            first[0].batch > self.index.store.state()?.joined_batch,
+            "{} has not changed since this node joined its cluster; another node may have earlier versions",
+            self.target
+        );
         for earlier in batches {
             let is_close =
                 first[0].writing.time_secs - earlier[0].writing.time_secs <= ONE_DELETION_SECS;
@@ -113,6 +118,13 @@ impl<'a> Selection<'a> {
                 Some(Cut::Time(secs))
             }
         })
+    }
+
+    /// Whether a point lies before the host gave up its own files for those of its cluster.
+    pub fn is_before_join(&self, point: Point) -> anyhow::Result<bool> {
+        let of_join = self.index.store.versions_of_join()?;
+        Ok(!of_join.is_empty()
+            && self.cut(point)?.is_some_and(|cut| cut.version(&of_join).is_none()))
     }
 
     /// A guest's configuration at a point, or the last one before that is no intermediate state.

@@ -83,8 +83,31 @@ fn a_directory_whose_deletion_took_several_polls_comes_back_by_one_command() {
     let restored = run(&node, "restore /etc/pve/nodes/n2/");
     assert!(paths.iter().all(|path| node.read(path) == file(path)), "{restored}");
     assert_eq!(node.read("nodes/n2/lxc"), Content::Directory);
+    assert!(!restored.contains("To undo"), "{restored}");
+}
+
+#[test]
+fn the_command_that_undoes_a_restore_touches_nothing_else() {
+    let mut node = Node::new();
+    let then = node.save("user.cfg", "right");
+    node.delete("user.cfg");
+    let restored = run(&node, &format!("restore /etc/pve --at {then}"));
+    node.save("storage.cfg", "later");
+    node.save(GUEST, "name: new\n");
     follow(&node, &restored);
-    assert_eq!(node.read(&paths[0]), Content::Absent);
+    let files = ["user.cfg", "storage.cfg", GUEST].map(|path| node.read(path));
+    assert_eq!(files, [Content::Absent, file("later"), file("name: new\n")]);
+}
+
+#[test]
+fn a_version_from_before_a_join_is_no_default_and_is_called_so() {
+    let mut node = Node::new();
+    let then = node.save("user.cfg", "own");
+    node.join_other_cluster();
+    let output = run(&node, "restore user.cfg");
+    assert!(output.contains("since this node joined its cluster"), "{output}");
+    let output = answer(&node, &format!("restore user.cfg --at {then}"), false);
+    assert!(output.contains("before this node joined its cluster"), "{output}");
 }
 
 #[test]

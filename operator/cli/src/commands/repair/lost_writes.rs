@@ -88,7 +88,9 @@ impl Undecided {
                 "While the nodes were apart, {}. The agent refuses to repeat that while the guest runs.",
                 removal.describe(&write.lost, item)
             ),
-            (_, None) => format!("Both sides have changed {item}."),
+            (_, None) => format!(
+                "Both sides have changed {item}, or the lost side had changed its disks or snapshots."
+            ),
         };
         let next = format!("`pvecm-agent files diff {id} --lost` on {host}");
         let mut text = Text::default();
@@ -151,7 +153,8 @@ mod tests {
     fn a_conflict_shows_both_sides_and_the_command_that_compares_them() {
         let text = conflict(100, Conflict::BothChanged).describe().to_string();
         let words = text.split_whitespace().collect::<Vec<_>>().join(" ");
-        let expected = "Both sides have changed guest 100. Lost written on n1 at 1970-01-02 00:00:00 UTC \
+        let expected = "Both sides have changed guest 100, or the lost side had changed its disks or snapshots. \
+                        Lost written on n1 at 1970-01-02 00:00:00 UTC \
                         Current deleted Compare `pvecm-agent files diff 100 --lost` on n2";
         assert_eq!(words, expected);
     }

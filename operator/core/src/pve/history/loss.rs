@@ -35,7 +35,8 @@ pub struct Writing {
 /// Why a lost write is not restored without asking.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Conflict {
-    /// The other side has changed the file too, or the lost change had deleted or moved it.
+    /// The other side has changed the file too, or the lost change had deleted or moved it, or had
+    /// changed more of a guest than its settings.
     BothChanged,
     /// Another configuration has the guest's ID. It is never overwritten.
     IdInUse,

@@ -1,5 +1,7 @@
 //! A restore of a guest that exists takes back settings, and leaves its volumes where they are.
 
+use pvecm_core::pve::history::loss::Conflict;
+
 use super::guests::ON_N2;
 use super::{answer, run};
 use crate::history::tests::{GUEST, Node, file, ids};
@@ -244,7 +246,7 @@ fn a_lost_write_gives_back_settings_and_stays_open_while_its_volumes_differ() {
 
     let (mut node, _) = after(&[&web(&[])]);
     let report = node.lose(|node| node.write(GUEST, &web(&MOVED)), &[]);
-    let refusal = node.repair(&ids(&report), &[].into()).unwrap_err().to_string();
+    let refusal = node.repair(&[].into(), &ids(&report)).unwrap_err().to_string();
     assert!(refusal.contains("--whole-file"), "{refusal}");
     assert!(answer(&node, "restore --lost", false).contains("--whole-file"));
     assert_eq!(node.read(GUEST), file(&web(&[])));
@@ -252,4 +254,22 @@ fn a_lost_write_gives_back_settings_and_stays_open_while_its_volumes_differ() {
     run(&node, "restore 100 --lost --whole-file");
     assert_ne!(node.read(GUEST), Content::Absent);
     assert_eq!(node.poll().lost, []);
+}
+
+#[test]
+fn a_lost_disk_move_waits_for_a_decision() {
+    let (mut node, _) = after(&[&web(&[])]);
+    let report = node.lose(|node| node.write(GUEST, &web(&[("cores", "2"), MOVED[0]])), &[]);
+    assert_eq!(report.lost[0].conflict, Some(Conflict::BothChanged));
+    let output = answer(&node, "restore 100 --lost --whole-file", false);
+    assert!(!output.contains("lacks all that the guest has written"), "{output}");
+}
+
+#[test]
+fn a_disk_that_stays_keeps_its_place_in_the_boot_order() {
+    let detached = web(&[("boot", ""), ("scsi0", ""), ("unused0", "local:vm-100-disk-0")]);
+    let attached = web(&[("boot", "order=sata0"), ("sata0", "local:vm-100-disk-0"), ("scsi0", "")]);
+    let (node, _) = after(&[&web(&[]), &detached, &attached]);
+    let output = run(&node, "restore 100");
+    assert_eq!(node.read(GUEST), file(&attached), "{output}");
 }

@@ -3,7 +3,7 @@
 use super::settings::{after, web};
 use super::{answer, run};
 use crate::history::tests::{GUEST, Node, file};
-use crate::ports::Clock as _;
+use crate::ports::{Clock as _, Content};
 
 const UNPACKING: &str = "memory: 128\n";
 const HIBERNATED: [(&str, &str); 2] = [("lock", "suspended"), ("vmstate", "nas:vm-100-state")];
@@ -137,4 +137,47 @@ fn a_new_guest_has_nothing_to_restore() {
     node.fake.world().processes.here.insert(100);
     let output = run(&node, "restore 100");
     assert!(output.contains("has no earlier settings") && !output.contains("shutdown"), "{output}");
+}
+
+#[test]
+fn the_default_looks_past_what_proxmox_writes_into_the_line_of_a_disk() {
+    for line in [
+        "local:vm-100-disk-0,format=raw,size=4G",
+        "local:vm-100-disk-0,size=8G",
+        "size=4G,local:vm-100-disk-0",
+    ] {
+        let edited = web(&[("onboot", "1")]);
+        let (node, _) = after(&[&web(&[]), &edited, &web(&[("onboot", "1"), ("scsi0", line)])]);
+        let output = run(&node, "restore 100");
+        assert_eq!(node.read(GUEST), file(&web(&[("scsi0", line)])), "{output}");
+    }
+}
+
+#[test]
+fn a_guest_that_was_restored_is_not_called_new() {
+    let (node, _) = after(&[&web(&[])]);
+    node.delete(GUEST);
+    run(&node, "restore 100");
+    let output = run(&node, "restore 100");
+    assert!(output.contains("files log 100") && !output.contains("is new"), "{output}");
+}
+
+#[test]
+fn a_deleted_guest_does_not_return_to_the_volume_of_its_successor() {
+    let (mut node, then) = after(&[&web(&[])]);
+    node.destroy(GUEST);
+    node.save(GUEST, &web(&[("smbios1", "uuid=b")]));
+    node.delete(GUEST);
+    let output = run(&node, &format!("restore 100 --at {then}"));
+    assert_eq!(node.read(GUEST), Content::Absent, "{output}");
+    assert!(output.contains("--as-id 101"), "{output}");
+}
+
+#[test]
+fn a_guest_of_a_node_that_has_left_is_said_to_possibly_run_there() {
+    let path = "nodes/n9/qemu-server/100.conf";
+    let mut node = Node::new();
+    node.save(path, &web(&[]));
+    node.delete(path);
+    assert!(answer(&node, "restore 100", false).contains("n9 is no member"));
 }

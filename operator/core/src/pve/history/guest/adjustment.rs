@@ -101,6 +101,16 @@ fn misfit_of_replaced(timeline: &Timeline, wanted: &GuestFile) -> Option<Misfit>
     }
 }
 
+/// The devices that a setting names for the boot.
+fn boot_devices<'a>(name: &str, value: Option<&'a str>) -> impl Iterator<Item = &'a str> {
+    let list = match name {
+        "boot" => value.and_then(|value| option(value, "order")),
+        "bootdisk" => value,
+        _other => None,
+    };
+    list.into_iter().flat_map(|list| list.split(';'))
+}
+
 struct Editor<'a> {
     timeline: &'a Timeline,
     last: &'a GuestFile,
@@ -170,13 +180,13 @@ impl<'a> Editor<'a> {
         if !keys::is_plain(name) {
             return Err(Left::Unknown { name: name.to_owned() });
         }
-        let devices = match name {
-            "boot" => value.and_then(|value| option(value, "order")),
-            "bootdisk" => value,
-            _other => None,
+        let missing = boot_devices(name, value).find(|device| !self.will_have(device));
+        // The guest may boot from a disk that has come since, and that stays.
+        let is_new_disk = |slot: &&str| {
+            last.settings.volume(slot).is_some() && wanted.settings.volume(slot).is_none()
         };
-        let mut devices = devices.into_iter().flat_map(|list| list.split(';'));
-        match devices.find(|device| !self.will_have(device)) {
+        match missing.or_else(|| boot_devices(name, last.settings.intended(name)).find(is_new_disk))
+        {
             Some(device) => Err(Left::Boot { name: name.to_owned(), device: device.to_owned() }),
             None => Ok(value.map(str::to_owned)),
         }

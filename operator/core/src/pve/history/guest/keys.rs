@@ -1,7 +1,9 @@
 //! What a restore knows about the keys of a guest's configuration. It changes no other key, because
 //! an unknown one may be tied to the data on the disks, as `template` and `unprivileged` are.
 
-use crate::pve::guest_config::{option, without_number};
+use std::collections::BTreeSet;
+
+use crate::pve::guest_config::{option, options, without_number};
 
 /// The name of the notes, which are the lines that begin with `#`.
 pub(super) const DESCRIPTION: &str = "description";
@@ -20,6 +22,8 @@ const CLOUD_INIT: &str =
     "cicustom cipassword citype ciupgrade ciuser ipconfig nameserver searchdomain sshkeys";
 /// The keys that attach a volume.
 const SLOTS: &str = "efidisk ide mp rootfs sata scsi tpmstate virtio";
+/// The options of a slot that describe the volume itself, and not its use.
+pub(super) const OF_VOLUME: [&str; 2] = ["format", "size"];
 /// The keys that a hibernation adds.
 const SAVED_MEMORY: &str = "lock running-nets-host-mtu runningcpu runningmachine vmstate";
 /// The other keys that Proxmox VE maintains itself.
@@ -63,6 +67,11 @@ pub(super) fn is_set_at_once(key: &str) -> bool {
 /// cloud-init drive when a pending change replaces its line.
 pub(super) fn has_fixed_options(key: &str, value: &str) -> bool {
     is_among(key, "efidisk tpmstate") || option(value, "media") == Some("cdrom")
+}
+
+/// The options in the value of a slot that say how the guest uses its volume.
+pub(super) fn options_of_use(value: &str) -> BTreeSet<(&str, &str)> {
+    options(value).filter(|(name, _)| !OF_VOLUME.contains(name)).collect()
 }
 
 /// The volume or device in the value of a slot. `None` for a CD drive, whose medium is a setting.

@@ -12,9 +12,7 @@ pub enum Left {
     Detached { slot: String, volume: String, why: &'static str },
     #[error("{slot} keeps the size {size}")]
     Size { slot: String, size: String },
-    #[error(
-        "{name} stays as it is, because the earlier value names {device}, which the guest lacks"
-    )]
+    #[error("{name} stays as it is, because {device} stays different from what it was then")]
     Boot { name: String, device: String },
     #[error("{name} stays as it is, because a restore cannot tell whether the disks depend on it")]
     Unknown { name: String },
@@ -33,7 +31,7 @@ impl Left {
             Self::Volume { .. } | Self::Size { .. } => "The disks keep their volumes and sizes.",
             Self::Detached { .. } => "An earlier disk is not attached again.",
             Self::Boot { .. } => {
-                "The boot order stays, because the earlier one names a missing device."
+                "The boot order stays, because the disks are not as they were then."
             }
             Self::Unknown { .. } | Self::OtherLines => {
                 "A setting stays, because the disks may depend on it."

@@ -1,6 +1,7 @@
 //! What a lost write has done to a guest, whichever paths it has touched.
 
-use super::rule::Goal;
+use super::adjustment::adjust;
+use super::rule::{Goal, Refusal, Whereabouts};
 use super::timeline::{GuestFile, Timeline};
 use crate::ids::Digest;
 use crate::pve::history::loss::{Conflict, LostFile, Removal, conflict};
@@ -17,6 +18,9 @@ pub struct LostGuest {
     pub conflict: Option<Conflict>,
     /// The change had taken the configuration from its node.
     pub removal: Option<Removal>,
+    /// Why a restore of its settings would not make the whole change again.
+    #[doc(hidden)]
+    pub remainder: Option<Refusal>,
 }
 
 impl LostGuest {
@@ -36,16 +40,23 @@ impl LostGuest {
         let is_changed = removal.is_some() || digest(sides.base) != digest(sides.lost);
         let is_back = sides.is_back(removal.is_some());
         let is_open = is_changed && !is_back;
-        let conflict = if sides.has_other_guest() && !(is_back && sides.lost.is_some()) {
-            Some(Conflict::IdInUse)
-        } else if !is_open {
-            None
-        } else if removal.is_some() {
-            Some(Conflict::BothChanged)
-        } else {
-            sides.conflict_of_contents()
-        };
-        Self { goal, is_open, conflict, removal: removal.filter(|_| is_open) }
+        let adjusted = present
+            .filter(|_| is_open && removal.is_none())
+            .and_then(|present| adjust(timeline, &goal, &present.path, &Whereabouts::default()));
+        let remainder = adjusted.and_then(|adjustment| adjustment.remainder);
+        let is_volume_reused =
+            present.is_none() && lost.is_some_and(|lost| timeline.has_successor_on_volume_of(lost));
+        let conflict =
+            if is_volume_reused || sides.has_other_guest() && !(is_back && lost.is_some()) {
+                Some(Conflict::IdInUse)
+            } else if !is_open {
+                None
+            } else if removal.is_some() || remainder.is_some() {
+                Some(Conflict::BothChanged)
+            } else {
+                sides.conflict_of_contents()
+            };
+        Self { goal, is_open, conflict, removal: removal.filter(|_| is_open), remainder }
     }
 }
 

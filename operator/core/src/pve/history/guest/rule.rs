@@ -135,9 +135,11 @@ pub enum Reason {
     )]
     Hibernated { node: String, id: u32 },
     #[error(
-        "has lost a change of its disks or snapshots, and the history cannot tell which side fits the storage; compare both with `pvecmctl files diff {id} --lost`, and restore the lost side with --whole-file only if it does"
+        "has lost a change that is more than a setting, such as one of its disks or snapshots, and the history cannot tell which side fits the storage; compare both with `pvecmctl files diff {id} --lost`, and then restore the lost side with --whole-file, or dismiss it"
     )]
     OtherVolumes { id: u32 },
+    #[error("names a volume that a later guest with this ID has had")]
+    VolumeReused,
 }
 
 /// Returns the path that the guest's configuration is to have, or `None` if it is to have none.
@@ -208,6 +210,9 @@ impl Case<'_> {
         let last = self.timeline.files().rfind(|file| file.guest == wanted.guest).unwrap_or(wanted);
         if self.timeline.last_file().is_some_and(|file| file.guest != wanted.guest) {
             self.require_gone()?;
+        }
+        if !matches!(goal, Goal::Replace(_)) && self.timeline.has_successor_on_volume_of(wanted) {
+            return Err(Reason::VolumeReused);
         }
         match self.whereabouts.nodes_running(self.id).as_slice() {
             [] => self.require_no_unseen_move().map(|()| Some(last.path.clone())),

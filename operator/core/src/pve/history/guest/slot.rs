@@ -1,13 +1,10 @@
 //! What a restore may do to a key that attaches a volume. It never takes a volume out of its slot,
 //! and never puts another one there.
 
-use super::keys;
+use super::keys::{self, OF_VOLUME};
 use super::left::Left;
 use super::timeline::{GuestFile, Timeline};
 use crate::pve::guest_config::{option, options};
-
-/// The options that describe the volume itself, and not its use.
-const OF_VOLUME: [&str; 2] = ["format", "size"];
 
 /// One slot in the guest's last version, and in the version that is to be restored.
 pub(super) struct Slot<'a> {
@@ -62,7 +59,10 @@ impl Slot<'_> {
             return Err(not_attached("that volume is in another slot"));
         }
         if settings.unused_key(volume).is_none() {
-            return Err(not_attached("that volume is not listed as unused, so it may be deleted"));
+            return Err(not_attached(
+                "that volume is not listed as unused; if it still exists, `qm rescan` or `pct rescan` \
+                 lists it",
+            ));
         }
         match self.last_attachment(volume) {
             Some(last) => Ok(with_facts_of(value, last)),
@@ -99,6 +99,9 @@ impl Slot<'_> {
 
 /// An earlier value of a slot, with the size and the format that its volume has now.
 fn with_facts_of(earlier: &str, present: &str) -> String {
+    if keys::options_of_use(earlier) == keys::options_of_use(present) {
+        return present.to_owned();
+    }
     if OF_VOLUME.iter().all(|fact| option(earlier, fact) == option(present, fact)) {
         return earlier.to_owned();
     }

@@ -1,6 +1,7 @@
 //! Recognises the tasks of Proxmox VE that change a configuration. A restore does not undo them by
 //! default, because they have changed the disks too.
 
+use super::keys;
 use super::settings::Settings;
 
 /// A task that has led from one complete version of a guest to the next.
@@ -11,7 +12,7 @@ pub enum Task {
     BackupRestore,
     #[error("was rolled back to a snapshot")]
     Rollback,
-    #[error("had a disk moved or replaced")]
+    #[error("had a disk moved, replaced or resized")]
     DiskMove,
 }
 
@@ -36,10 +37,14 @@ impl Task {
             return Some(if has_snapshot { Self::Rollback } else { Self::BackupRestore });
         }
         let differences = old.differences(new);
-        let is_replaced = |slot: &&str| {
-            old.volume(slot).zip(new.volume(slot)).is_some_and(|(old, new)| old != new)
+        // A migration with local disks adds their format.
+        let is_no_edit = |slot: &&str| {
+            let volumes = old.volume(slot).zip(new.volume(slot));
+            let [old_use, new_use] =
+                [old, new].map(|it| it.intended(slot).map(keys::options_of_use));
+            volumes.is_some_and(|(old, new)| old != new || old_use == new_use)
         };
-        (!differences.is_empty() && differences.iter().all(is_replaced)).then_some(Self::DiskMove)
+        (!differences.is_empty() && differences.iter().all(is_no_edit)).then_some(Self::DiskMove)
     }
 
     /// Whether it has replaced all settings, so that the edits before it are gone already.

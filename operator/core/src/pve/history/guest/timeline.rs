@@ -288,6 +288,14 @@ impl Timeline {
             .find_map(|step| Some((step.task.filter(|it| it.replaces_settings())?, step.time_secs)))
     }
 
+    /// Whether a later guest with this ID has had a volume with the name of one of this file's.
+    pub(super) fn has_successor_on_volume_of(&self, own: &GuestFile) -> bool {
+        let Some(last) = self.complete_files_of(own).next_back() else { return false };
+        let mut later =
+            self.files().filter(|it| it.version > last.version && it.guest != own.guest);
+        later.any(|file| !file.settings.volumes().is_disjoint(&last.settings.volumes()))
+    }
+
     /// The settled steps, and the damage that the configuration has now.
     pub(super) fn visible(&self) -> impl DoubleEndedIterator<Item = &Step> {
         let is_damaged = |file: &GuestFile| file.is_fragment && file.config.lock().is_none();
