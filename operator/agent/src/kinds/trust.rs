@@ -1,11 +1,11 @@
 //! Corrects /etc/hosts, and renews this node's SSH keys and certificate in the cluster.
 
 use pvecm_core::change::MovedName;
-use pvecm_core::health::trials::Stop;
 use pvecm_core::node::trust::corrected_hosts;
 
 use super::refresh::keep;
 use crate::host::observe::observe;
+use crate::host::pveproxy;
 use crate::ports::{Arrival, DiskFile, FileOperation, Host, Rejected, Source};
 use crate::stage::daemons::{restart_pmxcfs, write_in_time};
 use crate::stage::error::{ActionError, StageError, not_started};
@@ -61,16 +61,10 @@ pub async fn update(
     let arrival = if renews_certificate { Arrival::Joined } else { Arrival::Formed };
     let share = async move |host: Host| Ok(host.trust.share(arrival).await?);
     write_in_time(host, task, share).await.map_err(not_started)?;
-    if (renews_certificate || serves_other_certificate(host))
-        && let Err(error) = host.trust.reload_daemons()
+    if (renews_certificate || pveproxy::serves_other_certificate(host))
+        && let Err(error) = pveproxy::reload(host).await
     {
         tracing::warn!(%error, "pveproxy still uses the old certificate");
     }
     Ok(())
-}
-
-fn serves_other_certificate(host: &Host) -> bool {
-    let name = host.machine.hostname();
-    let Some(address) = host.node_files.node_addresses().remove(&name) else { return false };
-    host.trials.shake_hands(&name, address).is_err_and(|it| it.stop == Stop::OtherCertificate)
 }

@@ -33,6 +33,8 @@ pub struct Health {
     pub sshd_log_reads: u32,
     /// Every pveproxy serves an outdated certificate until the daemons are reloaded.
     pub has_outdated_certificate: bool,
+    /// It does so until this time in any case.
+    pub old_workers_end_ms: u64,
     pub database_version: Option<u64>,
     pub boot: Option<Record>,
     pub maintenance_commands: Vec<String>,
@@ -130,7 +132,8 @@ impl Trials for FakeHost {
     }
     fn shake_hands(&self, _: &str, _: IpAddr) -> Result<(), Failure> {
         let world = self.world();
-        if world.health.has_outdated_certificate && world.daemon_reloads == 0 {
+        let awaits_reload = world.health.has_outdated_certificate && world.daemon_reloads == 0;
+        if awaits_reload || world.millis < world.health.old_workers_end_ms {
             return Err(Failure { stop: Stop::OtherCertificate, error: "outdated".to_owned() });
         }
         Ok(())

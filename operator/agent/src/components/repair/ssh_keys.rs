@@ -10,7 +10,8 @@ use tokio::sync::{Notify, oneshot};
 
 use crate::host::backoff::Backoff;
 use crate::host::ledger_file::{LedgerError, LedgerFile};
-use crate::ports::{Host, HostError, Source, SshTrust};
+use crate::host::pveproxy;
+use crate::ports::{Host, HostError, Source};
 
 /// The running attempt, if any. It is a background job, because certificates take seconds.
 #[derive(Debug, Default)]
@@ -39,10 +40,11 @@ impl SshKeySetup {
         }
         let (sender, result) = oneshot::channel();
         self.result = Some(result);
-        let (trust, arrival) = (host.trust.clone(), arrival.filter(|_| !is_shared));
+        let own = host.clone();
+        let arrival = arrival.filter(|_| !is_shared);
         let ended = self.ended.clone();
         let job = async move {
-            let _ = sender.send(share(&*trust, arrival).await);
+            let _ = sender.send(share(&own, arrival).await);
             ended.notify_one();
         };
         host.workers.spawn(job.boxed());
@@ -73,18 +75,14 @@ impl SshKeySetup {
 }
 
 /// If `arrival` is `None`, only pvedaemon and pveproxy are reloaded.
-async fn share(trust: &dyn SshTrust, arrival: Option<Arrival>) -> Result<(), HostError> {
+async fn share(host: &Host, arrival: Option<Arrival>) -> Result<(), HostError> {
     if let Some(arrival) = arrival {
-        trust.share(arrival).await.inspect_err(|error| {
+        host.trust.share(arrival).await.inspect_err(|error| {
             tracing::warn!(%error, "cannot share this node's SSH keys with the cluster");
         })?;
     }
-    reload_daemons(trust);
-    Ok(())
-}
-
-/// Waits for the reload. It fails if a unit is masked or missing, which no retry would change.
-fn reload_daemons(trust: &dyn SshTrust) {
-    let reload_error = trust.reload_daemons().err().map(|error| error.to_string());
+    // This fails if a unit is masked or missing, which no retry would change.
+    let reload_error = pveproxy::reload(host).await.err().map(|error| error.to_string());
     tracing::info!(reload_error, "shared this node's SSH keys with the cluster");
+    Ok(())
 }
