@@ -18,7 +18,6 @@ use age::x25519::Identity;
 use anyhow::{Context as _, Result, ensure};
 use futures::executor::block_on;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
-use pvecm_core::pve::guest_config::GuestConfig;
 use pvecm_core::pve::guest_import::listed;
 use pvecm_core::pve::outside_copy::restore::GUESTS_HELD;
 use pvecm_core::pve::outside_copy::sheet::{self, Owner};
@@ -231,13 +230,8 @@ fn write_files(host: &Host, copy: &Contents) -> Result<()> {
 }
 
 fn print_next_steps(copy: &Contents) -> Result<()> {
-    for (id, path) in copy.guests() {
-        if let Some(lock) = GuestConfig::new(copy.pve_file(path).unwrap_or_default()).lock() {
-            let program = if path.contains("/lxc/") { "pct" } else { "qm" };
-            println!(
-                "Guest {id} was copied with the lock `{lock}`. Check its disks, and run `{program} unlock {id}` on its node."
-            );
-        }
+    for note in restore::locked_guests(copy) {
+        println!("{note}");
     }
     if copy.config()?.is_some() {
         println!("Next: install Proxmox VE on the other nodes, and run `pvecmctl rebuild`.");

@@ -9,6 +9,7 @@ use std::thread;
 
 use anyhow::{Context as _, Result, bail, ensure};
 use pvecm_core::node::root_keys::Revocation;
+use pvecm_core::pve::guest_config::GuestConfig;
 use pvecm_core::pve::guest_import::listed;
 use pvecm_core::pve::outside_copy::restore::{
     AUTHORIZED_KEYS, GUESTS_HELD, HA_RESOURCES, ha_resources, is_restored_as_is,
@@ -116,6 +117,25 @@ pub fn keep_for_rebuild(copy: &Contents, directory: &Path) -> Result<()> {
         replace_file(&path, bytes, 0o600)?;
     }
     Ok(())
+}
+
+/// One sentence for each guest that was copied with a lock.
+pub fn locked_guests(copy: &Contents) -> Vec<String> {
+    let mut notes = Vec::new();
+    for (id, path) in copy.guests() {
+        let program = if path.contains("/lxc/") { "pct" } else { "qm" };
+        match GuestConfig::new(copy.pve_file(path).unwrap_or_default()).lock() {
+            None => {}
+            Some("suspended") => notes.push(format!(
+                "Guest {id} is hibernated, and resumes at its next start. Do not unlock it, which would \
+                 lose its saved memory."
+            )),
+            Some(lock) => notes.push(format!(
+                "Guest {id} was copied with the lock `{lock}`. Check its disks, and run `{program} unlock {id}` on its node."
+            )),
+        }
+    }
+    notes
 }
 
 /// Gives HA its resources back, and lets pve-guests go on.

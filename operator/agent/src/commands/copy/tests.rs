@@ -190,6 +190,17 @@ fn a_restore_holds_the_guests_and_can_be_repeated_until_one_is_edited() {
 }
 
 #[test]
+fn a_hibernated_guest_is_not_to_be_unlocked() {
+    let site = Site::new();
+    put(&site.host, GUEST, "lock: suspended\nvmstate: nas:100/vm-100-state-suspend.raw\n");
+    put(&site.host, "nodes/n1/lxc/101.conf", "lock: backup\n");
+    let [hibernated, locked] = restore::locked_guests(&site.copy()).try_into().unwrap();
+    assert!(hibernated.contains("100 is hibernated"), "{hibernated}");
+    assert!(!hibernated.contains("qm unlock"), "{hibernated}");
+    assert!(locked.contains("`pct unlock 101`"), "{locked}");
+}
+
+#[test]
 fn a_copy_is_written_only_after_a_change_or_damage() {
     let site = Site::new();
     let first = site.write().unwrap().path;
