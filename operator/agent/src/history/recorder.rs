@@ -302,6 +302,11 @@ impl Recorder {
         let may_be_set_back = is_member == was_member && !has_joined && old.tip != new.tip;
         let set_back_to =
             if may_be_set_back { state.lineage.set_back_to(old, new, &peers) } else { None };
+        // A later split would seem to prove the loss of a write whose number is used again.
+        if set_back_to.is_some() {
+            state.merges.clear();
+            state.lineage.forget_writers();
+        }
         if is_member && !has_joined {
             let (node, is_writable) = (surroundings.node.unwrap_or(0), surroundings.is_writable);
             let group = Group { node, peers, is_writable };

@@ -4,6 +4,7 @@ use pvecm_core::pve::guest_config::GuestConfig;
 use pvecm_core::pve::history::guest::{
     Adjustment, Goal, Refusal, Timeline, Whereabouts, adjust, decide,
 };
+use pvecm_core::pve::history::paths::configured_guest;
 
 use super::guests::GuestIndex;
 use super::store::Store;
@@ -43,6 +44,13 @@ pub(crate) struct Restoration {
 impl Restoration {
     pub fn guest(&self) -> Option<&(u32, Goal)> {
         self.request.guest.as_ref()
+    }
+
+    /// Whether the guest's configuration goes to another node.
+    pub fn moves(&self) -> bool {
+        let is_left =
+            |edit: &Edit| edit.wanted == Content::Absent && configured_guest(&edit.path).is_some();
+        self.place.is_some() && self.edits.iter().any(is_left)
     }
 
     /// Whether the guest has a configuration that is only a fragment.

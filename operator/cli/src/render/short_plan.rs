@@ -131,7 +131,7 @@ mod tests {
     #[tokio::test]
     async fn a_join_that_loses_nothing_shows_its_warnings() {
         let summary = "Start n2; n2 keeps its backup encryption keys (pbs) in a directory";
-        let shown = join(&["storage-key/pbs"], summary).await;
+        let shown = join(&["listing/all-files", "storage-key/pbs"], summary).await;
         assert!(shown.contains("Warning") && shown.contains("(pbs)"), "{shown}");
         assert!(!shown.contains("Loses"), "{shown}");
     }

@@ -212,8 +212,7 @@ fn undo(restorations: &[Restoration], before: i64) -> Option<String> {
         let mut files = restoration.edits.iter().filter(|edit| edit.wanted != Content::Directory);
         let Some(first) = files.clone().next() else { continue };
         let whole = match restoration.guest() {
-            Some((_, Goal::Move(_))) => return None,
-            Some(_) if restoration.replaces_damage() => return None,
+            Some(_) if restoration.replaces_damage() || restoration.moves() => return None,
             Some((_, Goal::Replace(_))) => " --whole-file",
             Some(_) | None => "",
         };

@@ -9,7 +9,7 @@ use pvecm_core::pve::history::guest::{
     Goal, Misfit, Reason, Refusal, Timeline, Whereabouts, misfits,
 };
 use pvecm_core::pve::history::loss::Conflict;
-use pvecm_core::pve::history::paths::{Item, node_of};
+use pvecm_core::pve::history::paths::{Item, configured_guest, node_of};
 
 use super::moment::Point;
 use super::past::Doubt;
@@ -72,6 +72,12 @@ impl Plan {
             "--whole-file needs a guest's ID, and not {}",
             selection.target
         );
+        let is_of_one_guest = selection.target.guest().is_some() && !options.delete;
+        ensure!(
+            is_of_one_guest || !selection.is_before_join(point)?,
+            "that was before this node joined its cluster, so its files of then are not the cluster's; \
+             run the command on a node that was a member then"
+        );
         let deletes = options.delete || point == Point::Lost;
         let is_whole = options.whole_file;
         let mut planner = Planner {
@@ -87,11 +93,6 @@ impl Plan {
             (Some(id), _) => planner.add_copy(id)?,
             (None, Point::Lost) => planner.add_losses()?,
             (None, _) => planner.add_differences()?,
-        }
-        if !planner.plan.restorations.is_empty() && selection.is_before_join(point)? {
-            let warning = "these versions are from before this node joined its cluster, so they are \
-                           not the cluster's";
-            planner.plan.warnings.push(warning.to_owned());
         }
         Ok(planner.plan)
     }
@@ -270,7 +271,11 @@ impl Planner<'_> {
             }
         };
         if !self.deletes {
-            let removals = restoration.edits.extract_if(.., |edit| edit.wanted == Content::Absent);
+            let is_move = restoration.moves();
+            let removals = restoration.edits.extract_if(.., |edit| {
+                edit.wanted == Content::Absent
+                    && !(is_move && configured_guest(&edit.path).is_some())
+            });
             let hint = |edit: Edit| {
                 format!("/etc/pve/{} did not exist then; --delete removes it", edit.path)
             };
@@ -338,7 +343,7 @@ impl Planner<'_> {
     fn warn_of_former_member(&mut self, restoration: &Restoration) {
         let Some(node) = restoration.place.as_deref().and_then(node_of) else { return };
         let warning = format!(
-            "{node} is no member of this cluster. If it has left with its guests, they may run there"
+            "{node} is no member of this node's cluster. If the two were separated, its guests may run there"
         );
         let is_member = self.survey().whereabouts.running.contains_key(node);
         if !is_member && !self.plan.warnings.contains(&warning) {

@@ -122,7 +122,11 @@ fn difference(
         }
     };
     let ((old_name, old), (new_name, new)) = (side(old), side(new));
-    let lines = TextDiff::from_lines(&old, &new).unified_diff().to_string();
+    let lines = if [&old, &new].iter().any(|text| text.contains("PRIVATE KEY-----")) {
+        "A private key differs. `pvecmctl files show` prints it.\n".to_owned()
+    } else {
+        TextDiff::from_lines(&old, &new).unified_diff().to_string()
+    };
     write!(out, "{}", printable(&format!("--- {old_name}\n+++ {new_name}\n{lines}")))
 }
 

@@ -227,7 +227,9 @@ impl<'a> Selection<'a> {
         let is_selected =
             then.into_iter().chain(timeline.last_file()).any(|it| self.target.contains(&it.path));
         let differs = match (then, timeline.present()) {
-            (Some(then), Some(present)) => !then.has_content_of(present),
+            (Some(then), Some(present)) => {
+                !then.has_content_of(present) || then.path != present.path
+            }
             (then, present) => then.is_some() || present.is_some(),
         };
         let goal = then.map_or(Goal::Remove, |file| Goal::Restore(file.version));

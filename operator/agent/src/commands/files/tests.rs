@@ -100,14 +100,26 @@ fn the_command_that_undoes_a_restore_touches_nothing_else() {
 }
 
 #[test]
-fn a_version_from_before_a_join_is_no_default_and_is_called_so() {
+fn a_file_from_before_a_join_does_not_replace_that_of_the_cluster() {
     let mut node = Node::new();
     let then = node.save("user.cfg", "own");
     node.join_other_cluster();
     let output = run(&node, "restore user.cfg");
     assert!(output.contains("since this node joined its cluster"), "{output}");
-    let output = answer(&node, &format!("restore user.cfg --at {then}"), false);
+    let output = run(&node, &format!("restore /etc/pve --at {then}"));
     assert!(output.contains("before this node joined its cluster"), "{output}");
+    assert_eq!(node.read("user.cfg"), file("the cluster's"));
+    assert_eq!(run(&node, &format!("show user.cfg --at {then}")), "own");
+}
+
+#[test]
+fn no_difference_shows_a_private_key() {
+    let mut node = Node::new();
+    for secret in ["old", "new"] {
+        node.save("pve-www.key", &format!("-----BEGIN RSA PRIVATE KEY-----\n{secret}-secret\n"));
+    }
+    let output = run(&node, "restore pve-www.key");
+    assert!(output.contains("Restored 1 file") && !output.contains("-secret"), "{output}");
 }
 
 #[test]

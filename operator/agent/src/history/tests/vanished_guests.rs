@@ -138,3 +138,21 @@ fn a_member_that_was_replaced_during_an_absence_is_not_reported() {
     create_directories(&node);
     assert_eq!(node.poll().lost, []);
 }
+
+#[test]
+fn a_write_whose_number_an_older_database_uses_again_is_not_lost_in_a_later_split() {
+    let (mut node, _) = with_backup();
+    let backup = node.database();
+    // After a pause of the agent, each of these writes may have come with a merge.
+    node.fake.world().millis += 20_000;
+    for text in ["first", "second"] {
+        node.write("user.cfg", text);
+        node.poll();
+    }
+    node.set_peer(true);
+    node.set_database(backup);
+    assert_eq!(node.set_peer(true).lost, []);
+    let apart = r#"{"after": 0, "last": 1000, "writers": [2]}"#;
+    node.heard.spans = vec![serde_json::from_str(apart).unwrap()];
+    assert_eq!(node.poll().lost, []);
+}

@@ -84,6 +84,10 @@ impl Undecided {
             (Some(Conflict::IdInUse), _) => {
                 format!("Another guest has the ID of the lost {item}, and is never overwritten.")
             }
+            (_, Some(removal @ Removal::Moved { to })) => format!(
+                "While the nodes were apart, {}. The agent repeats that unless the guest runs on another node than {to}.",
+                removal.describe(&write.lost, item)
+            ),
             (_, Some(removal)) => format!(
                 "While the nodes were apart, {}. The agent refuses to repeat that while the guest runs.",
                 removal.describe(&write.lost, item)

@@ -247,6 +247,12 @@ impl Lineage {
         }
     }
 
+    /// Forgets who has made the writes so far, because an older database uses their numbers again.
+    #[doc(hidden)]
+    pub fn forget_writers(&mut self) {
+        self.spans.clear();
+    }
+
     fn merge(&self, old: &Listing, new: &Listing, group: &Group) -> Merge {
         let shared = self.shared_with(&group.peers);
         let survived = old.newest_in(new).unwrap_or(0);

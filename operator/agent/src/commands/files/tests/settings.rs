@@ -273,3 +273,18 @@ fn a_disk_that_stays_keeps_its_place_in_the_boot_order() {
     let output = run(&node, "restore 100");
     assert_eq!(node.read(GUEST), file(&attached), "{output}");
 }
+
+#[test]
+fn a_configuration_returns_to_the_node_on_which_its_guest_runs_without_it() {
+    let (mut node, on_n1) = after(&[&web(&[])]);
+    node.migrate(GUEST, ON_N2, &web(&MOVED));
+    let on_n2 = node.save("jobs.cfg", "");
+    node.start_on_n2();
+    node.delete(ON_N2);
+    node.save(GUEST, &web(&[("cores", "2")]));
+    let output = run(&node, &format!("restore 100 --at {on_n1}"));
+    assert!(output.contains("runs on n2 without its configuration"), "{output}");
+    let output = run(&node, &format!("restore 100 --at {on_n2}"));
+    let files = [GUEST, ON_N2].map(|path| node.read(path));
+    assert_eq!(files, [Content::Absent, file(&web(&MOVED))], "{output}");
+}

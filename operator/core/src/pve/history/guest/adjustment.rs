@@ -69,14 +69,14 @@ pub fn adjust(
     let node = node_of(place)?;
     let may_run = whereabouts.may_run(timeline.id(), node);
     let runs = may_run && whereabouts.knows(node);
-    let is_in_place = timeline.present().is_some_and(|present| present.path == place);
     let wanted = match goal {
-        // That version is the one with which the guest runs there.
-        Goal::Move(_) if runs && !is_in_place => return None,
         Goal::Restore(version) | Goal::Move(version) => timeline.file_at(*version)?,
         Goal::Replace(_) | Goal::Create(_) | Goal::Remove => return None,
     };
-    let last = timeline.complete_files_of(wanted).next_back()?;
+    // A guest that runs on another node than its configuration has the last version that it had there.
+    let has_strayed = runs && timeline.present().is_some_and(|present| present.path != place);
+    let last =
+        timeline.complete_files_of(wanted).rfind(|file| !has_strayed || file.path == place)?;
     let mut editor = Editor::new(timeline, last, wanted, may_run);
     if last.settings.current("vmstate").is_some() && !runs {
         editor.left.push(Left::Hibernated);

@@ -190,6 +190,11 @@ impl Case<'_> {
                         .require_stopped(present, None)
                         .map(|()| Some(present.path.clone()));
                 }
+                if self.runs_only_elsewhere(present) {
+                    // An old database or a `mv` has taken the configuration from its process.
+                    self.require_stopped(present, Some(wanted.node()))?;
+                    return Ok(Some(wanted.path.clone()));
+                }
                 if *goal == Goal::Restore(*version) || wanted.path == present.path {
                     return Ok(Some(present.path.clone()));
                 }
@@ -249,6 +254,11 @@ impl Case<'_> {
         // That process may be the target of a migration, which nobody should shut down.
         self.require_unlocked(present)?;
         Err(Reason::Strays { nodes: listed(across) })
+    }
+
+    fn runs_only_elsewhere(&self, present: &GuestFile) -> bool {
+        let nodes = self.whereabouts.nodes_running(self.id);
+        !nodes.is_empty() && !nodes.contains(&present.node())
     }
 
     fn version(&self, version: i64) -> Result<&GuestFile, Reason> {
