@@ -31,7 +31,7 @@ fn open_volumes(open_files: &str) -> BTreeSet<String> {
     open_files.lines().filter(|path| path.contains("/images/")).map(str::to_owned).collect()
 }
 
-/// The paths of the volumes in the slots of the main section. A pending change is not in force.
+/// The paths of the volumes in the slots of the main section. A pending change does not count.
 fn named_volumes(configuration: &str, storages: &str) -> BTreeSet<String> {
     let mut paths = BTreeSet::new();
     for line in configuration.lines().take_while(|line| !line.starts_with('[')) {

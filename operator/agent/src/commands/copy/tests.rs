@@ -194,7 +194,7 @@ fn a_hibernated_guest_is_not_to_be_unlocked() {
     let site = Site::new();
     put(&site.host, GUEST, "lock: suspended\nvmstate: nas:100/vm-100-state-suspend.raw\n");
     put(&site.host, "nodes/n1/lxc/101.conf", "lock: backup\n");
-    let [hibernated, locked] = restore::locked_guests(&site.copy()).try_into().unwrap();
+    let [locked, hibernated] = restore::locked_guests(&site.copy()).try_into().unwrap();
     assert!(hibernated.contains("100 is hibernated"), "{hibernated}");
     assert!(!hibernated.contains("qm unlock"), "{hibernated}");
     assert!(locked.contains("`pct unlock 101`"), "{locked}");

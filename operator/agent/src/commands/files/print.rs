@@ -123,7 +123,7 @@ fn difference(
     };
     let ((old_name, old), (new_name, new)) = (side(old), side(new));
     let lines = if [&old, &new].iter().any(|text| text.contains("PRIVATE KEY-----")) {
-        "A private key differs. `pvecmctl files show` prints it.\n".to_owned()
+        "The file has a private key, so its lines are not shown.\n".to_owned()
     } else {
         TextDiff::from_lines(&old, &new).unified_diff().to_string()
     };
