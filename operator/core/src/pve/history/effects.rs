@@ -94,7 +94,7 @@ fn of_job(pair: &Pair<'_>) -> Option<String> {
         "vzdump" => ("backup", ", and may prune older backups"),
         other => (other, ""),
     };
-    if pair.restored.as_ref().filter(is_enabled).is_none() {
+    if !pair.restored.iter().any(|job| is_enabled(&job)) {
         let running = pair.now.as_ref().filter(is_enabled)?;
         return Some(format!("the {kind} job {} will no longer run", running.name));
     }
