@@ -149,24 +149,19 @@ pub(crate) async fn restore_guests(
     overwrite: &BTreeSet<String>,
 ) -> Result<(), HistoryError> {
     Recorder::record_now(host, Cause::Write)?;
-    let mut requests = named_losses(&Store::open(host)?, restore, overwrite)?;
+    let (mut requests, mut refusals) = named_losses(&Store::open(host)?, restore, overwrite)?;
     let offers: Vec<_> = restore.iter().filter_map(|id| Some((Offer::guest_of(id)?, id))).collect();
-    let (mut restorations, mut refusals) = (Vec::new(), Vec::new());
+    let mut restorations = Vec::new();
     if !requests.is_empty() || !offers.is_empty() {
         let survey = Survey::take(host, BTreeSet::new()).await;
         let store = Store::open(host)?;
         let index = GuestIndex::new(&store)?;
-        let losses = requests.len();
         for (guest, id) in offers {
             requests.push(index.offered(guest, id, &host.machine.hostname())?);
         }
-        for (position, request) in requests.into_iter().enumerate() {
+        for request in requests {
             match index.decide(request, &survey.whereabouts)? {
-                Ok(restoration) => {
-                    let of_loss = restoration.adjustment.as_ref().filter(|_| position < losses);
-                    refusals.extend(of_loss.and_then(|it| it.remainder.clone()));
-                    restorations.push(restoration);
-                }
+                Ok(restoration) => restorations.push(restoration),
                 Err(refusal) => refusals.push(refusal),
             }
         }
@@ -178,13 +173,15 @@ pub(crate) async fn restore_guests(
 }
 
 /// The API server can only name the lost writes that this host has found itself, and only those of
-/// guests. An ID that is no longer listed was restored before a crash, or by hand.
+/// guests. An ID that is no longer listed was restored before a crash, or by hand. Returns their
+/// requests, and why some will stay open.
 fn named_losses(
     store: &Store,
     restore: &BTreeSet<String>,
     overwrite: &BTreeSet<String>,
-) -> Result<Vec<Request>, HistoryError> {
+) -> Result<(Vec<Request>, Vec<Refusal>), HistoryError> {
     let mut requests = Vec::new();
+    let mut remainders = Vec::new();
     let is_named =
         |loss: &Loss| restore.contains(&loss.write.id) || overwrite.contains(&loss.write.id);
     for loss in store.losses()?.into_iter().filter(is_named) {
@@ -200,6 +197,7 @@ fn named_losses(
             return Err(HistoryError::DeletesRules(id));
         }
         requests.push(store.request_of(&loss)?);
+        remainders.extend(loss.guest.and_then(|guest| guest.remainder));
     }
-    Ok(requests)
+    Ok((requests, remainders))
 }

@@ -216,6 +216,11 @@ impl Planner<'_> {
                 Some(Conflict::BothChanged) | None => {
                     let planned = self.plan.restorations.len();
                     self.add(request)?;
+                    // Not even the whole file brings saved memory back.
+                    let stays = |it: &&Refusal| {
+                        !self.is_whole || matches!(it.reason, Reason::LostHibernation { .. })
+                    };
+                    self.plan.left_alone.extend(remainder.filter(stays).map(ToString::to_string));
                     let is_planned = self.plan.restorations.len() > planned;
                     if let Some(deleted) = loss.deleted().filter(|_| is_planned) {
                         self.plan.warnings.push(format!(
@@ -302,8 +307,6 @@ impl Planner<'_> {
         if let Some(adjustment) = &restoration.adjustment {
             let stays = &mut self.plan.left_alone;
             stays.extend(adjustment.left.iter().map(|left| format!("{label}: {left}")));
-            let remainder = adjustment.remainder.as_ref().filter(|_| self.point == Point::Lost);
-            stays.extend(remainder.map(|refusal| format!("{label} {}", refusal.reason)));
         }
         self.plan.labels.insert(timeline.id(), label);
     }

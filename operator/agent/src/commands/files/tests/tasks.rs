@@ -2,7 +2,7 @@
 
 use super::settings::{after, web};
 use super::{answer, run};
-use crate::history::tests::{GUEST, Node, file};
+use crate::history::tests::{GUEST, Node, file, ids};
 use crate::ports::{Clock as _, Content};
 
 const UNPACKING: &str = "memory: 128\n";
@@ -180,4 +180,29 @@ fn a_guest_of_a_node_that_has_left_is_said_to_possibly_run_there() {
     node.save(path, &web(&[]));
     node.delete(path);
     assert!(answer(&node, "restore 100", false).contains("n9 is no member"));
+}
+
+#[test]
+fn a_lost_resume_is_reported_and_its_restore_ends_the_hibernation() {
+    for runs in [true, false] {
+        let (mut node, _) = after(&[&web(&[]), &web(&HIBERNATED)]);
+        let report = node.lose(|node| node.write(GUEST, &web(&[])), &[]);
+        assert_eq!(report.lost.len(), 1);
+        node.fake.world().processes.here.extend(runs.then_some(100));
+        let output = run(&node, "restore 100 --lost");
+        assert_eq!(node.read(GUEST), file(&web(&[])), "{output}");
+        assert_eq!(node.poll().lost, []);
+    }
+}
+
+#[test]
+fn a_lost_hibernation_is_reported_but_its_saved_memory_is_not_brought_back() {
+    let (mut node, _) = after(&[&web(&[])]);
+    let report = node.lose(|node| node.write(GUEST, &web(&HIBERNATED)), &[]);
+    assert!(report.lost[0].conflict.is_some());
+    let refusal = node.repair(&[].into(), &ids(&report)).unwrap_err().to_string();
+    for output in [refusal, run(&node, "restore --lost"), run(&node, "restore 100 --lost")] {
+        assert!(output.contains("was hibernated on the lost side"), "{output}");
+    }
+    assert_eq!(node.read(GUEST), file(&web(&[])));
 }

@@ -78,7 +78,7 @@ pub fn adjust(
     let last =
         timeline.complete_files_of(wanted).rfind(|file| !has_strayed || file.path == place)?;
     let mut editor = Editor::new(timeline, last, wanted, may_run);
-    if last.settings.current("vmstate").is_some() && !runs {
+    if last.settings.current("vmstate").is_some() && !runs && !timeline.has_outdated_hibernation() {
         editor.left.push(Left::Hibernated);
     } else {
         editor.restore_settings();
@@ -147,6 +147,12 @@ impl<'a> Editor<'a> {
         if last.config.lock().is_some() {
             self.draft.end_task();
             self.is_edited = true;
+            self.changes.extend(last.settings.current("vmstate").map(|volume| Change {
+                name: "vmstate".to_owned(),
+                now: Some(volume.to_owned()),
+                restored: None,
+                is_pending: false,
+            }));
         }
         // The boot order comes last, because it depends on the devices.
         let differences = last.settings.differences(&wanted.settings).into_iter();

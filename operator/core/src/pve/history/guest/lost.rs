@@ -1,12 +1,12 @@
 //! What a lost write has done to a guest, whichever paths it has touched.
 
 use super::adjustment::adjust;
-use super::rule::{Goal, Refusal, Whereabouts};
+use super::rule::{Goal, Reason, Refusal, Whereabouts};
 use super::timeline::{GuestFile, Timeline};
 use crate::ids::Digest;
 use crate::pve::history::loss::{Conflict, LostFile, Removal, conflict};
 
-/// The lost change to a guest's configuration. A lock is no change.
+/// The lost change to a guest's configuration. A lock is no change, but a hibernation and a resume are.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct LostGuest {
@@ -27,6 +27,12 @@ impl LostGuest {
     /// Compares the guest at two versions of the history with the present one. Both sides had `base`.
     #[must_use]
     pub fn of(timeline: &Timeline, base: Option<i64>, lost: i64) -> Self {
+        // A hibernated guest has a lock, so its versions are none of the sides.
+        let saved = timeline.saved_memory_at(lost);
+        let is_saved_memory_lost = timeline.present().is_some_and(|now| {
+            let at_fork = base.and_then(|version| timeline.saved_memory_at(version));
+            base.is_some() && saved != at_fork && saved != timeline.saved_memory_at(now.version)
+        });
         let base = base.and_then(|version| timeline.file_at(version));
         let is_deletion = timeline.was_only_deleted_after(lost);
         let (lost, present) = (timeline.file_at(lost), timeline.present());
@@ -39,11 +45,16 @@ impl LostGuest {
         };
         let is_changed = removal.is_some() || digest(sides.base) != digest(sides.lost);
         let is_back = sides.is_back(removal.is_some());
-        let is_open = is_changed && !is_back;
+        let is_open = is_changed && !is_back || is_saved_memory_lost && lost.is_some();
         let adjusted = present
             .filter(|_| is_open && removal.is_none())
             .and_then(|present| adjust(timeline, &goal, &present.path, &Whereabouts::default()));
-        let remainder = adjusted.and_then(|adjustment| adjustment.remainder);
+        let id = timeline.id();
+        let remainder = if is_saved_memory_lost && saved.is_some() {
+            Some(Refusal { guest: id, reason: Reason::LostHibernation { id } })
+        } else {
+            adjusted.and_then(|adjustment| adjustment.remainder)
+        };
         let is_volume_reused =
             present.is_none() && lost.is_some_and(|lost| timeline.has_successor_on_volume_of(lost));
         let conflict =

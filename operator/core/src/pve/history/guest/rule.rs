@@ -140,6 +140,10 @@ pub enum Reason {
     OtherVolumes { id: u32 },
     #[error("names a volume that a later guest with this ID has had")]
     VolumeReused,
+    #[error(
+        "was hibernated on the lost side. Its saved memory stays on the storage, but is not restored, because the guest may have run since; accept a cold start with `pvecmctl files dismiss {id}`"
+    )]
+    LostHibernation { id: u32 },
 }
 
 /// Returns the path that the guest's configuration is to have, or `None` if it is to have none.
@@ -266,6 +270,10 @@ impl Case<'_> {
     }
 
     fn require_unlocked(&self, present: &GuestFile) -> Result<(), Reason> {
+        let runs = self.whereabouts.nodes_running(self.id).contains(&present.node());
+        if present.config.is_hibernated() && runs || self.timeline.has_outdated_hibernation() {
+            return self.require_no_task(present.node());
+        }
         // `qm unlock` would discard the saved memory.
         if present.config.is_hibernated() || present.settings.current("vmstate").is_some() {
             return Err(Reason::Hibernated { node: present.node().to_owned(), id: self.id });

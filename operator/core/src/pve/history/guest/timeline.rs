@@ -288,6 +288,25 @@ impl Timeline {
             .find_map(|step| Some((step.task.filter(|it| it.replaces_settings())?, step.time_secs)))
     }
 
+    /// The volume with the guest's saved memory, as of a version of any file.
+    pub(super) fn saved_memory_at(&self, version: i64) -> Option<&str> {
+        let own = self.files().rfind(|file| file.version <= version)?;
+        let complete = self.complete_files_of(own).rfind(|file| file.version <= version)?;
+        complete.settings.current("vmstate")
+    }
+
+    /// Whether a merge has brought back a hibernation from which the history saw the guest resume.
+    pub(super) fn has_outdated_hibernation(&self) -> bool {
+        let merged = self.steps.last().filter(|step| step.sight == Sight::Merged);
+        let present = merged.and_then(|step| step.file.as_ref());
+        let Some(present) = present.filter(|file| file.config.is_hibernated()) else {
+            return false;
+        };
+        let mut since =
+            self.complete_files_of(present).skip_while(|it| it.config != present.config);
+        since.any(|file| file.settings.current("vmstate").is_none())
+    }
+
     /// Whether a later guest with this ID has had a volume with the name of one of this file's.
     pub(super) fn has_successor_on_volume_of(&self, own: &GuestFile) -> bool {
         let Some(last) = self.complete_files_of(own).next_back() else { return false };
