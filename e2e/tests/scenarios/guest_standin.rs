@@ -18,7 +18,7 @@ const HELPERS: &str = r#"export STANDIN_TASK_SECONDS=0
     uses() { readlink /proc/$(cat /run/*/$(basename $conf .conf).pid)/fd/* | grep "$1"; }
     set -x"#;
 
-const PENDING_CHANGES: &str = r#"conf=/etc/pve/local/qemu-server/100.conf
+const PENDING_CHANGES: &str = r"conf=/etc/pve/local/qemu-server/100.conf
     qm create 100 --cores 2 --ide2 local:cloudinit --ciuser anna --description 'a: b'; qm start 100
     main '#a%3A b'
     qm set 100 --memory=64 --delete cores --name web --net1 virtio,bridge=vmbr0 --ciuser bert
@@ -32,7 +32,7 @@ const PENDING_CHANGES: &str = r#"conf=/etc/pve/local/qemu-server/100.conf
     main 'net2: e1000.*'; not main 'memory.*'
     systemctl stop guest-100; qm start 100
     main 'memory: 64'; not grep '^\[' $conf
-    qm set 100 --cores 4; qm stop 100; main 'cores: 4'"#;
+    qm set 100 --cores 4; qm stop 100; main 'cores: 4'";
 
 const VOLUMES: &str = r#"conf=/etc/pve/local/qemu-server/101.conf; disk=101/vm-101-disk
     qm create 101; qm start 101; qm set 101 --scsi1 local:2 --sata0 local:1
@@ -61,7 +61,7 @@ const TASKS: &str = r#"conf=/etc/pve/local/qemu-server/102.conf; images=/var/lib
     qm destroy 102; not ls $images/*
     grep -Ex 'UPID:n1:([0-9A-F]{8}:){3}qmdestroy:102:root@pam: [0-9A-F]{8} OK' /var/log/pve/tasks/index"#;
 
-const CONTAINERS: &str = r#"conf=/etc/pve/local/lxc/200.conf
+const CONTAINERS: &str = r"conf=/etc/pve/local/lxc/200.conf
     pct create 200 --unprivileged 1; printf 'lxc.cap.drop: a\nlxc.cap.drop: b\n' >> $conf; pct start 200
     pct set 200 --memory 64 --mp0 local:1,mp=/srv --features nesting=1
     main 'memory: 64'; uses disk-1; section pve:pending 'features: nesting=1'
@@ -69,7 +69,7 @@ const CONTAINERS: &str = r#"conf=/etc/pve/local/lxc/200.conf
     pct set 200 --delete mp0; section pve:pending 'delete: mp0'; uses disk-1
     fails read-only pct set 200 --unprivileged 0
     pct stop 200; pct start 200; main 'unused0: .*disk-1.raw'; not uses disk-1
-    pct create 201; pct destroy 201; grep vzdestroy:201 /var/log/pve/tasks/index"#;
+    pct create 201; pct destroy 201; grep vzdestroy:201 /var/log/pve/tasks/index";
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
