@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 #[non_exhaustive]
 pub struct OutsideCopy {
     /// The ID of a Proxmox VE storage that has a directory, such as an NFS share. It must not be on a
-    /// node's root file system.
+    /// system disk, in the cluster's own Ceph, or on a share that a node serves.
     #[schemars(length(min = 2, max = 64), regex(pattern = "^[A-Za-z][A-Za-z0-9._-]*$"))]
     pub storage: String,
     /// The public key for which the copies are encrypted, as `age-keygen` prints it. Its private key
@@ -22,6 +22,28 @@ pub struct OutsideCopy {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 3650))]
     pub keep_daily: Option<i32>,
+}
+
+/// What a node knows about the outside copy of its cluster.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct KnownCopy {
+    /// The present settings, or the last ones of a disabled copy.
+    pub settings: OutsideCopy,
+    /// Whether copies are written.
+    pub is_enabled: bool,
+    /// They follow a command from before the adoption, and so go on without `spec.outsideCopy`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_without_spec: bool,
+    /// The public key with which they are signed, once that exists.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 64))]
+    pub signer: Option<String>,
+    /// The storage's share as `mount` takes it, or else its directory.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 1024))]
+    pub source: Option<String>,
 }
 
 /// The last attempt to bring the copy up to date.

@@ -87,6 +87,7 @@ pub fn host_health(status: &PveHostStatus) -> health::HostHealth {
     let Some(reported) = &status.health else { return health };
     health.checks_itself = true;
     health.runs_server = reported.runs_server;
+    health.has_outside_copy = reported.known_copy.as_ref().is_some_and(|known| known.is_enabled);
     health.rehearsals =
         reported.rehearsals.as_ref().map(|it| it.answers.iter().map(Into::into).collect());
     health.findings = reported.findings.iter().map(Into::into).collect();

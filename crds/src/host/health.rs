@@ -48,6 +48,13 @@ pub struct HostHealth {
     /// The outside copy, on the node that writes it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub outside_copy: Option<crate::outside_copy::OutsideCopyStatus>,
+    /// The key and the settings of the outside copy, on every node. They outlast a disabled copy.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub known_copy: Option<crate::outside_copy::KnownCopy>,
+    /// The machine IDs that the nodes had before the cluster was rebuilt. The plugin enrols none of them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 256), inner(length(max = 64)))]
+    pub old_machine_ids: Vec<String>,
     /// How far the agent has come with trying SSH and port 8006 of the other nodes. Failures are among
     /// the findings. Absent on a host without Proxmox VE's tools.
     #[serde(default, skip_serializing_if = "Option::is_none")]

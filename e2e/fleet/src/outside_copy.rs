@@ -17,7 +17,7 @@ pub fn measure(args: &Args) -> Result<()> {
     agents::put(&host, &binaries::package()?)?;
     let set_up = format!(
         "systemctl stop pvecm-agent; for ((id = 100; id < 100 + {guests}; id++)); do write $id; done
-         mount -t tmpfs nas /mnt; printf 'dir: nas\\n\\tpath /mnt\\n' > /etc/pve/storage.cfg
+         mount -t tmpfs nas /mnt; printf 'nfs: nas\\n\\tpath /mnt\\n\\tserver 192.0.2.9\\n' > /etc/pve/storage.cfg
          pvecmctl copy enable nas"
     );
     bash(&host, &set_up)?;

@@ -1,7 +1,10 @@
-//! The outside copy, and a rebuild from it. A tmpfs stands in for the share.
+//! The outside copy, and a rebuild from it. Except in `real_storage`, a tmpfs stands in for the share.
 
 mod cluster;
 mod from_git;
+mod old_disks;
+mod one_sheet;
+mod real_storage;
 mod single_host;
 
 use std::fs;
@@ -15,7 +18,7 @@ use pvecm_e2e::{Host, command};
 const GUIDE: &str = include_str!("../../../operator/docs/guides/rebuild.md");
 const MOUNT: &str = "mount -t tmpfs nas /mnt/pve/nas";
 const COPIES: &str = "ls /mnt/pve/nas/pvecm-copies/*/*";
-const ENABLE: &str = "pvecmctl copy enable nas > sheet.txt";
+const ENABLE: &str = "pvecmctl copy enable nas";
 const RESTORE: &str = "pvecmctl copy restore copy.tar --sheet sheet.txt";
 const RELEASE: &str = "pvecmctl copy release-guests";
 const SECRET: &str = "correct-horse-battery";
@@ -32,6 +35,22 @@ fn furnish(host: &Host<'_>) -> Result<()> {
          echo {SECRET} > priv/storage/pbs.pw"
     ))
     .map(drop)
+}
+
+/// Creates the volumes that this node's guests name, as a restore of their disks would.
+fn return_disks(host: &Host<'_>) -> Result<()> {
+    host.sh(r"cat /etc/pve/local/*/*.conf | sed -n 's/^[a-z0-9]*: local:\([^,]*\),size=\([0-9]*G\).*/\1 \2/p' |
+        while read -r name size; do
+            mkdir -p /var/lib/vz/images/${name%/*}; echo $size > /var/lib/vz/images/$name
+        done")
+        .map(drop)
+}
+
+/// The sheet's numbered lines in lower case, with other spaces and line breaks.
+fn typed_from_paper(sheet: &str) -> String {
+    let lines: String = sheet.lines().filter(|line| line.contains(" Line ")).collect();
+    let characters: Vec<char> = lines.to_lowercase().replace(['#', ' '], "").chars().collect();
+    characters.chunks(7).flat_map(|chunk| chunk.iter().chain(&[' ', '\n'])).collect()
 }
 
 /// Runs a command of the guide on a terminal, and says yes to every question.
@@ -56,7 +75,7 @@ impl Saved {
     /// Also leaves both in `target/tmp/NAME`, and opens the copy there with the standard tools.
     fn take(host: &Host<'_>, name: &str) -> Result<Self> {
         let copy =
-            BASE64_STANDARD.decode(host.sh(&format!("base64 -w0 $({COPIES} | tail -1)"))?)?;
+            BASE64_STANDARD.decode(host.sh(&format!("base64 -w0 $({COPIES} -t | head -1)"))?)?;
         ensure!(!String::from_utf8_lossy(&copy).contains(SECRET), "the copy is readable");
         let (sheet, directory) =
             (host.sh("cat sheet.txt")?, Path::new(env!("CARGO_TARGET_TMPDIR")).join(name));

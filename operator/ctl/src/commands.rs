@@ -96,11 +96,11 @@ pub(crate) const TASKS: [(&str, &[Entry]); 8] = [
             other("copy enable", "Write encrypted copies to a storage"),
             other("copy disable", "Stop writing copies"),
             other("copy write", "Write a copy now"),
-            other("copy sheet", "Complete a recovery sheet from your own key"),
+            other("copy sheet", "Make a recovery sheet from your own key"),
             other("copy verify", "Check a copy with its recovery sheet"),
             other("copy restore", "Put a copy on this new installation"),
             other("rebuild", "Form the cluster again around that node"),
-            other("copy release-guests", "Let the guests start after a restore"),
+            other("copy release-guests", "Let guests and jobs start after a restore"),
         ],
     ),
     (

@@ -7,6 +7,7 @@ pub mod forward;
 mod help;
 mod local;
 mod location;
+pub mod sheet_file;
 
 use std::ffi::OsString;
 use std::io::{self, Write as _};

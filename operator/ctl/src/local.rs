@@ -5,6 +5,7 @@ use std::ffi::OsString;
 use std::fs::File;
 use std::io::ErrorKind;
 use std::os::unix::process::CommandExt as _;
+use std::path::Path;
 use std::process::Command;
 
 use anyhow::anyhow;
@@ -14,6 +15,8 @@ use pvecm_core::reason::Program;
 use crate::commands::Target;
 
 const SERVER_KUBECONFIG: &str = "/etc/pvecm-server/admin.kubeconfig";
+/// The server's package contains that of the agent.
+const AGENT_PACKAGE: &str = "/usr/share/pvecm-server/pvecm-agent.deb";
 
 const fn program(target: Target) -> &'static str {
     match target {
@@ -46,6 +49,9 @@ pub fn exec(target: Target, arguments: &[OsString]) -> anyhow::Error {
     }
     let error = command.args(arguments).exec();
     match (error.kind(), target) {
+        (ErrorKind::NotFound, Target::Agent) if Path::new(AGENT_PACKAGE).exists() => {
+            anyhow!("this machine has no agent; on a node, run `apt install {AGENT_PACKAGE}` first")
+        }
         (ErrorKind::NotFound, Target::Agent) => {
             anyhow!("this machine has no agent; run the command on a node")
         }

@@ -499,7 +499,7 @@ spec:
                     pattern: ^age1[a-z0-9]*$
                     type: string
                   storage:
-                    description: The ID of a Proxmox VE storage that has a directory, such as an NFS share. It must not be on a node's root file system.
+                    description: The ID of a Proxmox VE storage that has a directory, such as an NFS share. It must not be on a system disk, in the cluster's own Ceph, or on a share that a node serves.
                     maxLength: 64
                     minLength: 2
                     pattern: ^[A-Za-z][A-Za-z0-9._-]*$

@@ -786,7 +786,7 @@ spec:
                         pattern: ^age1[a-z0-9]*$
                         type: string
                       storage:
-                        description: The ID of a Proxmox VE storage that has a directory, such as an NFS share. It must not be on a node's root file system.
+                        description: The ID of a Proxmox VE storage that has a directory, such as an NFS share. It must not be on a system disk, in the cluster's own Ceph, or on a share that a node serves.
                         maxLength: 64
                         minLength: 2
                         pattern: ^[A-Za-z][A-Za-z0-9._-]*$
@@ -1539,6 +1539,56 @@ spec:
                       type: object
                     maxItems: 64
                     type: array
+                  knownCopy:
+                    description: The key and the settings of the outside copy, on every node. They outlast a disabled copy.
+                    nullable: true
+                    properties:
+                      isEnabled:
+                        description: Whether copies are written.
+                        type: boolean
+                      isWithoutSpec:
+                        description: They follow a command from before the adoption, and so go on without `spec.outsideCopy`.
+                        type: boolean
+                      settings:
+                        description: The present settings, or the last ones of a disabled copy.
+                        properties:
+                          keepDaily:
+                            description: The number of days whose last copy is kept, 1 to 3650. Defaults to 30. Days without a copy do not count, and the ten newest copies are always kept.
+                            format: int32
+                            maximum: 3650.0
+                            minimum: 1.0
+                            nullable: true
+                            type: integer
+                          recipient:
+                            description: The public key for which the copies are encrypted, as `age-keygen` prints it. Its private key can read every secret in /etc/pve.
+                            maxLength: 62
+                            minLength: 62
+                            pattern: ^age1[a-z0-9]*$
+                            type: string
+                          storage:
+                            description: The ID of a Proxmox VE storage that has a directory, such as an NFS share. It must not be on a system disk, in the cluster's own Ceph, or on a share that a node serves.
+                            maxLength: 64
+                            minLength: 2
+                            pattern: ^[A-Za-z][A-Za-z0-9._-]*$
+                            type: string
+                        required:
+                        - recipient
+                        - storage
+                        type: object
+                      signer:
+                        description: The public key with which they are signed, once that exists.
+                        maxLength: 64
+                        nullable: true
+                        type: string
+                      source:
+                        description: The storage's share as `mount` takes it, or else its directory.
+                        maxLength: 1024
+                        nullable: true
+                        type: string
+                    required:
+                    - isEnabled
+                    - settings
+                    type: object
                   lostWrites:
                     description: The changes to /etc/pve that a merge of databases has undone, with the guests first.
                     items:
@@ -1689,6 +1739,13 @@ spec:
                     - message
                     - request
                     type: object
+                  oldMachineIds:
+                    description: The machine IDs that the nodes had before the cluster was rebuilt. The plugin enrols none of them.
+                    items:
+                      maxLength: 64
+                      type: string
+                    maxItems: 256
+                    type: array
                   outages:
                     description: The links that have gone down and come back at least four times in seven days.
                     items:

@@ -18,6 +18,8 @@ use pvecm_core::pve::ha::{HaFiles, unreached};
 use pvecm_core::pve::history::HistoryReport;
 use pvecm_core::pve::history::loss::{LossDetails, LostWrite, Writing};
 use pvecm_core::pve::history::paths::Item;
+use pvecm_core::pve::outside_copy::inventory::HoldReport;
+use pvecm_core::pve::outside_copy::old_machines::Sightings;
 use pvecm_core::pve::references::{Reference, ReferenceKind};
 
 use super::{corosync_conf, id, link};
@@ -39,6 +41,8 @@ pub struct Host {
     pub twin: Option<(&'static str, &'static str)>,
     pub trials: Option<Report>,
     pub last_boot: Option<LastBoot>,
+    pub hold: HoldReport,
+    pub sightings: Sightings,
 }
 
 impl Host {
@@ -78,6 +82,8 @@ impl Host {
         facts.loss_details = Some(&self.loss_details);
         facts.running_elsewhere = Some(&self.running_elsewhere);
         (facts.trials, facts.last_boot) = (self.trials.as_ref(), self.last_boot.as_ref());
+        facts.hold = Some(&self.hold);
+        facts.sightings = Some(&self.sightings);
         findings(&facts)
     }
 

@@ -156,7 +156,7 @@ const COROSYNC: &[Case<Host>] = &[
         host.stop_corosync();
         host.state.idle = Some(Idle::Outrun { theirs: 9, mine: 7 });
     }),
-    (Code::AuthkeyMissing, "root@10.0.0.2:/etc/corosync/authkey", |host| {
+    (Code::AuthkeyMissing, "config.db* backup/ && mv /etc/corosync/authkey.fetched", |host| {
         host.stop_corosync();
         host.state.authkey = None;
     }),
@@ -317,7 +317,24 @@ const HISTORY: &[Case<Host>] = &[
     (Code::OutsideCopyFailed, "/mnt/pve/nas is not mounted", |host| {
         host.inspection.copy_failure = Some("/mnt/pve/nas is not mounted".to_owned());
     }),
-    (Code::GuestsHeld, "No guest starts by itself", |host| host.inspection.are_guests_held = true),
+    (Code::CopyNotOutside, "shares the pool rpool", |host| {
+        host.inspection.copy_weakness =
+            Some("/copies shares the pool rpool with the system".to_owned());
+    }),
+    (Code::GuestsHeld, "After the release, HA will start vm:100", |host| {
+        host.inspection.are_guests_held = true;
+        host.hold.effects = vec!["HA will start vm:100".to_owned(); 100];
+    }),
+    (Code::OldSystemDisk, "Next: switch the machine at 10.0.0.2 off", |host| {
+        host.sightings.old_disks.insert("n2".to_owned(), "10.0.0.2".parse().unwrap());
+    }),
+    (Code::OldSystemDisk, "This is the old system disk of n1", |host| {
+        host.state.authkey = None;
+        host.sightings.rebuilt_peers.insert("n2".to_owned());
+    }),
+    (Code::LeftoverDirectory, "node add root@n4", |host| {
+        host.sightings.left_out.insert("n4".to_owned());
+    }),
     (Code::HistoryStopped, "the disk is full", |host| {
         host.history.failure = Some("the disk is full".to_owned());
     }),

@@ -5,7 +5,8 @@ use pvecm_e2e::hosts::interfaces;
 use pvecm_e2e::{Host, Lab, Options, ha, server};
 
 use super::{
-    COPIES, ENABLE, FILES, MOUNT, NO_GUEST_HAS_RUN, RELEASE, RESTORE, SECRET, Saved, furnish, types,
+    COPIES, ENABLE, FILES, MOUNT, NO_GUEST_HAS_RUN, RELEASE, RESTORE, SECRET, Saved, furnish,
+    return_disks, types,
 };
 use crate::adoption::footprint;
 use crate::recovery::wait_votes;
@@ -58,8 +59,21 @@ fn four_commands_rebuild_it_and_an_old_disk_changes_nothing() -> Result<()> {
     judge(&lab, &HOSTS)?;
     an_old_disk_boots(&lab, &n1)?;
     ensure!(n2.sh(FILES)? == files, "the old disk has changed a file");
+    n1.crash()?;
+    lab.swap_disk("n1")?;
+    n1.boot()?;
+    wait_votes(&n2, (5, 5))?;
+    [&n1, &n2, &n3].into_iter().try_for_each(return_disks)?;
+    n1.sh("! ls /var/lib/vz/images/300")?;
+    wait_for(
+        &lab,
+        "n3",
+        &format!("{RELEASE} --dry-run > list; cat list; ! grep 'stays held' list"),
+    )?;
+    n3.sh("grep 'HA will start vm:200' list; grep 'overwrite the disks of guest 300 on n1' list")?;
     types(&n3, RELEASE)?;
-    wait_for(&lab, "n2", "qm status 200 | grep running")
+    wait_for(&lab, "n1", "qm status 100 | grep running; ls /var/lib/vz/images/300")?;
+    wait_for(&lab, "n2", "qm status 200 | grep running; ! pvecmctl status | grep -i 'old system'")
 }
 
 fn set_up(lab: &Lab) -> Result<()> {
@@ -73,6 +87,8 @@ fn set_up(lab: &Lab) -> Result<()> {
     wait_votes(&n1, (5, 5))?;
     furnish(&n1)?;
     lab.host("n3")?.sh("pct create 300 --onboot 1; pct start 300")?;
+    n1.sh(r"printf 'local: 300-0\n\ttarget n1\n\tschedule */1\n' > /etc/pve/replication.cfg")?;
+    wait_for(lab, "n1", "ls /var/lib/vz/images/300")?;
     ha::add_guest(&lab.host("n2")?, 200)
 }
 
@@ -81,6 +97,7 @@ fn write_copies(lab: &Lab, n1: &Host<'_>) -> Result<Saved> {
     refuses(n1, ENABLE, "is not mounted")?;
     n1.sh(MOUNT)?;
     types(n1, ENABLE)?;
+    n1.sh("mv pvecm-sheet-*.txt sheet.txt")?;
     n1.sh("test $(kubectl pvecm copy sheet | grep -cxFf sheet.txt) = 2")?;
     let is_kept = "grep -F $(kubectl get pvecluster -o jsonpath={..recipient}) /var/lib/pvecm-agent/cluster.json";
     wait_for(lab, "n1", is_kept)?;
@@ -117,11 +134,17 @@ fn an_old_disk_boots(lab: &Lab, n1: &Host<'_>) -> Result<()> {
     let (before, began) = (footprint(lab, &others)?, now_ms());
     n1.power_on()?;
     wait_for(lab, "n1", "pvecm-server status --wait 120; corosync-qdevice-tool -s")?;
-    expect_on(n1, "repair --yes --timeout 30s", 1, &[])?;
+    wait_for(lab, "n1", "pvecmctl status | grep 'This is the old system disk of n1'")?;
+    wait_for(lab, "n2", "pvecmctl status | grep 'The old system disk of n1 is running'")?;
+    for node in [n1, &lab.host("n2")?] {
+        let status = node.sh("pvecmctl status")?;
+        println!("{status}");
+        ensure!(!status.contains("authkey") && !status.contains("host enrol"), "{status}");
+        expect_on(node, "repair --yes --timeout 30s", 1, &["old system disk"])?;
+    }
     n1.sh(&format!("corosync-quorumtool -s | grep 'Quorate: *No'; {NO_GUEST_HAS_RUN}"))?;
     refuses(n1, "ssh -o BatchMode=yes -o StrictHostKeyChecking=no n2 true", "Permission denied")?;
     ensure!(footprint(lab, &others)? == before, "a file of corosync has changed");
     wait_votes(&lab.host("n2")?, (5, 4))?;
-    undisturbed(lab, &others, began)?;
-    n1.crash()
+    undisturbed(lab, &others, began)
 }

@@ -4,10 +4,12 @@ use std::process::Command;
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
-use pvecm_e2e::{Host, Lab, agents, binaries, command};
+use pvecm_e2e::{Host, Lab, agents, binaries, command, wait_until};
 use serde_json::{Value, json};
 
-use super::{COPIES, FILES, MOUNT, NO_GUEST_HAS_RUN, RELEASE, RESTORE, Saved, furnish, types};
+use super::{
+    COPIES, FILES, MOUNT, NO_GUEST_HAS_RUN, RELEASE, RESTORE, Saved, furnish, return_disks, types,
+};
 use crate::approval::plugin;
 use crate::support::{HOSTS, apply, judge, kubectl, lab, two_links, wait_for, wait_ready};
 
@@ -42,6 +44,17 @@ fn the_committed_spec_writes_the_copies_and_forms_the_cluster_again() -> Result<
     judge(&lab, &HOSTS)?;
 
     n1.sh(&format!("mkdir -p /mnt/pve/nas; {MOUNT}"))?;
+    let listed = |text: &str| {
+        wait_until(FORMED_WITHIN, text, || {
+            let status =
+                kubectl(&lab, &["get", "pvecluster", "-o", "jsonpath={..status.problems}"]);
+            let status = status.map_err(|error| format!("{error:#}"))?;
+            if status.contains(text) { Ok(()) } else { Err(status) }
+        })
+    };
+    listed("n2 will start its guests with `onboot` (200)")?;
+    listed("vm-200-disk-0.raw is missing on n2")?;
+    lab.on_every_host(return_disks)?;
     types(&n2, RELEASE)?;
     wait_for(&lab, "n1", "pvecmctl copy verify /mnt/pve/nas/pvecm-copies/* --sheet sheet.txt")
 }
@@ -66,5 +79,16 @@ fn commit(lab: &Lab) -> Result<(Value, Saved)> {
     kubectl(lab, &["wait", "pvehost/n1", has_signer, "--timeout=1m"])?;
     let rest = plugin(lab, &lab.control_plane()?.kubeconfig(), &["copy", "sheet"])?.stdout;
     n1.write_file("/root/sheet.txt", format!("{key}\n{rest}").as_bytes(), 0o600)?;
+    n1.sh("pvecmctl copy verify /mnt/pve/nas --sheet sheet.txt")?;
+    let desk = tempfile::tempdir()?;
+    let [key_file, sheet] =
+        ["key.txt", "sheet.txt"].map(|it| desk.path().join(it).display().to_string());
+    std::fs::write(&key_file, key)?;
+    plugin(
+        lab,
+        &lab.control_plane()?.kubeconfig(),
+        &["copy", "sheet", "--key", &key_file, "--sheet", &sheet],
+    )?;
+    n1.write_file("/root/sheet.txt", &std::fs::read(sheet)?, 0o600)?;
     Ok((spec, Saved::take(&n1, "copy-git")?))
 }

@@ -5,7 +5,8 @@ use pvecm_e2e::hosts::interfaces::Layout;
 use pvecm_e2e::{Host, Lab, Level, Options, agents, binaries};
 
 use super::{
-    COPIES, ENABLE, FILES, MOUNT, NO_GUEST_HAS_RUN, RELEASE, RESTORE, Saved, furnish, types,
+    COPIES, ENABLE, FILES, MOUNT, NO_GUEST_HAS_RUN, RELEASE, RESTORE, Saved, furnish, return_disks,
+    typed_from_paper, types,
 };
 use crate::server::refuses;
 use crate::support::wait_for;
@@ -15,6 +16,8 @@ const HANG: &str = "mkdir -p /run/nas/pvecm-copies/$(cat directory)
     mkfifo /run/nas/pvecm-copies/$(cat directory)/2001-01-01_00-00-00_UTC.tar
     mount --bind /run/nas /mnt/pve/nas";
 const ANSWER: &str = "pipe=$(echo /run/nas/*/*/*.tar); exec 3<> $pipe; rm $pipe";
+const JOB: &str = r"printf 'vzdump: often\n\tschedule */1\n\tall 1\n\tstorage local\n\tprune-backups keep-last=2\n' > /etc/pve/jobs.cfg";
+const BACKUPS: &str = "ls /var/lib/vz/dump";
 
 fn furnished(options: Options) -> Result<Lab> {
     let lab = Lab::up(Options { hosts: 1, level: Level::Hosts, ..options }, &mut |_| ())?;
@@ -30,38 +33,70 @@ fn a_wiped_host_is_restored_and_its_guest_waits() -> Result<()> {
     let n1 = lab.host("n1")?;
     refuses(&n1, ENABLE, "/mnt/pve/nas is not mounted")?;
     n1.sh(MOUNT)?;
+    n1.sh(&format!("systemctl stop pvescheduler; qm create 101 --onboot 1; {JOB}"))?;
+    // The manual of version 0.2.0 had this form, whose second run empties the file.
+    n1.sh(&format!(
+        "{ENABLE} > sheet.txt; {ENABLE} > sheet.txt; cmp sheet.txt pvecm-sheet-*.txt
+                    test \"$(stat --format=%a *sheet*.txt | sort -u)\" = 600"
+    ))?;
     types(&n1, ENABLE)?;
-    let (saved, files) = (Saved::take(&n1, "copy-single")?, n1.sh(FILES)?);
+    let mut saved = Saved::take(&n1, "copy-single")?;
+    saved.sheet = typed_from_paper(&saved.sheet);
+    let files = n1.sh(FILES)?;
     saved.put(&n1)?;
-    types(&n1, "pvecmctl copy verify copy.tar --sheet sheet.txt")?;
-    refuses(&n1, &format!("{RESTORE} --yes"), "n1 has guests (100)")?;
+    types(&n1, "pvecmctl copy verify /mnt/pve/nas --sheet sheet.txt")?;
+    refuses(&n1, &format!("{RESTORE} --yes"), "n1 has guests (100, 101)")?;
 
     n1.crash()?;
     lab.wipe("n1")?;
     n1.boot()?;
     agents::put(&n1, &binaries::package()?)?;
     saved.put(&n1)?;
+    n1.sh("mkdir -p /var/lib/vz/dump; cd /var/lib/vz/dump
+           touch vzdump-qemu-100-2020_01_01.vma vzdump-qemu-100-2020_01_02.vma")?;
+    let backups = n1.sh(BACKUPS)?;
     types(&n1, RESTORE)?;
     ensure!(n1.sh(FILES)? == files, "the files differ from\n{files}");
     waits_after_a_boot(&lab, &n1)?;
     n1.sh(&format!("mkdir -p /mnt/pve/nas; {MOUNT}"))?;
-    types(&n1, RELEASE)?;
+    return_disks(&n1)?;
+    n1.sh("cd /var/lib/vz/images; mkdir 102; mv 101/* 102/vm-102-disk-0.raw")?;
+    let list = n1.sh(&format!("{RELEASE} --dry-run"))?;
+    for part in [
+        "vm-101-disk-0.raw is missing",
+        "vm-102-disk-0.raw on n1",
+        "`onboot` (100)",
+        "often` of jobs.cfg stays",
+    ] {
+        ensure!(list.contains(part), "{list}");
+    }
+    refuses(&n1, &format!("{RELEASE} --yes"), "these guests stay held: 101")?;
     wait_for(&lab, "n1", "qm status 100 | grep running")?;
+    n1.sh("qm status 101 | grep stopped")?;
+    ensure!(n1.sh(BACKUPS)? == backups, "a job has run");
+
+    return_disks(&n1)?;
+    types(&n1, RELEASE)?;
+    wait_for(&lab, "n1", &format!("qm status 101 | grep running && ! {BACKUPS} | grep 2020"))?;
     wait_for(&lab, "n1", "pvecmctl copy verify /mnt/pve/nas/pvecm-copies/* --sheet sheet.txt")?;
-    wait_for(&lab, "n1", "pvecmctl doctor")
+    wait_for(&lab, "n1", "pvecmctl doctor")?;
+    n1.sh("systemctl show -p ExecStop pvecm-agent-held-guests | grep stopall
+           systemctl is-active pvecm-agent-held-guests")
+        .map(drop)
 }
 
-/// The hold also outlasts a time without /etc/pve.
+/// An upgrade of pve-manager restarts pvescheduler, and waits for that.
 fn waits_after_a_boot(lab: &Lab, host: &Host<'_>) -> Result<()> {
     host.power_off()?;
     host.power_on()?;
-    let waits = "systemctl status pve-guests | grep '[0-9] sleep 2'";
-    wait_for(lab, "n1", waits)?;
-    host.sh("systemctl stop pve-cluster")?;
-    wait_for(lab, "n1", &format!("{waits} > pause"))?;
-    wait_for(lab, "n1", &format!("{waits} | grep -vFf pause"))?;
-    host.sh("systemctl start pve-cluster")?;
-    wait_for(lab, "n1", "pvecmctl doctor | grep 'No guest starts by itself'")?;
+    wait_for(
+        lab,
+        "n1",
+        "systemctl is-active pve-cluster pvestatd && timeout 20 systemctl restart pvescheduler",
+    )?;
+    agents::put(host, &binaries::package()?)?;
+    host.sh("systemctl restart pve-cluster")?;
+    wait_for(lab, "n1", "pvecmctl doctor | grep 'Guests and their jobs are held'")?;
     host.sh(NO_GUEST_HAS_RUN).map(drop)
 }
 
@@ -103,7 +138,11 @@ fn a_power_cut_during_a_write_leaves_the_earlier_copies_whole() -> Result<()> {
     n1.sh("mkfs.ext4 nas.img 16M")?;
     let (mount, unfinished) =
         ("modprobe loop; mount -o loop nas.img /mnt/pve/nas", "/mnt/pve/nas/*/*/.pvecm-*");
-    n1.sh(&format!("systemctl disable --now pvecm-agent; {mount}; {ENABLE}; sync"))?;
+    // The image is on the system disk, which only a storage that already has copies may be.
+    n1.sh(&format!(
+        "systemctl disable --now pvecm-agent; {MOUNT}; {ENABLE} > sheet.txt; cp -r /mnt/pve/nas/* /tmp
+         umount /mnt/pve/nas; {mount}; cp -r /tmp/pvecm-copies /mnt/pve/nas; sync"
+    ))?;
     n1.sh("head -c 900000 /dev/urandom > /etc/pve/large; pvecmctl copy write")?;
     let earlier = n1.sh(COPIES)?;
     // The writer has the lowest priority, so the loop sees its temporary file.

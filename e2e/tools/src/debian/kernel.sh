@@ -4,7 +4,7 @@
 set -eu
 suite=$1 node=$2 root=$3
 
-packages='e2fsprogs ipset kmod openvswitch-switch'
+packages='btrfs-progs e2fsprogs ipset kmod nfs-kernel-server openvswitch-switch'
 # A process is expensive to start in User Mode Linux, and these do nothing for a lab.
 masked='getty.target ldconfig.service modprobe@.service kmod-static-nodes.service e2scrub_reap.service
     systemd-binfmt.service systemd-firstboot.service systemd-journal-catalog-update.service
@@ -39,7 +39,7 @@ rm -r downloads
 # This kernel has no nftables for IP.
 inside update-alternatives --quiet --set iptables /usr/sbin/iptables-legacy
 inside update-alternatives --quiet --set ip6tables /usr/sbin/ip6tables-legacy
-inside systemctl --quiet disable openvswitch-switch
+inside systemctl --quiet disable openvswitch-switch nfs-server nfs-client.target nfs-blkmap fsidd rpcbind.service
 for unit in $masked; do
     ln -sf /dev/null "etc/systemd/system/$unit"
 done

@@ -64,6 +64,9 @@ _pvecm__agent() {
             pvecm__agent__subcmd__copy,restore)
                 cmd="pvecm__agent__subcmd__copy__subcmd__restore"
                 ;;
+            pvecm__agent__subcmd__copy,start-released)
+                cmd="pvecm__agent__subcmd__copy__subcmd__start__subcmd__released"
+                ;;
             pvecm__agent__subcmd__copy,verify)
                 cmd="pvecm__agent__subcmd__copy__subcmd__verify"
                 ;;
@@ -84,6 +87,9 @@ _pvecm__agent() {
                 ;;
             pvecm__agent__subcmd__copy__subcmd__help,restore)
                 cmd="pvecm__agent__subcmd__copy__subcmd__help__subcmd__restore"
+                ;;
+            pvecm__agent__subcmd__copy__subcmd__help,start-released)
+                cmd="pvecm__agent__subcmd__copy__subcmd__help__subcmd__start__subcmd__released"
                 ;;
             pvecm__agent__subcmd__copy__subcmd__help,verify)
                 cmd="pvecm__agent__subcmd__copy__subcmd__help__subcmd__verify"
@@ -177,6 +183,9 @@ _pvecm__agent() {
                 ;;
             pvecm__agent__subcmd__help__subcmd__copy,restore)
                 cmd="pvecm__agent__subcmd__help__subcmd__copy__subcmd__restore"
+                ;;
+            pvecm__agent__subcmd__help__subcmd__copy,start-released)
+                cmd="pvecm__agent__subcmd__help__subcmd__copy__subcmd__start__subcmd__released"
                 ;;
             pvecm__agent__subcmd__help__subcmd__copy,verify)
                 cmd="pvecm__agent__subcmd__help__subcmd__copy__subcmd__verify"
@@ -289,7 +298,7 @@ _pvecm__agent() {
             return 0
             ;;
         pvecm__agent__subcmd__copy)
-            opts="-h --json --help enable disable write verify restore release-guests help"
+            opts="-h --json --help enable disable write verify restore release-guests start-released help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -317,13 +326,17 @@ _pvecm__agent() {
             return 0
             ;;
         pvecm__agent__subcmd__copy__subcmd__enable)
-            opts="-h --keep-daily --new-key --json --help"
+            opts="-h --keep-daily --new-key --sheet --json --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
             fi
             case "${prev}" in
                 --keep-daily)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --sheet)
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
                     ;;
@@ -335,7 +348,7 @@ _pvecm__agent() {
             return 0
             ;;
         pvecm__agent__subcmd__copy__subcmd__help)
-            opts="enable disable write verify restore release-guests help"
+            opts="enable disable write verify restore release-guests start-released help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -418,6 +431,20 @@ _pvecm__agent() {
             COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
             return 0
             ;;
+        pvecm__agent__subcmd__copy__subcmd__help__subcmd__start__subcmd__released)
+            opts=""
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 4 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
         pvecm__agent__subcmd__copy__subcmd__help__subcmd__verify)
             opts=""
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 4 ]] ; then
@@ -447,12 +474,16 @@ _pvecm__agent() {
             return 0
             ;;
         pvecm__agent__subcmd__copy__subcmd__release__subcmd__guests)
-            opts="-y -h --yes --json --help"
+            opts="-y -h --anyway --dry-run --yes --json --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
             fi
             case "${prev}" in
+                --anyway)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
                 *)
                     COMPREPLY=()
                     ;;
@@ -471,6 +502,20 @@ _pvecm__agent() {
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
                     ;;
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__agent__subcmd__copy__subcmd__start__subcmd__released)
+            opts="-h --json --help"
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
                 *)
                     COMPREPLY=()
                     ;;
@@ -829,7 +874,7 @@ _pvecm__agent() {
             return 0
             ;;
         pvecm__agent__subcmd__help__subcmd__copy)
-            opts="enable disable write verify restore release-guests"
+            opts="enable disable write verify restore release-guests start-released"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -885,6 +930,20 @@ _pvecm__agent() {
             return 0
             ;;
         pvecm__agent__subcmd__help__subcmd__copy__subcmd__restore)
+            opts=""
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 4 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__agent__subcmd__help__subcmd__copy__subcmd__start__subcmd__released)
             opts=""
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 4 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )

@@ -1,6 +1,6 @@
 //! Runs programs with a timeout.
 
-use std::io::Write as _;
+use std::io::{Read as _, Seek as _, Write as _};
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
@@ -56,7 +56,7 @@ fn error_output(child: &mut Child) -> Result<String, CommandError> {
     if let Some(mut pipe) = child.stderr.take() {
         nix::fcntl::fcntl(&pipe, nix::fcntl::F_SETFL(nix::fcntl::OFlag::O_NONBLOCK))
             .map_err(std::io::Error::from)?;
-        let _would_block = std::io::Read::read_to_end(&mut pipe, &mut log);
+        let _would_block = pipe.read_to_end(&mut log);
     }
     Ok(String::from_utf8_lossy(&log).into_owned())
 }
@@ -75,6 +75,17 @@ pub(super) fn outputs_within(
     let mut child = finish(command, timeout)?;
     let output = child.stdout.take().map(std::io::read_to_string).transpose()?;
     Ok((output.unwrap_or_default(), error_output(&mut child)?))
+}
+
+/// Runs a short command, and returns a standard output of any length.
+pub(super) fn long_output(mut command: Command) -> Result<String, CommandError> {
+    let mut file = tempfile::tempfile()?;
+    command.stdin(Stdio::null()).stdout(file.try_clone()?);
+    finish(command, TIMEOUT)?;
+    file.rewind()?;
+    let mut bytes = Vec::new();
+    file.read_to_end(&mut bytes)?;
+    Ok(String::from_utf8_lossy(&bytes).into_owned())
 }
 
 /// Runs a command until it has succeeded.

@@ -6,6 +6,7 @@ use std::io::{self, BufRead as _, BufReader};
 use std::net::IpAddr;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
 
@@ -45,6 +46,19 @@ struct Process {
 impl RealGuests {
     pub fn new(root: PathBuf) -> Self {
         Self { root, found: Mutex::default() }
+    }
+
+    /// Runs a script on this node, or over SSH on the node with this address.
+    fn shell(&self, node: &str, address: Option<IpAddr>, script: &str) -> Command {
+        if let Some(address) = address {
+            let known_hosts = self.root.join(format!("etc/pve/nodes/{node}/ssh_known_hosts"));
+            let known_hosts = Some(known_hosts.as_path()).filter(|path| path.is_file());
+            return ssh(node, address, known_hosts, None, script);
+        }
+        let mut shell = in_own_unit(Path::new("/bin/sh"));
+        // systemd would replace the variables in a value.
+        shell.args(["-c", &script.replace('$', "$$")]);
+        shell
     }
 
     fn virtual_machines(&self) -> io::Result<BTreeSet<u32>> {
@@ -155,17 +169,18 @@ impl Guests for RealGuests {
 
     fn set_guest(&self, set: &SetCommand, address: Option<IpAddr>) -> io::Result<()> {
         let script = format!("{} --digest={}", set.line(), set.digest);
-        let command = if let Some(address) = address {
-            let known_hosts = self.root.join(format!("etc/pve/nodes/{}/ssh_known_hosts", set.node));
-            let known_hosts = Some(known_hosts.as_path()).filter(|path| path.is_file());
-            ssh(&set.node, address, known_hosts, None, &script)
-        } else {
-            let mut shell = in_own_unit(Path::new("/bin/sh"));
-            // systemd would replace the variables in a value.
-            shell.args(["-c", &script.replace('$', "$$")]);
-            shell
-        };
-        command::run(command).map_err(refusal)
+        command::run(self.shell(&set.node, address, &script)).map_err(refusal)
+    }
+
+    fn list_volumes(
+        &self,
+        storage: &str,
+        node: &str,
+        address: Option<IpAddr>,
+    ) -> io::Result<String> {
+        let storage = shlex::try_quote(storage).map_err(io::Error::other)?;
+        let script = format!("timeout --verbose --signal=KILL 30 pvesm list {storage}");
+        command::long_output(self.shell(node, address, &script)).map_err(refusal)
     }
 }
 

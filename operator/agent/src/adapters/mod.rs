@@ -64,7 +64,6 @@ pub use source_threads::SourceThreads;
 pub use ssh_keys::NodeTrust;
 pub use start_block::StartBlock;
 pub use system_info::{HostName, RealClock, RealSystemInfo, Threads, hostname};
-pub(crate) use trials::old_member::is_old_member;
 
 impl Host {
     /// Builds the adapters for the local machine.

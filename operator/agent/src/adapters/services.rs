@@ -9,7 +9,7 @@ use futures::future::BoxFuture;
 use pvecm_core::conf::Document;
 use pvecm_core::node::boot_check::{Idle, outrun};
 
-use super::command::{TIMEOUT, run};
+use super::command::{TIMEOUT, in_own_unit, run, run_within};
 use super::disk::RealDisk;
 use super::start_block::StartBlock;
 use crate::ports::{BlockRecord as _, Disk as _, DiskFile, HostError, Services, Unit};
@@ -85,6 +85,13 @@ impl Services for Systemd {
     }
 
     fn restart_network(&self) -> Result<(), HostError> {
+        // The unit's own stop leaves all interfaces up while a share is mounted.
+        if has_mounted_share(&std::fs::read_to_string("/proc/mounts").unwrap_or_default()) {
+            let mut down = in_own_unit(Path::new("/usr/sbin/ifdown"));
+            down.args(["--all", "--exclude", "lo"]);
+            // It fails for any interface that it cannot take down, and the restart follows anyway.
+            let _partly = run_within(down, Duration::from_secs(25));
+        }
         systemctl_with(&["restart", "--no-block"], NETWORKING)
     }
 
@@ -115,6 +122,13 @@ impl Services for Systemd {
         let outrun = || outrun(&journal()).filter(with_this);
         StartBlock::here().reason(&disk).map(Idle::Held).or_else(outrun)
     }
+}
+
+/// A root file system on a share must keep its network.
+fn has_mounted_share(mounts: &str) -> bool {
+    let is_share = |line: &&str| matches!(line.split(' ').nth(2), Some("nfs" | "nfs4" | "cifs"));
+    let mut shares = mounts.lines().filter(is_share).peekable();
+    shares.peek().is_some() && shares.all(|line| line.split(' ').nth(1) != Some("/"))
 }
 
 /// Returns the end of corosync's journal. It is the only source of the exit reason, because an

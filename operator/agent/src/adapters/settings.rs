@@ -19,7 +19,7 @@ use super::netlink;
 use super::pmxcfs::lock_file;
 use super::services::{is_enabled, systemctl_on};
 use super::{search, server};
-use crate::ports::{CommandError, FileOperation, HostError, HostSettings};
+use crate::ports::{CommandError, FileMetadata, FileOperation, HostError, HostSettings};
 
 /// The host allows edits while this file exists.
 pub const ALLOWS_EDITS: &str = "/etc/pvecm-agent/allow-host-edits";
@@ -72,6 +72,15 @@ impl HostSettings for RealSettings {
         known.map_or(Ok(()), |_| {
             fs::remove_file(path).and_then(|()| File::open(directory)?.sync_all())
         })
+    }
+
+    fn metadata(&self, path: &str) -> Option<FileMetadata> {
+        let file = fs::metadata(path).ok().filter(fs::Metadata::is_file)?;
+        Some(FileMetadata { bytes: file.len(), mode: file.permissions().mode() & 0o777 })
+    }
+
+    fn set_mode(&self, path: &str, mode: u32) -> io::Result<()> {
+        fs::set_permissions(path, fs::Permissions::from_mode(mode))
     }
 
     fn lock_interfaces(&self) -> io::Result<Box<dyn Send>> {

@@ -12,8 +12,15 @@ pub(super) fn rejects_unknown_field(error: &anyhow::Error) -> bool {
 
 /// Each step clears the fields that the next older release lacks. They are tried in order, so that
 /// the agent reports all that the CRD can hold. A release whose CRD has every field needs no step.
-pub(super) const STEPS_BACK: [fn(&mut PveHostStatus); 4] =
-    [to_071cf263, to_d7d065f0, to_485d7cfc, to_c930d4d];
+pub(super) const STEPS_BACK: [fn(&mut PveHostStatus); 5] =
+    [to_85b297fa, to_071cf263, to_d7d065f0, to_485d7cfc, to_c930d4d];
+
+fn to_85b297fa(status: &mut PveHostStatus) {
+    if let Some(health) = &mut status.health {
+        health.known_copy = None;
+        health.old_machine_ids.clear();
+    }
+}
 
 fn to_071cf263(status: &mut PveHostStatus) {
     for write in status.health.iter_mut().flat_map(|health| &mut health.lost_writes) {

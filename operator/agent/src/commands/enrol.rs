@@ -14,13 +14,15 @@ use anyhow::{Context, bail, ensure};
 use pvecm_core::node::succession::EnrolledServer;
 use pvecm_crds::bootstrap::{BOOTSTRAP_PATH, Bootstrap};
 
+use super::doctor::observe_once;
 use crate::STATE_FOLDER;
 use crate::adapters::server::{self, InstalledServer};
 use crate::adapters::{hostname, replace_file, run_within};
 use crate::api::{self, ConnectivityError, ConnectivityInfo};
 use crate::components::succession::replaced_by;
 use crate::host::no_server;
-use crate::ports::LocalServer as _;
+use crate::host::outside_copy::old_machines;
+use crate::ports::{DiskFile, Host, LocalServer as _};
 
 /// Far larger than a bootstrap file. Input that is piped in by mistake may be endless.
 const LONGEST: u64 = 256 * 1024;
@@ -47,6 +49,7 @@ impl Enrol {
     pub async fn run(self) -> anyhow::Result<()> {
         ensure!(nix::unistd::geteuid().is_root(), "run this command as root");
         let bootstrap = read(&text(&self.file)?, &hostname(), self.other_name)?;
+        refuse_old_disk().await?;
         // The agent revokes a file's token, so the same file works again only with the agent's own.
         let token = api::usable_token(Path::new(STATE_FOLDER), &bootstrap);
         let tried = Bootstrap { token, ..bootstrap.clone() };
@@ -69,6 +72,22 @@ impl Enrol {
         let unmarked =
             no_server::end().with_context(|| format!("cannot remove {}", no_server::MARKER));
         start().and(recorded).and(unmarked)
+    }
+}
+
+/// A repair could give such a disk the authkey, and its database could then replace the cluster's.
+async fn refuse_old_disk() -> anyhow::Result<()> {
+    let host = Host::real()?;
+    if host.disk.read(DiskFile::Conf)?.is_none() {
+        return Ok(());
+    }
+    let state = observe_once(&host).await.state;
+    match old_machines::search(&host, &state).rebuilt_peers.first() {
+        None => Ok(()),
+        Some(peer) => bail!(unchanged(format!(
+            "this is the old system disk of {}, because {peer} was rebuilt from a copy; switch it off",
+            state.hostname
+        ))),
     }
 }
 

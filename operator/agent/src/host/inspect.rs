@@ -18,9 +18,10 @@ use pvecm_core::plan::Symptoms;
 use pvecm_core::pve::guest_config::GuestConfig;
 use pvecm_core::pve::guest_import::files::ImportFile;
 use pvecm_core::pve::ha::{Unreached, unreached};
-use pvecm_core::pve::outside_copy::restore::GUESTS_HELD;
+use pvecm_core::pve::outside_copy::hold::GUESTS_HELD;
 use pvecm_core::pve::references::ReferenceKind;
 
+use crate::host::outside_copy::settings;
 use crate::host::paths::{PathError, PathRequest, asks, measured};
 use crate::ports::{
     CommandError, Host, HostError, InterfaceAddress, NetworkPath, Reach, Source, Unit,
@@ -71,7 +72,8 @@ pub fn inspect(host: &Host, state: &HostState) -> Reading {
     found.disabled_daemons = host.inspector.disabled_daemons();
     found.overload = host.inspector.overload();
     found.kernels = host.inspector.kernels();
-    found.copy_failure = super::outside_copy::failure(host);
+    found.copy_failure = settings::failure(host);
+    found.copy_weakness = settings::weakness(host);
     found.now_secs = host.clock.time().as_second();
     let ended = |unit| host.inspector.ended_unit(unit);
     if state.corosync.is_none() && (state.disk_conf.is_some() || state.pmxcfs_conf.is_some()) {

@@ -18,6 +18,15 @@ pub trait Guests: Send + Sync {
     fn destroyed_guests(&self) -> BTreeMap<u32, i64>;
     /// Runs the command on this node, or over SSH on the node with this address. May take half a minute.
     fn set_guest(&self, command: &SetCommand, address: Option<IpAddr>) -> io::Result<()>;
+    /// The output of `pvesm list` for a storage, in the same two ways. May take half a minute.
+    fn list_volumes(
+        &self,
+        _storage: &str,
+        _node: &str,
+        _address: Option<IpAddr>,
+    ) -> io::Result<String> {
+        Err(io::ErrorKind::Unsupported.into())
+    }
 }
 
 /// A call of `qm set` or `pct set`.

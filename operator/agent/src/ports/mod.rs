@@ -66,7 +66,7 @@ pub use pmxcfs::{ConfLock, LogEntry, Pmxcfs};
 pub use qnetd::{QnetdClients, QnetdServer};
 pub use server::LocalServer;
 pub use services::{Services, Unit};
-pub use settings::HostSettings;
+pub use settings::{FileMetadata, HostSettings};
 pub use sources::{NoAnswer, Request, Source, Sources};
 pub use ssh_trust::SshTrust;
 pub use system_info::SystemInfo;

@@ -13,6 +13,15 @@ use super::error::{FileOperation, HostError};
 /// Ends the search in a directory that has a link to itself.
 const MOST_SOURCED_FILES: usize = 256;
 
+/// What is known about a file without reading it.
+#[derive(Debug, Clone, Copy)]
+pub struct FileMetadata {
+    /// Its size.
+    pub bytes: u64,
+    /// Its permission bits.
+    pub mode: u32,
+}
+
 /// Access to what a host edit reads and changes. No path comes from an API object.
 pub trait HostSettings: Send + Sync {
     /// Whether an administrator has allowed host edits on this host.
@@ -23,6 +32,14 @@ pub trait HostSettings: Send + Sync {
     fn list_directory(&self, path: &str) -> Vec<String>;
     /// Replaces a file atomically, synced. An empty text removes it.
     fn write_text(&self, path: &str, text: &str) -> io::Result<()>;
+    /// The size and the mode of a regular file.
+    fn metadata(&self, _path: &str) -> Option<FileMetadata> {
+        None
+    }
+    /// Sets the permission bits of a file.
+    fn set_mode(&self, _path: &str, _mode: u32) -> io::Result<()> {
+        Err(io::ErrorKind::Unsupported.into())
+    }
     /// Takes the lock under which Proxmox VE edits the interfaces. Dropping the result releases it.
     fn lock_interfaces(&self) -> io::Result<Box<dyn Send>>;
     /// Changes the running kernel. Only the unit for host edits has the privileges.

@@ -1,5 +1,6 @@
 //! What Proxmox VE does between nodes, done once as a trial.
 
+use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use ipnet::IpNet;
@@ -20,6 +21,14 @@ pub trait Trials: Send + Sync {
     fn log_in(&self, node: &str, address: IpAddr, networks: &[IpNet], may_ban: bool) -> Outcome;
     /// Logs in to a node, and has its agent try this host at the address `own`.
     fn have_try_back(&self, node: &str, address: IpAddr, own: IpAddr) -> Result<(), Failure>;
+    /// The public SSH host keys of the machine at an address, in Base64. Empty if it does not answer.
+    fn host_keys(&self, _address: IpAddr) -> BTreeSet<String> {
+        BTreeSet::new()
+    }
+    /// Whether the pveproxy at an address has a certificate from this authority, or has this custom one.
+    fn is_certified(&self, _address: IpAddr, _authority: &str, _custom: &str) -> bool {
+        false
+    }
     /// The number of the last write to config.db.
     fn database_version(&self) -> Option<u64>;
 

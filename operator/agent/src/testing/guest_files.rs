@@ -8,6 +8,7 @@ use pvecm_core::pve::guest_import::files::{ImportFile, ImportFiles};
 use pvecm_core::pve::references::ReferenceKind;
 
 use super::FakeHost;
+use super::history::Database;
 use crate::ports::{GuestFiles, NodeFiles, Pmxcfs};
 
 impl FakeHost {
@@ -15,7 +16,8 @@ impl FakeHost {
     fn paths(&self) -> io::Result<BTreeMap<String, Vec<u8>>> {
         let storages = self.read_guest_file(ImportFile::Storages)?;
         let world = self.world();
-        let mut all = world.other_files.clone();
+        let mut all = world.history.database.as_ref().map(Database::files).unwrap_or_default();
+        all.extend(world.other_files.clone());
         let guests = world.guest_files.clone().into_iter();
         for (file, bytes) in guests.chain(storages.map(|bytes| (ImportFile::Storages, bytes))) {
             let path = match file {

@@ -27,6 +27,8 @@ pub struct Processes {
     pub hot_plugged: Vec<(u32, String)>,
     /// `qm set` fails.
     pub refuses_changes: bool,
+    /// The output of `pvesm list`, by node and storage.
+    pub volumes: BTreeMap<(String, String), String>,
     pub notes: BTreeMap<Note, Vec<u8>>,
 }
 
@@ -57,6 +59,11 @@ impl Guests for FakeHost {
     }
     fn destroyed_guests(&self) -> BTreeMap<u32, i64> {
         self.world().processes.destroyed.clone()
+    }
+    fn list_volumes(&self, storage: &str, node: &str, _: Option<IpAddr>) -> io::Result<String> {
+        let table =
+            self.world().processes.volumes.get(&(node.to_owned(), storage.to_owned())).cloned();
+        table.ok_or_else(|| io::Error::other(format!("storage '{storage}' is not online")))
     }
     fn set_guest(&self, command: &SetCommand, _: Option<IpAddr>) -> io::Result<()> {
         if self.world().processes.refuses_changes {

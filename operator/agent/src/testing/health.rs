@@ -1,6 +1,6 @@
 //! The facts for the health checks, and the notifications of the in-memory host.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use ipnet::IpNet;
@@ -28,6 +28,12 @@ pub struct Health {
     /// The host has the tools for trials, and its logins fail at these nodes.
     pub can_try: bool,
     pub refusing_nodes: BTreeSet<String>,
+    /// The SSH host key of each machine that answers.
+    pub host_keys: BTreeMap<IpAddr, String>,
+    /// The authority of each machine's certificate.
+    pub authorities: BTreeMap<IpAddr, String>,
+    /// The modes of the host's own files that are not 0644.
+    pub modes: BTreeMap<String, u32>,
     pub trial_inputs: String,
     pub sshd_log: Vec<String>,
     pub sshd_log_reads: u32,
@@ -101,7 +107,7 @@ impl Inspector for FakeHost {
     fn trust_files(&self) -> Option<TrustFiles> {
         self.world().health.trust.clone()
     }
-    fn guests_written(&self) -> Option<std::collections::BTreeMap<u32, i64>> {
+    fn guests_written(&self) -> Option<BTreeMap<u32, i64>> {
         None
     }
     fn status_rounds(&self) -> Option<u64> {
@@ -126,6 +132,12 @@ impl Trials for FakeHost {
     }
     fn trial_inputs(&self) -> String {
         self.world().health.trial_inputs.clone()
+    }
+    fn host_keys(&self, address: IpAddr) -> BTreeSet<String> {
+        self.world().health.host_keys.get(&address).cloned().into_iter().collect()
+    }
+    fn is_certified(&self, address: IpAddr, authority: &str, _: &str) -> bool {
+        self.world().health.authorities.get(&address).is_some_and(|it| it == authority)
     }
     fn may_ban(&self) -> bool {
         false

@@ -24,6 +24,15 @@ impl Database {
         self
     }
 
+    /// The bytes of its files by their paths.
+    pub fn files(&self) -> BTreeMap<String, Vec<u8>> {
+        let bytes = |(path, content): (&String, &Content)| match content {
+            Content::File(bytes) => Some((path.clone(), bytes.clone())),
+            Content::Absent | Content::Directory => None,
+        };
+        self.contents.iter().filter_map(bytes).collect()
+    }
+
     /// One write by a node, at a time in seconds since 1970.
     pub fn write(&mut self, path: &str, content: Content, writer: u32, mtime: i64) {
         let stamp = Stamp { version: self.listing.tip.version + 1, writer, mtime };
@@ -104,7 +113,12 @@ impl FileHistory for FakeHost {
     }
     fn write_path(&self, path: &str, content: &Content) -> io::Result<()> {
         let now = crate::ports::Clock::time(self).as_second();
-        self.world().history.database.get_or_insert_default().write(path, content.clone(), 1, now);
+        let mut world = self.world();
+        let database = world.history.database.get_or_insert_default();
+        if *content == Content::Absent && !database.listing.rows.contains_key(path) {
+            return Err(io::ErrorKind::NotFound.into());
+        }
+        database.write(path, content.clone(), 1, now);
         Ok(())
     }
 }

@@ -7,7 +7,7 @@ use pvecm_core::net::host_files::KernelStep;
 use pvecm_core::situation::uses::Table;
 
 use super::{FakeHost, failure};
-use crate::ports::{HostError, HostSettings};
+use crate::ports::{FileMetadata, HostError, HostSettings};
 
 impl HostSettings for FakeHost {
     fn allows_edits(&self) -> bool {
@@ -24,6 +24,17 @@ impl HostSettings for FakeHost {
     }
     fn write_text(&self, path: &str, text: &str) -> io::Result<()> {
         self.world().own_files.insert(path.to_owned(), text.to_owned());
+        Ok(())
+    }
+    fn metadata(&self, path: &str) -> Option<FileMetadata> {
+        let bytes = self.read_text(path).ok()??.len() as u64;
+        Some(FileMetadata {
+            bytes,
+            mode: self.world().health.modes.get(path).copied().unwrap_or(0o644),
+        })
+    }
+    fn set_mode(&self, path: &str, mode: u32) -> io::Result<()> {
+        self.world().health.modes.insert(path.to_owned(), mode);
         Ok(())
     }
     fn lock_interfaces(&self) -> io::Result<Box<dyn Send>> {

@@ -22,6 +22,11 @@ pub enum HostError {
          {0}` for any other host"
     )]
     NameTaken(HostName),
+    #[error(
+        "this is the old system disk of {0}, from before the cluster was rebuilt; switch it off, and \
+         install Proxmox VE anew"
+    )]
+    OldSystemDisk(String),
     #[error("another of the hosts is also called {0}; name each host once")]
     Duplicate(HostName),
     #[error(

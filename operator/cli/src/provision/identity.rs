@@ -36,6 +36,11 @@ pub fn identify<'a>(
     server: &str,
     namespace: &str,
 ) -> Result<Identity<'a>, HostError> {
+    let reports = hosts.iter().filter_map(|host| host.status.as_ref()?.health.as_ref());
+    let mut old_ids = reports.flat_map(|health| &health.old_machine_ids);
+    if old_ids.any(|id| facts.machine_id.as_ref() == Some(id)) {
+        return Err(HostError::OldSystemDisk(facts.hostname.clone()));
+    }
     let mut former_server = None;
     if let Some(enrolled) = &facts.enrolment {
         let own = enrolled_as(facts, hosts).filter(|_| enrolled.namespace == namespace);
@@ -132,6 +137,15 @@ mod tests {
         assert!(matches!(taken, Err(HostError::NameTaken(_))), "{taken:?}");
         let dead = host("n1", "other", &json!({"absence": {"kind": "Dead", "because": "fire"}}));
         assert_eq!(outcome(&machine(None), &[dead]).unwrap(), ("n1".to_owned(), false));
+    }
+
+    #[test]
+    fn a_machine_from_before_a_rebuild_is_refused_even_if_its_node_is_declared_dead() {
+        let mut dead = host("n1", "new", &json!({"absence": {"kind": "Dead", "because": "fire"}}));
+        dead.status.as_mut().unwrap().health =
+            serde_json::from_value(json!({"oldMachineIds": ["own"]})).unwrap();
+        let refused = outcome(&machine(None), &[dead]);
+        assert!(matches!(refused, Err(HostError::OldSystemDisk(_))), "{refused:?}");
     }
 
     #[test]

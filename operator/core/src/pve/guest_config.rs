@@ -134,6 +134,37 @@ impl GuestConfig {
         disks
     }
 
+    /// What must exist for the guest to start, each with its size if that is stated. Proxmox VE creates
+    /// the drive of cloud-init again.
+    pub(crate) fn needed_volumes(&self) -> BTreeMap<&str, Option<&str>> {
+        let mut needed = BTreeMap::new();
+        for (key, value) in self.entries().filter(|(key, _)| without_number(key) != "unused") {
+            let size = option(value, "size").filter(|_| option(value, "media") != Some("cdrom"));
+            let volumes = volumes_in(key, value).filter(|volume| !volume.contains("-cloudinit"));
+            needed.extend(volumes.map(|volume| (volume, size)));
+        }
+        needed
+    }
+
+    /// Every volume that the file names, also in a snapshot or a pending change.
+    pub(crate) fn named_volumes(&self) -> impl Iterator<Item = &str> {
+        let entries = self.0.lines().filter_map(|line| line.split_once(':'));
+        entries.flat_map(|(key, value)| volumes_in(key, value.trim()))
+    }
+
+    /// The lines that tell this guest from another one with its ID.
+    pub(crate) fn identifying_lines(&self) -> String {
+        let keys = ["hostname", "meta", "name", "net", "smbios"];
+        self.own_lines()
+            .filter(|line| keys.contains(&key_of(line)))
+            .flat_map(|it| [it, "\n"])
+            .collect()
+    }
+
+    pub(crate) fn starts_at_boot(&self) -> bool {
+        self.value("onboot") == Some("1")
+    }
+
     fn own_lines(&self) -> impl Iterator<Item = &str> {
         self.0.lines().take_while(|line| !line.starts_with('['))
     }
@@ -146,6 +177,16 @@ impl GuestConfig {
     fn value(&self, wanted: &str) -> Option<&str> {
         self.entries().find(|(key, _)| *key == wanted).map(|(_, value)| value)
     }
+}
+
+/// The volumes of storages in the value of a key. A path of the host is none.
+fn volumes_in<'a>(key: &'a str, value: &'a str) -> impl Iterator<Item = &'a str> {
+    let key = without_number(key);
+    let holds_volume = move |name: &str| {
+        key == "cicustom" || VOLUME_KEYS.contains(&key) && ["", "file", "volume"].contains(&name)
+    };
+    let is_volume = |text: &str| text.contains(':') && !text.starts_with('/');
+    options(value).filter(move |(name, it)| holds_volume(name) && is_volume(it)).map(|(_, it)| it)
 }
 
 fn key_of(line: &str) -> &str {

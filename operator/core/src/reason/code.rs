@@ -397,5 +397,11 @@ codes! {
     OutsideCopyFailed: Warning, Other, [], [],
         "The outside copy cannot be brought up to date, for example because its share hangs or is not mounted.";
     GuestsHeld: Risk, Other, [], [],
-        "A copy was restored. No guest starts by HA or at boot until the administrator says so.";
+        "A copy was restored. No guest starts by HA or at boot, and no job runs, until the administrator says so.";
+    OldSystemDisk: Critical, Absence,
+        [LinkBlocked, LinkDown, NodeNotConnected, AgentSilent, NotEnrolled, AuthkeyDiffers],
+        [LeftoverDirectory],
+        "A machine runs the system disk that its node had before the cluster was rebuilt. It can start guests a second time.";
+    CopyNotOutside: Warning, Other, [], [],
+        "The outside copy is on a system disk, in the cluster's own Ceph, or on a share that a node serves.";
 }

@@ -49,12 +49,22 @@ pub struct HostHealth {
     /// The server that manages the cluster runs on this host.
     #[doc(hidden)]
     pub runs_server: bool,
+    /// The cluster of this host writes outside copies.
+    #[doc(hidden)]
+    pub has_outside_copy: bool,
 }
 
 impl HostHealth {
     /// Whether corosync has exited only because another member ran a higher version.
     pub(crate) fn is_outrun(&self) -> bool {
         self.findings.iter().any(|finding| finding.code == Code::CorosyncOutdated)
+    }
+
+    /// Whether this host has found that a node runs its system disk from before a rebuild.
+    pub(crate) fn names_old_disk(&self, node: &str) -> bool {
+        let mut of_disks = self.findings.iter().filter(|it| it.code == Code::OldSystemDisk);
+        of_disks
+            .any(|it| it.subject.concerns(node) || it.subject.component.as_deref() == Some(node))
     }
 
     /// Whether a precondition of corosync fails, so that a restart would leave it stopped.

@@ -65,6 +65,19 @@ impl<'a> Situation<'a> {
     pub const fn new(desired: &'a DesiredCluster, observed: &'a ObservedCluster) -> Self {
         Situation::of_hosts(observed).with_spec(desired)
     }
+
+    /// The end of the summary of a plan that makes these hosts standalone.
+    pub(crate) fn ended_copy<'h>(
+        self,
+        hosts: impl IntoIterator<Item = &'h HostName>,
+    ) -> &'static str {
+        let has_copy = |host| self.health.get(host).is_some_and(|health| health.has_outside_copy);
+        if hosts.into_iter().any(has_copy) {
+            "; a standalone host gets no outside copy until you enable its own"
+        } else {
+            ""
+        }
+    }
 }
 
 impl<'a, Spec: Copy> Situation<'a, Spec> {

@@ -259,6 +259,9 @@ impl World {
             self.disturb("authkey copied", at);
             self.hosts[at].disk.insert(DiskFile::Authkey, key.clone());
             self.kill_corosync(at);
+            self.end_pmxcfs(at);
+            self.hosts[at].db = crate::model::Db::default();
+            self.start_pmxcfs(at);
             let _refused = self.start_corosync(at);
         }
     }

@@ -29,6 +29,7 @@ pub fn stage(build: Build) -> Result<Staging> {
         ("pvecm-agent-rename.service", "pvecm-agent-rename.service"),
         ("corosync-held.conf", "corosync.service.d/pvecm-agent.conf"),
         ("pvecm-agent-copy.service", "pvecm-agent-copy.service"),
+        ("pvecm-agent-held-guests.service", "pvecm-agent-held-guests.service"),
         ("guests-held.conf", "pve-guests.service.d/pvecm-agent.conf"),
     ] {
         staging.copy(from, &format!("{UNITS}/{to}"), 0o644)?;

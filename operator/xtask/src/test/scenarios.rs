@@ -18,7 +18,8 @@ pub const TARGET: &str = "--test=scenarios";
 const LOADS_ALL_CORES: &str = "health::idle::";
 
 /// The other scenarios that fill two cores. Only `--all` has them.
-const FILL_THE_MACHINE: [&str; 7] = [
+const FILL_THE_MACHINE: [&str; 8] = [
+    "outside_copy::real_storage::",
     "server::on_node::restarts_on_loaded_cores",
     "sixteen_hosts::",
     "link_quality::a_sound_link_passes_under_cpu_load",

@@ -1,11 +1,12 @@
 //! Tries SSH and pveproxy as Proxmox VE uses them (ADR 30).
 
 pub(super) mod login;
-pub(super) mod old_member;
+mod old_member;
 mod refusals;
 mod tls;
 mod tunnel;
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::net::{IpAddr, SocketAddr};
 use std::os::unix::fs::MetadataExt as _;
@@ -110,6 +111,14 @@ impl Trials for RealTrials {
             self.0.hostname().parse().map_err(|_| Failure::other("the host name is invalid"))?;
         let script = format!("pvecm-agent try {name} {own}");
         login::run(node, address, self.known_hosts(node).as_deref(), None, &script).map(drop)
+    }
+
+    fn host_keys(&self, address: IpAddr) -> BTreeSet<String> {
+        old_member::host_keys(address)
+    }
+
+    fn is_certified(&self, address: IpAddr, authority: &str, custom: &str) -> bool {
+        old_member::is_certified(address, authority, custom) == Some(true)
     }
 
     fn database_version(&self) -> Option<u64> {

@@ -3,17 +3,20 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::path::Path;
-use std::time::Duration;
-use std::{io, thread};
 
-use anyhow::{Context as _, Result, bail, ensure};
+use anyhow::{Context as _, Result};
 use pvecm_core::conf::Config;
 use pvecm_core::ids::Digest;
 use pvecm_core::pve::history::paths::{configured_guest, node_of};
+use pvecm_core::pve::outside_copy::old_machines::OldMachine;
 use pvecm_core::pve::outside_copy::restore::is_copied;
 use pvecm_crds::outside_copy::OutsideCopy;
 
+use super::outside::Members;
 use crate::adapters::read_optional;
+use crate::host::outside_copy::database::read_database;
+use crate::host::outside_copy::old_machines::host_keys_of;
+use crate::host::saved_files::document::Document;
 use crate::ports::{Content, Host};
 
 pub const PVE: &str = "etc/pve/";
@@ -26,28 +29,12 @@ const ADDRESSES: &str = "agent/addresses.json";
 pub struct Contents(pub BTreeMap<String, Content>);
 
 impl Contents {
-    /// Reads all of /etc/pve at one moment, so that a migrating guest is in exactly one directory.
+    /// Reads all of /etc/pve at one moment.
     pub fn of_database(host: &Host) -> Result<Self> {
-        ensure!(
-            host.history.activity_without_log().is_none(),
-            "config.db lacks its latest writes; run `systemctl restart pve-cluster`"
-        );
-        for _ in 0..20 {
-            if let Some(contents) = Self::of_snapshot(host).context("cannot read config.db")? {
-                return Ok(contents);
-            }
-            thread::sleep(Duration::from_millis(200));
-        }
-        bail!("cannot read config.db, because it keeps changing")
-    }
-
-    /// `None` if pmxcfs has overwritten the database meanwhile.
-    fn of_snapshot(host: &Host) -> io::Result<Option<Self>> {
-        let Some(snapshot) = host.history.snapshot()? else { return Ok(None) };
-        let paths = snapshot.listing().rows.keys().filter(|path| is_copied(path));
-        let read: io::Result<_> =
-            paths.map(|path| Ok((format!("{PVE}{path}"), snapshot.content(path)?))).collect();
-        if snapshot.is_intact() { Ok(Some(Self(read?))) } else { Ok(None) }
+        let files = read_database(host, is_copied).context("cannot read config.db")?;
+        Ok(Self(
+            files.into_iter().map(|(path, content)| (format!("{PVE}{path}"), content)).collect(),
+        ))
     }
 
     /// Adds the files from the agent's directory `state`, the nodes' addresses and the settings.
@@ -119,16 +106,44 @@ impl Contents {
         self.below(PVE).filter_map(|(path, _)| node_of(path)).map(str::to_owned).collect()
     }
 
-    /// The management and link addresses, each with its node.
-    pub fn addresses(&self) -> Result<BTreeMap<IpAddr, String>> {
-        let named: BTreeMap<String, IpAddr> =
-            serde_json::from_slice(self.file(ADDRESSES).unwrap_or(b"{}"))?;
-        let mut all: BTreeMap<_, _> = named.into_iter().map(|(node, ip)| (ip, node)).collect();
-        for node in self.config()?.iter().flat_map(|config| &config.nodes) {
-            let of_links = node.addresses.values().filter_map(|text| text.parse().ok());
-            all.extend(of_links.map(|ip: IpAddr| (ip, node.name.to_string())));
+    pub fn management_addresses(&self) -> Result<BTreeMap<String, IpAddr>> {
+        Ok(serde_json::from_slice(self.file(ADDRESSES).unwrap_or(b"{}"))?)
+    }
+
+    fn saved_files(&self, node: &str) -> Option<Document> {
+        Document::parse(self.file(&format!("{AGENT}host-files/{node}.json"))?).ok()
+    }
+
+    /// The nodes as they were installed when the copy was written, with their management and link addresses.
+    pub fn machines(&self, single_host: &str) -> Result<Vec<OldMachine>> {
+        let management = self.management_addresses()?;
+        let config = self.config()?;
+        let mut machines = Vec::new();
+        for node in self.nodes(single_host)? {
+            let listed =
+                config.iter().flat_map(|it| &it.nodes).filter(|it| it.name.as_str() == node);
+            let of_links =
+                listed.flat_map(|it| it.addresses.values()).filter_map(|it| it.parse().ok());
+            let own_keys = self.pve_text(&format!("nodes/{node}/ssh_known_hosts"));
+            machines.push(OldMachine {
+                machine_id: self.saved_files(&node).map(|saved| saved.machine_id),
+                host_keys: host_keys_of(&node, &own_keys, &self.pve_text("priv/known_hosts")),
+                addresses: of_links.chain(management.get(&node).copied()).collect(),
+                node,
+            });
         }
-        Ok(all)
+        Ok(machines)
+    }
+
+    /// The nodes with all their known addresses, also those in a network for storage.
+    pub fn members(&self, single_host: &str) -> Result<Members> {
+        let mut members = Members { names: BTreeSet::new(), addresses: BTreeSet::new() };
+        for OldMachine { node, addresses, .. } in self.machines(single_host)? {
+            let saved = self.saved_files(&node).into_iter().flat_map(|saved| saved.addresses);
+            members.addresses.extend(saved.map(|network| network.addr()).chain(addresses));
+            members.names.insert(node);
+        }
+        Ok(members)
     }
 
     /// It also covers the signing key, so it does not help to guess a file.

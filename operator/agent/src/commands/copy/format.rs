@@ -8,7 +8,7 @@ use std::io::{Read as _, Write as _};
 use std::path::Path;
 
 use age::x25519::{Identity, Recipient};
-use anyhow::{Context as _, Result, anyhow, bail, ensure};
+use anyhow::{Context as _, Result, bail, ensure};
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use flate2::Compression;
@@ -16,12 +16,13 @@ use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
 use jiff::Timestamp;
 use pvecm_core::ids::Digest;
-use pvecm_core::pve::outside_copy::sheet::Owner;
-use ring::signature::{ED25519, Ed25519KeyPair, KeyPair as _, UnparsedPublicKey};
+use pvecm_core::pve::outside_copy::sheet::{Keys, SignerMatch, key_name};
+use ring::signature::{ED25519, Ed25519KeyPair, UnparsedPublicKey};
 use serde::{Deserialize, Serialize};
 
 use super::archive::{LARGEST_ARCHIVE, LARGEST_FILE, check_entry, pack, unpack};
 use super::contents::{AGENT, Contents, PVE};
+use crate::host::outside_copy::record::signer_of;
 use crate::ports::Content;
 
 const FORMAT: u64 = 1;
@@ -53,7 +54,7 @@ pub struct Author {
 
 impl Author {
     pub fn signer(&self) -> String {
-        BASE64_STANDARD.encode(self.key.public_key())
+        signer_of(&self.key)
     }
 
     /// Returns the bytes of a copy.
@@ -123,25 +124,26 @@ impl SignedCopy {
     }
 
     /// Decrypts the files, if the copy belongs to the sheet.
-    pub fn open(&self, owner: &Owner, key: &str) -> Result<Contents> {
+    pub fn open(&self, sheet: &Keys, key: &Identity) -> Result<Contents> {
         let Manifest { cluster, recipient, signer, .. } = &self.manifest;
-        let key: Identity =
-            key.parse().map_err(|_| anyhow!("the sheet's key has a typing error"))?;
+        let own = key.to_public().to_string();
         ensure!(
-            *cluster == owner.cluster,
-            "it is a copy of another cluster, {cluster:?}; choose a copy of {:?}",
-            owner.cluster
+            own == *recipient,
+            "it is a copy of {cluster:?} for the key {}, and the sheet has the key {}; use the sheet \
+             with that key, or name the storage's directory",
+            key_name(recipient),
+            key_name(&own)
         );
-        ensure!(
-            key.to_public().to_string() == *recipient,
-            "the sheet has the wrong key; use the sheet that was made for {recipient:?}"
-        );
-        ensure!(
-            *signer == owner.signer,
-            "it is forged or from another cluster: its signer is {signer:?}, and the sheet has {:?}",
-            owner.signer
-        );
-        let compressed = age::decrypt(&key, &self.encrypted).context("cannot decrypt it")?;
+        match sheet.signer_match(signer) {
+            SignerMatch::Same => {}
+            SignerMatch::Mistyped => {
+                bail!("the sheet's line `signer:` has a typing error; compare it with the paper")
+            }
+            SignerMatch::Other => {
+                bail!("it is forged or from another cluster, because the sheet has another signer")
+            }
+        }
+        let compressed = age::decrypt(key, &self.encrypted).context("cannot decrypt it")?;
         let contents = unpack(GzDecoder::new(&compressed[..]), LARGEST_FILE)?;
         for path in contents.0.keys() {
             ensure!(

@@ -2,22 +2,25 @@
 
 use std::collections::BTreeSet;
 use std::fs::{self, DirBuilder};
-use std::net::IpAddr;
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::Path;
-use std::thread;
 
 use anyhow::{Context as _, Result, bail, ensure};
 use pvecm_core::node::root_keys::Revocation;
 use pvecm_core::pve::guest_config::GuestConfig;
 use pvecm_core::pve::guest_import::listed;
-use pvecm_core::pve::outside_copy::restore::{
-    AUTHORIZED_KEYS, GUESTS_HELD, HA_RESOURCES, ha_resources, is_restored_as_is,
-};
+use pvecm_core::pve::outside_copy::hold::{GUESTS_HELD, RESOURCES};
+use pvecm_core::pve::outside_copy::old_machines::{OLD_MACHINES, OldMachine};
+use pvecm_core::pve::outside_copy::restore::{AUTHORIZED_KEYS, is_restored_as_is, merge_storages};
+use pvecm_core::pve::outside_copy::storage::STORAGES;
+use pvecm_crds::outside_copy::OutsideCopy;
 
 use super::contents::{AGENT, Contents, PVE, SETTINGS};
 use crate::adapters::replace_file;
-use crate::host::outside_copy::{Settings, store_settings};
+use crate::host::outside_copy::hold::{hold_in, write_all};
+use crate::host::outside_copy::old_machines::first_answering;
+use crate::host::outside_copy::record::{Record, signer};
+use crate::host::outside_copy::settings::{Settings, store_settings};
 use crate::ports::{Content, DiskFile, Host, InterfaceAddress};
 
 /// Refuses a host that would lose something, or would not find its guests.
@@ -46,7 +49,7 @@ pub fn check_host(host: &Host, cluster: &str, copy: &Contents) -> Result<()> {
         listed(&guests)
     );
     ensure!(
-        present.pve_text(HA_RESOURCES).trim().is_empty(),
+        present.pve_text(RESOURCES.path).trim().is_empty(),
         "{name} has HA resources, which would start guests; run the command on a new installation"
     );
     ensure!(
@@ -58,51 +61,57 @@ pub fn check_host(host: &Host, cluster: &str, copy: &Contents) -> Result<()> {
 }
 
 /// Refuses while a machine of the old cluster answers, because its guests would then run twice.
-pub fn check_old_members(
-    host: &Host,
-    copy: &Contents,
-    is_old_member: fn(IpAddr, &str, &str) -> bool,
-) -> Result<()> {
-    let own: Vec<_> = host.machine.addresses().iter().filter_map(InterfaceAddress::ip).collect();
-    let key_files = copy.below(PVE).filter(|(path, _)| path.ends_with("known_hosts"));
-    let known_hosts: &String = &key_files.map(|(path, _)| copy.pve_text(path)).collect();
-    let (authority, addresses) = (&copy.pve_text("pve-root-ca.pem"), copy.addresses()?);
-    thread::scope(|scope| {
-        let mut probes = Vec::new();
-        for (address, node) in addresses.into_iter().filter(|(address, _)| !own.contains(address)) {
-            probes.push((
-                address,
-                node,
-                scope.spawn(move || is_old_member(address, known_hosts, authority)),
-            ));
-        }
-        for (address, node, probe) in probes {
-            if probe.join().unwrap_or(true) {
-                bail!(
-                    "{node} of the old cluster answers at {address}, so guests could run twice; run \
-                     `pvecmctl repair` there, or power it off"
-                );
-            }
-        }
-        Ok(())
-    })
+pub fn check_old_members(host: &Host, cluster: &str, copy: &Contents) -> Result<()> {
+    let own: BTreeSet<_> =
+        host.machine.addresses().iter().filter_map(InterfaceAddress::ip).collect();
+    let machines = copy.machines(cluster)?;
+    let keys: BTreeSet<String> = machines.iter().flat_map(|it| it.host_keys.clone()).collect();
+    let addresses: BTreeSet<_> = machines.iter().flat_map(|it| it.addresses.clone()).collect();
+    let authority = copy.pve_text("pve-root-ca.pem");
+    let is_old = |address| {
+        !host.trials.host_keys(address).is_disjoint(&keys)
+            || host.trials.is_certified(address, &authority, "")
+    };
+    let Some(address) = first_answering(&(&addresses - &own), is_old) else { return Ok(()) };
+    let nodes = machines.iter().filter(|machine| machine.addresses.contains(&address));
+    bail!(
+        "{} of the old cluster answers at {address}, so guests could run twice; run `pvecmctl repair` \
+         there, or power it off",
+        listed(nodes.map(|machine| &machine.node))
+    )
 }
 
 /// Writes /etc/pve. The guests are held first, so none starts after an interruption.
-pub fn write_cluster_files(host: &Host, copy: &Contents) -> Result<()> {
+pub fn write_cluster_files(host: &Host, cluster: &str, copy: &Contents) -> Result<()> {
     let present = Contents::of_database(host)?;
-    host.history.write_path(GUESTS_HELD, &Content::File(copy.pve_text(HA_RESOURCES).into()))?;
+    let write = |path, text: String| host.history.write_path(path, &Content::File(text.into()));
+    write_all(host, hold_in(copy.below(PVE))?.begin()?)?;
     for (path, content) in copy.below(PVE).filter(|(path, _)| is_restored_as_is(path)) {
         if present.0.get(&format!("{PVE}{path}")) != Some(content) {
             host.history.write_path(path, content)?;
         }
     }
-    let [present, copied] = [&present, copy].map(|files| files.pve_text(AUTHORIZED_KEYS));
-    let keys = authorized_keys(&present, &copied, &copy.node_directories());
-    host.history.write_path(AUTHORIZED_KEYS, &Content::File(keys.into()))?;
+    let [installed, copied] = [&present, copy].map(|files| files.pve_text(STORAGES));
+    write(STORAGES, merge_storages(&installed, &copied, &host.machine.hostname()).text)?;
+    let [installed, copied] = [&present, copy].map(|files| files.pve_text(AUTHORIZED_KEYS));
+    write(AUTHORIZED_KEYS, authorized_keys(&installed, &copied, &copy.node_directories()))?;
+    write(OLD_MACHINES, serde_json::to_string(&old_machines(host, cluster, copy)?)?)?;
     // The signing key is back too, so the same sheet opens the next copies.
-    let copy = serde_json::from_slice(copy.file(SETTINGS).unwrap_or_default())?;
+    let copy: OutsideCopy = serde_json::from_slice(copy.file(SETTINGS).unwrap_or_default())?;
+    Record::new(copy.clone(), true, signer(host, &copy)?, None).store(host)?;
     Ok(store_settings(host, &Settings { copy, is_from_spec: false })?)
+}
+
+/// Those of the copy, and those of earlier rebuilds. Installations from one image may share this host's ID.
+fn old_machines(host: &Host, cluster: &str, copy: &Contents) -> Result<Vec<OldMachine>> {
+    let mut machines: Vec<OldMachine> =
+        serde_json::from_str(&copy.pve_text(OLD_MACHINES)).unwrap_or_default();
+    machines.extend(copy.machines(cluster)?);
+    let own_id = host.machine.machine_id();
+    for machine in &mut machines {
+        machine.machine_id.take_if(|id| Some(&*id) == own_id.as_ref());
+    }
+    Ok(machines)
 }
 
 /// Leaves what `rebuild` needs in a directory: corosync.conf, the spec, and the nodes' own files.
@@ -136,17 +145,6 @@ pub fn locked_guests(copy: &Contents) -> Vec<String> {
         }
     }
     notes
-}
-
-/// Gives HA its resources back, and lets pve-guests go on.
-pub fn release_guests(host: &Host) -> Result<()> {
-    let _lock = host.history.lock_cluster("domain-ha", 10_000)?;
-    let present = Contents::of_database(host)?;
-    let resources = ha_resources(&present.pve_text(HA_RESOURCES), &present.pve_text(GUESTS_HELD));
-    if !resources.is_empty() {
-        host.history.write_path(HA_RESOURCES, &Content::File(resources.into()))?;
-    }
-    Ok(host.history.write_path(GUESTS_HELD, &Content::Absent)?)
 }
 
 /// Adds the administrators' keys of a copy to the present ones. An old disk must not be able to log in,

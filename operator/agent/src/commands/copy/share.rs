@@ -13,12 +13,13 @@ use jiff::tz::Offset;
 use nix::fcntl::{PosixFadviseAdvice, posix_fadvise};
 use pvecm_core::pve::outside_copy::storage::{Place, expired};
 
+use super::outside::SYSTEM;
 use crate::adapters::{UNFINISHED, remove_unfinished};
 
 /// SMB allows no colon in a name.
 const NAME: &str = "%Y-%m-%d_%H-%M-%S_UTC.tar";
-/// With ZFS or separate partitions, the system disk has several file systems.
-const SYSTEM_DISK: [&str; 3] = ["/", "/var", "/var/lib/vz"];
+/// The directory on a storage that has those of the clusters.
+pub const COPIES: &str = "pvecm-copies";
 
 fn device(path: impl AsRef<Path>) -> Option<u64> {
     fs::metadata(path).ok().map(|file| file.dev())
@@ -32,9 +33,17 @@ pub fn open_mounted(place: &Place) -> Result<File> {
     if let Some(point) = &place.mount_point {
         ensure!(device(point) != device(Path::new(point).join("..")), "{point} is not mounted");
     }
-    let is_on_system_disk = SYSTEM_DISK.map(device).contains(&Some(directory.metadata()?.dev()));
+    let is_on_system_disk = SYSTEM.map(device).contains(&Some(directory.metadata()?.dev()));
     ensure!(!is_on_system_disk, "{path} is not mounted, or is on this node's system disk");
     Ok(directory)
+}
+
+/// Whether a storage has a copy for the key with this name.
+pub fn has_copies(storage: &Path, key: &str) -> bool {
+    let directories = fs::read_dir(storage.join(COPIES)).into_iter().flatten().flatten();
+    let mut own =
+        directories.filter(|it| it.file_name().to_string_lossy().ends_with(&format!("-{key}")));
+    own.any(|it| Directory(it.path()).times().is_ok_and(|times| !times.is_empty()))
 }
 
 pub struct Directory(pub PathBuf);
@@ -43,7 +52,7 @@ impl Directory {
     /// Creates the directory with this name on a storage, unless it exists.
     pub fn create(storage: &Path, name: &str) -> Result<Self> {
         let mut path = storage.to_owned();
-        for part in ["pvecm-copies", name] {
+        for part in [COPIES, name] {
             path.push(part);
             ensure!(!path.is_symlink(), "{} is a symbolic link; remove it", path.display());
             fs::create_dir_all(&path)
@@ -65,6 +74,16 @@ impl Directory {
 
     pub fn path(&self, time: i64) -> PathBuf {
         self.0.join(Timestamp::from_second(time).unwrap_or_default().strftime(NAME).to_string())
+    }
+
+    /// When the copy with this time in its name was written. The archive's first header says so.
+    pub fn written_secs(&self, time: i64) -> i64 {
+        let read = || {
+            let mut archive = tar::Archive::new(File::open(self.path(time)).ok()?);
+            let written = archive.entries().ok()?.next()?.ok()?.header().mtime().ok()?;
+            i64::try_from(written).ok()
+        };
+        read().unwrap_or(time)
     }
 
     pub fn newest(&self) -> io::Result<Option<PathBuf>> {
@@ -89,7 +108,9 @@ impl Directory {
         let path = self.path(now.as_second().max(after_newest));
         file.persist(&path).map_err(|failed| failed.error)?;
         File::open(&self.0)?.sync_all()?;
-        for time in expired(&self.times()?, keep_daily) {
+        let copies =
+            self.times()?.into_iter().map(|time| (time, self.written_secs(time))).collect();
+        for time in expired(&copies, keep_daily) {
             fs::remove_file(self.path(time))?;
         }
         Ok(path)

@@ -6,8 +6,8 @@ use age::secrecy::ExposeSecret as _;
 use age::x25519::Identity;
 use jiff::Timestamp;
 use pvecm_core::ids::Digest;
-use pvecm_core::pve::outside_copy::restore::{GUESTS_HELD, HA_RESOURCES};
-use pvecm_core::pve::outside_copy::sheet::Owner;
+use pvecm_core::pve::outside_copy::hold::{GUESTS_HELD, RESOURCES};
+use pvecm_core::pve::outside_copy::sheet::{Keys, owner_lines};
 use pvecm_core::pve::outside_copy::storage::place;
 use pvecm_crds::outside_copy::OutsideCopy;
 use ring::signature::Ed25519KeyPair;
@@ -16,15 +16,18 @@ use tempfile::TempDir;
 
 use super::contents::{Contents, PVE};
 use super::format::{Author, SignedCopy};
-use super::restore::{check_host, check_old_members, release_guests, write_cluster_files};
+use super::release::ReleaseGuests;
+use super::restore::{check_host, check_old_members, write_cluster_files};
 use super::share::{Directory, open_mounted};
 use super::write::{Current, write_if_changed};
 use super::{Source, restore};
-use crate::host::outside_copy::settings;
+use crate::host::outside_copy::record::Record;
+use crate::host::outside_copy::settings::settings;
 use crate::ports::{Content, Host};
 use crate::testing::FakeHost;
 
 const GUEST: &str = "nodes/n1/qemu-server/100.conf";
+const HA_RESOURCES: &str = RESOURCES.path;
 const SECRET: &str = "correct-horse-battery";
 
 fn put(host: &Host, path: &str, text: &str) {
@@ -39,6 +42,7 @@ fn installed() -> FakeHost {
 
 /// A single host with a guest under HA, and its storage.
 struct Site {
+    fake: FakeHost,
     host: Host,
     key: Identity,
     storage: TempDir,
@@ -53,31 +57,45 @@ impl Site {
         put(&host, HA_RESOURCES, "vm: 100\n");
         put(&host, "priv/storage/pbs.pw", SECRET);
         put(&host, "nodes/n1/ssh_known_hosts", "n1 ssh-rsa AAAAhost");
-        Self { host, key: Identity::generate(), storage: tempfile::tempdir().unwrap() }
+        Self { fake, host, key: Identity::generate(), storage: tempfile::tempdir().unwrap() }
     }
 
     fn write(&self) -> anyhow::Result<Current> {
-        let (mut contents, mut copy) = (Contents::of_database(&self.host)?, OutsideCopy::default());
+        self.write_after(None)
+    }
+
+    fn settings(&self) -> OutsideCopy {
+        let mut copy = OutsideCopy::default();
         copy.recipient = self.key.to_public().to_string();
+        copy
+    }
+
+    fn write_after(&self, record: Option<&Record>) -> anyhow::Result<Current> {
+        let mut contents = Contents::of_database(&self.host)?;
+        let copy = self.settings();
         contents.add_agent_files(&self.host, self.storage.path(), &copy)?;
-        write_if_changed(&self.host, &copy, contents, self.storage.path())
+        write_if_changed(&self.host, &copy, record, contents, self.storage.path())
     }
 
     fn copy(&self) -> Contents {
         let Current { path, manifest, .. } = self.write().unwrap();
-        let owner = Owner::new("n1", &manifest.signer);
-        SignedCopy::read(&path).unwrap().open(&owner, self.key.to_string().expose_secret()).unwrap()
+        let keys = Keys::parse(&sheet(&manifest.signer, &self.key)).unwrap();
+        SignedCopy::read(&path).unwrap().open(&keys, &self.key).unwrap()
     }
+}
+
+fn sheet(signer: &str, key: &Identity) -> String {
+    owner_lines("n1", signer) + key.to_string().expose_secret()
 }
 
 /// Runs `copy restore --yes`, which must fail with this cause and write nothing.
 #[track_caller]
-fn assert_refused(fake: &FakeHost, bytes: &[u8], owner: &Owner, key: &Identity, cause: &str) {
+fn assert_refused(fake: &FakeHost, bytes: &[u8], signer: &str, key: &Identity, cause: &str) {
     let (directory, host) = (tempfile::tempdir().unwrap(), fake.host());
     let source =
         Source { copy: directory.path().join("copy"), sheet: directory.path().join("sheet") };
     fs::write(&source.copy, bytes).unwrap();
-    fs::write(&source.sheet, owner.sheet(key.to_string().expose_secret())).unwrap();
+    fs::write(&source.sheet, sheet(signer, key)).unwrap();
     let state = || (host.history.database_activity(), fake.world().disk.clone());
     let before = state();
     let error = format!("{:#}", restore(&host, &source, true).unwrap_err());
@@ -99,10 +117,10 @@ fn encoded(author: &Author) -> Vec<u8> {
 fn a_wrong_key_and_a_foreign_or_damaged_copy_are_refused() {
     let (key, fake) = (Identity::generate(), installed());
     let own = author("n1", &key, 1);
-    let (owner, whole) = (Owner::new("n1", &own.signer()), encoded(&own));
-    assert_refused(&fake, &whole, &owner, &Identity::generate(), "the wrong key");
+    let (owner, whole) = (own.signer(), encoded(&own));
+    assert_refused(&fake, &whole, &owner, &Identity::generate(), "and the sheet has the key");
     let refused = |bytes: &[u8], cause| assert_refused(&fake, bytes, &owner, &key, cause);
-    refused(&encoded(&author("lab", &Identity::generate(), 2)), "another cluster, \"lab\"");
+    refused(&encoded(&author("lab", &Identity::generate(), 2)), "a copy of \"lab\"");
     refused(&encoded(&author("n1", &key, 2)), "forged or from another cluster");
     refused(key.to_string().expose_secret().repeat(20).as_bytes(), "not a copy");
     // The signature is followed only by tar's padding.
@@ -134,13 +152,7 @@ fn a_signed_copy_with_a_bad_entry_is_refused() {
         header.set_size(size);
         header.set_cksum();
         let bytes = own.encode_archive(header.as_bytes(), Digest::of(b""), Timestamp::UNIX_EPOCH);
-        assert_refused(
-            &installed(),
-            &bytes.unwrap(),
-            &Owner::new("n1", &own.signer()),
-            &key,
-            cause,
-        );
+        assert_refused(&installed(), &bytes.unwrap(), &own.signer(), &key, cause);
     }
 }
 
@@ -149,7 +161,7 @@ fn only_a_new_installation_with_an_old_name_is_restored() {
     let refused = |fake: &FakeHost, name: &str, cause| {
         let key = Identity::generate();
         let own = author(name, &key, 1);
-        assert_refused(fake, &encoded(&own), &Owner::new(name, &own.signer()), &key, cause);
+        assert_refused(fake, &encoded(&own), &own.signer(), &key, cause);
     };
     let fake = installed();
     refused(&fake, "n7", "one of its names: n7");
@@ -163,11 +175,14 @@ fn only_a_new_installation_with_an_old_name_is_restored() {
 
 #[test]
 fn an_old_node_that_answers_stops_the_restore() {
-    let (host, copy) = (installed().host(), Site::new().copy());
-    let error =
-        check_old_members(&host, &copy, |_, keys, _| keys.contains("AAAAhost")).unwrap_err();
+    let (fake, copy) = (installed(), Site::new().copy());
+    let answer_with = |key: &str| {
+        fake.world().health.host_keys.insert("192.0.2.1".parse().unwrap(), key.to_owned());
+        check_old_members(&fake.host(), "n1", &copy)
+    };
+    let error = answer_with("AAAAhost").unwrap_err();
     assert!(error.to_string().starts_with("n1 of the old cluster answers at 192.0.2.1"));
-    check_old_members(&host, &copy, |_, _, _| false).unwrap();
+    answer_with("AAAAnew").unwrap();
 }
 
 #[test]
@@ -175,7 +190,7 @@ fn a_restore_holds_the_guests_and_can_be_repeated_until_one_is_edited() {
     let (host, copy) = (installed().host(), Site::new().copy());
     for _twice in 0..2 {
         check_host(&host, "n1", &copy).unwrap();
-        write_cluster_files(&host, &copy).unwrap();
+        write_cluster_files(&host, "n1", &copy).unwrap();
     }
     let text = |path| Contents::of_database(&host).unwrap().pve_text(path);
     assert_eq!([GUEST, "priv/storage/pbs.pw"].map(text), ["name: web\nonboot: 1\n", SECRET]);
@@ -185,7 +200,13 @@ fn a_restore_holds_the_guests_and_can_be_repeated_until_one_is_edited() {
     );
     put(&host, GUEST, "name: edited\n");
     assert!(check_host(&host, "n1", &copy).is_err());
-    release_guests(&host).unwrap();
+    let mut list = Vec::new();
+    assert!(ReleaseGuests { yes: true, ..ReleaseGuests::default() }.run(&host, &mut list).is_err());
+    assert!(String::from_utf8(list).unwrap().contains("Guest 100 stays held: it is another guest"));
+    assert_eq!(text(HA_RESOURCES), "");
+    ReleaseGuests { yes: true, anyway: vec![100], dry_run: false }
+        .run(&host, &mut Vec::new())
+        .unwrap();
     assert_eq!([HA_RESOURCES, GUESTS_HELD].map(text), ["vm: 100\n", ""]);
 }
 
@@ -229,6 +250,59 @@ fn a_lost_signing_key_is_not_replaced_and_another_cluster_prunes_nothing() {
 }
 
 #[test]
+fn no_copy_is_written_that_the_sheet_would_not_open() {
+    let site = Site::new();
+    let record = Record::new(site.settings(), true, Some("that of the sheet".to_owned()), None);
+    // Not even in a new directory, where no earlier copy shows the signer.
+    assert!(
+        site.write_after(Some(&record)).unwrap_err().to_string().contains("not that of the sheet")
+    );
+    let newer = Record::new(Site::new().settings(), true, None, Some(record));
+    assert!(site.write_after(Some(&newer)).unwrap_err().to_string().contains("was replaced by"));
+}
+
+#[test]
+fn a_sheet_finds_its_newest_copy_after_the_host_has_got_another_name() {
+    let site = Site::new();
+    let first = site.write().unwrap();
+    let path = site.storage.path().join("sheet");
+    fs::write(&path, sheet(&first.manifest.signer, &site.key)).unwrap();
+    site.fake.world().millis += 60_000;
+    let conf = "totem {\ncluster_name: prod\nconfig_version: 1\nversion: 2\n}\nquorum {\nprovider: corosync_votequorum\n}\n\
+        nodelist {\nnode {\nname: n1\nnodeid: 1\nring0_addr: 192.0.2.1\n}\n}\n";
+    put(&site.host, "corosync.conf", conf);
+    site.write().unwrap();
+    let other = Directory::create(
+        site.storage.path(),
+        &first.path.parent().unwrap().file_name().unwrap().to_string_lossy().replace("n1", "lab"),
+    )
+    .unwrap();
+    let later = site.host.clock.time() + jiff::SignedDuration::from_mins(1);
+    other
+        .add(&author("lab", &site.key, 2).encode(&Contents::default(), later).unwrap(), later, 1)
+        .unwrap();
+    for given in first.path.ancestors().skip(1).take(3) {
+        let source = Source { copy: given.to_owned(), sheet: path.clone() };
+        assert_eq!(source.open().unwrap().0.cluster, "prod", "{}", given.display());
+    }
+}
+
+#[test]
+fn daily_copies_are_kept_after_a_clock_that_was_a_year_ahead() {
+    const DAY: i64 = 86_400;
+    let storage = tempfile::tempdir().unwrap();
+    let directory = Directory::create(storage.path(), "prod").unwrap();
+    let own = author("prod", &Identity::generate(), 1);
+    for second in [365 * DAY].into_iter().chain((0..60).map(|quarter| quarter * DAY / 4)) {
+        let now = Timestamp::from_second(second).unwrap();
+        directory.add(&own.encode(&Contents::default(), now).unwrap(), now, 12).unwrap();
+    }
+    let written =
+        directory.times().unwrap().into_iter().map(|time| directory.written_secs(time) / DAY);
+    assert_eq!(written.collect::<std::collections::BTreeSet<_>>(), (3..15).collect());
+}
+
+#[test]
 fn pruning_removes_only_old_copies_and_unfinished_ones() {
     let storage = tempfile::tempdir().unwrap();
     let directory = Directory::create(storage.path(), "prod").unwrap();
@@ -259,9 +333,10 @@ fn a_copy_of_the_first_format_is_restored() {
     let stored = |name| pvecm_compat::stored_path(pvecm_compat::COPY_RELEASES[0], name);
     let source =
         Source { copy: stored("outside-copy/copy.tar"), sheet: stored("outside-copy/sheet.txt") };
-    let (host, (cluster, copy)) = (installed().host(), source.open().unwrap());
+    let (host, (manifest, copy)) = (installed().host(), source.open().unwrap());
+    let cluster = manifest.cluster;
     check_host(&host, &cluster, &copy).unwrap();
-    write_cluster_files(&host, &copy).unwrap();
+    write_cluster_files(&host, &cluster, &copy).unwrap();
     assert!(Contents::of_database(&host).unwrap().pve_text(GUEST).contains("onboot: 1"));
     let kept = fs::read(stored("outside-copy/outside-copy.json")).unwrap();
     assert_eq!(settings(&host).unwrap(), Some(serde_json::from_slice(&kept).unwrap()));

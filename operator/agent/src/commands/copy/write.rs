@@ -2,19 +2,28 @@
 
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context as _, Result, anyhow, ensure};
-use pvecm_core::ids::Digest;
-use pvecm_core::pve::outside_copy::restore::GUESTS_HELD;
-use pvecm_core::pve::outside_copy::storage::place;
+use anyhow::{Context as _, Result, anyhow, bail, ensure};
+use jiff::SignedDuration;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
+use pvecm_core::pve::outside_copy::hold::GUESTS_HELD;
+use pvecm_core::pve::outside_copy::restore::signing_key_path;
+use pvecm_core::pve::outside_copy::sheet::key_name;
+use pvecm_core::pve::outside_copy::storage::{STORAGES, place};
 use pvecm_crds::outside_copy::OutsideCopy;
 use ring::rand::SystemRandom;
 use ring::signature::Ed25519KeyPair;
 
 use super::contents::{Contents, PVE};
 use super::format::{Author, Manifest, SignedCopy};
-use super::share::{Directory, open_mounted};
+use super::outside::Disks;
+use super::share::{Directory, has_copies, open_mounted};
 use crate::STATE_FOLDER;
+use crate::host::outside_copy::record::{Record, Standing, signer_of};
+use crate::host::outside_copy::settings::{record_attempt, settings};
 use crate::ports::{Content, Host};
+
+/// The nodes' clocks may differ by this much before a copy counts as written in the future.
+const CLOCK_TOLERANCE: SignedDuration = SignedDuration::from_hours(1);
 
 /// The copy that has the present files.
 #[derive(Debug)]
@@ -22,27 +31,98 @@ pub struct Current {
     pub path: PathBuf,
     pub manifest: Manifest,
     pub is_new: bool,
+    /// Why the storage would be lost together with the cluster.
+    pub weakness: Option<String>,
 }
 
-pub fn update(host: &Host, copy: &OutsideCopy) -> Result<Current> {
+/// `copy write`. The agent reads the result from the note.
+pub fn write_now(host: &Host, is_quiet: bool) -> Result<()> {
+    let result = write_as_configured(host);
+    if let Ok(Some(settings)) = settings(host) {
+        record_attempt(host, &settings.copy, |attempt| {
+            attempt.status.failure = result.as_ref().err().map(|error| format!("{error:#}"));
+            if let Ok(Current { manifest, weakness, .. }) = &result {
+                attempt.status.written_at = Some(Time(manifest.written_at));
+                attempt.status.signer = Some(manifest.signer.clone());
+                attempt.weakness.clone_from(weakness);
+            }
+        })?;
+    }
+    if !is_quiet {
+        let Current { path, is_new, .. } = result?;
+        println!(
+            "{} {}",
+            if is_new { "Wrote" } else { "Nothing has changed since" },
+            path.display()
+        );
+    }
+    Ok(())
+}
+
+fn write_as_configured(host: &Host) -> Result<Current> {
+    const ENABLE: &str = "`pvecmctl copy enable STORAGE`";
+    ensure_current(host)?;
+    let (settings, record) = match Standing::settle(host)? {
+        Standing::On(settings, record) => (settings, record),
+        Standing::Off(_) => bail!("this host writes no copies; run {ENABLE}"),
+        Standing::Left(cluster) => {
+            bail!("the copy has stayed with the cluster {cluster}; run {ENABLE}")
+        }
+        Standing::Displaced(own, _) => bail!(
+            "this host's own copy has ended, because /etc/pve no longer has its key {}, as after a \
+             join. That sheet opens no later copy; run `/usr/bin/pvecm-agent copy disable` here to \
+             confirm that",
+            key_name(&own.recipient)
+        ),
+    };
+    let current = update(host, &settings.copy, record.as_ref())?;
+    if settings.is_from_spec {
+        let signer = Some(current.manifest.signer.clone());
+        let new = Record::new(settings.copy, false, signer, record.clone());
+        if Some(&new) != record.as_ref() {
+            new.store(host)?;
+        }
+    }
+    Ok(current)
+}
+
+fn ensure_current(host: &Host) -> Result<()> {
     ensure!(
         host.pmxcfs.writable(),
         "/etc/pve is not writable, so it may be outdated; run `pvecmctl doctor`"
     );
+    Ok(())
+}
+
+pub fn update(host: &Host, copy: &OutsideCopy, record: Option<&Record>) -> Result<Current> {
+    ensure_current(host)?;
     let mut contents = Contents::of_database(host)?;
     ensure!(
         contents.pve_file(GUESTS_HELD).is_none(),
         "the restore is not finished; the copies go on after `pvecmctl copy release-guests`"
     );
-    let place = place(&contents.pve_text("storage.cfg"), &copy.storage, &host.machine.hostname())?;
+    let node = host.machine.hostname();
+    let place = place(&contents.pve_text(STORAGES), &copy.storage, &node)?;
     let _stays_mounted = open_mounted(&place)?;
     contents.add_agent_files(host, Path::new(STATE_FOLDER), copy)?;
-    write_if_changed(host, copy, contents, Path::new(&place.path))
+    let path = std::fs::canonicalize(&place.path)?;
+    let disks = Disks::read(Path::new("/")).context("cannot read this node's mounts")?;
+    let weakness = disks.weakness(&place, &path, &contents.members(&node)?);
+    // A bad place is better than none, so copies that have begun go on.
+    if let Some(why) = weakness.as_ref().filter(|_| !has_copies(&path, &key_name(&copy.recipient)))
+    {
+        bail!(
+            "{why}, so the copies would be lost with the cluster; choose a storage on another machine or disk"
+        );
+    }
+    let current = write_if_changed(host, copy, record, contents, Path::new(&place.path))?;
+    Ok(Current { weakness, ..current })
 }
 
 pub fn write_if_changed(
     host: &Host,
     copy: &OutsideCopy,
+    record: Option<&Record>,
     mut contents: Contents,
     storage: &Path,
 ) -> Result<Current> {
@@ -54,13 +134,25 @@ pub fn write_if_changed(
         None => host.machine.hostname(),
     };
     // Each sheet has its own directory and signing key, so a new sheet leaves the older copies alone.
-    let sheet_id = &Digest::of(copy.recipient.as_bytes()).to_string()[..8];
+    let sheet_id = &key_name(&copy.recipient);
+    if let Some(record) = record.filter(|record| record.replaced.contains(sheet_id)) {
+        bail!(
+            "the key {sheet_id} was replaced by {}, so its sheet may be gone or have leaked; run \
+             `pvecmctl copy enable {} --new-key`, or name the recipient {} in the spec again",
+            key_name(&record.copy.recipient),
+            copy.storage,
+            record.copy.recipient
+        );
+    }
+    let on_sheet =
+        record.filter(|it| it.copy.recipient == copy.recipient).and_then(|it| it.signer.as_ref());
     let directory =
         Directory::create(storage, &format!("{}-{sheet_id}", cluster.replace('/', "_")))?;
     let shown = directory.0.display();
     let newest = directory.newest().with_context(|| format!("cannot list {shown}"))?;
-    let key = signing_key(host, &mut contents, sheet_id, newest.is_some())?;
+    let key = signing_key(host, &mut contents, sheet_id, on_sheet, newest.is_some())?;
     let author = Author { cluster, recipient, key };
+    let now = host.clock.time();
     // A damaged copy is not current, so a new one follows.
     if let Some(path) = newest
         && let Ok(SignedCopy { manifest, .. }) = SignedCopy::read(&path)
@@ -70,17 +162,19 @@ pub fn write_if_changed(
             "{} was signed by another cluster; give each cluster its own key",
             path.display()
         );
-        if manifest.contents_digest == contents.digest() {
-            return Ok(Current { path, manifest, is_new: false });
+        if manifest.contents_digest == contents.digest()
+            && manifest.written_at <= now + CLOCK_TOLERANCE
+        {
+            return Ok(Current { path, manifest, is_new: false, weakness: None });
         }
     }
-    let (now, keep_daily) = (host.clock.time(), copy.keep_daily.unwrap_or(30).try_into()?);
+    let keep_daily = copy.keep_daily.unwrap_or(30).try_into()?;
     let bytes = author.encode(&contents, now)?;
     let manifest = SignedCopy::decode(&bytes)?.manifest;
     let path = directory
         .add(&bytes, now, keep_daily)
         .with_context(|| format!("cannot write to {shown}"))?;
-    Ok(Current { path, manifest, is_new: true })
+    Ok(Current { path, manifest, is_new: true, weakness: None })
 }
 
 /// Reads the key, or creates it for the first copy. A later key would not match the sheet.
@@ -88,10 +182,11 @@ fn signing_key(
     host: &Host,
     contents: &mut Contents,
     sheet_id: &str,
+    on_sheet: Option<&String>,
     has_copies: bool,
 ) -> Result<Ed25519KeyPair> {
-    let path = format!("priv/pvecm-copy-{sheet_id}.key");
-    if contents.pve_file(&path).is_none() && !has_copies {
+    let path = signing_key_path(sheet_id);
+    if contents.pve_file(&path).is_none() && !has_copies && on_sheet.is_none() {
         let _lock = host.history.lock_cluster("pvecm-copy-key", 10_000)?;
         let generated = Ed25519KeyPair::generate_pkcs8(&SystemRandom::new());
         let generated = generated.ok().context("cannot generate a signing key")?.as_ref().to_vec();
@@ -100,9 +195,11 @@ fn signing_key(
         host.history.write_path(&path, &key)?;
         contents.0.insert(format!("{PVE}{path}"), key);
     }
-    Ed25519KeyPair::from_pkcs8(contents.pve_file(&path).unwrap_or_default()).map_err(|_| {
-        anyhow!(
-            "the signing key is missing or damaged; run `pvecmctl files restore /etc/pve/{path}`"
+    let key = Ed25519KeyPair::from_pkcs8(contents.pve_file(&path).unwrap_or_default()).ok();
+    key.filter(|key| on_sheet.is_none_or(|signer| *signer == signer_of(key))).with_context(|| {
+        format!(
+            "the signing key is missing or is not that of the sheet; run `pvecmctl files restore \
+             /etc/pve/{path}`, or make a new sheet with `pvecmctl copy enable STORAGE --new-key`"
         )
     })
 }

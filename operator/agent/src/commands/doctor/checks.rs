@@ -2,6 +2,7 @@
 
 use jiff::SignedDuration;
 use pvecm_core::change::StageResult;
+use pvecm_core::health::{Code, Problem};
 use pvecm_core::node::conf_file::ConfFile;
 use pvecm_core::node::succession::REPLACEMENT_STEPS;
 use pvecm_crds::bootstrap::BOOTSTRAP_PATH;
@@ -21,6 +22,12 @@ const ENDS_SOON: SignedDuration = SignedDuration::from_hours(12);
 
 /// Runs all checks. The cluster's problems come first, and the agent's own last.
 pub fn all(facts: &Facts) -> Vec<Line> {
+    let is_own_disk =
+        |it: &&Problem| it.code == Code::OldSystemDisk && it.subject.component.is_none();
+    // Any other advice would connect this disk to the rebuilt cluster.
+    if let Some(problem) = facts.problems.iter().find(is_own_disk) {
+        return vec![cluster::problem_line(problem)];
+    }
     let mut lines = Vec::new();
     if is_witness(facts) {
         lines.push(witness(facts));
@@ -28,6 +35,7 @@ pub fn all(facts: &Facts) -> Vec<Line> {
         lines.extend(cluster::lines(&facts.seen, &facts.problems));
         lines.extend(verdict::lines(facts));
         lines.extend(facts.last_boot.as_ref().and_then(cluster::boot_line));
+        lines.extend(facts.copy.clone());
         lines.push(packages(facts));
         lines.extend(facts.awaits_host_files.then(former_host_files));
     }

@@ -19,6 +19,7 @@ use crate::history::recorder::Recorder;
 use crate::host::identity::Identity;
 use crate::host::inspect::{duplicates, inspect, refusal, stray_arrivals, unloaded_file};
 use crate::host::observe::Observation;
+use crate::host::outside_copy::{hold, old_machines};
 use crate::host::trials::{table_rows, try_members};
 use crate::ports::{Host, Source};
 
@@ -44,6 +45,10 @@ pub(super) async fn diagnose(
     let history = Recorder::read_report(host);
     let details = Recorder::read_details(host);
     (facts.history, facts.loss_details) = (Some(&history), Some(&details));
+    let sightings = old_machines::search(host, state);
+    let held = inspection.are_guests_held.then(|| hold::report(host));
+    facts.sightings = Some(&sightings);
+    facts.hold = held.as_ref();
     let trials = try_members(host, &facts);
     (facts.trials, facts.last_boot) = (trials.as_ref(), last_boot);
     let (found, rows) = (findings(&facts), table_rows(state, trials.as_ref()));
@@ -66,29 +71,24 @@ pub(super) async fn diagnose(
     (own_view::problems(&name, state, status, &scope), rows)
 }
 
+pub(super) fn problem_line(problem: &Problem) -> Line {
+    let code =
+        if problem.code.is_event() { String::new() } else { format!(" ({})", problem.code.name()) };
+    let text =
+        format!("{}{code}\n  Next: {}", problem.description(), problem.next_for(Program::Front));
+    let text = text.replace("\n  ", &format!("\n{:17}", ""));
+    if problem.code.is_event() {
+        Line::note("last boot", text)
+    } else if problem.severity == Severity::Risk {
+        Line::note("risk", text)
+    } else {
+        Line::wrong("health", text)
+    }
+}
+
 /// One line for each problem, followed by the lint of corosync.conf.
 pub(super) fn lines(state: &HostState, problems: &[Problem]) -> Vec<Line> {
-    let line = |problem: &Problem| {
-        let code = if problem.code.is_event() {
-            String::new()
-        } else {
-            format!(" ({})", problem.code.name())
-        };
-        let text = format!(
-            "{}{code}\n  Next: {}",
-            problem.description(),
-            problem.next_for(Program::Front)
-        );
-        let text = text.replace("\n  ", &format!("\n{:17}", ""));
-        if problem.code.is_event() {
-            Line::note("last boot", text)
-        } else if problem.severity == Severity::Risk {
-            Line::note("risk", text)
-        } else {
-            Line::wrong("health", text)
-        }
-    };
-    let mut lines: Vec<Line> = problems.iter().map(line).collect();
+    let mut lines: Vec<Line> = problems.iter().map(problem_line).collect();
     if problems.iter().all(|problem| problem.severity == Severity::Risk) {
         let members = state.corosync.as_ref().map(|corosync| corosync.members.len());
         let place = members.map_or("this host is not in a cluster".to_owned(), |count| {

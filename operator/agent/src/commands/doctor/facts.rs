@@ -18,6 +18,7 @@ use pvecm_crds::trials::TrialRow;
 use tokio::sync::mpsc;
 
 use super::cluster::diagnose;
+use super::line::Line;
 use crate::adapters::{run_within, watch};
 use crate::api::{self, ConnectivityError, ConnectivityInfo};
 use crate::components::monitor::last_boot::current_record;
@@ -112,6 +113,8 @@ pub struct Facts {
     pub machine_id: Option<String>,
     /// The cluster still keeps the files of this node's former installation.
     pub awaits_host_files: bool,
+    /// The line about the outside copy.
+    pub copy: Option<Line>,
 }
 
 impl Facts {
@@ -147,6 +150,7 @@ impl Facts {
         Ok(Self {
             now: Timestamp::now(),
             awaits_host_files: store::awaits_offer(&host),
+            copy: super::copy::line(&host),
             bootstrap,
             reach,
             token_end: renewed.and_then(|bootstrap| api::token_end(&bootstrap.token)),

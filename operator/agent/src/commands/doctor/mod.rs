@@ -5,6 +5,7 @@
 
 mod checks;
 mod cluster;
+mod copy;
 mod facts;
 mod line;
 mod probes;

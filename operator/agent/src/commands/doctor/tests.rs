@@ -57,6 +57,7 @@ fn healthy() -> Facts {
         token_end: Timestamp::from_second(90 * 24 * 3600).ok(),
         sealing_key: None,
         awaits_host_files: false,
+        copy: None,
         clock_held: Some(true),
         packages: packages.map(|(package, version)| (package, version.to_owned())).into(),
         missing: BTreeSet::new(),

@@ -123,13 +123,21 @@ impl<'a> Mapping<'a> {
     }
 
     fn ask(&self, user: &dyn User, old: &str, line: &str) -> anyhow::Result<String> {
-        let (question, options) = (format!("Which card replaces {old} ({line})?"), self.options());
+        // The numbers stay the same from one question to the next.
+        let all: Vec<String> = self.present.keys().cloned().chain([NONE.to_owned()]).collect();
+        let options = self.options();
+        let default = options.iter().find(|new| *new == old);
+        let hint = default.map(|new| format!(" An empty answer means {new}.")).unwrap_or_default();
+        let question = format!("Which card replaces {old} ({line})?{hint}");
         for _ in 0..MOST_QUESTIONS {
-            let Some(reply) = user.ask(&question, &options)? else { break };
-            for (number, new) in (1_usize..).zip(&options) {
-                if reply == *new || reply == number.to_string() {
-                    return Ok(new.clone());
-                }
+            let Some(reply) = user.ask(&question, &all)? else { break };
+            let mut numbered = (1_usize..).zip(&all);
+            let named =
+                numbered.find(|(number, new)| reply == **new || reply == number.to_string());
+            match named.map(|(_, new)| new).or(default.filter(|_| reply.is_empty())) {
+                Some(new) if options.contains(new) => return Ok(new.clone()),
+                Some(taken) => user.say(&format!("{taken} already replaces another card."))?,
+                None => {}
             }
         }
         bail!(

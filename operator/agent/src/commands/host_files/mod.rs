@@ -1,5 +1,6 @@
 //! `pvecm-agent host-files`: shows the saved files of the nodes, and restores those of this one.
 
+mod leftovers;
 mod mapping;
 mod restore;
 mod show;

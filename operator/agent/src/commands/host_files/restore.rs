@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use anyhow::{Context as _, bail, ensure};
 use pvecm_core::net::host_files::{EditRefusal, PENDING_INTERFACES};
 
+use super::leftovers;
 use super::mapping::{Mapping, parse_pair};
 use super::show;
 use super::transaction::{self, Outcome, ROLLS_BACK_AFTER_SECS};
@@ -65,12 +66,28 @@ impl Restore<'_> {
         let mut result = self.offer().await?;
         if is_former {
             write(host, FORMER, &saved.text())?;
-            result += &format!(
-                "\nMounts, kernel settings and packages are not restored. To see all former files, \
-                 run `pvecmctl host-files show --former` on {node}."
-            );
+            result += &self.tasks();
         }
         Ok(user.say(&result)?)
+    }
+
+    fn tasks(&self) -> String {
+        let Self { host, saved, .. } = *self;
+        let read = |path: &str| host.settings.read_text(path).ok().flatten().unwrap_or_default();
+        let tasks =
+            leftovers::tasks(saved, read, |name| host.machine.package_version(name).is_some());
+        let mut text = String::new();
+        if !tasks.is_empty() {
+            text = format!(
+                "\nThis is not restored, and is left to you:\n  - {}",
+                tasks.join("\n  - ")
+            );
+        }
+        format!(
+            "{text}\n`pvecmctl host-files show --former` on {} prints the saved files and packages. \
+             Nothing else of the former system was saved.",
+            saved.node
+        )
     }
 
     /// Returns the result for the user.
@@ -91,6 +108,9 @@ impl Restore<'_> {
             if changed.is_empty() {
                 return Ok("Nothing differs.".to_owned());
             }
+            if let Some(warning) = leftovers::commands_warning(&changed) {
+                user.say(&warning)?;
+            }
             if !self.agrees(&format!("Restore these files on {node}?"))? {
                 return Ok(declined);
             }
@@ -100,7 +120,7 @@ impl Restore<'_> {
                 trial.get_or_insert_with(|| Trial::begin(host, saved, self.login, options.first));
             }
             let trial = trial.as_ref().filter(|_| restarts);
-            let why = match transaction::run(host, &changed, trial).await? {
+            let why = match transaction::run(host, &changed, &saved.modes, trial).await? {
                 Outcome::RolledBack { why } => why,
                 Outcome::Committed { unconfirmed } => {
                     return Ok(show::restored(saved, &unconfirmed));

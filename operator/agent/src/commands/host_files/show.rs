@@ -20,7 +20,9 @@ pub(super) fn everything(saved: &Document) -> String {
     let mut text = headline(saved);
     for (path, content) in &saved.files {
         let remark = if is_restored(path) { "" } else { " (only shown)" };
-        text += &format!("\n==> {path}{remark} <==\n{}\n", content.trim_end());
+        let mode =
+            saved.modes.get(path).map(|mode| format!(", mode {mode:04o}")).unwrap_or_default();
+        text += &format!("\n==> {path}{mode}{remark} <==\n{}\n", content.trim_end());
     }
     text += "\n==> Network cards <==\n";
     for (name, mac) in &saved.cards {

@@ -33,7 +33,7 @@ fn run_with(
     options: &Options,
     replies: &str,
 ) -> Result<String, String> {
-    let replies = replies.split_whitespace().map(str::to_owned).collect();
+    let replies = replies.split_whitespace().map(|reply| reply.replace("<enter>", "")).collect();
     let (host, user) = (&machine.host(), &Script(RefCell::new(replies), RefCell::default()));
     let (files, login) = (saved.restored_files(), Login::parse("10.0.0.99 50000 10.0.0.1 22"));
     match block_on(Restore { host, saved, files, options, login, user }.run()) {
@@ -59,7 +59,7 @@ fn assert_untouched(machine: &Installation, result: Result<String, String>, caus
 #[test]
 fn cards_are_matched_by_mac_and_by_asking_and_a_wrong_answer_can_be_corrected() {
     let machine = Installation::fresh();
-    let output = run_with(&machine, &saved(), &Options::default(), "y nic3 y y typo 1 y").unwrap();
+    let output = run_with(&machine, &saved(), &Options::default(), "y nic3 y y typo 3 y").unwrap();
     assert!(output.contains("because n2 runs, but did not answer at 10.1.0.2"), "{output}");
     assert!(!output.contains("replaces eno1") && !output.contains("replaces eno4"), "{output}");
     let text = machine.get(INTERFACES);
@@ -93,7 +93,7 @@ fn the_first_host_of_a_rebuild_names_the_network_that_it_cannot_try() {
 
 #[test]
 fn a_no_declines_but_a_missing_reply_does_not() {
-    for (decline, replies) in [(true, ""), (false, "n"), (false, "y 1 n")] {
+    for (decline, replies) in [(true, ""), (false, "n"), (false, "y 3 n")] {
         let machine = Installation::fresh();
         run_with(&machine, &saved(), &Options { decline, ..Options::default() }, replies).unwrap();
         assert_eq!(machine.get(INTERFACES), INSTALLED);
@@ -145,4 +145,56 @@ fn show_marks_what_is_not_restored() {
     for part in ["==> /etc/hosts <==\n10.0.0.1", "/etc/fstab (only shown)", "corosync ifupdown2"] {
         assert!(text.contains(part), "{text}");
     }
+}
+
+#[test]
+fn the_numbers_of_the_cards_stay_and_a_card_of_the_same_name_is_the_default() {
+    let machine = Installation::fresh();
+    let output = run_with(&machine, &saved(), &Options::default(), "y 1 3 y").unwrap();
+    assert!(
+        output.contains("nic0 already replaces") && output.contains("eno3 becomes nic2"),
+        "{output}"
+    );
+
+    let same_name = Document::parse(saved().text().replace("eno3", "nic2").as_bytes()).unwrap();
+    let machine = Installation::fresh();
+    run_with(&machine, &same_name, &Options::default(), "y <enter> y").unwrap();
+    assert!(machine.get(INTERFACES).contains("iface nic2.20 "));
+}
+
+#[test]
+fn commands_are_pointed_out_and_a_private_file_stays_private() {
+    let (machine, mut saved) = (Installation::fresh(), saved());
+    *saved.files.get_mut(INTERFACES).unwrap() += "\tpost-up /tmp/x\n";
+    saved.modes.insert(INTERFACES.to_owned(), 0o622);
+    let output = run_with(&machine, &saved, &agreed("eno3=nic2"), "").unwrap();
+    assert!(output.contains("the intruder's, so answer no:\n  post-up /tmp/x"), "{output}");
+    assert_eq!(machine.host().settings.metadata(INTERFACES).unwrap().mode, 0o600);
+}
+
+#[test]
+fn what_is_left_to_do_is_listed() {
+    let (machine, mut saved) = (Installation::fresh(), saved());
+    machine.put("/etc/subuid", "same");
+    for (path, text) in [
+        ("/etc/frr/frr.conf", "router"),
+        ("/etc/subuid", "same"),
+        ("/etc/passwd", "daemon:x:1:1::/:/bin/false\nanna:x:1000:1000::/home/anna:/bin/sh\n"),
+        ("/var/lib/vz/snippets/hook", "#!/bin/sh"),
+    ] {
+        saved.files.insert(path.to_owned(), text.to_owned());
+    }
+    machine.fake.world().inject(crate::testing::Fault::PackagesMissing);
+    saved.packages.extend(["frr", "ceph-osd"].map(str::to_owned));
+    let output = run_with(&machine, &saved, &agreed("eno3=nic2"), "").unwrap();
+    for task in [
+        "use: /etc/frr/frr.conf\n",
+        "saved: anna\n",
+        "snippets/hook",
+        "ceph-volume",
+        "`apt install frr`",
+    ] {
+        assert!(output.contains(task), "{task}: {output}");
+    }
+    assert!(!output.contains("subuid") && !output.contains("all former files"), "{output}");
 }

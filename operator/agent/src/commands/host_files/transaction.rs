@@ -1,6 +1,8 @@
 //! Writes files as a host edit, which the unit rolls back unless this command confirms it (ADR 28).
 //! Nothing is printed meanwhile, because a terminal behind the changing network may block.
 
+use std::collections::BTreeMap;
+
 use anyhow::{Context as _, bail, ensure};
 use ipnet::IpNet;
 
@@ -23,13 +25,14 @@ pub(super) enum Outcome {
 pub(super) async fn run(
     host: &Host,
     files: &Texts,
+    modes: &BTreeMap<String, u32>,
     trial: Option<&Trial<'_>>,
 ) -> anyhow::Result<Outcome> {
     let request =
         host_edit::open(host, files.keys(), trial.is_some(), ROLLS_BACK_AFTER_SECS * 1000)?;
     let mut request =
         request.context("another edit of this host is open; try again in three minutes")?;
-    let result = apply(host, files, trial).await;
+    let result = apply(host, files, modes, trial).await;
     request.verdict = Some(match &result {
         Ok(_) => State::Committed,
         Err(why) => State::Restored(format!("{why:#}")),
@@ -50,6 +53,7 @@ pub(super) async fn run(
 async fn apply(
     host: &Host,
     files: &Texts,
+    modes: &BTreeMap<String, u32>,
     trial: Option<&Trial<'_>>,
 ) -> anyhow::Result<Vec<IpNet>> {
     // This arms the timer.
@@ -57,6 +61,12 @@ async fn apply(
     let lock = host.settings.lock_interfaces().context("cannot lock /etc/network/interfaces")?;
     ensure!(host_edit::is_open(host)?, "the host stalled before the edit");
     files.iter().try_for_each(|(path, text)| write(host, path, text))?;
+    for (path, mode) in modes.iter().filter(|(path, _)| files.contains_key(*path)) {
+        // Whatever the saved mode is, only root may write.
+        host.settings
+            .set_mode(path, mode & 0o755)
+            .with_context(|| format!("cannot set the mode of {path}"))?;
+    }
     drop(lock);
     let Some(trial) = trial else { return Ok(Vec::new()) };
     host.services.restart_network()?;

@@ -18,6 +18,7 @@ mod outside_copy;
 mod path_probe;
 mod path_tests;
 mod poll;
+mod rebuild;
 mod rehearsals;
 mod running_config;
 mod trials;
@@ -56,6 +57,7 @@ use path_probe::PathProbe;
 use path_tests::PathTester;
 use poll::Poller;
 pub(crate) use poll::links_connected;
+use rebuild::RebuildMonitor;
 use rehearsals::Rehearsals;
 use running_config::RunningConfig;
 use trials::TrialMonitor;
@@ -78,6 +80,7 @@ pub(crate) struct Monitors {
     outages: OutageCounter,
     twin: TwinWatch,
     copy: CopyMonitor,
+    rebuild: RebuildMonitor,
     maintenance: MaintenanceWork,
     history: HistoryMonitor,
     guests: GuestMonitor,
@@ -146,6 +149,9 @@ impl Monitors {
                 self.tests.results(),
             );
             self.copy.update(env, !in_stage && facts.has_current_files());
+            if !in_stage {
+                self.rebuild.update(env, facts.inspection.are_guests_held);
+            }
             self.trials.update(env, &facts, &self.inspections);
             self.far_ends.update(env, self.trials.report());
             self.guests.update(env, &self.inspections);
@@ -206,6 +212,8 @@ impl Monitors {
         facts.server_logs = Some(self.far_ends.logs());
         facts.running_elsewhere = Some(self.guests.running_elsewhere());
         (facts.trials, facts.last_boot) = (self.trials.report(), self.boot.last_boot());
+        facts.hold = self.rebuild.hold();
+        facts.sightings = self.rebuild.sightings();
         findings(&facts)
     }
 
@@ -216,6 +224,9 @@ impl Monitors {
         health.add_history(self.history.report());
         health.add_loss_details(self.history.details());
         health.outside_copy = self.copy.report();
+        health.known_copy = self.copy.known_copy();
+        let old_ids = self.rebuild.sightings().into_iter().flat_map(|it| &it.machine_ids);
+        health.old_machine_ids = old_ids.filter(|id| id.len() <= 64).take(256).cloned().collect();
         health.guest_changes = self.history.guest_changes().to_vec();
         health.booted_at = self.boot.booted_at();
         health.pve_version.clone_from(&env.identity.installed.pve_manager);

@@ -4,19 +4,24 @@ use std::collections::BTreeSet;
 use std::io;
 use std::time::Duration;
 
-use pvecm_core::pve::outside_copy::restore::GUESTS_HELD;
+use pvecm_core::pve::outside_copy::hold::GUESTS_HELD;
 use pvecm_core::pve::outside_copy::storage::writer;
-use pvecm_crds::outside_copy::{OutsideCopy, OutsideCopyStatus};
+use pvecm_crds::outside_copy::{KnownCopy, OutsideCopy, OutsideCopyStatus};
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
 use crate::components::env::Env;
 use crate::components::exchange::{Exchange, Topic};
 use crate::host::job::Job;
-use crate::host::outside_copy::{Settings, last_attempt, record_attempt, settings, store_settings};
+use crate::host::outside_copy::record::Standing;
+use crate::host::outside_copy::settings::{
+    Settings, last_attempt, record_attempt, settings, store_settings,
+};
 use crate::ports::{DiskFile, Host, Note, Source, Unit};
 
 const INTERVAL: Duration = Duration::from_mins(5);
+/// How often the host compares its settings with the record in /etc/pve.
+const RECORD_INTERVAL: Duration = Duration::from_secs(10);
 const RETRY: Duration = Duration::from_secs(20);
 /// The time in which the other agents get the same settings, and say so.
 const SETTLES: Duration = Duration::from_secs(6);
@@ -40,6 +45,9 @@ pub(super) struct CopyMonitor {
     job: Job<io::Result<()>>,
     due: Option<Instant>,
     report: Option<OutsideCopyStatus>,
+    record_job: Job<io::Result<Option<KnownCopy>>>,
+    record_due: Option<Instant>,
+    known_copy: Option<KnownCopy>,
 }
 
 impl CopyMonitor {
@@ -47,8 +55,13 @@ impl CopyMonitor {
         self.report.clone()
     }
 
+    pub fn known_copy(&self) -> Option<KnownCopy> {
+        self.known_copy.clone()
+    }
+
     /// `may_write` is false while /etc/pve may be outdated, or a change is half done.
     pub fn update(&mut self, env: &Env, may_write: bool) {
+        self.follow_record(env, may_write);
         let (copy, node) = (follow_spec(env), env.state.hostname.clone());
         if copy.is_some() || self.known.is_some() {
             self.exchange.tell(env, Candidate { node: node.clone(), copy: copy.clone() });
@@ -58,8 +71,10 @@ impl CopyMonitor {
         let known = copy.map(|copy| (copy, nodes));
         if known != self.known {
             (self.known, self.due) = (known, Some(Instant::now() + SETTLES));
+            self.record_due = None;
         }
-        self.report = self.known.as_ref().and_then(|(copy, _)| last_attempt(&env.host, copy));
+        self.report =
+            self.known.as_ref().and_then(|(copy, _)| Some(last_attempt(&env.host, copy)?.status));
         let Some((copy, nodes)) = self.known.clone() else { return };
         let has_failed = self.job.collect().is_some_and(|result| result.is_err());
         if has_failed || self.report.as_ref().is_some_and(|it| it.failure.is_some()) {
@@ -68,6 +83,25 @@ impl CopyMonitor {
         if may_write && !self.job.is_running() && self.due <= Some(Instant::now()) {
             self.due = Some(Instant::now() + INTERVAL);
             self.job.start(&env.host, attempt(env.host.clone(), copy, nodes));
+        }
+    }
+
+    fn follow_record(&mut self, env: &Env, may_write: bool) {
+        // An /etc/pve that cannot be read is a problem of its own.
+        if let Some(Ok(known)) = self.record_job.collect() {
+            // A signing key that has changed must be a problem at once.
+            if known != self.known_copy {
+                self.due = self.due.min(Some(Instant::now() + SETTLES));
+            }
+            self.known_copy = known;
+        }
+        if may_write && !self.record_job.is_running() && self.record_due <= Some(Instant::now()) {
+            self.record_due = Some(Instant::now() + RECORD_INTERVAL);
+            let host = env.host.clone();
+            let settle = |host: &Host| Standing::settle(host)?.known_copy(host);
+            self.record_job.start(&env.host, async move {
+                host.ask(Source::Pmxcfs, settle).map_err(io::Error::other)?
+            });
         }
     }
 }
@@ -106,13 +140,13 @@ async fn attempt(host: Host, copy: OutsideCopy, nodes: BTreeSet<String>) -> io::
     // The unit records its own result, unless it hangs or is killed.
     let Err(error) = host.services.start(Unit::Copy).await else { return Ok(()) };
     let failure = format!("the write to the storage {} has not finished ({error})", copy.storage);
-    record_attempt(&host, &copy, |status| status.failure = Some(failure))
+    record_attempt(&host, &copy, |attempt| attempt.status.failure = Some(failure))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::host::outside_copy::failure;
+    use crate::host::outside_copy::settings::failure;
     use crate::testing::FakeHost;
 
     #[tokio::test]

@@ -8,16 +8,38 @@ use ipnet::IpNet;
 use pvecm_core::net::host_files::INTERFACES;
 
 use super::cards;
-use super::document::{Document, FORMAT, MAX_BYTES, Peer, RESTORED, Texts, is_plain, is_restored};
+use super::document::{
+    Document, FORMAT, MAX_BYTES, Peer, RESTORED, Texts, USUAL_MODE, is_plain, is_restored,
+};
 use super::store::{self, FORMER};
 use crate::host::host_edit;
 use crate::ports::{Host, HostError};
 
-/// These depend on the disks or the release of an installation, so they are only shown.
-const SHOWN: [&str; 5] =
-    ["/etc/fstab", "/etc/kernel/cmdline", "/etc/default/grub", "/etc/modules", "/etc/sysctl.conf"];
+/// These depend on the disks, the packages or the release of an installation, so they are only shown.
+const SHOWN: [&str; 18] = [
+    "/etc/aliases",
+    "/etc/default/grub",
+    "/etc/exports",
+    "/etc/frr/daemons",
+    "/etc/frr/frr.conf",
+    "/etc/frr/frr.conf.local",
+    "/etc/fstab",
+    "/etc/iscsi/initiatorname.iscsi",
+    "/etc/iscsi/iscsid.conf",
+    "/etc/kernel/cmdline",
+    "/etc/modules",
+    "/etc/multipath.conf",
+    "/etc/multipath/wwids",
+    "/etc/passwd",
+    "/etc/postfix/main.cf",
+    "/etc/subgid",
+    "/etc/subuid",
+    "/etc/sysctl.conf",
+];
 /// So are the files with these endings in these directories.
-const SHOWN_IN: [(&str, &str); 6] = [
+const SHOWN_IN: [(&str, &str); 8] = [
+    ("/var/lib/vz/snippets/", ""),
+    ("/etc/multipath/conf.d/", ".conf"),
     ("/usr/local/lib/systemd/network/", ".link"),
     ("/etc/systemd/network/", ".link"),
     ("/etc/systemd/system/", ".mount"),
@@ -84,6 +106,7 @@ impl Capture {
             member_since_secs: peers.is_some().then_some(now),
             serial: 0,
             changed_secs: now,
+            modes: modes(host, &files),
             files,
             left_out,
             cards: cards::present(host),
@@ -140,6 +163,11 @@ fn files(host: &Host) -> (Texts, BTreeSet<String>) {
     }
     let (mut files, mut left_out) = (Texts::new(), BTreeSet::new());
     for path in paths {
+        // A snippet may be any file, also one that does not fit into the agent's memory.
+        if host.settings.metadata(&path).is_some_and(|file| file.bytes > MAX_BYTES as u64) {
+            left_out.insert(path);
+            continue;
+        }
         match host.settings.read_text(&path) {
             Ok(None) => {}
             Ok(Some(text)) if text.is_empty() => {}
@@ -150,6 +178,12 @@ fn files(host: &Host) -> (Texts, BTreeSet<String>) {
         }
     }
     (files, left_out)
+}
+
+fn modes(host: &Host, files: &Texts) -> BTreeMap<String, u32> {
+    let all =
+        files.keys().filter_map(|path| Some((path.clone(), host.settings.metadata(path)?.mode)));
+    all.filter(|(_, mode)| *mode != USUAL_MODE).collect()
 }
 
 fn packages(host: &Host) -> BTreeSet<String> {
@@ -165,6 +199,7 @@ fn shrink(document: &mut Document) {
         let largest = document.files.iter().max_by_key(|(path, it)| (!is_restored(path), it.len()));
         let Some(path) = largest.map(|(path, _)| path.clone()) else { return };
         document.files.remove(&path);
+        document.modes.remove(&path);
         document.left_out.insert(path);
     }
 }
@@ -212,6 +247,24 @@ mod tests {
         machine.put(FORMER, &saved_text());
         let (own, text) = captured(&machine);
         assert!(own.machine_id == "new" && own.rank(&text) > former);
+    }
+
+    #[test]
+    fn the_files_of_other_services_are_saved_with_their_modes() {
+        let machine = Installation::fresh();
+        let paths = [
+            "/etc/frr/frr.conf",
+            "/etc/iscsi/initiatorname.iscsi",
+            "/etc/subuid",
+            "/var/lib/vz/snippets/hook",
+        ];
+        for path in paths {
+            machine.put(path, "text");
+        }
+        machine.host().settings.set_mode(paths[3], 0o755).unwrap();
+        let (document, _) = captured(&machine);
+        assert!(paths.iter().all(|path| document.files.contains_key(*path)));
+        assert_eq!(document.modes, [(paths[3].to_owned(), 0o755)].into());
     }
 
     #[test]

@@ -15,6 +15,8 @@ pub(crate) const MAX_BYTES: usize = 256 << 10;
 /// A restore writes these, and the files in /etc/network that the first one sources.
 pub(crate) const RESTORED: [&str; 4] = [INTERFACES, HOSTS, "/etc/resolv.conf", "/etc/vzdump.conf"];
 
+pub(crate) const USUAL_MODE: u32 = 0o644;
+
 /// The contents of files, by path.
 pub(crate) type Texts = BTreeMap<String, String>;
 
@@ -34,6 +36,9 @@ pub(crate) struct Document {
     pub serial: u64,
     pub changed_secs: i64,
     pub files: Texts,
+    /// The permission bits of those that do not have [`USUAL_MODE`]. Version 0.2.0 has saved none.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub modes: BTreeMap<String, u32>,
     /// The files that are unreadable or too large.
     pub left_out: BTreeSet<String>,
     /// The permanent MAC address of each card that the files name.

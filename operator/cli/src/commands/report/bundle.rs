@@ -79,7 +79,7 @@ impl Bundle {
             ("versions.txt".to_owned(), self.versions()),
             (
                 "status.txt".to_owned(),
-                lines(&status::screen::screen(cluster, self.outage.as_deref()).to_string()),
+                lines(&status::screen::screen(cluster, self.outage.as_deref(), None).to_string()),
             ),
             (
                 "explain.txt".to_owned(),

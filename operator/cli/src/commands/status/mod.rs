@@ -9,7 +9,7 @@ use std::pin::pin;
 use std::time::Duration;
 
 use futures::StreamExt as _;
-use jiff::SignedDuration;
+use jiff::{SignedDuration, Timestamp};
 use kube::runtime::WatchStreamExt as _;
 use kube::runtime::watcher::watch_object;
 use kube::{Api, Client, ResourceExt as _};
@@ -25,6 +25,7 @@ use crate::exit::Verdict;
 use crate::failure::describe_chain;
 use crate::output::{self, Format, Text};
 use crate::render::problems;
+use crate::source::copy_reports::CopyReports;
 use crate::source::{live, liveness};
 
 /// How often `--watch` checks that an operator is still running.
@@ -89,7 +90,7 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
         let timeout = args.measure.then(|| args.timeout.unsigned_abs());
         return Box::pin(links::run(&client, &namespace, &name, timeout, args.output)).await;
     }
-    show(args, &client, live::cluster(&client, &namespace, &name).await?).await
+    Box::pin(show(args, &client, live::cluster(&client, &namespace, &name).await?)).await
 }
 
 async fn show(args: &Args, client: &Client, cluster: PveCluster) -> anyhow::Result<Verdict> {
@@ -106,9 +107,19 @@ async fn show(args: &Args, client: &Client, cluster: PveCluster) -> anyhow::Resu
     } else if args.watch {
         watch(client, cluster, args.output).await?;
     } else {
-        output::print(args.output, &cluster.status, || screen(&cluster, outage.as_deref()))?;
+        let is_shown = args.output == Format::Text && outage.is_none();
+        let copy = if is_shown { copy_summary(client, &cluster).await } else { None };
+        output::print(args.output, &cluster.status, || screen(&cluster, outage.as_deref(), copy))?;
     }
     Ok(Verdict::Fine)
+}
+
+/// A user who may read only the cluster gets the status without it.
+async fn copy_summary(client: &Client, cluster: &PveCluster) -> Option<String> {
+    let snapshot = live::snapshot(client, &cluster.namespace()?, &cluster.name_any()).await.ok()?;
+    let now = Timestamp::now();
+    CopyReports::of(&snapshot)
+        .summary(|attempt| Some(problems::span(attempt.written_at.as_ref()?, now)))
 }
 
 async fn list(client: &Client, clusters: &[PveCluster], format: Format) -> anyhow::Result<Verdict> {
@@ -141,7 +152,8 @@ async fn watch(client: &Client, mut cluster: PveCluster, format: Format) -> anyh
             Err(_unchanged) => {}
         }
         outage = liveness::outage(client, Some(&cluster)).await.unwrap_or(outage);
-        let next = output::render(format, &cluster.status, || screen(&cluster, outage.as_deref()))?;
+        let next =
+            output::render(format, &cluster.status, || screen(&cluster, outage.as_deref(), None))?;
         if next == printed {
             continue;
         }

@@ -21,7 +21,8 @@ pub fn verdict(cluster: &PveCluster) -> (Tone, String) {
 }
 
 /// The status of one cluster. `outage` is the warning that no operator is running.
-pub fn screen(cluster: &PveCluster, outage: Option<&str>) -> Text {
+/// `copy` describes the outside copy, which only the hosts report.
+pub fn screen(cluster: &PveCluster, outage: Option<&str>, copy: Option<String>) -> Text {
     let mut text = Text::default();
     let (tone, verdict) = verdict(cluster);
     let Some(status) = cluster.reported() else {
@@ -44,6 +45,7 @@ pub fn screen(cluster: &PveCluster, outage: Option<&str>) -> Text {
     problems::add_reboots(&mut text, &status.problems);
     facts.extend(progress(cluster, status));
     facts.extend(state(status));
+    facts.extend(copy.map(|copy| ("Copy", copy)));
     facts.extend(trial_facts(cluster));
     text.blank();
     text.facts(&facts);
@@ -249,7 +251,7 @@ mod tests {
     use crate::fake;
 
     fn shown(cluster: Value, outage: Option<&str>) -> String {
-        screen(&serde_json::from_value(cluster).unwrap(), outage).to_string()
+        screen(&serde_json::from_value(cluster).unwrap(), outage, None).to_string()
     }
 
     #[test]

@@ -2,6 +2,7 @@
 
 use kube::ResourceExt as _;
 use maud::{Markup, html};
+use pvecm_core::pve::outside_copy::sheet::key_name;
 use pvecm_crds::cluster::{Drifted, LinkFault, PveClusterStatus};
 use pvecm_crds::problem::Problem;
 
@@ -73,6 +74,7 @@ fn outside_copy(snapshot: &ClusterSnapshot) -> Markup {
     let Some(written) = &report.written_at else { return html! {} };
     let content = html! {
         p { "Written to " (plain(&report.storage)) " " (ago(Some(written))) "." }
+        p { "It needs the recovery sheet with the key " (key_name(&report.recipient)) "." }
         @if report.failure.is_some() {
             (State::new(Tone::Warning, "It may lack later changes").inline())
         } @else {

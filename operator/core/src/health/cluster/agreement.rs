@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 
 use super::view::{Cluster, Member};
 use crate::conf::host_drift::HostDrift;
-use crate::health::host::{START_COROSYNC, copy_authkey};
+use crate::health::host::{START_COROSYNC, fetch_authkey};
 use crate::reason::code::Code;
 use crate::reason::{Means, STEP, Step};
 use crate::situation::host_health::HostHealth;
@@ -41,18 +41,20 @@ fn authkeys(cluster: &Cluster<'_>) -> Vec<Problem> {
     let address = source.node.addresses.values().next().map_or("", String::as_str);
     let differs = keys.iter().filter(|(_, key, _)| key != right).map(|(member, _, is_quorate)| {
         let (name, other) = (member.name(), source.name());
-        let (evidence, restart) = if *is_quorate {
-            ("corosync still uses the old key. Its next reload or start locks the node out.", "")
+        let evidence = if *is_quorate {
+            "corosync still uses the old key. Its next reload or start locks the node out."
         } else {
-            ("The other nodes cannot decrypt its packets.", " && systemctl restart corosync")
+            "The other nodes cannot decrypt its packets. It must take their /etc/pve together with the key."
         };
+        let shares_database =
+            *is_quorate && source.view.is_some_and(|view| view.members.contains(&member.node.id));
         Problem::new(
             Code::AuthkeyDiffers,
             Subject::node(name),
             format!("{name} has another authkey than {other}"),
         )
         .because(evidence)
-        .then_run(&format!("{}{restart}", copy_authkey(other, address)))
+        .then_run(&fetch_authkey(other, address, shares_database))
     });
     differs.collect()
 }

@@ -32,6 +32,9 @@ pub fn find_problems(
     scope: &Scope,
 ) -> Vec<Problem> {
     let mut cluster = Cluster::new(config, situation, scope);
+    if let Some(problems) = of_old_disks(&cluster) {
+        return problems;
+    }
     // A node's own findings and these comparisons explain its absence and its broken links.
     cluster.found.extend(agreement::check(&cluster));
     cluster.found.extend(links::missing_addresses(&cluster));
@@ -61,6 +64,16 @@ pub fn find_problems(
         }
     }
     problems
+}
+
+/// A cluster whose running nodes are all old system disks gets no advice but to switch them off.
+fn of_old_disks(cluster: &Cluster<'_>) -> Option<Vec<Problem>> {
+    let is_own_disk =
+        |it: &&Problem| it.code == Code::OldSystemDisk && it.subject.component.is_none();
+    let problems: Vec<Problem> = cluster.found.iter().filter(is_own_disk).cloned().collect();
+    let is_old = |name: &str| problems.iter().any(|problem| problem.subject.concerns(name));
+    let are_all_old = cluster.running().all(|(member, _)| is_old(member.name()));
+    (are_all_old && !problems.is_empty()).then(|| without_symptoms(problems))
 }
 
 /// Advises the command `repair` where it does better than the node's own next step.

@@ -144,6 +144,9 @@ impl<'a> Cluster<'a> {
         let named = |finding: &Problem| {
             let mut problem = finding.clone();
             problem.subject.node = problem.subject.node.map(|_| member.name().to_owned());
+            if problem.code == Code::OldSystemDisk && problem.subject.node.is_none() {
+                problem.subject.node.clone_from(&problem.subject.component);
+            }
             problem
         };
         // The check of the QDevice decides whether such a finding is the cause.

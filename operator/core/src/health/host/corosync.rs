@@ -146,15 +146,26 @@ pub(super) fn authkey(facts: &HostFacts<'_>) -> Option<Problem> {
     Some(
         problem
             .because("corosync does not start without /etc/corosync/authkey.")
-            .then_run(&format!("{} && {START}", copy_authkey(peer.name.as_str(), address))),
+            .then_run(&fetch_authkey(peer.name.as_str(), address, facts.state.quorate())),
     )
 }
 
 /// The command that fetches a node's authkey, with the SSH options that Proxmox VE uses.
-pub(in crate::health) fn copy_authkey(node: &str, address: &str) -> String {
+///
+/// pmxcfs keeps the database with more writes, and only the key keeps a foreign one out. So a node that
+/// does not share the cluster's database at this moment moves its own to the backups first.
+pub(in crate::health) fn fetch_authkey(node: &str, address: &str, shares_database: bool) -> String {
     let address = if address.contains(':') { format!("[{address}]") } else { address.to_owned() };
-    format!(
+    let fetch = format!(
         "scp -p -o HostKeyAlias={node} -o UserKnownHostsFile=/etc/pve/nodes/{node}/ssh_known_hosts \
-         root@{address}:/etc/corosync/authkey /etc/corosync/"
+         root@{address}:/etc/corosync/authkey"
+    );
+    if shares_database {
+        return format!("{fetch} /etc/corosync/");
+    }
+    format!(
+        "{fetch} /etc/corosync/authkey.fetched && systemctl stop pve-cluster corosync && \
+         cd /var/lib/pve-cluster && mkdir -p backup && mv --backup=numbered config.db* backup/ && \
+         mv /etc/corosync/authkey.fetched /etc/corosync/authkey && systemctl start pve-cluster && {START}"
     )
 }

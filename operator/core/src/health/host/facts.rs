@@ -16,6 +16,8 @@ use crate::node::state::{HostState, InterfaceAddress};
 use crate::pve::ha::Unreached;
 use crate::pve::history::HistoryReport;
 use crate::pve::history::loss::LossDetails;
+use crate::pve::outside_copy::inventory::HoldReport;
+use crate::pve::outside_copy::old_machines::Sightings;
 use crate::reason::Means;
 use crate::reason::code::Code;
 use crate::situation::host_health::PathTest;
@@ -60,6 +62,12 @@ pub struct HostFacts<'a> {
     /// How the previous boot ended.
     #[doc(hidden)]
     pub last_boot: Option<&'a LastBoot>,
+    /// What a release of the held guests would start, and what stands in its way here.
+    #[doc(hidden)]
+    pub hold: Option<&'a HoldReport>,
+    /// The machines from before a rebuild.
+    #[doc(hidden)]
+    pub sightings: Option<&'a Sightings>,
 }
 
 impl<'a> HostFacts<'a> {
@@ -87,6 +95,8 @@ impl<'a> HostFacts<'a> {
             server_logs: None,
             link_evidence: None,
             last_boot: None,
+            hold: None,
+            sightings: None,
         }
     }
 
@@ -188,6 +198,9 @@ pub struct Inspection {
     /// Why this host's last attempt at the outside copy has failed.
     #[doc(hidden)]
     pub copy_failure: Option<String>,
+    /// Why the copies that this host writes would be lost together with the cluster.
+    #[doc(hidden)]
+    pub copy_weakness: Option<String>,
     /// A copy was restored, and the administrator has not yet let the guests start.
     #[doc(hidden)]
     pub are_guests_held: bool,

@@ -8,6 +8,7 @@ mod history;
 mod last_boot;
 mod names;
 mod network;
+mod old_machines;
 mod outside_copy;
 mod pmxcfs;
 mod preconditions;
@@ -22,7 +23,7 @@ pub use facts::{
 #[doc(hidden)]
 pub use trials::failed_trial;
 
-pub(super) use corosync::{START as START_COROSYNC, copy_authkey};
+pub(super) use corosync::{START as START_COROSYNC, fetch_authkey};
 pub(super) use network::missing_address;
 pub(super) use trials::headline as trial_headline;
 
@@ -31,6 +32,10 @@ use crate::situation::problem::{Problem, without_symptoms};
 /// What is wrong with this host. It need not be a member.
 #[must_use]
 pub fn findings(facts: &HostFacts<'_>) -> Vec<Problem> {
+    // Any other advice would help an old system disk to meet the rebuilt cluster.
+    if let Some(problem) = old_machines::own_disk(facts) {
+        return vec![problem];
+    }
     let mut found = network::check(facts);
     found.extend(names::check(facts));
     found.extend(preconditions::check(facts));
@@ -38,6 +43,7 @@ pub fn findings(facts: &HostFacts<'_>) -> Vec<Problem> {
     found.extend(pmxcfs::nearly_full_disk(facts));
     found.extend(history::check(facts));
     found.extend(outside_copy::check(facts));
+    found.extend(old_machines::check(facts));
     found.extend(trust::check(facts));
     found.extend(daemons::check(facts));
     found.extend(guests::check(facts));

@@ -24,7 +24,8 @@ pub(crate) fn plan(situation: Situation<'_>) -> Result<Option<Plan<Proposed>>, O
     members.retain(|it| file.config.nodes.iter().any(|node| node.name == it.node.name));
     let with_all = members.len() == file.config.nodes.len();
     let names = host_list(members.iter().map(|member| member.node));
-    let summary = format!("Make {names} standalone without quorum, each with its own guests");
+    let copy = situation.ended_copy(members.iter().map(|member| &member.node.host));
+    let summary = format!("Make {names} standalone without quorum, each with its own guests{copy}");
     let action = |member: &Member<'_>| RepairAction::Detach {
         shared_storages: member.view.may_share.clone(),
         with_all,

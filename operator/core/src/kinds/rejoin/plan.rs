@@ -42,7 +42,10 @@ pub(crate) fn plan(situation: Situation<'_>) -> Option<Plan<Proposed>> {
         let was_removed = observed.tombstones().any(|gone| gone.node_id == listed.id);
         let health = situation.health.get(&member.node.host);
         let cannot_start = health.is_some_and(HostHealth::cannot_start_corosync);
-        if was_removed || cannot_start || !quorate.admits(listed, member.view) {
+        // With the authkey, the database of such a disk could replace the cluster's.
+        let is_old_disk =
+            situation.health.values().any(|it| it.names_old_disk(listed.name.as_str()));
+        if was_removed || cannot_start || is_old_disk || !quorate.admits(listed, member.view) {
             return None;
         }
         if health.is_some_and(HostHealth::is_outrun) {

@@ -120,7 +120,11 @@ pub fn plan(context: PlanContext<'_>) -> Result<Option<Plan<Proposed>>, Obstacle
         vote_steps::take_back(&mut builder, lent)?;
     }
     qdevice::plan::restore(&mut builder)?;
-    let plan = builder.finish(summary(host, desired, is_dead, alone.as_ref()));
+    let mut summary = summary(host, desired, is_dead, alone.as_ref());
+    if alone.is_some() {
+        summary += context.situation.ended_copy([host]);
+    }
+    let plan = builder.finish(summary);
     ha::plan::with_ha_stages(plan, desired, baseline).map(Some)
 }
 
@@ -173,8 +177,10 @@ fn dissolve(
     let shared = view.inventory().map(|known| known.shared_storages.clone()).unwrap_or_default();
     leave(&mut builder, &node.host, Some(&shared));
     let message = format!(
-        "Dissolve the cluster {} and make {} standalone",
-        context.situation.desired.name, node.host
+        "Dissolve the cluster {} and make {} standalone{}",
+        context.situation.desired.name,
+        node.host,
+        context.situation.ended_copy([&node.host])
     );
     Ok(builder.finish(message))
 }

@@ -1,5 +1,8 @@
 //! The decisions about the copy of /etc/pve that is kept outside the cluster (ADR 40).
 
+pub mod hold;
+pub mod inventory;
+pub mod old_machines;
 pub mod restore;
 pub mod sheet;
 pub mod storage;

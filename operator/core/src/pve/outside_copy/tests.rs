@@ -1,9 +1,13 @@
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use super::restore::ha_resources;
-use super::sheet::{Owner, parse};
-use super::storage::{expired, place, writer};
+use super::hold::{GUESTS_HELD, Hold, Write};
+use super::inventory::{Inventory, Listing};
+use super::restore::merge_storages;
+use super::sheet::{Keys, Sheet, SheetError, SignerMatch};
+use super::storage::{expired, place, source, writer};
 
+const KEY: &str = "AGE-SECRET-KEY-1ZFLXXS4CWJN08KQQAYQV43HRT4VS25E8APJ8FTJWXQRRCA92VQFSXTDL94";
+const SIGNER: &str = "s76XtQEtoOJSMmtHSBiD98FfQGk+4vrBrlt5dH+Xcko=";
 const STORAGES: &str = "nfs: nas\n\tserver 192.0.2.9\n\ndir: usb\n\tpath /media/usb/pve\n\tis_mountpoint /media/usb\n\
     \tnodes n2\n\npbs: remote\n\tserver 192.0.2.8\n";
 
@@ -11,14 +15,66 @@ fn names(names: &[&str]) -> BTreeSet<String> {
     names.iter().map(|name| (*name).to_owned()).collect()
 }
 
-#[test]
-fn a_sheet_is_read_as_printed_and_as_typed_on_windows() {
-    let (owner, key) = (Owner::new("prod", "c2ln"), "AGE-SECRET-KEY-1ABCD".to_owned());
-    let typed = "cluster: prod \r\n#signer:c2ln\r\n  age-secret-key-1ab cd\r\n";
-    for text in [&owner.sheet(&key), typed] {
-        assert_eq!(parse(text), Ok((owner.clone(), key.clone())));
+fn sheet() -> String {
+    let source = &source("nfs: nas\n\tserver 192.0.2.9\n\texport /pve\n", "nas").unwrap();
+    Sheet {
+        cluster: "line1",
+        recipient: "age1",
+        private_key: KEY,
+        signer: SIGNER,
+        storage: "nas",
+        source,
     }
-    assert_eq!(parse(&key).unwrap_err().to_string(), "it has no line with `cluster:`");
+    .text()
+}
+
+#[test]
+fn a_sheet_leads_through_a_rebuild_and_is_read_however_it_is_typed() {
+    let sheet = sheet();
+    for part in
+        ["mount -t nfs 192.0.2.9:/pve", "pvecm-server_*.deb", "pvecmctl rebuild", "release-guests"]
+    {
+        assert!(sheet.contains(part), "{sheet}");
+    }
+    let rows: String = sheet.lines().filter(|line| line.contains(" Line ")).collect();
+    let typed = rows.to_lowercase().replace(['#', ':'], "").replace(' ', "\r\n").replace('0', "o");
+    let released =
+        format!("cluster: n1\n#SIGNER : {}\n {}", SIGNER.to_lowercase(), KEY.replace('Q', "q\n"));
+    for text in [&sheet, &sheet.to_lowercase(), &typed, &released] {
+        let keys = Keys::parse(text).unwrap();
+        assert_eq!(
+            (keys.private_key.as_str(), keys.signer_match(SIGNER)),
+            (KEY, SignerMatch::Same)
+        );
+        assert_eq!(
+            keys.signer_match(&SIGNER.replace(char::is_alphabetic, "A")),
+            SignerMatch::Other
+        );
+    }
+    let mistyped = Keys::parse(&released.replace("s76x", "s79x")).unwrap();
+    assert_eq!(mistyped.signer_match(SIGNER), SignerMatch::Mistyped);
+    assert_eq!(Keys::parse(KEY).err(), Some(SheetError::NoSigner));
+}
+
+#[test]
+fn each_wrong_or_missing_character_is_a_typing_error_in_its_line() {
+    let sheet = sheet();
+    for number in 1..=4 {
+        let start = sheet.find(&format!("Line {number}: ")).unwrap() + "Line 1: ".len();
+        for at in (start..start + 29).filter(|at| &sheet[*at..=*at] != " ") {
+            for typed in
+                "QPZRY9X8GF2TVDW0S3JN54KHCE6MUA7L!".split("").filter(|it| *it != &sheet[at..=at])
+            {
+                let mistyped = format!("{}{typed}{}", &sheet[..at], &sheet[at + 1..]);
+                // The text behind a shortened line may happen to begin with the missing character.
+                match Keys::parse(&mistyped) {
+                    Ok(keys) => assert!(typed.is_empty() && keys.private_key == KEY, "{mistyped}"),
+                    Err(error) => assert_eq!(error, SheetError::Mistyped(number)),
+                }
+            }
+        }
+    }
+    assert_eq!(Keys::parse(&sheet.replace("Line 3", "Lime 3")).err(), Some(SheetError::NoLine(3)));
 }
 
 #[test]
@@ -40,16 +96,166 @@ fn one_node_tries_even_if_none_has_the_storage() {
 #[test]
 fn a_busy_day_after_a_long_pause_keeps_the_earlier_days() {
     let (day, today) = (86_400, 900 * 86_400);
-    let times = [1, day, day + 1, 2 * day].into_iter().chain(today..today + 11).collect();
+    let times = [1, day, day + 1, 2 * day]
+        .into_iter()
+        .chain(today..today + 11)
+        .map(|it| (it, it))
+        .collect();
     assert_eq!(expired(&times, 3), [today, day, 1]);
 }
 
 #[test]
-fn a_release_keeps_a_resource_that_was_defined_meanwhile() {
-    let held = "vm: 100\n\tstate started\n\nct: 101\n\tmax_restart 2\n";
-    assert_eq!(ha_resources("", held), held);
+fn the_storage_of_a_new_installation_stays_and_is_named() {
+    let copied = "dir: local\n\tpath /var/lib/vz\n\nlvmthin: local-lvm\n\tvgname pve\n";
+    let installed = "dir: local\n\tpath /var/lib/vz\n\nzfspool: local-zfs\n\tpool rpool/data\n";
+    let merged = merge_storages(installed, copied, "n2");
     assert_eq!(
-        ha_resources("vm: 100\n\tstate stopped\n", held),
-        held.replace("started", "stopped")
+        merged.text,
+        format!("{copied}\nzfspool: local-zfs\n\tpool rpool/data\n\tnodes n2\n")
     );
+    let [kept, missing] = merged.notes.try_into().unwrap();
+    assert!(
+        kept.contains("local-zfs stays")
+            && missing.contains("lacks the copy's local storage local-lvm")
+    );
+    assert_eq!(merge_storages(&merged.text, copied, "n2").text, merged.text);
+    assert_eq!(merge_storages(copied, copied, "n2").notes, [""; 0]);
+}
+
+/// The files of /etc/pve after a restore.
+struct Restored(BTreeMap<String, String>);
+
+const COPIED: [(&str, &str); 9] = [
+    (
+        "nodes/n1/qemu-server/100.conf",
+        "onboot: 1\nsmbios1: uuid=a\nscsi0: local:100/vm-100-disk-0.raw,size=1G\nide2: local:100/vm-100-cloudinit.qcow2,media=cdrom\n",
+    ),
+    (
+        "nodes/n1/lxc/101.conf",
+        "hostname: db\nrootfs: local:base-9-disk-0/vm-101-disk-0,size=2G\nhookscript: local:snippets/my hook\n[old]\nmp0: local:vm-101-disk-7\n",
+    ),
+    ("nodes/n1/qemu-server/102.conf", "smbios1: uuid=c\n"),
+    (
+        "ha/resources.cfg",
+        "vm: 100\n\tstate started\n\nct: 101\n\tgroup near\n\nvm: 102\n\tgroup near\n",
+    ),
+    ("ha/groups.cfg", "group: near\n\tnodes n1\n"),
+    ("jobs.cfg", "vzdump: one\n\tschedule 02:00\n\tvmid 100\n\nvzdump: every\n\tall 1\n"),
+    ("vzdump.cron", "PATH=/usr/bin\n0 2 * * * root vzdump 100\n"),
+    ("replication.cfg", "local: 100-0\n\ttarget n2\n\nlocal: 101-0\n\ttarget n2\n"),
+    ("storage.cfg", ""),
+];
+const TABLE: &str = "Volid Format Type Size VMID\nlocal:100/vm-100-disk-0.raw raw images 1073741824 100\n\
+    local:vm-101-disk-0 raw rootdir 2147483648 101\nlocal:vm-101-disk-7 raw rootdir 1 101\n\
+    local:snippets/my hook snippet snippets 20\n";
+
+impl Restored {
+    fn new() -> Self {
+        let mut restored =
+            Self(COPIED.map(|(path, text)| (path.to_owned(), text.to_owned())).into());
+        let writes = restored.hold().begin().unwrap();
+        restored.0.remove("ha/resources.cfg");
+        restored.write(writes);
+        restored
+    }
+
+    fn hold(&self) -> Hold {
+        Hold::new(self.0.clone()).unwrap()
+    }
+
+    fn write(&mut self, writes: Vec<Write>) {
+        for (path, text) in writes {
+            self.0.remove(path);
+            self.0.extend(text.map(|text| (path.to_owned(), text)));
+        }
+    }
+
+    fn inventory(&self, table: &str) -> Inventory {
+        let volumes = [("local".to_owned(), Listing::parse(table))].into();
+        self.hold().inventory(&[("n1".to_owned(), volumes)].into(), &[])
+    }
+
+    fn release(&mut self, ids: &BTreeSet<u32>) -> String {
+        let release = self.hold().release(ids).unwrap();
+        self.write(release.writes);
+        [release.effects, release.remarks].concat().join("\n")
+    }
+
+    fn assert_as_copied(&self) {
+        assert_eq!(self.0, COPIED.map(|(path, text)| (path.to_owned(), text.to_owned())).into());
+    }
+}
+
+#[test]
+fn nothing_acts_until_the_release_which_may_be_interrupted_anywhere() {
+    let acting =
+        ["ha/resources.cfg", "ha/groups.cfg", "jobs.cfg", "vzdump.cron", "replication.cfg"];
+    assert!(acting.iter().all(|path| !Restored::new().0.contains_key(*path)));
+    let inventory = Restored::new().inventory(TABLE);
+    assert_eq!((inventory.ready.len(), inventory.sentences()), (3, Vec::new()));
+    let writes = Restored::new().hold().release(&inventory.ready).unwrap().writes;
+    for done in 0..=writes.len() {
+        let mut restored = Restored::new();
+        restored.write(writes[..done].to_vec());
+        restored.release(&inventory.ready);
+        restored.assert_as_copied();
+    }
+}
+
+#[test]
+fn a_guest_that_lacks_something_stays_held_with_its_jobs_and_its_group() {
+    for (from, to, cause) in [
+        ("vm-101-disk-0", "vm-555-disk-0", "vm-101-disk-0 is missing on n1"),
+        ("my hook", "other", "local:snippets/my hook is missing"),
+        ("2147483648", "8589934592", "has 8192 MiB instead of 2G"),
+    ] {
+        let mut restored = Restored::new();
+        let inventory = restored.inventory(&TABLE.replace(from, to));
+        let list = inventory.sentences().join("\n");
+        assert!(
+            list.contains(cause) && list.contains("102 stays held: it shares the HA group near"),
+            "{list}"
+        );
+        assert_eq!(list.contains("local:vm-555-disk-0 on n1"), to.starts_with("vm-"));
+        let said = restored.release(&inventory.ready);
+        for part in [
+            "HA will start vm:100",
+            "job one will run",
+            "job 100-0 will overwrite",
+            "every` of jobs.cfg stays held",
+        ] {
+            assert!(said.contains(part), "{said}");
+        }
+        assert_eq!(restored.0["replication.cfg"], "local: 100-0\n\ttarget n2\n");
+        assert_eq!(restored.hold().released_on("n1"), [100].into());
+        assert!(
+            !restored.0.contains_key("ha/groups.cfg") && !restored.0.contains_key("vzdump.cron")
+        );
+        restored.release(&restored.inventory(TABLE).ready);
+        restored.assert_as_copied();
+    }
+}
+
+#[test]
+fn the_entries_of_an_id_do_not_pass_to_another_guest() {
+    let mut restored = Restored::new();
+    restored.0.insert(COPIED[0].0.to_owned(), COPIED[0].1.replace("uuid=a", "uuid=b"));
+    assert!(restored.inventory(TABLE).obstacles[&100].contains("another guest"));
+    restored.0.remove(COPIED[0].0);
+    restored.0.insert("ha/resources.cfg".to_owned(), "vm: 102\n\tstate stopped\n".to_owned());
+    let said = restored.release(&restored.inventory(TABLE).ready);
+    assert!(said.contains("`vm: 100` of ha/resources.cfg is dropped"), "{said}");
+    assert_eq!(
+        restored.0["ha/resources.cfg"],
+        "vm: 102\n\tstate stopped\n\nct: 101\n\tgroup near\n"
+    );
+}
+
+#[test]
+fn a_hold_of_the_previous_version_is_released() {
+    let mut restored = Restored(
+        [(COPIED[2]), (GUESTS_HELD, "vm: 102\n")].map(|(a, b)| (a.to_owned(), b.to_owned())).into(),
+    );
+    restored.release(&restored.inventory(TABLE).ready);
+    assert!(!restored.hold().is_active() && restored.0["ha/resources.cfg"] == "vm: 102\n");
 }

@@ -459,7 +459,8 @@ pages! { Blocker:
             would drop out within seconds, and the others could lose quorum.",
         act: "`status.authkey` of the PveHosts shows the fingerprints. Copy /etc/corosync/authkey \
             from a member with the key that most members have to those with another key, mode \
-            0400. Do not reload corosync before that."
+            0400, if they have quorum together. Do not reload corosync before that. For any other \
+            node, follow `kubectl pvecm status CLUSTER`."
     }
     AuthkeyUnknown {
         means: "The change needs the authkey of every member, because it rotates the key or \
@@ -468,7 +469,7 @@ pages! { Blocker:
         prevents: "A member with a different key, or with none, would be isolated afterwards.",
         act: "Wait a few seconds. If it persists, check that the agent on that host has the \
             operator's version. If /etc/corosync/authkey is missing there, copy it from another \
-            member, mode 0400. If no member has one, first create it with `corosync-keygen`."
+            member in its quorum, mode 0400. If no member has one, first create it with `corosync-keygen`."
     }
     AuthkeyElsewhere {
         means: "The authkey is to be rotated, but corosync.conf names another key: `totem.key`, or \

@@ -235,8 +235,8 @@ pages! { Refusal:
         prevents: "corosync re-reads the authkey at every reload. A member with a different key is \
             evicted, and the rest may lose quorum.",
         act: "Compare the fingerprints in `status.authkey` of the PveHosts. Copy the majority's \
-            /etc/corosync/authkey to the other members, with mode 0400. Do not reload corosync \
-            before that."
+            /etc/corosync/authkey to the other members in its quorum, with mode 0400. Do not \
+            reload corosync before that."
     }
     ExchangeHalf {
         means: "A planned authkey rotation leaves out a member, or includes one that would not \

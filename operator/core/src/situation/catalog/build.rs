@@ -9,6 +9,7 @@ use super::losses::{ALL_FILES, OTHER_SECTION_FILES, describe_files, unimported};
 use super::model::{Catalog, Files, Settings, entry_name, files_in, split_name, text};
 use super::other_files::other_files;
 use super::{stale, storage, volumes};
+use crate::pve::outside_copy::restore::{COPY_RECORD, signed_key_name};
 
 /// The files in a node's directory that come along with its guests.
 pub const NODE_FILES: [&str; 2] = ["host.fw", "config"];
@@ -83,6 +84,9 @@ impl Catalog {
         for (name, _) in files_in(files, KEY_DIRECTORY).filter(|(name, _)| is_storage_key(name)) {
             self.define("storage-key", name, Settings::new());
         }
+        for name in files.keys().filter_map(|path| signed_key_name(path)) {
+            self.define("copy-key", name, Settings::new());
+        }
         for name in NODE_FILES {
             if files.contains_key(&format!("nodes/{node}/{name}")) {
                 self.define("node-file", name, Settings::new());
@@ -91,7 +95,10 @@ impl Catalog {
     }
 
     fn add_other_files(&mut self, files: &Files, node: &str, owners: &BTreeMap<u32, String>) {
-        let is_kept = |path: &str| path.starts_with(KEY_DIRECTORY) && is_storage_key(path);
+        let is_kept = |path: &str| {
+            let is_of_copy = path == COPY_RECORD || signed_key_name(path).is_some();
+            is_of_copy || path.starts_with(KEY_DIRECTORY) && is_storage_key(path)
+        };
         self.unimported.extend(describe_files(&other_files(files, node, owners, is_kept)));
         self.definitions.insert(ALL_FILES.to_owned(), Settings::new());
     }

@@ -136,5 +136,16 @@ pub(crate) fn notes(own: &Catalog, cluster: &Catalog, node: &str) -> Vec<String>
              you restrict their `nodes`"
         )
     });
-    keys.into_iter().chain(local).collect()
+    keys.into_iter().chain(local).chain(ended_copy(own, cluster, node)).collect()
+}
+
+/// The settings and the signing key of an outside copy are in the database that a join replaces.
+fn ended_copy(own: &Catalog, cluster: &Catalog, node: &str) -> Option<String> {
+    let names = own.of_kind("copy-key").map(|(name, _)| name);
+    let lost =
+        names.filter(|name| !cluster.definitions.contains_key(&entry_name("copy-key", name)));
+    let keys = describe("key", lost)?;
+    Some(format!(
+        "the outside copy of {node} ends, and the sheet with its {keys} opens no later copy"
+    ))
 }

@@ -213,7 +213,7 @@ fn halves_with_different_authkeys_are_told_which_key_to_copy() {
             assert_eq!(differing, world.listed_faults());
             // Both nodes of the other half get the key of n1. The simulated administrator runs that.
             let copy =
-                "root@10.0.0.1:/etc/corosync/authkey /etc/corosync/ && systemctl restart corosync";
+                "root@10.0.0.1:/etc/corosync/authkey /etc/corosync/authkey.fetched && systemctl stop";
             let has_step = |it: &&Value| it["next"].as_str().is_some_and(|it| it.contains(copy));
             let told: Vec<_> =
                 differing.iter().filter(has_step).filter_map(|it| it["node"].as_str()).collect();

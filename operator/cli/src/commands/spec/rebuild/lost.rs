@@ -67,7 +67,10 @@ impl LostCluster {
             "the nodes to rebuild are {}",
             self.nodes.join(", ")
         );
-        ensure!(facts.conf.is_none(), "it is a member of a cluster, and not a new installation");
+        ensure!(
+            facts.conf.is_none(),
+            "it is a member of a cluster, and not a new installation; if that is its old system disk, switch it off"
+        );
         let is_restored = self.nodes.first() == Some(&facts.hostname);
         ensure!(
             is_restored || facts.guests.is_empty(),

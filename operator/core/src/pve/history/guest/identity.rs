@@ -94,6 +94,12 @@ impl Marks {
     }
 }
 
+/// Whether two configurations of the same kind are known to be those of one guest.
+pub(crate) fn is_same_guest(one: &GuestConfig, other: &GuestConfig) -> bool {
+    let marks = |config| Marks::of(config, &Settings::default(), false);
+    marks(one).resembles(&marks(other))
+}
+
 /// The guests that have had one ID, numbered in the order in which they appeared.
 #[derive(Debug, Default)]
 pub(super) struct Identities {

@@ -27,6 +27,7 @@ mod timeline;
 pub use adjustment::{Adjustment, Change, adjust};
 pub use events::{Event, EventKind, Offer, events};
 pub use identity::Sight;
+pub(crate) use identity::is_same_guest;
 pub use import::{Arrival, ImportRefusal};
 #[doc(hidden)]
 pub use left::Left;

@@ -7,7 +7,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::ports::{DiskFile, Host, Note};
 
-/// They are on the host's disk, so that the copies go on without the API server.
+/// The host's copy of the spec's settings, or else of those in [`super::record`]. With it, the copies go on
+/// without the API server.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Settings {
@@ -28,29 +29,44 @@ pub(crate) fn store_settings(host: &Host, settings: &Settings) -> io::Result<()>
     host.disk.replace(DiskFile::CopySettings, &serde_json::to_vec(settings)?)
 }
 
+/// An attempt to bring the copy up to date.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Attempt {
+    #[serde(flatten)]
+    pub status: OutsideCopyStatus,
+    /// Why the copies would be lost together with the cluster.
+    pub weakness: Option<String>,
+}
+
 /// The last attempt of this host with these settings.
-pub(crate) fn last_attempt(host: &Host, copy: &OutsideCopy) -> Option<OutsideCopyStatus> {
+pub(crate) fn last_attempt(host: &Host, copy: &OutsideCopy) -> Option<Attempt> {
     let note = host.notes.read_note(Note::Copy)?;
-    serde_json::from_slice::<OutsideCopyStatus>(&note).ok().filter(|it| it.is_for(copy))
+    serde_json::from_slice::<Attempt>(&note).ok().filter(|it| it.status.is_for(copy))
 }
 
 /// Records an attempt. It starts from the previous one, so that a failure keeps the newest copy's time.
 pub(crate) fn record_attempt(
     host: &Host,
     copy: &OutsideCopy,
-    edit: impl FnOnce(&mut OutsideCopyStatus),
+    edit: impl FnOnce(&mut Attempt),
 ) -> io::Result<()> {
-    let mut status = last_attempt(host, copy).unwrap_or_default();
-    (status.storage, status.recipient) = (copy.storage.clone(), copy.recipient.clone());
-    edit(&mut status);
-    status.failure = status.failure.as_deref().map(pvecm_crds::limited);
-    host.notes.write_note(Note::Copy, &serde_json::to_vec(&status)?)
+    let mut attempt = last_attempt(host, copy).unwrap_or_default();
+    attempt.status.storage.clone_from(&copy.storage);
+    attempt.status.recipient.clone_from(&copy.recipient);
+    edit(&mut attempt);
+    attempt.status.failure = attempt.status.failure.as_deref().map(pvecm_crds::limited);
+    host.notes.write_note(Note::Copy, &serde_json::to_vec(&attempt)?)
+}
+
+/// Why the copies that this host writes are not outside the cluster.
+pub(crate) fn weakness(host: &Host) -> Option<String> {
+    last_attempt(host, &settings(host).ok()??.copy)?.weakness
 }
 
 /// Why this host writes no copy, although it should.
 pub(crate) fn failure(host: &Host) -> Option<String> {
     match settings(host) {
-        Ok(settings) => last_attempt(host, &settings?.copy)?.failure,
+        Ok(settings) => last_attempt(host, &settings?.copy)?.status.failure,
         Err(error) => Some(format!("cannot read /var/lib/pvecm-agent/outside-copy.json: {error}")),
     }
 }

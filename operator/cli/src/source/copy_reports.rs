@@ -1,0 +1,112 @@
+//! What the connected nodes of a cluster report about its outside copy.
+
+use anyhow::bail;
+use pvecm_core::pve::outside_copy::sheet::key_name;
+use pvecm_crds::PveHost;
+use pvecm_crds::host::PveHostStatus;
+use pvecm_crds::outside_copy::{KnownCopy, OutsideCopy, OutsideCopyStatus};
+
+use super::live::{ClusterSnapshot, is_connected};
+
+/// The agents of these releases report only their own attempts.
+const WITHOUT_KNOWN_COPY: [&str; 2] = ["0.1.", "0.2."];
+
+/// The statuses by the names of their hosts.
+pub struct CopyReports<'a>(Vec<(&'a str, &'a PveHostStatus)>);
+
+impl<'a> CopyReports<'a> {
+    pub fn of(snapshot: &'a ClusterSnapshot) -> Self {
+        let nodes = &snapshot.cluster.spec.nodes;
+        let is_node = |name: &str| nodes.iter().any(|node| node.host() == name);
+        let hosts = snapshot.hosts.iter().map(|(name, host)| (name.as_str(), host));
+        Self::of_hosts(hosts.filter(|(name, _)| is_node(name)))
+    }
+
+    fn of_hosts(hosts: impl Iterator<Item = (&'a str, &'a PveHost)>) -> Self {
+        let connected = hosts.filter(|(_, host)| is_connected(host));
+        Self(connected.filter_map(|(name, host)| Some((name, host.status.as_ref()?))).collect())
+    }
+
+    /// The last attempt of each node that writes copies.
+    pub fn attempts(&self) -> impl Iterator<Item = (&'a str, &'a OutsideCopyStatus)> {
+        self.0.iter().filter_map(|(name, status)| {
+            Some((*name, status.health.as_ref()?.outside_copy.as_ref()?))
+        })
+    }
+
+    pub fn attempt_for(&self, copy: &OutsideCopy) -> Option<(&'a str, &'a OutsideCopyStatus)> {
+        self.attempts().find(|(_, attempt)| attempt.is_for(copy))
+    }
+
+    /// The key, if all nodes report the same. One forged report then chooses neither a recipient nor a signer.
+    pub fn agreed(&self) -> anyhow::Result<Option<&'a KnownCopy>> {
+        let is_old = |version: &String| WITHOUT_KNOWN_COPY.iter().any(|it| version.starts_with(it));
+        let able =
+            self.0.iter().filter(|(_, status)| !status.agent_version.as_ref().is_some_and(is_old));
+        let mut reports = able.map(|(name, status)| {
+            (name, status.health.as_ref().and_then(|it| it.known_copy.as_ref()))
+        });
+        let Some((first, known)) = reports.next() else { return Ok(None) };
+        if let Some((other, _)) = reports.find(|(_, other)| *other != known) {
+            bail!("{first} and {other} report different keys for the outside copy");
+        }
+        Ok(known)
+    }
+
+    /// The target, the age and the key, for `status`. A failure is among the problems too.
+    pub fn summary(&self, age: impl Fn(&OutsideCopyStatus) -> Option<String>) -> Option<String> {
+        let (_, attempt) = self.attempts().max_by_key(|(_, attempt)| &attempt.written_at)?;
+        let written =
+            age(attempt).map_or("not written".to_owned(), |age| format!("written {age} ago"));
+        let state =
+            if attempt.failure.is_some() { "the last attempt has failed" } else { "current" };
+        Some(format!(
+            "on {} with the key {}; {written}, {state}",
+            attempt.storage,
+            key_name(&attempt.recipient)
+        ))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    fn host(version: &str, signer: Option<&str>) -> PveHost {
+        let connected = json!({"type": "Connected", "status": "True", "reason": "Connected",
+                               "message": "", "lastTransitionTime": "2026-01-01T00:00:00Z"});
+        let settings = json!({"storage": "nas", "recipient": "age1"});
+        let known =
+            signer.map(|signer| json!({"settings": settings, "isEnabled": true, "signer": signer}));
+        let health = json!({"knownCopy": known, "outsideCopy": settings});
+        let status = json!({"agentVersion": version, "conditions": [connected], "health": health});
+        serde_json::from_value(json!({"metadata": {}, "spec": {}, "status": status})).unwrap()
+    }
+
+    #[test]
+    fn one_forged_report_chooses_no_signer() {
+        let signer = |hosts: [PveHost; 2]| {
+            let reports = CopyReports::of_hosts(["n1", "n2"].into_iter().zip(&hosts));
+            reports.agreed().map(|known| known.and_then(|known| known.signer.clone()))
+        };
+        let honest = || host("0.3.0", Some("real"));
+        assert!(signer([host("0.3.0", Some("forged")), honest()]).is_err());
+        assert!(signer([host("0.3.0", Some("forged")), host("0.3.0", None)]).is_err());
+        assert_eq!(signer([honest(), honest()]).unwrap().unwrap(), "real");
+        assert_eq!(signer([host("0.2.0", Some("forged")), honest()]).unwrap().unwrap(), "real");
+    }
+
+    #[test]
+    fn the_summary_has_the_target_the_age_and_the_key() {
+        let host = host("0.3.0", None);
+        let summary =
+            CopyReports::of_hosts([("n1", &host)].into_iter()).summary(|_| Some("5 min".into()));
+        let key = key_name("age1");
+        assert_eq!(
+            summary.unwrap(),
+            format!("on nas with the key {key}; written 5 min ago, current")
+        );
+    }
+}
