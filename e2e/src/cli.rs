@@ -94,6 +94,11 @@ enum Action {
         /// Host name.
         host: String,
     },
+    /// Exchange the disk of a host that is off with its spare one, which is a new installation at first.
+    SwapDisk {
+        /// Host name.
+        host: String,
+    },
     /// Shut a host down cleanly.
     Off {
         /// Host name.
@@ -209,6 +214,7 @@ impl Arguments {
             }
             Action::Kubelet => Lab::open(name)?.operator()?.start_installed()?,
             Action::Crash { host } => Lab::open(name)?.host(&host)?.crash()?,
+            Action::SwapDisk { host } => Lab::open(name)?.swap_disk(&host)?,
             Action::Off { host } => Lab::open(name)?.host(&host)?.power_off()?,
             Action::Boot { host } => Lab::open(name)?.host(&host)?.boot()?,
             Action::Cut { host, network } => Lab::open(name)?.host(&host)?.cut(network)?,

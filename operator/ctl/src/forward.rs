@@ -12,7 +12,7 @@ use std::process::{Command, ExitCode};
 use anyhow::{Context as _, Result, bail};
 use pvecm_core::node::succession::REPLACEMENT_STEPS;
 
-use crate::commands::{Target, route};
+use crate::commands::{Target, is_copy_setting, route};
 use crate::completion::REQUEST;
 use crate::location::Server;
 
@@ -118,6 +118,8 @@ pub fn obstacle(words: &[&str]) -> Option<&'static str> {
         Some("`localhost` would be the server's node, not this one")
     } else if own.first() == Some(&"ui") {
         Some("the page would listen on the loopback address of the server's node")
+    } else if is_copy_setting(own) && own.iter().any(|word| word.starts_with("--sheet")) {
+        Some("the file of --sheet would be on the server's node")
     } else {
         None
     }

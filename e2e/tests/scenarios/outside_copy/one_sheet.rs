@@ -83,9 +83,11 @@ fn a_join_and_a_separation_name_the_copy(lab: &Lab, n1: &Host<'_>, n3: &Host<'_>
 
 /// The first sheet stays where it is, and so do its copies.
 fn a_replaced_key_does_not_come_back(lab: &Lab, n1: &Host<'_>) -> Result<()> {
-    refuses(n1, &format!("{ENABLE} --new-key --sheet /etc/hostname"), "may be an earlier sheet")?;
+    let over_a_file = format!("{ENABLE} --new-key --sheet /etc/hostname");
+    refuses(n1, &over_a_file, "Log in to n2")?;
+    refuses(&lab.host("n2")?, &over_a_file, "may be an earlier sheet")?;
     n1.sh(&format!("{ENABLE} --new-key; cmp sheet.txt pvecm-sheet-*.txt; {VERIFY}"))?;
-    expect_on(n1, "undo --yes", 0, &[])?;
+    n1.sh("pvecmctl undo --yes")?;
     wait_for(lab, "n1", "pvecmctl status | tr -s ' \\n' ' ' | grep 'was replaced by'")
 }
 

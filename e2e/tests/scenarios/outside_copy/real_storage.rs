@@ -54,7 +54,7 @@ fn a_typed_sheet_restores_from_nfs_and_a_silent_server_blocks_nothing() -> Resul
     n1.boot()?;
     let installed =
         "auto vmbr0\niface vmbr0 inet static\n\taddress 10.49.0.1/24\n\tbridge-ports nic0\n\n";
-    interfaces::configure(&n1, Some("- - - nic0:mgmt nic1:net2"), installed)?;
+    interfaces::configure(&n1, Some("- - - - - nic0:mgmt nic1:net2"), installed)?;
     agents::put(&n1, &binaries::package()?)?;
     n1.write_file("/root/sheet.txt", typed_from_paper(&sheet).as_bytes(), 0o600)?;
     let commands = sheet.lines().filter_map(|line| line.strip_prefix("#      "));

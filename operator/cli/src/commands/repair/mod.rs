@@ -17,9 +17,11 @@ use std::time::Duration;
 use ipnet::IpNet;
 use kube::ResourceExt as _;
 use pvecm_core::change::PlanIdentity;
+use pvecm_core::health::Code;
 use pvecm_core::plan::stale_link;
 use pvecm_core::reason::{Cause, is_progress};
 use pvecm_crds::PveChange;
+use pvecm_crds::PveCluster;
 use pvecm_crds::condition::kind;
 use serde_json::{Value, json};
 
@@ -97,6 +99,7 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
     let files = args.reinstalled.read_if_named(connection)?;
     let editor = Editor::open(connection, args.cluster.name()).await?;
     let snapshot = editor.snapshot().await?;
+    refuse_beside_old_disk(&snapshot.cluster)?;
     if args.standalone.is_empty() {
         Box::pin(reinstalled::prepare(&args.reinstalled, files, args.yes, &snapshot, connection))
             .await?;
@@ -105,6 +108,17 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
         "a repair that has started ends by itself; run the command again for the others",
     );
     Box::pin(repair_from(&editor, args, snapshot)).await
+}
+
+/// On the old disk's own server, a repair could give the old cluster quorum.
+fn refuse_beside_old_disk(cluster: &PveCluster) -> anyhow::Result<()> {
+    let faults = cluster.reported().map(problems::faults).unwrap_or_default();
+    match faults.iter().find(|problem| problem.code == Code::OldSystemDisk.name()) {
+        Some(problem) => {
+            refuse!("{}. Nothing is repaired meanwhile; {}", problem.headline, problem.next)
+        }
+        None => Ok(()),
+    }
 }
 
 /// Like [`run`], for a cluster that is known. It logs in to no host.
@@ -159,6 +173,7 @@ impl Session<'_> {
     /// Takes the next step. Returns the verdict once there is none.
     async fn step(&mut self, snapshot: &ClusterSnapshot) -> anyhow::Result<Option<Verdict>> {
         let cluster = &snapshot.cluster;
+        refuse_beside_old_disk(cluster)?;
         let faults = cluster.reported().map(problems::faults).unwrap_or_default();
         let is_healthy = healthy::is_reported(cluster);
         let stalled = condition(cluster, kind::STALLED, "True");
