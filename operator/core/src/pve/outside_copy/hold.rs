@@ -147,6 +147,14 @@ impl Hold {
         sections(self.text(GUESTS_HELD)).find(|it| guest_of(it) == Some(id))?.value("group")
     }
 
+    /// The other nodes that the held replication jobs of a guest name.
+    pub(super) fn replica_nodes(&self, guest: &Guest<'_>) -> BTreeSet<&str> {
+        let jobs =
+            sections(self.text(REPLICATION.held)).filter(|it| guest_of(it) == Some(guest.id));
+        let nodes = jobs.flat_map(|job| [job.value("target"), job.value("source")]).flatten();
+        nodes.filter(|node| *node != guest.node).collect()
+    }
+
     /// The writes that hold everything in these files of a copy. They come before any guest is restored.
     pub fn begin(&self) -> serde_json::Result<Vec<Write>> {
         let mut guests = HeldGuests::default();
@@ -197,7 +205,7 @@ impl Hold {
         Ok(release)
     }
 
-    /// Returns the new text of a file, and what stays held. An entry that was defined again stays as it is.
+    /// Returns the new text of a file, and what stays held.
     fn split_sections(
         &self,
         file: HeldFile,
@@ -207,8 +215,13 @@ impl Hold {
     ) -> (String, String) {
         let mut merged = self.text(file.path).to_owned();
         let mut remainder = String::new();
-        let known: BTreeSet<&str> = sections(self.text(file.path)).map(|it| it.name).collect();
-        for entry in sections(self.text(file.held)).filter(|it| !known.contains(it.name)) {
+        let present: Vec<Section<'_>> = sections(self.text(file.path)).collect();
+        for entry in sections(self.text(file.held)) {
+            let id = free_id(&entry, &present, file);
+            // An interrupted release has written it already.
+            if present.iter().any(|other| other.name == id && has_same_values(other, &entry)) {
+                continue;
+            }
             let name = format!("entry `{}: {}` of {}", entry.kind, entry.name, file.path);
             let own = guest_of(&entry).filter(|_| file == RESOURCES || file == REPLICATION);
             let concerns = |guest: &&Guest<'_>| match file {
@@ -218,11 +231,16 @@ impl Hold {
             };
             if let Some(guest) = staying.iter().find(concerns) {
                 remarks.push(format!("{name} stays held with guest {}", guest.id));
-                append(&mut remainder, &entry);
+                append(&mut remainder, &entry, entry.name);
             } else if let Some(id) = own.filter(|id| !existing.contains(id)) {
                 remarks.push(format!("{name} is dropped, because guest {id} no longer exists"));
+            } else if present.iter().any(|other| other.name == id) {
+                remarks.push(format!("{name} is dropped, because it was defined again"));
             } else {
-                append(&mut merged, &entry);
+                if id != entry.name {
+                    remarks.push(format!("{name} returns as {id}, because a new job has its ID"));
+                }
+                append(&mut merged, &entry, &id);
             }
         }
         (merged, remainder)
@@ -249,6 +267,22 @@ impl Hold {
     }
 }
 
+/// The ID with which an entry returns. Only that of a job in jobs.cfg is arbitrary.
+fn free_id(entry: &Section<'_>, present: &[Section<'_>], file: HeldFile) -> String {
+    let mut id = entry.name.to_owned();
+    while file == JOBS && present.iter().any(|it| it.name == id && !has_same_values(it, entry)) {
+        id.push_str("-restored");
+    }
+    id
+}
+
+fn has_same_values<'a>(one: &Section<'a>, other: &Section<'a>) -> bool {
+    let values = |section: &Section<'a>| -> BTreeSet<_> {
+        section.properties().map(|(key, value, _)| (key, value)).collect()
+    };
+    values(one) == values(other)
+}
+
 /// The guest of an HA resource, or of a replication job such as `100-0`.
 fn guest_of(entry: &Section<'_>) -> Option<u32> {
     entry.name.split('-').next()?.parse().ok()
@@ -266,11 +300,11 @@ fn backs_up(job: &Section<'_>, guest: &Guest<'_>) -> bool {
 }
 
 /// Proxmox VE ends a section only at an empty line.
-fn append(text: &mut String, entry: &Section<'_>) {
+fn append(text: &mut String, entry: &Section<'_>, id: &str) {
     text.truncate(text.trim_end().len());
     if !text.is_empty() {
         text.push_str("\n\n");
     }
-    text.push_str(&format!("{}: {}\n", entry.kind, entry.name));
+    text.push_str(&format!("{}: {id}\n", entry.kind));
     text.extend(entry.properties().flat_map(|(_, _, line)| [line, "\n"]));
 }

@@ -113,7 +113,9 @@ impl Hold {
         for guest in self.held_guests() {
             let obstacles = match nodes.get(guest.node) {
                 _ if anyway.contains(&guest.id) => Vec::new(),
-                Some(volumes) => self.obstacles(&guest, volumes),
+                Some(volumes) => {
+                    [self.obstacles(&guest, volumes), self.replicas(&guest, nodes)].concat()
+                }
                 None => vec![format!("its node {} is not in the cluster", guest.node)],
             };
             inventory.add(guest.id, &obstacles);
@@ -155,7 +157,8 @@ impl Hold {
     pub fn report(&self, node: &str, volumes: NodeVolumes) -> serde_json::Result<HoldReport> {
         let mut inventory = Inventory::default();
         for guest in self.held_guests().filter(|guest| guest.node == node) {
-            inventory.add(guest.id, &self.obstacles(&guest, &volumes));
+            let replicas = self.replicas(&guest, &BTreeMap::new());
+            inventory.add(guest.id, &[self.obstacles(&guest, &volumes), replicas].concat());
         }
         inventory.unnamed = self.unnamed(&[(node.to_owned(), volumes)].into());
         let all = self.held_ids();
@@ -194,6 +197,32 @@ impl Hold {
             }
         }
         found
+    }
+
+    /// The guest may have moved to its replica after the copy was written. Its job would then overwrite
+    /// the newer side, and no listing shows which one that is.
+    fn replicas(&self, guest: &Guest<'_>, nodes: &BTreeMap<String, NodeVolumes>) -> Vec<String> {
+        let may_have = |volumes: &NodeVolumes, volume: &str| {
+            let key = storage_and_name(volume);
+            match volumes.get(key.0) {
+                Some(Listing::Volumes(all)) => all.keys().any(|it| storage_and_name(it) == key),
+                Some(Listing::Failed(_)) => true,
+                None => false,
+            }
+        };
+        let own = |volume: &&str| volume.contains(&format!("-{}-disk-", guest.id));
+        let disks: Vec<&str> = guest.config.named_volumes().filter(own).collect();
+        let mut others = self.replica_nodes(guest);
+        others.retain(|node| {
+            nodes.get(*node).is_none_or(|all| disks.iter().any(|it| may_have(all, it)))
+        });
+        let obstacle = |node: &&str| {
+            format!(
+                "a replica on {node} may be newer, and would be overwritten (compare `zfs list -t all -o name,creation,written` on {} and {node})",
+                guest.node
+            )
+        };
+        others.iter().map(obstacle).collect()
     }
 
     fn unnamed(&self, nodes: &BTreeMap<String, NodeVolumes>) -> BTreeMap<String, String> {

@@ -172,7 +172,8 @@ impl Restored {
 
     fn inventory(&self, table: &str) -> Inventory {
         let volumes = [("local".to_owned(), Listing::parse(table))].into();
-        self.hold().inventory(&[("n1".to_owned(), volumes)].into(), &[])
+        let empty = [("local".to_owned(), Listing::parse(""))].into();
+        self.hold().inventory(&[("n1".to_owned(), volumes), ("n2".to_owned(), empty)].into(), &[])
     }
 
     fn release(&mut self, ids: &BTreeSet<u32>) -> String {
@@ -258,4 +259,36 @@ fn a_hold_of_the_previous_version_is_released() {
     );
     restored.release(&restored.inventory(TABLE).ready);
     assert!(!restored.hold().is_active() && restored.0["ha/resources.cfg"] == "vm: 102\n");
+}
+
+#[test]
+fn a_guest_stays_held_while_its_replica_may_be_the_newer_side() {
+    let node = |table: &str| [("local".to_owned(), Listing::parse(table))].into();
+    let replica = "local:100/vm-100-disk-0.raw raw images 1073741824 100\n";
+    let mut nodes = std::collections::BTreeMap::from([("n1".to_owned(), node(TABLE))]);
+    let hold = Restored::new().hold();
+    assert!(hold.inventory(&nodes, &[]).obstacles[&101].contains("replica on n2"));
+    nodes.insert("n2".to_owned(), node(replica));
+    let inventory = hold.inventory(&nodes, &[]);
+    assert_eq!(inventory.ready, [101, 102].into());
+    assert!(inventory.obstacles[&100].contains("replica on n2"));
+    assert!(hold.inventory(&nodes, &[100]).obstacles.is_empty());
+}
+
+#[test]
+fn an_entry_whose_id_was_taken_during_the_hold_is_not_lost_silently() {
+    let mut restored = Restored::new();
+    restored.0.insert("jobs.cfg".to_owned(), "vzdump: one\n\tvmid 108\n".to_owned());
+    restored.0.insert("replication.cfg".to_owned(), "local: 100-0\n\ttarget n3\n".to_owned());
+    let ready = restored.inventory(TABLE).ready;
+    let first_writes = restored.hold().release(&ready).unwrap().writes[..3].to_vec();
+    let said = restored.hold().release(&ready).unwrap().remarks.join("\n");
+    assert!(said.contains("`vzdump: one` of jobs.cfg returns as one-restored"), "{said}");
+    assert!(said.contains("`local: 100-0` of replication.cfg is dropped"), "{said}");
+    restored.write(first_writes);
+    restored.release(&ready);
+    assert_eq!(
+        restored.0["jobs.cfg"],
+        "vzdump: one\n\tvmid 108\n\nvzdump: one-restored\n\tschedule 02:00\n\tvmid 100\n\nvzdump: every\n\tall 1\n"
+    );
 }
